@@ -43,6 +43,7 @@ type Client struct {
 	link      link
 	placement placement
 	leases    map[string]*lease
+	stampedAt instant // when the newest keep-alive was sent, or the first lease was requested
 	streams   map[int64]*stream
 	session   *session // for locks, elections and explicit claims
 	jobs      *session // shared by all job workers; nil while there are none
@@ -142,7 +143,8 @@ func (c *Client) timeout(ctx context.Context) time.Duration {
 // passed to Run, Lead and Work to return, and keeps their locks meanwhile. That wait lasts at most
 // for the functions' margin (see [Options.Margin] and [WorkerTTL]), or for two seconds if the
 // margin is shorter. Close cannot wait for work under a holder from Acquire, Campaign or Claim, so
-// stop such work first.
+// stop such work first. Do not call Close from one of those functions, because Close would wait for
+// its own caller until the margin has passed.
 //
 // Close finally revokes the client's leases. It returns an error if a function was still running
 // at that point. It also returns an error if the cluster does not confirm the revocation within two

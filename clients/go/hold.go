@@ -42,6 +42,9 @@ type hold struct {
 	// deadline is the element of deadlines for which the holder must stop first, or nil.
 	deadline atomic.Pointer[holdDeadline]
 
+	// started is true once a worker has passed this item to its handler.
+	started atomic.Bool
+
 	// The client's lock guards these fields.
 	ending *call  // the release, acknowledgement or outcome that has been sent
 	onLost func() // called when the client finds that the hold is lost
@@ -212,7 +215,7 @@ func (h *hold) loseIfEnded(err *Error) bool {
 func (h *hold) giveBack() {
 	switch h.kind {
 	case itemHold:
-		h.release("queue.nack", h.nack("return"))
+		h.release("queue.nack", h.unfinished())
 	case leadershipHold:
 		h.release("election.resign", h.guard())
 	default:

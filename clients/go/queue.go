@@ -300,6 +300,19 @@ func (h *hold) nack(outcome string) fields {
 	return params
 }
 
+// unfinished returns the parameters of the queue.nack with which the client itself gives the item h
+// back.
+func (h *hold) unfinished() fields {
+	loss, isLost := context.Cause(h.ctx.Context).(*LostError)
+	if !h.started.Load() || !isLost || loss.Reason != Unproven {
+		return h.nack("return")
+	}
+	// A handler that stalls its own process would otherwise be repeated forever.
+	params := h.nack("retry")
+	params["delayMs"], params["error"] = 0, "the worker's lease was not renewed in time"
+	return params
+}
+
 func (it *Item[T]) failure(cause error) fields {
 	params := it.nack("retry")
 	if isPermanent(cause) {

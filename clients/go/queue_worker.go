@@ -16,7 +16,8 @@ const maxRateLimitPause = 5 * time.Second
 // If handle returns nil, the item is acknowledged. If handle returns an error or panics, the
 // attempt has failed, as with [Item.Fail]. The handler may also end the item itself. Its context is
 // cancelled before the item can pass to another worker. After that, nil no longer means that the
-// item is done, so a handler that did finish must call [Item.Ack].
+// item is done, so a handler that did finish must call [Item.Ack]. If the worker's lease could not
+// be renewed in time, the attempt counts.
 //
 // When ctx is done, Work claims nothing more, and lets the handlers finish for the [Drain] time. It
 // then cancels their contexts, and gives their items back without counting an attempt. Work returns
@@ -89,6 +90,7 @@ func (w *queueWorker[T]) start(item *Item[T]) {
 		item.discard()
 		return
 	}
+	item.started.Store(true)
 	w.running.Add(1)
 	w.spawn(func() error { return w.handle(item.Context(), item) }, func(err error) {
 		w.finish(item, err)

@@ -75,3 +75,26 @@ test("An item whose handler always exceeds maxRunMs ends up dead.", async () => 
   expect(attempts).toEqual([1, 2]);
   expect(await queue.inspect()).toMatchObject({ dead: 1 });
 });
+
+test("A short time limit is usable after a long wait on a lease with a long TTL.", async () => {
+  const ttlMs = 600_000;
+  const [a, b] = [cluster.connect(), cluster.connect({ ttlMs })];
+  const first = await a.lock("l").acquire();
+  await a.call("lock.configure", { name: "l", maxHoldMs: 1_000 });
+  await a.queue("q").configure({ maxRunMs: 1_000, maxAttempts: 1 });
+  const stop = new AbortController();
+  let itemMs = 0;
+  const handle = ({ remainingMs }: { readonly remainingMs: number }): void => {
+    itemMs = remainingMs;
+  };
+  const queue = cluster.connect().queue("q");
+  const working = queue.work(handle, { ttlMs, signal: stop.signal, onError() {} });
+  const waiting = b.lock("l").acquire();
+  await cluster.advance(89_000);
+  await a.queue("q").push(1);
+  await first.release();
+  expect((await cluster.until(waiting)).remainingMs).toBeGreaterThan(650);
+  stop.abort();
+  await cluster.until(working);
+  expect(itemMs).toBeGreaterThan(650);
+});

@@ -2,6 +2,7 @@
 import { LockLostError } from "holdfast-client";
 import { expect, test } from "vitest";
 import { begin } from "../testing/begin.js";
+import { Cluster } from "./cluster.js";
 
 const aborted = (signal: AbortSignal): Promise<void> =>
   new Promise(resolve => signal.addEventListener("abort", () => resolve()));
@@ -23,8 +24,53 @@ test("a handler that returns after a missed deadline is reported, and its item i
     { signal: stop.signal, ttlMs: 5_000, onError: error => errors.push(error) },
   );
   await t.until(work);
-  expect(attempts).toEqual([1, 1]);
+  expect(attempts).toEqual([1, 2]);
   expect(errors).toEqual([expect.any(LockLostError)]);
+});
+
+test("an item whose handler always throws after a missed deadline ends up dead", async () => {
+  const t = await begin();
+  const worker = t.connect();
+  const queue = t.connect().queue("jobs");
+  const stop = new AbortController();
+  const attempts: number[] = [];
+  await queue.configure({ maxAttempts: 2 });
+  await queue.push(1);
+  const work = worker.queue("jobs").work(
+    async ({ attempt, signal }) => {
+      if (attempts.push(attempt) === 2) stop.abort();
+      t.loseKeepAlives(worker, true);
+      await aborted(signal);
+      t.loseKeepAlives(worker, false);
+      throw signal.reason;
+    },
+    { signal: stop.signal, ttlMs: 5_000, onError() {} },
+  );
+  await t.until(work);
+  expect(attempts).toEqual([1, 2]);
+  expect(await queue.inspect()).toMatchObject({ dead: 1 });
+});
+
+test("a handler that blocks the event loop into the margin of maxRunMs has finished", async () => {
+  const cluster = new Cluster();
+  const stop = new AbortController();
+  const sent: string[] = [];
+  cluster.scripts["queue.claim"] = request =>
+    request.ok({
+      items: [{ id: 1, token: 7, attempt: 1, value: "1", ageMs: 0 }],
+      deadline: { reason: "overdue", inMs: 5_000, afterRequestMs: 5_000 },
+    });
+  for (const op of ["queue.ack", "queue.nack"] as const)
+    cluster.scripts[op] = request => {
+      sent.push(op);
+      request.ok({});
+    };
+  const handle = (): void => {
+    stop.abort();
+    cluster.stall(4_300);
+  };
+  await cluster.outcome(cluster.connect().queue("jobs").work(handle, { signal: stop.signal }));
+  expect(sent).toEqual(["queue.ack"]);
 });
 
 test("a run that is marked as done after a missed deadline is not reported as lost", async () => {

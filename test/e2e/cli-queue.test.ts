@@ -147,7 +147,7 @@ test("holdfast killed or stopped: CMD and its child are dead before another has 
   }
 });
 
-test("a CMD that was ended while holdfast was stopped has not failed", async () => {
+test("a CMD that was stopped while holdfast was suspended costs an attempt, but its exit code is ignored", async () => {
   const name = "resumed";
   await pushItem(name, "a");
   const script = 'echo "on $HOLDFAST_ITEM_ATTEMPT $$"; exec sleep 60';
@@ -157,7 +157,7 @@ test("a CMD that was ended while holdfast was stopped has not failed", async () 
   worker.signal("SIGSTOP");
   await until("CMD is ended", () => !lives(pid));
   worker.signal("SIGCONT");
-  await worker.printed(/on 1 \d+\n(on 1) \d+\n/);
+  await worker.printed(/on 1 \d+\n(on 2) \d+\n/);
   worker.signal("SIGTERM");
   expect((await worker.ended).err).not.toContain("exited with");
 });

@@ -72,6 +72,27 @@ def test_a_deadline_that_passes_in_a_blocked_loop_counts_if_the_handler_saw_it(h
     assert [state for state, _ in stored(holdfast.queue("orders"))] == ["ready"] * looks
 
 
+def test_a_handler_that_returns_after_a_loss_is_reported_and_its_attempt_counts(holdfast):
+    queue, errors = holdfast.queue("orders"), []
+    queue.configure(maxAttempts=1)
+    queue.push(1)
+
+    async def main():
+        stop = asyncio.Event()
+
+        async def handle(item):
+            stop.set()
+            item._lease.stamp -= item._lease.ttl
+            assert item.lost
+
+        async with aio.connect() as hf:
+            await hf.queue("orders").work(handle, stop=stop, on_error=lambda e, _: errors.append(e))
+
+    asyncio.run(main())
+    assert [(type(error), error.reason) for error in errors] == [(LockLost, "unproven")]
+    assert stored(queue) == [("dead", 1)]
+
+
 def test_a_handler_that_swallows_the_shutdown_of_its_loop_gives_its_item_back(holdfast):
     holdfast.queue("orders").push(1)
     cleaned = []

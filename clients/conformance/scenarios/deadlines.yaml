@@ -135,3 +135,13 @@
     - { request: second, op: queue.extend }
     - { answer: second, deadline: { reason: overdue, inMs: 0, afterRequestMs: 0 } }
     - { result: shorter, error: NOT_CLAIMED }
+
+- name: a client whose request waits sends a stamp long before a third of a long TTL has passed
+  why: an old stamp would cost a grant with a short time limit all of its time
+  hold: [queue.claim, lease.keepalive]
+  steps:
+    - { call: worker, do: consume, queue: q, ttlMs: 600000 }
+    - { request: claim, op: queue.claim }
+    - { request: renewal, op: lease.keepalive }
+    - { answer: renewal }
+    - { untold: lease.keepalive, forMs: 1200 }

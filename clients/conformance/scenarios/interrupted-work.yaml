@@ -32,6 +32,20 @@
     - { request: second, op: queue.claim }
     - { untold: queue.ack }
 
+- name: an attempt counts if its handler returns after a missed deadline
+  why: a handler that stalls its own process would otherwise be repeated forever
+  hold: [queue.claim, queue.nack]
+  steps:
+    - { call: worker, do: consume, queue: q, ttlMs: 4000, concurrency: 2 }
+    - { request: first, op: queue.claim }
+    - { answer: first, items: [{ token: 7 }] }
+    - { told: worker, event: run }
+    - { hold: lease.keepalive }
+    - { told: worker, event: interrupted }
+    - { serve: lease.keepalive }
+    - { call: returns, do: finish, of: worker }
+    - { request: nack, op: queue.nack, params: { token: 7 }, not: { outcome: [return, dead] } }
+
 - name: an interrupted handler can acknowledge its item itself
   why: only the handler knows that it has finished, and the item must not be processed again
   hold: [queue.claim, queue.ack, queue.nack]

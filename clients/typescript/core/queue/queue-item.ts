@@ -80,6 +80,11 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem {
     return this.#controller.signal;
   }
 
+  /** The item's signal. Unlike `signal`, this getter does not check the deadlines first. */
+  get told(): AbortSignal {
+    return this.#controller.signal;
+  }
+
   get remainingMs(): number {
     const leftMs = this.#lease.deadlines.check(this);
     const isOver = this.isSettled || this.isLost || this.#lost.aborted;

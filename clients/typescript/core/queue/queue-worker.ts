@@ -4,7 +4,7 @@
  */
 
 import { onAbort } from "../base/callbacks.js";
-import { HoldfastError } from "../errors.js";
+import { HoldfastError, LockLostError } from "../errors.js";
 import type { Platform } from "../platform.js";
 import type { SessionImpl } from "../session/session.js";
 import { isWorthAnotherTry } from "../session/temporary-errors.js";
@@ -24,6 +24,13 @@ const DRAIN_MS = 30_000;
 const WARN_EVERY_MS = 10_000;
 /** How long handlers have to stop after their signals have fired. */
 const STOP_WITHIN_MS = 5_000;
+const RETURNED = { outcome: "return" } as const;
+/** The attempt counts, because a handler that stalls its own process would be repeated forever. */
+const UNPROVEN = {
+  outcome: "retry",
+  delayMs: 0,
+  error: "the worker's lease was not renewed in time",
+} as const;
 
 /** A session, and the number of its unsettled items. */
 interface Hold {
@@ -132,21 +139,23 @@ export class QueueWorker<T> {
   async #runOne(item: ClaimedItem<T>, hold: Hold): Promise<void> {
     this.#running.add(item);
     hold.items++;
+    let hasStarted = false;
     const ending = await endingOf(
       () => {
         // Do not start the handler if the claim's response arrived so late that another worker may
         // already have the item.
         if (item.remainingMs === 0) throw item.signal.reason;
+        hasStarted = true;
         return this.#fn(item);
       },
-      () => ({ isSettled: item.isSettled, stop: item.signal.aborted ? INTERRUPTION : null }),
+      () => ({ isSettled: item.isSettled, stop: item.told.aborted ? INTERRUPTION : null }),
     );
     this.#running.delete(item);
     this.#settling++;
     this.#notify();
     if (ending.failure !== null) this.#report(ending.failure.error, item);
     try {
-      await this.#settle(item, ending);
+      await this.#settle(item, ending, hasStarted);
     } catch (error) {
       this.#report(error, item);
       // The item may still be claimed, and would stay claimed for as long as the session lives.
@@ -169,7 +178,11 @@ export class QueueWorker<T> {
    * Acknowledges the item or reports its failure. There is no timeout, because the item stays
    * claimed by this worker until the cluster responds.
    */
-  async #settle(item: ClaimedItem<T>, { kind, failure }: Ending): Promise<void> {
+  async #settle(
+    item: ClaimedItem<T>,
+    { kind, failure }: Ending,
+    hasStarted: boolean,
+  ): Promise<void> {
     const timeoutMs = Number.POSITIVE_INFINITY;
     if (item.isSettled || (item.isLost && failure !== null)) return;
     if (kind === "done") return item.ack({ timeoutMs });
@@ -180,9 +193,11 @@ export class QueueWorker<T> {
         timeoutMs,
       });
     }
-    await item.nack({ outcome: "return", timeoutMs });
+    const cause: unknown = item.told.reason;
+    const isUnproven = cause instanceof LockLostError && cause.reason === "unproven";
+    await item.nack({ ...(hasStarted && isUnproven ? UNPROVEN : RETURNED), timeoutMs });
     // The user would otherwise not learn why an item is repeated although its handler returned.
-    if (failure === null) this.#report(item.signal.reason, item);
+    if (failure === null) this.#report(cause, item);
   }
 
   #report(error: unknown, item: ClaimedItem<T>): void {
@@ -223,7 +238,7 @@ export class QueueWorker<T> {
       item.stop(signal?.reason ?? new Error("the worker is stopping"));
     await this.#idle(STOP_WITHIN_MS);
     const left = [...this.#running].filter(({ isSettled }) => !isSettled);
-    await Promise.all(left.map(item => item.nack({ outcome: "return" }).catch(() => {})));
+    await Promise.all(left.map(item => item.nack(RETURNED).catch(() => {})));
   }
 
   /** Waits up to `withinMs` until no handler is running and all items are settled. */

@@ -23,12 +23,19 @@ const DENIED: ReadonlySet<string> = new Set(["NOT_AUTHENTICATED", "PERMISSION_DE
 const LONGEST_SILENCE_MS = 4000;
 /** The fraction of the TTL after which a failed keep-alive is retried. */
 const SOON = 1 / 12;
+/**
+ * The longest time without a keep-alive while a request waits. The deadline of a grant counts from
+ * the newest stamp, so the holder loses 1 % of that stamp's age.
+ */
+const STAMP_EVERY_MS = 10_000;
 
 export class LeaseKeepAlive {
   readonly #platform: Platform;
   readonly #requests: Requests;
   readonly #leases = new Map<string, Lease>();
   readonly #deadlines: DeadlineTimer;
+  /** When the newest keep-alive for any lease was sent, or the first lease was requested. */
+  #stampedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(platform: Platform, requests: Requests) {
     this.#platform = platform;
@@ -66,6 +73,7 @@ export class LeaseKeepAlive {
   }
 
   add(lease: Lease): void {
+    if (this.#leases.size === 0) this.#stampedAtMs = lease.keptAliveAtMs;
     this.#leases.set(lease.id, lease);
     lease.deadlines.onDue = atMs => {
       if (!lease.hasEnded) this.#deadlines.add(atMs, this.#platform.monotonicMs());
@@ -220,12 +228,17 @@ export class LeaseKeepAlive {
       if (nowMs >= lease.keptAliveAtMs + lease.ttlMs / 6) due.push(lease);
     }
     if (due.some(lease => nowMs >= dueMs(lease))) this.#keepAlive(due);
+    if (nowMs >= this.#stampedAtMs + STAMP_EVERY_MS && this.#requests.isConnected)
+      this.#keepAlive([...this.#leases.values()].filter(isWaitedOn));
     for (const lease of this.#leases.values()) this.#plan(lease, nowMs);
     return Number.POSITIVE_INFINITY;
   }
 
   #plan(lease: Lease, nowMs: number): void {
     if (isKept(lease)) this.#deadlines.add(dueMs(lease), nowMs);
+    // A request may start to wait at any time, so the timer also runs if no request is waiting.
+    const stampAtMs = this.#stampedAtMs + STAMP_EVERY_MS;
+    this.#deadlines.add(stampAtMs > nowMs ? stampAtMs : nowMs + STAMP_EVERY_MS, nowMs);
     if (lease.isProven) this.#deadlines.add(lease.deadlineMs, nowMs);
     const endMs = passesOnAtMs(lease);
     if (nowMs < endMs) this.#deadlines.add(endMs, nowMs);
@@ -250,6 +263,7 @@ export class LeaseKeepAlive {
 
   #send(leases: readonly Lease[]): void {
     const sending = sendingNow(this.#platform);
+    this.#stampedAtMs = sending.stamp;
     const shortestMs = Math.min(...leases.map(lease => lease.ttlMs));
     for (const lease of leases) {
       // Check now whether the machine was suspended, because a successful keep-alive would hide the
@@ -352,6 +366,7 @@ function loseItem(item: LeasedItem, reason: unknown): void {
 
 /** The lease of a lost session is renewed only while requests still wait on the lease. */
 const isKept = (lease: Lease): boolean => lease.isProven || lease.waits > 0;
+const isWaitedOn = (lease: Lease): boolean => lease.waits + lease.claims.size > 0;
 const dueMs = (lease: Lease): number => lease.keptAliveAtMs + lease.ttlMs / 3;
 /**
  * Returns the earliest time at which other clients may hold the locks that were lost with `lease`,

@@ -19,6 +19,7 @@ from .tenancy import Tenancy
 #: type checkers would reject an ordinary dict if the key type were a union.
 Results = Mapping[Any, Text]
 OVERDUE = "the attempt did not finish within maxRunMs"
+UNPROVEN = "the worker's lease was not renewed in time"
 
 
 class Item(Tenancy, Generic[V]):
@@ -41,6 +42,8 @@ class Item(Tenancy, Generic[V]):
         #: The error that the previous attempt reported.
         self.last_error: str | None = text_of(wire, "error") or None
         self.is_stopped = False
+        #: True once a worker has passed the item to its handler.
+        self.is_started = False
         if not lease.has_ended:
             lease.items[self.token] = (queue, self)
 
@@ -57,6 +60,11 @@ class Item(Tenancy, Generic[V]):
     @property
     def is_settled(self) -> bool:
         return self._is_given_back
+
+    @property
+    def stop_error(self) -> LockLost | None:
+        """The reason for which the handler was told to stop, if it was."""
+        return None if self.stop_cause is None else self.loss or self.unproven()
 
     @property
     def guard(self) -> dict[str, Any]:
@@ -145,8 +153,13 @@ class Item(Tenancy, Generic[V]):
         self.abandon()
 
     async def give_back(self) -> None:
+        loss = self.stop_error
         try:
-            await self.nack(outcome="return")
+            if self.is_started and loss is not None and loss.reason == "unproven":
+                # A handler that stalls its own process would otherwise be repeated forever.
+                await self.nack(UNPROVEN, outcome="retry", delay=0)
+            else:
+                await self.nack(outcome="return")
         except HoldfastError:
             pass  # Another worker has the item, or will get it when the claim expires.
 

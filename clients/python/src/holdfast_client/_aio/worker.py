@@ -179,7 +179,8 @@ class Worker:
 
     async def _start(self, item: Item) -> None:
         # The response may have arrived so late that another worker already has the item.
-        await (item.give_back() if item.lost else self._handle(item))
+        item.is_started = not item.lost
+        await (self._handle(item) if item.is_started else item.give_back())
 
     async def _work(self, item: Item, attempt: Attempt) -> None:
         kind, error = await attempt.run(self._start)
@@ -193,6 +194,10 @@ class Worker:
             why = f"{type(error).__name__}: {error}"
             await self._settle(item, item.nack(why, timeout=self._patience))
         else:
+            # Without `on_error`, the log already contains the loss.
+            loss = None if item.is_stopped else item.stop_error
+            if loss is not None and self.on_error is not None:
+                call_safely(self.on_error, error or loss, item)
             await item.give_back()
 
     @property

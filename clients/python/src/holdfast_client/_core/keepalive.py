@@ -21,6 +21,9 @@ LONGEST_SILENCE_MS = 4000
 SOON = 1 / 12
 #: Timers may stop during system suspend, so the clock is also polled at this interval.
 READ_CLOCK_MS = 1000
+#: The longest time without a keep-alive while a request waits. The deadline of a grant counts from
+#: the newest stamp, so the holder loses 1 % of that stamp's age.
+STAMP_EVERY_MS = 10_000
 MAX_LEASES = 10_000
 _DENIED = ("NOT_AUTHENTICATED", "PERMISSION_DENIED")
 _ITEM_LOSSES = {
@@ -35,6 +38,8 @@ class KeepAlive:
         self._requests = requests
         self._leases: dict[str, Lease] = {}
         self._timer = DeadlineTimer(platform, self._look)
+        #: When the newest keep-alive for any lease was sent, or the first lease was requested.
+        self._stamped_at = -FOREVER
 
     def __len__(self) -> int:
         return len(self._leases)
@@ -47,6 +52,8 @@ class KeepAlive:
         return min((lease.ttl for lease in self._leases.values()), default=FOREVER)
 
     def add(self, lease: Lease) -> None:
+        if not self._leases:
+            self._stamped_at = lease.kept_alive_at
         self._leases[lease.id] = lease
         lease.deadlines.on_due = lambda at: None if lease.has_ended else self._timer.add(at)
         self._timer.add(self._platform.now() + READ_CLOCK_MS)
@@ -165,6 +172,8 @@ class KeepAlive:
                 due.append(lease)
         if any(now >= lease.kept_alive_at + lease.ttl / 3 for lease in due):
             self._renew(due)
+        if now >= self._stamped_at + STAMP_EVERY_MS and self._requests.is_connected:
+            self._renew(lease for lease in self.leases() if lease.waits > 0)
         following = [now + READ_CLOCK_MS] if self._leases else []
         for lease in self._leases.values():
             times = (lease.kept_alive_at + lease.ttl / 3, lease.deadline, lease.passes_on_at)
@@ -186,7 +195,7 @@ class KeepAlive:
             self._send(kept[start : start + MAX_LEASES])
 
     def _send(self, leases: list[Lease]) -> None:
-        stamp = int(self._platform.now())
+        stamp = self._stamped_at = int(self._platform.now())
         for lease in leases:
             lease.check()
             lease.kept_alive_at = stamp
