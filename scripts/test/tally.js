@@ -2,7 +2,8 @@
 // cannot hide behind passing tests.
 import { EXPECTED_SKIPS } from "./suites.js";
 
-const MAX_LINES_OF_FAILURE = 30;
+/** A long failure is shortened to this many lines from its start, and as many from its end. */
+const SHOWN_LINES = 15;
 
 export class Tally {
   passed = 0;
@@ -19,7 +20,9 @@ export class Tally {
 
   /** @type {(title: string, details?: string) => void} */
   fail(title, details = "") {
-    const lines = details.trim().split("\n").filter(Boolean).slice(0, MAX_LINES_OF_FAILURE);
+    const lines = details.trim().split("\n").filter(Boolean);
+    if (lines.length > 2 * SHOWN_LINES)
+      lines.splice(SHOWN_LINES, lines.length - 2 * SHOWN_LINES, "…");
     this.failures.push([title, ...lines].join("\n    "));
   }
 
