@@ -56,17 +56,21 @@ async function runSuites() {
   if (!(await steps.build(tally))) return;
   // The simulator has no real timers, so it can take whatever CPU time the other steps leave.
   const simulating = hasStep(suites, "simulator") && steps.simulator(tally);
-  const linting = hasStep(suites, "lint") && steps.lint(tally);
-  const isUnit = (/** @type {Suite} */ { name }) => name === "unit";
-  await steps.vitest(tally, "unit tests", filesOf(suites.filter(isUnit)), env);
-  const ready = (await settingUp).filter(suite => !isUnit(suite));
-  await steps.vitest(tally, "tests with processes", filesOf(ready), env);
+  const filesNamed = (/** @type {string} */ name) => filesOf(suites.filter(s => s.name === name));
+  // The unit tests compute, whereas the smoke tests mostly wait.
+  await Promise.all([
+    hasStep(suites, "lint") && steps.lint(tally),
+    steps.vitest(tally, "unit", filesNamed("unit"), { env, isShown: true }),
+    steps.vitest(tally, "smoke", filesNamed("smoke"), { env }),
+  ]);
+  const ready = (await settingUp).filter(suite => !suite.isFast);
+  await steps.vitest(tally, "tests with processes", filesOf(ready), { env, isShown: true });
   // Each of these steps mostly waits, so they run side by side.
   await Promise.all([
     hasStep(ready, "pytest") && steps.pytest(tally),
     hasStep(ready, "go") && steps.go(tally),
-    hasStep(ready, "node24") && steps.vitest(tally, "Node 24", ON_NODE_24, env, pathOf("node24")),
-    linting,
+    hasStep(ready, "node24") &&
+      steps.vitest(tally, "Node 24", ON_NODE_24, { env, node: pathOf("node24") }),
     simulating,
   ]);
 }

@@ -77,10 +77,15 @@ export const simulator = tally =>
 
 /**
  * Runs test files on the Node at `node`, which the processes that the tests start then use too.
- * @type {(tally: Tally, title: string, files: readonly string[], env: NodeJS.ProcessEnv,
- *   node?: string) => Promise<void>}
+ * @type {(tally: Tally, title: string, files: readonly string[],
+ *   options: RunOptions & { node?: string }) => Promise<void>}
  */
-export async function vitest(tally, title, files, env, node = process.execPath) {
+export async function vitest(
+  tally,
+  title,
+  files,
+  { env, isShown = false, node = process.execPath },
+) {
   if (files.length === 0) return;
   const reporters = ["dot", join(ROOT, "scripts/test/reporter.js")].map(one => `--reporter=${one}`);
   const words = [node, join(ROOT, "node_modules/vitest/vitest.mjs"), "run", ...reporters, ...files];
@@ -89,7 +94,7 @@ export async function vitest(tally, title, files, env, node = process.execPath) 
   await reported(
     tally,
     title,
-    TEST_REPORT => timed(title, words, { env: { ...all, TEST_REPORT }, isShown: true }),
+    TEST_REPORT => timed(title, words, { env: { ...all, TEST_REPORT }, isShown }),
     text => {
       /** @type {import("./reports.js").VitestReport} */
       const report = JSON.parse(text);
