@@ -12,12 +12,12 @@ export const VENV = join(ROOT, "clients/python/.venv");
 const PATIENT = { timeoutMs: 600_000 };
 
 /**
- * Makes Go's compiler about a quarter faster, because it collects less garbage and writes no debug
- * information. All builds use the same flags, so that they share Go's build cache.
+ * Saves about a third of the CPU time of Go's compiler, which then inlines nothing, writes no debug
+ * information and collects less garbage. All builds use these flags, so they share one build cache.
  */
 export const GO_BUILD = {
-  GOFLAGS: `${process.env.GOFLAGS ?? ""} -gcflags=all=-dwarf=false -ldflags=-w`.trim(),
-  GOGC: "400",
+  GOFLAGS: `${process.env.GOFLAGS ?? ""} '-gcflags=all=-l -c=1 -dwarf=false' -ldflags=-w`.trim(),
+  GOGC: "800",
 };
 
 /** Returns a function that runs tasks one after another. */
