@@ -65,6 +65,7 @@ export const SUITES = [
   {
     name: "simulator",
     about: "the simulator's seeds, and all injected bugs",
+    files: e2e("injected-bugs."),
     step: "simulator",
     covers: [...REPLICATED, "clients/typescript/core/", "test/sim/", "test/checker/core/"],
   },
