@@ -4,41 +4,61 @@
  */
 
 import type { Cron } from "./expression.js";
+import { lowestBit } from "./value-set.js";
 
 export const SECOND_MS = 1_000;
 export const HOUR_MS = 3_600_000;
 export const DAY_MS = 86_400_000;
 
-/** Returns the first local time at or after `localMs` that matches. A valid `Cron` has one. */
+/** One bit for each week of a month. Multiplying by it repeats a pattern of seven days. */
+const EVERY_WEEK = 0x1020_4081;
+
+/**
+ * Returns the first local time at or after `localMs` that matches. A valid `Cron` has one. The
+ * search takes one step per listed month, so even a date that occurs every 40 years is cheap.
+ */
 export function nextMatch(cron: Cron, localMs: number): number {
-  let dayMs = Math.floor(localMs / DAY_MS) * DAY_MS;
-  let fromSecond = Math.ceil((localMs - dayMs) / SECOND_MS);
-  for (; ; fromSecond = 0) {
-    const date = new Date(dayMs);
-    if (!cron.months.includes(date.getUTCMonth() + 1)) {
-      dayMs = date.setUTCMonth(date.getUTCMonth() + 1, 1);
-      continue;
+  const todayMs = Math.floor(localMs / DAY_MS) * DAY_MS;
+  const today = new Date(todayMs);
+  let year = today.getUTCFullYear();
+  let month = today.getUTCMonth() + 1;
+  const secondToday = nextSecondOfDay(cron, Math.ceil((localMs - todayMs) / SECOND_MS));
+  let pastDays = today.getUTCDate() - (secondToday === null ? 0 : 1);
+  for (; ; pastDays = 0) {
+    const days = cron.months.from(month) === month ? matchingDays(cron, year, month) : 0;
+    const remaining = days & (-1 << pastDays);
+    if (remaining !== 0) {
+      const dayMs = Date.UTC(year, month - 1, 1 + lowestBit(remaining));
+      const second = dayMs === todayMs ? secondToday : nextSecondOfDay(cron, 0);
+      return dayMs + (second ?? 0) * SECOND_MS;
     }
-    const second = matchesDay(cron, date) ? nextSecondOfDay(cron, fromSecond) : null;
-    if (second !== null) return dayMs + second * SECOND_MS;
-    dayMs += DAY_MS;
+    const later = cron.months.from(month + 1);
+    if (later === null) year++;
+    month = later ?? cron.months.from(1) ?? 1;
   }
 }
 
-function matchesDay(cron: Cron, date: Date): boolean {
-  const day = cron.days.includes(date.getUTCDate());
-  const weekday = cron.weekdays.includes(date.getUTCDay());
-  return cron.eitherDay ? day || weekday : day && weekday;
+/** Returns the matching days of a month as bits, with the first day as the lowest bit. */
+function matchingDays(cron: Cron, year: number, month: number): number {
+  const firstMs = Date.UTC(year, month - 1);
+  const length = (Date.UTC(year, month) - firstMs) / DAY_MS;
+  const firstWeekday = new Date(firstMs).getUTCDay();
+  const week = cron.weekdays.bitsFrom(0) & 0x7f;
+  const firstWeek = ((week >> firstWeekday) | (week << (7 - firstWeekday))) & 0x7f;
+  const byWeekday = Math.imul(firstWeek, EVERY_WEEK);
+  const byDate = cron.days.bitsFrom(1);
+  return (cron.eitherDay ? byDate | byWeekday : byDate & byWeekday) & ~(-1 << length);
 }
 
-function nextSecondOfDay(cron: Cron, from: number): number | null {
-  for (const hour of cron.hours) {
-    if ((hour + 1) * 3_600 <= from) continue;
-    for (const minute of cron.minutes) {
+function nextSecondOfDay({ hours, minutes, seconds }: Cron, from: number): number | null {
+  const fromHour = Math.floor(from / 3_600);
+  const fromMinute = Math.floor(from / 60) % 60;
+  for (let hour = hours.from(fromHour); hour !== null; hour = hours.from(hour + 1)) {
+    let minute = minutes.from(hour === fromHour ? fromMinute : 0);
+    for (; minute !== null; minute = minutes.from(minute + 1)) {
       const start = hour * 3_600 + minute * 60;
-      if (start + 60 <= from) continue;
-      const second = cron.seconds.find(each => start + each >= from);
-      if (second !== undefined) return start + second;
+      const second = seconds.from(Math.max(0, from - start));
+      if (second !== null) return start + second;
     }
   }
   return null;

@@ -1,19 +1,20 @@
 /** Parses cron expressions with the syntax and meaning of Debian's cron. */
 
 import { CronError, quoted } from "./error.js";
+import { ValueSet } from "./value-set.js";
 
-/** A parsed expression. Each field lists its values in ascending order and is never empty. */
+/** A parsed expression. No field is empty. */
 export interface Cron {
   /** The expression in lower case, with single spaces between the fields. */
   readonly text: string;
-  readonly seconds: readonly number[];
-  readonly minutes: readonly number[];
-  readonly hours: readonly number[];
-  readonly days: readonly number[];
+  readonly seconds: ValueSet;
+  readonly minutes: ValueSet;
+  readonly hours: ValueSet;
+  readonly days: ValueSet;
   /** January is 1. */
-  readonly months: readonly number[];
-  /** Sunday is 0. */
-  readonly weekdays: readonly number[];
+  readonly months: ValueSet;
+  /** Sunday is 0, and may also be present as 7. */
+  readonly weekdays: ValueSet;
   /** Whether a date needs to match only one of `days` and `weekdays`, rather than both. */
   readonly eitherDay: boolean;
   /** Whether the minute or hour begins with `*`, so that clock changes get no special handling. */
@@ -64,6 +65,7 @@ const SHORTHANDS: ReadonlyMap<string, string> = new Map([
 ]);
 
 type Reject = (reason: string) => never;
+type Range = readonly [first: number, last: number, step: number];
 
 /**
  * Parses five fields, a shorthand such as `@daily`, or six fields with the seconds first (unless
@@ -88,13 +90,14 @@ export function parseCron(text: string, options: { readonly seconds?: boolean } 
     hours: parseField(hour, HOUR, reject),
     days: parseField(day, DAY, reject),
     months: parseField(month, MONTH, reject),
-    weekdays: ascending(parseField(weekday, WEEKDAY, reject).map(value => value % 7)),
+    weekdays: parseField(weekday, WEEKDAY, reject),
     eitherDay: !day.startsWith("*") && !weekday.startsWith("*"),
     followsClock: minute.startsWith("*") || hour.startsWith("*"),
   };
+  if (cron.weekdays.from(7) !== null) cron.weekdays.addRange(0, 0, 1);
   // Every date falls on each day of the week in some year, so only the date can be impossible.
-  const firstDay = Math.min(...cron.days);
-  if (!cron.eitherDay && cron.months.every(each => firstDay > (LONGEST_MONTHS[each - 1] ?? 0)))
+  const firstDay = cron.days.from(0) ?? 0;
+  if (!cron.eitherDay && [...cron.months].every(each => firstDay > (LONGEST_MONTHS[each - 1] ?? 0)))
     reject(`it never matches, because none of its months has a day ${firstDay}`);
   return cron;
 }
@@ -114,16 +117,16 @@ function sixFields(text: string, allowsSeconds: boolean, reject: Reject): string
   );
 }
 
-const ascending = (values: readonly number[]): number[] =>
-  [...new Set(values)].sort((a, b) => a - b);
-
-function parseField(text: string, field: Field, reject: Reject): number[] {
+function parseField(text: string, field: Field, reject: Reject): ValueSet {
   const rejectField: Reject = reason => reject(`in the ${field.name} field, ${reason}`);
-  return ascending(text.split(",").flatMap(item => parseItem(item, field, rejectField)));
+  const values = new ValueSet();
+  for (const item of new Set(text.split(",")))
+    values.addRange(...parseItem(item, field, rejectField));
+  return values;
 }
 
 /** Parses one item of a list: a value, or `*` or a range with an optional step. */
-function parseItem(item: string, field: Field, reject: Reject): number[] {
+function parseItem(item: string, field: Field, reject: Reject): Range {
   if (item === "?") reject('"?" is not supported; write "*"');
   if (item.includes("#")) reject('"#" (the nth weekday of a month) is not supported');
   if (/^(\d*l|lw|l-\d+|\d+w)$/.test(item))
@@ -133,7 +136,7 @@ function parseItem(item: string, field: Field, reject: Reject): number[] {
   const [, from, to, stepText] = match;
   const first = from === undefined ? field.min : parseValue(from, field, reject);
   if (from !== undefined && to === undefined) {
-    if (stepText === undefined) return [first];
+    if (stepText === undefined) return [first, first, 1];
     const range = prefersStar(field, first) ? "*" : `${first}-${field.max}`;
     reject(`a step needs a range; write ${quoted(`${range}/${stepText}`)}`);
   }
@@ -145,9 +148,7 @@ function parseItem(item: string, field: Field, reject: Reject): number[] {
   }
   const step = Number(stepText ?? 1);
   if (step === 0) reject("the step must be at least 1");
-  const values: number[] = [];
-  for (let value = first; value <= last; value += step) values.push(value);
-  return values;
+  return [first, last, step];
 }
 
 /**

@@ -3,6 +3,7 @@
  * into entries, and an estimate of the current cluster time for display.
  */
 import type { Clock } from "../base/ports.js";
+import { TimeSlice } from "./time-slice.js";
 
 export class NodeTime {
   readonly #clock: Clock;
@@ -18,6 +19,11 @@ export class NodeTime {
 
   wallMs(): number {
     return Math.max(0, Math.floor(this.#clock.wallMs()));
+  }
+
+  /** Starts a time limit for a loop. The first `minSteps` steps are always allowed. */
+  slice(durationMs: number, minSteps?: number): TimeSlice {
+    return new TimeSlice(this.#clock, durationMs, minSteps);
   }
 }
 

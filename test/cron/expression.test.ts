@@ -3,15 +3,24 @@
 import { expect, test } from "vitest";
 import { CronError, checkZone, parseCron } from "../../src/cron/index.js";
 
+/** Parses an expression, and turns its sets into arrays. */
+const listed = (text: string) =>
+  Object.fromEntries(
+    Object.entries(parseCron(text)).map(([key, value]) => [
+      key,
+      typeof value === "object" ? [...value] : value,
+    ]),
+  );
+
 test("spelling does not matter", () => {
-  expect(parseCron(" 05\t3  * JAN-March Mon,7 ")).toMatchObject({
+  expect(listed(" 05\t3  * JAN-March Mon,7 ")).toMatchObject({
     text: "05 3 * jan-march mon,7",
     seconds: [0],
     minutes: [5],
     months: [1, 2, 3],
-    weekdays: [0, 1],
+    weekdays: [0, 1, 7],
   });
-  expect(parseCron("@Weekly")).toEqual({ ...parseCron("0 0 * * 0"), text: "@weekly" });
+  expect(listed("@Weekly")).toEqual({ ...listed("0 0 * * 0"), text: "@weekly" });
 });
 
 test.each([
@@ -45,7 +54,7 @@ test("an impossible date is accepted if the day of the week can match instead", 
 });
 
 test("seconds can be forbidden, and the length is limited", () => {
-  expect(parseCron("*/30 * * * * *").seconds).toEqual([0, 30]);
+  expect(listed("*/30 * * * * *").seconds).toEqual([0, 30]);
   expect(() => parseCron("*/30 * * * * *", { seconds: false })).toThrow("but found 6");
   expect(() => parseCron(`${"1,".repeat(1_000)}1 * * * *`)).toThrow(/^.{1,200}1024 characters$/);
 });
@@ -62,4 +71,10 @@ test.each([
 
 test.each(["Europe/Berlim", "", "local", "+01:00", "BST"])("the zone %j is rejected", zone => {
   expect(() => checkZone(zone)).toThrow(`invalid time zone "${zone}": `);
+});
+
+test("the longest list takes less than a millisecond of CPU time", () => {
+  const before = process.cpuUsage();
+  for (let n = 0; n < 200; n++) parseCron(`${"*,".repeat(500)}${n % 60} 3 1 1 *`);
+  expect(process.cpuUsage(before).user / 1_000).toBeLessThan(200);
 });

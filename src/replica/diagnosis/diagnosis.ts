@@ -90,6 +90,7 @@ export class Diagnosis {
   /** How long the last survey stays fresh, and the time spent so far on the next survey. */
   #freshMs = FRESH_MS;
   #spentMs = 0;
+  #sliceEndMs = 0;
   #nextSampleMs: number;
   #waiting: Done[] = [];
   #answers: Answers | null = null;
@@ -249,6 +250,7 @@ export class Diagnosis {
       machine: () => this.#core.machine,
       moment,
       silent: answers.silent,
+      mustYield: () => this.#isSliceOver(),
       workerless: this.#last?.workerless,
       waiting: [...answers.reports.values()].flatMap(({ workers }) => workers),
     });
@@ -260,8 +262,8 @@ export class Diagnosis {
     const { reads, time } = this.#core;
     const run = (): void => {
       const beginMs = time.nowMs();
-      const endMs = beginMs + SLICE_MS;
-      for (let made = 0; made < MAX_STEPS && time.nowMs() <= endMs; made++) {
+      this.#sliceEndMs = beginMs + SLICE_MS;
+      for (let made = 0; made < MAX_STEPS && !this.#isSliceOver(); made++) {
         const next = steps.next();
         if (next.done !== true) continue;
         const { reportedMs } = answers;
@@ -276,6 +278,10 @@ export class Diagnosis {
       this.#continue(steps, answers, moment);
     };
     reads.readOwn({ isLong: true, run, fail: () => this.#finish(null) });
+  }
+
+  #isSliceOver(): boolean {
+    return this.#core.time.nowMs() > this.#sliceEndMs;
   }
 
   #finish(diagnosed: Diagnosed | null): void {

@@ -85,6 +85,8 @@ export interface SurveyInput {
   readonly waiting: readonly WaitingWorker[];
   /** The observations of the previous survey, if there was one. */
   readonly workerless?: Workerless | undefined;
+  /** Whether the time of the current event-loop iteration is used up. */
+  readonly mustYield: () => boolean;
 }
 
 class Collected {
@@ -302,12 +304,15 @@ export function findingsOfQueue(
   ];
 }
 
-function* jobs({ machine, moment, workerless = new Map() }: SurveyInput, all: Collected) {
+function* jobs(input: SurveyInput, all: Collected) {
+  const { machine, moment, mustYield, workerless = new Map() } = input;
   let after = "";
   for (let seen = 0; seen < MAX_OTHERS; seen += OTHERS_A_STEP) {
-    const { state } = machine();
-    const { names, more } = listJobNames(state, "", after, OTHERS_A_STEP);
+    const { names, more } = listJobNames(machine().state, "", after, OTHERS_A_STEP);
     for (const name of names) {
+      // The cost of a job depends on its schedule and on the length of its history.
+      if (mustYield()) yield;
+      const { state } = machine();
       all.others.push({ kind: "job", name });
       const sinceMs = workerlessSinceMs(state, moment, name, workerless);
       if (sinceMs !== null) all.workerless.set(name, sinceMs);

@@ -2,7 +2,7 @@
 import { type Job, liveWorkers } from "../../state/index.js";
 import type { JobMetrics, MeasuredJob } from "../coordinator/index.js";
 import { type Finding, needsPerson } from "../diagnosis/finding.js";
-import type { StatusCore } from "./status.js";
+import { describingSlice, type StatusCore } from "./status.js";
 import { timetableOf } from "./timetable.js";
 
 /** The number of jobs that get their own series. The first jobs in name order are chosen. */
@@ -14,7 +14,13 @@ const MAX_MEASURED_FINDINGS = 500;
 export function jobMetrics(core: StatusCore, findings: readonly Finding[]): JobMetrics {
   const { defined } = core.machine.state.jobs;
   const jobs: MeasuredJob[] = [];
-  defined.scan("", null, (_name, job) => jobs.push(measured(core, job)) < MAX_MEASURED_JOBS);
+  const slice = describingSlice(core);
+  defined.scan("", null, (_name, job) => {
+    // A scrape cannot be continued. It omits the next runs for which no time is left, and later
+    // scrapes get further, because the schedules that were evaluated are cached.
+    const nextRunMs = slice.take() ? nextRunOf(core, job) : null;
+    return jobs.push(measured(core, job, nextRunMs)) < MAX_MEASURED_JOBS;
+  });
   // Several runs of a job can have the same finding, but a series must be unique.
   const unique = new Map<string, Finding>();
   for (const one of findings)
@@ -23,7 +29,14 @@ export function jobMetrics(core: StatusCore, findings: readonly Finding[]): JobM
   return { defined: defined.size, jobs, findings: [...unique.values()] };
 }
 
-function measured({ machine: { state }, wall }: StatusCore, job: Job): MeasuredJob {
+const nextRunOf = ({ wall }: StatusCore, job: Job): number | null =>
+  timetableOf(job.definition).next(Math.max(job.throughMs, wall.nowMs()));
+
+function measured(
+  { machine: { state } }: StatusCore,
+  job: Job,
+  nextRunMs: number | null,
+): MeasuredJob {
   const { name, totals, isPaused } = job;
   return {
     name,
@@ -31,7 +44,7 @@ function measured({ machine: { state }, wall }: StatusCore, job: Job): MeasuredJ
     isPaused,
     workers: liveWorkers(state, job).length,
     lastSuccessMs: job.lastSuccessWallMs,
-    nextRunMs: timetableOf(job.definition).next(Math.max(job.throughMs, wall.nowMs())),
+    nextRunMs,
     lastDurationMs: state.slots.latest(name, null)?.heldMs ?? null,
   };
 }

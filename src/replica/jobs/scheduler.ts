@@ -16,15 +16,17 @@ import {
 } from "../../state/index.js";
 import { OF_CLUSTER } from "../access/caller.js";
 import type { ReplicaCore } from "../core.js";
+import type { TimeSlice } from "../time-slice.js";
 import { nextDueMs, passedTimes, timetableOf } from "./timetable.js";
 
 const JOBS_PER_COMMAND = 250;
-/** Limits the deadlines that one event-loop iteration computes to about 10 ms of work. */
-const JOBS_PER_TURN = 1_000;
+/** The time that one event-loop iteration may spend on computing deadlines. */
+const DEADLINES_SLICE_MS = 10;
 /**
  * Runs that are due together should enter the log together. Otherwise the later runs wait behind
- * the outcomes of the earlier ones. This many take about 30 ms to propose.
+ * the outcomes of the earlier ones. The time suffices for this many jobs with ordinary schedules.
  */
+const DUE_SLICE_MS = 30;
 const DUE_PER_TURN = 5_000;
 /** The scheduler wakes at least this often, because its timer does not follow the wall clock. */
 const MAX_SLEEP_MS = 1_000;
@@ -34,11 +36,11 @@ const LEASE_LOOK_MS = 500;
 const TRANSFER_EVERY_MS = 1_000;
 
 interface DueJob {
-  readonly job: Job;
   readonly passed: PassedTimes;
+  readonly nextMs: number;
 }
 
-function timeAfter({ job, passed }: DueJob): number {
+function timeAfter(job: Job, passed: PassedTimes): number {
   const throughMs = Math.max(job.throughMs, passed.throughMs);
   // A further period may contain any time. The next command reports that period.
   return job.periods.length > 1
@@ -60,6 +62,8 @@ export class JobScheduler {
   readonly #deadlines = new DeadlineHeap<string>();
   /** Jobs whose deadline must be computed again. */
   readonly #changed = new Set<string>();
+  /** The name from which a new leader has yet to compute deadlines, or null if it is finished. */
+  #unscanned: string | null = null;
   #term: Term | null = null;
   #isAwake = false;
   /** When this leader last tried to transfer leadership because of its clock. */
@@ -73,10 +77,8 @@ export class JobScheduler {
   /** Called when this node becomes the serving leader. */
   begin(term: Term): void {
     this.#term = term;
-    this.#ports.core().machine.state.jobs.defined.scan("", null, name => {
-      this.changed(name);
-      return true;
-    });
+    this.#unscanned = this.#ports.core().machine.state.jobs.defined.size > 0 ? "" : null;
+    this.wake();
   }
 
   end(): void {
@@ -84,6 +86,7 @@ export class JobScheduler {
     this.#isAwake = false;
     this.#deadlines.clear();
     this.#changed.clear();
+    this.#unscanned = null;
     this.#transferredMs = null;
     this.#cancelTimer?.();
   }
@@ -96,7 +99,7 @@ export class JobScheduler {
 
   /** Makes the scheduler check its deadlines, because they or the time may have changed. */
   wake(): void {
-    if (this.#deadlines.size === 0 && this.#changed.size === 0) return;
+    if (this.#deadlines.size === 0 && !this.#lacksDeadlines) return;
     this.#isAwake = true;
     this.#ports.schedule();
   }
@@ -107,7 +110,7 @@ export class JobScheduler {
     if (!this.#isAwake || term === null) return;
     this.#isAwake = false;
     this.#computeDeadlines();
-    if (this.#deadlines.size === 0 && this.#changed.size === 0) return;
+    if (this.#deadlines.size === 0 && !this.#lacksDeadlines) return;
     const nowMs = this.#ports.core().wall.confirmedMs();
     if (nowMs === null) {
       this.#sleep(RETRY_MS);
@@ -115,12 +118,13 @@ export class JobScheduler {
     }
     this.#transferIfWrong();
     let isRefused = false;
+    const slice = this.#ports.core().time.slice(DUE_SLICE_MS);
     for (let count = 0; count < DUE_PER_TURN && !isRefused; count += JOBS_PER_COMMAND) {
-      if (this.#deadlines.nextDeadline() > nowMs) break;
-      const due = this.#takeDue(nowMs);
+      if (this.#deadlines.nextDeadline() > nowMs || slice.isOver) break;
+      const due = this.#takeDue(nowMs, slice);
       isRefused = due.length > 0 && !this.#propose(due, nowMs, term);
     }
-    const untilNextMs = this.#changed.size > 0 ? 0 : this.#deadlines.nextDeadline() - nowMs;
+    const untilNextMs = this.#lacksDeadlines ? 0 : this.#deadlines.nextDeadline() - nowMs;
     this.#sleep(isRefused ? RETRY_MS : Math.min(Math.max(0, untilNextMs), MAX_SLEEP_MS));
   }
 
@@ -136,16 +140,34 @@ export class JobScheduler {
     log.transferLeadership(successor, () => {});
   }
 
+  get #lacksDeadlines(): boolean {
+    return this.#changed.size > 0 || this.#unscanned !== null;
+  }
+
+  /** A new leader's scan comes first, so that busy jobs cannot keep it from finding the others. */
   #computeDeadlines(): void {
-    const { state } = this.#ports.core().machine;
-    let count = 0;
+    const { machine, time } = this.#ports.core();
+    const { jobs } = machine.state;
+    const slice = time.slice(DEADLINES_SLICE_MS);
+    const from = this.#unscanned;
+    this.#unscanned = null;
+    if (from !== null)
+      jobs.defined.scan(from, null, (name, job) => {
+        if (slice.take()) this.#setDeadline(job);
+        else this.#unscanned = name;
+        return this.#unscanned === null;
+      });
     for (const name of this.#changed) {
-      if (count++ === JOBS_PER_TURN) return;
+      if (!slice.take()) return;
       this.#changed.delete(name);
-      const job = state.jobs.get(name);
+      const job = jobs.get(name);
       if (job === undefined) this.#deadlines.delete(name);
-      else this.#deadlines.set(name, Math.max(this.#deadlineOf(job), job.postponedWallMs));
+      else this.#setDeadline(job);
     }
+  }
+
+  #setDeadline(job: Job): void {
+    this.#deadlines.set(job.name, Math.max(this.#deadlineOf(job), job.postponedWallMs));
   }
 
   #deadlineOf(job: Job): number {
@@ -155,17 +177,17 @@ export class JobScheduler {
     return Math.min(dueMs, nextRunDeadlineMs(state, job));
   }
 
-  #takeDue(nowMs: number): DueJob[] {
+  #takeDue(nowMs: number, slice: TimeSlice): DueJob[] {
     const { jobs } = this.#ports.core().machine.state;
     const due: DueJob[] = [];
-    for (let count = 0; count < JOBS_PER_COMMAND; count++) {
+    for (let count = 0; count < JOBS_PER_COMMAND && slice.take(); count++) {
       const name = this.#deadlines.popDue(nowMs);
       if (name === undefined) break;
       const job = jobs.get(name);
       if (job === undefined) continue;
       const passed = passedTimes(job, nowMs);
       if (this.#awaitsKeepAlive(job, passed)) this.#deadlines.set(name, nowMs + LEASE_LOOK_MS);
-      else due.push({ job, passed });
+      else due.push({ passed, nextMs: timeAfter(job, passed) });
     }
     return due;
   }
@@ -200,7 +222,7 @@ export class JobScheduler {
       });
     };
     const proposer = { caller: OF_CLUSTER, applied: settled, failed: settled };
-    const next = core.machine.entryFormat < 6 ? {} : { nextMs: due.map(timeAfter) };
+    const next = core.machine.entryFormat < 6 ? {} : { nextMs: due.map(({ nextMs }) => nextMs) };
     const command = { kind: "job.due", nowMs, jobs, ...next } as const;
     const refused = core.propose(command, null, proposer, true, term);
     if (refused !== null) settled();

@@ -10,6 +10,8 @@ import {
 } from "../../state/index.js";
 import type { TrustedClock } from "../clock/trusted-clock.js";
 import { given } from "../given.js";
+import type { NodeTime } from "../time.js";
+import type { TimeSlice } from "../time-slice.js";
 import { calendarOf, timetableOf } from "./timetable.js";
 
 export type JobStatus = ResultOf<"job.list">["jobs"][number];
@@ -18,8 +20,15 @@ type ShownRun = JobStatus["lastRuns"][number];
 export interface StatusCore {
   readonly machine: { readonly state: ReadonlyState };
   readonly wall: TrustedClock;
+  readonly time: NodeTime;
   clusterNowMs(): number;
 }
+
+/**
+ * Starts the time limit of a request that describes many jobs. The limit is normally reached only
+ * if the node has to load many time zones at once.
+ */
+export const describingSlice = ({ time }: StatusCore): TimeSlice => time.slice(40, 20);
 
 /** The state stores an absent value as "" or 0, and responses omit it. */
 const some = <T extends string | number>(value: T): T | undefined => value || undefined;

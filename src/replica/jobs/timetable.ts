@@ -21,9 +21,11 @@ export function timetableOf({ cron, everyMs, tz }: Schedule): Timetable {
 export function calendarOf(job: Job | undefined, nowMs: number): Calendar | undefined {
   if (job === undefined) return undefined;
   const isPaused = (job.periods[0]?.times ?? (job.isPaused ? "paused" : "due")) === "paused";
+  let timetable: Timetable | undefined;
+  const times = (): Timetable => (timetable ??= timetableOf(job.definition));
   return {
-    next: afterMs => timetableOf(job.definition).next(afterMs),
-    latest: atMs => timetableOf(job.definition).latest(atMs),
+    next: afterMs => times().next(afterMs),
+    latest: atMs => times().latest(atMs),
     pausedThroughMs: isPaused ? passedTimes(job, nowMs).lastMs : 0,
   };
 }

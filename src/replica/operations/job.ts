@@ -14,7 +14,7 @@ import {
 import { seeingList } from "../access/operation-permissions.js";
 import type { Failure } from "../coordinator/index.js";
 import { claimRun } from "../jobs/claim.js";
-import { jobRuns, jobStatus } from "../jobs/status.js";
+import { describingSlice, jobRuns, jobStatus } from "../jobs/status.js";
 import { isLongList, reading, writing } from "./call.js";
 import { pageFor } from "./diagnosis.js";
 import { inLog, needing, type Operations } from "./operation.js";
@@ -72,7 +72,9 @@ const list = reading<"job.list">((call, params) => {
   });
   const budget = new ByteBudget(state.limits.maxRangeBytes);
   const jobs: ResultOf<"job.list">["jobs"][number][] = [];
+  const slice = describingSlice(core);
   for (const { name } of items) {
+    if (!slice.take()) break;
     const status = jobStatus(core, name, runs);
     if (!budget.take(JSON.stringify(status).length)) break;
     jobs.push(status);
