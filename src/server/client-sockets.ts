@@ -2,6 +2,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { API_LIMITS } from "../api/limits.js";
+import { supportsReusePort } from "../transport/sockets/shared-port.js";
 import type { Configuration } from "./configuration.js";
 import { connectionsWithin, descriptorsAllowed } from "./descriptors.js";
 import { connectionAdvice, heapBytes } from "./heap.js";
@@ -18,12 +19,14 @@ function spawnListenerCopier(): ChildProcess {
   });
 }
 
+const ACCEPTORS = supportsReusePort(process.versions.node) ? "reusePort" : spawnListenerCopier;
+
 /** Logs a warning if the process lacks the file descriptors or the heap for the connections. */
 export function clientSockets(
   configuration: Pick<Configuration, "maxConnections" | "socketThreads">,
   listeners: number,
   logger: Pick<NodeLogger, "warn">,
-): Pick<ApiOptions, "socketThreads" | "spawnListenerCopier" | "maxSockets" | "limits"> {
+): Pick<ApiOptions, "socketThreads" | "acceptors" | "maxSockets" | "limits"> {
   const threads = socketThreads(configuration.socketThreads ?? 0);
   const maxConnections = configuration.maxConnections ?? API_LIMITS.maxConnections;
   const descriptors = descriptorsAllowed();
@@ -41,7 +44,8 @@ export function clientSockets(
   if (advice !== null) logger.warn(advice);
   return {
     socketThreads: threads,
-    spawnListenerCopier: process.platform === "linux" ? spawnListenerCopier : undefined,
+    // Socket threads accept connections without waiting for the main thread.
+    acceptors: process.platform === "linux" && threads === undefined ? ACCEPTORS : undefined,
     maxSockets: connections,
     limits: { ...API_LIMITS, maxConnections },
   };

@@ -4,20 +4,27 @@
  * Node accepts only one connection per listening descriptor and iteration, whereas it reads from
  * every open connection that is ready. A node that is busy with the keep-alives of a large fleet
  * therefore accepts about a hundred connections a second, and the clients of a failed node lose
- * their leases in the queue. Each copy of the descriptor accepts one more connection per iteration.
+ * their leases in the queue. Each further descriptor accepts one more connection per iteration.
  *
- * Node has no `dup`, but it can pass a server to a child process and back. The child, which runs
- * `returnCopies`, exits as soon as it has returned the copies.
+ * Where Node supports `reusePort`, the descriptors are further sockets on the same port. Otherwise
+ * they are copies. Node has no `dup`, but it can pass a server to a child process and back. The
+ * child, which runs `returnCopies`, exits as soon as it has returned the copies.
  */
 import type { ChildProcess } from "node:child_process";
-import { createServer, Server, type ServerOpts, Socket } from "node:net";
+import { type AddressInfo, createServer, Server, type ServerOpts, Socket } from "node:net";
+import { shared } from "./sockets/shared-port.js";
 
 /** The number of additional descriptors for each listener. */
 export const COPIES = 31;
 
+/**
+ * With `reusePort`, the listener itself must have been started with that option. A function starts
+ * a program that calls `returnCopies`, with an IPC channel.
+ */
+export type AcceptorMethod = "reusePort" | (() => ChildProcess);
+
 export interface AcceptorOptions {
-  /** Starts a program that calls `returnCopies`, with an IPC channel. */
-  readonly spawn: () => ChildProcess;
+  readonly method: AcceptorMethod;
   /** The options with which the listeners create their sockets. */
   readonly sockets: ServerOpts;
   readonly backlog: number;
@@ -35,10 +42,27 @@ export class Acceptors {
     this.#options = options;
   }
 
-  /** Copies the descriptor of `server`, which then emits the connections of all copies. */
+  /** Adds descriptors for `server`, which then emits the connections of all of them. */
   add(server: Server): void {
     if (this.#isClosed || !server.listening) return;
-    const { spawn, backlog, onError } = this.#options;
+    const { method, backlog } = this.#options;
+    if (method !== "reusePort") {
+      this.#copy(server, method);
+      return;
+    }
+    const { address: host, port } = server.address() as AddressInfo;
+    for (let n = 0; n < COPIES; n++) this.#acceptor(server).listen(shared({ host, port, backlog }));
+  }
+
+  #acceptor(server: Server): Server {
+    const { sockets, onError } = this.#options;
+    const copy = createServer(sockets, socket => server.emit("connection", socket));
+    this.#copies.push(copy.on("error", onError));
+    return copy;
+  }
+
+  #copy(server: Server, spawn: () => ChildProcess): void {
+    const { backlog, onError } = this.#options;
     try {
       const child = spawn();
       this.#children.push(child);
@@ -67,7 +91,6 @@ export class Acceptors {
   }
 
   #received(server: Server, handle: unknown): void {
-    const { sockets, backlog, onError } = this.#options;
     if (handle instanceof Socket) {
       if (this.#isClosed) handle.destroy();
       else server.emit("connection", handle);
@@ -76,8 +99,7 @@ export class Acceptors {
       else {
         // Node has listened on the received descriptor with its default backlog and options. The
         // backlog belongs to the socket, which all copies share, so it must be set again.
-        const copy = createServer(sockets, socket => server.emit("connection", socket));
-        this.#copies.push(copy.on("error", onError).listen(handle, backlog));
+        this.#acceptor(server).listen(handle, this.#options.backlog);
       }
     }
   }

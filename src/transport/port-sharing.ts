@@ -5,11 +5,16 @@
 import type { Server } from "node:http";
 import type { Socket } from "node:net";
 import type { Cancel, Clock } from "../base/ports.js";
+import type { Handshakes } from "./fairness/handshakes.js";
+import { queueHandshake } from "./socket-handshakes.js";
 
 /** The start of the HTTP/2 preface. No HTTP/1.1 request begins with it. */
 const PREFACE = Buffer.from("PRI");
 /** The first byte of a TLS handshake. No HTTP request begins with it. */
 const HANDSHAKE = 0x16;
+const WEBSOCKET_UPGRADE = /^upgrade: *websocket\r$/im;
+/** Node's HTTP server rejects longer headers. */
+const MAX_HEAD_BYTES = 16_384;
 
 type Serve = (socket: Socket) => void;
 
@@ -18,6 +23,8 @@ export interface OtherProtocols {
   readonly http2: (socket: Socket, http1: Serve) => void;
   /** Absent if TLS is not configured. */
   readonly tls?: TlsHandshakes | undefined;
+  /** New WebSockets wait in this queue. */
+  readonly handshakes: Handshakes;
 }
 
 export interface TlsHandshakes {
@@ -35,33 +42,45 @@ export function sharePort(
   server: Server,
   clock: Clock,
   withinMs: number,
-  { http2, tls }: OtherProtocols,
+  { http2, tls, handshakes }: OtherProtocols,
 ): Serve {
   const listeners = server.listeners("connection") as Serve[];
   server.removeAllListeners("connection");
   const http1 = (socket: Socket): void => {
     for (const listener of listeners) listener.call(server, socket);
   };
-  const overHttp2 = (socket: Socket): void => http2(socket, http1);
+  const choice = (isDecrypted: boolean, serveTls: Serve): Choice => ({
+    http1,
+    http2: socket => http2(socket, http1),
+    webSocket: socket => queueHandshake(handshakes, socket, isDecrypted, () => http1(socket)),
+    tls: serveTls,
+  });
   // No response is sent, because there is no request. HTTP clients open spare connections, and
   // would report an unsolicited response or take it for the response to their next request.
   const watched = (socket: Socket): Cancel => clock.after(withinMs, () => socket.destroy());
   // Decrypted data is always HTTP.
-  tls?.onDecrypted(socket =>
-    look(socket, watched(socket), { http1, http2: overHttp2, tls: http1 }),
+  const decrypted = choice(true, http1);
+  const plain = choice(false, tls === undefined ? http1 : socket => tls.accept(socket));
+  tls?.onDecrypted(socket => look(socket, watched(socket), decrypted));
+  server.on("connection", (socket: Socket) =>
+    look(socket, watched(socket), "encrypted" in socket ? decrypted : plain),
   );
-  server.on("connection", (socket: Socket) => {
-    const handshake = (one: Socket): void => tls?.accept(one);
-    const isPlain = tls !== undefined && !("encrypted" in socket);
-    look(socket, watched(socket), { http1, http2: overHttp2, tls: isPlain ? handshake : http1 });
-  });
   return http1;
 }
 
 interface Choice {
   readonly http1: Serve;
   readonly http2: Serve;
+  readonly webSocket: Serve;
   readonly tls: Serve;
+}
+
+/** Whether the bytes are a complete request for a WebSocket, with nothing behind it. */
+function isWebSocketRequest(bytes: Buffer): boolean {
+  if (bytes.length > MAX_HEAD_BYTES) return false;
+  const text = bytes.toString("latin1");
+  const isWholeHead = text.startsWith("GET ") && text.indexOf("\r\n\r\n") === text.length - 4;
+  return isWholeHead && WEBSOCKET_UPGRADE.test(text);
 }
 
 const ignore = (): void => {};
@@ -88,6 +107,7 @@ function look(socket: Socket, silent: Cancel, choice: Choice): void {
     if (held.length > 0) socket.unshift(held);
     if (held[0] === HANDSHAKE) choice.tls(socket);
     else if (isPreface && held.length >= PREFACE.length) choice.http2(socket);
+    else if (isWebSocketRequest(held)) choice.webSocket(socket);
     else choice.http1(socket);
   };
   socket.once("readable", read);

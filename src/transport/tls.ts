@@ -7,8 +7,9 @@ import { constants } from "node:crypto";
 import type { Socket } from "node:net";
 import { createServer, type SecureContextOptions, type Server, TLSSocket } from "node:tls";
 import type { Clock } from "../base/ports.js";
-import { Ring } from "../base/ring.js";
+import type { Handshakes } from "./fairness/handshakes.js";
 import type { TlsHandshakes } from "./port-sharing.js";
+import { queueHandshake } from "./socket-handshakes.js";
 
 export interface ApiTls {
   readonly certificates: SecureContextOptions;
@@ -17,12 +18,6 @@ export interface ApiTls {
 }
 
 const HANDSHAKE_WITHIN_MS = 10_000;
-/**
- * Limits the handshakes per event-loop iteration, because each handshake occupies the event loop
- * for about a millisecond. After a restart, all clients reconnect at the same time, and Raft
- * heartbeats must not wait for all of their handshakes.
- */
-const HANDSHAKES_PER_ITERATION = 8;
 /**
  * When connections must be replaced, they are closed gradually over this period, so that clients do
  * not all reconnect at once.
@@ -55,10 +50,15 @@ export class TlsAcceptor implements ClientTls {
   readonly #server: Server;
   readonly #clock: Clock;
   readonly #open = new Set<TLSSocket>();
-  readonly #waiting = new Ring<Socket>();
+  readonly #handshakes: Handshakes;
 
-  constructor({ certificates, requiresClientCertificate }: ApiTls, clock: Clock) {
+  constructor(
+    { certificates, requiresClientCertificate }: ApiTls,
+    clock: Clock,
+    handshakes: Handshakes,
+  ) {
     this.#clock = clock;
+    this.#handshakes = handshakes;
     this.#server = createServer({
       ...withoutTickets(certificates),
       // Proxies written in Go offer both protocols, and can forward gRPC only over HTTP/2.
@@ -89,8 +89,7 @@ export class TlsAcceptor implements ClientTls {
     // The HTTP server allows half-open sockets, so turn that off for the handshake. Otherwise, the
     // socket of a client that disconnects during the handshake would stay open until the timeout.
     socket.allowHalfOpen = false;
-    this.#waiting.push(socket);
-    if (this.#waiting.length === 1) setImmediate(() => this.#next());
+    queueHandshake(this.#handshakes, socket, false, () => this.#server.emit("connection", socket));
   }
 
   setCertificates(certificates: SecureContextOptions): void {
@@ -121,17 +120,6 @@ export class TlsAcceptor implements ClientTls {
     };
     socket.once("close", () => cancel());
     check();
-  }
-
-  #next(): void {
-    for (let begun = 0; begun < HANDSHAKES_PER_ITERATION; ) {
-      const socket = this.#waiting.shift();
-      if (socket === undefined) return;
-      if (socket.destroyed) continue;
-      this.#server.emit("connection", socket);
-      begun += 1;
-    }
-    if (this.#waiting.length > 0) setImmediate(() => this.#next());
   }
 }
 

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { Server } from "node:net";
 import { MessageChannel } from "node:worker_threads";
 import { afterEach, expect, test, vi } from "vitest";
-import { nodeClock } from "../../src/server/ports/index.js";
+import { nodeClock, nodeEndOfTurn } from "../../src/server/ports/index.js";
 import { OpenSockets } from "../../src/transport/sockets/open-sockets.js";
 import { SocketServer } from "../../src/transport/sockets/socket-server.js";
 import { startNode } from "./node-under-test.js";
@@ -27,7 +27,8 @@ test("in the main thread", async () => {
 
 test("in a socket thread", async () => {
   const { port1, port2 } = new MessageChannel();
-  new SocketServer(port2, new OpenSockets(new SharedArrayBuffer(4), 0, 10), nodeClock);
+  const open = new OpenSockets(new SharedArrayBuffer(4), 0, 10);
+  new SocketServer(port2, open, nodeClock, nodeEndOfTurn);
   const options = { host: "127.0.0.1", port: 0 };
   port1.postMessage({
     order: 1,

@@ -5,6 +5,7 @@ import { type AddressInfo, connect, createServer, Socket } from "node:net";
 import { fileURLToPath } from "node:url";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { Acceptors, COPIES } from "../../src/transport/acceptors.js";
+import { supportsReusePort } from "../../src/transport/sockets/shared-port.js";
 
 const PROGRAM = fileURLToPath(new URL("../../dist/cjs/copy-listener.cjs", import.meta.url));
 
@@ -15,7 +16,7 @@ async function echoListener(program = process.execPath) {
   const { port } = server.address() as AddressInfo;
   const child: ChildProcess = spawn(program, [PROGRAM], { stdio: ["ignore", 1, 2, "ipc"] });
   const onError = vi.fn();
-  const acceptors = new Acceptors({ spawn: () => child, sockets: {}, backlog: 1000, onError });
+  const acceptors = new Acceptors({ method: () => child, sockets: {}, backlog: 1000, onError });
   acceptors.add(server);
   const close = async () => {
     for (const socket of accepted) socket.destroy();
@@ -63,6 +64,16 @@ test.runIf(process.platform === "linux")(
     await expect(echo()).rejects.toThrow("ECONNREFUSED");
   },
 );
+
+test.each([
+  ["20.19.0", false],
+  ["22.11.0", false],
+  ["22.12.0", true],
+  ["23.0.0", false],
+  ["24.0.0", true],
+])("whether Node %s supports reusePort is %s", (version, expected) => {
+  expect(supportsReusePort(version)).toBe(expected);
+});
 
 test("the listener keeps working if the child cannot start", async () => {
   const { onError, echo } = await echoListener("/does/not/exist");

@@ -127,14 +127,67 @@ describe("input", () => {
     expect(handled.flat().length).toBe(100);
   });
 
-  test("that is urgent skips the other connections' input, but not its own", () => {
-    const input = new FairInput({ clock, endOfTurn });
-    const [flooder, order] = [source("a"), [] as string[]];
-    flood(input, flooder, 10, 6);
-    input.handleUrgent(flooder, () => order.push("flooder"));
-    input.handle(source("b"), () => order.push("write"));
-    input.handleUrgent(source("c"), () => order.push("keep-alive"));
-    expect(order).toEqual(["keep-alive"]);
+  describe("that renews a lease", () => {
+    function busyInput() {
+      const input = new FairInput({ clock, endOfTurn });
+      const flooder = source("a");
+      flood(input, flooder, 100, 6);
+      const order: string[] = [];
+      const send = (from: ClientSource, name: string, bytes = 100, tookMs = 0) =>
+        input.handleMessage(
+          from,
+          bytes,
+          () => name.startsWith("keep-alive"),
+          () => {
+            order.push(name);
+            nowMs += tookMs;
+          },
+        );
+      return { flooder, order, send };
+    }
+
+    test("skips the input of other connections, but not a flood of its own", () => {
+      const { flooder, order, send } = busyInput();
+      send(flooder, "keep-alive of the flooder");
+      send(source("b"), "write");
+      send(source("c"), "keep-alive");
+      expect(order).toEqual(["keep-alive"]);
+    });
+
+    test("takes four small messages of its connection with it, in order", () => {
+      const { order, send } = busyInput();
+      const holder = source("b");
+      for (const name of ["1", "2", "3", "4"]) send(holder, name);
+      expect([order, holder.paused]).toEqual([[], false]);
+      send(holder, "keep-alive");
+      expect(order).toEqual(["1", "2", "3", "4", "keep-alive"]);
+    });
+
+    test.each([
+      ["five small messages", [100, 100, 100, 100, 100]],
+      ["a large message", [1025]],
+    ])("waits behind %s of its connection, which is paused", (_, sizes) => {
+      const { order, send } = busyInput();
+      const holder = source("b");
+      for (const bytes of sizes) send(holder, "write", bytes);
+      send(holder, "keep-alive");
+      expect([order, holder.paused]).toEqual([[], true]);
+      while (iterationEnd.length > 0) iterate();
+      expect([order.at(-1), holder.paused]).toEqual(["keep-alive", false]);
+    });
+
+    test("has a time budget too, and the excess goes before other queued input", () => {
+      const { order, send } = busyInput();
+      for (let n = 0; n < 50; n++) send(source("b"), "write", 100, 5);
+      for (let n = 0; n < 50; n++) send(source("b"), "keep-alive", 100, 1);
+      expect(order).toHaveLength(20);
+      iterate();
+      iterate();
+      expect(order.filter(name => name === "keep-alive")).toHaveLength(50);
+      expect(order.length).toBeLessThan(53);
+      while (iterationEnd.length > 0) iterate();
+      expect(order).toHaveLength(100);
+    });
   });
 });
 

@@ -3,6 +3,8 @@ import { once } from "node:events";
 import { type AddressInfo, createServer, type Socket } from "node:net";
 import { connect, type TLSSocket } from "node:tls";
 import { afterAll, expect, test } from "vitest";
+import { nodeEndOfTurn } from "../../src/server/ports/index.js";
+import { socketHandshakes } from "../../src/transport/socket-handshakes.js";
 import { TlsAcceptor } from "../../src/transport/tls.js";
 import { Authority } from "./authority.js";
 
@@ -23,7 +25,11 @@ test("a connection ends when the client's certificate expires, and not before", 
   };
   const { cert, key } = authority.issue("node");
   const certificates = { cert, key, ca: authority.ca };
-  const acceptor = new TlsAcceptor({ certificates, requiresClientCertificate: true }, clock);
+  const acceptor = new TlsAcceptor(
+    { certificates, requiresClientCertificate: true },
+    clock,
+    socketHandshakes(clock, nodeEndOfTurn),
+  );
   const served = new Promise<Socket>(resolve => acceptor.onDecrypted(resolve));
   const listener = createServer(socket => acceptor.accept(socket)).listen(0, "127.0.0.1");
   await once(listener, "listening");

@@ -25,6 +25,7 @@ import { operationPath } from "./operations.js";
 import { KEY_ROUTE, pathOf, routedUrl } from "./path.js";
 import {
   closeWhenReceived,
+  handleRequest,
   rejectOnResponse,
   rejectOnSocket,
   sourceOf,
@@ -157,7 +158,7 @@ function serveInShares({ input, logger }: ApiContext, server: Server): void {
     const source = sourceOf(request);
     if (input.queuedOf(source) >= MAX_QUEUED_REQUESTS) return void request.socket.destroy();
     response.on("error", abort);
-    input.handle(source, () => {
+    handleRequest(input, request, 0, () => {
       for (const serve of listeners) serve(request, response);
     });
   });

@@ -8,6 +8,7 @@ import type { Duplex } from "node:stream";
 import { ERRORS } from "holdfast-protocol";
 import type { WebSocket } from "ws";
 import type { Failure } from "../../replica/coordinator/index.js";
+import type { FairInput } from "../../transport/fairness/input.js";
 import { ClientSource } from "../../transport/fairness/source.js";
 import { PausableSocket } from "../../transport/pausing.js";
 import { remoteAddressOf } from "../../transport/remote-address.js";
@@ -29,6 +30,23 @@ export function sourceOf({ socket }: Pick<IncomingMessage, "socket">): ClientSou
   });
   sources.set(socket, source);
   return source;
+}
+
+const always = (): boolean => true;
+
+/**
+ * Passes one step of a request through fair scheduling. `bodyBytes` is the size of the body that
+ * the step parses. The path of a keep-alive has the same end in the native API and etcd's gateway.
+ */
+export function handleRequest(
+  input: FairInput,
+  request: IncomingMessage,
+  bodyBytes: number,
+  run: () => void,
+): void {
+  const source = sourceOf(request);
+  if (request.url?.endsWith("/keepalive")) input.handleMessage(source, bodyBytes, always, run);
+  else input.handle(source, run);
 }
 
 /** Creates the source for a connection that has been upgraded to a WebSocket. */

@@ -30,7 +30,7 @@ import type { Params } from "../calls/validation.js";
 import type { ApiContext } from "../context.js";
 import { callerOf, identify } from "./identity.js";
 import type { InFlightRequests } from "./in-flight.js";
-import { sourceOf } from "./socket.js";
+import { handleRequest, sourceOf } from "./socket.js";
 
 const JSON_TYPE = "application/json; charset=utf-8";
 const RETRY_AFTER_S = "1";
@@ -136,7 +136,7 @@ export function beginCall(
       }
     });
   if (request.body === undefined) run();
-  else context.input.handle(sourceOf(request.raw), run);
+  else handleRequest(context.input, request.raw, (request.body as Buffer).length, run);
 }
 
 /** Parses the body as a JSON object, regardless of its Content-Type. An empty body is `{}`. */

@@ -184,8 +184,8 @@ export class WebSocketEndpoint {
         client.isAlive = true;
         this.#receive(session, data as Buffer, isBinary, spelling);
       };
-      if (input.isSpent && looksLikeKeepAlive(data as Buffer)) input.handleUrgent(source, receive);
-      else input.handle(source, receive);
+      const frame = data as Buffer;
+      input.handleMessage(source, frame.length, () => looksLikeKeepAlive(frame), receive);
     });
     // The close event is queued behind the messages that arrived earlier.
     socket.on("close", () =>
@@ -209,15 +209,11 @@ export class WebSocketEndpoint {
   }
 }
 
-/** Enough for a hello with a token and a keep-alive for several leases. */
-const MAX_URGENT_BYTES = 1024;
-
 /**
  * Guesses from the undecoded bytes, which contain the operation's name in both encodings. A wrong
- * guess only lets one small frame skip the queue.
+ * guess only lets a few small frames skip the queue.
  */
-const looksLikeKeepAlive = (frame: Buffer): boolean =>
-  frame.length <= MAX_URGENT_BYTES && frame.includes("lease.keepalive");
+const looksLikeKeepAlive = (frame: Buffer): boolean => frame.includes("lease.keepalive");
 
 function decode(data: Buffer, isBinary: boolean, spelling: Spelling): unknown {
   if (spelling === "msgpack") {

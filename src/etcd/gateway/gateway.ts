@@ -10,7 +10,7 @@ import { RequestError } from "../../api/calls/failure.js";
 import type { ApiContext } from "../../api/context.js";
 import type { InFlightRequests } from "../../api/http/in-flight.js";
 import { pathOf } from "../../api/http/path.js";
-import { sourceOf } from "../../api/http/socket.js";
+import { handleRequest } from "../../api/http/socket.js";
 import { Liveness } from "../../api/websocket/liveness.js";
 import { AssertionError } from "../../base/assert.js";
 import type { Method, Services, StreamMethod } from "../grpc/method.js";
@@ -56,7 +56,8 @@ export class JsonGateway {
       if (method === undefined) throw new Error(`there is no ${service}/${name}`);
       const url = `${ROOT}${path}`;
       app.post(url, { bodyLimit: BODY_BYTES }, (request, reply) => {
-        this.#context.input.handle(sourceOf(request.raw), () =>
+        const bytes = (request.body as Buffer | undefined)?.length ?? 0;
+        handleRequest(this.#context.input, request.raw, bytes, () =>
           this.#serve(method, request, reply),
         );
       });

@@ -17,6 +17,8 @@ export interface RequestsOptions {
   readonly call: Http2Call;
   readonly reader: MessageReader;
   readonly input: FairInput;
+  /** Whether the call's messages renew leases. */
+  readonly isKeepAlive: boolean;
   readonly type: RequestType<unknown>;
   readonly service: RequestReader<unknown>;
   /** Receives errors thrown by the service or the reader. */
@@ -94,10 +96,10 @@ export class CallRequests implements StreamReader {
 
   /** Passes a message to the service, immediately or when fair scheduling allows. */
   #handle(message: Buffer): void {
-    const { call, input, type, service, fail } = this.#options;
+    const { call, input, isKeepAlive, type, service, fail } = this.#options;
     let isLater = false;
     this.#waiting = message;
-    input.handle(call.source, () => {
+    const run = (): void => {
       const waiting = this.#waiting;
       this.#waiting = null;
       try {
@@ -106,7 +108,8 @@ export class CallRequests implements StreamReader {
         fail(error);
       }
       if (isLater) this.#proceed();
-    });
+    };
+    input.handleMessage(call.source, message.length, () => isKeepAlive, run);
     isLater = true;
   }
 

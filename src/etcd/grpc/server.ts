@@ -130,6 +130,7 @@ export class GrpcServer {
         call,
         reader: new MessageReader(maxMessageBytes, headers["grpc-encoding"] === "gzip"),
         input,
+        isKeepAlive: path.endsWith("/LeaseKeepAlive"),
         type: method.request,
         service: method.kind === "unary" ? one(method, call, answer, fail) : method.open(call),
         fail,

@@ -1,10 +1,9 @@
 /** Accepts, counts and limits the client connections of all listeners. */
-import type { ChildProcess } from "node:child_process";
 import type { DropArgument, Socket } from "node:net";
 import type { FastifyInstance } from "fastify";
 import type { ApiContext } from "../../api/context.js";
 import { SOCKET_OPTIONS } from "../../api/http/server.js";
-import { Acceptors, COPIES } from "../../transport/acceptors.js";
+import { type AcceptorMethod, Acceptors, COPIES } from "../../transport/acceptors.js";
 import { ClientShares } from "../../transport/fairness/connections.js";
 import { remoteAddressOf } from "../../transport/remote-address.js";
 
@@ -25,24 +24,18 @@ const FLEET_CONNECTIONS = 500;
 export const backlogFor = (maxConnections: number): number =>
   Math.max(DEFAULT_BACKLOG, maxConnections);
 
-interface ConnectionOptions {
-  readonly socketThreads?: unknown;
-  readonly spawnListenerCopier?: (() => ChildProcess) | undefined;
-}
-
 /** `copies` is null if the listeners' descriptors are never copied. */
 export function clientConnections(
   apps: readonly FastifyInstance[],
-  { socketThreads, spawnListenerCopier: spawn }: ConnectionOptions,
+  method: AcceptorMethod | undefined,
   maxConnections: number,
   context: ApiContext,
 ): { readonly open: ReadonlySet<Socket>; readonly copies: Acceptors | null } {
   const shares = new ClientShares(maxConnections);
   const open = openSockets(apps, shares, context);
-  // Socket threads accept connections without waiting for the main thread.
-  if (spawn === undefined || socketThreads !== undefined) return { open, copies: null };
+  if (method === undefined) return { open, copies: null };
   const copies = new Acceptors({
-    spawn,
+    method,
     sockets: { ...SOCKET_OPTIONS, allowHalfOpen: true },
     backlog: backlogFor(context.limits.maxConnections),
     onError: err => context.logger.warn({ err }, "connections may be accepted slowly under load"),

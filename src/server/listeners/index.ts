@@ -2,7 +2,6 @@
  * The client listeners of a node. This module connects the transports to the native API, etcd's
  * APIs and the metrics. Tests can use it with their own coordinator.
  */
-import type { ChildProcess } from "node:child_process";
 import type { Socket } from "node:net";
 import type { FastifyBaseLogger, FastifyInstance } from "fastify";
 import { type ApiContext, type ApiContextOptions, makeApiContext } from "../../api/context.js";
@@ -34,9 +33,12 @@ import { Latencies } from "../../metrics/latency.js";
 import { type CertificateExpiries, Metrics } from "../../metrics/metrics.js";
 import { addMetrics, ONLY_METRICS, serveOnlyMetrics } from "../../metrics/routes.js";
 import type { Failure } from "../../replica/coordinator/index.js";
+import type { AcceptorMethod } from "../../transport/acceptors.js";
 import { Http2Server } from "../../transport/http2/server.js";
 import { sharePort } from "../../transport/port-sharing.js";
+import { socketHandshakes } from "../../transport/socket-handshakes.js";
 import { type SocketThreadOptions, SocketThreads } from "../../transport/sockets/index.js";
+import { ownPort, shared } from "../../transport/sockets/shared-port.js";
 import { type ApiTls, type ClientTls, TlsAcceptor } from "../../transport/tls.js";
 import { hostsIn } from "../tls/certificates.js";
 import { backlogFor, clientConnections } from "./connections.js";
@@ -75,8 +77,8 @@ export interface ApiOptions extends ApiContextOptions {
   readonly times?: Partial<ServerTimes>;
   /** If absent, the main thread owns the client sockets. */
   readonly socketThreads?: SocketThreadOptions | undefined;
-  /** See `AcceptorOptions.spawn`. If absent, a listener accepts one connection per iteration. */
-  readonly spawnListenerCopier?: (() => ChildProcess) | undefined;
+  /** If absent, a listener of the main thread accepts one connection per iteration. */
+  readonly acceptors?: AcceptorMethod | undefined;
   /**
    * The maximum number of sockets across all listeners and protocols. Further connections are
    * closed immediately. If null or absent, only each listener's `limits.maxConnections` applies.
@@ -115,6 +117,7 @@ export async function startApi(options: ApiOptions): Promise<Api> {
   const streams = new EventStreams(context, unaryCalls, inFlight);
   const etcdV2 = new EtcdV2Api(context, unaryCalls, inFlight);
   const sockets = new WebSocketEndpoint(context);
+  const handshakes = socketHandshakes(context.clock, context.endOfTurn);
   const connections = () => ({
     websocket: sockets.connections + etcd.sockets,
     stream: streams.size + etcdV2.waits,
@@ -138,7 +141,8 @@ export async function startApi(options: ApiOptions): Promise<Api> {
     const checkConnection = connectionCheck(options, listener);
     const app = makeServer(context, callers, inFlight, times, checkConnection);
     const inThreads = threads?.serve(app.server);
-    if (options.tls) acceptors.push(inThreads ?? new TlsAcceptor(options.tls, context.clock));
+    if (options.tls)
+      acceptors.push(inThreads ?? new TlsAcceptor(options.tls, context.clock, handshakes));
     const serveHttp1 = sharePort(app.server, context.clock, times.headersTimeoutMs, {
       http2: (socket, http1) => {
         const refusal = listener.onlyMetrics ? ONLY_METRICS : checkConnection(socket);
@@ -151,6 +155,7 @@ export async function startApi(options: ApiOptions): Promise<Api> {
         });
       },
       tls: acceptors[at],
+      handshakes,
     });
     app.server.on("connection", connected);
     acceptors[at]?.onDecrypted(connected);
@@ -170,10 +175,10 @@ export async function startApi(options: ApiOptions): Promise<Api> {
     });
     return app;
   });
-  const { open, copies } = clientConnections(apps, options, maxConnections, context);
+  const { open, copies } = clientConnections(apps, options.acceptors, maxConnections, context);
   const endpoints = { unaryCalls, streams, sockets, etcd, etcdV2, metrics, copies };
   const shutdown = new Shutdown({ ...endpoints, context, apps, open, inFlight, http2, threads });
-  const addresses = await listenAll(apps, options.listen, context, shutdown);
+  const addresses = await listenAll(apps, options, context, shutdown);
   const setCertificates = certificateSetter(acceptors, callers);
   return { addresses, setCertificates, drain: () => shutdown.drain(), stop: () => shutdown.stop() };
 }
@@ -250,13 +255,14 @@ const certificateSetter =
  */
 async function listenAll(
   apps: readonly FastifyInstance[],
-  wanted: readonly ListenOptions[],
+  { listen: wanted, acceptors }: ApiOptions,
   context: ApiContext,
   shutdown: Shutdown,
 ): Promise<Api["addresses"]> {
   const addresses = [];
   try {
-    for (const [at, app] of apps.entries()) addresses.push(await listen(app, wanted[at], context));
+    for (const [at, app] of apps.entries())
+      addresses.push(await listen(app, wanted[at], acceptors === "reusePort", context));
   } catch (error) {
     await shutdown.stop();
     throw error;
@@ -267,6 +273,7 @@ async function listenAll(
 async function listen(
   app: FastifyInstance,
   wanted: ListenOptions | undefined,
+  sharesPort: boolean,
   { logger, limits }: ApiContext,
 ): Promise<{ host: string; port: number }> {
   if (wanted === undefined) throw new Error("a listener has no address");
@@ -274,7 +281,9 @@ async function listen(
   const listenTextResolver = (address: string): string =>
     `Server listening at ${requiresTls ? address.replace(/^http:/, "https:") : address}`;
   const backlog = backlogFor(limits.maxConnections);
-  await app.listen({ host, port: wantedPort, backlog, listenTextResolver });
+  const given = { host, port: wantedPort };
+  const bound = sharesPort ? { ...shared(given), port: await ownPort(given) } : given;
+  await app.listen({ ...bound, backlog, listenTextResolver });
   // Without a handler, an error from accepting a connection would crash the node. A lack of file
   // descriptors does not arrive here, because libuv then closes the waiting connections silently.
   app.server.on("error", err => logger.error({ err }, "cannot accept a connection"));

@@ -3,6 +3,9 @@
  * immediately. If a connection sends a lot, the excess is queued and the node stops reading from
  * that connection. Later iterations handle the queued input of all busy connections round-robin. A
  * keep-alive therefore never waits behind ten thousand requests from another client.
+ *
+ * Keep-alives also have a lane of their own, because a busy node must renew leases before it does
+ * anything else for its clients. The input of one connection is never reordered.
  */
 import type { Clock, EndOfTurn } from "../../base/ports.js";
 import { FairQueue } from "./queue.js";
@@ -15,6 +18,15 @@ const ITERATION_MS = 5;
  */
 const SHARE_MS = 3;
 const SHARE = 32;
+/**
+ * The further time budget for keep-alives in one iteration. It exists so that Raft still runs when
+ * thousands of keep-alives arrive at once, or when other requests pose as keep-alives.
+ */
+const KEEP_ALIVES_MS = 20;
+/** Enough for a hello with a token and a keep-alive for several leases. */
+const SMALL_BYTES = 1024;
+/** The number of small messages that a keep-alive takes with it. */
+const MAX_MESSAGES_AHEAD = 4;
 
 interface Share {
   count: number;
@@ -24,16 +36,23 @@ interface Share {
 interface Work {
   readonly source: ClientSource;
   readonly run: () => void;
+  hasRun: boolean;
 }
+
+const isSpent = (share: Share | undefined): boolean =>
+  share !== undefined && (share.count >= SHARE || share.tookMs >= SHARE_MS);
 
 export class FairInput {
   readonly #clock: Clock;
   readonly #endOfTurn: EndOfTurn;
   readonly #queue = new FairQueue<Work>();
+  /** The keep-alives that exceeded their budget. They are in `#queue` as well. */
+  readonly #keepAlives = new FairQueue<Work>();
   readonly #nextIteration = (): void => this.#iterate();
   /** How much of its budget each connection has used in this iteration. */
   #shares = new Map<object, Share>();
   #tookMs = 0;
+  #keepAlivesTookMs = 0;
   #isScheduled = false;
 
   constructor({ clock, endOfTurn }: { clock: Clock; endOfTurn: EndOfTurn }) {
@@ -43,41 +62,41 @@ export class FairInput {
 
   /** Calls `run` immediately, or queues it behind the connection's earlier input. */
   handle(source: ClientSource, run: () => void): void {
-    this.#schedule();
-    if (this.#queue.has(source)) {
-      this.#defer(source, run);
-      return;
-    }
-    const share = this.#shares.get(source.connection);
-    const isSpent = share !== undefined && (share.count >= SHARE || share.tookMs >= SHARE_MS);
-    if (!isSpent && this.#tookMs < ITERATION_MS) {
-      this.#run({ source, run }, share);
-      return;
-    }
-    this.#defer(source, run);
+    const work = { source, run, hasRun: false };
+    if (!this.#runIfAllowed(work)) this.#defer(work);
   }
 
   /**
-   * Like `handle`, for a small message that a lease depends on. If the message is the connection's
-   * first input in this iteration, it is handled even after the budget of all clients is used up.
+   * Like `handle`, for a message of `bytes` bytes that may be a keep-alive. A few small messages
+   * are queued without pausing the connection, so that a keep-alive behind them is still read. That
+   * keep-alive and the messages before it then skip the input of the other connections.
    */
-  handleUrgent(source: ClientSource, run: () => void): void {
-    if (this.#queue.has(source) || this.#shares.has(source.connection)) {
-      this.handle(source, run);
-      return;
-    }
-    this.#schedule();
-    this.#run({ source, run });
-  }
-
-  /** Whether the budget of all clients for this iteration is used up. */
-  get isSpent(): boolean {
-    return this.#tookMs >= ITERATION_MS;
+  handleMessage(
+    source: ClientSource,
+    bytes: number,
+    isKeepAlive: () => boolean,
+    run: () => void,
+  ): void {
+    const work = { source, run, hasRun: false };
+    if (this.#runIfAllowed(work)) return;
+    const ahead = this.queuedOf(source);
+    const isQuiet =
+      bytes <= SMALL_BYTES &&
+      ahead <= MAX_MESSAGES_AHEAD &&
+      !source.isPausedFor("input") &&
+      !isSpent(this.#shares.get(source.connection));
+    if (isQuiet && isKeepAlive()) {
+      this.#queue.push(source, work);
+      const mayRun = this.#keepAlives.size === 0 && this.#keepAlivesTookMs < KEEP_ALIVES_MS;
+      if (mayRun) this.#runThrough(work);
+      else this.#keepAlives.push(source, work);
+    } else if (isQuiet && ahead < MAX_MESSAGES_AHEAD) this.#queue.push(source, work);
+    else this.#defer(work);
   }
 
   /** Like `handle`, for work that is too cheap to count against the connection's budget. */
   follow(source: ClientSource, run: () => void): void {
-    if (this.#queue.has(source)) this.#queue.push(source, { source, run });
+    if (this.#queue.has(source)) this.#queue.push(source, { source, run, hasRun: false });
     else run();
   }
 
@@ -89,29 +108,55 @@ export class FairInput {
   /** Discards the queued input of a closed connection. */
   drop(source: Source): void {
     this.#queue.drop(source);
+    this.#keepAlives.drop(source);
+  }
+
+  #runIfAllowed(work: Work): boolean {
+    this.#schedule();
+    const { source } = work;
+    if (this.#tookMs >= ITERATION_MS || this.#queue.has(source)) return false;
+    const share = this.#shares.get(source.connection);
+    if (isSpent(share)) return false;
+    this.#tookMs += this.#run(work, share);
+    return true;
   }
 
   /**
    * Queues an item and pauses the connection. The connection is paused again for each item, because
    * the socket may have resumed reading since the previous item.
    */
-  #defer(source: ClientSource, run: () => void): void {
-    this.#queue.push(source, { source, run });
-    source.pause("input", true);
+  #defer(work: Work): void {
+    this.#queue.push(work.source, work);
+    work.source.pause("input", true);
   }
 
-  #run({ source, run }: Work, known?: Share): void {
+  /** Returns the time that the work took. */
+  #run(work: Work, known: Share | undefined): number {
     const beganMs = this.#clock.monotonicMs();
-    try {
-      run();
-    } finally {
-      const tookMs = this.#clock.monotonicMs() - beganMs;
-      this.#tookMs += tookMs;
-      if (known === undefined) this.#shares.set(source.connection, { count: 1, tookMs });
-      else {
-        known.count += 1;
-        known.tookMs += tookMs;
-      }
+    work.hasRun = true;
+    work.run();
+    const tookMs = this.#clock.monotonicMs() - beganMs;
+    if (known === undefined) this.#shares.set(work.source.connection, { count: 1, tookMs });
+    else {
+      known.count += 1;
+      known.tookMs += tookMs;
+    }
+    return tookMs;
+  }
+
+  #runQueued(work: Work): number {
+    const { source } = work;
+    const tookMs = this.#run(work, this.#shares.get(source.connection));
+    if (!this.#queue.has(source)) source.pause("input", false);
+    return tookMs;
+  }
+
+  /** Handles the queued input of a connection up to and including `keepAlive`. */
+  #runThrough(keepAlive: Work): void {
+    while (!keepAlive.hasRun) {
+      const work = this.#queue.takeOf(keepAlive.source);
+      if (work === undefined) return;
+      this.#keepAlivesTookMs += this.#runQueued(work);
     }
   }
 
@@ -125,16 +170,22 @@ export class FairInput {
   #iterate(): void {
     this.#isScheduled = false;
     this.#shares = new Map();
+    this.#keepAlivesTookMs = 0;
+    while (this.#keepAlivesTookMs < KEEP_ALIVES_MS) {
+      const keepAlive = this.#keepAlives.take();
+      if (keepAlive === undefined) break;
+      this.#runThrough(keepAlive);
+    }
     this.#tookMs = 0;
-    while (this.#queue.size > 0 && this.#tookMs < ITERATION_MS) {
+    while (this.#tookMs < ITERATION_MS) {
       const work = this.#queue.take();
       if (work === undefined) break;
-      this.#run(work, this.#shares.get(work.source.connection));
-      if (!this.#queue.has(work.source)) work.source.pause("input", false);
+      this.#tookMs += this.#runQueued(work);
     }
-    // Reset the time budget again. If the queued input had used it up, new input would have to be
-    // queued too, instead of being served immediately.
+    // Reset the time budgets again. If the queued input had used them up, new input would have to
+    // be queued too, instead of being served immediately.
     this.#tookMs = 0;
-    if (this.#queue.size > 0) this.#schedule();
+    this.#keepAlivesTookMs = 0;
+    if (this.#queue.size + this.#keepAlives.size > 0) this.#schedule();
   }
 }

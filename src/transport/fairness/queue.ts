@@ -101,6 +101,16 @@ export class FairQueue<Item> {
     return taken.item;
   }
 
+  /** Removes and returns the oldest item of this connection, without changing whose turn it is. */
+  takeOf({ address, connection }: Source): Item | undefined {
+    const queue = this.#addresses.get(address);
+    const own = queue?.connections.get(connection);
+    const taken = own?.items.shift();
+    if (queue === undefined || own === undefined || taken === undefined) return undefined;
+    this.#removed(queue, own, 1, taken.bytes);
+    return taken.item;
+  }
+
   /**
    * Finds the address with the most queued bytes, and removes and returns the newest item from that
    * address.

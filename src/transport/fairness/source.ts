@@ -46,6 +46,10 @@ export class ClientSource implements Source {
     this.#readable = readable;
   }
 
+  isPausedFor(reason: PauseReason): boolean {
+    return this.#reasons.has(reason);
+  }
+
   /** Adds or removes a reason to pause. Reading resumes when no reason is left. */
   pause(reason: PauseReason, paused: boolean): void {
     if (paused) this.#reasons.add(reason);

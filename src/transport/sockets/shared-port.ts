@@ -9,8 +9,13 @@ import { once } from "node:events";
 import { type AddressInfo, createServer, type ListenOptions, type Server } from "node:net";
 
 /** Node's types do not have `reusePort` yet. */
-export const shared = (options: ListenOptions): ListenOptions =>
+export const shared = <Options extends ListenOptions>(options: Options): Options =>
   Object.assign({ reusePort: true }, options);
+
+export function supportsReusePort(nodeVersion: string): boolean {
+  const [major = 0, minor = 0] = nodeVersion.split(".").map(Number);
+  return major === 22 ? minor >= 12 : major > 23 || (major === 23 && minor >= 1);
+}
 
 async function listening(options: ListenOptions): Promise<Server> {
   const server = createServer().listen(options);

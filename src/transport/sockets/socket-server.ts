@@ -5,7 +5,9 @@
 import { createServer, type ListenOptions, type Server, type Socket } from "node:net";
 import type { SecureContextOptions, TLSSocket } from "node:tls";
 import type { MessagePort } from "node:worker_threads";
-import type { Clock } from "../../base/ports.js";
+import type { Clock, EndOfTurn } from "../../base/ports.js";
+import type { Handshakes } from "../fairness/handshakes.js";
+import { socketHandshakes } from "../socket-handshakes.js";
 import { type ApiTls, certificateOf, TlsAcceptor } from "../tls.js";
 import {
   BatchWriter,
@@ -68,6 +70,7 @@ export class SocketServer {
   readonly #open: OpenSockets;
   readonly #clock: Clock;
   readonly #batch: BatchWriter;
+  readonly #queue: Handshakes;
   readonly #listeners = new Map<number, Listener>();
   readonly #connections = new Map<number, Connection>();
   /** Connections whose TLS handshake is in progress, keyed by remote and local address. */
@@ -75,10 +78,11 @@ export class SocketServer {
   #lastId = 0;
   #refusalReportedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(port: MessagePort, open: OpenSockets, clock: Clock) {
+  constructor(port: MessagePort, open: OpenSockets, clock: Clock, endOfTurn: EndOfTurn) {
     this.#port = port;
     this.#open = open;
     this.#clock = clock;
+    this.#queue = socketHandshakes(clock, endOfTurn);
     this.#batch = new BatchWriter(batch => port.postMessage(batch, [batch]));
     port.on("message", (message: ArrayBuffer | Order) => {
       if (message instanceof ArrayBuffer) readBatch(message, this.#take);
@@ -116,7 +120,7 @@ export class SocketServer {
       keepAliveInitialDelay: 15_000,
     });
     server.maxConnections = maxConnections;
-    const acceptor = tls === null ? null : new TlsAcceptor(tls, this.#clock);
+    const acceptor = tls === null ? null : new TlsAcceptor(tls, this.#clock, this.#queue);
     acceptor?.onDecrypted(socket => this.#secured(at, socket as TLSSocket));
     server.on("connection", socket => this.#accept(at, socket, acceptor));
     // This listener also fires if accepting a connection fails later. The main thread ignores the
