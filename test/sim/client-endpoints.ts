@@ -7,8 +7,9 @@ import { FieldCodec } from "../../src/api/calls/byte-strings.js";
 import { checkedOperations, type Operations } from "../../src/api/calls/validation.js";
 import { API_LIMITS } from "../../src/api/limits.js";
 import { decodeMsgpack, encodeMsgpack } from "../../src/api/websocket/msgpack.js";
-import { FrameSession } from "../../src/api/websocket/session.js";
+import { FrameSession, type SessionContext } from "../../src/api/websocket/session.js";
 import type { Connection } from "../../src/base/network.js";
+import type { Clock, EndOfTurn } from "../../src/base/ports.js";
 import type {
   Connection as Calls,
   Coordinator,
@@ -38,6 +39,21 @@ export interface PlainCall {
   readonly user?: string;
 }
 
+export function sessionContext(loop: Clock & EndOfTurn, coordinator: Coordinator): SessionContext {
+  operations ??= checkedOperations();
+  let requests = 0;
+  return {
+    coordinator,
+    operations,
+    codec,
+    clock: loop,
+    endOfTurn: loop,
+    limits: API_LIMITS,
+    observe: () => {},
+    nextRequestId: () => `r${++requests}`,
+  };
+}
+
 /** A session over a connection that was just accepted; `closed` when the connection is. */
 export function sessionOver(
   connection: Connection,
@@ -45,8 +61,6 @@ export function sessionOver(
   coordinator: Coordinator,
   closed: (session: FrameSession) => void,
 ): FrameSession {
-  operations ??= checkedOperations();
-  let requests = 0;
   const wire: FrameWire = new FrameWire(connection, {
     frame: bytes => session.receive(decodeMsgpack(bytes)),
     drained: () => session.drained(),
@@ -55,23 +69,11 @@ export function sessionOver(
       session.closed();
     },
   });
-  const session: FrameSession = new FrameSession(
-    {
-      coordinator,
-      operations,
-      codec,
-      clock: process,
-      endOfTurn: process,
-      limits: API_LIMITS,
-      observe: () => {},
-      nextRequestId: () => `r${++requests}`,
-    },
-    {
-      send: messages => wire.send(encodeMsgpack(messages)),
-      bufferedBytes: () => wire.bufferedBytes,
-      close: () => wire.close(),
-    },
-  );
+  const session: FrameSession = new FrameSession(sessionContext(process, coordinator), {
+    send: messages => wire.send(encodeMsgpack(messages)),
+    bufferedBytes: () => wire.bufferedBytes,
+    close: () => wire.close(),
+  });
   return session;
 }
 

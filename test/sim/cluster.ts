@@ -26,7 +26,7 @@ import { Truth } from "./truth.js";
 const PROMISE_STEPS = 32;
 /** Waiting for one that exists already is quicker than for a value. */
 const DONE = Promise.resolve();
-async function drain(): Promise<void> {
+export async function drain(): Promise<void> {
   for (let step = 0; step < PROMISE_STEPS; step += 1) await DONE;
 }
 

@@ -11,7 +11,9 @@ import type {
 } from "../../src/base/network.js";
 import { readU32 } from "../../src/peer/frame.js";
 import { transferMs } from "./computing.js";
-import type { Process } from "./process.js";
+import type { Process as WholeProcess } from "./process.js";
+
+type Process = Pick<WholeProcess, "enter" | "after" | "spend">;
 
 /** Observes and interrupts what a process sends. */
 export interface Taps {

@@ -12,6 +12,7 @@ import { sometimes, takeHits } from "./coverage.js";
 import { PLAIN, type SlowPart } from "./defaults.js";
 import { expectEveryMemberToServe } from "./every-member-serves.js";
 import { Faults } from "./faults.js";
+import { runFleet } from "./fleet/run.js";
 import { forgetJobs } from "./forget-jobs.js";
 import { contradictionOf, Recorder } from "./history.js";
 import { leaksOf } from "./leaks.js";
@@ -21,7 +22,7 @@ import { Resources } from "./resource.js";
 import type { Overrides } from "./script.js";
 import { SLOW_TTL_MS, slowPartsOf, slowSettings } from "./slow.js";
 import { Violation } from "./truth.js";
-import { type Broken, brokenBy, type Verdict } from "./verdict.js";
+import { type Broken, brokenBy, cpuMsSince, type Verdict } from "./verdict.js";
 import { WallClocks } from "./wall-clocks.js";
 import type { Work, Workload } from "./work.js";
 import { clientsOf, hasUsers } from "./workloads.js";
@@ -82,6 +83,7 @@ export interface RunOptions {
 /** Runs a seed and returns its verdict. */
 export async function runSeed(seed: number, options: RunOptions = {}): Promise<Verdict> {
   takeHits();
+  if (options.overrides?.fleet !== undefined) return runFleet(seed, options);
   const run = new Run(seed, options);
   const started = process.cpuUsage();
   let violation: Broken | null = null;
@@ -93,12 +95,6 @@ export async function runSeed(seed: number, options: RunOptions = {}): Promise<V
   }
   if (options.onHistory !== undefined) options.onHistory(run.report());
   return run.verdict(violation, cpuMsSince(started));
-}
-
-/** Of this process, so that a busy machine makes no run look slow. */
-function cpuMsSince(started: NodeJS.CpuUsage): number {
-  const { user, system } = process.cpuUsage(started);
-  return (user + system) / 1000;
 }
 
 class Run {

@@ -4,6 +4,7 @@
  * run as tests.
  */
 import type { Drawn, Plan, SlowPart } from "./defaults.js";
+import type { FleetPlan } from "./fleet/plan.js";
 
 export interface Overrides {
   /** Kinds of faults that do not strike. */
@@ -36,6 +37,8 @@ export interface Overrides {
   readonly faultsAfterMs?: number;
   /** Replaces drawn limits and delays. */
   readonly settings?: Partial<Drawn>;
+  /** Runs a fleet under overload with these parameters. All other overrides are then ignored. */
+  readonly fleet?: Partial<FleetPlan>;
 }
 
 export interface Script {
@@ -48,6 +51,7 @@ export interface Script {
 const KNOWN = [
   ...["without", "blind", "plan", "calm", "skip", "workloads", "clients", "operator", "turns"],
   ...["single", "slow", "workMs", "faultsAfterMs", "settings", "comparesStates", "faults"],
+  "fleet",
 ];
 
 /** Parses a script; throws on anything unknown. */

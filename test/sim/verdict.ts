@@ -22,6 +22,12 @@ export interface Verdict {
   readonly isPlain?: boolean;
 }
 
+/** Returns the CPU time of this process, so that a busy machine makes no run look slow. */
+export function cpuMsSince(started: NodeJS.CpuUsage): number {
+  const { user, system } = process.cpuUsage(started);
+  return (user + system) / 1000;
+}
+
 export function brokenBy(error: unknown, context: string): Broken {
   const { name, message, stack } = error as Error;
   const what = error instanceof Violation ? message : `${name}: ${message}`;

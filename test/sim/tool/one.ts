@@ -28,7 +28,8 @@ export async function one(options: Options): Promise<boolean> {
   console.log(`seed ${script.seed}: ${figures}, digest ${digest}`);
   if (violation === null) return true;
   console.log(`BROKEN: ${violation.details.split("\n").slice(0, 12).join("\n")}`);
-  if (out !== null) await shrinkTo(out, script, violation.kind, options.jobs);
+  if (out !== null && overrides.fleet === undefined)
+    await shrinkTo(out, script, violation.kind, options.jobs);
   return false;
 }
 

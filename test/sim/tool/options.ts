@@ -2,6 +2,7 @@
 import { availableParallelism } from "node:os";
 import { parseArgs } from "node:util";
 import { PLANS, type Plan, SLOW_PARTS, type SlowPart } from "../defaults.js";
+import { FLEET_FAULTS, type FleetPlan, parsePlan } from "../fleet/plan.js";
 import type { Overrides } from "../script.js";
 
 export const HELP = `The simulator: a whole cluster in one thread, under faults drawn from a seed.
@@ -21,6 +22,9 @@ export const HELP = `The simulator: a whole cluster in one thread, under faults 
   --slow PARTS   what is slow for the whole run: none, or some of  (as drawn)
                  ${SLOW_PARTS.join(",")}
   --operator     membership changes in every seed                 (as drawn)
+  --fleet LIST   run fleets under overload instead: any, or some of
+                 fault=${FLEET_FAULTS.join("|")},
+                 load=N,slowness=N,tls=true|false,writes=burst|steady|none
   --twice        run each seed twice, and compare the digests
   --out DIR      reduce failing seeds and write them there as scripts
   --log FILE     with --seed or --script: write its events there
@@ -39,6 +43,7 @@ export interface Options {
   readonly plan: Plan | "none" | null;
   readonly slow: readonly SlowPart[] | null;
   readonly operator: boolean;
+  readonly fleet: Partial<FleetPlan> | null;
   readonly twice: boolean;
   readonly out: string | null;
   readonly log: string | null;
@@ -64,6 +69,7 @@ export function parseOptions(args: readonly string[]): Options {
       plan: text,
       slow: text,
       operator: flag,
+      fleet: text,
       twice: flag,
       out: text,
       log: text,
@@ -85,6 +91,7 @@ export function parseOptions(args: readonly string[]): Options {
     plan: values.plan === undefined ? null : planOf(values.plan),
     slow: values.slow === undefined ? null : slowOf(values.slow),
     operator: values.operator === true,
+    fleet: values.fleet === undefined ? null : parsePlan(values.fleet),
     twice: values.twice === true,
     out: values.out ?? null,
     log: values.log ?? null,
@@ -94,10 +101,11 @@ export function parseOptions(args: readonly string[]): Options {
 }
 
 /** The options that restrict the draw of every seed. */
-export const drawOf = ({ plan, slow, operator }: Options): Overrides => ({
+export const drawOf = ({ plan, slow, operator, fleet }: Options): Overrides => ({
   ...(plan === null ? {} : { plan }),
   ...(slow === null ? {} : { slow }),
   ...(operator ? { operator } : {}),
+  ...(fleet === null ? {} : { fleet }),
 });
 
 function count(name: string, text: string): number {

@@ -17,6 +17,11 @@ export async function seeds(options: Options): Promise<boolean> {
     return true;
   });
   pool.close();
+  if (options.fleet !== null) {
+    // Fleet runs reach none of the rare paths, and their seeds cannot be shrunk.
+    console.log(`${summary.seeds} fleets, ${summary.violations} violations`);
+    return summary.violations === 0;
+  }
   summary.print();
   if (out !== null)
     for (const [kind, [seed = from]] of summary.broken)

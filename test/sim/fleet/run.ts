@@ -1,0 +1,136 @@
+/** One fleet run: all clients acquire their locks, a fault strikes, and the fleet must recover. */
+import { randomStream, type SeededRandom } from "../../../src/base/random.js";
+import { ENOUGH } from "../cluster.js";
+import type { RunOptions } from "../run.js";
+import { type Broken, brokenBy, cpuMsSince, type Verdict } from "../verdict.js";
+import { FleetCluster } from "./cluster.js";
+import { Holder } from "./holder.js";
+import type { FleetNode } from "./node.js";
+import { costsOf, drawPlan, TTL_MS } from "./plan.js";
+import { Promises } from "./promises.js";
+
+const CHECK_EVERY_MS = 100;
+const START_WITHIN_MS = 60_000;
+/** One client in this many also waits for the lock of another client. */
+const CONTENDS_ONE_IN = 16;
+/** A kernel takes this long to close thousands of sockets. */
+const RESETS_WITHIN_MS = 100;
+const BURST_WITHIN_MS = 500;
+/** Repeated kills are one TTL apart, and each node restarts after `DOWN_MS`. */
+const KILLS = 4;
+const DOWN_MS = 5_000;
+
+export async function runFleet(seed: number, options: RunOptions): Promise<Verdict> {
+  const started = process.cpuUsage();
+  const plan = drawPlan(randomStream(seed, "fleet plan"), options.overrides?.fleet ?? {});
+  const cluster = new FleetCluster(seed, plan);
+  if (options.untilMs !== undefined) cluster.endsAtMs = options.untilMs;
+  if (options.onNote !== undefined) cluster.onNote = options.onNote;
+  const run = new FleetRun(cluster);
+  let violation: Broken | null = null;
+  try {
+    await run.whole();
+  } catch (error) {
+    const context = `at ${cluster.nowMs} ms\n${cluster.notes.slice(-60).join("\n")}`;
+    if (error !== ENOUGH) violation = brokenBy(error, context);
+  }
+  const { figures } = run.promises;
+  cluster.note(`figures: ${JSON.stringify(figures)}`);
+  return {
+    seed,
+    digest: cluster.digest(),
+    events: cluster.events,
+    simulatedMs: cluster.nowMs,
+    cpuMs: cpuMsSince(started),
+    counts: { [`fleet ${cluster.plan.fault}`]: 1, "fleet lost locks": figures["lost locks"] },
+    sometimes: {},
+    violation,
+  };
+}
+
+class FleetRun {
+  readonly promises: Promises;
+  readonly #cluster: FleetCluster;
+  readonly #random: SeededRandom;
+  readonly #holders: readonly Holder[];
+
+  constructor(cluster: FleetCluster) {
+    this.#cluster = cluster;
+    this.#random = randomStream(cluster.seed, "fleet");
+    this.#holders = Array.from(
+      { length: cluster.clients },
+      (_, at) => new Holder(cluster, `c${at}`),
+    );
+    this.promises = new Promises(cluster, this.#holders);
+  }
+
+  async whole(): Promise<void> {
+    const { plan } = this.#cluster;
+    await this.#settle();
+    for (let kills = 1; plan.fault === "killOften" && kills < KILLS; kills += 1) {
+      const victim = await this.#strike();
+      await this.#watch(DOWN_MS);
+      this.#cluster.note(`restart ${victim.name}`);
+      victim.start();
+      await this.#watch(TTL_MS - DOWN_MS);
+      this.promises.checkBalance();
+    }
+    await this.#strike();
+    // A lease that was not renewed after the fault is lost within one TTL.
+    await this.#watch(TTL_MS);
+    while (this.promises.isRecovering) await this.#watch(CHECK_EVERY_MS);
+  }
+
+  /** Starts the nodes and the fleet, and runs until every client has renewed its lease once. */
+  async #settle(): Promise<void> {
+    const cluster = this.#cluster;
+    const holders = this.#holders;
+    const { clients, scale, plan } = cluster;
+    cluster.note(`fleet of ${clients * scale} (${clients} × ${scale}): ${JSON.stringify(plan)}`);
+    for (const node of cluster.nodes) node.start();
+    await this.#until("a first leader", () => cluster.leader !== undefined);
+    for (const holder of holders) holder.hold(reason => this.promises.lost(holder, reason));
+    await this.#until("all clients hold", () => holders.every(({ isServed }) => isServed));
+    cluster.costs = costsOf(plan);
+    holders.forEach((holder, at) => {
+      if (at % CONTENDS_ONE_IN === 1) holder.contend(holders[at - 1] as Holder);
+      if (plan.writes === "steady") holder.writeSteadily();
+    });
+    await cluster.run(TTL_MS / 3 + this.#random.below(1_000));
+  }
+
+  async #strike(): Promise<FleetNode> {
+    const cluster = this.#cluster;
+    const { fault, writes } = cluster.plan;
+    await this.#until("a leader", () => cluster.leader !== undefined);
+    const followers = cluster.nodes.filter(({ serves }) => !serves);
+    const candidates =
+      fault === "reset" ? cluster.nodes : fault === "killFollower" ? followers : [cluster.leader];
+    const victim = candidates[this.#random.below(candidates.length)] as FleetNode;
+    const sockets = victim.listener?.sockets ?? [];
+    cluster.note(`${fault} at ${victim.name}, which has ${sockets.length} connections`);
+    this.promises.struck(sockets);
+    if (fault === "freeze") victim.freeze();
+    else {
+      const afterMs = victim.loop.aheadMs;
+      for (const one of sockets) one.reset(afterMs + this.#random.below(RESETS_WITHIN_MS), "reset");
+      if (fault !== "reset") victim.kill();
+    }
+    if (writes === "burst") for (const holder of this.#holders) holder.writeOnce(BURST_WITHIN_MS);
+    return victim;
+  }
+
+  async #watch(ms: number): Promise<void> {
+    for (let ranMs = 0; ranMs < ms; ranMs += CHECK_EVERY_MS) {
+      await this.#cluster.run(CHECK_EVERY_MS);
+      this.promises.check();
+    }
+  }
+
+  async #until(what: string, condition: () => boolean): Promise<void> {
+    for (let ranMs = 0; !condition(); ranMs += CHECK_EVERY_MS) {
+      if (ranMs > START_WITHIN_MS) this.#cluster.truth.fail(`never came: ${what}`);
+      await this.#cluster.run(CHECK_EVERY_MS);
+    }
+  }
+}
