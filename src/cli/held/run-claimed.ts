@@ -4,6 +4,7 @@ import { constants } from "node:os";
 import type { Held } from "holdfast-client";
 import { cannotStart, type End, spawnCommand } from "./child.js";
 import type { Guards, Proven } from "./guard.js";
+import { Streams, type StreamUse } from "./streams.js";
 
 /**
  * How long CMD has to exit after SIGTERM if it is stopped while its claim is still held. This must
@@ -20,7 +21,7 @@ export interface ClaimedRun {
   readonly input: Uint8Array | string;
   readonly options: Pick<SpawnOptions, "env" | "cwd" | "uid" | "gid">;
   /** If given, CMD's output goes to pipes, which this function must read. */
-  readonly readOutput?: (child: ChildProcess) => void;
+  readonly readOutput?: StreamUse["readOutput"] & {};
 }
 
 export interface ClaimedEnd extends End {
@@ -40,7 +41,7 @@ const KILLED = 128;
  * claim is lost, a watchdog stops the group, even if this process has died.
  */
 export async function runClaimed(run: ClaimedRun, guards: Guards): Promise<ClaimedEnd> {
-  const { claim, options, readOutput } = run;
+  const { claim, options } = run;
   const [program = "", ...args] = run.command;
   const guard = await guards.take();
   const stopProving = guard.keepProving(claim, guards.ttlMs);
@@ -52,26 +53,25 @@ export async function runClaimed(run: ClaimedRun, guards: Guards): Promise<Claim
     stopProving();
     guard.lost(claim.remainingMs > 0 ? STOP_WITHIN_MS : undefined);
   };
+  let streams: Streams | undefined;
   try {
+    streams = await Streams.open(run);
     const ownGroup = process.platform !== "win32";
-    const output = readOutput === undefined ? "inherit" : "pipe";
     const child = spawnCommand(program, args, {
       ...options,
       env: { ...options.env, ...guard.expect(ownGroup) },
-      stdio: ["pipe", output, output],
+      stdio: streams.stdio,
       detached: ownGroup,
     });
     if (child.pid !== undefined) guard.watch({ pid: child.pid, ownGroup });
-    readOutput?.(child);
-    // Ignore write errors, because CMD does not have to read its input.
-    child.stdin?.on("error", () => {});
-    child.stdin?.end(run.input);
+    if (child.pid !== undefined) streams.connect(child);
     if (claim.signal.aborted) onLost();
     else claim.signal.addEventListener("abort", onLost, { once: true });
     const end = await endOf(child, program);
     wasEnded = isLost || (await guard.mayHaveStopped());
     return { ...end, wasEnded };
   } finally {
+    streams?.close();
     stopProving();
     claim.signal.removeEventListener("abort", onLost);
     if (isLost || wasEnded) await guard.finishOff();

@@ -1,5 +1,4 @@
 /** Runs the command of a job for one attempt, and passes on its output. */
-import type { ChildProcess } from "node:child_process";
 import type { Socket } from "node:net";
 import { setTimeout as pause } from "node:timers/promises";
 import type { JobRun } from "holdfast-client";
@@ -41,14 +40,12 @@ export async function runCommand(
   const tail = new Tail();
   const pipes: Socket[] = [];
   const closed: Promise<void>[] = [];
-  const readOutput = ({ stdout, stderr }: ChildProcess): void => {
-    // The pipes are missing if the process could not be created.
-    if (!stdout || !stderr) return;
+  const readOutput = (stdout: Socket, stderr: Socket): void => {
     const prefix = `[${printable(run.job)}] `;
     stderr.on("data", (chunk: Buffer) => tail.add(chunk));
     closed.push(forwardLines(stdout, process.stdout, prefix));
     closed.push(forwardLines(stderr, process.stderr, prefix));
-    pipes.push(stdout as Socket, stderr as Socket);
+    pipes.push(stdout, stderr);
   };
   const claim = {
     signal,
