@@ -9,7 +9,15 @@ import { parseArgs } from "node:util";
 import { positive } from "../arguments.js";
 import { processorMs, stopProcess, workFolder } from "../processes.js";
 import { measured, writeResult } from "../result-file.js";
-import { clientsAt, etcd, type FleetSystem, holdfast, leaderOf, untilHealthy } from "./systems.js";
+import {
+  clientsAt,
+  etcd,
+  type FleetSystem,
+  holdfast,
+  leaderOf,
+  nodeIdAt,
+  untilHealthy,
+} from "./systems.js";
 
 const { values: flags } = parseArgs({
   options: {
@@ -17,14 +25,17 @@ const { values: flags } = parseArgs({
     drivers: { type: "string", default: "2" },
     fault: { type: "string", default: "kill" },
     repeat: { type: "string", default: "1" },
+    "every-s": { type: "string" },
     "ttl-s": { type: "string", default: "15" },
     tls: { type: "boolean", default: false },
     go: { type: "boolean", default: false },
+    python: { type: "string" },
     etcd: { type: "boolean", default: false },
     output: { type: "string", default: join(tmpdir(), "fleet.json") },
   },
 });
 const TTL_SECONDS = positive("ttl-s", flags["ttl-s"]);
+const EVERY_MS = positive("every-s", flags["every-s"] ?? flags["ttl-s"]) * 1000;
 const REST_MS = 5000;
 const clients = positive("clients", flags.clients);
 const driverCount = positive("drivers", flags.drivers);
@@ -66,41 +77,60 @@ const askAll = async (drivers: readonly Driver[], command?: string): Promise<num
   sum(await Promise.all(drivers.map(({ ask }) => ask(command))));
 
 /** Stops one node, lets every client write, and starts the node again. */
-async function strike(system: FleetSystem, drivers: readonly Driver[], at: number) {
+async function strike(
+  system: FleetSystem,
+  drivers: readonly Driver[],
+  at: number,
+  isLast: boolean,
+) {
   const { nodes, running } = system;
   const [node, victim] = [nodes[at], running[at]];
   if (node === undefined || victim === undefined) throw new Error(`there is no node ${at}`);
   const nodesMs = () => sum(running.filter(one => one !== victim).map(({ pid }) => cpuMs(pid)));
   const driversMs = () => sum(drivers.map(({ pid }) => cpuMs(pid)));
-  const displaced = await clientsAt(system, node.url);
+  if (!flags.etcd) await askAll(drivers, `spare ${await nodeIdAt(system, node.url)}`);
+  const connected = await Promise.all(nodes.map(({ url }) => clientsAt(system, url)));
   const lostBefore = await askAll(drivers, "lost");
+  const sparedBefore = await askAll(drivers, "lost-spared");
   const before = { nodes: nodesMs(), drivers: driversMs(), atMs: performance.now() };
   const isRolling = flags.fault === "rolling";
   if (isRolling) await stopProcess(victim);
   else victim.kill(flags.fault === "freeze" ? "SIGSTOP" : "SIGKILL");
   const failedWrites = await askAll(drivers, "write");
+  await askAll(drivers, "hold");
+  const [ofNodes, ofDrivers] = [nodesMs() - before.nodes, driversMs() - before.drivers];
   const figures = {
-    displaced,
+    displaced: connected[at],
+    connected,
     failedWrites,
     recoveryMs: Math.round(performance.now() - before.atMs),
-    nodeCpuMsPerClient: perClient(nodesMs() - before.nodes),
-    driverCpuMsPerClient: perClient(driversMs() - before.drivers),
+    nodeCpuMsPerClient: perClient(ofNodes),
+    driverCpuMsPerClient: perClient(ofDrivers),
+    driverCpuPercent: Math.round((100 * ofDrivers) / (ofNodes + ofDrivers)),
   };
+  const untilAfter = (ms: number) => sleep(Math.max(before.atMs + ms - performance.now(), 0));
   // A lock that was not renewed is lost at the latest one TTL after the fault.
-  const untilLossesShow = () =>
-    sleep(Math.max(before.atMs + TTL_SECONDS * 1000 - performance.now(), 0));
+  const untilLossesShow = () => untilAfter(TTL_SECONDS * 1000);
   if (flags.fault === "freeze") {
     await untilLossesShow();
     victim.kill("SIGCONT");
   } else running[at] = node.start();
   await untilHealthy(system);
   if (!isRolling || at === nodes.length - 1) await untilLossesShow();
-  return { node: node.name, lostLocks: (await askAll(drivers, "lost")) - lostBefore, ...figures };
+  if (!isLast && (!isRolling || flags["every-s"] !== undefined)) await untilAfter(EVERY_MS);
+  const lostBySpared = (await askAll(drivers, "lost-spared")) - sparedBefore;
+  const lostLocks = (await askAll(drivers, "lost")) - lostBefore;
+  return {
+    node: node.name,
+    lostLocks,
+    lostOnOtherNodes: flags.etcd ? null : lostBySpared,
+    ...figures,
+  };
 }
 
 const about = measured(["npm run bench -- fleet", ...process.argv.slice(2)].join(" "), repeat);
 const directory = workFolder();
-const options = { usesTls: flags.tls, usesGo: flags.go };
+const options = { usesTls: flags.tls, usesGo: flags.go, python: flags.python };
 const system = await (flags.etcd ? etcd(directory) : holdfast(directory, clients, options));
 await untilHealthy(system);
 const ofNodes = (read: (pid?: number) => number) => sum(system.running.map(({ pid }) => read(pid)));
@@ -124,10 +154,11 @@ console.log(JSON.stringify(atRest));
 const faults = [];
 for (let round = 0; round < repeat; round++)
   for (const at of flags.fault === "rolling" ? [0, 1, 2] : [await leaderOf(system)]) {
-    faults.push(await strike(system, drivers, at));
+    const isLast = round === repeat - 1 && (flags.fault !== "rolling" || at === 2);
+    faults.push(await strike(system, drivers, at, isLast));
     console.log(JSON.stringify(faults.at(-1)));
   }
 const lostLocks = await askAll(drivers, "lost");
 const file = writeResult("fleet.json", { ...about, atRest, faults, lostLocks }, flags.output);
-console.log(`${lostLocks} of ${clients} locks lost; written to ${file}`);
+console.log(`${clients} clients lost ${lostLocks} locks; written to ${file}`);
 process.exit(lostLocks === 0 ? 0 : 1);

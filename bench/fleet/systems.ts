@@ -20,14 +20,29 @@ export interface FleetSystem {
   readonly caFile?: string;
 }
 
+interface FleetOptions {
+  readonly usesTls: boolean;
+  readonly usesGo: boolean;
+  /** The interpreter for Python clients. */
+  readonly python: string | undefined;
+}
+
+const nearby = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
+
+async function driverFor({ usesGo, python }: FleetOptions): Promise<FleetSystem["driver"]> {
+  if (usesGo) return [await buildFleetDriver(), "holdfast"];
+  if (python === undefined) return [process.execPath, nearby("./driver.js")];
+  process.env.PYTHONPATH = nearby("../../../clients/python/src");
+  return [python, "-B", nearby("../../../bench/fleet/driver.py")];
+}
+
 export async function holdfast(
   directory: string,
   clients: number,
-  { usesTls, usesGo }: { readonly usesTls: boolean; readonly usesGo: boolean },
+  options: FleetOptions,
 ): Promise<FleetSystem> {
-  const driver: FleetSystem["driver"] = usesGo
-    ? [await buildFleetDriver(), "holdfast"]
-    : [process.execPath, fileURLToPath(new URL("./driver.js", import.meta.url))];
+  const { usesTls } = options;
+  const driver = await driverFor(options);
   const tls = usesTls ? ["--auto-tls", "--peer-auto-tls"] : [];
   const flags = [`--max-connections=${Math.max(2 * clients, 1000)}`, ...tls];
   const nodes = await planHoldfast(directory, usesTls ? "https" : "http", flags);
@@ -74,6 +89,11 @@ export async function clientsAt(system: FleetSystem, url: string): Promise<numbe
   const metrics = await bodyOf(system, `${url}/metrics`);
   const [, count] = /^holdfast_open_connections{kind="websocket"} (\d+)/m.exec(metrics) ?? [];
   return count === undefined ? null : Number(count);
+}
+
+export async function nodeIdAt(system: FleetSystem, url: string): Promise<string> {
+  return (JSON.parse(await bodyOf(system, `${url}/v1/cluster/status`)) as { nodeId: string })
+    .nodeId;
 }
 
 export async function leaderOf(system: FleetSystem): Promise<number> {
