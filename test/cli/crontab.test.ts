@@ -57,7 +57,10 @@ test("variables, zones and comments apply to the lines below them", () => {
   expect(jobs.map(job => job.settings)).toEqual([{}, { overlap: "wait", maxRun: 3_600_000 }, {}]);
   expect(jobs[0]?.environment).toEqual({ MAILTO: "ops@example.com", GREETING: " grüß dich " });
   expect(jobs[1]?.environment).toMatchObject({ TZ: "UTC", MAILTO: "" });
-  expect(warnings).toEqual([expect.stringMatching(/^line 2: MAILTO has no effect/)]);
+  expect(warnings).toEqual([
+    expect.stringMatching(/^line 2: MAILTO has no effect/),
+    expect.stringMatching(/^line 13: TZ=UTC applies only to the command, .* in Asia\/Tokyo/),
+  ]);
 });
 
 test.each([
@@ -76,7 +79,6 @@ test.each([
 test("a file that cannot be used is rejected with the cause", async () => {
   await expect(read(Buffer.from(SAMPLE, "latin1"))).rejects.toThrow(/^line 3: .* as UTF-8$/);
   await expect(read("\n".repeat(MAX_CRONTAB_BYTES + 1))).rejects.toThrow("limit of 256 KiB");
-  await expect(readCrontab(directory, OPTIONS)).rejects.toThrow("this is a directory");
   await expect(readCrontab(join(directory, "none"), OPTIONS)).rejects.toThrow("does not exist");
   expect(() => parse("@daily a\n".repeat(MAX_CRONTAB_JOBS + 1))).toThrow("line 1001: a crontab");
 });
@@ -87,6 +89,7 @@ test.each([
   ['echo "50%"', 'echo "50', '"\n'],
   [String.raw`a \n \\%b \% \\ c%`, "a \\n \\", "b % \\\\ c\n"],
   ["cat%", "cat", ""],
+  [String.raw`cat%a\\%b`, "cat", "a\\%b\n"],
 ])("%s is split at its first unescaped percent sign", (text, command, input) => {
   expect(only(`@daily ${text}`)).toMatchObject({ command, input });
 });
@@ -106,9 +109,52 @@ test.each([
   ["# holdfast: a late=10", "late must be a duration"],
   ["# holdfast: nightly report", '"report" is not a setting'],
   ["# holdfast: retries=1 retries=2", "retries is given twice"],
+  ["TZ=Europe/Berlin */15 * * * * a", "put the zone in a CRON_TZ= line above the job"],
+  ["CRON_TZ=UTC @daily a", "contains a schedule and a command"],
+  ['A="b" 0 3 * * 1-5 echo "c"', "put the variable on a line above the job"],
+  ["PATH=/bin0 3 * * * a", "contains a schedule and a command"],
+  ["\u200b0 3 * * * a", "a zero-width space (U+200B) at column 1"],
+  ["0 3\u2060 * * * a", "an invisible character (U+2060) at column 4"],
 ])("the line %j rejects the file", (line, cause) => {
   expect(() => parse(`@daily ok\n${line}`)).toThrow(/^line 2: /);
   expect(() => parse(`@daily ok\n${line}`)).toThrow(cause);
+});
+
+test.each([
+  ["  @daily a\u00a0-x", "a non-breaking space (U+00A0) at column 11"],
+  ["\u200bCRON_TZ=UTC", "a zero-width space (U+200B) at column 1"],
+  ["# nightly\u20280 3 * * * a", "the comment continues after a line separator"],
+  ["@daily a && \\\n  B=c d", "a crontab has no continuation lines"],
+  ["@daily a.sh*/5 * * * * b.sh", "the command contains another schedule"],
+  ["LOGNAME=other", "cannot set LOGNAME"],
+])("the text %j causes a warning", (text, cause) => {
+  expect(parse(text).warnings).toEqual([expect.stringContaining(cause)]);
+});
+
+test.each([
+  "WHEN=*/5 * * * *",
+  "PORTS=1 2 3 4 5 6 7",
+  'LINE="0 3 * * * a"',
+  "TO=ops@daily b",
+  "@daily holdfast once a --cron '0 3 * * *' -- b",
+  "TZ=Asia/Tokyo\n@daily a",
+  "TZ=UTC\nCRON_TZ=Europe/Berlin\n@daily a",
+  "# a\u00a0comment \\\n\ufeff@daily a",
+])("the text %j causes no warning", text => {
+  expect(parse(text).warnings).toEqual([]);
+});
+
+test("the error for a continued line names the backslash", () => {
+  expect(() => parse("@daily a \\\n  --all")).toThrow(/^line 2: .*line 1 ends with a backslash/);
+});
+
+test("a zero-width space does not turn a directive into an ordinary comment", () => {
+  expect(names("# \u200bholdfast: report\n@daily a")).toEqual(["report"]);
+});
+
+test("a command gets HOME and LOGNAME even if holdfast has neither, and the file sets LOGNAME", () => {
+  const { env } = launchOf(only("LOGNAME=other\n@daily a"), null, {}).options;
+  expect(env).toMatchObject({ HOME: userInfo().homedir, LOGNAME: userInfo().username });
 });
 
 describe("the name of a job", () => {

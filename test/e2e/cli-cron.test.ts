@@ -45,9 +45,9 @@ test("the commands of the guide work with its crontab", async () => {
 
 test("a reload keeps the old file if a line is wrong, and pauses a removed job", async () => {
   const line = `# holdfast: fails\n${RARELY} cat >&2; exit 7%no disk`;
-  const reload = (text: string): void => {
+  const reload = (text: string, signal: NodeJS.Signals = "SIGHUP"): void => {
     writeFileSync(file, text);
-    host.signal("SIGHUP");
+    host.signal(signal);
   };
   writeFileSync(file, line);
   const host = start("cron", file);
@@ -56,10 +56,26 @@ test("a reload keeps the old file if a line is wrong, and pauses a removed job",
   await host.said(/line 1: .* the previous version stays in use/);
   await run("job", "run", "fails");
   await expect.poll(() => shown("fails")).toMatch(/failed .* exit code was 7: no disk/);
-  reload("");
+  reload("", "SIGUSR2");
   await host.said(/the job is now paused/);
   reload(line);
   await expect.poll(() => shown("fails")).toContain("Next run");
+});
+
+test("a changed file is reloaded with --watch, and is otherwise only reported", async () => {
+  writeFileSync(file, `${RARELY} echo old\n`);
+  const watching = start("cron", file, "--name", "watching", "--watch");
+  const other = start("cron", file, "--name", "other");
+  await Promise.all([watching, other].map(host => host.said(/waiting for runs/)));
+  writeFileSync(file, `${RARELY} echo new\n`);
+  await watching.said(/echo-new-.* waiting for runs/);
+  await other.said(/the file has changed.* send SIGHUP/);
+  expect(other.err).not.toContain("echo-new");
+});
+
+test("the host of a run logs the times that are skipped because of that run", async () => {
+  const host = start("job", "work", "slow", "--every", "1s", "--", "sleep", "1.5");
+  await host.said(/slow: the runs? .* skipped, because the run for .* was still in progress/);
 });
 
 test("another host takes over the run of a killed host, and both attempts are listed", async () => {

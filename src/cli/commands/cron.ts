@@ -1,16 +1,18 @@
 /** `cron FILE` runs the jobs of a crontab, each on one of the hosts that have the same file. */
-import { once } from "node:events";
-import { basename } from "node:path";
+import { stat } from "node:fs/promises";
+import { basename, resolve } from "node:path";
 import { type Command, InvalidArgumentError } from "commander";
 import { cronTimetable } from "../../cron/index.js";
 import { complain, print, printJson, say } from "../context.js";
 import { type Account, accountOf } from "../crontab/accounts.js";
+import { CrontabChanges } from "../crontab/changes.js";
 import { launchOf } from "../crontab/launch.js";
-import { type Crontab, CrontabError } from "../crontab/parse.js";
-import { readCrontab } from "../crontab/read.js";
-import { CrontabWorkers, type Line } from "../crontab/workers.js";
+import { type Crontab, CrontabError, placeOf } from "../crontab/parse.js";
+import { type CrontabText, crontabOf, readCrontabText } from "../crontab/read.js";
+import { RELOAD_SIGNALS, serveCrontab } from "../crontab/serve.js";
+import type { Line } from "../crontab/workers.js";
 import { announcer } from "../held/messages.js";
-import { type HostOptions, type JobHost, withHost, withHostOptions } from "../job/host.js";
+import { type HostOptions, withHost, withHostOptions } from "../job/host.js";
 import { hostZone, isoTime, nextTimes, zonedTime } from "../job/times.js";
 import { EXIT } from "../output/exit-codes.js";
 import { printable } from "../output/table.js";
@@ -19,12 +21,12 @@ import { action, clusterCommand } from "../program.js";
 interface CronOptions extends HostOptions {
   readonly check?: boolean;
   readonly system?: boolean;
+  readonly watch?: boolean;
   readonly name?: string;
 }
 
 const CHECKED_TIMES = 3;
 const MAX_NAME_LENGTH = 200;
-const RESUME_CHECK_MS = 60_000;
 
 const HELP = `
 Run this command with the same file on every host. Each run happens on one host,
@@ -36,7 +38,8 @@ or change a setting, put a comment above the line:
 CRON_TZ=Europe/Berlin sets the time zone of the lines below it. The default is
 this host's zone.
 
-SIGHUP reloads the file. If a line is wrong, the previous version stays in use.
+The file may also be a directory such as /etc/cron.d. SIGHUP or SIGUSR2 reloads
+it. If a line is wrong, the previous version stays in use.
 After SIGTERM or Ctrl-C, the runs in progress finish. A second signal stops them.`;
 
 function crontabName(text: string): string {
@@ -44,9 +47,12 @@ function crontabName(text: string): string {
   throw new InvalidArgumentError(`it must have 1 to ${MAX_NAME_LENGTH} printable characters.`);
 }
 
-function read(path: string, { name = basename(path), system = false }: CronOptions) {
+const nameOf = (path: string, { name }: CronOptions): string => name ?? basename(resolve(path));
+
+function parse(path: string, text: CrontabText, options: CronOptions): Crontab {
+  const [name, system] = [nameOf(path, options), options.system === true];
   let zone: string | undefined;
-  return readCrontab(path, { name, system, hostZone: () => (zone ??= hostZone()) });
+  return crontabOf(text, { name, system, hostZone: () => (zone ??= hostZone()) });
 }
 
 function printCheck(path: string, { jobs, warnings }: Crontab, json: boolean): number {
@@ -59,8 +65,8 @@ function printCheck(path: string, { jobs, warnings }: Crontab, json: boolean): n
   if (json) printJson(checked.map(job => ({ ...job, next: job.next.map(isoTime) })));
   else if (jobs.length === 0) say(printable(`${path}: the file has no jobs`));
   else {
-    const blocks = checked.map(({ job, line, cron, tz, user, command, input, next }) => [
-      `${job} (line ${line})`,
+    const blocks = checked.map(({ job, cron, tz, user, command, input, next, ...place }) => [
+      `${job} (${placeOf(place)})`,
       `  Schedule  ${cron} in ${tz}`,
       ...(user === undefined ? [] : [`  User      ${user}`]),
       `  Command   ${command.replaceAll("\t", " ")}`,
@@ -72,14 +78,18 @@ function printCheck(path: string, { jobs, warnings }: Crontab, json: boolean): n
   return EXIT.done;
 }
 
-/** Reads the file and checks its users. Rejects with a `CrontabError`. */
-async function load(path: string, options: CronOptions): Promise<readonly Line[]> {
-  const { jobs, warnings } = await read(path, options);
+/** Parses the file and checks its users. Rejects with a `CrontabError`. */
+async function load(
+  path: string,
+  text: CrontabText,
+  options: CronOptions,
+): Promise<readonly Line[]> {
+  const { jobs, warnings } = parse(path, text, options);
   const accounts = new Map<string | undefined, Account>();
-  for (const { user, line } of jobs) {
+  for (const { user, ...place } of jobs) {
     if (user === undefined || accounts.has(user)) continue;
     const account = await accountOf(user).catch((error: Error) => {
-      throw new CrontabError(`line ${line}: ${error.message}`);
+      throw new CrontabError(`${placeOf(place)}: ${error.message}`);
     });
     accounts.set(user, account);
   }
@@ -94,50 +104,32 @@ async function load(path: string, options: CronOptions): Promise<readonly Line[]
   }));
 }
 
-async function serve(
-  host: JobHost,
-  name: string,
-  lines: readonly Line[],
-  reread: () => Promise<readonly Line[]>,
-): Promise<number> {
-  let exitCode: number = EXIT.done;
-  let isFirstVersion = true;
-  const workers = new CrontabWorkers(host, (job, error, wasReady) => {
-    host.announcerOf(job)("failed", error instanceof Error ? error.message : String(error));
-    // A mistake in a reloaded file must not stop the jobs that were running before.
-    if (!isFirstVersion && !wasReady) return;
-    exitCode = EXIT.refused;
-    host.stop();
-  });
-  const reload = async (): Promise<void> => {
-    try {
-      const newLines = await workers.withStoredNames(name, await reread());
-      if (host.stopping.aborted) return;
-      isFirstVersion = false;
-      workers.apply(newLines);
-      host.announce("reloaded", "reloaded", { jobs: newLines.length });
-    } catch (error) {
-      if (!(error instanceof CrontabError)) throw error;
-      host.announce("not-reloaded", `${error.message}; the previous version stays in use`);
-    }
+async function run(path: string, options: CronOptions): Promise<number> {
+  // A reload signal must not kill the process while it is starting.
+  let isReloadDue = false;
+  let reload = (): void => {
+    isReloadDue = true;
   };
-  const start = async (): Promise<void> => {
-    const firstLines = await workers.withStoredNames(name, lines);
-    if (host.stopping.aborted) return;
-    workers.apply(firstLines);
-    void workers.pauseLeftovers(name);
-  };
-  // Reloads run one at a time, so that the version that was read last is also applied last.
-  let reloads = start();
-  process.on("SIGHUP", () => {
-    reloads = reloads.then(reload);
-  });
-  // The timer also keeps the process alive until the next reload if the file has no jobs.
-  const timer = setInterval(() => void workers.resumeOwn(name), RESUME_CHECK_MS);
-  await once(host.stopping, "abort");
-  clearInterval(timer);
-  await workers.stop();
-  return exitCode;
+  for (const signal of RELOAD_SIGNALS) process.on(signal, () => reload());
+  const entry = await stat(path).catch(() => null);
+  const text = await readCrontabText(path);
+  const canBeReread = entry === null || entry.isFile() || entry.isDirectory();
+  const watch = options.watch === true;
+  if (watch && !canBeReread) throw new CrontabError("--watch needs a regular file or a directory");
+  const lines = await load(path, text, options);
+  return withHost(path, options, ["SIGINT", "SIGTERM"], host =>
+    serveCrontab(host, {
+      name: nameOf(path, options),
+      lines,
+      changes: canBeReread ? new CrontabChanges(path, text) : null,
+      watch,
+      load: newText => load(path, newText, options),
+      onSignal(listener) {
+        reload = listener;
+        if (isReloadDue) reload();
+      },
+    }),
+  );
 }
 
 export function cronCommand(): Command {
@@ -145,17 +137,14 @@ export function cronCommand(): Command {
     .argument("<file>")
     .option("--check", "print each job's name and next times, without connecting to a cluster")
     .option("--system", "a user name precedes each command, as in /etc/crontab")
+    .option("--watch", "reload the file within a minute after it has changed")
     .option("--name <name>", "prefix of derived job names (default: the file's name)", crontabName)
     .addHelpText("after", HELP);
   return action<CronOptions>(withHostOptions(command), async ([path = ""], options) => {
     try {
-      if (options.check === true)
-        return printCheck(path, await read(path, options), options.json === true);
-      const reread = (): Promise<readonly Line[]> => load(path, options);
-      const lines = await reread();
-      return await withHost(path, options, ["SIGINT", "SIGTERM"], host =>
-        serve(host, options.name ?? basename(path), lines, reread),
-      );
+      if (options.check !== true) return await run(path, options);
+      const crontab = parse(path, await readCrontabText(path), options);
+      return printCheck(path, crontab, options.json === true);
     } catch (error) {
       if (!(error instanceof CrontabError)) throw error;
       return complain(printable(`${path}: ${error.message}`), options);

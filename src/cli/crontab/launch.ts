@@ -1,5 +1,6 @@
 /** Turns a line of a crontab into a process description, with cron's shell and directory. */
 import { existsSync } from "node:fs";
+import { userInfo } from "node:os";
 import type { Launch } from "../job/run-command.js";
 import type { Account } from "./accounts.js";
 import type { CrontabJob } from "./parse.js";
@@ -8,6 +9,16 @@ const DEFAULT_SHELL = "/bin/sh";
 
 /** Another user's command must not receive the cluster credentials of `holdfast`. */
 const CREDENTIALS = /^HOLDFAST_(USER|PASSWORD|AUTH_TOKEN|AUTH_TOKEN_FILE|CERT|KEY)$/;
+
+/** Cron always sets these variables, but a service manager or a container may not. */
+function ownIdentity(): NodeJS.ProcessEnv {
+  try {
+    const { homedir, username } = userInfo();
+    return { HOME: homedir, LOGNAME: username };
+  } catch {
+    return {}; // A container can run under a user ID that has no account.
+  }
+}
 
 /** `account` is null unless the line names a user. */
 export function launchOf(
@@ -18,6 +29,7 @@ export function launchOf(
   const isHidden = (name: string): boolean => account?.isOther === true && CREDENTIALS.test(name);
   const shell = environment.SHELL || DEFAULT_SHELL;
   const env: NodeJS.ProcessEnv = {
+    ...(account === null ? ownIdentity() : {}),
     ...Object.fromEntries(Object.entries(inherited).filter(([name]) => !isHidden(name))),
     ...(account === null ? {} : { HOME: account.home, USER: account.name, LOGNAME: account.name }),
     ...environment,

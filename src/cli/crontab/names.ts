@@ -36,6 +36,9 @@ const NUMBERED = new RegExp(`(-[0-9a-f]{${HASH_LENGTH}})-\\d{1,${HASH_LENGTH - 1
 /** Returns a derived name without the number that distinguishes the lines of one command. */
 export const unnumbered = (job: string): string => job.replace(NUMBERED, "$1");
 
+/** Returns the part of a derived name that stays equal if only directories or options change. */
+export const withoutHash = (job: string): string => unnumbered(job).slice(0, -HASH_LENGTH);
+
 export class JobNames {
   readonly #prefix: string;
   readonly #counts = new Map<string, number>();

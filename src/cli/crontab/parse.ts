@@ -2,6 +2,7 @@
 import { CronError, checkZone, parseCron } from "../../cron/index.js";
 import { type JobSettings, SettingError } from "../job/settings.js";
 import { type Directive, directiveIn } from "./directive.js";
+import { containsJob, invisibleIn, lineBreakIn, withoutZeroWidth } from "./mistakes.js";
 import { JobNames, unnumbered } from "./names.js";
 
 export const MAX_CRONTAB_BYTES = 262_144;
@@ -18,6 +19,8 @@ export interface CrontabJob {
   readonly job: string;
   /** Whether the name comes from a `# holdfast:` comment. */
   readonly hasGivenName: boolean;
+  /** The file's name, if the crontab is a directory. */
+  readonly file?: string;
   readonly line: number;
   readonly cron: string;
   readonly tz: string;
@@ -37,6 +40,13 @@ export interface Crontab {
   readonly warnings: readonly string[];
 }
 
+export interface CrontabFile {
+  /** The file's name, if the crontab is a directory. */
+  readonly file?: string;
+  /** The content, with LF line endings. */
+  readonly text: string;
+}
+
 export interface CrontabOptions {
   /** The prefix of the job names that are derived from commands. */
   readonly name: string;
@@ -52,123 +62,193 @@ const USER_AND_COMMAND = /^([\w.][\w.@\\$-]*)\s+(.+)$/s;
 /** A first word that is a field of a cron expression, rather than a program or a user. */
 const SIXTH_FIELD = /^(?:[\d*?][\d*,/-]*|(?:(?:sun|mon|tue|wed|thu|fri|sat)[,-]?)+)(?:\s|$)/i;
 
+type Place = Pick<CrontabJob, "file" | "line">;
+
+export const placeOf = ({ file, line }: Place): string =>
+  file === undefined ? `line ${line}` : `line ${line} of ${file}`;
+
 /** Parses text with LF line endings. Throws a `CrontabError` that names the first wrong line. */
-export function parseCrontab(text: string, options: CrontabOptions): Crontab {
-  const parser = new Parser(options);
-  for (const [index, line] of text.split("\n").entries()) {
-    try {
-      // `trim` also removes the byte order mark of a file that was appended to another file.
-      parser.read(line.trim(), index + 1);
-    } catch (error) {
-      const isInput = [CrontabError, CronError, SettingError].some(kind => error instanceof kind);
-      throw isInput ? new CrontabError(`line ${index + 1}: ${(error as Error).message}`) : error;
-    }
-  }
-  return parser.finish();
+export const parseCrontab = (text: string, options: CrontabOptions): Crontab =>
+  parseCrontabFiles([{ text }], options);
+
+/** Parses several files as one crontab. Variables apply only within their file. */
+export function parseCrontabFiles(files: readonly CrontabFile[], options: CrontabOptions): Crontab {
+  const result: Result = { names: new JobNames(options.name), jobs: [], warnings: [] };
+  for (const file of files) new Parser(options, result).parse(file);
+  return { jobs: result.jobs, warnings: [...result.warnings, ...firstRepeat(result.jobs)] };
 }
 
+function firstRepeat(jobs: readonly CrontabJob[]): string[] {
+  const firstJobs = new Map<string, CrontabJob>();
+  for (const job of jobs.filter(({ hasGivenName }) => !hasGivenName)) {
+    const first = firstJobs.get(unnumbered(job.job));
+    if (first !== undefined)
+      return [
+        `${placeOf(job)}: the command repeats ${placeOf(first)}; name repeated commands with a ` +
+          '"# holdfast: NAME" comment, so that each line keeps its job after any edit',
+      ];
+    firstJobs.set(unnumbered(job.job), job);
+  }
+  return [];
+}
+
+/** The part of the result that all files of a crontab share. */
+interface Result {
+  readonly names: JobNames;
+  readonly jobs: CrontabJob[];
+  readonly warnings: string[];
+}
+
+const NO_CONTINUATION = "a crontab has no continuation lines, so write the command on one line";
+
+/** Parses one file. */
 class Parser {
   readonly #options: CrontabOptions;
-  readonly #names: JobNames;
-  readonly #jobs: CrontabJob[] = [];
-  readonly #warnings: string[] = [];
+  readonly #result: Result;
   readonly #variables = new Map<string, string>();
   /** A copy of `#variables`, which all jobs share until the next assignment. */
   #environment: CrontabJob["environment"] | null = null;
   #zone: string | null = null;
-  #pending: (Directive & { readonly line: number }) | null = null;
+  #pending: (Directive & { readonly place: Place }) | null = null;
+  #place: Place = { line: 0 };
   #hasWarnedOfMail = false;
+  #hasWarnedOfZone = false;
 
-  constructor(options: CrontabOptions) {
+  constructor(options: CrontabOptions, result: Result) {
     this.#options = options;
-    this.#names = new JobNames(options.name);
+    this.#result = result;
   }
 
-  read(text: string, line: number): void {
+  parse({ text, ...file }: CrontabFile): void {
+    let isContinued = false;
+    for (const [index, line] of text.split("\n").entries()) {
+      this.#place = { ...file, line: index + 1 };
+      try {
+        isContinued = this.#read(line);
+      } catch (error) {
+        if (![CrontabError, CronError, SettingError].some(kind => error instanceof kind))
+          throw error;
+        const invisible = invisibleIn(line);
+        const causes = [
+          (error as Error).message,
+          ...(invisible === null ? [] : [`the line contains ${invisible}`]),
+          ...(isContinued ? [`line ${index} ends with a backslash, but ${NO_CONTINUATION}`] : []),
+        ];
+        throw new CrontabError(`${placeOf(this.#place)}: ${causes.join("; ")}`);
+      }
+    }
+    if (this.#pending !== null)
+      this.#warn('no job follows this "# holdfast:" comment', this.#pending.place);
+  }
+
+  #warn(message: string, place = this.#place): void {
+    this.#result.warnings.push(`${placeOf(place)}: ${message}`);
+  }
+
+  /** Returns whether the line looks as if the next line continued it. */
+  #read(line: string): boolean {
+    // `trim` also removes the byte order mark of a file that was appended to another file.
+    const text = line.trim();
     if (text.length > MAX_LINE_LENGTH)
       throw new CrontabError(`the line is longer than ${MAX_LINE_LENGTH} characters`);
-    if (text === "") return;
+    if (text === "") return false;
+    const inColumns = text.padStart(line.trimEnd().length);
     if (text.startsWith("#")) {
-      this.#readComment(text, line);
-      return;
+      const lineBreak = lineBreakIn(inColumns);
+      if (lineBreak !== null)
+        this.#warn(`the comment continues after ${lineBreak}; replace it with a newline`);
+      this.#readComment(text);
+      return false;
     }
     if (/[\0\ufffd]/.test(text))
       throw new CrontabError("the line contains bytes that are not text; save the file as UTF-8");
     const [, name, value = ""] = ASSIGNMENT.exec(text) ?? [];
-    if (name === undefined) this.#readJob(text, line);
-    else this.#assign(unquoted(name), unquoted(value), line);
+    if (name === undefined) this.#readJob(text);
+    else this.#assign(unquoted(name), value);
+    const invisible = invisibleIn(inColumns);
+    if (invisible !== null)
+      this.#warn(`the line contains ${invisible}; retype it unless it is intended`);
+    const isContinued = text.endsWith("\\");
+    if (isContinued) this.#warn(`the line ends with a backslash, but ${NO_CONTINUATION}`);
+    return isContinued;
   }
 
-  finish(): Crontab {
-    if (this.#pending !== null)
-      this.#warnings.push(`line ${this.#pending.line}: no job follows this "# holdfast:" comment`);
-    this.#warnOfFirstRepeat();
-    return { jobs: this.#jobs, warnings: this.#warnings };
-  }
-
-  #warnOfFirstRepeat(): void {
-    const firstLines = new Map<string, number>();
-    for (const { job, line } of this.#jobs.filter(({ hasGivenName }) => !hasGivenName)) {
-      const first = firstLines.get(unnumbered(job));
-      if (first !== undefined) {
-        this.#warnings.push(
-          `line ${line}: the command repeats line ${first}; name repeated commands with a ` +
-            '"# holdfast: NAME" comment, so that each line keeps its job after any edit',
-        );
-        return;
-      }
-      firstLines.set(unnumbered(job), line);
-    }
-  }
-
-  #readComment(text: string, line: number): void {
-    const directive = directiveIn(text);
+  #readComment(text: string): void {
+    const directive = directiveIn(text) ?? directiveIn(withoutZeroWidth(text));
     if (directive === null) {
       // The name of a job that was commented out must not pass to the job below it.
       if (isDisabledJob(text)) this.#pending = null;
-    } else if (this.#pending === null) this.#pending = { ...directive, line };
+    } else if (this.#pending === null) this.#pending = { ...directive, place: this.#place };
     else
       throw new CrontabError(
-        `line ${this.#pending.line} already has a "# holdfast:" comment for the next job; ` +
+        `line ${this.#pending.place.line} already has a "# holdfast:" comment for the next job; ` +
           "combine the two comments",
       );
   }
 
-  #assign(name: string, value: string, line: number): void {
+  #assign(name: string, text: string): void {
     if (name === "") throw new CrontabError("the name of the variable is missing");
+    if (containsJob(text))
+      throw new CrontabError(
+        `the value of ${name} contains a schedule and a command, which would never run; put the ` +
+          `${/^(CRON_)?TZ$/.test(name) ? "zone in a CRON_TZ= line" : "variable on a line"} above ` +
+          "the job, or quote the value if it is not a job",
+      );
+    const value = unquoted(text);
+    if (name === "LOGNAME") {
+      this.#warn("as in cron, a crontab cannot set LOGNAME");
+      return;
+    }
     if (name === "CRON_TZ") this.#zone = value === "" ? null : checkZone(value);
     if (name === "MAILTO" && !this.#hasWarnedOfMail) {
       this.#hasWarnedOfMail = true;
-      this.#warnings.push(`line ${line}: MAILTO has no effect; holdfast prints the output instead`);
+      this.#warn("MAILTO has no effect; holdfast prints the output instead");
     }
     if (name === "PATH" && value.includes("$"))
-      this.#warnings.push(`line ${line}: as in cron, variables in PATH are not expanded`);
+      this.#warn("as in cron, variables in PATH are not expanded");
     this.#variables.set(name, value);
     this.#environment = null;
   }
 
-  #readJob(text: string, line: number): void {
-    if (this.#jobs.length === MAX_CRONTAB_JOBS)
+  #zoneOfJob(): string {
+    if (this.#zone !== null) return this.#zone;
+    const zone = this.#options.hostZone();
+    const ofCommand = this.#variables.get("TZ") || zone;
+    if (ofCommand !== zone && !this.#hasWarnedOfZone) {
+      this.#hasWarnedOfZone = true;
+      this.#warn(
+        `TZ=${ofCommand} applies only to the command, and the schedule is in ${zone}; ` +
+          "set CRON_TZ to choose the zone of the schedule",
+      );
+    }
+    return zone;
+  }
+
+  #readJob(text: string): void {
+    const { jobs, names } = this.#result;
+    if (jobs.length === MAX_CRONTAB_JOBS)
       throw new CrontabError(`a crontab can have at most ${MAX_CRONTAB_JOBS} jobs`);
     if (!/^[\d*@?]/.test(text))
       throw new CrontabError("expected a schedule and a command, NAME=value, or a # comment");
     const [, schedule = "", rest = ""] = JOB_LINE.exec(text) ?? [];
     const cron = parseCron(schedule, { seconds: false }).text;
-    const { user, commandText } = this.#userAndCommand(rest, line);
+    const { user, commandText } = this.#userAndCommand(rest);
     const { command, input } = splitAtPercent(commandText);
     if (command.trim() === "" || command.startsWith("#"))
       throw new CrontabError("the command is missing");
-    const job = this.#names.assign(commandText, user, this.#pending?.name);
-    const earlier = this.#jobs.find(other => other.job === job);
+    if (containsJob(command))
+      this.#warn("the command contains another schedule; start a new line for a second job");
+    const job = names.assign(commandText, user, this.#pending?.name);
+    const earlier = jobs.find(other => other.job === job);
     if (earlier !== undefined)
-      throw new CrontabError(`the job on line ${earlier.line} already has the name ${job}`);
+      throw new CrontabError(`the job on ${placeOf(earlier)} already has the name ${job}`);
     this.#environment ??= Object.fromEntries(this.#variables);
-    this.#jobs.push({
+    jobs.push({
       job,
       hasGivenName: this.#pending?.name !== undefined,
-      line,
+      ...this.#place,
       cron,
-      tz: this.#zone ?? this.#options.hostZone(),
+      tz: this.#zoneOfJob(),
       settings: this.#pending?.settings ?? {},
       ...(user === undefined ? {} : { user }),
       command,
@@ -178,12 +258,11 @@ class Parser {
     this.#pending = null;
   }
 
-  #userAndCommand(text: string, line: number): { user?: string; commandText: string } {
+  #userAndCommand(text: string): { user?: string; commandText: string } {
     if (SIXTH_FIELD.test(text))
       throw new CrontabError("the schedule has six fields, but a crontab has no field for seconds");
     if (!this.#options.system) {
-      if (/^root\s/.test(text))
-        this.#warnings.push(`line ${line}: if "root" is a user and not a command, add --system`);
+      if (/^root\s/.test(text)) this.#warn('if "root" is a user and not a command, add --system');
       return { commandText: text };
     }
     const [, user, commandText = ""] = USER_AND_COMMAND.exec(text) ?? [];
@@ -215,13 +294,12 @@ function unquoted(text: string): string {
 
 /**
  * Splits a command at its first unescaped `%`, even inside quotes. Each later `%` becomes a
- * newline. Debian's cron turns `\\` into `\` in the command, but not in the input.
+ * newline. Debian's cron turns `\\` into `\` in the command. In the input, a backslash is special
+ * only directly before `%`, even if another backslash precedes it.
  */
 function splitAtPercent(text: string): { readonly command: string; readonly input: string } {
   const [head = ""] = /^(?:\\.?|[^\\%])*/s.exec(text) ?? [];
-  const input = text
-    .slice(head.length + 1)
-    .replace(/\\.|%/gs, found => (found === "%" ? "\n" : found === "\\%" ? "%" : found));
+  const input = text.slice(head.length + 1).replace(/\\?%/g, found => (found === "%" ? "\n" : "%"));
   return {
     command: head.replace(/\\([\\%])/g, "$1"),
     input: input === "" || input.endsWith("\n") ? input : `${input}\n`,

@@ -1,13 +1,13 @@
 /** Keeps one worker running for each job of a crontab, across reloads of the file. */
 import { setTimeout as delay } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
-import { HoldfastError, type JobInfo, type ScheduleOptions } from "holdfast-client";
+import type { JobInfo, ScheduleOptions } from "holdfast-client";
 import type { JobHost } from "../job/host.js";
 import { announceReady, inspectJob } from "../job/ready.js";
 import type { Launch } from "../job/run-command.js";
-import { EXIT, exitCodeOf } from "../output/exit-codes.js";
 import { keepNames, type StoredJob } from "./keep-names.js";
-import { isDerivedName } from "./names.js";
+import { RemovedJobs } from "./removed.js";
+import { derivedJobs, isTemporary, REMOVED } from "./stored.js";
 
 export interface Line {
   readonly job: string;
@@ -19,18 +19,13 @@ export interface Line {
 interface Worker {
   line: Line;
   readonly stop: AbortController;
-  /** Resolves when the worker has stopped and its runs have finished. */
-  readonly finished: Promise<void>;
+  /** Resolves when the job is declared and resumed, or when the worker has stopped. */
+  readonly started: Promise<void>;
 }
 
-/** Marks a pause as automatic, so that only such a pause ends when the line comes back. */
-const REMOVED = "its line was removed from the crontab";
 const LIST_RETRY_MS = 1_000;
 /** A worker is listed only from its first claim, which follows its declaration within this time. */
 const LISTED_WITHIN_MS = 3_000;
-
-const isTemporary = (error: unknown): boolean =>
-  error instanceof HoldfastError && (error.retryable || exitCodeOf(error) === EXIT.unreachable);
 
 /** `wasReady` is true if the worker had already declared its job and begun to work. */
 type OnFailure = (job: string, error: unknown, wasReady: boolean) => void;
@@ -42,14 +37,18 @@ const storedJobOf = ({ job, definition, paused }: JobInfo): StoredJob[] =>
 
 export class CrontabWorkers {
   readonly #host: JobHost;
+  readonly #crontab: string;
+  readonly #removed: RemovedJobs;
   readonly #onFailure: OnFailure;
   readonly #workers = new Map<string, Worker>();
   /** Everything that the shutdown waits for, including the workers that a reload has replaced. */
   readonly #tasks = new Set<Promise<void>>();
 
   /** `onFailure` is called if a worker stops with a permanent error, such as denied access. */
-  constructor(host: JobHost, onFailure: OnFailure) {
+  constructor(host: JobHost, crontab: string, onFailure: OnFailure) {
     this.#host = host;
+    this.#crontab = crontab;
+    this.#removed = new RemovedJobs(host, crontab);
     this.#onFailure = onFailure;
   }
 
@@ -57,12 +56,15 @@ export class CrontabWorkers {
    * Returns `lines` under the names of the jobs that they already have. Waits for an unavailable
    * cluster until the host stops, because a guessed name could run a line twice.
    */
-  async withStoredNames(crontab: string, lines: readonly Line[]): Promise<readonly Line[]> {
+  async withStoredNames(lines: readonly Line[]): Promise<readonly Line[]> {
     const signal = this.#host.stopping;
     if (lines.every(({ hasGivenName }) => hasGivenName)) return lines;
     while (!signal.aborted) {
       try {
-        return keepNames(lines, (await this.#jobsOf(crontab)).flatMap(storedJobOf));
+        return keepNames(
+          lines,
+          (await derivedJobs(this.#host, this.#crontab)).flatMap(storedJobOf),
+        );
       } catch (error) {
         if (!isTemporary(error)) break;
         await delay(LIST_RETRY_MS, null, { signal }).catch(() => null);
@@ -83,7 +85,8 @@ export class CrontabWorkers {
       if (wanted.has(job)) continue;
       this.#workers.delete(job);
       worker.stop.abort();
-      this.#track(worker.finished.then(() => this.#pauseRemoved(job)));
+      const message = `${REMOVED}; this host no longer runs the job`;
+      this.#host.announcerOf(job)("removed", message, { paused: false });
     }
     for (const line of lines) {
       const worker = this.#workers.get(line.job);
@@ -92,43 +95,30 @@ export class CrontabWorkers {
       worker?.stop.abort();
       this.#start(line);
     }
+    this.#removed.setLines(lines);
   }
 
-  /**
-   * Pauses the jobs whose lines were removed while this process was not running. Only a derived
-   * name shows which crontab a job came from, so jobs with a chosen name are left alone.
-   */
-  async pauseLeftovers(crontab: string): Promise<void> {
-    // If the jobs cannot be listed, a job that stays unpaused is reported as having no worker.
-    const jobs = await this.#jobsOf(crontab).catch(() => []);
-    for (const { job, definition, paused, workers } of jobs) {
-      const needsWorker = definition !== undefined && definition.external !== true;
-      if (needsWorker && paused === undefined && workers.length === 0)
-        await this.#pauseRemoved(job);
-    }
+  /** Pauses the jobs of removed lines, and passes their due runs to the lines that replace them. */
+  async checkRemoved(): Promise<void> {
+    await Promise.all([...this.#workers.values()].map(({ started }) => started));
+    if (!this.#host.stopping.aborted) await this.#track(this.#removed.check());
   }
 
   /**
    * Resumes this host's jobs that another host has paused as removed. That can happen while this
-   * host is starting or disconnected, because it then does not count as a worker.
+   * host is starting or disconnected, because it then does not count as a worker. Also forgets the
+   * jobs of lines that were removed long ago.
    */
-  async resumeOwn(crontab: string): Promise<void> {
-    const jobs = await this.#jobsOf(crontab).catch(() => []);
+  async review(): Promise<void> {
+    const jobs = await derivedJobs(this.#host, this.#crontab).catch(() => []);
     const listed = new Map(jobs.map(info => [info.job, info]));
     for (const job of [...this.#workers.keys()]) await this.#checkPause(job, listed.get(job));
+    await this.#removed.forgetOld(jobs);
   }
 
   async #checkPause(job: string, listed?: JobInfo): Promise<void> {
     const info = listed ?? (await inspectJob(this.#host, job));
     if (info?.paused?.why === REMOVED && this.#workers.has(job)) await this.#resumeIfRemoved(job);
-  }
-
-  async #jobsOf(crontab: string): Promise<JobInfo[]> {
-    const jobs: JobInfo[] = [];
-    const { client, stopping: signal } = this.#host;
-    for await (const info of client.jobs({ prefix: `${crontab}/`, runs: 0, signal }))
-      if (isDerivedName(info.job, crontab)) jobs.push(info);
-    return jobs;
   }
 
   /** Stops all workers, and resolves when their runs have finished. */
@@ -141,13 +131,17 @@ export class CrontabWorkers {
     const { job, schedule } = line;
     const stop = new AbortController();
     let wasReady = false;
+    let onStarted = (): void => {};
+    const started = new Promise<void>(resolve => {
+      onStarted = resolve;
+    });
     const hosted = {
       job,
       schedule,
       launch: () => worker.line.launch,
       onReady: () => {
         wasReady = true;
-        void this.#resumeIfRemoved(job);
+        void this.#resumeIfRemoved(job).then(onStarted);
         // Another host can still pause the job as removed until this worker is listed.
         void delay(LISTED_WITHIN_MS, null, { signal: stop.signal, ref: false }).then(
           () => this.#checkPause(job),
@@ -160,30 +154,14 @@ export class CrontabWorkers {
       if (this.#workers.get(job) === worker) this.#workers.delete(job);
       this.#onFailure(job, error, wasReady);
     });
-    const worker: Worker = { line, stop, finished };
+    const worker: Worker = { line, stop, started };
     this.#workers.set(job, worker);
-    this.#track(finished);
+    void this.#track(finished).then(onStarted);
   }
 
-  #track(task: Promise<void>): void {
+  #track(task: Promise<void>): Promise<void> {
     this.#tasks.add(task);
-    void task.then(() => this.#tasks.delete(task));
-  }
-
-  /** Every host asks for the pause, and the request of the last host takes effect. */
-  async #pauseRemoved(job: string): Promise<void> {
-    if (this.#workers.has(job)) return;
-    const { client, owner } = this.#host;
-    const announce = this.#host.announcerOf(job);
-    try {
-      const params = { job, by: owner, why: REMOVED, ifNoWorker: true };
-      const { changed } = await client.call("job.pause", params);
-      const result = changed ? "the job is now paused" : "this host no longer runs the job";
-      announce("removed", `${REMOVED}; ${result}`, { paused: changed });
-    } catch (error) {
-      const message = `${REMOVED}, but the job could not be paused: ${(error as Error).message}`;
-      announce("removed", message, { paused: false });
-    }
+    return task.then(() => void this.#tasks.delete(task));
   }
 
   async #resumeIfRemoved(job: string): Promise<void> {

@@ -14,6 +14,7 @@ import { marginMsOf } from "../held/watchdog-protocol.js";
 import { wantsWholeOutput } from "../output/reader.js";
 import { durationWithin, ttlMs } from "../program.js";
 import { type CommandEnd, type Launch, runCommand } from "./run-command.js";
+import { reportSkips } from "./skipped.js";
 import { isoTime } from "./times.js";
 
 export interface HostOptions extends CommonOptions {
@@ -139,6 +140,7 @@ export class JobHost {
     run.signal.addEventListener("abort", () => controller.abort(), { once: true });
     this.#running.add(controller);
     this.#report(run, "run-started", "started");
+    const stopReportingSkips = reportSkips(this.client, run, this.announcerOf(run.job));
     let end: CommandEnd;
     try {
       end = await runCommand(job.launch(), run, controller.signal, this.#guards);
@@ -148,6 +150,7 @@ export class JobHost {
       return await run[Symbol.asyncDispose]();
     } finally {
       this.#running.delete(controller);
+      stopReportingSkips();
     }
     // The worker knows whether the claim was lost or the time limit has passed, and reports that.
     if (run.signal.aborted) return;

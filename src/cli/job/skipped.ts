@@ -1,0 +1,48 @@
+/** Logs the scheduled times that were skipped because a run on this host was still in progress. */
+import type { Client, JobRun } from "holdfast-client";
+import type { Announce } from "../held/messages.js";
+import { isoTime } from "./times.js";
+
+const CHECK_EVERY_MS = 15_000;
+/** The leader may record a skip just after the run has finished. */
+const RECORDED_WITHIN_MS = 1_000;
+const RECORDS = 10;
+
+/**
+ * Returns a function to call when the run has finished. Only the cluster knows which times have
+ * passed, so this reads the job's records. A failed read is ignored, because it affects only the log.
+ */
+export function reportSkips(
+  client: Client,
+  { job, scheduledAt }: Pick<JobRun, "job" | "scheduledAt">,
+  announce: Announce,
+): () => void {
+  const ownSlot = scheduledAt.getTime();
+  let reportedThrough = ownSlot;
+  const check = async (): Promise<void> => {
+    const found = await client.call("job.runs", { job, limit: RECORDS }).catch(() => null);
+    const later = (found?.runs ?? []).filter(({ slot }) => slot > ownSlot).reverse();
+    for (const { slot, lastSlot = slot, state, attempts, note } of later) {
+      // The host of a later run reports the skips from then on.
+      if (attempts.length > 0) return;
+      if (state !== "skipped" || note !== undefined || lastSlot <= reportedThrough) continue;
+      const which =
+        slot === lastSlot
+          ? `the run for ${isoTime(slot)} was`
+          : `the runs from ${isoTime(slot)} to ${isoTime(lastSlot)} were`;
+      const message =
+        `${which} skipped, because the run for ${isoTime(ownSlot)} was still in progress; ` +
+        "set overlap to allow if every run must start";
+      announce("run-skipped", message, { slot, lastSlot });
+      reportedThrough = lastSlot;
+    }
+  };
+  const startedMs = performance.now();
+  const timer = setInterval(() => void check(), CHECK_EVERY_MS).unref();
+  return () => {
+    clearInterval(timer);
+    // The later check does not happen if the host exits first.
+    if (performance.now() - startedMs > RECORDED_WITHIN_MS) void check();
+    setTimeout(() => void check(), RECORDED_WITHIN_MS).unref();
+  };
+}
