@@ -552,7 +552,7 @@ describe("a lease that could not be proven in time", () => {
     cluster.node.isDeaf = true;
     await cluster.advance(20_000);
     cluster.node.isDeaf = false;
-    cluster.node.connection.cut();
+    for (const connection of cluster.node.connections) connection.cut();
     await cluster.advance(2000);
     expect(fate).toStrictEqual({});
     expect(cluster.node.last("lease.keepalive").params.leases).toEqual(["a2"]);
@@ -595,7 +595,8 @@ describe("a grant that waits for a fresh proof", () => {
   // forever.
   test("and is broken meanwhile is never delivered", async () => {
     const { fate, key } = await grantedUnproven();
-    cluster.node.connection.send({ event: "lost", lease: "a1", key, reason: "broken" });
+    const { connection } = cluster.node.last("lock.acquire");
+    connection.send({ event: "lost", lease: "a1", key, reason: "broken" });
     cluster.scripts["lease.keepalive"] = keepAll;
     await cluster.advance(5000);
     expect(fate.error).toBeInstanceOf(LockLostError);

@@ -21,6 +21,7 @@ import { Discovery } from "./connection/discovery.js";
 import { HealthCheck } from "./connection/health-check.js";
 import { Link, type LinkOwner, type Welcome } from "./connection/link.js";
 import { Placement } from "./connection/placement.js";
+import type { Renewal } from "./connection/renewal.js";
 import { Service } from "./connection/service.js";
 import { ClientContext, isTimeLimit } from "./context.js";
 import type { HoldfastError } from "./errors.js";
@@ -129,7 +130,7 @@ class ClientImpl implements Client {
       onMembersChanged: () => this.#discovery?.listSoon(),
     });
     this.#placement = new Placement(platform, this.#link, this.#requests, linkOptions.urls);
-    this.#keepAlive = new LeaseKeepAlive(platform, this.#requests);
+    this.#keepAlive = new LeaseKeepAlive(platform, this.#requests, this.#link.patience);
     this.#requests.onLost = event => this.#keepAlive.onEvent(event);
     this.#healthCheck = new HealthCheck(platform, this.#link, this.#requests);
     this.#service.attach(this.#link, this.#requests, () => this.#keepAlive.shortestMs);
@@ -309,18 +310,19 @@ class ClientImpl implements Client {
         this.#requests.isBusy || this.#keepAlive.size > 0 || this.#discovery?.isActive === true,
       leases: () => this.#keepAlive.ids(),
       leaseLeftMs: () => this.#keepAlive.leftMs,
+      shortestTtlMs: () => this.#keepAlive.shortestMs,
       probe: () => this.#keepAlive.probe(),
       nextRequestId: () => this.#requests.nextId(),
       isDrained: () => this.#requests.isDrained,
       onStay: () => this.#requests.flush(),
-      onOpen: (welcome, renewed) => this.#connected(welcome, renewed),
+      onOpen: (welcome, renewal) => this.#connected(welcome, renewal),
       onMessages: messages => this.#requests.receive(messages),
       onDown: isMove => this.#disconnected(isMove),
       onUnreachable: (forMs, refusal) => this.#unreachable(forMs, refusal),
     };
   }
 
-  #connected(welcome: Welcome, renewed: readonly string[]): void {
+  #connected(welcome: Welcome, renewal: Renewal | null): void {
     const { clusterId } = welcome;
     if (this.#clusterId !== null && this.#clusterId !== clusterId)
       this.#requests.markOutcomesUnknown();
@@ -329,7 +331,7 @@ class ClientImpl implements Client {
     this.#healthCheck.connected();
     this.#placement.connected();
     this.#requests.connected(welcome.leader !== undefined);
-    this.#keepAlive.connected(welcome, renewed);
+    this.#keepAlive.connected(welcome, renewal);
     if (this.#link.isOpen) this.#discovery?.connected(clusterId);
   }
 

@@ -59,6 +59,9 @@ export const LeaseKeepaliveResult = Type.Union([
   OneKeptAlive,
   record({
     leases: Type.Array(OneOfMany, { description: "In the requested order." }),
+    crowded: Type.Optional(
+      flag("True if the node serves a large fleet, whose clients should pace their reconnects."),
+    ),
     stamp: Type.Optional(Stamp),
   }),
 ]);

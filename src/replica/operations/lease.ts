@@ -138,7 +138,7 @@ class KeepAlive implements LeaseWaiter {
       return;
     }
     const { stamp } = this.#params;
-    const { subscriptions } = this.#call.core;
+    const { subscriptions, keepAlives } = this.#call.core;
     for (let i = 0; i < replies.length; i++) {
       const lease = this.#leases[i];
       if (lease !== undefined && typeof replies[i] === "number") {
@@ -148,7 +148,8 @@ class KeepAlive implements LeaseWaiter {
     const echoed = stamp === undefined ? {} : { stamp };
     if ("leases" in this.#params) {
       const leases = replies.map((reply, i) => this.#one(i, reply, deadlines[i]));
-      this.#call.succeed({ leases, ...echoed });
+      const crowded = keepAlives.isCrowded ? { crowded: true } : {};
+      this.#call.succeed({ leases, ...crowded, ...echoed });
       return;
     }
     const [reply = "forgotten"] = replies;

@@ -1,7 +1,7 @@
 /**
  * One attempt to connect to one endpoint. The attempt dials the endpoint, sends a hello message,
  * and hands over the connection when the node's welcome message arrives. A keep-alive for the valid
- * leases accompanies the hello. `Link` decides which attempts to make and which connection to use.
+ * leases accompanies the hello. search.ts and move.ts decide which attempts to make.
  */
 import { type HelloMessage, PROTOCOL_VERSION, type WelcomeMessage } from "holdfast-protocol";
 import { errorFrom, type HoldfastError } from "../errors.js";
@@ -12,11 +12,17 @@ import type { Renewal } from "./renewal.js";
 
 export type Welcome = WelcomeMessage["welcome"];
 
+/** How far an attempt has come. The stage `reached` means that the host has accepted it. */
+export type Stage = "dialled" | "reached" | "open";
+
+/** The longest time for which an accepted handshake is kept. */
+const KEPT_MS = 60_000;
+
 export interface AttemptTarget {
   /** The index of this endpoint in the list of endpoints. */
   readonly at: number;
   readonly url: string;
-  /** The maximum time between dialling the endpoint and receiving the node's welcome message. */
+  /** The time after which the attempt is overdue, unless the client uses its connection by then. */
   readonly withinMs: number;
   /** If true, the hello message is not sent until the owner calls `greet`. */
   readonly defersHello: boolean;
@@ -34,12 +40,17 @@ export interface HelloFields {
 
 export interface AttemptOwner {
   /** Called when the node's host has accepted the TCP connection, if the platform reports that. */
-  onReached?(): void;
+  onReached?(attempt: ConnectionAttempt): void;
+  /**
+   * Called when an attempt that the host has accepted is overdue. The attempt then continues. If the
+   * owner lacks this method, the attempt fails instead.
+   */
+  onOverdue?(attempt: ConnectionAttempt, reason: string): void;
   /** Called when the connection opens. The node's welcome message may arrive much later. */
   onOpen(attempt: ConnectionAttempt): void;
   /**
    * Called when the node's welcome message arrives. `rest` contains all other messages that have
-   * arrived so far. Further events go to the listener passed to `listen`.
+   * arrived so far. Further events go to the listener passed to `use` or `listen`.
    */
   onWelcome(attempt: ConnectionAttempt, welcome: Welcome, rest: readonly unknown[]): void;
   /**
@@ -56,6 +67,8 @@ export interface WireListener {
 
 const NOTHING: Readonly<Record<string, unknown>> = {};
 
+const silentFor = (ms: number): string => `no response within ${ms} ms`;
+
 /** Whether `message` is a welcome, or an error that applies to the whole connection. */
 const isGreeting = (message: unknown): boolean =>
   isFields(message) && (message.welcome !== undefined || message.id === 0);
@@ -64,6 +77,8 @@ export class ConnectionAttempt {
   readonly target: AttemptTarget;
   /** The keep-alive that was sent with the hello message, if any. */
   renewal: Renewal | null = null;
+  stage: Stage = "dialled";
+  isOverdue = false;
   readonly #platform: Platform;
   readonly #hello: HelloFields;
   readonly #owner: AttemptOwner;
@@ -93,10 +108,7 @@ export class ConnectionAttempt {
   }
 
   start(): void {
-    const { withinMs } = this.target;
-    this.#cancel = this.#platform.after(withinMs, () =>
-      this.#failed(`no response within ${withinMs} ms`),
-    );
+    this.#cancel = this.#platform.after(this.target.withinMs, () => this.#overdue());
     const { token } = this.#hello;
     if (typeof token !== "function") {
       this.#dial(token);
@@ -108,9 +120,9 @@ export class ConnectionAttempt {
       .then(
         (text: unknown) => {
           if (text === undefined || typeof text === "string") this.#dial(text);
-          else this.#failed("the token must be a string");
+          else this.fail("the token must be a string");
         },
-        error => this.#failed(`cannot obtain a token: ${String(error)}`),
+        error => this.fail(`cannot obtain a token: ${String(error)}`),
       );
   }
 
@@ -121,7 +133,14 @@ export class ConnectionAttempt {
     this.#wire?.send(encodeFrame(this.renewal === null ? [hello] : [hello, this.renewal.request]));
   }
 
-  /** Starts to use the connection. */
+  /** Starts to use the connection, which ends the time limit of the attempt. */
+  use(listener: WireListener): Wire | null {
+    this.#cancel?.();
+    this.#cancel = null;
+    return this.listen(listener);
+  }
+
+  /** Passes the events after the welcome message to `listener`. */
   listen(listener: WireListener): Wire | null {
     this.#listener = listener;
     return this.#wire;
@@ -136,15 +155,36 @@ export class ConnectionAttempt {
     this.#wire = null;
   }
 
+  /** Closes the connection and reports the failure to the owner. */
+  fail(reason: string, refusal?: HoldfastError): void {
+    if (this.#isOver) return;
+    this.drop();
+    this.#owner.onFailed(this, reason, refusal);
+  }
+
+  #overdue(): void {
+    const { withinMs } = this.target;
+    if (this.stage === "dialled" || this.#owner.onOverdue === undefined) {
+      this.fail(silentFor(withinMs));
+      return;
+    }
+    this.isOverdue = true;
+    this.#cancel = this.#platform.after(KEPT_MS - withinMs, () => this.fail(silentFor(KEPT_MS)));
+    this.#owner.onOverdue(this, silentFor(withinMs));
+  }
+
   #dial(token: string | undefined): void {
     if (this.#isOver) return;
     this.#token = token;
     this.#wire = this.#platform.dial(this.target.url, {
       onReached: () => {
-        if (!this.#isOver) this.#owner.onReached?.();
+        if (this.#isOver) return;
+        this.stage = "reached";
+        this.#owner.onReached?.(this);
       },
       onOpen: () => {
         if (this.#isOver) return;
+        this.stage = "open";
         if (!this.target.defersHello) this.greet();
         if (!this.#isOver) this.#owner.onOpen(this);
       },
@@ -156,8 +196,8 @@ export class ConnectionAttempt {
       onClose: (reason, refusal) => {
         if (this.#isOver) return;
         if (this.#listener !== null) this.#listener.onClose(reason);
-        else if (refusal === undefined) this.#failed(reason);
-        else this.#failed(reason, errorFrom(refusal));
+        else if (refusal === undefined) this.fail(reason);
+        else this.fail(reason, errorFrom(refusal));
       },
     });
   }
@@ -191,7 +231,7 @@ export class ConnectionAttempt {
       const { objectionTo } = this.#hello;
       const objection = isFields(body) ? (objectionTo?.(String(body.clusterId)) ?? null) : null;
       if (objection !== null) {
-        this.#failed(objection);
+        this.fail(objection);
         return;
       }
       // Another cluster would report that the leases have ended, so check the welcome first.
@@ -199,26 +239,18 @@ export class ConnectionAttempt {
       // If the response reported that a lease has ended, a listener may have closed the client.
       if (this.#isOver || (first === undefined && this.renewal !== null)) return;
       if (body === undefined) {
-        this.#failed(isFields(error) ? errorFrom(error).message : "not a Holdfast node");
+        this.fail(isFields(error) ? errorFrom(error).message : "not a Holdfast node");
         return;
       }
       // Each field is validated where it is used.
       welcome = fieldsOf(body, "a welcome") as unknown as Welcome;
     } catch (error) {
       if (!(error instanceof FrameError || error instanceof MessageError)) throw error;
-      this.#failed(`invalid frame: ${error.message}`);
+      this.fail(`invalid frame: ${error.message}`);
       return;
     }
-    this.#cancel?.();
-    this.#cancel = null;
     const rest = this.#early;
     this.#early = [];
     this.#owner.onWelcome(this, welcome, rest);
-  }
-
-  #failed(reason: string, refusal?: HoldfastError): void {
-    if (this.#isOver) return;
-    this.drop();
-    this.#owner.onFailed(this, reason, refusal);
   }
 }

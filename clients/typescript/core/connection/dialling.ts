@@ -4,9 +4,11 @@
  * load by dialling again while the nodes work through the handshakes.
  */
 import type { Platform } from "../platform.js";
+import type { Stage } from "./connection-attempt.js";
+import type { Patience } from "./patience.js";
 
 /**
- * The maximum time between dialling a node and receiving its welcome message. Nodes up to version
+ * The usual limit between dialling a node and receiving its welcome message. Nodes up to version
  * 0.3.0 delay the welcome by up to 1 s in order to report the status of leases.
  */
 const WELCOME_WITHIN_MS = 3000;
@@ -20,6 +22,26 @@ const MIN_NEXT_AFTER_MS = 300;
 const MAX_NEXT_AFTER_MS = 3000;
 const NEXT_AFTER_WITHOUT_LEASE_MS = 1000;
 const MAX_NEXT_AFTER_REACHED_MS = 5000;
+/** The minimum delays once a connection is open and its node must check leases or a password. */
+const NEXT_BESIDE_LEASES_MS = 1200;
+const NEXT_BESIDE_PASSWORD_MS = 3000;
+/** The delay beside two accepted handshakes. It doubles with the third and the fourth. */
+const NEXT_BESIDE_TWO_MS = 2500;
+const FIRST_PAUSE_MS = 50;
+const LONGEST_PAUSE_MS = 2000;
+const MAX_RECONNECT_DELAY_MS = 1000;
+const USUAL_TTL_MS = 15_000;
+
+export interface Circumstances {
+  readonly patience: Patience;
+  /** False until the client has been connected. */
+  readonly isReconnect: boolean;
+  /** True while a suspect connection is still in use. */
+  readonly isReplacing: boolean;
+  readonly hasPassword: boolean;
+  /** The remaining time of the most urgent lease, or Infinity without a valid lease. */
+  readonly leaseLeftMs: number;
+}
 
 /**
  * Returns the indexes of all endpoints in the order in which to dial them after the endpoint `left`
@@ -33,28 +55,67 @@ export function orderAfter(platform: Platform, count: number, left: number): num
 }
 
 /**
- * Returns how long to wait for an endpoint before the next endpoint is dialled in parallel.
- * `leaseLeftMs` is the remaining time of the most urgent lease, or Infinity without a valid lease.
+ * Returns how long a client of a crowded cluster waits before it reconnects. A node serves
+ * handshakes in order of arrival, so this delay puts the most urgent leases first, and clients
+ * without a lease last. A lease that is renewed on schedule has at least 45 % of its TTL left.
  */
-export function nextAfterMs(isReconnect: boolean, leaseLeftMs: number): number {
+export function reconnectDelayMs(leaseLeftMs: number, ttlMs: number): number {
+  const spareMs = leaseLeftMs - 0.45 * Math.min(ttlMs, USUAL_TTL_MS);
+  return Math.floor(Math.min(Math.max(spareMs / 10, 0), MAX_RECONNECT_DELAY_MS));
+}
+
+/**
+ * Returns how long to wait for an attempt that has reached `stage` before the next endpoint is
+ * dialled in parallel. `accepted` is the number of pending handshakes that hosts have accepted.
+ */
+export function nextAfterMs(now: Circumstances, stage: Stage, accepted: number): number {
+  return Math.max(usualGapMs(now), handshakeGapMs(now, stage), besideManyMs(now, accepted));
+}
+
+function usualGapMs({ isReconnect, leaseLeftMs, patience }: Circumstances): number {
   if (!isReconnect) return MIN_NEXT_AFTER_MS;
-  if (leaseLeftMs === Number.POSITIVE_INFINITY) return NEXT_AFTER_WITHOUT_LEASE_MS;
+  if (leaseLeftMs === Number.POSITIVE_INFINITY)
+    return patience.stretch(NEXT_AFTER_WITHOUT_LEASE_MS);
   return Math.min(Math.max(leaseLeftMs / 4, MIN_NEXT_AFTER_MS), MAX_NEXT_AFTER_MS);
 }
 
 /**
- * Returns how long a reconnecting client waits for an endpoint whose host has accepted the TCP
- * connection. That node is more likely to be busy with other handshakes than to be frozen, and the
- * next node is just as busy. The client keeps half of the lease's time for another endpoint.
+ * A node whose host has accepted the connection is more likely to be busy with other handshakes
+ * than to be frozen, and the next node is just as busy. The client keeps half of the lease's time
+ * for another endpoint. A client that replaces a connection has already used up much of that time.
  */
-export const nextAfterReachedMs = (leaseLeftMs: number): number =>
-  leaseLeftMs === Number.POSITIVE_INFINITY
-    ? 0
-    : Math.min(leaseLeftMs / 2, MAX_NEXT_AFTER_REACHED_MS);
+function handshakeGapMs(now: Circumstances, stage: Stage): number {
+  const { hasPassword, isReplacing, leaseLeftMs, patience } = now;
+  if (stage === "dialled") return 0;
+  const hasLease = leaseLeftMs < Number.POSITIVE_INFINITY;
+  const isQueued = patience.isCrowded || (stage === "reached" && !isReplacing);
+  const queueMs = hasLease && isQueued ? Math.min(leaseLeftMs / 2, MAX_NEXT_AFTER_REACHED_MS) : 0;
+  if (stage === "reached") return queueMs;
+  if (isReplacing) return Math.max(queueMs, hasPassword ? NEXT_BESIDE_LEASES_MS : 0);
+  if (hasPassword) return Math.max(queueMs, NEXT_BESIDE_PASSWORD_MS);
+  return Math.max(queueMs, hasLease ? NEXT_BESIDE_LEASES_MS : 0);
+}
 
 /**
- * Returns the timeout for the welcome message. An abandoned handshake loses its place in the node's
- * queue, so a client waits longer if its leases can afford it.
+ * If two nodes do not respond, the cluster is far more likely to be overloaded than frozen. A client
+ * that is just starting still tries each endpoint once, so that a short command is not delayed.
+ */
+function besideManyMs({ isReconnect, patience }: Circumstances, accepted: number): number {
+  if (accepted < 2 || !(isReconnect || patience.hasFailed)) return 0;
+  return patience.pace(NEXT_BESIDE_TWO_MS * 2 ** Math.min(accepted - 2, 2));
+}
+
+/** Returns the longest pause before the next round. The caller waits between half and all of it. */
+export function roundPauseMs(now: Circumstances, failedRounds: number, accepted: number): number {
+  const doublings = Math.min(failedRounds - 1, 10);
+  const usualMs = Math.min(FIRST_PAUSE_MS * 2 ** doublings, LONGEST_PAUSE_MS);
+  const affordableMs = Math.min(now.patience.pace(usualMs), now.leaseLeftMs / 4);
+  return 2 * Math.ceil(Math.max(usualMs, affordableMs, besideManyMs(now, accepted)) / 2);
+}
+
+/**
+ * Returns the time after which an attempt is overdue. An overdue attempt fails unless its host has
+ * accepted the connection.
  */
 export function welcomeWithinMs(isSlow: boolean, leaseLeftMs: number, endpoints: number): number {
   if (isSlow) return SLOW_WELCOME_WITHIN_MS;

@@ -1,23 +1,23 @@
 /**
- * Manages the client's single connection and the search for a node. `Link` only transfers frames,
- * and dials only when a request needs a connection.
+ * Manages the client's single connection. `Link` only transfers frames, and looks for a node
+ * (search.ts) only when a request needs a connection.
  *
- * Endpoints are dialled in turn (dialling.ts), and the client uses the first node that sends a
- * welcome message. An open connection is replaced in two cases. While a lease is valid, a slow
- * connection stays in use until replacement.ts finds a better connection. A healthy connection is
- * replaced by move.ts if the client is better placed at another node.
+ * An open connection is replaced in two cases. While a lease is valid, a suspect connection stays
+ * in use until the search finds a better connection. A healthy connection is replaced by move.ts if
+ * the client is better placed at another node.
  */
 import { LIMITS } from "holdfast-protocol";
 import type { HoldfastError } from "../errors.js";
-import type { Cancel, Platform, Wire } from "../platform.js";
+import type { Platform, Wire } from "../platform.js";
 import { decodeFrame, FrameError } from "../protocol/codec.js";
 import { MessageError } from "../protocol/parse.js";
 import type { AddressBook } from "./address-book.js";
 import { type AttemptOwner, ConnectionAttempt, type Welcome } from "./connection-attempt.js";
-import { nextAfterMs, nextAfterReachedMs, orderAfter, welcomeWithinMs } from "./dialling.js";
+import { orderAfter, reconnectDelayMs, welcomeWithinMs } from "./dialling.js";
 import { Move, type MovePlan } from "./move.js";
+import { Patience } from "./patience.js";
 import { type Probe, Renewal } from "./renewal.js";
-import { Replacement } from "./replacement.js";
+import { Search } from "./search.js";
 
 export type { Welcome } from "./connection-attempt.js";
 
@@ -28,6 +28,8 @@ export interface LinkOwner {
   leases(): readonly string[];
   /** Returns the remaining time of the most urgent valid lease, or Infinity if there is none. */
   leaseLeftMs(): number;
+  /** Returns the shortest TTL of all leases, or Infinity if there are none. */
+  shortestTtlMs(): number;
   /** Returns a keep-alive request for a new connection, or null if no lease is valid. */
   probe(): Probe | null;
   /** Allocates a request id for the keep-alives that `probe` returns. */
@@ -36,8 +38,8 @@ export interface LinkOwner {
   isDrained(): boolean;
   /** Called when a move is cancelled, so that the requests that were held back can be sent. */
   onStay(): void;
-  /** `renewed` lists the leases whose keep-alive has already been answered on this connection. */
-  onOpen(welcome: Welcome, renewed: readonly string[]): void;
+  /** `renewal` is the keep-alive that accompanied the hello message, if any. */
+  onOpen(welcome: Welcome, renewal: Renewal | null): void;
   onMessages(messages: readonly unknown[]): void;
   /** Called when an open connection closes. If `isMove` is true, `onOpen` follows immediately. */
   onDown(isMove: boolean): void;
@@ -62,22 +64,10 @@ export interface LinkOptions {
   readonly hasPassword?: boolean;
 }
 
-/**
- * The delay before the next endpoint is dialled in parallel, if an attempt has already opened its
- * connection and the node must report the status of leases in its welcome message.
- */
-const NEXT_BESIDE_LEASES_MS = 1200;
-/**
- * The delay before the next endpoint is dialled in parallel, if an attempt has already opened its
- * connection and the node must check a password.
- */
-const NEXT_BESIDE_PASSWORD_MS = 3000;
 /** A connection that breaks within this time counts as a failed connection attempt. */
 const LASTING_MS = 1000;
 /** Rejections within this time after a token renewal are assumed to refer to the old token. */
 const RENEWED_MS = 5000;
-const FIRST_PAUSE_MS = 50;
-const LONGEST_PAUSE_MS = 2000;
 /** After this long without progress, an incomplete frame is not expected to complete. */
 const STALLED_MS = 2000;
 /**
@@ -86,34 +76,23 @@ const STALLED_MS = 2000;
  */
 const SMALL_BYTES = 1024;
 
-type State = "idle" | "dialling" | "open" | "pausing" | "closed";
+/** In the state `changing`, the owner is being told of a lost connection and must not dial yet. */
+type State = "down" | "open" | "changing" | "closed";
 
 export class Link {
+  readonly patience: Patience;
   readonly #home: number;
   readonly #platform: Platform;
   readonly #options: LinkOptions;
   readonly #owner: LinkOwner;
-  readonly #attempts = new Set<ConnectionAttempt>();
-  readonly #attemptOwner: AttemptOwner = {
-    onReached: () => this.#planNext(nextAfterReachedMs(this.#owner.leaseLeftMs())),
-    onOpen: () => {
-      if (this.#options.hasPassword === true) this.#planNext(NEXT_BESIDE_PASSWORD_MS);
-      else if (this.#owner.leases().length > 0) this.#planNext(NEXT_BESIDE_LEASES_MS);
-    },
-    onWelcome: (attempt, welcome, rest) => this.#welcomed(attempt, welcome, rest),
-    onFailed: (attempt, reason, refusal) => this.#failed(attempt, reason, refusal ?? null),
-  };
+  readonly #search: Search;
   /** The last failure of each endpoint since the client was last connected. */
   readonly #failures = new Map<string, string>();
-  #state: State = "idle";
-  /** The endpoints that remain to be dialled in this round. */
-  #round: number[] = [];
+  #state: State = "down";
   /** The endpoint of the current or most recent connection, or null before the first connection. */
   #at: number | null = null;
   #clusterId = "";
-  #failedRounds = 0;
   #sinceMs = 0;
-  #refusals: HoldfastError[] = [];
   #openedAtMs = 0;
   #renewedAtMs = Number.NEGATIVE_INFINITY;
   #heardAtMs = 0;
@@ -122,19 +101,30 @@ export class Link {
   #partialAtMs = 0;
   #current: ConnectionAttempt | null = null;
   #wire: Wire | null = null;
-  #timer: Cancel | null = null;
   #move: Move | null = null;
-  /**
-   * The search for a better connection, which runs while the open connection is suspected to be
-   * dead or slow. Null at all other times.
-   */
-  #replacement: Replacement | null = null;
 
   constructor(platform: Platform, options: LinkOptions, owner: LinkOwner) {
     this.#platform = platform;
     this.#options = options;
     this.#owner = owner;
     this.#home = platform.below(options.urls.length);
+    this.patience = new Patience(platform);
+    this.#search = new Search(platform, this.patience, {
+      isNeeded: () => owner.isNeeded(),
+      order: () => this.#order(),
+      circumstances: () => ({
+        patience: this.patience,
+        isReconnect: this.#at !== null,
+        isReplacing: this.isOpen,
+        hasPassword: options.hasPassword === true,
+        leaseLeftMs: owner.leaseLeftMs(),
+      }),
+      attempt: (at, attemptOwner) => this.#attempt(at, attemptOwner),
+      renewal: () => this.#renewal(),
+      onFailed: (attempt, reason) => this.#failures.set(endpointOf(attempt), reason),
+      onRoundFailed: refusals => this.#roundFailed(refusals),
+      onFound: (attempt, welcome, rest) => this.#found(attempt, welcome, rest),
+    });
   }
 
   /** The first endpoint to dial. It is random, so that clients are spread over the nodes. */
@@ -149,6 +139,10 @@ export class Link {
 
   get isOpen(): boolean {
     return this.#state === "open";
+  }
+
+  get hasValidLease(): boolean {
+    return this.#owner.leaseLeftMs() < Number.POSITIVE_INFINITY;
   }
 
   /** When the last frame arrived. */
@@ -184,7 +178,10 @@ export class Link {
 
   /** Starts connecting if the link is idle. */
   want(): void {
-    if (this.#state === "idle") this.#beginRound();
+    if (this.#state !== "down") return;
+    if (this.#failures.size === 0 && !this.#search.isActive)
+      this.#sinceMs = this.#platform.monotonicMs();
+    this.#search.start();
   }
 
   /** Sends one frame if the connection is open. Throws if the frame cannot be encoded. */
@@ -202,6 +199,8 @@ export class Link {
     const nowMs = this.#platform.monotonicMs();
     if (nowMs - this.#renewedAtMs < RENEWED_MS) return;
     this.#renewedAtMs = nowMs;
+    // Pending attempts have obtained the old token.
+    if (this.isOpen) this.#search.stop();
     this.rotate(reason);
   }
 
@@ -212,46 +211,38 @@ export class Link {
 
   /** Whether the client is searching for a replacement for the open connection. */
   get isInDoubt(): boolean {
-    return this.#replacement !== null;
+    return this.isOpen && this.#search.isActive;
   }
 
   /**
    * Reports that the open connection is dead or slow, or that its node cannot serve requests. If a
    * lease is valid, a late response may still renew the lease, so the connection is kept until
    * another connection has renewed the lease. If no lease is valid, the connection is closed
-   * immediately. Call this method repeatedly while the problem lasts.
+   * immediately, or as soon as a pending handshake is complete. Call this method repeatedly while
+   * the problem lasts.
    */
   doubt(reason: string): void {
     if (this.#current === null) return;
     this.stay();
-    if (this.#owner.probe() === null) {
+    const hasLease = this.#owner.probe() !== null;
+    // Checking the leases may have run a callback that closed the client.
+    if (this.#current === null) return;
+    if (this.isInDoubt) {
+      this.#search.start();
+      if (!hasLease) this.#search.takeCandidate();
+    } else if (hasLease) {
+      this.#failures.set(endpointOf(this.#current), reason);
+      this.#search.forgetFailures();
+      this.#search.start();
+    } else {
+      this.patience.failed();
       this.#down(reason);
-      return;
     }
-    if (this.#current === null || this.#replacement !== null) return;
-    this.#failures.set(endpointOf(this.#current), reason);
-    const { hasPassword = false } = this.#options;
-    const plan = {
-      endpoints: this.#orderAfter(this.#current.target.at),
-      nextAfterMs: () => Math.max(this.#nextAfterMs, hasPassword ? NEXT_BESIDE_LEASES_MS : 0),
-    };
-    this.#replacement = new Replacement(this.#platform, plan, {
-      attempt: (at, owner) => this.#attempt(at, owner),
-      renewal: () => this.#renewal(),
-      onFailed: (attempt, why) => this.#failures.set(endpointOf(attempt), why),
-      onFound: (attempt, welcome) => {
-        // The candidate has discarded its events, so the leases must be checked again.
-        attempt.renewal = null;
-        this.#replace(attempt, welcome, [], false);
-      },
-    });
-    this.#replacement.start();
   }
 
   /** Stops the search for a replacement, because a response has arrived on the open connection. */
   trust(): void {
-    this.#replacement?.stop();
-    this.#replacement = null;
+    this.#search.stop();
     this.#failures.clear();
   }
 
@@ -278,6 +269,7 @@ export class Link {
     }
     this.#move = new Move(this.#platform, plan, {
       attempt: (to, owner) => this.#attempt(to, owner, true),
+      pace: ms => this.patience.pace(ms),
       isDrained: () => this.#owner.isDrained(),
       onArrived: (attempt, welcome, rest) => this.#replace(attempt, welcome, rest, true),
       onFailed: () => this.stay(),
@@ -295,16 +287,11 @@ export class Link {
 
   close(): void {
     this.#state = "closed";
+    this.#search.stop();
     this.#drop();
   }
 
   #drop(): void {
-    this.#timer?.();
-    this.#timer = null;
-    for (const attempt of this.#attempts) attempt.drop();
-    this.#attempts.clear();
-    this.#replacement?.stop();
-    this.#replacement = null;
     this.#move?.stop();
     this.#move = null;
     this.#current?.drop();
@@ -314,31 +301,14 @@ export class Link {
 
   // The following methods search for a node.
 
-  #orderAfter(left: number): number[] {
+  #order(): number[] {
     const { book, urls } = this.#options;
-    return book?.orderAfter(left) ?? orderAfter(this.#platform, urls.length, left);
-  }
-
-  #beginRound(): void {
-    const count = this.#options.urls.length;
-    this.#round =
-      this.#at === null
-        ? this.#options.urls.map((_, n) => (this.home + n) % count)
-        : this.#orderAfter(this.#at);
-    this.#refusals = [];
-    if (this.#failures.size === 0) this.#sinceMs = this.#platform.monotonicMs();
-    this.#dialNext();
-  }
-
-  /**
-   * Dials the next endpoint of this round, in parallel with the attempts that are still pending.
-   */
-  #dialNext(): void {
-    this.#state = "dialling";
-    const attempt = this.#attempt(this.#round.shift() ?? this.home, this.#attemptOwner);
-    this.#attempts.add(attempt);
-    this.#planNext(0);
-    attempt.start();
+    const { home } = this;
+    if (this.#at === null) return urls.map((_, n) => (home + n) % urls.length);
+    const order = book?.orderAfter(this.#at) ?? orderAfter(this.#platform, urls.length, this.#at);
+    // Homes are spread evenly, so a fleet that prefers them also fills a node that has restarted.
+    if (this.isAtHome || !this.patience.isCrowded || !order.includes(home)) return order;
+    return [home, ...order.filter(at => at !== home)];
   }
 
   #attempt(at: number, owner: AttemptOwner, isMove = false): ConnectionAttempt {
@@ -367,56 +337,22 @@ export class Link {
     return probe === null ? null : new Renewal(this.#owner.nextRequestId(), probe);
   }
 
-  get #nextAfterMs(): number {
-    return nextAfterMs(this.#at !== null, this.#owner.leaseLeftMs());
-  }
-
-  #planNext(minAfterMs: number): void {
-    this.#timer?.();
-    this.#timer = null;
-    if (this.#round.length === 0) return;
-    this.#timer = this.#platform.after(Math.max(this.#nextAfterMs, minAfterMs), () => {
-      this.#timer = null;
-      this.#dialNext();
-    });
-  }
-
-  #failed(attempt: ConnectionAttempt, reason: string, refusal: HoldfastError | null): void {
-    this.#attempts.delete(attempt);
-    this.#failures.set(endpointOf(attempt), reason);
-    if (refusal !== null) this.#refusals.push(refusal);
-    if (this.#round.length > 0) this.#dialNext();
-    else if (this.#attempts.size === 0) this.#roundFailed();
-  }
-
-  #roundFailed(): void {
-    this.#failedRounds += 1;
-    this.#state = "pausing";
-    const [refusal = null] = this.#refusals;
+  #roundFailed(refusals: readonly HoldfastError[]): void {
+    if (this.isOpen) return;
+    const [refusal = null] = refusals;
     const { book, urls } = this.#options;
-    const isRefusedByAll = this.#refusals.length === (book?.size ?? urls.length);
+    const isRefusedByAll = refusals.length === (book?.size ?? urls.length);
     const forMs = this.#platform.monotonicMs() - this.#sinceMs;
     this.#owner.onUnreachable(forMs, isRefusedByAll ? refusal : null);
-    if (this.#isClosed()) return;
-    if (this.#owner.isNeeded()) this.#pause();
-    else this.#state = "idle";
   }
 
-  /** Waits, with exponential backoff, before dialling all endpoints again. */
-  #pause(): void {
-    const doublings = Math.min(this.#failedRounds - 1, 10);
-    const longest = Math.min(FIRST_PAUSE_MS * 2 ** doublings, LONGEST_PAUSE_MS);
-    this.#timer = this.#platform.after(longest / 2 + this.#platform.below(longest / 2), () => {
-      this.#timer = null;
-      this.#state = "idle";
-      if (this.#owner.isNeeded()) this.#beginRound();
-    });
-  }
-
-  #welcomed(attempt: ConnectionAttempt, welcome: Welcome, rest: readonly unknown[]): void {
-    this.#attempts.delete(attempt);
-    this.#drop();
-    this.#use(attempt, welcome, rest);
+  #found(attempt: ConnectionAttempt, welcome: Welcome, rest: readonly unknown[]): void {
+    if (!this.isOpen) {
+      this.#use(attempt, welcome, rest);
+      return;
+    }
+    this.patience.failed();
+    this.#replace(attempt, welcome, rest, false);
   }
 
   /** Switches from the open connection to the connection of `attempt`. */
@@ -427,7 +363,7 @@ export class Link {
     isMove: boolean,
   ): void {
     this.#drop();
-    this.#state = "pausing";
+    this.#state = "changing";
     this.#owner.onDown(isMove);
     if (this.#isClosed()) attempt.drop();
     else this.#use(attempt, welcome, rest);
@@ -435,7 +371,7 @@ export class Link {
 
   #use(attempt: ConnectionAttempt, welcome: Welcome, rest: readonly unknown[]): void {
     this.#current = attempt;
-    this.#wire = attempt.listen({
+    this.#wire = attempt.use({
       onFrame: frame => this.#receive(frame),
       onClose: reason => this.#down(reason),
     });
@@ -445,7 +381,8 @@ export class Link {
     this.#openedAtMs = this.#platform.monotonicMs();
     this.#heardAtMs = this.#openedAtMs;
     this.#failures.clear();
-    this.#read(() => this.#owner.onOpen(welcome, attempt.renewal?.answeredLeases ?? []));
+    this.patience.connected();
+    this.#read(() => this.#owner.onOpen(welcome, attempt.renewal));
     if (this.isOpen && rest.length > 0) this.#read(() => this.#owner.onMessages(rest));
   }
 
@@ -476,18 +413,23 @@ export class Link {
     if (this.#state !== "open") return;
     if (this.#current !== null) this.#failures.set(endpointOf(this.#current), reason);
     this.#drop();
-    // The state "pausing" prevents new connection attempts until the code below has decided what to
-    // do next.
-    this.#state = "pausing";
+    this.#state = "changing";
     this.#sinceMs = this.#platform.monotonicMs();
     const hasLasted = this.#sinceMs - this.#openedAtMs >= LASTING_MS;
-    if (hasLasted) this.#failedRounds = 0;
+    if (hasLasted) this.#search.forgetFailures();
     this.#owner.onDown(false);
     if (this.#isClosed()) return;
-    if (!this.#owner.isNeeded()) this.#state = "idle";
-    else if (hasLasted) this.#beginRound();
-    else if (this.#round.length > 0) this.#dialNext();
-    else this.#roundFailed();
+    this.#state = "down";
+    // A search for a replacement continues, so that its handshakes keep their places.
+    if (!this.#owner.isNeeded()) this.#search.stop();
+    else if (hasLasted) this.#search.restart(this.#reconnectDelayMs);
+    else this.#search.resume();
+    this.#search.takeCandidate();
+  }
+
+  get #reconnectDelayMs(): number {
+    if (!this.patience.isCrowded) return 0;
+    return reconnectDelayMs(this.#owner.leaseLeftMs(), this.#owner.shortestTtlMs());
   }
 
   /** A callback of the owner may have closed the link in the meantime. */

@@ -22,6 +22,8 @@ export interface MovePlan {
 export interface MoveOwner {
   /** Creates an attempt that waits for `greet`, but does not start the attempt. */
   attempt(at: number, owner: AttemptOwner): ConnectionAttempt;
+  /** Returns the time limit `ms`, or a longer limit if the cluster is crowded. */
+  pace(ms: number): number;
   /** Returns whether the connection could be replaced now without affecting any call. */
   isDrained(): boolean;
   /** The owner takes over the connection of `attempt`. */
@@ -30,7 +32,7 @@ export interface MoveOwner {
   onFailed(): void;
 }
 
-/** The longest time for which a move holds back requests. */
+/** The longest time for which a move holds back requests, unless the cluster is crowded. */
 const MAX_HOLD_MS = 250;
 const CHECK_EVERY_MS = 1;
 
@@ -48,7 +50,7 @@ export class Move {
     this.#onEnd = plan.onEnd;
     this.#attempt = owner.attempt(plan.at, {
       onOpen: attempt => {
-        this.#cancelLimit = platform.after(MAX_HOLD_MS, () => owner.onFailed());
+        this.#cancelLimit = platform.after(owner.pace(MAX_HOLD_MS), () => owner.onFailed());
         this.#greetWhenDrained(attempt);
       },
       onWelcome: (attempt, welcome, rest) => {

@@ -22,6 +22,12 @@ const QUIET_AFTER_MS = 60_000;
 const SEEK_EVERY_MS = 10_000;
 /** A quiet client returns home after one to three times this delay, so a fleet returns gradually. */
 const RETURN_AFTER_MS = 15_000;
+/**
+ * The earliest return in a crowded cluster, and the time over which the returns are spread. The
+ * fleet is then even again within a minute, in time for the next restart of a rolling upgrade.
+ */
+const CROWDED_RETURN_AFTER_MS = 10_000;
+const CROWDED_RETURN_SPREAD_MS = 30_000;
 /** Each move doubles the delay before the next move of its kind, because moves may keep failing. */
 const MAX_DOUBLINGS = 4;
 /** The delay before a return starts over if the client has not tried to return for this long. */
@@ -54,8 +60,12 @@ export class Placement {
   }
 
   connected(): void {
-    this.#seekAtMs = 0;
-    if (!this.#link.isAtHome) this.#planReturn(this.#platform.monotonicMs());
+    const nowMs = this.#platform.monotonicMs();
+    // Right after a failover, a crowded cluster has no time for optional handshakes.
+    this.#seekAtMs = this.#link.patience.isCrowded ? nowMs + this.#returnDelayMs(1) : 0;
+    if (!this.#link.isAtHome) this.#planReturn(nowMs);
+    // Only failed returns slow down a crowded fleet, or repeated restarts would leave it uneven.
+    else if (this.#link.patience.isCrowded) this.#returns = 0;
   }
 
   /** Called for each successful response to a request that needs a quorum. */
@@ -113,8 +123,14 @@ export class Placement {
 
   #planReturn(nowMs: number): void {
     if (nowMs - this.#returnedAtMs > FORGET_RETURNS_MS) this.#returns = 0;
-    const delayMs = RETURN_AFTER_MS * 2 ** Math.min(this.#returns, MAX_DOUBLINGS);
-    this.#returnAtMs = nowMs + delayMs + this.#platform.below(2 * delayMs);
+    this.#returnAtMs = nowMs + this.#returnDelayMs(2 ** Math.min(this.#returns, MAX_DOUBLINGS));
+  }
+
+  #returnDelayMs(factor: number): number {
+    const [afterMs, spreadMs] = this.#link.patience.isCrowded
+      ? [CROWDED_RETURN_AFTER_MS, CROWDED_RETURN_SPREAD_MS]
+      : [RETURN_AFTER_MS, 2 * RETURN_AFTER_MS];
+    return factor * afterMs + this.#platform.below(factor * spreadMs);
   }
 
   #returnIfDue(nowMs: number): void {

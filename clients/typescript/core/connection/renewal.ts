@@ -31,9 +31,8 @@ export class Renewal {
     return { id: this.#id, op: "lease.keepalive", params: this.#probe.params };
   }
 
-  /** The leases whose status the node has reported. */
-  get answeredLeases(): readonly string[] {
-    return this.state === "answered" ? this.#probe.params.leases : [];
+  get leases(): readonly string[] {
+    return this.#probe.params.leases;
   }
 
   /** Handles the response if it is among `messages`. Throws MessageError if it is invalid. */

@@ -86,11 +86,13 @@ export class Service {
   }
 
   get #leaveAfterMs(): number {
-    return Math.min(LEAVE_AFTER_MS, Math.max(MIN_STAY_MS, this.#shortestTtlMs() / 3));
+    const usualMs = this.#link?.patience.stretch(LEAVE_AFTER_MS) ?? LEAVE_AFTER_MS;
+    return Math.min(usualMs, Math.max(MIN_STAY_MS, this.#shortestTtlMs() / 3));
   }
 
   #checkLater(): void {
-    this.#timer = this.#platform.after(CHECK_EVERY_MS, () => {
+    const delayMs = this.#link?.patience.pace(CHECK_EVERY_MS) ?? CHECK_EVERY_MS;
+    this.#timer = this.#platform.after(delayMs, () => {
       this.#timer = null;
       this.#checkStatus();
     });

@@ -24,6 +24,8 @@ export class Dispatcher {
   readonly outage: Outage;
   readonly deadlines: DeadlineTimer;
   readonly link: Link;
+  /** True while the node is suspect although it answers keep-alives. */
+  isStuck = false;
   readonly #platform: Platform;
   /** True while a request that tests the connection is in flight. */
   #isCheckingSilence = false;
@@ -39,7 +41,7 @@ export class Dispatcher {
       onUnsendable: (id, failure) => this.#unsendable(id, failure),
       onResponseNeeded: () => this.#requestResponse(),
     });
-    this.outage = new Outage(platform, this.calls, call => this.#send(call));
+    this.outage = new Outage(platform, link.patience, this.calls, call => this.#send(call));
   }
 
   /** Sends `call` as soon as the limit of requests in flight allows it. */

@@ -10,6 +10,7 @@
  * requests are therefore sent. An operation that is rejected again is retried separately.
  */
 
+import type { Patience } from "../connection/patience.js";
 import { type HoldfastError, UnavailableError } from "../errors.js";
 import type { Platform } from "../platform.js";
 import type { Call } from "./call.js";
@@ -37,13 +38,14 @@ const OF_ALL: ReadonlySet<string> = new Set([
 const RECENTLY_MS = 1000;
 
 /** Returns a random backoff delay that grows with each failed attempt. */
-export function pauseMs(platform: Platform, attempts: number): number {
+export function pauseMs(platform: Platform, patience: Patience, attempts: number): number {
   const longestMs = Math.min(FIRST_PAUSE_MS * 2 ** Math.min(attempts, 10), LONGEST_PAUSE_MS);
-  return longestMs / 2 + platform.below(longestMs / 2);
+  return patience.pace(longestMs / 2 + platform.below(longestMs / 2));
 }
 
 export class Outage {
   readonly #platform: Platform;
+  readonly #patience: Patience;
   readonly #calls: OpenCalls;
   readonly #send: (call: Call) => void;
   /** The last rejection, or null if there is no outage. */
@@ -56,8 +58,14 @@ export class Outage {
   #servesAtMs = Number.NEGATIVE_INFINITY;
   readonly #refusedAlone = new Set<string>();
 
-  constructor(platform: Platform, calls: OpenCalls, send: (call: Call) => void) {
+  constructor(
+    platform: Platform,
+    patience: Patience,
+    calls: OpenCalls,
+    send: (call: Call) => void,
+  ) {
     this.#platform = platform;
+    this.#patience = patience;
     this.#calls = calls;
     this.#send = send;
   }
@@ -91,7 +99,8 @@ export class Outage {
     this.#hold(call, error);
     if (this.#ahead === call) this.#ahead = null;
     if (this.#ahead === null && this.#retryAtMs === Number.POSITIVE_INFINITY) {
-      this.#retryAtMs = this.#platform.monotonicMs() + pauseMs(this.#platform, this.#attempts);
+      const delayMs = pauseMs(this.#platform, this.#patience, this.#attempts);
+      this.#retryAtMs = this.#platform.monotonicMs() + delayMs;
       this.#attempts += 1;
     }
     return this.#retryAtMs;

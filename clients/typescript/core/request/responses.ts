@@ -8,6 +8,7 @@ import type { Call, Fields } from "./call.js";
 import type { Dispatcher } from "./dispatcher.js";
 import { errorFor, outcomeUnknown, rejectedInDoubt } from "./failures.js";
 import { pauseMs } from "./outage.js";
+import { noteResponse } from "./timeouts.js";
 
 /**
  * The retry delay after a token was rejected. The delay is constant, because with random delays a
@@ -113,10 +114,10 @@ export class Responses {
   }
 
   #answered(id: number, ok: Fields): void {
-    const { calls, link, outage, outbox } = this.#dispatcher;
+    const { calls, outage, outbox } = this.#dispatcher;
     const call = calls.get(id);
     if (call === undefined) return;
-    if (link.isInDoubt && endsDoubt(call)) link.trust();
+    noteResponse(this.#dispatcher, call);
     outbox.answered(call);
     outage.answered(call);
     this.#dispatcher.drop(call);
@@ -151,7 +152,7 @@ export class Responses {
     if (error.code === "OUTCOME_UNKNOWN" && call.isWrite) call.isOutcomeUnknown = true;
     const reaction = reactionTo(call, error.code, link.hasNewTokens);
     if (reaction !== "retry") {
-      if (link.isInDoubt && endsDoubt(call)) link.trust();
+      noteResponse(this.#dispatcher, call);
       outage.served(call);
     }
     if (reaction !== "fail" || error.code !== "NOT_AUTHENTICATED" || !this.#tokens.mayCome()) {
@@ -206,7 +207,9 @@ export class Responses {
     let retryAtMs = outage.refused(call, error);
     if (retryAtMs === null) {
       const isDenied = error.code === "NOT_AUTHENTICATED";
-      retryAtMs = nowMs + (isDenied ? DENIED_PAUSE_MS : pauseMs(this.#platform, call.attempts));
+      retryAtMs =
+        nowMs +
+        (isDenied ? DENIED_PAUSE_MS : pauseMs(this.#platform, link.patience, call.attempts));
       call.lastFailure = error;
       call.attempts += 1;
       call.state = "parked";
@@ -217,14 +220,6 @@ export class Responses {
     if (error.code === "SHUTTING_DOWN") link.rotate(error.message);
   }
 }
-
-/**
- * Whether a response to `call` shows that the connection no longer needs to be replaced. A response
- * that needs no quorum proves nothing, because a node that is cut off from the cluster can still
- * send such a response.
- */
-const endsDoubt = (call: Call): boolean =>
-  call.op === "lease.keepalive" || (call.isOverdue && call.needsQuorum);
 
 /** Whether an attempt before the one that was just rejected may have taken effect. */
 const isInDoubt = (call: Call): boolean => call.isWrite && call.isOutcomeUnknown;

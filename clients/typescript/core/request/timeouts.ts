@@ -1,4 +1,5 @@
 /** Enforces the timeouts of calls and waits, and detects connections that do not respond. */
+import { DEMAND, type Demand } from "../connection/patience.js";
 import type { Call } from "./call.js";
 import type { Dispatcher } from "./dispatcher.js";
 import { outOfTime, waitOver } from "./failures.js";
@@ -12,21 +13,48 @@ export function checkTimeouts(dispatcher: Dispatcher, nowMs: number): number {
   const { calls, link, outage, outbox } = dispatcher;
   let nextMs = outage.look(nowMs);
   let isSilent = false;
+  let isStuck = false;
+  let hasLease: boolean | undefined;
   for (const call of calls.all()) {
     const { answerByMs } = call;
     if (answerByMs > nowMs) nextMs = Math.min(nextMs, answerByMs);
     else if (isStillComing(dispatcher, call, nowMs))
       nextMs = Math.min(nextMs, nowMs + LOOK_AGAIN_MS);
     else {
-      isSilent = true;
       if (!call.isOverdue) markOverdue(dispatcher, call);
+      hasLease ??= link.hasValidLease;
+      const isKeepAlive = call.op === "lease.keepalive";
+      const suspectAtMs =
+        isKeepAlive && hasLease
+          ? answerByMs
+          : link.patience.suspectAtMs(demandOf(call), call.sentAtMs, answerByMs, hasLease);
+      isSilent ||= suspectAtMs <= nowMs;
+      isStuck ||= suspectAtMs <= nowMs && hasLease && suspectAtMs !== answerByMs;
+      if (suspectAtMs > nowMs) nextMs = Math.min(nextMs, suspectAtMs);
     }
     nextMs = Math.min(nextMs, checkCall(dispatcher, call, nowMs));
   }
+  dispatcher.isStuck = isStuck;
   if (!isSilent) return nextMs;
   if (!link.isInDoubt) outbox.onSilence();
   link.doubt("a request got no response");
   return link.isInDoubt ? Math.min(nextMs, nowMs + LOOK_AGAIN_MS) : nextMs;
+}
+
+/**
+ * Called for a final response to `call`, which may show that the connection need not be replaced. A
+ * node that is cut off from the cluster can still answer a request that needs no quorum.
+ */
+export function noteResponse({ link, isStuck }: Dispatcher, call: Call): void {
+  const { patience } = link;
+  if (!patience.isAtRest) patience.answered(demandOf(call), !call.isOverdue && call.needsQuorum);
+  if (!link.isInDoubt) return;
+  if (call.op === "lease.keepalive" ? !isStuck : call.isOverdue && call.needsQuorum) link.trust();
+}
+
+function demandOf(call: Call): Demand {
+  if (call.op === "lease.keepalive" || !call.needsQuorum) return DEMAND.probe;
+  return call.isWrite ? DEMAND.write : DEMAND.read;
 }
 
 function markOverdue(dispatcher: Dispatcher, call: Call): void {

@@ -8,7 +8,8 @@
 import { LIMITS } from "holdfast-protocol";
 import { DeadlineTimer } from "../base/deadline-timer.js";
 import type { Welcome } from "../connection/link.js";
-import type { Probe } from "../connection/renewal.js";
+import type { Patience } from "../connection/patience.js";
+import type { Probe, Renewal } from "../connection/renewal.js";
 import { type HoldfastError, LockLostError, lossReason } from "../errors.js";
 import type { Platform } from "../platform.js";
 import { blameOf, fieldsOf, isTtlMs, listOf } from "../protocol/parse.js";
@@ -32,14 +33,16 @@ const STAMP_EVERY_MS = 10_000;
 export class LeaseKeepAlive {
   readonly #platform: Platform;
   readonly #requests: Requests;
+  readonly #patience: Patience;
   readonly #leases = new Map<string, Lease>();
   readonly #deadlines: DeadlineTimer;
   /** When the newest keep-alive for any lease was sent, or the first lease was requested. */
   #stampedAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(platform: Platform, requests: Requests) {
+  constructor(platform: Platform, requests: Requests, patience: Patience) {
     this.#platform = platform;
     this.#requests = requests;
+    this.#patience = patience;
     this.#deadlines = new DeadlineTimer(platform, nowMs => this.#look(nowMs));
   }
 
@@ -128,16 +131,36 @@ export class LeaseKeepAlive {
 
   /**
    * Called for each new connection. Applies the lease statuses in the welcome, renews all leases
-   * that are not in `renewed`, and rechecks all grants and items.
+   * that `renewal` does not cover, and rechecks all grants and items.
    */
-  connected(welcome: Welcome, renewed: readonly string[]): void {
+  connected(welcome: Welcome, renewal: Renewal | null): void {
     for (const status of listOf(welcome.leases, "the welcome's leases")) this.#endedIf(status);
-    const done = new Set(renewed);
-    this.#keepAlive([...this.#leases.values()].filter(({ id }) => !done.has(id)));
+    const covered = this.#coveredBy(renewal);
+    this.#keepAlive([...this.#leases.values()].filter(({ id }) => !covered.has(id)));
     for (const lease of this.#leases.values()) {
       for (const grant of lease.grants.all()) if (!grant.isLost) this.#confirm(lease, grant.keyId);
       for (const item of lease.items.values()) this.#confirmItem(item);
     }
+  }
+
+  /**
+   * Returns the ids of the leases that need no further keep-alive on a new connection. A crowded
+   * node gets a moment to answer the keep-alive that accompanied the hello, if the lease has time.
+   */
+  #coveredBy(renewal: Renewal | null): ReadonlySet<string> {
+    const covered = new Set(renewal?.state === "answered" ? renewal.leases : []);
+    if (renewal === null || !this.#patience.isCrowded) return covered;
+    const nowMs = this.#platform.monotonicMs();
+    for (const lease of renewal.leases.flatMap(id => this.find(id) ?? [])) {
+      // A keep-alive that was due during the handshake has been skipped.
+      lease.keptAliveAtMs = lease.proof.stamp;
+      if (renewal.state === "pending" && lease.deadlineMs - nowMs >= lease.ttlMs / 4) {
+        covered.add(lease.id);
+        lease.keptAliveAtMs = nowMs - lease.ttlMs * (1 / 3 - SOON);
+      }
+      this.#plan(lease, nowMs);
+    }
+    return covered;
   }
 
   /**
@@ -272,6 +295,8 @@ export class LeaseKeepAlive {
       lease.keptAliveAtMs = sending.stamp;
       this.#plan(lease, sending.stamp);
     }
+    // The next connection renews the leases anyway.
+    if (!this.#requests.isConnected && this.#patience.isCrowded) return;
     const { params, onAnswer } = this.#request(leases, sending);
     const call = new Call("lease.keepalive", params, onAnswer, KEEPALIVE);
     const leftMs = Math.min(...leases.map(lease => lease.remainingMs).filter(ms => ms > 0));
@@ -295,6 +320,7 @@ export class LeaseKeepAlive {
     return {
       params: { leases: leases.map(lease => lease.id), stamp: sending.stamp },
       onAnswer: ok => {
+        this.#patience.renewed(ok.crowded === true);
         for (const one of listOf(ok.leases, "leases")) this.#kept(one, sending);
       },
     };
