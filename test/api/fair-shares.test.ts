@@ -179,14 +179,16 @@ describe("input", () => {
     test("has a time budget too, and the excess goes before other queued input", () => {
       const { order, send } = busyInput();
       for (let n = 0; n < 50; n++) send(source("b"), "write", 100, 5);
-      for (let n = 0; n < 50; n++) send(source("b"), "keep-alive", 100, 1);
-      expect(order).toHaveLength(20);
+      for (let n = 0; n < 100; n++) send(source("b"), "keep-alive", 100, 1);
+      const keepAlives = (): number => order.filter(name => name === "keep-alive").length;
+      expect(order).toHaveLength(50);
       iterate();
+      expect(keepAlives()).toBe(50);
       iterate();
-      expect(order.filter(name => name === "keep-alive")).toHaveLength(50);
-      expect(order.length).toBeLessThan(53);
+      expect(keepAlives()).toBe(100);
+      expect(order.length).toBeLessThan(103);
       while (iterationEnd.length > 0) iterate();
-      expect(order).toHaveLength(100);
+      expect(order).toHaveLength(150);
     });
   });
 });

@@ -20,9 +20,11 @@ const SHARE_MS = 3;
 const SHARE = 32;
 /**
  * The further time budget for keep-alives in one iteration. It exists so that Raft still runs when
- * thousands of keep-alives arrive at once, or when other requests pose as keep-alives.
+ * thousands of keep-alives arrive at once, or when other requests pose as keep-alives. It
+ * must exceed the sum of the other budgets and the cost of accepting connections. Otherwise the
+ * keep-alives of a large fleet fall behind while that fleet reconnects.
  */
-const KEEP_ALIVES_MS = 20;
+const KEEP_ALIVES_MS = 50;
 /** Enough for a hello with a token and a keep-alive for several leases. */
 const SMALL_BYTES = 1024;
 /** The number of small messages that a keep-alive takes with it. */
@@ -170,7 +172,6 @@ export class FairInput {
   #iterate(): void {
     this.#isScheduled = false;
     this.#shares = new Map();
-    this.#keepAlivesTookMs = 0;
     while (this.#keepAlivesTookMs < KEEP_ALIVES_MS) {
       const keepAlive = this.#keepAlives.take();
       if (keepAlive === undefined) break;
