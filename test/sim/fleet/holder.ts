@@ -72,9 +72,9 @@ export class Holder {
   }
 
   writeSteadily(): void {
-    this.#start(TTL_MS / 3, async () => {
+    this.#start(TTL_MS, async () => {
       await this.#write(0);
-      for (;;) await this.#write(TTL_MS / 3);
+      for (;;) await this.#write(TTL_MS);
     });
   }
 

@@ -58,6 +58,7 @@ export class FleetNode {
     const { name } = this;
     const cluster = this.#cluster;
     const life = `${name}/${++this.#starts}`;
+    cluster.note(`${name} starts`);
     const random = (concern: string) => randomStream(cluster.seed, `${life}/${concern}`);
     const loop = new EventLoop(cluster.time);
     this.loop = loop;

@@ -13,7 +13,7 @@ export interface FleetPlan {
   /** The size of the fleet, as a multiple of the capacity. */
   readonly load: number;
   readonly tls: boolean;
-  /** Each client writes once at each fault, or once in each third of the TTL, or never. */
+  /** Each client writes once at each fault, or once in each TTL, or never. */
   readonly writes: (typeof WRITES)[number];
   /** The factor by which all steps take longer than on a 2 GHz core. */
   readonly slowness: number;

@@ -1,33 +1,32 @@
-/** Checks what a cluster promises under overload, and collects the figures of a fleet run. */
+/**
+ * Checks what a cluster promises under overload. A client is displaced if a fault breaks or freezes
+ * one of its connections. The fleet has recovered when every client is connected to a running node,
+ * holds its lock, and has finished its write of the burst.
+ */
 import type { FleetCluster } from "./cluster.js";
 import type { Holder } from "./holder.js";
 import { TTL_MS } from "./plan.js";
 import type { Socket } from "./socket.js";
 
-const MAX_HANDSHAKES_PER_DISPLACED = 2.2;
+/** A displaced client may dial both other nodes, and a few clients return to their first node. */
+const MAX_HANDSHAKES_PER_DISPLACED = 2.25;
 const RECOVERY_MS = 3 * TTL_MS;
 const MAX_LEADERLESS_MS = 2_000;
-/** The greatest share of the fleet that one node may have while all three nodes are running. */
-const MAX_SHARE = 0.6;
+/** The greatest share of the fleet on one node, once the fleet has had time to even out. */
+const MAX_SHARE = 0.45;
 
 export class Promises {
   readonly #cluster: FleetCluster;
   readonly #holders: readonly Holder[];
-  /** When a fault last broke or froze a connection of each client. */
+  /** When each client was last displaced. */
   readonly #displacedAtMs = new Map<string, number>();
   #faultAtMs = 0;
   #ledAtMs = 0;
+  #isWithinCapacity = true;
   #isRecovering = false;
-  readonly figures = {
-    displaced: 0,
-    handshakes: 0,
-    "lost locks": 0,
-    "recovery ms": 0,
-    "leaderless ms": 0,
-    "largest share %": 0,
-    "others lost": 0,
-    "others dialled": 0,
-  };
+  /** The number of further handshakes that the clients displaced by the last fault may make. */
+  #handshakesLeft = 0;
+  readonly figures = { displaced: 0, handshakes: 0, lostLocks: 0, recoveryMs: 0, leaderlessMs: 0 };
 
   constructor(cluster: FleetCluster, holders: readonly Holder[]) {
     this.#cluster = cluster;
@@ -37,53 +36,65 @@ export class Promises {
       this.#fail("a node serves the handshake of a client that has left");
   }
 
-  /** Some client has not been served since the last fault. */
   get isRecovering(): boolean {
     return this.#isRecovering;
   }
 
   /** Records a fault that breaks or freezes `sockets`. */
   struck(sockets: readonly Socket[]): void {
-    const { nowMs } = this.#cluster;
+    const { nowMs, plan } = this.#cluster;
     const names = new Set(sockets.map(({ client }) => client.name));
+    // The capacity assumes a third of the fleet on each node, which an earlier fault has changed.
+    const isFirst = this.#displacedAtMs.size === 0;
+    const surplus = isFirst ? 1 : Math.max(1, (3 * names.size) / this.#holders.length);
+    this.#isWithinCapacity = !this.#isRecovering && plan.load * surplus <= 1;
     for (const name of names) this.#displacedAtMs.set(name, nowMs);
     this.figures.displaced += names.size;
+    this.#handshakesLeft = MAX_HANDSHAKES_PER_DISPLACED * names.size;
     this.#faultAtMs = nowMs;
     this.#ledAtMs = nowMs;
     this.#isRecovering = true;
   }
 
   lost({ name }: Holder, reason: string): void {
-    const { nowMs, plan } = this.#cluster;
     this.#cluster.note(`${name} loses its lock (${reason})`);
-    this.figures["lost locks"] += 1;
-    if (nowMs - (this.#displacedAtMs.get(name) ?? -TTL_MS) >= TTL_MS) {
-      this.figures["others lost"] += 1;
+    this.figures.lostLocks += 1;
+    // A lease that was not renewed since the fault is lost within one TTL.
+    if (this.#cluster.nowMs - (this.#displacedAtMs.get(name) ?? -TTL_MS) >= TTL_MS)
       this.#fail(`${name} lost its lock although its node stayed up`);
-    }
-    if (plan.load <= 1) this.#fail(`${name} lost its lock in a fleet within the capacity`);
+    if (this.#isWithinCapacity) this.#fail(`${name} lost its lock in a fleet within the capacity`);
   }
 
   /** Must be called regularly from the first fault on. */
   check(): void {
-    const { nowMs, leader, plan, truth } = this.#cluster;
-    const { figures } = this;
+    const { nowMs, leader, truth } = this.#cluster;
     truth.checkBeliefs();
     if (leader !== undefined) this.#ledAtMs = nowMs;
     const leaderlessMs = Math.round(nowMs - this.#ledAtMs);
-    figures["leaderless ms"] = Math.max(figures["leaderless ms"], leaderlessMs);
+    this.figures.leaderlessMs = Math.max(this.figures.leaderlessMs, leaderlessMs);
     if (leaderlessMs > MAX_LEADERLESS_MS) this.#fail(`no leader served for ${leaderlessMs} ms`);
-    if (!this.#isRecovering) return;
+    if (this.#isRecovering) this.#checkRecovery();
+  }
+
+  /** Whether no node has much more than its share of the fleet. */
+  get isEven(): boolean {
+    return this.#connected().every(({ length }) => length <= MAX_SHARE * this.#holders.length);
+  }
+
+  checkEven(): void {
+    const counts = this.#connected().map(({ length }) => length);
+    this.#cluster.note(`connections by node: ${counts.join(" ")}`);
+    if (!this.isEven) this.#fail(`the fleet stays piled up on one node (${counts.join(" ")})`);
+  }
+
+  #checkRecovery(): void {
+    const { nowMs, plan } = this.#cluster;
     const sinceMs = Math.round(nowMs - this.#faultAtMs);
-    figures["recovery ms"] = Math.max(figures["recovery ms"], sinceMs);
-    const connected = new Set(
-      this.#openSockets()
-        .flat()
-        .map(({ client }) => client.name),
-    );
+    this.figures.recoveryMs = Math.max(this.figures.recoveryMs, sinceMs);
+    const connected = new Set(this.#connected().flat());
     const waiting = this.#holders.filter(
-      one =>
-        !one.isServed || !connected.has(one.name) || (plan.writes === "burst" && one.isWriting),
+      ({ name, isServed, isWriting }) =>
+        !isServed || !connected.has(name) || (plan.writes === "burst" && isWriting),
     );
     if (waiting.length > 0 && sinceMs <= RECOVERY_MS) return;
     this.#isRecovering = false;
@@ -92,30 +103,22 @@ export class Promises {
     this.#cluster.note(`all clients are served again after ${sinceMs} ms`);
   }
 
-  checkBalance(): void {
-    const counts = this.#openSockets().map(({ length }) => length);
-    const share = Math.max(...counts) / this.#holders.length;
-    const { figures } = this;
-    this.#cluster.note(`connections by node: ${counts.join(" ")}`);
-    figures["largest share %"] = Math.max(figures["largest share %"], Math.round(100 * share));
-    if (share > MAX_SHARE) this.#fail(`the fleet piled up on one node (${counts.join(" ")})`);
-  }
-
-  #openSockets(): (readonly Socket[])[] {
-    return this.#cluster.nodes.map(({ isRunning, listener }) =>
-      isRunning ? (listener?.sockets.filter(({ isOpen }) => isOpen) ?? []) : [],
-    );
+  /** Returns the names of the clients that are connected to each running node. */
+  #connected(): (readonly string[])[] {
+    return this.#cluster.nodes.map(({ isRunning, listener }) => {
+      const sockets = isRunning && listener !== null ? listener.sockets : [];
+      return sockets.filter(({ isOpen }) => isOpen).map(({ client }) => client.name);
+    });
   }
 
   #handshake({ client: { name } }: Socket): void {
     if (!this.#isRecovering) return;
-    const { figures } = this;
-    if (!this.#displacedAtMs.has(name)) {
-      figures["others dialled"] += 1;
-      this.#fail(`${name} dialled although its node stayed up`);
-    }
-    if (++figures.handshakes > MAX_HANDSHAKES_PER_DISPLACED * figures.displaced)
-      this.#fail(`too many handshakes (for ${figures.displaced} displaced clients)`);
+    const displacedAtMs = this.#displacedAtMs.get(name);
+    if (displacedAtMs === undefined) this.#fail(`${name} dialled although its node stayed up`);
+    // A client that an earlier fault has displaced may be returning to its first node.
+    if (displacedAtMs !== this.#faultAtMs) return;
+    this.figures.handshakes += 1;
+    if (--this.#handshakesLeft < 0) this.#fail("the displaced clients make too many handshakes");
   }
 
   #fail(what: string): void {

@@ -19,6 +19,8 @@ const BURST_WITHIN_MS = 500;
 /** Repeated kills are one TTL apart, and each node restarts after `DOWN_MS`. */
 const KILLS = 4;
 const DOWN_MS = 5_000;
+/** The time after the recovery in which a fleet must spread over all nodes again. */
+const EVEN_WITHIN_MS = 2 * TTL_MS;
 
 export async function runFleet(seed: number, options: RunOptions): Promise<Verdict> {
   const started = process.cpuUsage();
@@ -42,7 +44,7 @@ export async function runFleet(seed: number, options: RunOptions): Promise<Verdi
     events: cluster.events,
     simulatedMs: cluster.nowMs,
     cpuMs: cpuMsSince(started),
-    counts: { [`fleet ${cluster.plan.fault}`]: 1, "fleet lost locks": figures["lost locks"] },
+    counts: { fleets: 1 },
     sometimes: {},
     violation,
   };
@@ -65,20 +67,19 @@ class FleetRun {
   }
 
   async whole(): Promise<void> {
-    const { plan } = this.#cluster;
+    const { promises } = this;
     await this.#settle();
-    for (let kills = 1; plan.fault === "killOften" && kills < KILLS; kills += 1) {
+    const isRepeated = this.#cluster.plan.fault === "killOften";
+    for (let faults = isRepeated ? KILLS : 1; faults > 0; faults -= 1) {
       const victim = await this.#strike();
       await this.#watch(DOWN_MS);
-      this.#cluster.note(`restart ${victim.name}`);
-      victim.start();
+      if (isRepeated) victim.start();
       await this.#watch(TTL_MS - DOWN_MS);
-      this.promises.checkBalance();
     }
-    await this.#strike();
-    // A lease that was not renewed after the fault is lost within one TTL.
-    await this.#watch(TTL_MS);
-    while (this.promises.isRecovering) await this.#watch(CHECK_EVERY_MS);
+    while (promises.isRecovering) await this.#watch(CHECK_EVERY_MS);
+    if (!isRepeated) return;
+    for (let ms = 0; ms < EVEN_WITHIN_MS && !promises.isEven; ms += 1_000) await this.#watch(1_000);
+    promises.checkEven();
   }
 
   /** Starts the nodes and the fleet, and runs until every client has renewed its lease once. */
