@@ -4,7 +4,8 @@ import { BoundedCache } from "./bounded-cache.js";
 import { DAY_MS, HOUR_MS, nextMatch, SECOND_MS } from "./calendar.js";
 import { CronError } from "./error.js";
 import { type Cron, parseCron } from "./expression.js";
-import { type ClockChange, type Zone, zoneNamed } from "./zone.js";
+import type { ZoneRules } from "./offsets.js";
+import { type ClockChange, type Zone, zoneOf } from "./zone.js";
 
 /** The times of a schedule from 1970 to the end of the year 9999, in milliseconds since 1970. */
 export interface Timetable {
@@ -34,10 +35,10 @@ const MAX_CACHED_EXPRESSIONS = 4_096;
 const expressions = new BoundedCache<string, Cron>(MAX_CACHED_EXPRESSIONS);
 
 /** Returns the times of a cron expression. Throws `CronError` for an invalid expression or zone. */
-export function cronTimetable(text: string, tz: string): Timetable {
+export function cronTimetable(text: string, tz: string | ZoneRules): Timetable {
   const cron = expressions.get(text, parseCron);
   const isAdjusted = (shiftMs: number): boolean => !cron.followsClock && shiftMs < CORRECTION_MS;
-  return new ZonedTimetable(zoneNamed(tz), {
+  return new ZonedTimetable(zoneOf(tz), {
     from: localMs => nextMatch(cron, localMs),
     repeats: shiftMs => !isAdjusted(shiftMs),
     replacement: ({ atMs, oldOffsetMs, newOffsetMs }) => {
@@ -51,12 +52,12 @@ export function cronTimetable(text: string, tz: string): Timetable {
  * Returns the multiples of `everyMs` on the clock of `tz` (UTC if null). These must be exactly the
  * ticks that the clients compute for `every`, because a run is identified by its time.
  */
-export function everyTimetable(everyMs: number, tz: string | null): Timetable {
+export function everyTimetable(everyMs: number, tz: string | ZoneRules | null): Timetable {
   if (!Number.isSafeInteger(everyMs) || everyMs < 1)
     throw new CronError(
       `invalid interval ${everyMs}: it must be a positive number of milliseconds`,
     );
-  return new ZonedTimetable(zoneNamed(tz ?? "UTC"), {
+  return new ZonedTimetable(zoneOf(tz ?? "UTC"), {
     from: localMs => (Math.floor((localMs - 1) / everyMs) + 1) * everyMs,
     repeats: shiftMs => shiftMs >= everyMs,
     // If the tick in progress after the change began at a skipped time, the old offset applies.

@@ -52,6 +52,10 @@ export function checkZone(tz: string): string {
   });
 }
 
+/** Returns the canonical names of the zones of all countries. */
+export const zoneNames = (): string[] =>
+  Intl.supportedValuesOf("timeZone").map(name => CURRENT_NAMES.get(name) ?? name);
+
 function resolve(timeZone: string): string | null {
   // The first use of `Intl` loads its data, which a cluster that only uses UTC never needs.
   if (timeZone === "utc") return "UTC";

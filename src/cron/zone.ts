@@ -1,7 +1,9 @@
-/** The UTC offsets and clock changes of a time zone, read from `Intl` and cached by day. */
+/** The UTC offsets and clock changes of a time zone, cached by day. */
 
 import { BoundedCache } from "./bounded-cache.js";
-import { DAY_MS, SECOND_MS } from "./calendar.js";
+import { builtInRules, UTC_RULES } from "./built-in-rules.js";
+import { DAY_MS } from "./calendar.js";
+import type { ZoneRules } from "./offsets.js";
 import { checkZone } from "./zone-name.js";
 
 export interface ClockChange {
@@ -21,33 +23,48 @@ interface Day {
 const MAX_CACHED_ZONES = 1_024;
 const MAX_CACHED_DAYS = 512;
 
-const zones = new BoundedCache<string, Zone>(MAX_CACHED_ZONES);
+/** Returns the rules that replace the built-in rules of a zone, or null. */
+type RuleSource = (tz: string) => ZoneRules | null;
 
-/** Returns the zone, which all of its timetables share. Throws `CronError` for an invalid name. */
-export const zoneNamed = (tz: string): Zone => zones.get(checkZone(tz), name => new Zone(name));
+let source: RuleSource = () => null;
+let zones = new BoundedCache<string, Zone>(MAX_CACHED_ZONES);
+
+/**
+ * Replaces the built-in rules in the whole process, before any schedule is evaluated. `replacement`
+ * must always return the same rules for a zone.
+ */
+export function useZoneRules(replacement: RuleSource): void {
+  source = replacement;
+  zones = new BoundedCache(MAX_CACHED_ZONES);
+}
+
+/** Throws `CronError` for an invalid name. */
+export const rulesInUse = (tz: string): ZoneRules => source(checkZone(tz)) ?? builtInRules(tz);
+
+/** All timetables of a named zone share the result. Throws `CronError` for an invalid name. */
+export const zoneOf = (tz: string | ZoneRules): Zone =>
+  typeof tz === "string"
+    ? zones.get(checkZone(tz), name => new Zone(rulesInUse(name)))
+    : new Zone(tz);
 
 export class Zone {
-  /** Null for UTC. */
-  readonly #format: Intl.DateTimeFormat | null;
+  readonly #readOffset: ZoneRules;
   readonly #days = new BoundedCache<number, Day>(MAX_CACHED_DAYS);
 
-  constructor(timeZone: string) {
-    this.#format =
-      timeZone === "UTC"
-        ? null
-        : new Intl.DateTimeFormat("en-US", { timeZone, timeZoneName: "longOffset" });
+  constructor(rules: ZoneRules) {
+    this.#readOffset = rules;
   }
 
   /** Returns how far the zone's clocks are ahead of UTC at `ms`. */
   offsetAt(ms: number): number {
-    if (this.#format === null) return 0;
+    if (this.#readOffset === UTC_RULES) return 0;
     const { offsetMs, change } = this.#day(Math.floor(ms / DAY_MS));
     return change !== null && change.atMs <= ms ? change.newOffsetMs : offsetMs;
   }
 
   /** Returns the first change after `afterMs` and no later than `untilMs`. */
   changeWithin(afterMs: number, untilMs: number): ClockChange | null {
-    if (this.#format === null) return null;
+    if (this.#readOffset === UTC_RULES) return null;
     for (let day = Math.floor(afterMs / DAY_MS); day * DAY_MS < untilMs; day++) {
       const { change } = this.#day(day);
       if (change !== null && change.atMs > afterMs && change.atMs <= untilMs) return change;
@@ -72,13 +89,4 @@ export class Zone {
     }
     return { offsetMs: oldOffsetMs, change: { atMs, oldOffsetMs, newOffsetMs } };
   };
-
-  /** Parses the end of a text such as "3/28/2027, GMT+02:00". A zero offset may be just "GMT". */
-  #readOffset(ms: number): number {
-    const match = /GMT([+\-\u2212])(\d+):(\d+)(?::(\d+))?/.exec(this.#format?.format(ms) ?? "");
-    if (match === null) return 0;
-    const [, sign, hours, minutes, seconds = 0] = match;
-    const size = (Number(hours) * 3_600 + Number(minutes) * 60 + Number(seconds)) * SECOND_MS;
-    return sign === "+" ? size : 0 - size;
-  }
 }

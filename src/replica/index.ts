@@ -1,5 +1,6 @@
 /** The public interface of the replica. See `coordinator/index.ts` for what the replica does. */
-export type { NodeHealth } from "./diagnosis/node-report.js";
+export type { NodeHealth, ReadHealth } from "./diagnosis/node-report.js";
+export type { ZoneOffsets, ZoneReport } from "./diagnosis/zone-report.js";
 export { HEAP_FOR_ALL_BYTES, type LiveHeap, stateWithin } from "./fitting-state.js";
 export type { ReplicaLimits } from "./limits.js";
 export type { Replica, ReplicaOptions } from "./options.js";

@@ -4,7 +4,7 @@ import type { LogFailure, ReplicatedLog } from "../log/port/index.js";
 import type { StateMachine } from "../state/index.js";
 import type { AuditSink } from "./access/audit.js";
 import type { Coordinator } from "./coordinator/index.js";
-import type { NodeHealth } from "./diagnosis/node-report.js";
+import type { ReadHealth } from "./diagnosis/node-report.js";
 import type { LiveHeap } from "./fitting-state.js";
 import type { ReplicaLimits } from "./limits.js";
 import type { SkipRecords } from "./skipping/records.js";
@@ -38,7 +38,7 @@ export interface ReplicaOptions {
   /** Receives warnings for the operator. */
   readonly onWarning?: (message: string) => void;
   /** Reports the health of this process and its disk for the diagnosis. Optional. */
-  readonly health?: () => NodeHealth;
+  readonly health?: ReadHealth;
   /** Measures the heap for `limits.heapBytes`. By default the heap is never measured. */
   readonly liveHeap?: () => LiveHeap;
   /** The initial state if there is no snapshot. Defaults to an empty `Machine`. */

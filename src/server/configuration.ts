@@ -68,6 +68,8 @@ export interface Configuration {
   readonly socketThreads?: number | null;
   /** Whether small writes to the log may block the main thread. */
   readonly blockingWrites?: boolean;
+  /** The directory of zone files that replace the built-in rules, in the whole process. */
+  readonly zoneDirectory?: string | null;
   readonly logLevel: string;
   /**
    * If true, the node continues as a single-member cluster. This is used after the quorum is
@@ -424,10 +426,9 @@ export function configurationFrom(
       `these URLs and --initial-cluster-token exceed ${MAX_HELLO_TEXT_BYTES} bytes (${hello})`,
     );
   }
-  const state = flags.initialClusterState ?? "new";
+  const { initialClusterState: state = "new", zoneDir: zoneDirectory = null } = flags;
   return {
-    name,
-    dataDirectory,
+    ...{ name, dataDirectory, zoneDirectory },
     listenPeer,
     advertisePeerUrls,
     listenClient: listenClient.map(one =>

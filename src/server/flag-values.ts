@@ -39,6 +39,7 @@ export interface Flags {
   readonly quietTime?: string;
   readonly skipCommand?: string;
   readonly auditLog?: string;
+  readonly zoneDir?: string;
   readonly logLevel?: string;
   readonly configFile?: string;
   // These boolean flags are `true` if given without a value. Otherwise they contain text such as

@@ -104,6 +104,12 @@ const VALUE_FLAGS: readonly (readonly [flag: string, value: string, says: string
     "number",
     "number of threads that handle client connections, 0 to 16 (default 0)",
   ],
+  [
+    "zone-dir",
+    "directory",
+    "schedule jobs by the time zone files in this directory, such as /usr/share/zoneinfo " +
+      "(default: the rules built into Node.js)",
+  ],
   ["log-level", "level", "trace, debug, info, warn, error or silent (default info)"],
   [
     "audit-log",

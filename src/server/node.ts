@@ -51,6 +51,7 @@ import { skipRecordsIn } from "./skipped-commands.js";
 import { type Certificates, endOf } from "./tls/certificates.js";
 import { clientCertificates } from "./tls/client-port.js";
 import { peerNetwork } from "./tls/peer-port.js";
+import { setUpZoneRules } from "./zone-rules.js";
 
 /** An error that explains why a node cannot start or continue. Its message says what to do. */
 export class NodeFailure extends Error {
@@ -245,6 +246,7 @@ export async function startNode(
   const failed = new Promise<NodeFailure>(resolve => {
     fail = resolve;
   });
+  const describeZones = setUpZoneRules(configuration.zoneDirectory ?? null);
   await prepareDirectory(configuration);
   const bound = await withBoundHosts(configuration);
   const { certificates, peers } = await openNetworks(bound, logger);
@@ -272,7 +274,7 @@ export async function startNode(
     version: VERSION,
     ...skipping,
     limits: { snapshotAfterBytes, historyBytes, historyRevisions, heapBytes: heap },
-    health: healthOf(freeDiskBytes, certificateExpiries),
+    health: healthOf(freeDiskBytes, certificateExpiries, describeZones),
     liveHeap: heapMeter.live,
     onFatal: failure => fail(new NodeFailure(failure)),
   });

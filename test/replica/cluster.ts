@@ -83,7 +83,7 @@ export class Cluster {
     nodes = 1,
     limits: Partial<ReplicaLimits> = {},
     stateLimits: Partial<StateLimits> = {},
-    health: () => NodeHealth = () => ({}),
+    health: (zones: ReadonlySet<string>, wallMs: number, node: number) => NodeHealth = () => ({}),
   ) {
     this.logs = new FakeCluster(this.loop, nodes);
     this.replicas = this.logs.logs.map((log, i) =>
@@ -106,7 +106,7 @@ export class Cluster {
           throw new Error(failure.message);
         },
         limits,
-        health,
+        health: (zones, wallMs) => health(zones, wallMs, i + 1),
         liveHeap: () => this.live[i] ?? { bytes: 0, collections: 0 },
         machine: new StateMachine(nodeBytes, { ...STATE_LIMITS, ...stateLimits }),
       }),

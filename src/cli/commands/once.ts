@@ -23,6 +23,7 @@ import type { Announce } from "../held/messages.js";
 import type { GiveBack } from "../held/run.js";
 import { type Start, USE_CRON, whyTickIsUsed, whyTicksDiffer } from "../job/every-warnings.js";
 import { type CronStart, cronStart, declareExternal, whyNotStarted } from "../job/external.js";
+import { findHostZone } from "../job/host-zone.js";
 import { cronOption } from "../job/options.js";
 import { HELD_EXIT } from "../output/exit-codes.js";
 import { describeQuiet, holderName } from "../output/holders.js";
@@ -86,8 +87,13 @@ runs in progress, and who, yield and break accept these lock names.`;
 
 /** Parses the name of a time zone. */
 function timeZone(text: string): string {
-  const zone = zoneNamed(text);
+  const isLocal = text.toLowerCase() === "local";
+  const zone = isLocal ? findHostZone() : zoneNamed(text);
   if (zone !== null) return zone;
+  if (isLocal)
+    throw new InvalidArgumentError(
+      "this host's time zone matches no zone that Holdfast knows; use a name like Europe/London.",
+    );
   throw new InvalidArgumentError("it must be a time zone like Europe/London, UTC, or local.");
 }
 
@@ -118,8 +124,8 @@ function describe({ holders, recent }: LockInfo, slot: number, late: number | un
 
 /** Returns an explanation if daylight saving time makes all hosts skip the run, otherwise "". */
 function whySkipped({ every, tz }: EveryOptions): string {
-  const zone = zoneNamed("local");
-  if (tz !== undefined || zone === null) return "";
+  const zone = tz === undefined ? findHostZone() : null;
+  if (zone === null) return "";
   if (!isSkippedByClocks(Date.now(), every, zone)) return "";
   return (
     "; ticks are counted in UTC, and the clocks were set forward during this tick; " +
@@ -132,8 +138,8 @@ function whySkipped({ every, tz }: EveryOptions): string {
  * the days before the change, because cron sends an email for every warning.
  */
 function warnOfClocks(announce: Announce, { every, tz, at }: EveryOptions): void {
-  const zone = zoneNamed("local");
-  if (tz !== undefined || at !== undefined || zone === null) return;
+  const zone = tz === undefined && at === undefined ? findHostZone() : null;
+  if (zone === null) return;
   if (!willBeMissed(Date.now(), every, zone)) return;
   const message =
     "a run will be missed when the clocks are set forward, because ticks are counted in UTC; " +
@@ -183,7 +189,7 @@ async function reportTaken(
   const { strict, late, retry } = options;
   const info = await client.lock(runName(job, slot)).inspect();
   const isMissed = late !== undefined && info.holders.length === 0 && info.recent.length === 0;
-  const used = whyTickIsUsed(start, await recentRuns(client, job), zoneNamed("local") ?? "UTC");
+  const used = whyTickIsUsed(start, await recentRuns(client, job), findHostZone() ?? "UTC");
   const problem =
     whySkipped(options) + (await whyAhead(client, job, options)) ||
     (used === "" || retry === true ? "" : `; ${used}; ${USE_CRON}`);
@@ -282,8 +288,8 @@ function takeCronTime(job: string, start: CronStart, options: OnceOptions): Take
   const { slot } = start;
   return async acquisition => {
     const { client, announce, json } = acquisition;
-    const warning = await declareExternal(client, job, start, options);
-    if (warning !== "") announce("warning", warning, { slot });
+    for (const warning of [start.zoneWarning, await declareExternal(client, job, start, options)])
+      if (warning !== "") announce("warning", warning, { slot });
     const claim = await claimRun(acquisition, job, slot, options);
     if (claim !== null) return taken(claim, slot);
     const { message, isNotable } = await whyNotStarted(client, job, slot);

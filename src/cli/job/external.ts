@@ -2,18 +2,23 @@
 import { type Client, HoldfastError } from "holdfast-client";
 import { CronError, checkZone, cronTimetable, everyTimetable } from "../../cron/index.js";
 import { defaultAsker } from "../held/owner.js";
+import { followZoneDir, hostZone, whyRulesDiffer } from "./host-zone.js";
 import type { JobSettings } from "./settings.js";
 import { scheduleOf } from "./tables.js";
-import { hostZone, isoTime } from "./times.js";
+import { isoTime } from "./times.js";
 
 /** A scheduler may start the command slightly before the scheduled time. */
 const MAX_EARLY_MS = 5_000;
+/** A change of the rules rarely moves a run by more than this. */
+const MAX_SHIFT_MS = 2 * 3_600_000;
 const UNSEEN: ReadonlySet<string> = new Set(["NO_SUCH_JOB", "PERMISSION_DENIED"]);
 
 export interface CronStart {
   readonly cron: string;
   readonly tz: string;
   readonly slot: number;
+  /** Not empty if cron, which follows the zone files, has another time for this run. */
+  readonly zoneWarning: string;
 }
 
 /** Returns the scheduled time for which the command was started. Throws `CronError`. */
@@ -21,10 +26,12 @@ export function cronStart(
   cron: string,
   options: { readonly tz?: string; readonly at?: number },
 ): CronStart {
+  followZoneDir();
   const tz = options.tz === undefined ? hostZone() : checkZone(options.tz);
-  const slot = cronTimetable(cron, tz).latest(options.at ?? Date.now() + MAX_EARLY_MS);
+  const atMs = options.at ?? Date.now() + MAX_EARLY_MS;
+  const slot = cronTimetable(cron, tz).latest(atMs);
   if (slot === null) throw new CronError(`"${cron}" has no scheduled time before --at`);
-  return { cron, tz, slot };
+  return { cron, tz, slot, zoneWarning: whyRulesDiffer({ cron, tz }, atMs - MAX_SHIFT_MS, atMs) };
 }
 
 /**

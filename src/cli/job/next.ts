@@ -1,9 +1,10 @@
 /** `job next EXPRESSION` prints the next times of a cron expression. It needs no cluster. */
 import { Command, InvalidArgumentError } from "commander";
 import { CronError, cronTimetable } from "../../cron/index.js";
-import { type CommonOptions, complain, print, printJson } from "../context.js";
+import { type CommonOptions, complain, print, printJson, say } from "../context.js";
 import { EXIT } from "../output/exit-codes.js";
 import { action, wholeNumber, withUsageCode } from "../program.js";
+import { followZoneDir, whyRulesDiffer } from "./host-zone.js";
 import { zoneOption } from "./options.js";
 import { isoTime, nextTimes, zonedTime } from "./times.js";
 
@@ -48,7 +49,10 @@ export function nextCommand(): Command {
   return action<NextOptions>(next, async ([expression = ""], options) => {
     const { tz = "UTC", from = Date.now(), count = DEFAULT_COUNT } = options;
     try {
+      followZoneDir();
       const times = nextTimes(cronTimetable(expression, tz), from, count);
+      const warning = whyRulesDiffer({ cron: expression, tz }, from, times.at(-1));
+      if (warning !== "") say(warning);
       if (options.json === true) printJson(times.map(isoTime));
       else for (const ms of times) print(zonedTime(ms, tz));
       return EXIT.done;

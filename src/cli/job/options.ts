@@ -1,8 +1,8 @@
 /** The options that describe a job's schedule and settings. */
 import { InvalidArgumentError, Option } from "commander";
-import { CronError, checkZone, parseCron } from "../../cron/index.js";
+import { CronError, parseCron } from "../../cron/index.js";
+import { zoneFrom } from "./host-zone.js";
 import { type JobSettings, SETTINGS, SettingError } from "./settings.js";
-import { hostZone } from "./times.js";
 
 /** Makes commander report the errors of `parse` as usage errors. */
 const usage =
@@ -24,7 +24,7 @@ export const cronOption = (help: string): Option =>
 
 export const zoneOption = (): Option =>
   new Option("--tz <zone>", "time zone, such as Europe/Berlin or local (default UTC)").argParser(
-    usage(text => (text.toLowerCase() === "local" ? hostZone() : checkZone(text))),
+    usage(zoneFrom),
   );
 
 export const settingOptions = (): Option[] =>

@@ -1,6 +1,7 @@
 /** Tells the operator, once a worker has started, when its job will run. */
 import type { JobInfo } from "holdfast-client";
 import type { JobHost } from "./host.js";
+import { whyClusterDiffers } from "./host-zone.js";
 import { describePause } from "./tables.js";
 import { zonedTime } from "./times.js";
 
@@ -11,6 +12,24 @@ export const inspectJob = (host: JobHost, job: string): Promise<JobInfo | null> 
     .inspect({ runs: 0 })
     .catch(() => null);
 
+/** The zone files can be updated, and a clock change can come near, while a worker runs. */
+const COMPARE_EVERY_MS = 6 * 3_600_000;
+const comparisons = new Map<string, NodeJS.Timeout>();
+
+/** Warns whenever the cluster's next time is not what this host's zone files give. */
+function compareTimes(host: JobHost, job: string, info: JobInfo | null): void {
+  clearTimeout(comparisons.get(job));
+  comparisons.delete(job);
+  const { definition, nextRunAtMs, paused } = info ?? {};
+  if (definition === undefined || definition.tz === "UTC" || nextRunAtMs === undefined) return;
+  const warning = paused === undefined ? whyClusterDiffers(definition, nextRunAtMs) : "";
+  if (warning !== "") host.announcerOf(job)("warning", warning, { nextRunAtMs });
+  const again = async (): Promise<void> => {
+    if (!host.stopping.aborted) compareTimes(host, job, await inspectJob(host, job));
+  };
+  comparisons.set(job, setTimeout(again, COMPARE_EVERY_MS).unref());
+}
+
 export function announceReady(host: JobHost, job: string, info: JobInfo | null): void {
   const { nextRunAtMs, paused, definition } = info ?? {};
   const zone = definition?.tz ?? "UTC";
@@ -20,4 +39,5 @@ export function announceReady(host: JobHost, job: string, info: JobInfo | null):
       ? `waiting for runs${next}`
       : `paused ${describePause(paused, zone)}; to resume it, run holdfast job resume ${job}`;
   host.announcerOf(job)("ready", message, { nextRunAtMs, paused });
+  compareTimes(host, job, info);
 }

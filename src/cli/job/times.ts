@@ -1,34 +1,28 @@
 /** Reads and formats the times of a job in the job's time zone. */
-import { CronError, checkZone, type Timetable } from "../../cron/index.js";
+import { CronError, type Timetable, type ZoneRules } from "../../cron/index.js";
+import { newestRules } from "./host-zone.js";
 
-/** Returns this host's zone. Throws `CronError` if it has no IANA name, as with `TZ=CET-1CEST`. */
-export function hostZone(): string {
-  const zone: string | undefined = new Intl.DateTimeFormat().resolvedOptions().timeZone;
-  try {
-    return checkZone(zone ?? "");
-  } catch {
-    throw new CronError(
-      `this host's time zone (TZ=${process.env.TZ ?? ""}) has no name like Europe/Berlin; ` +
-        "specify the zone with --tz, or with CRON_TZ in a crontab",
-    );
-  }
-}
+export { hostZone } from "./host-zone.js";
 
 /** Returns text such as "2027-03-27T01:30:00Z", with milliseconds only if there are any. */
 export const isoTime = (ms: number): string => new Date(ms).toISOString().replace(".000Z", "Z");
 
-const formats = new Map<string, Intl.DateTimeFormat>();
+const WEEKDAYS = ["Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"];
+const rulesByZone = new Map<string, ZoneRules | null>([["UTC", null]]);
 
-function formatFor(timeZone: string): Intl.DateTimeFormat {
-  const format =
-    formats.get(timeZone) ??
-    new Intl.DateTimeFormat("en-US", {
-      ...{ timeZone, timeZoneName: "longOffset", hourCycle: "h23", weekday: "short" },
-      ...{ year: "numeric", month: "2-digit", day: "2-digit" },
-      ...{ hour: "2-digit", minute: "2-digit", second: "2-digit" },
-    });
-  formats.set(timeZone, format);
-  return format;
+/** Returns null for UTC, and for a zone that this host does not know. */
+function rulesFor(zone: string): ZoneRules | null {
+  try {
+    if (!rulesByZone.has(zone)) rulesByZone.set(zone, newestRules(zone));
+  } catch (error) {
+    if (!(error instanceof CronError)) throw error;
+  }
+  return rulesByZone.get(zone) ?? null;
+}
+
+function offsetText(offsetMs: number): string {
+  const size = new Date(Math.abs(offsetMs)).toISOString().slice(11, 19).replace(/:00$/, "");
+  return `${offsetMs < 0 ? "-" : "+"}${size}`;
 }
 
 /**
@@ -36,16 +30,13 @@ function formatFor(timeZone: string): Intl.DateTimeFormat {
  * occurrences of a repeated hour. Falls back to UTC if this host does not know the zone.
  */
 export function zonedTime(ms: number, zone: string): string {
-  let parts: Intl.DateTimeFormatPart[];
-  try {
-    parts = formatFor(zone).formatToParts(ms);
-  } catch {
-    return zone === "UTC" ? String(ms) : zonedTime(ms, "UTC");
-  }
-  const of = (type: string): string => parts.find(part => part.type === type)?.value ?? "";
-  const offset = zone === "UTC" ? "UTC" : of("timeZoneName").replace("GMT", "") || "+00:00";
-  const date = `${of("weekday")} ${of("year")}-${of("month")}-${of("day")}`;
-  return `${date} ${of("hour")}:${of("minute")}:${of("second")} ${offset}`;
+  if (Number.isNaN(new Date(ms).getTime())) return String(ms);
+  const offsetMs = rulesFor(zone)?.(ms);
+  const local = new Date(ms + (offsetMs ?? 0));
+  if (Number.isNaN(local.getTime())) return String(ms);
+  const text = local.toISOString().slice(0, -".000Z".length).replace("T", " ");
+  const offset = offsetMs === undefined ? "UTC" : offsetText(offsetMs);
+  return `${WEEKDAYS[local.getUTCDay()]} ${text} ${offset}`;
 }
 
 /** Returns the first `count` times after `afterMs`. */

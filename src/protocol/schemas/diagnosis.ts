@@ -49,6 +49,7 @@ const Code = Type.Union(
     Type.Literal("zone-conflict"),
     Type.Literal("schedule-unknown"),
     Type.Literal("clock-wrong"),
+    Type.Literal("zone-rules"),
   ],
   { description: "The kind of finding. See docs/operating/stuck-lock.md for the list." },
 );

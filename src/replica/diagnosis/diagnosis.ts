@@ -3,7 +3,7 @@
  * second old, and adds the members' reports. If nobody asks, it takes one survey a minute for the
  * history, provided that there is something to examine.
  */
-import type { NodeId } from "../../base/ids.js";
+import { formatNodeId, type NodeId } from "../../base/ids.js";
 import type { Bytes } from "../../base/ports.js";
 import type { ReplicatedLog } from "../../log/port/index.js";
 import type { StateMachine } from "../../state/index.js";
@@ -24,8 +24,11 @@ import { HistoryTransfer } from "./history-transfer.js";
 import { type ClusterView, clusterFindings } from "./member-findings.js";
 import { MemberWatch } from "./member-watch.js";
 import { withMutes } from "./muting.js";
-import { MAX_WORKERS, NODE_REPORT, type NodeHealth, type NodeReport } from "./node-report.js";
+import { MAX_WORKERS, NODE_REPORT, type NodeReport, type ReadHealth } from "./node-report.js";
 import { hasSubjects, type Survey, takeSurvey } from "./survey.js";
+import { shownText } from "./words.js";
+import { type ZoneConflicts, zoneConflicts } from "./zone-conflicts.js";
+import { zonesOfJobs } from "./zone-report.js";
 
 const FRESH_MS = 1_000;
 const SAMPLE_EVERY_MS = 60_000;
@@ -83,7 +86,7 @@ export class Diagnosis {
   readonly history: FindingHistory;
   readonly #core: DiagnosisCore;
   readonly #rpc: PeerRpc;
-  readonly #health: () => NodeHealth;
+  readonly #health: ReadHealth;
   readonly #members: MemberWatch;
   readonly #transfer: HistoryTransfer;
   #last: Diagnosed | null = null;
@@ -94,8 +97,9 @@ export class Diagnosis {
   #nextSampleMs: number;
   #waiting: Done[] = [];
   #answers: Answers | null = null;
+  #zoneConflicts: ZoneConflicts | undefined;
 
-  constructor(core: DiagnosisCore, rpc: PeerRpc, health: () => NodeHealth = () => ({})) {
+  constructor(core: DiagnosisCore, rpc: PeerRpc, health: ReadHealth = () => ({})) {
     this.#core = core;
     this.#rpc = rpc;
     this.#health = health;
@@ -152,7 +156,8 @@ export class Diagnosis {
   moment(): Moment {
     const { bytes, clusterTime, wall } = this.#core;
     const isQuiet = this.#core.machine.quietForMs > 0;
-    return { bytes, nowMs: clusterTime.estimateMs(), wallMs: wall.nowMs(), isQuiet };
+    const times = { nowMs: clusterTime.estimateMs(), wallMs: wall.nowMs() };
+    return { bytes, ...times, isQuiet, zoneConflicts: this.#zoneConflicts };
   }
 
   /** The current state of the members, with the reports from the last survey. */
@@ -208,10 +213,11 @@ export class Diagnosis {
   }
 
   #report(): NodeReport {
-    const { appliedIndex } = this.#core.machine;
+    const { appliedIndex, state } = this.#core.machine;
+    const health = this.#health(zonesOfJobs(state), this.#core.wall.nowMs());
     const workers = this.#core.itemWaits.workers(MAX_WORKERS);
     const { blockedMs } = this.#core.proposals;
-    return { ...this.#health(), appliedIndex, blockedMs, workers };
+    return { ...health, appliedIndex, blockedMs, workers };
   }
 
   #ask(nowMs: number): void {
@@ -245,6 +251,7 @@ export class Diagnosis {
     answers.isOver = true;
     this.#answers = null;
     this.#spentMs = 0;
+    this.#compareZones(answers.reports);
     const moment = this.moment();
     const steps = takeSurvey({
       machine: () => this.#core.machine,
@@ -255,6 +262,20 @@ export class Diagnosis {
       waiting: [...answers.reports.values()].flatMap(({ workers }) => workers),
     });
     this.#continue(steps, answers, moment);
+  }
+
+  #compareZones(reports: ReadonlyMap<NodeId, NodeReport>): void {
+    const { bytes, log, wall } = this.#core;
+    const { leader } = log.status();
+    const members = log
+      .members()
+      .filter(({ id }) => reports.has(id))
+      .sort((a, b) => Number(b.id === leader) - Number(a.id === leader))
+      .map(({ id, name }) => ({
+        name: shownText(bytes, name || formatNodeId(id)),
+        zoneRules: reports.get(id)?.zoneRules,
+      }));
+    this.#zoneConflicts = zoneConflicts(members, wall.nowMs());
   }
 
   /** Continues the survey as a long read, so that all other work takes priority. */

@@ -2,6 +2,7 @@
 import type { ResultOf } from "holdfast-protocol";
 import type { Bytes } from "../../base/ports.js";
 import { commandText } from "./words.js";
+import type { ZoneConflicts } from "./zone-conflicts.js";
 
 export type Finding = ResultOf<"diagnosis.list">["findings"][number];
 export type FindingCode = Finding["code"];
@@ -39,6 +40,7 @@ export const FINDING_CODES: readonly FindingCode[] = [
   "run-skipped",
   "run-unscheduled",
   "zone-conflict",
+  "zone-rules",
   "dead-items",
 ];
 
@@ -53,6 +55,8 @@ export interface Moment {
    * explains why no work starts.
    */
   readonly isQuiet: boolean;
+  /** Absent until the members have reported their rules for time zones. */
+  readonly zoneConflicts?: ZoneConflicts | undefined;
 }
 
 export const SEVERITIES: readonly Severity[] = ["critical", "warning", "notice"];

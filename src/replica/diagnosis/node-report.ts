@@ -6,6 +6,7 @@
 import type { Reader, Writer } from "../../base/codec.js";
 import type { Method } from "../rpc/method.js";
 import { RPC } from "../rpc/wire.js";
+import { readZoneReport, writeZoneReport, type ZoneReport } from "./zone-report.js";
 
 /** Facts that the replica cannot determine itself. A field is absent if it is unknown. */
 export interface NodeHealth {
@@ -15,7 +16,11 @@ export interface NodeHealth {
   readonly certificateEnds?: Readonly<Record<string, number>>;
   readonly heapUsedBytes?: number;
   readonly heapLimitBytes?: number;
+  readonly zoneRules?: ZoneReport;
 }
+
+/** `zones` are the time zones that jobs use, and `wallMs` is the cluster's wall time. */
+export type ReadHealth = (zones: ReadonlySet<string>, wallMs: number) => NodeHealth;
 
 /** A worker that is waiting for an item. */
 export interface WaitingWorker {
@@ -59,6 +64,7 @@ function writeReport(to: Writer, report: NodeReport): void {
     to.string(owner);
   }
   to.count(report.blockedMs);
+  writeZoneReport(to, report.zoneRules);
 }
 
 function readReport(from: Reader): NodeReport {
@@ -80,7 +86,7 @@ function readReport(from: Reader): NodeReport {
     });
   // A report from a member that runs 0.3.0 has no further fields.
   const blockedMs = from.remaining > 0 ? from.count("blockedMs") : 0;
-  return { appliedIndex, blockedMs, ...health, certificateEnds, workers };
+  return { appliedIndex, blockedMs, ...health, certificateEnds, workers, ...readZoneReport(from) };
 }
 
 export const NODE_REPORT: Method<"report", NodeReport> = {

@@ -10,6 +10,7 @@ import { command, type Finding, type Moment } from "./finding.js";
 import { failedRun, lastAttempts, longRun, RECENT_RUNS } from "./job-findings.js";
 import { isTime, timeText } from "./runs.js";
 import { shownText } from "./words.js";
+import { zoneRulesFinding } from "./zone-finding.js";
 
 /** A job may lack workers for this long, for example during a deployment. */
 const NO_WORKER_MS = 120_000;
@@ -51,6 +52,7 @@ export function scheduleFindings(moment: Moment, defined: DefinedJob): Finding[]
     skipped(moment, job, runs),
     unscheduled(moment, job),
     zoneConflict(moment, job),
+    zoneRulesFinding(moment, job),
   ].filter(one => one !== null);
 }
 

@@ -12,6 +12,7 @@ import { state } from "./state.js";
 import { stateSnapshot } from "./state-snapshot.js";
 import { storage } from "./storage.js";
 import { websocket } from "./websocket.js";
+import { zoneFiles } from "./zone-file.js";
 
 export const TARGETS: readonly FuzzTarget[] = [
   storage,
@@ -27,4 +28,5 @@ export const TARGETS: readonly FuzzTarget[] = [
   client,
   cronExpression,
   crontab,
+  zoneFiles,
 ];
