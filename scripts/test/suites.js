@@ -46,7 +46,11 @@ export const SUITES = [
     name: "cli",
     about: "the command-line tool against real clusters",
     files: e2e("cli-", "members-by-hand.", "stuck-lock."),
-    covers: [...src("cli", "zoneinfo", "replica/diagnosis"), "clients/typescript/", "test/e2e/cli/"],
+    covers: [
+      ...src("cli", "zoneinfo", "replica/diagnosis"),
+      "clients/typescript/",
+      "test/e2e/cli/",
+    ],
   },
   {
     name: "cluster",
