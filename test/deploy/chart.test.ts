@@ -100,6 +100,24 @@ describe("the chart", () => {
     expect(specOf("minReadySeconds=60")).toEqual({ ...reused, minReadySeconds: 60 });
   });
 
+  test("mounts zone files where the nodes look for them", () => {
+    const rendered = render("zoneFiles.hostPath.path=/usr/share/zoneinfo");
+    const mount = { name: "zone-files", mountPath: "/etc/holdfast/zoneinfo", readOnly: true };
+    expect(manifestOf(manifestsIn(rendered), "StatefulSet").spec).toMatchObject({
+      template: {
+        spec: {
+          volumes: [{ name: mount.name, hostPath: { path: "/usr/share/zoneinfo" } }],
+          containers: [
+            {
+              env: expect.arrayContaining([{ name: "HOLDFAST_ZONE_DIR", value: mount.mountPath }]),
+              volumeMounts: expect.arrayContaining([mount]),
+            },
+          ],
+        },
+      },
+    });
+  });
+
   test("does not restart the running nodes when the size changes", () => {
     const [three, four] = ["", "replicas=4,membershipChange=added-holdfast-3"].map(values =>
       manifestOf(manifestsIn(render(values)), "StatefulSet"),

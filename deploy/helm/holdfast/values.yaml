@@ -121,5 +121,9 @@ pod:
     seccompProfile:
       type: RuntimeDefault
 
+# A volume with time zone files that replace the rules in the image, such as
+# `hostPath: { path: /usr/share/zoneinfo }`. See docs/operating/time-zones.md.
+zoneFiles: {}
+
 # Flags of `holdfast serve` without the dashes, such as `log-level: debug` or `audit-log: "-"`.
 settings: {}

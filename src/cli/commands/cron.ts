@@ -2,7 +2,7 @@
 import { stat } from "node:fs/promises";
 import { basename, resolve } from "node:path";
 import { type Command, InvalidArgumentError } from "commander";
-import { cronTimetable } from "../../cron/index.js";
+import { CronError, cronTimetable } from "../../cron/index.js";
 import { complain, print, printJson, say } from "../context.js";
 import { type Account, accountOf } from "../crontab/accounts.js";
 import { CrontabChanges } from "../crontab/changes.js";
@@ -13,7 +13,8 @@ import { RELOAD_SIGNALS, serveCrontab } from "../crontab/serve.js";
 import type { Line } from "../crontab/workers.js";
 import { announcer } from "../held/messages.js";
 import { type HostOptions, withHost, withHostOptions } from "../job/host.js";
-import { hostZone, isoTime, nextTimes, zonedTime } from "../job/times.js";
+import { followZoneDir, hostZone, whyRulesDiffer } from "../job/host-zone.js";
+import { isoTime, nextTimes, zonedTime } from "../job/times.js";
 import { EXIT } from "../output/exit-codes.js";
 import { printable } from "../output/table.js";
 import { action, clusterCommand } from "../program.js";
@@ -36,7 +37,7 @@ A job's name is derived from the file's name and the command. To choose the name
 or change a setting, put a comment above the line:
   # holdfast: report overlap=wait retries=2 max-run=1h late=10m on-abandon=close
 CRON_TZ=Europe/Berlin sets the time zone of the lines below it. The default is
-this host's zone.
+the zone that date shows.
 
 The file may also be a directory such as /etc/cron.d. SIGHUP or SIGUSR2 reloads
 it. If a line is wrong, the previous version stays in use.
@@ -55,9 +56,25 @@ function parse(path: string, text: CrontabText, options: CronOptions): Crontab {
   return crontabOf(text, { name, system, hostZone: () => (zone ??= hostZone()) });
 }
 
+/** Selects the rules for time zones, and returns one warning for each zone whose files differ. */
+function checkZoneRules(jobs: Crontab["jobs"], nowMs: number): string[] {
+  try {
+    followZoneDir();
+  } catch (error) {
+    throw error instanceof CronError ? new CrontabError(error.message) : error;
+  }
+  const warnings = new Map<string, string>();
+  for (const job of jobs) {
+    const warning = warnings.has(job.tz) ? "" : whyRulesDiffer(job, nowMs);
+    if (warning !== "") warnings.set(job.tz, `${placeOf(job)}: ${warning}`);
+  }
+  return [...warnings.values()];
+}
+
 function printCheck(path: string, { jobs, warnings }: Crontab, json: boolean): number {
-  for (const warning of warnings) say(printable(`${path}: ${warning}`));
   const nowMs = Date.now();
+  for (const warning of [...warnings, ...checkZoneRules(jobs, nowMs)])
+    say(printable(`${path}: ${warning}`));
   const checked = jobs.map(({ environment: _environment, hasGivenName: _given, ...job }) => ({
     ...job,
     next: nextTimes(cronTimetable(job.cron, job.tz), nowMs, CHECKED_TIMES),

@@ -21,8 +21,9 @@ function compareTimes(host: JobHost, job: string, info: JobInfo | null): void {
   clearTimeout(comparisons.get(job));
   comparisons.delete(job);
   const { definition, nextRunAtMs, paused } = info ?? {};
-  if (definition === undefined || definition.tz === "UTC" || nextRunAtMs === undefined) return;
-  const warning = paused === undefined ? whyClusterDiffers(definition, nextRunAtMs) : "";
+  if (definition?.tz === "UTC") return;
+  const isDue = definition !== undefined && nextRunAtMs !== undefined && paused === undefined;
+  const warning = isDue ? whyClusterDiffers(definition, nextRunAtMs) : "";
   if (warning !== "") host.announcerOf(job)("warning", warning, { nextRunAtMs });
   const again = async (): Promise<void> => {
     if (!host.stopping.aborted) compareTimes(host, job, await inspectJob(host, job));

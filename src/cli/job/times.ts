@@ -2,8 +2,6 @@
 import { CronError, type Timetable, type ZoneRules } from "../../cron/index.js";
 import { newestRules } from "./host-zone.js";
 
-export { hostZone } from "./host-zone.js";
-
 /** Returns text such as "2027-03-27T01:30:00Z", with milliseconds only if there are any. */
 export const isoTime = (ms: number): string => new Date(ms).toISOString().replace(".000Z", "Z");
 

@@ -42,6 +42,9 @@
 - { name: HOLDFAST_PEER_TRUSTED_CA_FILE, value: /etc/holdfast/peer/ca.crt }
 - { name: HOLDFAST_PEER_TLS, value: {{ include "holdfast.peerTls" . }} }
 {{- end }}
+{{- if .Values.zoneFiles }}
+- { name: HOLDFAST_ZONE_DIR, value: /etc/holdfast/zoneinfo }
+{{- end }}
 {{- if .Values.monitoring.enabled }}
 - { name: HOLDFAST_LISTEN_METRICS_URLS, value: "{{ $scheme }}://0.0.0.0:2381" }
 {{- end }}

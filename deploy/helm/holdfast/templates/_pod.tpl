@@ -75,8 +75,15 @@ spec:
         - { name: {{ $port }}-tls, mountPath: /etc/holdfast/{{ $port }}, readOnly: true }
         {{- end }}
         {{- end }}
-  {{- if or $tls.client.secret $tls.peer.secret }}
+        {{- if .Values.zoneFiles }}
+        - { name: zone-files, mountPath: /etc/holdfast/zoneinfo, readOnly: true }
+        {{- end }}
+  {{- if or $tls.client.secret $tls.peer.secret .Values.zoneFiles }}
   volumes:
+    {{- with .Values.zoneFiles }}
+    - name: zone-files
+      {{- toYaml . | nindent 6 }}
+    {{- end }}
     {{- range $port, $one := $tls }}
     {{- if $one.secret }}
     - name: {{ $port }}-tls
