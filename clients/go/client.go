@@ -41,6 +41,7 @@ type Client struct {
 	calls     callTable
 	outbox    outbox
 	link      link
+	patience  patienceLevel
 	placement placement
 	leases    map[string]*lease
 	stampedAt instant // when the newest keep-alive was sent, or the first lease was requested
@@ -84,6 +85,7 @@ func Connect(options Options) (*Client, error) {
 		wakeAt:    never,
 	}
 	c.KV = &KV{c}
+	c.patience.clock = c.clock
 	c.session = &session{c: c, ttl: s.TTL, margin: s.Margin}
 	c.closing, c.beginClose = context.WithCancel(context.Background())
 	c.closed, c.endClose = context.WithCancel(context.Background())

@@ -50,14 +50,28 @@ type refusal struct{ code, reason string }
 
 func (r *refusal) Error() string { return r.reason }
 
-// dial opens a WebSocket to an endpoint, but does not send the hello.
-func (c *Client) dial(ctx context.Context, endpoint int) (*conn, error) {
+// dial opens a WebSocket to an endpoint, but does not send the hello. It calls onReached when the
+// host has accepted the connection.
+func (c *Client) dial(ctx context.Context, endpoint int, onReached func()) (*conn, error) {
 	token, err := c.settings.authorization(ctx)
 	if err != nil {
 		return nil, err
 	}
 	url := c.settings.Endpoints[endpoint]
-	transport := &http.Transport{DisableKeepAlives: true, DialContext: c.settings.Dial}
+	dial := c.settings.Dial
+	if dial == nil {
+		dial = new(net.Dialer).DialContext
+	}
+	transport := &http.Transport{
+		DisableKeepAlives: true,
+		DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
+			socket, err := dial(ctx, network, address)
+			if err == nil {
+				onReached()
+			}
+			return socket, err
+		},
+	}
 	// This also ends a dial or a TLS handshake that the transport continues in the background.
 	defer transport.CloseIdleConnections()
 	if isSecure(url) {

@@ -30,13 +30,16 @@ type link struct {
 
 	// stop cancels the search or move in progress. It is nil if there is none.
 	stop      context.CancelFunc
-	suspected bool // conn stays in use while a search looks for a replacement
-	paused    bool // new requests are held back, because a move is about to change conn
+	search    *search // nil during a move
+	stuck     bool    // the node is suspect although it answers keep-alives
+	suspected bool    // conn stays in use while a search looks for a replacement
+	paused    bool    // new requests are held back, because a move is about to change conn
 
 	failures    map[int]error // why the last attempt on each endpoint failed
 	warned      bool          // the current outage has been logged
 	shortLived  int           // the number of consecutive connections that did not last
 	openedAt    instant
+	dialAt      instant // the earliest time to dial after the connection was lost
 	nextRenewal instant // the earliest time for the next reconnect with a new token
 
 	rejectingSince, rejectedAt instant // the current series of temporary errors, or 0
@@ -52,12 +55,18 @@ func (c *Client) needsConnection() bool {
 func (c *Client) connect() {
 	if c.link.stop == nil {
 		c.startSearch()
+	} else if s := c.link.search; s != nil && s.resting {
+		s.restart()
 	}
 }
 
 // disconnect closes the connection, and stops any search or move.
 func (c *Client) disconnect() {
 	c.stopSearch()
+	c.closeConn()
+}
+
+func (c *Client) closeConn() {
 	if cn := c.link.conn; cn != nil {
 		c.link.conn = nil
 		close(cn.dropped)
@@ -80,7 +89,7 @@ func (c *Client) stopSearch() {
 	if c.link.paused {
 		c.link.conn.wakeWriter()
 	}
-	c.link.stop, c.link.suspected, c.link.paused = nil, false, false
+	c.link.stop, c.link.search, c.link.suspected, c.link.paused = nil, nil, false, false
 }
 
 // reconnect gives up the current connection, and looks for another node if the client needs one.
@@ -94,8 +103,19 @@ func (c *Client) reconnect(reason string) {
 		c.link.shortLived = 0
 	}
 	c.link.failures = map[int]error{c.link.last: errors.New(reason)}
-	c.disconnect()
-	if c.needsConnection() {
+	c.link.dialAt = c.clock.now() + c.reconnectDelay()
+	// A search for a replacement continues, so that its handshakes keep their places.
+	s := c.link.search
+	if c.link.suspected = false; s == nil {
+		c.stopSearch()
+	}
+	c.closeConn()
+	switch {
+	case !c.needsConnection():
+		c.stopSearch()
+	case s != nil && s == c.link.search:
+		s.restart()
+	default:
 		c.connect()
 	}
 }
@@ -107,9 +127,12 @@ func (c *Client) reconnect(reason string) {
 func (c *Client) suspect(reason string) {
 	switch {
 	case c.link.conn == nil:
+	case c.link.suspected: // The search continues even if the last lease has been lost.
+		c.connect()
 	case c.leaseTimeLeft() == never:
+		c.patience.failed()
 		c.reconnect(reason)
-	case !c.link.suspected:
+	default:
 		c.stopSearch()
 		c.link.suspected = true
 		c.startSearch()
@@ -117,7 +140,7 @@ func (c *Client) suspect(reason string) {
 }
 
 // nodeCannotServe handles a temporary error, and leaves a node that keeps returning such errors.
-func (c *Client) nodeCannotServe(err *Error) {
+func (c *Client) nodeCannotServe(k *call, err *Error) {
 	if err.Code == "SHUTTING_DOWN" {
 		c.reconnect(err.Message)
 		return
@@ -127,11 +150,13 @@ func (c *Client) nodeCannotServe(err *Error) {
 		c.link.rejectingSince = now
 	}
 	c.link.rejectedAt = now
-	patience := maxQuorumWait
+	wait := c.patience.stretch(maxQuorumWait)
 	for _, l := range c.leases {
-		patience = min(patience, max(l.ttl/3, minQuorumWait))
+		wait = min(wait, max(l.ttl/3, minQuorumWait))
 	}
-	if now-c.link.rejectingSince >= patience {
+	// The response to a keep-alive ends the first series of rejections, but not the second.
+	writesFail := k.demand() == writeDemand && c.patience.rejectedWrite(now)
+	if now-c.link.rejectingSince >= wait || writesFail {
 		c.suspect(err.Message)
 	}
 }
@@ -140,6 +165,7 @@ func (c *Client) nodeCannotServe(err *Error) {
 func (c *Client) renewToken(reason string) {
 	if now := c.clock.now(); c.settings.TokenFunc != nil && now >= c.link.nextRenewal {
 		c.link.nextRenewal = now + tokenRenewalGap
+		c.stopSearch() // Pending attempts have obtained the old token.
 		c.reconnect(reason)
 	}
 }
@@ -190,7 +216,8 @@ func (c *Client) adopt(cn *conn) {
 		openedAt: now, idleCheckAt: now + idleInterval,
 	}
 	c.wakeBy(c.link.idleCheckAt)
-	c.placement.connected(now)
+	c.patience.connected()
+	c.planMoves(now)
 	c.serve(cn)
 
 	for _, k := range c.calls.inOrder() {

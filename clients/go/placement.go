@@ -18,11 +18,16 @@ const (
 	// A quiet client returns home after one to three times this delay, so a fleet returns
 	// gradually.
 	returnDelay = 15 * time.Second
+	// A crowded fleet returns sooner. It is then even again within a minute, in time for the next
+	// restart of a rolling upgrade.
+	crowdedReturnDelay  = 10 * time.Second
+	crowdedReturnSpread = 30 * time.Second
 	// Each move doubles the delay before the next move of its kind, because moves may keep failing.
 	maxDoublings       = 4
 	forgetReturnsAfter = 20 * time.Minute
 
-	// maxMovePause is the longest time for which a move holds back requests.
+	// maxMovePause is the longest time for which a move holds back requests, unless the cluster is
+	// crowded.
 	maxMovePause = 250 * time.Millisecond
 )
 
@@ -39,23 +44,42 @@ type placement struct {
 	returnedAt     instant
 }
 
-func (p *placement) connected(now instant) {
-	p.seekAt = 0
-	p.planReturn(now)
+// planMoves is called for each new connection.
+func (c *Client) planMoves(now instant) {
+	p := &c.placement
+	if p.seekAt = 0; c.patience.isCrowded() {
+		// Right after a failover, a crowded cluster has no time for optional handshakes.
+		p.seekAt = now + c.returnDelay(0)
+		// Only failed returns slow down a crowded fleet, or repeated restarts would leave it uneven.
+		if c.link.last == c.link.home {
+			p.returns = 0
+		}
+	}
+	c.planReturn(now)
 }
 
-func (p *placement) planReturn(now instant) {
+func (c *Client) planReturn(now instant) {
+	p := &c.placement
 	if now-p.returnedAt > forgetReturnsAfter {
 		p.returns = 0
 	}
-	delay := returnDelay << min(p.returns, maxDoublings)
-	p.returnAt = now + delay + rand.N(2*delay)
+	p.returnAt = now + c.returnDelay(min(p.returns, maxDoublings))
+}
+
+func (c *Client) returnDelay(doublings int) time.Duration {
+	if c.patience.isCrowded() {
+		return (crowdedReturnDelay + rand.N(crowdedReturnSpread)) << doublings
+	}
+	return (returnDelay + rand.N(2*returnDelay)) << doublings
 }
 
 // considerMove is called for each successful request that needs a quorum.
 func (c *Client) considerMove(k *call) {
 	p := &c.placement
 	if k.op != "lease.keepalive" {
+		if k.is(perConnection) {
+			return // Checking many locks after a reconnect does not make a client busy.
+		}
 		if p.requests++; p.requests < busyRequests {
 			return
 		}
@@ -72,7 +96,7 @@ func (c *Client) considerMove(k *call) {
 	if c.link.last != c.link.home && now >= max(p.returnAt, p.busyUntil) && c.mayMove() {
 		p.returns++
 		p.returnedAt = now
-		p.planReturn(now)
+		c.planReturn(now)
 		c.startMove(c.link.home, func(w *welcome) bool { return w.Leader != "" })
 	}
 }
@@ -144,11 +168,12 @@ func (s *nodeStatus) leaderAmong(endpoints []string) int {
 func (c *Client) startMove(endpoint int, wanted func(*welcome) bool) {
 	ctx, cancel := context.WithCancel(c.closed)
 	c.link.stop = cancel
+	timeout, maxPause := c.welcomeTimeout(endpoint), c.patience.pace(maxMovePause)
 	c.spawn(func() {
-		dialling, cancel := context.WithTimeout(ctx, c.welcomeTimeout(endpoint))
+		dialling, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
-		cn, err := c.dial(dialling, endpoint)
-		ready := err == nil && c.drainAndGreet(ctx, cn) && wanted(cn.welcome)
+		cn, err := c.dial(dialling, endpoint, func() {})
+		ready := err == nil && c.drainAndGreet(ctx, cn, maxPause) && wanted(cn.welcome)
 
 		c.mu.Lock()
 		moves := ready && ctx.Err() == nil && cn.welcome.ClusterID == c.link.cluster &&
@@ -167,8 +192,8 @@ func (c *Client) startMove(endpoint int, wanted func(*welcome) bool) {
 
 // drainAndGreet holds back new requests, and waits for the responses to the writes in flight. It
 // sends the hello only then, so that the hello lists every lease that those writes have created.
-func (c *Client) drainAndGreet(ctx context.Context, cn *conn) bool {
-	ctx, cancel := context.WithTimeout(ctx, maxMovePause)
+func (c *Client) drainAndGreet(ctx context.Context, cn *conn, maxPause time.Duration) bool {
+	ctx, cancel := context.WithTimeout(ctx, maxPause)
 	defer cancel()
 	for {
 		c.mu.Lock()

@@ -5,293 +5,263 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
-	"math/rand/v2"
-	"net/http/httptrace"
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/coder/websocket"
 )
 
-// This file finds a node, either because the client has no connection or because its connection is
-// suspect.
-
 const (
-	welcomeWithin = 3 * time.Second
-	// After a restart, the TLS handshakes and logins of all of a node's clients queue up.
-	slowWelcomeWithin = 10 * time.Second
-
-	// A host that is powered off never responds, so the next endpoint is eventually dialled in
-	// parallel. A fleet that has lost a node waits longer, so as not to multiply its load.
-	minDialGap        = 300 * time.Millisecond
-	leaselessDialGap  = time.Second
-	maxDialGap        = 3 * time.Second
-	usualHandshakeGap = 1200 * time.Millisecond
-	maxHandshakeGap   = 5 * time.Second
-
-	firstDialPause = 50 * time.Millisecond
-	maxDialPause   = 2 * time.Second
-	renewalPause   = 100 * time.Millisecond
+	// keepHandshakeFor is the longest time for which an accepted handshake is kept.
+	keepHandshakeFor = time.Minute
 	// startupGrace is the time that a node which starts together with its client needs to listen.
 	startupGrace = time.Second
 )
 
-// A search dials the endpoints one after another, and keeps retrying each, until the client adopts
-// a connection or no longer needs one.
+// A search finds a node, either because the client has no connection or because its connection is
+// suspect. It dials the endpoints in rounds, until the client adopts a connection or no longer
+// needs one.
+//
+// A handshake that a host has accepted stays open even when it is overdue, because a new handshake
+// would join the end of the same queue. The kernel of a frozen node accepts connections too, so the
+// search still dials other endpoints, but more slowly with each handshake that is pending.
 type search struct {
 	c      *Client
+	ctx    context.Context // done when the search has stopped
 	began  instant
 	failed map[int]error // the latest failure of each endpoint in this search
+
+	attempts []*attempt  // the pending attempts
+	round    []int       // the endpoints that remain to be dialled in this round
+	pauses   int         // the number of rounds that have failed
+	timer    *time.Timer // dials the next endpoint; nil if that depends on an attempt
+	resting  bool        // the client needs no connection, but attempts are still pending
 }
+
+type attempt struct {
+	endpoint int
+	stage    stage
+	overdue  bool
+}
+
+type stage uint8
+
+const (
+	dialled stage = iota
+	reached       // The host has accepted the connection.
+	opened        // The node has accepted the WebSocket.
+)
 
 func (c *Client) startSearch() {
 	ctx, cancel := context.WithCancel(c.closed)
-	c.link.stop = cancel
-	s := &search{c: c, began: c.clock.now(), failed: map[int]error{}}
-	order, gap := c.dialOrder(), c.dialGap()
-	var pause time.Duration
-	if rounds := c.link.shortLived / len(order); rounds > 0 && c.link.conn == nil {
-		pause = backoff(rounds-1, firstDialPause, maxDialPause)
+	s := &search{c: c, ctx: ctx, began: c.clock.now(), failed: map[int]error{}}
+	c.link.search = s
+	c.link.stop = func() {
+		cancel()
+		s.stopTimer()
 	}
-	c.spawn(func() {
-		sleep(ctx, pause)
-		for _, endpoint := range order {
-			if ctx.Err() != nil {
+	s.restart()
+}
+
+// restart begins a new round, unless a pending attempt may still succeed in time.
+func (s *search) restart() {
+	if !s.allOverdue() && !s.resting {
+		return
+	}
+	c := s.c
+	s.round, s.resting = nil, false
+	pause := c.link.dialAt - c.clock.now()
+	if rounds := c.link.shortLived / len(c.settings.Endpoints); rounds > 0 && c.link.conn == nil {
+		pause = max(pause, c.roundPause(rounds-1, s.accepted()))
+	}
+	if pause > 0 {
+		s.dialAfter(pause)
+	} else {
+		s.dialNext()
+	}
+}
+
+// locked calls f with the client's lock held, unless the search has stopped.
+func (s *search) locked(f func()) {
+	s.c.mu.Lock()
+	defer s.c.mu.Unlock()
+	if s.ctx.Err() == nil {
+		f()
+	}
+}
+
+func (s *search) stopTimer() {
+	if s.timer != nil {
+		s.timer.Stop()
+		s.timer = nil
+	}
+}
+
+func (s *search) dialAfter(d time.Duration) {
+	s.stopTimer()
+	var timer *time.Timer
+	timer = time.AfterFunc(d, func() {
+		s.locked(func() {
+			if s.timer != timer {
 				return
 			}
-			next := time.NewTimer(gap)
-			c.spawn(func() { s.keepTrying(ctx, endpoint, next) })
-			select {
-			case <-next.C:
-			case <-ctx.Done():
+			if len(s.round) > 0 || s.c.needsConnection() {
+				s.dialNext()
+			} else {
+				s.rest()
 			}
+		})
+	})
+	s.timer = timer
+}
+
+// rest stops dialling until the client needs a connection again.
+func (s *search) rest() {
+	s.stopTimer()
+	if s.resting = true; len(s.attempts) == 0 {
+		s.c.stopSearch()
+	}
+}
+
+func (s *search) dialNext() {
+	s.stopTimer()
+	if s.ctx.Err() != nil {
+		return
+	}
+	if len(s.round) == 0 {
+		s.round = s.nextRound()
+	}
+	if len(s.round) == 0 {
+		return // The search continues when an attempt fails or becomes overdue.
+	}
+	a := &attempt{endpoint: s.round[0]}
+	s.round, s.attempts = s.round[1:], append(s.attempts, a)
+	s.dialAfter(s.c.dialGap(dialled, s.accepted()))
+	timeout := s.c.welcomeTimeout(a.endpoint)
+	s.c.spawn(func() {
+		if err := s.try(a, timeout); err != nil {
+			s.locked(func() { s.attemptFailed(a, err) })
 		}
 	})
 }
 
-// dialOrder starts at the home endpoint. After a failure, it starts at a random other endpoint, and
-// ends with the endpoint that failed.
-func (c *Client) dialOrder() []int {
-	order := rand.Perm(len(c.settings.Endpoints))
-	endpoint, position := c.link.home, 0
-	if c.link.last >= 0 {
-		endpoint, position = c.link.last, len(order)-1
-	}
-	i := slices.Index(order, endpoint)
-	order[i], order[position] = order[position], order[i]
-	return order
-}
-
-func (c *Client) dialGap() time.Duration {
-	switch left := c.leaseTimeLeft(); {
-	case left < never:
-		return min(max(left/4, minDialGap), maxDialGap)
-	case c.link.last >= 0:
-		return leaselessDialGap
-	}
-	return minDialGap
-}
-
-// handshakeGap replaces dialGap once a host has accepted the connection. That host is alive, and a
-// further handshake would only add to the load of a cluster to which a whole fleet is connecting.
-func (c *Client) handshakeGap() time.Duration {
-	switch left := c.leaseTimeLeft(); {
-	case c.link.conn != nil: // The search replaces a suspect connection, so time is short.
-		return c.dialGap()
-	case left < never:
-		return min(max(left/2, minDialGap), maxHandshakeGap)
-	case c.settings.User != "":
-		return 3 * usualHandshakeGap
-	}
-	return usualHandshakeGap
-}
-
-// welcomeTimeout is the time limit for dialling an endpoint and receiving its welcome.
-func (c *Client) welcomeTimeout(endpoint int) time.Duration {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.settings.User != "" || isSecure(c.settings.Endpoints[endpoint]) {
-		return slowWelcomeWithin
-	}
-	// An abandoned handshake loses its place in the node's queue, so wait if the leases allow it.
-	if left := c.leaseTimeLeft(); left < never {
-		share := left / 2 // The same endpoint may have to be dialled again.
-		if len(c.settings.Endpoints) > 1 {
-			share = left * 3 / 4
-		}
-		return min(max(share, welcomeWithin), slowWelcomeWithin)
-	}
-	return welcomeWithin
-}
-
-// keepTrying dials one endpoint. The next endpoint is dialled in parallel when next fires.
-func (s *search) keepTrying(ctx context.Context, endpoint int, next *time.Timer) {
-	s.c.mu.Lock()
-	gap := s.c.handshakeGap()
-	s.c.mu.Unlock()
-	traced := httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
-		ConnectDone: func(_, _ string, err error) {
-			if err == nil && next.Stop() {
-				next.Reset(gap)
-			}
-		},
+// nextRound gives an endpoint a second handshake only if all endpoints have an overdue handshake.
+// The endpoint may be a load balancer, where only a new connection can reach another node.
+func (s *search) nextRound() []int {
+	free := slices.DeleteFunc(s.c.dialOrder(), func(endpoint int) bool {
+		return slices.ContainsFunc(s.attempts, func(a *attempt) bool { return a.endpoint == endpoint })
 	})
-	for failures := 0; ; failures++ {
-		err := s.try(traced, endpoint)
-		if err == nil || ctx.Err() != nil {
-			return
+	if len(free) == 0 && s.allOverdue() {
+		return s.c.dialOrder()
+	}
+	return free
+}
+
+func (s *search) allOverdue() bool {
+	return !slices.ContainsFunc(s.attempts, func(a *attempt) bool { return !a.overdue })
+}
+
+func (s *search) accepted() (n int) {
+	for _, a := range s.attempts {
+		if a.stage != dialled {
+			n++
 		}
-		next.Reset(0)
-		s.c.mu.Lock()
-		if ctx.Err() == nil {
-			s.noteFailure(endpoint, err)
+	}
+	return n
+}
+
+func (s *search) progressed(a *attempt, to stage) {
+	s.locked(func() {
+		if a.stage = to; !s.resting && slices.Contains(s.attempts, a) {
+			s.dialAfter(s.c.dialGap(to, s.accepted()))
 		}
-		s.c.mu.Unlock()
-		if !sleep(ctx, backoff(failures, firstDialPause, maxDialPause)) {
-			return
-		}
+	})
+}
+
+func (s *search) attemptOverdue(a *attempt, err error) {
+	a.overdue = true
+	s.c.patience.failed()
+	if s.noteFailure(a.endpoint, err); s.timer == nil && !s.resting {
+		s.dialAfter(0)
 	}
 }
 
-// try makes one attempt on an endpoint. It returns nil if the client has adopted the connection.
-func (s *search) try(searching context.Context, endpoint int) (err error) {
+func (s *search) attemptFailed(a *attempt, err error) {
+	s.attempts = slices.DeleteFunc(s.attempts, func(other *attempt) bool { return other == a })
+	s.noteFailure(a.endpoint, err)
+	switch {
+	case s.ctx.Err() != nil:
+	case s.resting, len(s.round) == 0 && !s.c.needsConnection():
+		s.rest()
+	case len(s.round) > 0:
+		s.dialNext()
+	default:
+		s.dialAfter(s.c.roundPause(s.pauses, s.accepted()))
+		s.pauses++
+	}
+}
+
+func silentFor(d time.Duration) error {
+	return fmt.Errorf("no response within %v", d.Round(time.Millisecond))
+}
+
+// try performs one attempt. It returns nil if the client has adopted the connection.
+func (s *search) try(a *attempt, timeout time.Duration) (err error) {
 	c := s.c
-	timeout := c.welcomeTimeout(endpoint)
-	ctx, cancel := context.WithTimeout(searching, timeout)
+	ctx, cancel := context.WithTimeout(s.ctx, keepHandshakeFor)
 	defer cancel()
+	overdue := time.AfterFunc(timeout, func() {
+		s.locked(func() {
+			if a.stage == dialled {
+				cancel()
+			} else if slices.Contains(s.attempts, a) {
+				s.attemptOverdue(a, silentFor(timeout))
+			}
+		})
+	})
+	defer overdue.Stop()
 	var cn *conn
 	defer func() {
 		if err != nil && cn != nil {
 			cn.ws.CloseNow()
 		}
-		if err != nil && ctx.Err() != nil {
-			err = fmt.Errorf("no response within %v", timeout.Round(time.Millisecond))
+		if err != nil && ctx.Err() == context.DeadlineExceeded {
+			err = silentFor(keepHandshakeFor)
+		} else if err != nil && ctx.Err() != nil {
+			err = silentFor(timeout)
 		}
 	}()
-	if cn, err = c.dial(ctx, endpoint); err != nil {
+	if cn, err = c.dial(ctx, a.endpoint, func() { s.progressed(a, reached) }); err != nil {
 		return err
 	}
+	s.progressed(a, opened)
 	if err := c.greet(ctx, cn); err != nil {
 		return err
 	}
 	c.mu.Lock()
-	replacing := c.link.conn != nil
+	needsProof := c.needsProof()
 	c.mu.Unlock()
-	if replacing {
-		if err := c.awaitRenewal(searching, cn); err != nil {
+	if needsProof {
+		if err := c.awaitRenewal(ctx, cn); err != nil {
 			return err
 		}
 	}
 
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if searching.Err() != nil {
-		return searching.Err()
+	if s.ctx.Err() != nil {
+		return s.ctx.Err()
 	}
 	if !c.listsAllLeases(cn) {
 		return errors.New("a lease was granted during the handshake")
+	}
+	if c.link.conn != nil {
+		c.patience.failed()
 	}
 	c.adopt(cn)
 	return nil
 }
 
-// greet sends the hello and reads the welcome. A keep-alive in the same frame renews the leases
-// within the first round trip.
-func (c *Client) greet(ctx context.Context, cn *conn) error {
-	hello := fields{"v": 1, "client": c.id}
-	if cn.token != "" {
-		hello["token"] = cn.token
-	}
-	c.mu.Lock()
-	cn.leases = slices.Sorted(maps.Keys(c.leases))
-	if cn.leases = cn.leases[:min(len(cn.leases), maxLeasesPerMessage)]; len(cn.leases) > 0 {
-		hello["leases"] = cn.leases
-	}
-	cn.renewal = c.newRenewal()
-	c.mu.Unlock()
-
-	frame, err := appendFields([]byte("["), fields{"hello": hello})
-	if err != nil {
-		return err
-	}
-	if cn.renewal != nil {
-		frame = appendRequest(append(frame, ','), cn.renewal, 0, 0)
-	}
-	if err := cn.ws.Write(ctx, websocket.MessageText, append(frame, ']')); err != nil {
-		return err
-	}
-	return c.readHandshake(ctx, cn)
-}
-
-// readHandshake reads one frame from a connection that is not in use yet, and further frames until
-// the welcome has arrived. It ignores events, because the client checks all of its grants when it
-// adopts a connection.
-func (c *Client) readHandshake(ctx context.Context, cn *conn) error {
-	var renewal *message
-	for more := true; more; more = cn.welcome == nil {
-		messages, _, err := cn.read(ctx)
-		if err != nil {
-			return err
-		}
-		for _, m := range messages {
-			switch {
-			case m.Welcome != nil:
-				cn.welcome = m.Welcome
-			case m.ID == 0 && m.Error != nil:
-				return errors.New(m.Error.Message)
-			case cn.renewal != nil && m.ID == cn.renewal.id:
-				renewal = &m
-			}
-		}
-	}
-	if renewal == nil {
-		return nil
-	}
-	k := cn.renewal
-	cn.renewal, cn.renewalErr = nil, renewal.Error
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	// The response of another cluster says nothing about the client's leases.
-	if renewal.OK != nil && cn.welcome.ClusterID == c.link.cluster {
-		k.then(renewal.OK, nil)
-	}
-	return nil
-}
-
-// awaitRenewal waits until cn has answered a keep-alive. A welcome alone does not prove that cn is
-// better than a suspect connection, because its node may be just as slow or have no quorum.
-func (c *Client) awaitRenewal(ctx context.Context, cn *conn) error {
-	ctx, cancel := context.WithTimeout(ctx, usualAnswerTime)
-	defer cancel()
-	for {
-		for cn.renewal != nil {
-			if err := c.readHandshake(ctx, cn); err != nil {
-				return err
-			}
-		}
-		// A permanent error, such as an expired token, is handled once the connection is in use.
-		if cn.renewalErr == nil || !isTransient(cn.renewalErr.Code) {
-			return nil
-		}
-		if !sleep(ctx, renewalPause) {
-			return errors.New(cn.renewalErr.Message)
-		}
-		c.mu.Lock()
-		cn.renewal = c.newRenewal()
-		c.mu.Unlock()
-		if cn.renewal == nil {
-			return nil
-		}
-		frame := append(appendRequest([]byte("["), cn.renewal, 0, 0), ']')
-		if err := cn.ws.Write(ctx, websocket.MessageText, frame); err != nil {
-			return err
-		}
-	}
-}
-
-// noteFailure records a failed attempt, and fails the open calls if waiting is pointless.
+// noteFailure records a failed or overdue attempt, and fails the open calls if waiting is pointless.
 func (s *search) noteFailure(endpoint int, err error) {
 	c := s.c
 	s.failed[endpoint] = err
@@ -319,9 +289,6 @@ func (s *search) noteFailure(endpoint int, err error) {
 				c.giveUp(k, &err)
 			}
 		}
-	}
-	if !c.needsConnection() {
-		c.stopSearch()
 	}
 }
 

@@ -126,6 +126,19 @@ test.each([
   },
 );
 
+test("a node that reports a quorum but rejects every write is left", async () => {
+  const { client, nodes } = await holder(false);
+  cluster.scripts["kv.put"] = request =>
+    request.connection.node === nodes[0]
+      ? request.fail("UNAVAILABLE")
+      : request.ok({ revision: 1 });
+  const put = watchFate(client.kv.put("k", "v"));
+  await cluster.advance(7900);
+  expect(dials()).toEqual([1, 0, 0]);
+  await cluster.advance(1000);
+  expect(put.value).toMatchObject({ revision: 1 });
+});
+
 test("a client of a crowded cluster leaves a frozen node in time", async () => {
   const { held, nodes } = await holder(true);
   nodes[0].isDeaf = true;

@@ -14,6 +14,8 @@ const CROWDED_DOUBLINGS = 2;
 const GRACE_UNIT_MS = 4000;
 const MAX_GRACE_DOUBLINGS = 4;
 const MAX_STRETCH_DOUBLINGS = 2;
+/** Rejections that are further apart than this belong to separate outages. */
+const MAX_REJECTION_GAP_MS = 10_000;
 
 /**
  * What a request needs from its node. A response shows that the node can serve requests of the same
@@ -35,6 +37,8 @@ export class Patience {
    */
   #stalledAtMs = Number.POSITIVE_INFINITY;
   #stalledDemand: number = DEMAND.probe;
+  /** The current series of temporary errors for writes, or null. */
+  #rejections: { readonly sinceMs: number; readonly lastMs: number } | null = null;
 
   constructor(platform: Platform) {
     this.#platform = platform;
@@ -51,7 +55,8 @@ export class Patience {
 
   /** Whether {@link answered} would have no effect. */
   get isAtRest(): boolean {
-    return this.#failures === 0 && this.#stalledAtMs === Number.POSITIVE_INFINITY;
+    const isStalled = this.#stalledAtMs < Number.POSITIVE_INFINITY;
+    return this.#failures === 0 && !isStalled && this.#rejections === null;
   }
 
   /** Returns the pause before a retry, which is longer in a crowded cluster. */
@@ -76,15 +81,21 @@ export class Patience {
     this.#failedDemand = Math.max(this.#failedDemand, this.#stalledDemand);
   }
 
-  /** Ends the stall of the previous connection. */
+  /** Forgets the trouble of the previous connection. */
   connected(): void {
+    this.#rejections = null;
+    this.#endStall();
+  }
+
+  #endStall(): void {
     this.#stalledAtMs = Number.POSITIVE_INFINITY;
     this.#stalledDemand = DEMAND.probe;
   }
 
   /** Called for a final response from the cluster. */
   answered(demand: Demand, isTimely: boolean): void {
-    if (demand >= this.#stalledDemand) this.connected();
+    if (demand === DEMAND.write) this.#rejections = null;
+    if (demand >= this.#stalledDemand) this.#endStall();
     if (!isTimely || demand < this.#failedDemand) return;
     this.#failures = 0;
     this.#failedDemand = DEMAND.probe;
@@ -102,6 +113,21 @@ export class Patience {
     if (hasLease && !this.isCrowded && this.#renewedAtMs <= sentAtMs) return overdueAtMs;
     const doublings = Math.min(this.#doublings + (hasLease ? 1 : 0), MAX_GRACE_DOUBLINGS);
     return this.#stalledAtMs + GRACE_UNIT_MS * (2 ** doublings - 1);
+  }
+
+  /**
+   * Records a temporary error for a write. Returns true if the node has served no write for so long
+   * that it is suspect, whatever else it answers.
+   */
+  rejectedWrite(nowMs: number): boolean {
+    const before = this.#rejections;
+    const continues = before !== null && nowMs - before.lastMs <= MAX_REJECTION_GAP_MS;
+    const sinceMs = continues ? before.sinceMs : nowMs;
+    this.#rejections = { sinceMs, lastMs: nowMs };
+    const doublings = Math.min(this.#doublings + 1, MAX_GRACE_DOUBLINGS);
+    if (nowMs - sinceMs < GRACE_UNIT_MS * 2 ** doublings) return false;
+    this.#failedDemand = DEMAND.write;
+    return true;
   }
 
   get #doublings(): number {

@@ -1,5 +1,6 @@
 /** Handles responses and events by settling calls, retrying them, or passing events to streams. */
 import { type ErrorCode, isTransient } from "holdfast-protocol";
+import { DEMAND } from "../connection/patience.js";
 import { TokenExchange } from "../connection/token-exchange.js";
 import { errorFrom, type HoldfastError, type TakenError } from "../errors.js";
 import type { Platform } from "../platform.js";
@@ -8,7 +9,7 @@ import type { Call, Fields } from "./call.js";
 import type { Dispatcher } from "./dispatcher.js";
 import { errorFor, outcomeUnknown, rejectedInDoubt } from "./failures.js";
 import { pauseMs } from "./outage.js";
-import { noteResponse } from "./timeouts.js";
+import { demandOf, noteResponse } from "./timeouts.js";
 
 /**
  * The retry delay after a token was rejected. The delay is constant, because with random delays a
@@ -218,6 +219,9 @@ export class Responses {
     deadlines.add(retryAtMs, nowMs);
     call.onStalled?.();
     if (error.code === "SHUTTING_DOWN") link.rotate(error.message);
+    else if (error.code !== "NOT_AUTHENTICATED" && demandOf(call) === DEMAND.write) {
+      if (link.patience.rejectedWrite(nowMs)) link.doubt(error.message);
+    }
   }
 }
 

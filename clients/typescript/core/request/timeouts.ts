@@ -52,7 +52,7 @@ export function noteResponse({ link, isStuck }: Dispatcher, call: Call): void {
   if (call.op === "lease.keepalive" ? !isStuck : call.isOverdue && call.needsQuorum) link.trust();
 }
 
-function demandOf(call: Call): Demand {
+export function demandOf(call: Call): Demand {
   if (call.op === "lease.keepalive" || !call.needsQuorum) return DEMAND.probe;
   return call.isWrite ? DEMAND.write : DEMAND.read;
 }

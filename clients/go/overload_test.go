@@ -1,0 +1,338 @@
+//go:build go1.25
+
+package holdfast
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/coder/websocket"
+)
+
+// These tests run on a virtual clock, because the client's patience lasts for up to a minute.
+
+type nodeState int
+
+const (
+	healthy nodeState = iota
+	down
+	overloaded // The host accepts connections, but the node does not get to them.
+	writeless  // The node answers everything except writes.
+)
+
+// A virtualCluster has three nodes, whose connections are pipes.
+type virtualCluster struct {
+	t       *testing.T
+	crowded bool
+	sockets chan net.Conn
+
+	mu          sync.Mutex
+	states      [3]nodeState
+	dials       [3]int
+	connections [3][]*virtualSocket
+	number      int
+}
+
+// A virtualSocket is the client's end of a connection.
+type virtualSocket struct {
+	net.Conn
+	v      *virtualCluster
+	far    net.Conn
+	closed bool
+}
+
+func (s *virtualSocket) Close() error {
+	s.v.locked(func() { s.closed = true })
+	return s.Conn.Close()
+}
+
+func inVirtualCluster(t *testing.T, crowded bool, test func(*virtualCluster)) {
+	synctest.Test(t, func(t *testing.T) {
+		v := &virtualCluster{t: t, crowded: crowded, sockets: make(chan net.Conn, 1000)}
+		go http.Serve(v, v)
+		t.Cleanup(func() { close(v.sockets) })
+		test(v)
+	})
+}
+
+func (v *virtualCluster) Accept() (net.Conn, error) {
+	if socket, ok := <-v.sockets; ok {
+		return socket, nil
+	}
+	return nil, net.ErrClosed
+}
+func (v *virtualCluster) Close() error   { return nil }
+func (v *virtualCluster) Addr() net.Addr { return &net.TCPAddr{} }
+
+func (v *virtualCluster) locked(f func()) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	f()
+}
+
+func nodeOf(address string) int { return int(strings.TrimPrefix(address, "node")[0] - '0') }
+
+func (v *virtualCluster) dial(_ context.Context, _, address string) (net.Conn, error) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	node := nodeOf(address)
+	if v.states[node] == down {
+		return nil, errors.New("connection refused")
+	}
+	near, far := net.Pipe()
+	socket := &virtualSocket{Conn: near, v: v, far: far}
+	v.dials[node]++
+	v.connections[node] = append(v.connections[node], socket)
+	if v.states[node] == overloaded {
+		go io.Copy(io.Discard, far)
+	} else {
+		v.sockets <- far
+	}
+	return socket, nil
+}
+
+func (v *virtualCluster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	ws, err := websocket.Accept(w, r, &websocket.AcceptOptions{Subprotocols: []string{subprotocol}})
+	if err != nil {
+		return
+	}
+	defer ws.CloseNow()
+	for {
+		_, frame, err := ws.Read(context.Background())
+		var requests []*request
+		if err != nil || json.Unmarshal(frame, &requests) != nil {
+			return
+		}
+		var responses []fields
+		for _, q := range requests {
+			v.locked(func() { responses = append(responses, v.respond(nodeOf(r.Host), q)...) })
+		}
+		if len(responses) > 0 {
+			(&request{ws: ws}).send(responses...)
+		}
+	}
+}
+
+func (v *virtualCluster) respond(node int, q *request) []fields {
+	if v.states[node] == overloaded || v.states[node] == writeless && q.Op == "kv.put" {
+		return nil
+	}
+	id := fmt.Sprint(node)
+	if q.Hello != nil {
+		return []fields{{"welcome": fields{"clusterId": "c1", "nodeId": id, "leader": "2"}}}
+	}
+	v.number++
+	number := fmt.Sprint(v.number)
+	ok := fields{"lease": number, "name": q.Params["name"], "key": number, "token": v.number}
+	ok["leader"] = "2"
+	if q.Op == "lease.keepalive" {
+		lease := fields{"lease": q.Params["leases"].([]any)[0], "remainingMs": 1}
+		ok = fields{"leases": []fields{lease}, "crowded": v.crowded}
+	}
+	return []fields{{"id": q.ID, "ok": ok}}
+}
+
+// set changes the state of a node. A node that goes down loses its connections.
+func (v *virtualCluster) set(node int, state nodeState) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if v.states[node] = state; state == down {
+		for _, socket := range v.connections[node] {
+			socket.far.Close()
+		}
+	}
+}
+
+func (v *virtualCluster) client(home int) *Client {
+	c := must(Connect(Options{
+		Endpoints: []string{"http://node0:2379", "http://node1:2379", "http://node2:2379"},
+		Dial:      v.dial, Logger: quiet,
+	}))
+	c.link.home = home
+	v.t.Cleanup(func() { c.Close() })
+	return c
+}
+
+// holder returns a client at the first node, whose lease has just been renewed.
+func (v *virtualCluster) holder() (*Client, *Held) {
+	c := v.client(0)
+	held := must(c.Lock("a").Acquire(context.Background()))
+	pass(5 * time.Second)
+	return c, held
+}
+
+func pass(d time.Duration) {
+	time.Sleep(d)
+	synctest.Wait()
+}
+
+func (v *virtualCluster) open() (open [3]int) {
+	v.locked(func() {
+		for node, sockets := range v.connections {
+			closed := func(s *virtualSocket) bool { return s.closed }
+			open[node] = len(slices.DeleteFunc(slices.Clone(sockets), closed))
+		}
+	})
+	return open
+}
+
+func (v *virtualCluster) expectDials(want int) {
+	v.t.Helper()
+	v.locked(func() {
+		if got := v.dials[0] + v.dials[1] + v.dials[2]; got != want {
+			v.t.Errorf("the nodes have accepted %v connections, want %d in total", v.dials, want)
+		}
+	})
+}
+
+func (v *virtualCluster) expectOpen(want [3]int) {
+	v.t.Helper()
+	if got := v.open(); got != want {
+		v.t.Errorf("the nodes have %v open connections, want %v", got, want)
+	}
+}
+
+// keepWriting repeats a write that times out, so no single request is overdue for long.
+func keepWriting(c *Client) {
+	for c.closing.Err() == nil && c.Call(context.Background(), "kv.put", nil, nil) != nil {
+	}
+}
+
+func TestAcceptedHandshakesOutlastTheLeaseAndAreNotRepeated(t *testing.T) {
+	for _, crowded := range []bool{false, true} {
+		inVirtualCluster(t, crowded, func(v *virtualCluster) {
+			c, _ := v.holder()
+			v.set(1, overloaded)
+			v.set(2, overloaded)
+			v.set(0, down)
+			go keepWriting(c)
+			pass(45 * time.Second)
+			v.expectDials(3)
+			v.expectOpen([3]int{0, 1, 1})
+			v.set(0, healthy)
+			pass(11 * time.Second)
+			v.expectOpen([3]int{1, 0, 0})
+		})
+	}
+}
+
+func TestReplacementKeepsItsHandshakesWhenTheLeaseAndTheConnectionAreLost(t *testing.T) {
+	inVirtualCluster(t, true, func(v *virtualCluster) {
+		c, _ := v.holder()
+		for node := range 3 {
+			v.set(node, overloaded)
+		}
+		go keepWriting(c)
+		pass(15 * time.Second)
+		v.set(0, down)
+		pass(20 * time.Second)
+		v.expectDials(3)
+		v.expectOpen([3]int{0, 1, 1})
+	})
+}
+
+func TestClientWithoutLeaseWaitsLongerOnEachNewConnection(t *testing.T) {
+	inVirtualCluster(t, false, func(v *virtualCluster) {
+		for node := range 3 {
+			v.set(node, writeless)
+		}
+		go keepWriting(v.client(0))
+		pass(11 * time.Second)
+		v.expectDials(2)
+		pass(16 * time.Second)
+		v.expectDials(3)
+	})
+}
+
+func TestNodeThatAnswersOnlyKeepAlivesIsTrustedForALimitedTime(t *testing.T) {
+	for crowded, limit := range map[bool]time.Duration{false: 8 * time.Second, true: 32 * time.Second} {
+		inVirtualCluster(t, crowded, func(v *virtualCluster) {
+			c, held := v.holder()
+			pass(2 * time.Second)
+			v.set(0, writeless)
+			go keepWriting(c)
+			pass(limit - 100*time.Millisecond)
+			v.expectDials(1)
+			pass(2500 * time.Millisecond)
+			if v.open()[0] != 0 || held.Err() != nil {
+				t.Errorf("the connections are %v, and the lock reports %v", v.open(), held.Err())
+			}
+		})
+	}
+}
+
+func TestClientOfACrowdedClusterLeavesAFrozenNodeInTime(t *testing.T) {
+	inVirtualCluster(t, true, func(v *virtualCluster) {
+		_, held := v.holder()
+		v.set(0, overloaded)
+		pass(15 * time.Second)
+		check(held.Err())
+	})
+}
+
+func TestMostUrgentLeaseReconnectsFirst(t *testing.T) {
+	for _, test := range []struct {
+		crowded    bool
+		age, delay time.Duration
+	}{
+		{false, time.Second, 0},
+		{true, time.Second, 410 * time.Millisecond},
+		{true, 4800 * time.Millisecond, 30 * time.Millisecond},
+	} {
+		inVirtualCluster(t, test.crowded, func(v *virtualCluster) {
+			v.holder()
+			pass(test.age)
+			v.set(0, down)
+			if test.delay > 0 {
+				pass(test.delay - time.Millisecond)
+				v.expectDials(1)
+			}
+			pass(2 * time.Millisecond)
+			v.expectDials(2)
+		})
+	}
+}
+
+func TestCrowdedFleetIsEvenAgainBeforeEachKill(t *testing.T) {
+	inVirtualCluster(t, true, func(v *virtualCluster) {
+		for n := range 12 {
+			must(v.client(n % 3).Lock("a").Acquire(context.Background()))
+		}
+		pass(6 * time.Second)
+		for _, node := range []int{0, 1, 0, 1, 0} {
+			v.set(node, down)
+			pass(8 * time.Second)
+			v.set(node, healthy)
+			pass(52 * time.Second)
+			v.expectOpen([3]int{4, 4, 4})
+		}
+	})
+}
+
+func TestCheckingManyLocksAfterAReconnectDoesNotMakeAClientBusy(t *testing.T) {
+	inVirtualCluster(t, false, func(v *virtualCluster) {
+		c := v.client(0)
+		for n := range 2 * busyRequests {
+			must(c.Lock(fmt.Sprint(n)).Acquire(context.Background()))
+			pass(300 * time.Millisecond)
+		}
+		v.set(0, down)
+		pass(time.Second)
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if c.placement.busyUntil > 0 {
+			t.Error("the client counts as busy")
+		}
+	})
+}
