@@ -75,6 +75,11 @@ export function parsePlan(text: string): Partial<FleetPlan> {
   return Object.assign({}, ...text.split(",").map(parseParameter));
 }
 
+export const formatPlan = (plan: Partial<FleetPlan>): string =>
+  Object.entries(plan)
+    .map(([name, value]) => `${name}=${value}`)
+    .join();
+
 function parseParameter(text: string): Partial<FleetPlan> {
   const [name, value] = text.split("=");
   const fault = FLEET_FAULTS.find(one => one === value);

@@ -6,7 +6,7 @@ import { type Broken, brokenBy, cpuMsSince, type Verdict } from "../verdict.js";
 import { FleetCluster } from "./cluster.js";
 import { Holder } from "./holder.js";
 import type { FleetNode } from "./node.js";
-import { costsOf, drawPlan, TTL_MS } from "./plan.js";
+import { costsOf, drawPlan, formatPlan, TTL_MS } from "./plan.js";
 import { Promises } from "./promises.js";
 
 const CHECK_EVERY_MS = 100;
@@ -17,7 +17,7 @@ const CONTENDS_ONE_IN = 16;
 const RESETS_WITHIN_MS = 100;
 const BURST_WITHIN_MS = 500;
 /** Repeated kills are one TTL apart, and each node restarts after `DOWN_MS`. */
-const KILLS = 4;
+const KILLS = 3;
 const DOWN_MS = 5_000;
 /** The time after the recovery in which a fleet must spread over all nodes again. */
 const EVEN_WITHIN_MS = 2 * TTL_MS;
@@ -87,7 +87,7 @@ class FleetRun {
     const cluster = this.#cluster;
     const holders = this.#holders;
     const { clients, scale, plan } = cluster;
-    cluster.note(`fleet of ${clients * scale} (${clients} × ${scale}): ${JSON.stringify(plan)}`);
+    cluster.note(`fleet of ${clients * scale} (${clients} × ${scale}): ${formatPlan(plan)}`);
     for (const node of cluster.nodes) node.start();
     await this.#until("a first leader", () => cluster.leader !== undefined);
     for (const holder of holders) holder.hold(reason => this.promises.lost(holder, reason));

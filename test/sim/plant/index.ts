@@ -11,6 +11,7 @@ import { DIAGNOSIS_BUGS } from "./diagnosis.js";
 import { JOB_BUGS } from "./jobs.js";
 import { LOCKS } from "./locks.js";
 import { MEMBERSHIP } from "./membership.js";
+import { OVERLOAD } from "./overload.js";
 import { QUEUES } from "./queues.js";
 import { RAFT } from "./raft.js";
 import { REPLICA } from "./replica.js";
@@ -33,4 +34,5 @@ export const BUGS: readonly Bug[] = [
   ...CLIENT,
   ...DEADLINE_BUGS,
   ...SLOW,
+  ...OVERLOAD,
 ];

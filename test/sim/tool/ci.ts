@@ -1,6 +1,7 @@
-/** The run of continuous integration: some seeds, the saved scripts, and every injected bug. */
+/** The run of continuous integration: some seeds and fleets, the saved scripts, and every injected bug. */
 import { readdirSync, readFileSync } from "node:fs";
 import { PLANS, type Plan } from "../defaults.js";
+import { type FleetPlan, formatPlan } from "../fleet/plan.js";
 import { BUGS } from "../plant/index.js";
 import { parseScript } from "../script.js";
 import type { Verdict } from "../verdict.js";
@@ -21,12 +22,23 @@ import type { Task } from "./worker.js";
 const FIRST = 16;
 /** These seeds run twice, to check that a run is deterministic. */
 const TWICE: readonly number[] = [11, 13];
+/** Fleets under overload. Their nodes are slow, so that the fleets are small and cheap. */
+const FLEETS: readonly Task[] = [
+  { ...fleet(1, { fault: "killFollower", load: 0.9, tls: true, writes: "steady" }), twice: true },
+  fleet(1, { fault: "freeze", load: 0.9, tls: true, writes: "burst" }),
+  fleet(1, { fault: "reset", load: 0.9, tls: true, writes: "burst" }),
+  fleet(2, { fault: "killLeader", load: 2, tls: false, writes: "burst" }),
+];
 /** The number of further seeds that may be tried for each idle plan, and for the idle faults. */
 const MAX_FURTHER = 100;
 /** The greatest share of histories that the checker may leave undecided. */
 const MAX_UNKNOWN = 0.01;
 /** The scripts of former failures. This path is relative to the compiled file. */
 const SCRIPTS = new URL("../../../test/sim/seeds/", import.meta.url);
+
+function fleet(seed: number, plan: Omit<FleetPlan, "slowness">): Task {
+  return { seed, overrides: { fleet: { ...plan, slowness: 4 } } };
+}
 
 type Counts = ReadonlyMap<string, number>;
 
@@ -38,9 +50,8 @@ export async function ci({ jobs }: Options): Promise<boolean> {
   const run = async (task: Task): Promise<Verdict> => {
     const verdict = await pool.runOne(task);
     summary.add(verdict);
-    const plan = task.overrides?.plan === undefined ? "" : ` --plan ${task.overrides.plan}`;
     if (verdict.violation !== null)
-      console.log(`seed ${task.seed}${plan}: ${verdict.violation.what}`);
+      console.log(`seed ${task.seed}${flagsOf(task)}: ${verdict.violation.what}`);
     return verdict;
   };
   const first = range(1, FIRST);
@@ -57,6 +68,11 @@ export async function ci({ jobs }: Options): Promise<boolean> {
   };
   await Promise.all(Array.from({ length: jobs }, runFirst));
   await Promise.all(Array.from({ length: jobs }, runScripts));
+  const fleets = FLEETS.values();
+  const runFleets = async (): Promise<void> => {
+    for (const task of fleets) await run(task);
+  };
+  await Promise.all(Array.from({ length: jobs }, runFleets));
   // One at a time, because each result determines the next seed.
   for (const task of furtherSeeds(summary.counts)) await run(task);
   summary.print();
@@ -82,6 +98,12 @@ export async function ci({ jobs }: Options): Promise<boolean> {
   );
   const flaws = [summary.violations, summary.neverHit.length, missed.length, idle.length];
   return isQuiet && flaws.every(count => count === 0);
+}
+
+/** Returns the flags that replay a task. */
+function flagsOf({ overrides: { plan, fleet } = {} }: Task): string {
+  if (fleet !== undefined) return ` --fleet ${formatPlan(fleet)}`;
+  return plan === undefined ? "" : ` --plan ${plan}`;
 }
 
 function* savedScripts(): Generator<readonly [name: string, task: Task]> {

@@ -1,0 +1,80 @@
+/** The feedback loops through which an overload spreads or sustains itself. */
+import type { FleetPlan } from "../fleet/plan.js";
+import type { Overrides } from "../script.js";
+import type { Bug } from "./bug.js";
+
+const CLIENT = "clients/typescript/dist/core";
+
+/** Slow nodes are overloaded by a small fleet, which is cheap to simulate. */
+const fleet = (plan: Partial<FleetPlan>): Overrides => ({
+  fleet: { fault: "killLeader", load: 2, writes: "burst", slowness: 4, tls: true, ...plan },
+});
+
+export const OVERLOAD: readonly Bug[] = [
+  {
+    name: "overload: a keep-alive waits behind its client's request",
+    file: "dist/transport/fairness/input.js",
+    find: "isQuiet && ahead < MAX_MESSAGES_AHEAD",
+    replace: "false",
+    withinSeeds: 3,
+    why: "the clients of a surviving node reconnect too, and lose their locks",
+    by: /although its node stayed up/,
+    overrides: fleet({ tls: false }),
+  },
+  {
+    name: "overload: a client abandons an accepted handshake",
+    file: `${CLIENT}/connection/connection-attempt.js`,
+    find: 'this.stage === "dialled" || this.#owner.onOverdue === undefined',
+    replace: "true",
+    withinSeeds: 3,
+    why: "clients join the end of the queue again and again",
+    overrides: fleet({ tls: false }),
+  },
+  {
+    name: "overload: a node serves clients that have left",
+    file: "dist/transport/fairness/handshakes.js",
+    find: "if (handshake.hasLeft())",
+    replace: "if (false)",
+    withinSeeds: 3,
+    why: "abandoned handshakes delay the clients that still wait",
+    overrides: fleet({}),
+  },
+  {
+    name: "overload: a loss makes a client less patient",
+    file: `${CLIENT}/connection/patience.js`,
+    find: "return this.#stalledAtMs + GRACE_UNIT_MS",
+    replace: "return !hasLease ? overdueAtMs : this.#stalledAtMs + GRACE_UNIT_MS",
+    withinSeeds: 3,
+    why: "clients with nothing left to save close slow connections and dial again",
+    overrides: fleet({ tls: false }),
+  },
+  {
+    name: "overload: handshakes are limited by count",
+    file: "dist/transport/fairness/handshakes.js",
+    find: "while (clock.monotonicMs() < untilMs)",
+    replace: "for (let count = 0; count < 32; count++)",
+    withinSeeds: 3,
+    why: "elections and heartbeat rounds advance by one step in each long iteration",
+    overrides: fleet({}),
+  },
+  {
+    name: "overload: a client suspects a node that renews its lease",
+    file: `${CLIENT}/connection/patience.js`,
+    find: "hasLease && !this.isCrowded && this.#renewedAtMs <= sentAtMs",
+    replace: "hasLease",
+    withinSeeds: 3,
+    why: "a slow write makes the clients of a surviving node add handshakes",
+    by: /although its node stayed up/,
+    overrides: fleet({ tls: false }),
+  },
+  {
+    name: "overload: displaced clients never return",
+    file: `${CLIENT}/connection/placement.js`,
+    find: "if (this.#link.isAtHome || nowMs < this.#returnAtMs)",
+    replace: "if (true)",
+    withinSeeds: 3,
+    why: "repeated restarts pile the fleet up on one node",
+    by: /piled up/,
+    overrides: fleet({ fault: "killOften", load: 0.5, writes: "none" }),
+  },
+];
