@@ -36,8 +36,9 @@ const PROGRAMS = {
   offline: "src/server/offline/main.ts",
   "socket-thread": "src/server/socket-thread.ts",
   "copy-listener": "src/server/copy-listener.ts",
-  watchdog: "src/cli/held/watchdog.ts",
 };
+/** This program is bundled alone, because `holdfast` keeps its text in memory to start it. */
+const WATCHDOG = { watchdog: "src/cli/held/watchdog.ts" };
 /** Returns the commit hash, or "" if git is unavailable, as in a packed folder or an image. */
 const commit = () => {
   const { stdout } = spawnSync("git", ["rev-parse", "--short", "HEAD"], { cwd: ROOT });
@@ -203,8 +204,9 @@ function linkCommand() {
 
 /** Builds the programs as CommonJS, which Node loads faster. Loading dominates a short command. */
 async function makePrograms() {
+  const watchdog = await bundle(WATCHDOG, "dist/cjs", { format: "cjs" });
   const names = await bundle(PROGRAMS, "dist/cjs", { format: "cjs" });
-  keepOnly("dist/cjs", [...names, "types", "ui"]);
+  keepOnly("dist/cjs", [...watchdog, ...names, "types", "ui"]);
   writeKind("dist/cjs");
   chmodSync(join(ROOT, COMMAND), 0o755);
   linkCommand();

@@ -74,7 +74,9 @@ function boot(program) {
 }
 
 // `spawn(process.execPath, [program, …])` starts this executable with an embedded path as its first
-// argument. In both cases, `process.argv` ends up as it would be under `node program …`.
-if (process.argv[2]?.startsWith(`${process.execPath}/`)) process.argv.splice(1, 1);
+// argument. The form `embedded:NAME` also works after the executable was moved or deleted. In all
+// cases, `process.argv` ends up as it would be under `node program …`.
+const first = process.argv[2]?.replace(/^embedded:/, () => `${process.execPath}/`);
+if (first?.startsWith(`${process.execPath}/`)) process.argv.splice(1, 2, first);
 else process.argv[1] = `${process.execPath}/dist/cjs/holdfast.cjs`;
 boot(process.argv[1]);

@@ -1,37 +1,23 @@
-/** Signals during the start of CMD. */
-import { ChildProcess } from "node:child_process";
-import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { CannotStart, startChild } from "../../src/cli/held/child.js";
+/** How the start and the exit of CMD are interpreted, and how long signals are caught. */
+import { spawn } from "node:child_process";
+import { expect, test, vi } from "vitest";
+import { cannotStart, endOf } from "../../src/cli/held/child.js";
+import { Forwarding } from "../../src/cli/held/forwarding.js";
 
 const SIGNALS = ["SIGTERM", "SIGHUP", "SIGUSR1", "SIGUSR2", "SIGINT", "SIGQUIT"];
 const listeners = () => SIGNALS.map(signal => process.listenerCount(signal));
-let before: number[];
-let atSpawn: number[];
-
-/** What `spawn` of node:child_process calls. */
-const methods = ChildProcess.prototype as unknown as { spawn: (options: unknown) => unknown };
-
-beforeEach(() => {
-  before = listeners();
-  atSpawn = [];
-  const { spawn } = methods;
-  vi.spyOn(methods, "spawn").mockImplementation(function (this: ChildProcess, options) {
-    atSpawn = listeners();
-    return spawn.call(this, options);
-  });
-});
-afterEach(() => void vi.restoreAllMocks());
+const failure = (code: string) => Object.assign(new Error(`spawn ${code}`), { code });
 
 // Uncaught, SIGUSR1 opens Node's debugger, and SIGUSR2 and SIGQUIT end `holdfast lock` itself.
-test("signals are caught before CMD is started, and until a second after its end", async () => {
-  const { target, ended } = startChild("true", [], {});
-  expect(target?.pid).toBeGreaterThan(0);
-  expect(atSpawn).toEqual(before.map(count => count + 1));
+test("signals are caught before CMD is started, and until a second after its end", () => {
+  const before = listeners();
+  const forwarding = new Forwarding(false, () => {});
+  forwarding.begin();
   vi.useFakeTimers({ toFake: ["setTimeout"] });
   try {
-    expect(await ended).toEqual({ code: 0, killed: false });
+    forwarding.end();
     // Ctrl-C may have ended CMD, and reach this process only now.
-    expect(listeners()).toEqual(atSpawn);
+    expect(listeners()).toEqual(before.map(count => count + 1));
     vi.advanceTimersByTime(1_000);
     expect(listeners()).toEqual(before);
   } finally {
@@ -39,9 +25,28 @@ test("signals are caught before CMD is started, and until a second after its end
   }
 });
 
-test("nor are they if it could not be started", async () => {
-  await expect(startChild("no-such-command", [], {}).ended).rejects.toThrow(CannotStart);
-  expect(listeners()).toEqual(before);
-  expect(() => startChild("x".repeat(5_000), [], {})).toThrow(CannotStart);
-  expect(listeners()).toEqual(before);
+test.each([
+  ["kill -KILL $$", 137, true],
+  ["sh -c 'kill -KILL $$'; exit $?", 137, true],
+  ["sh -c 'kill -TERM $$'; exit $?", 143, true],
+  ["exit 128", 128, false],
+  ["exit 255", 255, false],
+])("%s exits with %i, and whether it counts as killed is %s", async (script, code, killed) => {
+  expect(await endOf(spawn("sh", ["-c", script], { stdio: "ignore" }))).toEqual({ code, killed });
+});
+
+test("the name of a missing command is shown with its invisible characters", () => {
+  expect(cannotStart("./größe\u00a0a b\u200b\r", failure("ENOENT"))).toMatchObject({
+    message: "./größe\\u{a0}a b\\u{200b}\\r: command not found",
+    exitCode: 127,
+    isHostFault: false,
+  });
+});
+
+test("a missing directory is not reported as a missing command", () => {
+  expect(cannotStart("/bin/sh", failure("ENOENT"), "/no/such").message).toContain("/no/such");
+});
+
+test("a lack of processes is the fault of the host, not of the command", () => {
+  expect(cannotStart("true", failure("EAGAIN")).isHostFault).toBe(true);
 });

@@ -246,6 +246,7 @@ describe("a system crontab", () => {
     expect(launchOf(only("@daily web a", true), account, inherited)).toEqual({
       command: ["/bin/sh", "-c", "a"],
       input: "",
+      isIsolated: true,
       options: { ...ids, cwd: directory, env },
     });
   });

@@ -1,6 +1,6 @@
 import { formatDuration, parseDuration } from "holdfast-protocol";
 import { describe, expect, test } from "vitest";
-import { lostDeadlines, provenDeadlines } from "../../src/cli/held/watchdog-protocol.js";
+import { provenDeadlines } from "../../src/cli/held/watchdog-protocol.js";
 import { bytesField, printableJson, withBytes } from "../../src/cli/output/json.js";
 import { printable, table } from "../../src/cli/output/table.js";
 import { columnsOf, hasColours, wrap } from "../../src/cli/output/terminal.js";
@@ -107,17 +107,6 @@ describe("the watchdog's deadlines", () => {
 
   test("a hold past its proof is ended at once", () => {
     expect(provenDeadlines(7n, -5, 1_000).softNs).toBe("7");
-  });
-
-  test("a loss brings the end forward", () => {
-    const { hardNs } = provenDeadlines(0n, 10_000, 1_000);
-    expect(lostDeadlines(5n, hardNs, 1_000)).toEqual({ softNs: "5", hardNs: "500000005" });
-  });
-
-  test("a loss that is noticed late gives CMD no more time than it had", () => {
-    const { hardNs } = provenDeadlines(0n, 100, 1_000);
-    const late = lostDeadlines(BigInt(hardNs) + 1n, hardNs, 1_000);
-    expect(late.hardNs).toBe(hardNs);
   });
 });
 

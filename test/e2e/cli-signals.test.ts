@@ -2,9 +2,9 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { pathToFileURL } from "node:url";
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
 import { endAll, Holdfast } from "./cli/holdfast.js";
+import { preloading } from "./cli/preload.js";
 import { Terminal, typed } from "./cli/terminal.js";
 import { Cluster } from "./harness/cluster.js";
 import { until } from "./harness/until.js";
@@ -84,13 +84,11 @@ const NOT_PERMITTED = `
 process.kill = () => { throw Object.assign(new Error("kill EPERM"), { code: "EPERM" }); };`;
 
 test("a CMD of another user cannot be killed: that is reported at the start and at the loss", async () => {
-  const preload = join(directory, "not-permitted.mjs");
   const mayEnd = join(directory, "may-end");
-  writeFileSync(preload, NOT_PERMITTED);
   const script = `echo runs; while [ ! -e '${mayEnd}' ]; do sleep 0.05; done`;
   const lock = new Holdfast(["lock", "sudo", "--ttl", "2s", "--", "sh", "-c", script], {
     endpoints: endpoint(),
-    environment: { NODE_OPTIONS: `--import=${pathToFileURL(preload)}` },
+    environment: preloading(NOT_PERMITTED, NOT_PERMITTED),
   });
   await lock.said(/^holdfast: sudo: sh \(process \d+\).* as another user.* cannot be stopped/m);
   lock.signal("SIGTERM");

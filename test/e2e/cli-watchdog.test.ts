@@ -2,7 +2,7 @@
  * `holdfast lock` when the lock is lost: CMD and everything that it has started are dead before
  * another client is granted, whatever happens to the lease, the cluster, or holdfast itself.
  */
-import { execFile, spawn } from "node:child_process";
+import { execFile } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -11,6 +11,7 @@ import { promisify } from "node:util";
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
 import { ROOT } from "../tidy/repository.js";
 import { endAll, Holdfast } from "./cli/holdfast.js";
+import { preloading } from "./cli/preload.js";
 import { childOf, lives } from "./cli/processes.js";
 import { Cluster } from "./harness/cluster.js";
 import { until } from "./harness/until.js";
@@ -150,12 +151,9 @@ async function withLeap(
 ): Promise<void> {
   const directory = mkdtempSync(join(tmpdir(), "holdfast-leap-"));
   const mark = join(directory, "leapt");
-  const preload = join(directory, "leap.mjs");
-  const hasLeapt = `const hasLeapt = () => existsSync(${JSON.stringify(mark)});`;
-  writeFileSync(preload, `import { existsSync } from "node:fs"; ${hasLeapt} ${code}`);
+  const leaping = `const hasLeapt = () => require("node:fs").existsSync("${mark}"); ${code}`;
   try {
-    const environment = { NODE_OPTIONS: `--import=${pathToFileURL(preload)}` };
-    await act(environment, () => writeFileSync(mark, ""));
+    await act(preloading(leaping, leaping), () => writeFileSync(mark, ""));
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }
@@ -166,9 +164,8 @@ async function withLeap(
  * not.
  */
 const SUSPENDED = `
-  import { syncBuiltinESMExports } from "node:module"; import os from "node:os";
-  const { uptime } = os; os.uptime = () => uptime() + (hasLeapt() ? 3600 : 0);
-  syncBuiltinESMExports();`;
+  const os = require("node:os");
+  const { uptime } = os; os.uptime = () => uptime() + (hasLeapt() ? 3600 : 0);`;
 
 test("the machine suspended with holdfast paused: CMD is dead long before the lease ends", () =>
   withLeap(SUSPENDED, async (environment, leap) => {
@@ -211,10 +208,10 @@ test("the wall clock set forward: CMD continues", () =>
 
 test("the watchdog killed: another one replaces it with the same knowledge", async () => {
   const { lock, pids } = await start("watchdog");
-  const first = await until("the watchdog", () => childOf(lock.pid, "watchdog.cjs"));
+  const first = await until("the watchdog", () => childOf(lock.pid, "hf-watchdog"));
   process.kill(first, "SIGKILL");
   const second = await until("another watchdog", () => {
-    const found = childOf(lock.pid, "watchdog.cjs");
+    const found = childOf(lock.pid, "hf-watchdog");
     return found === first ? undefined : found;
   });
   const living = livingWhenGranted("watchdog", pids);
@@ -226,7 +223,7 @@ test("the watchdog killed: another one replaces it with the same knowledge", asy
 
 test("the watchdog ends with CMD", async () => {
   const { lock } = await start("gone", "echo pids $$; sleep 0.3");
-  const watchdog = await until("the watchdog", () => childOf(lock.pid, "watchdog.cjs"));
+  const watchdog = await until("the watchdog", () => childOf(lock.pid, "hf-watchdog"));
   expect((await lock.ended).code).toBe(0);
   await until("the watchdog to end", () => !lives(watchdog));
 });
@@ -255,8 +252,8 @@ test("the proof that comes too late: the watchdog has ended CMD, so the code is 
 test.each([
   ["runHeld({ held, command, ttlMs, announce() {}, interruption, patience })", "121"],
   [
-    "runClaimed({ command, claim: held, input: '', options: { env: process.env } }, guards)",
-    "code: 0, killed: false, wasEnded: true",
+    "runClaimed({ command, options: { env: process.env } }, { claim: held, ttlMs, announce() {} })",
+    "code: 0, killed: false, wasStopped: true",
   ],
 ])(
   "a CMD that exits with 0 after the watchdog's SIGTERM has not succeeded, even if its deadline was extended (%#)",
@@ -268,7 +265,6 @@ test.each([
       "trap ': > asked' TERM; : > started; until [ -e extended ]; do sleep 0.02; done; exit 0";
     const program = `
       import { existsSync, writeFileSync } from "node:fs";
-      import { Guards } from ${from("guard.js")};
       import { runHeld } from ${from("run.js")};
       import { runClaimed } from ${from("run-claimed.js")};
       const held = {
@@ -283,7 +279,6 @@ test.each([
         release: async () => ({ heldToTheEnd: true }),
       };
       const ttlMs = 30_000;
-      const guards = new Guards(ttlMs, () => {}, "item", 0);
       const interruption = { end() {}, exitCode: null };
       const command = ["sh", "-c", ${JSON.stringify(script)}];
       const patience = { timeoutMs: 1000, report: () => () => {} };
@@ -298,33 +293,6 @@ test.each([
     }
   },
 );
-
-test("a watchdog that has asked one CMD to end asks the next one, too", async () => {
-  const watchdog = spawn(process.execPath, [join(ROOT, "dist/cli/held/watchdog.js")], {
-    stdio: ["pipe", "ignore", "inherit"],
-  });
-  watchdog.stdin.on("error", () => {}); // it may have ended
-  const order = (one: object): void => void watchdog.stdin.write(`${JSON.stringify(one)}\n`);
-  try {
-    for (const name of ["first", "second"]) {
-      const script = "trap 'echo asked; exit' TERM; echo runs; while :; do sleep 0.05; done";
-      const child = spawn("sh", ["-c", script], { stdio: ["ignore", "pipe", "inherit"] });
-      let out = "";
-      child.stdout.setEncoding("utf8").on("data", (piece: string) => {
-        out += piece;
-      });
-      await until(`the ${name} to run`, () => out.includes("runs"));
-      const now = process.hrtime.bigint();
-      const [softNs, hardNs] = [String(now), String(now + 5_000_000_000n)];
-      order({ pid: child.pid, ownGroup: false, softNs, hardNs });
-      await until(`the ${name} to end`, () => child.exitCode !== null || child.signalCode !== null);
-      expect(out).toBe("runs\nasked\n");
-      order({ resting: true });
-    }
-  } finally {
-    order({ finished: true });
-  }
-}, 60_000);
 
 test("the cluster gone: CMD is ended when it is no longer certain that the lock is held: 121", async () => {
   const own = await Cluster.start(1);

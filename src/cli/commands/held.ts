@@ -33,7 +33,7 @@ import { marginMsOf } from "../held/watchdog-protocol.js";
 import { HELD_EXIT, heldExitCodeOf } from "../output/exit-codes.js";
 import { describeWait } from "../output/holders.js";
 import { printable } from "../output/table.js";
-import { clusterCommand, ttlMs, waitMs, wholeNumber } from "../program.js";
+import { clusterCommand, durationWithin, ttlMs, waitMs, wholeNumber } from "../program.js";
 import { Interruption } from "../signals.js";
 
 const DEFAULT_TTL_MS = 15_000;
@@ -45,6 +45,7 @@ export interface HeldOptions extends CommonOptions {
   readonly ttl?: number;
   readonly owner?: string;
   readonly yieldSignal?: NodeJS.Signals;
+  readonly killAfter?: number;
 }
 
 export interface QueueingOptions extends HeldOptions {
@@ -94,6 +95,13 @@ export function heldCommand(name: string, description: string): Command {
         "signal to send to CMD (not its children) when another client asks for the lock " +
           "(default: none)",
       ).argParser(signalName),
+    )
+    .addOption(
+      new Option(
+        "--kill-after <duration>",
+        "time between SIGTERM and SIGKILL for the processes that an interrupted or killed CMD " +
+          "leaves behind (default 10s)",
+      ).argParser(durationWithin("0", "24h")),
     )
     .addHelpText("after", EXIT_HELP);
 }
@@ -251,7 +259,7 @@ export async function runWhileHeld(
   take: Take,
 ): Promise<number> {
   const { names, command } = call;
-  const { yieldSignal, ttl: ttlMs = DEFAULT_TTL_MS } = options;
+  const { yieldSignal, killAfter: killAfterMs, ttl: ttlMs = DEFAULT_TTL_MS } = options;
   const announce = announcer(names, options.json === true);
   const patienceMs = timeoutOf(options);
   const complaint = misuse(call, options);
@@ -270,7 +278,7 @@ export async function runWhileHeld(
     };
     try {
       return await takeAndRun(acquisition, take, {
-        ...{ command, ttlMs, announce, interruption, patience },
+        ...{ command, ttlMs, killAfterMs, announce, interruption, patience },
         ...signalled,
       });
     } finally {

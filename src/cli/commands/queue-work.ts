@@ -9,8 +9,7 @@ import {
   say,
   withContext,
 } from "../context.js";
-import { CannotStart } from "../held/child.js";
-import { Guards } from "../held/guard.js";
+import { CannotStart, unwatched } from "../held/child.js";
 import {
   type Announce,
   announceError,
@@ -19,6 +18,7 @@ import {
   watchCluster,
 } from "../held/messages.js";
 import { runForItem } from "../held/run-item.js";
+import { prepareToRun } from "../held/runner.js";
 import { EXIT } from "../output/exit-codes.js";
 import { printable } from "../output/table.js";
 import { action, clusterCommand, durationWithin, ttlMs, wholeNumber } from "../program.js";
@@ -83,7 +83,6 @@ async function workOn(
 ): Promise<number> {
   const announce = announcerFor(name, options);
   const { concurrency = 1, ttl = TTL_MS, drain, untilEmpty = false } = options;
-  const guards = new Guards(ttl, message => announce("not-stoppable", message));
   const ending = new AbortController();
   const end = (): void => ending.abort();
   const signals = endingSignals();
@@ -91,21 +90,23 @@ async function workOn(
   let exitCode: number = EXIT.done;
   const run = async (item: Item<Uint8Array>): Promise<void> => {
     try {
-      const { code, wasEnded } = await runForItem(command, item, guards);
+      const ended = await runForItem(command, item, { ttlMs: ttl, announce });
       // Read the getter for its side effect, which is to abort the signal if the claim has expired.
       // This process may have been suspended, so its timers may not have detected the expiry yet.
       void item.remainingMs;
       // After an abort, CMD was told to stop, so its exit code says nothing about the item.
-      if (item.signal.aborted) throw item.signal.reason;
-      if (code === 0 && !wasEnded) return;
-      const error = wasEnded ? UNCERTAIN : `CMD exited with ${code}`;
+      if (item.signal.aborted || ended === null) throw item.signal.reason;
+      const { code, wasStopped, wasUnwatched } = ended;
+      if (wasUnwatched) throw unwatched();
+      if (code === 0 && !wasStopped) return;
+      const error = wasStopped ? UNCERTAIN : `CMD exited with ${code}`;
       const { id, attempt } = item;
       announce("item-failed", `${error} for item ${id} (attempt ${attempt})`, {
         id,
         attempt,
         code,
       });
-      await item.nack({ outcome: code === BAD_DATA && !wasEnded ? "dead" : "retry", error });
+      await item.nack({ outcome: code === BAD_DATA && !wasStopped ? "dead" : "retry", error });
     } catch (error) {
       if (!(error instanceof CannotStart)) throw error;
       if (exitCode === EXIT.done) announce("failed", error.message);
@@ -114,6 +115,7 @@ async function workOn(
       await item.nack({ outcome: "return" });
     }
   };
+  prepareToRun();
   warnOfScript(announce, command);
   void warnOfPause(client, name, announce);
   const stopReports = watchCluster(client, announce, options.endpoints);
@@ -131,7 +133,6 @@ async function workOn(
     });
   } finally {
     stopReports();
-    guards.close();
     for (const signal of signals) process.off(signal, end);
   }
   return exitCode;

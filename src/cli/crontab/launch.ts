@@ -20,6 +20,15 @@ function ownIdentity(): NodeJS.ProcessEnv {
   }
 }
 
+/**
+ * Bash reads ~/.bashrc if it seems to have been started by a remote login: if its input is a
+ * socket, as it is on systems other than Linux, or if it inherits the variables of sshd.
+ */
+function withoutRc(shell: string, env: NodeJS.ProcessEnv): readonly string[] {
+  const seemsRemote = process.platform !== "linux" || "SSH_CLIENT" in env || "SSH2_CLIENT" in env;
+  return seemsRemote && /(^|\/)bash$/.test(shell) ? ["--norc"] : [];
+}
+
 /** `account` is null unless the line names a user. */
 export function launchOf(
   { command, input, environment }: CrontabJob,
@@ -39,7 +48,8 @@ export function launchOf(
   const home = env.HOME ?? "/";
   const cwd = environment.HOME !== undefined || existsSync(home) ? home : "/";
   return {
-    command: [...(account?.wrapper ?? []), shell, "-c", command],
+    command: [...(account?.wrapper ?? []), shell, ...withoutRc(shell, env), "-c", command],
+    isIsolated: true,
     input,
     options: { env, cwd, ...account?.ids },
   };

@@ -1,150 +1,50 @@
-/**
- * Starts CMD with the grant in its environment, forwards signals to CMD, and reports CMD's exit
- * code.
- */
+/** Starts a process, and interprets a failed start and an exit. */
 import { type ChildProcess, type SpawnOptions, spawn } from "node:child_process";
+import { existsSync } from "node:fs";
 import { constants } from "node:os";
-import { isatty } from "node:tty";
 import { HELD_EXIT } from "../output/exit-codes.js";
-import { isHangupIgnored } from "../signals.js";
-import { ProcessTree, type Target, trySignal } from "./process-tree.js";
 import { problemOfCommand } from "./script-check.js";
-import { SenderDetection, SHELL } from "./sender.js";
+import { visible } from "./visible.js";
 
 /** An error that explains why CMD could not be started, and carries the exit code to use. */
 export class CannotStart extends Error {
   override readonly name = "CannotStart";
   readonly exitCode: number;
-  constructor(message: string, exitCode: number) {
+  /** Whether this host could not start any other command either. */
+  readonly isHostFault: boolean;
+  constructor(message: string, exitCode: number, isHostFault = false) {
     super(message);
     this.exitCode = exitCode;
+    this.isHostFault = isHostFault;
   }
 }
 
-/**
- * Replaces zero bytes with `%00`. Keys and groups may contain zero bytes, but environment variables
- * cannot.
- */
-export const inEnvironment = (name: string): string => name.replaceAll("\0", "%00");
-
-/** How CMD ended. */
-export interface End {
-  /** The exit code, or 128 + the signal number if CMD was killed, as in a shell. */
-  readonly code: number;
-  /** Whether a signal killed CMD. */
-  readonly killed: boolean;
+export function hostCannotStart(what: string, error: unknown): CannotStart {
+  const why = error instanceof Error ? error.message : String(error);
+  return new CannotStart(`${what}: ${why}`, HELD_EXIT.ownFailure, true);
 }
 
-export interface Child {
-  /** Null if CMD could not be started. */
-  readonly target: Target | null;
-  /** Resolves when CMD exits. Rejects with CannotStart if CMD could not be started. */
-  readonly ended: Promise<End>;
-}
+export const unwatched = (): CannotStart =>
+  hostCannotStart("the watchdog cannot be started", "it has failed repeatedly");
 
-const PASSED_ON = ["SIGTERM", "SIGHUP", "SIGUSR1", "SIGUSR2", "SIGINT", "SIGQUIT"] as const;
-/** A terminal sends these signals to the whole process group, including CMD. */
-const FROM_TERMINAL: ReadonlySet<string> = new Set(["SIGINT", "SIGQUIT"]);
-/**
- * How long signals are still caught after CMD exits. Ctrl-C reaches the processes of a group one at
- * a time, so CMD may exit before this process receives the signal. This process must survive the
- * late signal, because it still has to release the lock.
- */
-const LATE_SIGNAL_MS = 1_000;
+/** The host has run out of processes, memory or descriptors. */
+const EXHAUSTED: ReadonlySet<unknown> = new Set(["EAGAIN", "ENOMEM", "EMFILE", "ENFILE"]);
 
-export function cannotStart(command: string, error: NodeJS.ErrnoException): CannotStart {
-  if (error.code === "ENOENT") {
-    // The missing file may be the script's interpreter rather than the script. If the `#!` line
-    // ends in CR, the CR becomes part of the interpreter's path.
-    if (problemOfCommand(command) !== null) {
-      const message = `${command}: the interpreter in the script's #! line was not found`;
-      return new CannotStart(message, HELD_EXIT.notExecutable);
-    }
-    return new CannotStart(`${command}: command not found`, HELD_EXIT.notFound);
-  }
-  if (error.code === "EACCES") {
-    return new CannotStart(`${command}: not executable`, HELD_EXIT.notExecutable);
-  }
-  return new CannotStart(`${command}: ${error.message}`, HELD_EXIT.notExecutable);
-}
-
-/**
- * Catches signals and forwards them to CMD. The handlers are installed before CMD starts, because
- * another process can see that CMD is running and signal `holdfast` before `spawn` returns. Node
- * delivers signals as events, so the handlers run only after `spawn` has returned CMD's process ID.
- */
-class Passing {
-  readonly #removals: readonly (() => void)[];
-  /**
-   * Detects signals from the terminal. If CMD is in this process group, the terminal signals CMD
-   * directly, so those signals must not be forwarded as well.
-   */
-  readonly #senders: SenderDetection | null;
-  readonly #refused: (signal: NodeJS.Signals) => void;
-  #to: { readonly tree: ProcessTree; readonly pid: number } | null = null;
-
-  constructor(terminal: boolean, refused: (signal: NodeJS.Signals) => void) {
-    this.#refused = refused;
-    this.#senders = terminal && process.platform !== "win32" ? new SenderDetection() : null;
-    this.#removals = PASSED_ON.map(signal => {
-      const handler = () => this.#pass(signal);
-      process.on(signal, handler);
-      return () => process.off(signal, handler);
-    });
-  }
-
-  to(target: Target): void {
-    this.#to = { tree: new ProcessTree(target), pid: target.pid };
-  }
-
-  async #pass(signal: (typeof PASSED_ON)[number]): Promise<void> {
-    if (this.#to === null || (signal === "SIGHUP" && isHangupIgnored())) return;
-    const { tree, pid } = this.#to;
-    if (this.#senders === null || !FROM_TERMINAL.has(signal)) tree.signal(signal);
-    // Signal only CMD and not its children, because the original sender also signalled a single
-    // process.
-    else if (!(await this.#senders.isTerminal()) && this.#to !== null) trySignal(pid, signal);
-    else return;
-    if (trySignal(pid, 0) === "denied") this.#refused(signal);
-  }
-
-  /** Stops catching signals. Called if CMD could not be started. */
-  stop(): void {
-    this.#finish();
-    this.#stopCatching();
-  }
-
-  /**
-   * Called when CMD has exited. Signals are ignored for LATE_SIGNAL_MS and then have their default
-   * effect again.
-   */
-  stopSoon(): void {
-    this.#finish();
-    setTimeout(() => this.#stopCatching(), LATE_SIGNAL_MS).unref();
-  }
-
-  #finish(): void {
-    this.#to = null;
-    this.#senders?.end();
-  }
-
-  #stopCatching(): void {
-    for (const remove of this.#removals) remove();
-  }
-}
-
-function endOf(child: ChildProcess, command: string, passing: Passing): Promise<End> {
-  return new Promise((resolve, reject) => {
-    child.once("error", error => {
-      passing.stop();
-      reject(cannotStart(command, error));
-    });
-    child.once("exit", (code, signal) => {
-      passing.stopSoon();
-      if (signal === null) resolve({ code: code ?? 0, killed: false });
-      else resolve({ code: 128 + constants.signals[signal], killed: true });
-    });
-  });
+export function cannotStart(
+  command: string,
+  error: NodeJS.ErrnoException,
+  cwd?: SpawnOptions["cwd"],
+): CannotStart {
+  const cannot = (why: string, exitCode: number = HELD_EXIT.notExecutable): CannotStart =>
+    new CannotStart(visible(`${command}: ${why}`), exitCode, EXHAUSTED.has(error.code));
+  if (error.code === "EACCES") return cannot("not executable");
+  if (error.code !== "ENOENT") return cannot(error.message);
+  if (cwd !== undefined && !existsSync(cwd)) return cannot(`the directory ${cwd} does not exist`);
+  // The missing file may be the script's interpreter rather than the script. If the `#!` line ends
+  // in CR, the CR becomes part of the interpreter's path.
+  if (problemOfCommand(command) !== null)
+    return cannot("the interpreter in the script's #! line was not found");
+  return cannot("command not found", HELD_EXIT.notFound);
 }
 
 /**
@@ -159,48 +59,40 @@ export function spawnCommand(
   try {
     return spawn(command, args, options);
   } catch (error) {
-    throw error instanceof Error ? cannotStart(command, error) : error;
+    throw error instanceof Error ? cannotStart(command, error, options.cwd) : error;
   }
 }
 
 /**
- * Shell arguments that run a command with SIGHUP ignored. The shell is needed because Node resets
- * all signals to their defaults in the programs that it starts.
+ * Replaces zero bytes with `%00`. Keys and groups may contain zero bytes, but environment variables
+ * cannot.
  */
-const HANGUP_IGNORED = ["-c", 'trap "" HUP; exec "$0" "$@"'] as const;
+export const inEnvironment = (name: string): string => name.replaceAll("\0", "%00");
 
-export const hasTerminal = (): boolean => [0, 1, 2].some(fd => isatty(fd));
+/** How CMD ended. */
+export interface End {
+  /** The exit code, or 128 + the signal number if CMD was killed, as in a shell. */
+  readonly code: number;
+  /** Whether a signal killed CMD, or the program that CMD ran as a shell. */
+  readonly killed: boolean;
+}
 
-/**
- * Starts CMD, or throws CannotStart. If there is a terminal, CMD stays in this process group so
- * that it can read from the terminal. Otherwise CMD leads its own process group. `refused` is
- * called if a signal cannot be forwarded because CMD runs as another user.
- */
-export function startChild(
-  command: string,
-  args: readonly string[],
-  environment: Readonly<Record<string, string>>,
-  refused: (signal: NodeJS.Signals) => void = () => {},
-): Child {
-  const terminal = hasTerminal();
-  const passing = new Passing(terminal, refused);
-  const env = { ...process.env, ...environment };
-  // A terminal that closes sends SIGHUP directly to CMD, bypassing this process. If this process
-  // was started with SIGHUP ignored, CMD must therefore be started with SIGHUP ignored too.
-  const isWrapped = terminal && isHangupIgnored();
-  const [program, words] = isWrapped
-    ? [SHELL, [...HANGUP_IGNORED, command, ...args]]
-    : [command, args];
-  let child: ChildProcess;
-  try {
-    child = spawnCommand(program, words, { stdio: "inherit", detached: !terminal, env });
-  } catch (error) {
-    passing.stop();
-    throw error;
-  }
-  const ended = endOf(child, command, passing);
-  if (child.pid === undefined) return { target: null, ended };
-  const target = { pid: child.pid, ownGroup: !terminal };
-  passing.to(target);
-  return { target, ended };
+/** A shell reports a program that a signal killed with this code plus the signal's number. */
+const KILLED = 128;
+const NOT_FATAL = /^SIG(CHLD|CONT|STOP|TSTP|TTIN|TTOU|URG|WINCH|INFO)$/;
+const KILLED_CODES: ReadonlySet<number> = new Set(
+  Object.entries(constants.signals).flatMap(([name, number]) =>
+    NOT_FATAL.test(name) ? [] : [KILLED + number],
+  ),
+);
+
+/** Resolves when a process that has started exits. */
+export function endOf(child: ChildProcess): Promise<End> {
+  return new Promise(resolve =>
+    child.once("exit", (code, signal) => {
+      if (signal === null) resolve({ code: code ?? 0, killed: KILLED_CODES.has(code ?? 0) });
+      // Node has no name for a real-time signal.
+      else resolve({ code: KILLED + (constants.signals[signal] ?? 0), killed: true });
+    }),
+  );
 }

@@ -1,17 +1,36 @@
 /**
- * Stops a process and all its descendants. If the process leads a process group, the whole group is
- * signalled. In a terminal, the process shares the group of `holdfast` instead, so its descendants
- * are looked up in the process table and signalled individually. The descendants are remembered
- * between lookups, because a process whose parent exits is reparented to init and could not be
- * found again.
+ * Finds and signals the processes of one run: CMD and all its descendants. No single property
+ * identifies them, because a process can leave its group and its session, lose its parent, and
+ * replace its environment. A process that is not older than CMD is a member if any of these holds:
+ *
+ * - It was a member at the last look, or its parent is a member.
+ * - It is in a session or a process group that a member has created.
+ * - Its environment contains the run's mark.
+ * - It is an orphan, and one of its standard streams is a pipe that was created for the run.
  */
-import { readFileSync } from "node:fs";
-import { type ProcessEntry, processTable } from "./process-table.js";
+import type { ProcessEntry, ProcessTable } from "./process-table.js";
 
-export interface Target {
+/** The environment variable that marks CMD with a random ID for this run. */
+export const MARK_VARIABLE = "HOLDFAST_RUN_ID";
+/** Lists the marks of the runs around a nested `holdfast`, separated by spaces. */
+export const OUTER_MARKS_VARIABLE = "HOLDFAST_OUTER_RUN_IDS";
+
+/** What is known about a run before CMD starts. */
+export interface Origin {
+  readonly mark: string;
+  /** The targets of the links in /proc to the run's pipes. */
+  readonly pipes: readonly string[];
+  /** The `holdfast` process, or null without /proc. Its session and group contain strangers. */
+  readonly host: Pick<ProcessEntry, "startedAt" | "group" | "session"> | null;
+}
+
+/** The process of CMD itself. */
+export interface Root {
   readonly pid: number;
-  /** Whether the process leads its own process group. */
+  /** Whether the process leads its own session and process group. */
   readonly ownGroup: boolean;
+  /** Absent without /proc. */
+  readonly startedAt?: number;
 }
 
 /** A process in the tree, with the fields that are shown in messages. */
@@ -37,96 +56,195 @@ export function trySignal(pid: number, signal: NodeJS.Signals | 0): Sent {
   }
 }
 
-const identity = ({ pid, startedAt }: ProcessEntry): [number, string] => [pid, startedAt];
+const idsOf = ({ group, session }: Pick<ProcessEntry, "group" | "session">): number[] =>
+  session === null ? [group] : [group, session];
 
 export class ProcessTree {
-  readonly #target: Target;
+  readonly #table: ProcessTable;
+  readonly #origin: Origin;
+  #root: Root | null = null;
+  /** The start time before which no member can have started. */
+  #since: number;
+  /** The members at the last look, including zombies. Parents usually precede their children. */
+  #members = new Map<number, ProcessEntry>();
+  /** The start times of the processes that are known to be members. Null if it is unknown. */
+  #known = new Map<number, number | null>();
+  /** The IDs of the groups and sessions that members have created. Both are process IDs. */
+  #owned = new Set<number>();
+  /** The arguments for kill(2) that have been suspended and not yet killed. */
+  readonly #frozen = new Set<number>();
+
+  constructor(table: ProcessTable, origin: Origin) {
+    this.#table = table;
+    this.#origin = origin;
+    this.#since = origin.host?.startedAt ?? 0;
+  }
+
+  /** Until this call, CMD can be found only by its mark and its pipes. */
+  started(root: Root): void {
+    this.#root = root;
+    this.#since = root.startedAt ?? this.#since;
+    this.#known.set(root.pid, root.startedAt ?? null);
+    if (root.ownGroup) this.#owned.add(root.pid);
+  }
+
+  /** The running processes at the last look. Without a process table, only CMD is known. */
+  get members(): readonly Member[] {
+    const root = this.#root;
+    if (this.#table.entries.size > 0 || root === null)
+      return [...this.#members.values()].flatMap(({ pid, name, isZombie }) =>
+        isZombie ? [] : [{ pid, name }],
+      );
+    const isGone = trySignal(root.ownGroup ? -root.pid : root.pid, 0) === "gone";
+    return isGone ? [] : [{ pid: root.pid, name: "CMD" }];
+  }
+
+  /** The members that the current user is not permitted to signal. */
+  get denied(): readonly Member[] {
+    return this.members.filter(({ pid }) => trySignal(pid, 0) === "denied");
+  }
+
   /**
-   * The start time of each known process, by process ID. Null until the process table is first
-   * read.
+   * Updates the members from the table's last update. Only a thorough look reads environments and
+   * descriptors, which is slower and can block while the other process waits for a disk.
    */
-  #remembered: Map<number, string> | null = null;
-
-  constructor(target: Target) {
-    this.#target = target;
-  }
-
-  /** How many processes are remembered. */
-  get size(): number {
-    return this.#remembered?.size ?? 0;
-  }
-
-  get isAlive(): boolean {
-    return this.members().length > 0;
-  }
-
-  /** Returns the running processes of the tree that the current user is not permitted to signal. */
-  denied(): readonly Member[] {
-    return this.members().filter(({ pid }) => trySignal(pid, 0) === "denied");
-  }
-
-  /** Signals the whole tree. SIGTERM is followed by SIGCONT, so that a stopped process can exit. */
-  signal(signal: NodeJS.Signals): void {
-    const { pid, ownGroup } = this.#target;
-    const pids = ownGroup ? [-pid] : this.members().map(one => one.pid);
-    for (const one of pids) {
-      trySignal(one, signal);
-      if (signal === "SIGTERM") trySignal(one, "SIGCONT");
+  look(isThorough: boolean): void {
+    const { entries } = this.#table;
+    if (entries.size === 0) return;
+    for (const id of this.#owned) if (this.#isLedByStranger(id)) this.#owned.delete(id);
+    this.#members = new Map();
+    let rest = [...entries.values()].filter(({ startedAt }) => startedAt >= this.#since);
+    rest.sort((a, b) => a.startedAt - b.startedAt || a.pid - b.pid);
+    // An entry may be outdated, so its relation is checked again after it has been read again.
+    const byRelation = (entry: ProcessEntry): boolean =>
+      this.#isRelated(entry) && this.#adopt(entry, now => this.#isRelated(now));
+    const byHeritage = (entry: ProcessEntry): boolean =>
+      this.#hasInherited(entry) && this.#adopt(entry, () => true);
+    if (isThorough) rest = rest.filter(entry => !byRelation(entry) && !byHeritage(entry));
+    for (let count = -1; count !== rest.length; ) {
+      count = rest.length;
+      rest = rest.filter(entry => !byRelation(entry));
     }
+    // CMD may run for years, and the IDs of empty groups and exited processes are reused.
+    const members = [...this.#members.values()];
+    this.#known = new Map(members.map(({ pid, startedAt }) => [pid, startedAt]));
+    const inUse = new Set(members.flatMap(idsOf));
+    for (const id of this.#owned)
+      if (!inUse.has(id) && trySignal(-id, 0) === "gone") this.#owned.delete(id);
   }
 
   /**
-   * Returns the running processes, with parents before their children. If the process table is
-   * unavailable, only the root process is known.
+   * Sends SIGTERM once to the members that a new look finds. With `sparesNested`, the commands of a
+   * nested `holdfast` are left to that process.
    */
-  members(): readonly Member[] {
-    const { pid, ownGroup } = this.#target;
-    const all = processTable();
-    if (all === null) {
-      return trySignal(ownGroup ? -pid : pid, 0) === "gone" ? [] : [{ pid, name: "CMD" }];
+  terminate(sent: Set<number>, isThorough: boolean, sparesNested = false): void {
+    this.look(isThorough);
+    for (const target of this.#targets(sent, sparesNested)) {
+      trySignal(target, "SIGTERM");
+      trySignal(target, "SIGCONT"); // A suspended process could not handle the signal.
     }
-    if (ownGroup) return all.filter(one => one.group === pid);
-    const known = this.#remembered;
-    const isKnown = (one: ProcessEntry): boolean =>
-      known === null ? one.pid === pid : known.get(one.pid) === one.startedAt;
-    const found = all.filter(isKnown);
-    for (let at = 0; at < found.length; at += 1) {
-      const parent = found[at]?.pid;
-      found.push(...all.filter(one => one.parent === parent && !found.includes(one)));
+  }
+
+  /** Suspends the members that a new look finds. Returns whether any were not yet suspended. */
+  freeze(isThorough: boolean): boolean {
+    this.look(isThorough);
+    const targets = this.#targets(this.#frozen, false);
+    for (const target of targets) trySignal(target, "SIGSTOP");
+    return targets.length > 0;
+  }
+
+  /** Kills the members that have been suspended. */
+  killFrozen(): void {
+    for (const target of this.#frozen) trySignal(target, "SIGKILL");
+    this.#frozen.clear();
+  }
+
+  /**
+   * Returns the arguments for kill(2) that are not yet in `done`, and adds them. Groups are
+   * preferred, because the kernel signals a whole group before any of its processes can fork.
+   */
+  #targets(done: Set<number>, sparesNested: boolean): readonly number[] {
+    const targets = new Set(sparesNested ? [] : [...this.#owned].map(id => -id));
+    for (const member of this.#members.values()) {
+      if (member.isZombie || (sparesNested && this.#isNested(member))) continue;
+      const isInGroup = this.#owned.has(member.group) && !done.has(member.pid);
+      targets.add(isInGroup ? -member.group : member.pid);
     }
-    // Forget processes that have exited. The map would otherwise grow without limit, because CMD
-    // may run for years and keep starting new processes.
-    this.#remembered = new Map(found.map(identity));
-    return found;
+    const root = this.#root;
+    if (this.#table.entries.size === 0 && root !== null)
+      targets.add(root.ownGroup ? -root.pid : root.pid);
+    const fresh = [...targets].filter(target => !done.has(target));
+    for (const target of fresh) done.add(target);
+    return fresh;
   }
-}
 
-/** The environment variable that marks CMD with a random ID for this run. */
-export const MARK_VARIABLE = "HOLDFAST_RUN_ID";
-
-/**
- * Returns whether the process's environment contains `variable`. The environment of another user's
- * process cannot be read, but such a process could not be signalled anyway.
- */
-function has(pid: number, variable: string): boolean {
-  try {
-    return readFileSync(`/proc/${pid}/environ`, "latin1").split("\0").includes(variable);
-  } catch {
-    return false;
+  #isKnown({ pid, startedAt }: ProcessEntry): boolean {
+    const known = this.#known.get(pid);
+    return known === null || known === startedAt;
   }
-}
 
-/**
- * Finds CMD by the mark in its environment, or returns null. This requires /proc, because `ps` does
- * not show environments reliably.
- */
-export function findMarked(mark: string, ownGroup: boolean): Target | null {
-  const variable = `${MARK_VARIABLE}=${mark}`;
-  const found = (processTable() ?? []).filter(({ pid }) => has(pid, variable));
-  // CMD's children have inherited the mark, so CMD is the marked process whose parent is not
-  // marked.
-  const isFirst = ({ parent }: ProcessEntry): boolean => !found.some(({ pid }) => pid === parent);
-  const first = found.find(isFirst);
-  if (first === undefined) return null;
-  return { pid: ownGroup ? first.group : first.pid, ownGroup };
+  #isRelated(entry: ProcessEntry): boolean {
+    if (this.#isKnown(entry) || this.#members.has(entry.parent)) return true;
+    return idsOf(entry).some(id => this.#owned.has(id));
+  }
+
+  #hasInherited(entry: ProcessEntry): boolean {
+    if (entry.isZombie) return false;
+    const { mark, pipes } = this.#origin;
+    const { variables, streams } = this.#table.heritageOf(entry);
+    const marks = variables.filter(
+      one => one.startsWith(`${MARK_VARIABLE}=`) || one.startsWith(`${OUTER_MARKS_VARIABLE}=`),
+    );
+    if (marks.some(one => one.includes(mark))) return true;
+    if (marks.length > 0 || !streams.some(link => link !== null && pipes.includes(link)))
+      return false;
+    // Any process of this user can open the pipe in /proc. The orphans of CMD, however, are adopted
+    // by init or by a process that is older than CMD and in another session.
+    const now = this.#table.current(entry);
+    const parent = this.#table.entries.get(now?.parent ?? 0);
+    return (
+      parent === undefined || (parent.startedAt < this.#since && parent.session !== now?.session)
+    );
+  }
+
+  #isNested(member: ProcessEntry): boolean {
+    const entry = this.#table.entries.get(member.pid) ?? member;
+    const isOuter = (one: string): boolean =>
+      one.startsWith(`${OUTER_MARKS_VARIABLE}=`) && one.includes(this.#origin.mark);
+    return this.#table.heritageOf(entry).variables.some(isOuter);
+  }
+
+  /** Makes the process a member if it still exists and `holds` is true of its current state. */
+  #adopt(entry: ProcessEntry, holds: (now: ProcessEntry) => boolean): boolean {
+    const now = this.#table.current(entry);
+    if (now === null || !holds(now)) return false;
+    this.#members.set(now.pid, now);
+    this.#known.set(now.pid, now.startedAt);
+    for (const id of idsOf(now)) if (!this.#owned.has(id) && this.#isOwn(id)) this.#owned.add(id);
+    return true;
+  }
+
+  #isLedByStranger(id: number): boolean {
+    const leader = this.#table.entries.get(id);
+    return leader !== undefined && !this.#isKnown(leader);
+  }
+
+  /**
+   * Whether a member has created this group or session of a member. That is not certain if the
+   * leader has exited, because a service such as atd may have started a process with the mark.
+   */
+  #isOwn(id: number): boolean {
+    // kill(2) gives -1 and 0 other meanings. /proc shows 0 for an ID in another namespace.
+    if (id <= 1) return false;
+    if (this.#members.has(id)) return true;
+    const { host } = this.#origin;
+    if (host === null || idsOf(host).includes(id)) return false;
+    const leader = this.#table.entries.get(id);
+    if (leader !== undefined && !leader.isZombie) return false;
+    const isOlder = (entry: ProcessEntry): boolean =>
+      entry.startedAt < this.#since && idsOf(entry).includes(id);
+    if ([...this.#table.entries.values()].some(isOlder)) return false;
+    if (leader !== undefined) this.#known.set(id, leader.startedAt);
+    return true;
+  }
 }

@@ -1,90 +1,52 @@
 /** Runs CMD for one claim of a long-running worker: a queue item, or a run of a job. */
-import type { ChildProcess, SpawnOptions } from "node:child_process";
-import { constants } from "node:os";
 import type { Held } from "holdfast-client";
-import { cannotStart, type End, spawnCommand } from "./child.js";
-import type { Guards, Proven } from "./guard.js";
-import { Streams, type StreamUse } from "./streams.js";
+import type { Proven } from "./guard.js";
+import { guardEvents } from "./guard-messages.js";
+import type { Announce } from "./messages.js";
+import { KILL_AFTER_MS, type Process, type RunEnd, runSupervised } from "./runner.js";
 
 /**
- * How long CMD has to exit after SIGTERM if it is stopped while its claim is still held. This must
- * be less than 5 s, because the client returns its items to the queue after 5 s, and other workers
- * may then claim the items.
+ * How long CMD has at most to exit after SIGTERM if its worker shuts down. This must be less than
+ * 5 s, because the client then returns its items to the queue, and other workers may claim them.
  */
 const STOP_WITHIN_MS = 4_000;
 
 export interface ClaimedRun {
-  readonly command: readonly string[];
   /** CMD is stopped when the claim's signal is aborted. */
   readonly claim: Pick<Held, "signal"> & Proven;
-  /** The bytes for CMD's standard input. */
-  readonly input: Uint8Array | string;
-  readonly options: Pick<SpawnOptions, "env" | "cwd" | "uid" | "gid">;
-  /** If given, CMD's output goes to pipes, which this function must read. */
-  readonly readOutput?: StreamUse["readOutput"] & {};
+  /** Also stops CMD when it is aborted. */
+  readonly shutdown?: AbortSignal;
+  /** The word for the claimed work in messages. */
+  readonly what: "item" | "run";
+  readonly ttlMs: number;
+  /** The time between SIGTERM and SIGKILL after a run's time limit. */
+  readonly killAfterMs?: number | undefined;
+  readonly announce: Announce;
 }
-
-export interface ClaimedEnd extends End {
-  /**
-   * Whether the watchdog may have stopped CMD because the claim was lost or not confirmed in time.
-   * If so, no exit code counts as a success.
-   */
-  readonly wasEnded: boolean;
-}
-
-/** Exit codes at or above this value mean that a signal killed the process. */
-const KILLED = 128;
 
 /**
- * Runs CMD until it exits, or rejects with CannotStart. CMD leads its own process group, so Ctrl-C
- * in a terminal does not interrupt CMD, and CMD can be stopped together with its children. If the
- * claim is lost, a watchdog stops the group, even if this process has died.
+ * Runs CMD until it exits, or rejects with CannotStart. Resolves with null if the work had to stop
+ * before CMD was started. CMD leads its own session, so Ctrl-C in a terminal does not reach it.
  */
-export async function runClaimed(run: ClaimedRun, guards: Guards): Promise<ClaimedEnd> {
-  const { claim, options } = run;
-  const [program = "", ...args] = run.command;
-  const guard = await guards.take();
-  const stopProving = guard.keepProving(claim, guards.ttlMs);
-  let isLost = false;
-  let wasEnded = false;
-  const onLost = (): void => {
-    isLost = true;
-    // A worker that is shutting down still holds the claim, but must not extend CMD's deadline.
-    stopProving();
-    guard.lost(claim.remainingMs > 0 ? STOP_WITHIN_MS : undefined);
-  };
-  let streams: Streams | undefined;
+export async function runClaimed(what: Process, run: ClaimedRun): Promise<RunEnd | null> {
+  const { claim, ttlMs, killAfterMs = KILL_AFTER_MS } = run;
+  const signals = run.shutdown === undefined ? [claim.signal] : [claim.signal, run.shutdown];
+  const finished = new AbortController();
+  const graceMsAfter = ({ reason }: AbortSignal): number =>
+    run.what === "run" && reason?.name === "TimeoutError"
+      ? killAfterMs
+      : Math.min(claim.marginMs / 2, STOP_WITHIN_MS);
   try {
-    streams = await Streams.open(run);
-    const ownGroup = process.platform !== "win32";
-    const child = spawnCommand(program, args, {
-      ...options,
-      env: { ...options.env, ...guard.expect(ownGroup) },
-      stdio: streams.stdio,
-      detached: ownGroup,
+    return await runSupervised(what, {
+      ...{ held: claim, ttlMs, killAfterMs },
+      events: guardEvents(run.announce, `its ${run.what}`, claim),
+      mayStart: () => !signals.some(({ aborted }) => aborted),
+      onStart({ stop }) {
+        for (const signal of signals)
+          signal.addEventListener("abort", () => stop(graceMsAfter(signal)), finished);
+      },
     });
-    if (child.pid !== undefined) guard.watch({ pid: child.pid, ownGroup });
-    if (child.pid !== undefined) streams.connect(child);
-    if (claim.signal.aborted) onLost();
-    else claim.signal.addEventListener("abort", onLost, { once: true });
-    const end = await endOf(child, program);
-    wasEnded = isLost || (await guard.mayHaveStopped());
-    return { ...end, wasEnded };
   } finally {
-    streams?.close();
-    stopProving();
-    claim.signal.removeEventListener("abort", onLost);
-    if (isLost || wasEnded) await guard.finishOff();
-    else guards.giveBack(guard);
+    finished.abort();
   }
-}
-
-function endOf(child: ChildProcess, program: string): Promise<End> {
-  return new Promise((resolve, reject) => {
-    child.once("error", error => reject(cannotStart(program, error)));
-    child.once("exit", (code, signal) => {
-      if (signal === null) resolve({ code: code ?? 0, killed: false });
-      else resolve({ code: KILLED + constants.signals[signal], killed: true });
-    });
-  });
 }

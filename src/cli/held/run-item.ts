@@ -1,15 +1,15 @@
 /** Runs CMD once for one item of `queue work -- CMD`, with the item's value on standard input. */
 import type { Item } from "holdfast-client";
 import { inEnvironment } from "./child.js";
-import type { Guards } from "./guard.js";
-import { type ClaimedEnd, runClaimed } from "./run-claimed.js";
+import { type ClaimedRun, runClaimed } from "./run-claimed.js";
+import type { RunEnd } from "./runner.js";
 
-/** Runs CMD until it exits, or rejects with CannotStart. */
+/** Resolves and rejects like `runClaimed`. */
 export function runForItem(
   command: readonly string[],
   item: Item<Uint8Array>,
-  guards: Guards,
-): Promise<ClaimedEnd> {
+  worker: Pick<ClaimedRun, "ttlMs" | "announce">,
+): Promise<RunEnd | null> {
   const env = {
     ...process.env,
     HOLDFAST_ITEM_ID: String(item.id),
@@ -17,5 +17,8 @@ export function runForItem(
     HOLDFAST_ITEM_GROUP: inEnvironment(item.group ?? ""),
     HOLDFAST_FENCING_TOKEN: String(item.token),
   };
-  return runClaimed({ command, claim: item, input: item.value, options: { env } }, guards);
+  return runClaimed(
+    { command, input: item.value, options: { env } },
+    { ...worker, claim: item, what: "item" },
+  );
 }

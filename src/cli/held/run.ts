@@ -1,17 +1,15 @@
-/**
- * Runs CMD while a grant is held. This module sends the grant's deadlines to the watchdog and
- * computes the exit code.
- */
+/** Runs CMD for `lock`, `elect` and `once`, releases the grant, and computes the exit code. */
 import { setTimeout as pause } from "node:timers/promises";
 import type { CallOptions, Held } from "holdfast-client";
 import { HELD_EXIT } from "../output/exit-codes.js";
 import { describeAsk } from "../output/holders.js";
 import type { Interruption } from "../signals.js";
-import { CannotStart, type Child, type End, hasTerminal, startChild } from "./child.js";
-import { Guard, type GuardEvents, listed } from "./guard.js";
+import { CannotStart, type End } from "./child.js";
+import { Forwarding, hasTerminal, keepingHangupIgnored } from "./forwarding.js";
+import { guardEvents } from "./guard-messages.js";
 import { type Announce, warnOfScript } from "./messages.js";
 import { trySignal } from "./process-tree.js";
-import { marginMsOf } from "./watchdog-protocol.js";
+import { type Process, type Running, runSupervised } from "./runner.js";
 
 /** A keep-alive may have corrected a deadline by this much since the watchdog was last told. */
 const WATCHDOG_LEAD_MS = 100;
@@ -71,12 +69,12 @@ async function giveBack(
  */
 function forwardYieldRequests(
   { held, announce, yieldSignal: name }: HeldRun,
-  { target }: Child,
+  { pid }: Running,
 ): () => void {
   return held.onYieldAsked(asked => {
     const { by, why, graceMs } = asked;
     announce("asked", describeAsk(asked), { by, why, graceMs });
-    if (name !== undefined && target !== null) trySignal(target.pid, name);
+    if (name !== undefined) trySignal(pid, name);
   });
 }
 
@@ -88,46 +86,74 @@ interface Outcome {
 
 const without = (code: number): Outcome => ({ code, end: null });
 
-/** Starts CMD and waits for it to exit. Rejects with CannotStart. */
-async function runGuarded(run: HeldRun, guard: Guard): Promise<Outcome> {
-  const { held, command, announce, interruption } = run;
-  const [program = "", ...args] = command;
-  const { signal } = held;
-  let lost = false;
-  const onLost = (): void => {
-    lost = true;
-    guard.lost();
-    announce("lost", messageOf(signal.reason));
-  };
-  const environment = {
+function processOf({ held, command, environment }: HeldRun): Process {
+  const env = {
+    ...process.env,
     HOLDFAST_LOCK_NAME: held.name,
     HOLDFAST_LOCK_KEY: held.key,
     HOLDFAST_FENCING_TOKEN: String(held.token),
-    ...run.environment,
-    ...guard.expect(!hasTerminal()),
+    ...environment,
   };
-  const child = startChild(program, args, environment, name =>
+  if (!hasTerminal()) return { command, options: { env } };
+  return { command: keepingHangupIgnored(command), options: { env }, sharesTerminal: true };
+}
+
+/** Runs CMD to completion. Rejects with CannotStart. */
+async function runWatched(run: HeldRun): Promise<Outcome> {
+  const { held, ttlMs, killAfterMs, announce, interruption } = run;
+  const { signal } = held;
+  const what = processOf(run);
+  const forwarding = new Forwarding(what.sharesTerminal === true, name =>
     announce("not-passed-on", `${name} could not be forwarded because CMD runs as another user`, {
       signal: name,
     }),
   );
-  if (child.target !== null) guard.watch(child.target);
-  interruption.end();
-  if (signal.aborted) onLost();
-  else signal.addEventListener("abort", onLost, { once: true });
-  const stopForwarding = forwardYieldRequests(run, child);
-  const end = await child.ended.finally(() => {
-    stopForwarding();
-    signal.removeEventListener("abort", onLost);
+  const finished = new AbortController();
+  let stopYielding = (): void => {};
+  let isLost = false;
+  const announceLoss = (): void => {
+    isLost = true;
+    announce("lost", messageOf(signal.reason));
+  };
+  const end = await runSupervised(what, {
+    ...{ held, ttlMs, killAfterMs },
+    events: guardEvents(announce, held.name, held),
+    mayStart() {
+      // A signal that arrived while the watchdog was starting prevents CMD from being started.
+      if (interruption.exitCode === null) forwarding.begin();
+      return interruption.exitCode === null;
+    },
+    onStart(running) {
+      forwarding.to(running);
+      interruption.end();
+      stopYielding = forwardYieldRequests(run, running);
+      const onLost = (): void => {
+        running.stop();
+        announceLoss();
+      };
+      if (signal.aborted) onLost();
+      else signal.addEventListener("abort", onLost, finished);
+    },
+    wasInterrupted(end) {
+      stopYielding();
+      return forwarding.exited(end);
+    },
+  }).finally(() => {
+    finished.abort();
+    forwarding.end();
   });
-  if (!lost) {
-    if (!(await guard.mayHaveStopped())) return { code: end.code, end };
+  if (end === null) {
+    if (held.remainingMs > 0 && interruption.exitCode !== null)
+      return without(interruption.exitCode);
+    announce("lost", `${messageOf(signal.reason)} (before CMD was started)`);
+  } else if (!isLost) {
+    if (!end.wasStopped) return { code: end.code, end };
     // The watchdog can act just before the client, which knows the reason for the deadline.
     await pause(Math.min(Math.ceil(held.remainingMs), WATCHDOG_LEAD_MS));
-    if (held.signal.aborted) onLost();
-    else announce("lost", "CMD was stopped because the lease renewal was not confirmed in time");
+    if (held.signal.aborted) announceLoss();
+    else if (!end.wasUnwatched)
+      announce("lost", "CMD was stopped because the lease renewal was not confirmed in time");
   }
-  await guard.finishOff();
   return without(HELD_EXIT.lost);
 }
 
@@ -143,44 +169,10 @@ export interface HeldRun {
   readonly environment?: Readonly<Record<string, string>>;
   /** The signal to send to CMD when another client asks for the lock, if any. */
   readonly yieldSignal?: NodeJS.Signals;
+  /** The time between SIGTERM and SIGKILL for the processes that an interrupted CMD leaves. */
+  readonly killAfterMs?: number | undefined;
   /** If given, this action replaces the plain release of the lock. */
   readonly giveBack?: GiveBack;
-}
-
-/**
- * Reports processes that cannot be killed. They are reported before the lock is lost so that users
- * can fix their setup, and again afterwards so that users can clean up.
- */
-const guardEvents = ({ announce, held }: HeldRun): GuardEvents => ({
-  onDenied(members) {
-    const message =
-      `${listed(members)} runs as another user, so it cannot be stopped if ${held.name} is ` +
-      "lost; to avoid this, run holdfast as that user (sudo holdfast … -- CMD)";
-    announce("not-stoppable", message, { processes: members });
-  },
-  onLeft(members) {
-    const message = `${listed(members)} could not be stopped and is still running without the lock`;
-    announce("not-stopped", message, { processes: members });
-  },
-});
-
-/** Runs CMD to completion under the watchdog. Rejects with CannotStart. */
-async function runWatched(run: HeldRun): Promise<Outcome> {
-  const { held, ttlMs, announce, interruption } = run;
-  const guard = await Guard.start(marginMsOf(ttlMs), guardEvents(run));
-  const stopProving = guard.keepProving(held, ttlMs);
-  try {
-    if (held.remainingMs === 0) {
-      announce("lost", `${messageOf(held.signal.reason)} (before CMD was started)`);
-      return without(HELD_EXIT.lost);
-    }
-    // A signal that arrived while the watchdog was starting prevents CMD from being started.
-    if (interruption.exitCode !== null) return without(interruption.exitCode);
-    return await runGuarded(run, guard);
-  } finally {
-    stopProving();
-    guard.finish();
-  }
 }
 
 /**

@@ -1,6 +1,6 @@
 /** The standard streams of a CMD that a worker runs: real pipes if possible, otherwise sockets. */
 import type { ChildProcess } from "node:child_process";
-import { closeSync } from "node:fs";
+import { closeSync, openSync, readdirSync, readFileSync } from "node:fs";
 import { Socket } from "node:net";
 import { closePipes, openPipes, type Pipe } from "./pipes.js";
 
@@ -9,12 +9,46 @@ export interface StreamUse {
   readonly input?: Uint8Array | string;
   /** If given, CMD's output goes to pipes, which this function must read. */
   readonly readOutput?: (stdout: Socket, stderr: Socket) => void;
+  /** If true, CMD does not get the other descriptors that this process has inherited. */
+  readonly isIsolated?: boolean;
+}
+
+type Stdio = number | "pipe" | "inherit" | "ignore";
+
+const CLOSE_ON_EXEC = 0o2000000;
+
+function isInherited(descriptor: number): boolean {
+  try {
+    const info = readFileSync(`/proc/self/fdinfo/${descriptor}`, "latin1");
+    return (Number.parseInt(/^flags:\s*(\d+)/m.exec(info)?.[1] ?? "", 8) & CLOSE_ON_EXEC) === 0;
+  } catch {
+    return false; // This was the descriptor of the listing.
+  }
+}
+
+let masks: readonly Stdio[] | undefined;
+
+/**
+ * Returns the `stdio` entries from descriptor 3 on. Node hides inherited descriptors from its
+ * children only up to the first gap after 15, so a wrapper script's `200>FILE` would reach CMD.
+ * Node cannot close a descriptor in the child, so /dev/null takes its place.
+ */
+function masksOfInherited(): readonly Stdio[] {
+  try {
+    const inherited = readdirSync("/proc/self/fd").map(Number).filter(isInherited);
+    const length = Math.max(2, ...inherited) - 2;
+    const empty = length === 0 ? "ignore" : openSync("/dev/null", "r");
+    return Array.from({ length }, (_, at) => (inherited.includes(at + 3) ? empty : "ignore"));
+  } catch {
+    return []; // There is no /proc.
+  }
 }
 
 export class Streams {
   readonly #use: StreamUse;
   /** The pipes for descriptors 0, 1 and 2, as far as they exist. Empty once they are in use. */
   #pipes: readonly Pipe[];
+  #stdin: Socket | undefined;
 
   private constructor(use: StreamUse, pipes: readonly Pipe[]) {
     this.#use = use;
@@ -33,11 +67,18 @@ export class Streams {
   }
 
   /** The `stdio` option of `spawn`. */
-  get stdio(): (number | "pipe" | "inherit")[] {
+  get stdio(): Stdio[] {
     const [stdin, stdout, stderr] = this.#pipes;
     const input = this.#use.input === undefined ? "inherit" : "pipe";
     const output = this.#use.readOutput === undefined ? "inherit" : "pipe";
-    return [stdin?.readEnd ?? input, stdout?.writeEnd ?? output, stderr?.writeEnd ?? output];
+    const own: Stdio[] = [
+      stdin?.readEnd ?? input,
+      stdout?.writeEnd ?? output,
+      stderr?.writeEnd ?? output,
+    ];
+    if (this.#use.isIsolated !== true) return own;
+    masks ??= masksOfInherited();
+    return [...own, ...masks];
   }
 
   /** Writes the input and passes on the output of a CMD that has started. */
@@ -56,14 +97,14 @@ export class Streams {
     const [stdin, stdout, stderr] = own.length > 0 ? own : (child.stdio as unknown as Socket[]);
     if (stdout && stderr) readOutput?.(stdout, stderr);
     if (!stdin || input === undefined) return;
-    // CMD does not have to read its input, and a daemon that it leaves may keep the pipe open.
-    stdin.on("error", () => {});
-    stdin.unref();
+    this.#stdin = stdin;
+    stdin.on("error", () => {}); // CMD does not have to read its input.
     stdin.write(input, () => stdin.destroy());
   }
 
-  /** Closes the pipes if CMD was not started. */
+  /** Discards unread input, and closes the pipes if CMD was not started. */
   close(): void {
+    this.#stdin?.destroy();
     closePipes(this.#pipes);
     this.#pipes = [];
   }

@@ -1,6 +1,6 @@
 /**
  * The protocol between `holdfast` and its watchdog. Each message is one line of JSON on the
- * watchdog's standard input or output.
+ * watchdog's descriptor 3, and concerns the run with the given `mark`.
  *
  * A client can prove that it holds a lock until `newest echoed stamp + ttl × 0.99 − margin`. No
  * other client can acquire the lock until the margin has passed as well, so CMD must stop within
@@ -9,51 +9,48 @@
  */
 import { existsSync } from "node:fs";
 import { uptime } from "node:os";
-import type { Member } from "./process-tree.js";
+import type { Member, Origin, Root } from "./process-tree.js";
 
+export const CHANNEL_DESCRIPTOR = 3;
+
+/** Times are monotonic nanoseconds (`process.hrtime.bigint()`) as decimal strings. */
 export interface WatchdogOrder {
-  /**
-   * The value of MARK_VARIABLE in the environment of the CMD that is about to start. The watchdog
-   * uses this value to find CMD if `holdfast` is killed or suspended before sending `pid`.
-   */
-  readonly mark?: string;
-  /** The process to stop. Absent until CMD has started. */
-  readonly pid?: number;
-  readonly ownGroup?: boolean;
-  /**
-   * When CMD gets SIGTERM, in monotonic nanoseconds (`process.hrtime.bigint()`) as a decimal
-   * string.
-   */
+  readonly mark: string;
+  /** Announces a CMD that is about to start. The first order of a run contains its deadlines too. */
+  readonly origin?: Origin;
+  /** Absent until CMD has started. */
+  readonly root?: Root;
+  /** When the run gets SIGTERM, unless a later order extends the deadlines. */
   readonly softNs?: string;
-  /** When the remaining processes of CMD get SIGKILL. */
+  /** When the remaining processes get SIGKILL. */
   readonly hardNs?: string;
   /**
    * The value of `sleepClockMs()` when the deadlines were computed. It is used to detect whether
    * the machine has been suspended since then.
    */
   readonly sleepClockMs?: number;
-  /** CMD exited while the grant was held, and another CMD may follow. */
-  readonly resting?: true;
-  /** CMD exited while the lock was held, so the watchdog can exit. */
-  readonly finished?: true;
+  /** Stops the run now, and kills it at this time, or at `hardNs` if that is earlier. */
+  readonly killNs?: string;
+  /** Forwards a SIGTERM that `holdfast` has received. No SIGKILL follows. */
+  readonly terminate?: true;
+  /** CMD has exited. The watchdog reports `gone` when the other processes have exited too. */
+  readonly exited?: true;
+  /** The watchdog forgets the run, and leaves its remaining processes alone. */
+  readonly released?: true;
 }
 
+/** Concerns the run with the given `mark`. The first message has no mark, and means "ready". */
 export interface WatchdogReport {
-  /** The first message, sent when the watchdog is ready. */
-  readonly ready?: true;
-  /** The `mark` of a CMD. The watchdog sends this message before its first signal to that CMD. */
-  readonly stopping?: string;
+  readonly mark?: string;
+  /** The watchdog sends this message before it begins to stop the run. */
+  readonly stopping?: true;
   /** Processes that run as another user and cannot be killed. Each is reported once. */
   readonly denied?: readonly Member[];
-  /** The last message. It lists the processes that survived all attempts to kill them. */
+  /** The processes that have survived SIGKILL. The watchdog keeps waiting for them. */
   readonly left?: readonly Member[];
+  /** All processes of the run have exited. */
+  readonly gone?: true;
 }
-
-/**
- * The watchdog's exit code if it could not kill all processes. The watchdog is not restarted in
- * that case.
- */
-export const GAVE_UP = 3;
 
 /** Returns the client's safety margin. The watchdog must use the same margin. */
 export const marginMsOf = (ttlMs: number): number => ttlMs / 5;
@@ -64,16 +61,6 @@ const graceNs = (marginMs: number): bigint => BigInt(Math.floor(marginMs * 1e6))
 export function provenDeadlines(nowNs: bigint, remainingMs: number, marginMs: number) {
   const soft = nowNs + BigInt(Math.floor(Math.max(0, remainingMs) * 1e6));
   return { softNs: String(soft), hardNs: String(soft + graceNs(marginMs)) };
-}
-
-/**
- * Computes the deadlines for a lock that was lost at `nowNs`. CMD gets SIGTERM immediately, and
- * SIGKILL no later than the previous hard deadline.
- */
-export function lostDeadlines(nowNs: bigint, hardNs: string | undefined, marginMs: number) {
-  const hard = nowNs + graceNs(marginMs);
-  const last = hardNs === undefined ? hard : BigInt(hardNs);
-  return { softNs: String(nowNs), hardNs: String(last < hard ? last : hard) };
 }
 
 /** Suspensions shorter than this are ignored. /proc/uptime has a resolution of only 10 ms. */

@@ -2,18 +2,21 @@
  * The part that `job work` and `cron` share: it runs commands for the client's job workers, reports
  * each attempt, and shuts down in order.
  */
+import { setImmediate as nextIteration } from "node:timers/promises";
 import { type Command, Option } from "commander";
 import type { Client, JobRun, ScheduleOptions } from "holdfast-client";
 import { formatDuration } from "holdfast-protocol";
 import { type CommonOptions, withContext } from "../context.js";
-import { CannotStart } from "../held/child.js";
-import { Guards } from "../held/guard.js";
+import { CannotStart, unwatched } from "../held/child.js";
 import { type Announce, announceError, announcer, watchCluster } from "../held/messages.js";
 import { defaultOwner } from "../held/owner.js";
+import { prepareToRun } from "../held/runner.js";
 import { marginMsOf } from "../held/watchdog-protocol.js";
+import { HELD_EXIT } from "../output/exit-codes.js";
 import { wantsWholeOutput } from "../output/reader.js";
 import { durationWithin, ttlMs } from "../program.js";
 import { type CommandEnd, type Launch, runCommand } from "./run-command.js";
+import type { JobSettings } from "./settings.js";
 import { reportSkips } from "./skipped.js";
 import { isoTime } from "./times.js";
 
@@ -24,8 +27,6 @@ export interface HostOptions extends CommonOptions {
 }
 
 const DEFAULT_TTL_MS = 15_000;
-/** Most jobs run rarely, and each idle watchdog is a Node process. */
-const MAX_IDLE_WATCHDOGS = 2;
 
 export function withHostOptions(command: Command): Command {
   return command
@@ -44,25 +45,25 @@ export function withHostOptions(command: Command): Command {
     .option("--owner <text>", "name of this worker, shown to others (default user@host:pid)");
 }
 
-/** The message is the run's note. `summary` omits the output, which has been printed already. */
+/** The message is the run's note. `summary` omits the output, unless that reveals invisible characters. */
 class CommandFailed extends Error {
   readonly summary: string;
   constructor({ code, lastErrors }: CommandEnd) {
     const summary = `CMD's exit code was ${code}`;
     super(lastErrors === "" ? summary : `${summary}: ${lastErrors}`);
-    this.summary = summary;
+    this.summary = code === HELD_EXIT.notFound ? this.message : summary;
   }
 }
 
 export interface HostedJob {
   readonly job: string;
-  readonly schedule: ScheduleOptions;
+  readonly schedule: ScheduleOptions & Pick<JobSettings, "killAfter">;
   /** Called for each attempt, so that a reload can change the command of a running worker. */
   launch(): Launch;
   /** Called when the cluster has accepted the definition. */
   onReady(): void;
-  /** If given, a command that cannot start is left to other hosts instead of failing the run. */
-  onCannotStart?(error: CannotStart): void;
+  /** If true, a command that cannot be found stops the host instead of failing the run. */
+  readonly isOnlyJob?: boolean;
 }
 
 export class JobHost {
@@ -71,19 +72,19 @@ export class JobHost {
   /** Reports an event that concerns the whole process. */
   readonly announce: Announce;
   readonly #options: HostOptions;
-  readonly #guards: Guards;
   readonly #stopping = new AbortController();
   /** One controller for each command in progress, which stops that command. */
   readonly #running = new Set<AbortController>();
   #drainTimer: NodeJS.Timeout | undefined;
+  /** The reason if the host has stopped because it cannot start commands. */
+  failure: CannotStart | null = null;
 
   constructor(client: Client, owner: string, announce: Announce, options: HostOptions) {
     this.client = client;
     this.owner = owner;
     this.announce = announce;
     this.#options = options;
-    const say = (message: string): void => announce("not-stoppable", message);
-    this.#guards = new Guards(options.ttl ?? DEFAULT_TTL_MS, say, "run", MAX_IDLE_WATCHDOGS);
+    prepareToRun();
   }
 
   /** Fires when the workers must stop claiming runs. */
@@ -113,7 +114,6 @@ export class JobHost {
 
   close(): void {
     clearTimeout(this.#drainTimer);
-    this.#guards.close();
   }
 
   /**
@@ -121,7 +121,8 @@ export class JobHost {
    * used, because a reload also replaces workers, and a reload must never stop a command.
    */
   work(job: HostedJob, signal: AbortSignal): Promise<void> {
-    return this.client.schedule(job.job, job.schedule).work(run => this.#attempt(job, run), {
+    const { killAfter: _, ...definition } = job.schedule;
+    return this.client.schedule(job.job, definition).work(run => this.#attempt(job, run), {
       signal,
       onReady: () => job.onReady(),
       onError: (error, run) => {
@@ -137,25 +138,32 @@ export class JobHost {
   async #attempt(job: HostedJob, run: JobRun): Promise<void> {
     const startedMs = performance.now();
     const controller = new AbortController();
-    run.signal.addEventListener("abort", () => controller.abort(), { once: true });
     this.#running.add(controller);
     this.#report(run, "run-started", "started");
     const stopReportingSkips = reportSkips(this.client, run, this.announcerOf(run.job));
-    let end: CommandEnd;
+    let end: CommandEnd | null;
     try {
-      end = await runCommand(job.launch(), run, controller.signal, this.#guards);
+      end = await runCommand(job.launch(), run, {
+        shutdown: controller.signal,
+        ttlMs: this.#options.ttl ?? DEFAULT_TTL_MS,
+        killAfterMs: job.schedule.killAfter,
+        announce: this.announcerOf(run.job),
+      });
     } catch (error) {
-      if (!(error instanceof CannotStart) || job.onCannotStart === undefined) throw error;
-      job.onCannotStart(error);
-      return await run[Symbol.asyncDispose]();
+      if (!(error instanceof CannotStart && (error.isHostFault || job.isOnlyJob))) throw error;
+      this.#running.delete(controller);
+      await this.#fail(error);
+      end = null;
     } finally {
       this.#running.delete(controller);
       stopReportingSkips();
     }
+    if (end?.wasUnwatched) await this.#fail(unwatched());
     // The worker knows whether the claim was lost or the time limit has passed, and reports that.
     if (run.signal.aborted) return;
-    if (controller.signal.aborted || end.wasEnded || end.killed) {
-      const how = controller.signal.aborted || end.wasEnded ? "stopped" : "killed";
+    if (end === null) return await this.#giveBack(run);
+    if (end.wasStopped || end.killed) {
+      const how = end.wasStopped ? "stopped" : "killed";
       this.#report(run, "run-abandoned", `is abandoned: CMD was ${how} (exit code ${end.code})`);
       return await run[Symbol.asyncDispose]();
     }
@@ -165,6 +173,21 @@ export class JobHost {
       "run-done",
       `finished after ${formatDuration(performance.now() - startedMs)}`,
     );
+  }
+
+  /** Resolves when the workers have stopped claiming, so that they cannot get the same run again. */
+  async #fail(error: CannotStart): Promise<void> {
+    if (this.failure === null) this.announce("failed", error.message);
+    this.failure ??= error;
+    this.stop();
+    await nextIteration();
+  }
+
+  /** Returns a run whose command never started. Unlike a release, this uses up no attempt. */
+  async #giveBack(run: JobRun): Promise<void> {
+    this.#report(run, "run-abandoned", "is left to other hosts, because CMD was not started");
+    await this.client.call("slot.finish", { key: run.key, outcome: "unused" }).catch(() => null);
+    await run[Symbol.asyncDispose]();
   }
 
   #report({ job, scheduledAt, attempt, token }: JobRun, event: string, text: string): void {
@@ -194,7 +217,8 @@ export function withHost(
     for (const signal of signals) process.on(signal, onSignal);
     const stopReports = watchCluster(client, announce, options.endpoints);
     try {
-      return await act(host);
+      const exitCode = await act(host);
+      return host.failure?.exitCode ?? exitCode;
     } finally {
       stopReports();
       host.close();

@@ -1,6 +1,7 @@
 /** Passes on the output of a job's command line by line, and remembers the last lines. */
 import type { Readable, Writable } from "node:stream";
 import { stripVTControlCharacters } from "node:util";
+import { visible } from "../held/visible.js";
 import { printable } from "../output/table.js";
 
 const NEWLINE = 0x0a;
@@ -47,10 +48,13 @@ export class Tail {
     this.#bytes = Buffer.concat([this.#bytes, chunk]).subarray(-MAX_TAIL_BYTES);
   }
 
-  /** Returns the last lines as one printable line of at most `maxBytes` in UTF-8. */
-  text(maxBytes: number): string {
-    const lines = stripVTControlCharacters(this.#bytes.toString())
-      .split(/[\r\n]/)
+  /**
+   * Returns the last lines as one printable line of at most `maxBytes` in UTF-8. With
+   * `showsInvisible`, invisible characters are written as escapes.
+   */
+  text(maxBytes: number, showsInvisible = false): string {
+    const text = stripVTControlCharacters(this.#bytes.toString());
+    const lines = (showsInvisible ? text.split("\n").map(visible) : text.split(/[\r\n]/))
       .map(line => printable(line.replaceAll("\t", " ").trim()))
       .filter(line => line !== "");
     const bytes = Buffer.from(lines.slice(-MAX_TAIL_LINES).join(" | "));

@@ -3,15 +3,17 @@ import type { Socket } from "node:net";
 import { setTimeout as pause } from "node:timers/promises";
 import type { JobRun } from "holdfast-client";
 import { LIMITS } from "holdfast-protocol";
-import type { Guards } from "../held/guard.js";
-import { type ClaimedEnd, type ClaimedRun, runClaimed } from "../held/run-claimed.js";
+import { type ClaimedRun, runClaimed } from "../held/run-claimed.js";
+import type { Process, RunEnd } from "../held/runner.js";
+import { HELD_EXIT } from "../output/exit-codes.js";
 import { printable } from "../output/table.js";
 import { forwardLines, Tail } from "./output.js";
 
 /** Describes the process to start. */
-export type Launch = Pick<ClaimedRun, "command" | "input" | "options">;
+export type Launch = Omit<Process, "readOutput" | "sharesTerminal"> &
+  Required<Pick<Process, "input">>;
 
-export interface CommandEnd extends ClaimedEnd {
+export interface CommandEnd extends RunEnd {
   /** The last lines of standard error, as one line. */
   readonly lastErrors: string;
 }
@@ -30,13 +32,12 @@ const environmentOf = (run: JobRun): Readonly<Record<string, string>> => ({
   HOLDFAST_FENCING_TOKEN: String(run.token),
 });
 
-/** Runs the command under a watchdog, and stops it when `signal` fires. Rejects with CannotStart. */
+/** Resolves and rejects like `runClaimed`. */
 export async function runCommand(
   launch: Launch,
   run: JobRun,
-  signal: AbortSignal,
-  guards: Guards,
-): Promise<CommandEnd> {
+  host: Omit<ClaimedRun, "claim" | "what">,
+): Promise<CommandEnd | null> {
   const tail = new Tail();
   const pipes: Socket[] = [];
   const closed: Promise<void>[] = [];
@@ -47,16 +48,14 @@ export async function runCommand(
     closed.push(forwardLines(stderr, process.stderr, prefix));
     pipes.push(stdout, stderr);
   };
-  const claim = {
-    signal,
-    get remainingMs(): number {
-      return run.remainingMs;
-    },
-    marginMs: run.marginMs,
-  };
   const options = { ...launch.options, env: { ...launch.options.env, ...environmentOf(run) } };
-  const end = await runClaimed({ ...launch, options, claim, readOutput }, guards);
+  const end = await runClaimed(
+    { ...launch, options, readOutput },
+    { ...host, claim: run, what: "run" },
+  );
+  if (end === null) return null;
   await Promise.race([Promise.all(closed), pause(OUTPUT_WITHIN_MS, null, { ref: false })]);
   for (const pipe of pipes) if (!pipe.destroyed) pipe.unref();
-  return { ...end, lastErrors: tail.text(MAX_ERROR_BYTES) };
+  // The shell prints the name of a missing command as it is.
+  return { ...end, lastErrors: tail.text(MAX_ERROR_BYTES, end.code === HELD_EXIT.notFound) };
 }

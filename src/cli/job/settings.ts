@@ -8,6 +8,8 @@ export interface JobSettings {
   readonly onAbandon?: "reclaim" | "close";
   readonly retries?: number;
   readonly maxRun?: number;
+  /** Applies on the host that runs CMD, and is not part of the job's definition. */
+  readonly killAfter?: number;
 }
 
 export class SettingError extends Error {
@@ -80,5 +82,10 @@ export const SETTINGS: readonly Setting[] = [
     key: "maxRun",
     help: "stop CMD after this time, and count the run as failed (default: no limit)",
     ...duration("max-run"),
+  },
+  {
+    key: "killAfter",
+    help: "time between SIGTERM and SIGKILL after --max-run (default 10s)",
+    ...duration("kill-after"),
   },
 ];

@@ -23,9 +23,10 @@ Run this command on every host. Each run happens on one host, and another host
 takes over if that host crashes. The worker that started last sets the schedule.
 
 If CMD exits with 0, the run is done. With any other code the run has failed, and
-the last lines of CMD's standard error become its note. If CMD is killed, the run
-is abandoned. CMD receives the environment variables HOLDFAST_JOB, HOLDFAST_SLOT,
-HOLDFAST_ATTEMPT and HOLDFAST_FENCING_TOKEN.
+the last lines of CMD's standard error become its note. If CMD is killed, or exits
+with 128+signal as a shell then does, the run is abandoned. CMD receives the
+environment variables HOLDFAST_JOB, HOLDFAST_SLOT, HOLDFAST_ATTEMPT and
+HOLDFAST_FENCING_TOKEN.
 
 After SIGTERM or Ctrl-C, the runs in progress finish. A second signal stops them.`;
 
@@ -33,21 +34,16 @@ function workOn(job: string, options: WorkOptions, command: readonly string[]): 
   const { cron, every = 0, tz = "UTC" } = options;
   const schedule = { ...(cron === undefined ? { every } : { cron }), tz, ...settingsIn(options) };
   return withHost(job, options, endingSignals(), async host => {
-    let exitCode: number = EXIT.done;
     const hosted: HostedJob = {
       job,
       schedule,
       launch: () => ({ command, input: "", options: { env: process.env } }),
       onReady: () => void inspectJob(host, job).then(info => announceReady(host, job, info)),
-      onCannotStart(error) {
-        host.announce("failed", error.message);
-        exitCode = error.exitCode;
-        host.stop();
-      },
+      isOnlyJob: true,
     };
     warnOfScript(host.announce, command);
     await host.work(hosted, host.stopping);
-    return exitCode;
+    return EXIT.done;
   });
 }
 

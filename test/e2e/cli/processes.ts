@@ -17,9 +17,9 @@ export function lives(pid: number): boolean {
   return stat !== null && stat.state !== "Z" && stat.state !== "X";
 }
 
-/** The child of `parent` whose command line contains `text`. */
-export function childOf(parent: number, text: string): number | undefined {
-  const pids = readdirSync("/proc").filter(name => /^\d+$/.test(name));
+/** The child of `parent` whose command line contains `text`, other than `except`. */
+export function childOf(parent: number, text: string, except?: number): number | undefined {
+  const pids = readdirSync("/proc").filter(name => /^\d+$/.test(name) && Number(name) !== except);
   const found = pids.find(
     pid => statOf(Number(pid))?.parent === parent && commandLine(pid).includes(text),
   );
