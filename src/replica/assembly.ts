@@ -93,7 +93,7 @@ export function assemble(options: ReplicaOptions, life: Life): Assembly {
     bytes,
     scratch: new Writer(bytes, 1024),
     ...clocks,
-    outbox: new Outbox(scheduler),
+    outbox: new Outbox(scheduler, time),
     proposals,
     reads: new Reads(log, limits, time, scheduler, awaitsJump),
     keepAlives: new LeaseRpc((): LeaseMethod => keepAliveMethod(core.machine), toLeader),

@@ -10,6 +10,7 @@ import {
   type PushedEvent,
 } from "holdfast-protocol";
 import type { Mutable } from "../base/mutable.js";
+import type { Ring } from "../base/ring.js";
 import { type ConnectionResource, ConnectionResources } from "./connection-resources.js";
 import type {
   Call,
@@ -23,7 +24,8 @@ import type {
 import type { ReplicaCore } from "./core.js";
 import { tooMany, tooManyLeases } from "./failure.js";
 import type { Listener } from "./leases/lease-subscriptions.js";
-import type { OutboxItem } from "./outbox.js";
+import type { OutboxItem, Recipient } from "./outbox.js";
+import type { ReadTask } from "./reads.js";
 import type { RequestNumbers } from "./request-numbers.js";
 
 /** A call as it was received from the client. */
@@ -58,21 +60,27 @@ export interface ClientStamp {
 /** Returned for a call on a closed connection. Such a call does nothing and gets no response. */
 const IGNORED: Call = { cancel() {} };
 
+/**
+ * With this many undelivered responses, a connection's reads wait. Their results would otherwise
+ * fill the heap, because reading is faster than encoding.
+ */
+const MAX_BACKLOG = 32;
+
 class EventParcel implements OutboxItem {
-  readonly #connection: ClientConnection;
+  readonly recipient: ClientConnection;
   readonly #event: PushedEvent;
 
   constructor(connection: ClientConnection, event: PushedEvent) {
-    this.#connection = connection;
+    this.recipient = connection;
     this.#event = event;
   }
 
   deliver(): void {
-    this.#connection.deliver(this.#event);
+    this.recipient.deliver(this.#event);
   }
 }
 
-export class ClientConnection implements Connection, Listener {
+export class ClientConnection implements Connection, Listener, Recipient {
   readonly #core: ReplicaCore;
   readonly #dispatcher: Dispatcher;
   readonly #onEvent: ((event: PushedEvent) => void) | null;
@@ -83,6 +91,8 @@ export class ClientConnection implements Connection, Listener {
   #session: string | null = null;
   #open = 0;
   #paused = false;
+  #postponed: ReadTask[] | null = null;
+  backlog: Ring<OutboxItem> | null = null;
   closed = false;
   caller: Caller | null = null;
   /** The number of open streams, which counts against the limit on watches. */
@@ -129,7 +139,23 @@ export class ClientConnection implements Connection, Listener {
 
   /** True while the connection accepts no stream events. */
   get paused(): boolean {
-    return this.#paused;
+    return this.#paused || this.backlog !== null;
+  }
+
+  /** Returns true if the connection keeps the read until its backlog has been delivered. */
+  postpones(read: ReadTask): boolean {
+    if (this.backlog === null || this.backlog.length < MAX_BACKLOG) return false;
+    this.#postponed ??= [];
+    this.#postponed.push(read);
+    return true;
+  }
+
+  caughtUp(): void {
+    const reads = this.#postponed ?? [];
+    this.#postponed = null;
+    // The reads have already passed their barrier.
+    if (!this.closed) for (const read of reads) this.#core.reads.readOwn(read);
+    this.#resumed();
   }
 
   call<Name extends OperationName>(
@@ -234,7 +260,7 @@ export class ClientConnection implements Connection, Listener {
       // A lease that this node did not know before this read can now become the session lease.
       if (this.#session === null) this.#bind();
       const shown = statuses?.map(one => (this.#isForeign(one.lease) ? { lease: one.lease } : one));
-      outbox.post({ deliver: () => deliver(shown ?? null) });
+      outbox.post({ recipient: this, deliver: () => deliver(shown ?? null) });
     });
   }
 
@@ -254,7 +280,11 @@ export class ClientConnection implements Connection, Listener {
   resumeStreams(): void {
     if (!this.#paused) return;
     this.#paused = false;
-    for (const resource of this.#resources.all()) resource.resumed?.();
+    this.#resumed();
+  }
+
+  #resumed(): void {
+    if (!this.paused) for (const resource of this.#resources.all()) resource.resumed?.();
   }
 
   watchProgress(done: (revision: number | null, delivered: number) => void): void {
@@ -267,6 +297,7 @@ export class ClientConnection implements Connection, Listener {
     for (const one of resources)
       delivered = Math.min(delivered, one.deliveredRevision?.(watches.sentRevision) ?? delivered);
     outbox.post({
+      recipient: this,
       deliver: () => {
         if (!this.closed) done(revision, delivered);
       },

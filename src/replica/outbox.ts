@@ -1,21 +1,50 @@
 /**
- * Queues results and events for delivery, in the order in which they occurred. The outbox is
- * emptied at the end of an event-loop iteration, so a result or event is never delivered inside the
- * call that caused it. A caller can therefore safely make another call from its callback.
+ * Queues results and events for delivery. The outbox is emptied at the end of an event-loop
+ * iteration, so a result or event is never delivered inside the call that caused it. A caller can
+ * therefore safely make another call from its callback.
+ *
+ * Delivering an item includes encoding it, and a small request can have a response of megabytes.
+ * Delivery therefore has a time budget. The items that exceed the budget form a backlog for each
+ * recipient, and later iterations serve the backlogs round-robin. New items of other recipients go
+ * first, so a keep-alive's response never waits for the backlog of another connection. The items of
+ * one recipient are always delivered in the order in which they were posted.
  */
+import { Ring } from "../base/ring.js";
 import type { FlushScheduler } from "./flush-scheduler.js";
+import type { NodeTime } from "./time.js";
+
+/** The time budget of one flush for new items, and the separate budget for backlogs. */
+const SLICE_MS = 8;
+
+export interface Recipient {
+  /** The undelivered items, or null if there are none. Only the outbox sets this field. */
+  backlog: Ring<OutboxItem> | null;
+  /** Called when the backlog has been delivered. The recipient may post further items. */
+  caughtUp(): void;
+}
 
 /** A queued result or event. `deliver` is called once. */
 export interface OutboxItem {
+  /** An item without a recipient must be cheap to deliver, because it is never delayed. */
+  readonly recipient?: Recipient | undefined;
+  /**
+   * The estimated time that the recipient needs for the item after `deliver` has returned, but in
+   * the same iteration. It counts against the time budget.
+   */
+  readonly laterMs?: number;
   deliver(): void;
 }
 
 export class Outbox {
-  readonly #scheduler: FlushScheduler;
+  readonly #scheduler: Pick<FlushScheduler, "schedule">;
+  readonly #time: Pick<NodeTime, "nowMs">;
   #items: OutboxItem[] = [];
+  /** The recipients that have a backlog, in the order of their turns. */
+  readonly #behind = new Ring<Recipient>();
 
-  constructor(scheduler: FlushScheduler) {
+  constructor(scheduler: Pick<FlushScheduler, "schedule">, time: Pick<NodeTime, "nowMs">) {
     this.#scheduler = scheduler;
+    this.#time = time;
   }
 
   post(item: OutboxItem): void {
@@ -23,10 +52,45 @@ export class Outbox {
     this.#items.push(item);
   }
 
-  flush(): void {
-    if (this.#items.length === 0) return;
+  /** Delivers items for a limited time. A node that is stopping passes Infinity. */
+  flush(sliceMs = SLICE_MS): void {
+    if (this.#items.length > 0) this.#deliverNew(sliceMs);
+    if (this.#behind.length > 0) this.#deliverBacklogs(sliceMs);
+    if (this.#behind.length > 0) this.#scheduler.schedule();
+  }
+
+  #deliverNew(sliceMs: number): void {
     const items = this.#items;
     this.#items = [];
-    for (const item of items) item.deliver();
+    let endMs = this.#time.nowMs() + sliceMs;
+    let isSpent = false;
+    for (const item of items) {
+      const { recipient } = item;
+      if (recipient === undefined || (recipient.backlog === null && !isSpent)) {
+        item.deliver();
+        endMs -= item.laterMs ?? 0;
+        isSpent ||= this.#time.nowMs() >= endMs;
+        continue;
+      }
+      if (recipient.backlog === null) {
+        recipient.backlog = new Ring();
+        this.#behind.push(recipient);
+      }
+      recipient.backlog.push(item);
+    }
+  }
+
+  #deliverBacklogs(sliceMs: number): void {
+    let endMs = this.#time.nowMs() + sliceMs;
+    for (let next = this.#behind.shift(); next !== undefined; next = this.#behind.shift()) {
+      const item = next.backlog?.shift();
+      item?.deliver();
+      endMs -= item?.laterMs ?? 0;
+      if (next.backlog?.length === 0) {
+        next.backlog = null;
+        next.caughtUp();
+      } else this.#behind.push(next);
+      if (this.#time.nowMs() >= endMs) return;
+    }
   }
 }

@@ -249,7 +249,7 @@ class Running implements Replica, Coordinator, LogHost {
     this.#core.log.stop(() => {
       this.#failed = true;
       this.#endCalls();
-      this.#core.outbox.flush();
+      this.#core.outbox.flush(Number.POSITIVE_INFINITY);
       done();
     });
   }

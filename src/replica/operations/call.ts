@@ -15,12 +15,16 @@ import type { PermissionCheck } from "../access/operation-permissions.js";
 import type { CallRequest, ClientConnection } from "../connection.js";
 import type { Call, CallContext, Caller, Failure, Outcome } from "../coordinator/index.js";
 import type { ReplicaCore } from "../core.js";
+import { encodingMs } from "../encoding-time.js";
 import { isFailure } from "../failure.js";
 import { identityOf } from "../identity.js";
-import type { OutboxItem } from "../outbox.js";
+import type { OutboxItem, Recipient } from "../outbox.js";
 import type { Proposer } from "../proposals/proposal.js";
 import type { ReadTask } from "../reads.js";
 import { failureOf } from "../refusals.js";
+
+/** A response that takes less time than this to encode counts as small. */
+const SMALL_MS = 0.05;
 
 export class PendingCall<Name extends OperationName> implements Call, OutboxItem {
   readonly core: ReplicaCore;
@@ -33,6 +37,8 @@ export class PendingCall<Name extends OperationName> implements Call, OutboxItem
   readonly #done: (outcome: Outcome<Name>) => void;
   #outcome: Outcome<Name> | null = null;
   onCancel: (() => void) | null = null;
+  recipient: Recipient | undefined = undefined;
+  laterMs = 0;
 
   constructor(
     core: ReplicaCore,
@@ -81,7 +87,18 @@ export class PendingCall<Name extends OperationName> implements Call, OutboxItem
     this.#outcome = outcome;
     const { audit } = this.core;
     audit.ended(this.operation, this.params, this.caller, outcome.ok ? null : outcome.failure);
+    // A connection without events is shared by many callers and has no order of responses. Its
+    // small responses, such as those to keep-alives, skip the backlog of other callers. Its API may
+    // encode in a promise callback, where the outbox cannot measure the time.
+    const isShared = !this.connection.takesEvents;
+    if (isShared) this.laterMs = encodingMs(outcome);
+    if (!isShared || this.laterMs > SMALL_MS) this.recipient = this.connection;
     this.core.outbox.post(this);
+  }
+
+  /** Returns true if a read must wait until earlier responses have been delivered. */
+  postpones(read: ReadTask): boolean {
+    return OPERATION_KINDS[this.operation] === "read" && this.connection.postpones(read);
   }
 
   deliver(): void {
@@ -170,7 +187,8 @@ export function writing<Name extends OperationName>(
   };
 }
 
-type Fallible = Pick<PendingCall<"kv.get">, "core" | "fail">;
+type Fallible = Pick<PendingCall<"kv.get">, "core" | "fail"> &
+  Partial<Pick<PendingCall<"kv.get">, "postpones">>;
 
 class Read implements ReadTask {
   readonly isLong: boolean;
@@ -184,7 +202,7 @@ class Read implements ReadTask {
   }
 
   run(): void {
-    this.#read();
+    if (this.#call.postpones?.(this) !== true) this.#read();
   }
 
   fail(failure: Failure): void {
