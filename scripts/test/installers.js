@@ -48,6 +48,24 @@ export async function installWithApt(name) {
   });
 }
 
+/**
+ * Unpacks a Debian package into its own folder of the cache. Unlike an installation, this starts no
+ * service and creates no user.
+ * @param {string} name
+ */
+export async function unpackWithApt(name) {
+  if (!(await run(["apt-get", "--version"])).ok) throw new Error("it requires Debian or Ubuntu");
+  const folder = join(CACHE, name);
+  mkdirSync(folder, { recursive: true });
+  const script = 'cd "$1" && apt-get download -qq "$2" && dpkg-deb -x ./*.deb . && rm ./*.deb';
+  const unpack = ["sh", "-c", script, "sh", folder, name];
+  await withApt(async () => {
+    if ((await run(unpack, PATIENT)).ok) return;
+    if (process.env.CI) await runOrThrow(["apt-get", "update", "-qq"], PATIENT);
+    await runOrThrow(unpack, PATIENT);
+  });
+}
+
 /** The tests start their own server, so the package must not create or start a cluster. */
 export function installPostgres() {
   const settings = "/etc/postgresql-common/createcluster.conf";

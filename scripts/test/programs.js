@@ -13,6 +13,7 @@ import {
   installWithGo,
   installWithNpm,
   isVenvStale,
+  unpackWithApt,
   VENV,
 } from "./installers.js";
 
@@ -70,6 +71,11 @@ const PROGRAMS = /** @satisfies {Record<string, Program>} */ ({
   chromium: {
     find: () => firstOf(...CHROMIUM.flatMap(onPath)),
     install: () => installWithApt("chromium"),
+  },
+  // An installed cron would run this machine's crontabs.
+  cron: {
+    find: () => firstOf(join(CACHE, "cron/usr/sbin/cron")),
+    install: () => unpackWithApt("cron"),
   },
   deno: fromConda("deno", "deno"),
   etcd: fromDebian("etcd", "etcd-server"),

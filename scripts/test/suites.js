@@ -53,6 +53,13 @@ export const SUITES = [
     ],
   },
   {
+    name: "cron",
+    about: "holdfast cron compared with Debian's cron, which needs root",
+    files: e2e("debian-cron."),
+    needs: ["cron", "libfaketime"],
+    covers: [],
+  },
+  {
     name: "cluster",
     about: "real nodes under kills, pauses, partitions, wrong clocks and bad input",
     files: ["test/e2e/"],

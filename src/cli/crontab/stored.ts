@@ -28,8 +28,8 @@ export async function derivedJobs(host: Host, crontab: string, runs = 0): Promis
 }
 
 /**
- * A name from a `# holdfast:` comment does not show which crontab the job belongs to, so a key lists
- * these names. The key is not under `crontab/`, because that prefix is the queue of a lock.
+ * A name from a `# holdfast:` comment does not show which crontab the job belongs to, so a key
+ * lists these names. The key is not under the crontab's name, because a lock may use that prefix.
  */
 const keyOf = (crontab: string): string => `.holdfast/crontabs/${crontab}`;
 

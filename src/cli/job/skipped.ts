@@ -10,7 +10,7 @@ const RECORDS = 10;
 
 /**
  * Returns a function to call when the run has finished. Only the cluster knows which times have
- * passed, so this reads the job's records. A failed read is ignored, because it affects only the log.
+ * passed, so this reads the job's records. A failed read affects only the log, and is ignored.
  */
 export function reportSkips(
   client: Client,
