@@ -88,7 +88,9 @@ const MESSAGES: { readonly [Code in StateErrorCode]: (details: Details) => strin
             ? "too many deadlock searches are running at the same time; retry the request"
             : d.limitBytes === undefined
               ? `the cluster has reached its limit of ${shown(d, "limit")} objects of this kind; release or delete some first`
-              : `the state has reached its limit of ${shown(d, "limitBytes")} bytes; delete or release something first`,
+              : d.jobs !== undefined
+                ? `${d.jobs} jobs and their latest runs have used up their share of the state, ${shown(d, "limitBytes")} bytes; remove unused jobs with holdfast job forget, or give all nodes a larger heap`
+                : `the state has reached its limit of ${shown(d, "limitBytes")} bytes; delete or release something first`,
   TOO_MANY_KEYS: d =>
     d.holderCount !== undefined
       ? `${shown(d, "holderCount")} clients hold the lock, too many for one call; address each holder by its key`

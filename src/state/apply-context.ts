@@ -41,6 +41,8 @@ export class ApplyContext {
    * command.
    */
   goneBefore = 0;
+  /** The size up to which the state may grow in this entry, even if that exceeds its limit. */
+  allowedStateBytes = 0;
   #work = 0;
   #workBefore = 0;
 
@@ -67,6 +69,7 @@ export class ApplyContext {
 
   end(): void {
     this.out = SILENT;
+    this.allowedStateBytes = 0;
   }
 
   get work(): number {

@@ -1,6 +1,7 @@
 /** Sizes of the state, for metrics. */
 import { totalBytes } from "./kv/check.js";
 import type { ReadonlyState } from "./replicated-state.js";
+import { budgetBytes, jobsShare } from "./run-history/budget.js";
 
 export interface StateCounters {
   readonly keys: number;
@@ -21,12 +22,18 @@ export interface StateCounters {
   readonly queueItems: number;
   readonly deadItems: number;
   readonly jobs: number;
+  readonly runHistoryBytes: number;
+  readonly maxRunHistoryBytes: number;
+  /** The space that job definitions and the latest runs of all jobs need. */
+  readonly jobReservedBytes: number;
+  readonly maxJobReservedBytes: number;
   readonly sequences: number;
   /** The number of locks that have their own settings. */
   readonly configuredLocks: number;
 }
 
 export function stateCounters(state: ReadonlyState): StateCounters {
+  const share = jobsShare(state);
   return {
     keys: state.kv.size,
     leases: state.leases.size,
@@ -42,6 +49,10 @@ export function stateCounters(state: ReadonlyState): StateCounters {
     queueItems: state.workQueues.items.size,
     deadItems: state.workQueues.dead.size,
     jobs: state.slots.jobs.size,
+    runHistoryBytes: state.runLedger.bytes,
+    maxRunHistoryBytes: budgetBytes(state),
+    jobReservedBytes: share.usedBytes,
+    maxJobReservedBytes: share.maxBytes,
     sequences: state.workQueues.sequences.size,
     configuredLocks: state.lockSettings.size,
   };

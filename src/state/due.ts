@@ -8,6 +8,7 @@ import { endRevocations } from "./access/end-revocations.js";
 import { clearSome } from "./kv/remove.js";
 import { endOverdue } from "./lock/deadlines.js";
 import type { ReadonlyState, ReplicatedState } from "./replicated-state.js";
+import { isTrimDue, trimBeforeCommands } from "./run-history/trim.js";
 import { settle } from "./settle.js";
 import { endQuietTime } from "./system/quiet-time.js";
 import { fireDueItems, fireRateLimits, fireTimedItems } from "./work-queue/due.js";
@@ -22,6 +23,7 @@ export function doWhatIsDue(state: ReplicatedState): void {
   if (access.tokenEnds.nextDeadline() <= clusterTimeMs) endTokens(state);
   if (access.revocations.nextDeadline() <= clusterTimeMs) settled(state, endRevocations);
   if (state.clearings.size > 0) settled(state, clearSome);
+  trimBeforeCommands(state);
 }
 
 function settled(state: ReplicatedState, change: (state: ReplicatedState) => void): void {
@@ -37,7 +39,8 @@ function settled(state: ReplicatedState, change: (state: ReplicatedState) => voi
  */
 export function nextDeadlineMs(state: ReadonlyState, wallMs = state.wallTimeMs): number {
   const { access, clearings, clusterTimeMs, deadlines, postponed, quietTime, workQueues } = state;
-  const isDueNow = clearings.size > 0 || workQueues.dueByWall.nextDeadline() <= wallMs;
+  const isDueNow =
+    clearings.size > 0 || workQueues.dueByWall.nextDeadline() <= wallMs || isTrimDue(state);
   const next = Math.min(
     isDueNow ? clusterTimeMs : Number.POSITIVE_INFINITY,
     deadlines.nextDeadline(),

@@ -33,6 +33,8 @@ import { STATE_LIMITS, type StateLimits } from "./limits.js";
 import { requestStatus } from "./lock/grant-status.js";
 import { type MachineOutput, requestIdOf, type StateStop } from "./output.js";
 import { type ReadonlyState, ReplicatedState } from "./replicated-state.js";
+import { updateRanking } from "./run-history/ranking.js";
+import { trimAfterCommand } from "./run-history/trim.js";
 import { settle } from "./settle.js";
 import { Skipping, skip } from "./skipping.js";
 import { StateDigest } from "./snapshot/digest.js";
@@ -142,6 +144,7 @@ export class StateMachine {
         entry.read();
         this.#applyOne();
       }
+      updateRanking(state);
     } catch (error) {
       throw skipping.failure(entry.command?.kind ?? "a command", error);
     }
@@ -252,8 +255,10 @@ export class StateMachine {
     const caller = state.access.mode === "on" ? this.#entry.caller : null;
     const refused = caller === null ? null : checkPermission(state, caller, command);
     if (refused !== null) return refused;
+    const historyBytes = state.runLedger.bytes;
     const result = execute(state, command);
     settle(state, before);
+    trimAfterCommand(state, historyBytes);
     return caller === null ? result : withoutHiddenLocks(state, caller, result);
   }
 

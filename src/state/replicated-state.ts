@@ -26,6 +26,7 @@ import type { LockQueue } from "./lock/lock-queue.js";
 import { LockQueues } from "./lock/lock-queues.js";
 import type { LockSettings } from "./lock/settings.js";
 import { WaitGraph } from "./lock/wait-graph.js";
+import { RunLedger } from "./run-history/ledger.js";
 import { NOTHING_POSTPONED } from "./skipping.js";
 import { Slots } from "./slot/slots.js";
 import { SnapshotQueue } from "./snapshot-queue.js";
@@ -54,8 +55,8 @@ export class ReplicatedState {
   readonly dedup = new DedupTable();
   /** Configured lock settings, by lock name. */
   readonly lockSettings = new KeyMap<LockSettings>();
-  readonly slots = new Slots();
-  readonly jobs = new Jobs();
+  readonly slots: Slots;
+  readonly jobs: Jobs;
   readonly quietTime = new QuietTime();
   /** Set from a restore until the next entry. */
   pendingJump: PendingJump | null = null;
@@ -79,6 +80,7 @@ export class ReplicatedState {
   readonly leaseKeys = new LeaseKeys();
   readonly lockQueues = new LockQueues();
   readonly waitGraph = new WaitGraph();
+  readonly runLedger = new RunLedger();
   /** Keys of requests that have a deadline. */
   readonly deadlines = new DeadlineHeap<string>();
   /** Keys of grants that have a deadline, by lease. */
@@ -99,6 +101,8 @@ export class ReplicatedState {
 
   constructor(bytes: Bytes, limits: StateLimits) {
     this.limits = limits;
+    this.slots = new Slots(this.runLedger);
+    this.jobs = new Jobs(this.runLedger);
     this.keys = new SequencedKeys(bytes);
   }
 
@@ -175,12 +179,14 @@ type Mutator =
   | "beginWrite"
   | "compact"
   | "delete"
+  | "edit"
   | "enter"
   | "forget"
   | "getOrMake"
   | "leave"
   | "push"
   | "put"
+  | "raiseFloor"
   | "remember"
   | "set"
   | "shift"
@@ -196,6 +202,7 @@ type Table =
   | "lockSettings"
   | "lockQueues"
   | "mutes"
+  | "runLedger"
   | "slots"
   | "timedGrants"
   | "workQueues";

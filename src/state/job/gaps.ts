@@ -80,7 +80,9 @@ export function shownGaps(
         parts.push({ ...gap, slot: Math.min(after(cut), lastSlot), lastSlot });
       lastSlot = cut === gap.slot ? -1 : Math.max(gap.slot, preceding(cut));
     }
-    if (lastSlot >= gap.slot && gap.slot >= floor) parts.push({ ...gap, lastSlot });
+    // The floor lies inside the gap if a run that the gap encloses has been dropped.
+    const slot = gap.slot >= floor ? gap.slot : after(floor - 1);
+    if (lastSlot >= slot) parts.push({ ...gap, slot, lastSlot });
     return parts.length < limit;
   });
   return parts;

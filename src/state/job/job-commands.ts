@@ -4,6 +4,7 @@ import type { CommandOf } from "../command/command.js";
 import { type CommandResult, type Refusal, refuse } from "../command/result.js";
 import { checkName, checkRoom, invalid } from "../kv/check.js";
 import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
+import { checkNewJob } from "../run-history/budget.js";
 import { Slots } from "../slot/slots.js";
 import { WORK } from "../work.js";
 import { liveWorkers } from "./claims.js";
@@ -17,7 +18,7 @@ import {
   type Period,
 } from "./job.js";
 import { jobBytes, MAX_JOBS } from "./jobs.js";
-import { giveUpWaiting, hasRecord, makeDue, save } from "./runs.js";
+import { floorOf, giveUpWaiting, hasRecord, makeDue, save } from "./runs.js";
 
 /** The leader removes a period within milliseconds, so periods accumulate only if it is stuck. */
 export const MAX_PERIODS = 16;
@@ -42,7 +43,9 @@ export function applyJobDefine(
   const base =
     before === undefined ? newJob(state, name, definition) : redefined(state, before, definition);
   const job = { ...base, changedBy: by, changedWallMs: state.wallTimeMs };
-  const full = checkRoom(state, jobBytes(job) - (before === undefined ? 0 : jobBytes(before)));
+  const growth = jobBytes(job) - (before === undefined ? 0 : jobBytes(before));
+  const full =
+    (before === undefined ? checkNewJob(state, name, growth) : null) ?? checkRoom(state, growth);
   if (full !== null) return full;
   save(state, job);
   return changed(true);
@@ -160,7 +163,7 @@ export function applyJobRun(
 function manualSlot(state: ReplicatedState, job: Job): number {
   const isTaken = (slot: number): boolean =>
     hasRecord(state, job, slot) || state.jobs.gaps.of(job.name, slot).length > 0;
-  let slot = Math.min(state.wallTimeMs, 2 ** 52);
+  let slot = Math.min(Math.max(state.wallTimeMs, floorOf(state, job)), 2 ** 52);
   while (!isManual(slot) || isTaken(slot)) slot++;
   return slot;
 }

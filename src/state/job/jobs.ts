@@ -4,6 +4,7 @@
  */
 import { KeyMap } from "../kv/key-map.js";
 import { twentyDigits } from "../kv/sequence.js";
+import type { RecordKind, RunLedger } from "../run-history/ledger.js";
 import { runKey } from "../slot/slots.js";
 import type { Attempt, Gap, Job } from "./job.js";
 
@@ -29,8 +30,17 @@ export class RunTable<T extends OfRun> {
   bytes = 0;
   readonly #keyOf: (record: T) => string;
   readonly #ownBytes: (record: T) => number;
+  readonly #ledger: RunLedger;
+  readonly #kind: RecordKind;
 
-  constructor(suffixOf: (record: T) => string, ownBytes: (record: T) => number) {
+  constructor(
+    ledger: RunLedger,
+    kind: RecordKind,
+    suffixOf: (record: T) => string,
+    ownBytes: (record: T) => number,
+  ) {
+    this.#ledger = ledger;
+    this.#kind = kind;
     this.#keyOf = record => runKey(record.job, record.slot) + suffixOf(record);
     this.#ownBytes = ownBytes;
   }
@@ -38,7 +48,7 @@ export class RunTable<T extends OfRun> {
   set(record: T): void {
     this.delete(record);
     this.all.set(this.#keyOf(record), record);
-    this.bytes += this.#bytesOf(record);
+    this.#count(record, 1);
     if (this.count(record.job) <= MAX_REMEMBERED) return;
     const oldest = this.all.get(this.all.firstKey(runKey(record.job, 0), null) ?? "");
     if (oldest !== undefined) this.delete(oldest);
@@ -49,7 +59,7 @@ export class RunTable<T extends OfRun> {
     const stored = this.all.get(key);
     if (stored === undefined) return;
     this.all.delete(key);
-    this.bytes -= this.#bytesOf(stored);
+    this.#count(stored, -1);
   }
 
   count(job: string): number {
@@ -61,6 +71,12 @@ export class RunTable<T extends OfRun> {
     const found: T[] = [];
     this.all.scan(runKey(job, slot), endOf(job, slot), (_key, record) => found.push(record) > 0);
     return found;
+  }
+
+  /** Visits the job's records, lowest slot first. */
+  each(job: string, visit: (record: T) => boolean): void {
+    if (this.all.size === 0) return;
+    this.all.scan(runKey(job, 0), endOf(job, LAST_SLOT), (_key, record) => visit(record));
   }
 
   /** Visits the job's records whose slot is at most `slot`, highest slot first. */
@@ -83,8 +99,11 @@ export class RunTable<T extends OfRun> {
       this.delete(one);
   }
 
-  #bytesOf(record: T): number {
-    return RECORD_BYTES + 2 * record.job.length + record.note.length + this.#ownBytes(record);
+  #count(record: T, sign: 1 | -1): void {
+    const bytes =
+      RECORD_BYTES + 2 * record.job.length + record.note.length + this.#ownBytes(record);
+    this.bytes += sign * bytes;
+    this.#ledger.count(record.job, this.#kind, sign, bytes);
   }
 }
 
@@ -93,19 +112,30 @@ const endOf = (job: string, slot: number): string => `${runKey(job, slot)}:`;
 
 export class Jobs {
   readonly defined = new KeyMap<Job>();
-  readonly gaps = new RunTable<Gap>(
-    () => "",
-    () => 0,
-  );
+  readonly gaps: RunTable<Gap>;
   /** Jobs without a definition have attempts too. */
-  readonly attempts = new RunTable<Attempt>(
-    ({ token }) => twentyDigits(token),
-    ({ owner }) => owner.length,
-  );
-  #definedBytes = 0;
+  readonly attempts: RunTable<Attempt>;
+  definedBytes = 0;
+  readonly #ledger: RunLedger;
+
+  constructor(ledger: RunLedger) {
+    this.#ledger = ledger;
+    this.gaps = new RunTable<Gap>(
+      ledger,
+      "gaps",
+      () => "",
+      () => 0,
+    );
+    this.attempts = new RunTable<Attempt>(
+      ledger,
+      "attempts",
+      ({ token }) => twentyDigits(token),
+      ({ owner }) => owner.length,
+    );
+  }
 
   get bytes(): number {
-    return this.#definedBytes + this.gaps.bytes + this.attempts.bytes;
+    return this.definedBytes + this.gaps.bytes + this.attempts.bytes;
   }
 
   get(name: string): Job | undefined {
@@ -114,13 +144,16 @@ export class Jobs {
 
   set(job: Job): void {
     const before = this.defined.get(job.name);
-    this.#definedBytes += jobBytes(job) - (before === undefined ? 0 : jobBytes(before));
+    this.definedBytes += jobBytes(job) - (before === undefined ? 0 : jobBytes(before));
     this.defined.set(job.name, job);
+    if (before === undefined) this.#ledger.edit(job.name).isDefined = true;
+    else if (before.open !== job.open) this.#ledger.openRunsChanged(job.name);
   }
 
   delete(job: Job): void {
     this.defined.delete(job.name);
-    this.#definedBytes -= jobBytes(job);
+    this.#ledger.edit(job.name).isDefined = false;
+    this.definedBytes -= jobBytes(job);
   }
 
   /** Returns the gap that contains this time. */

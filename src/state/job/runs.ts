@@ -155,9 +155,13 @@ export function hasRecord(state: ReplicatedState, job: Job, slot: number): boole
   );
 }
 
+/** A time below the floor may have run. Before format 6, only `slot.claim` obeyed the floor. */
+export const floorOf = (state: ReplicatedState, job: Job): number =>
+  state.applying.format < 6 ? 0 : (state.slots.job(job.name)?.floor ?? 0);
+
 /** Makes a run due. The caller has given up the older waiting runs. */
 export function makeDue(state: ReplicatedState, job: Job, slot: number, isBlocked = false): Job {
-  if (hasRecord(state, job, slot)) return job;
+  if (slot < floorOf(state, job) || hasRecord(state, job, slot)) return job;
   if (isClaimInProgress(state, job.name, slot))
     return withRun(job, { slot, claimedBy: "other", retryAtMs: 0 });
   if ((isBlocked || room(job) === 0) && job.definition.overlap !== "wait")
@@ -165,7 +169,7 @@ export function makeDue(state: ReplicatedState, job: Job, slot: number, isBlocke
   return withRun(job, { slot, claimedBy: "nobody", retryAtMs: 0 });
 }
 
-function isClaimInProgress(state: ReplicatedState, job: string, slot: number): boolean {
+export function isClaimInProgress(state: ReadonlyState, job: string, slot: number): boolean {
   const queue = state.lockQueues.get(Slots.queueOf(job, slot));
   const [key = ""] = queue === undefined || queue.size === 0 ? [] : queue.keys(0, 1);
   return state.kv.get(key)?.request?.extra.claim?.job === job;

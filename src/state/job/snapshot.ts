@@ -2,6 +2,7 @@
 
 import type { Reader } from "../../base/codec.js";
 import type { Field } from "../command/field.js";
+import { updateRanking } from "../run-history/ranking.js";
 import { ITEM } from "../snapshot/format.js";
 import type { Section } from "../snapshot/section.js";
 import { attempt, BEFORE_FORMAT_6, gap, job, jobOfFormat5 } from "./job.js";
@@ -24,6 +25,7 @@ export const JOBS: Section = {
         ),
       [ITEM.jobGap]: from => state.jobs.gaps.set(read(gap, from)),
       [ITEM.jobAttempt]: from => state.jobs.attempts.set(read(attempt, from)),
+      finish: () => updateRanking(state),
     };
   },
 };

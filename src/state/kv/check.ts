@@ -43,7 +43,8 @@ export function totalBytes(state: ReadonlyState): number {
 /** Returns `STATE_FULL` if the state has no room for this growth. */
 export function checkRoom(state: ReplicatedState, growth: number): Refusal | null {
   const limitBytes = state.limits.maxStateBytes;
-  if (growth <= 0 || totalBytes(state) + growth <= limitBytes) return null;
+  const allowedBytes = Math.max(limitBytes, state.applying.allowedStateBytes);
+  if (growth <= 0 || totalBytes(state) + growth <= allowedBytes) return null;
   return refuse("STATE_FULL", { limitBytes });
 }
 

@@ -12,6 +12,7 @@ export function closeSlot(
   reported: ClaimOutcome | null,
 ): void {
   const { format } = state.applying;
+  state.runLedger.openRunsChanged(claim.job);
   const outcome: EndedClaim["outcome"] = reported?.outcome ?? "abandoned";
   const ended = {
     job: claim.job,

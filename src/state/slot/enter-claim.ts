@@ -6,6 +6,7 @@ import { DEFAULTS, type SlotClaim } from "../kv/record.js";
 import { checkNewLease, checkShown } from "../lease/lease-commands.js";
 import { enter } from "../lock/enter.js";
 import type { ReplicatedState } from "../replicated-state.js";
+import { checkNewAttempt } from "../run-history/budget.js";
 import { Slots } from "./slots.js";
 
 type Claimant = Pick<CommandOf<"slot.claim">, "lease" | "owner" | "labels">;
@@ -27,6 +28,9 @@ export function enterClaim(
   claimant: Claimant,
   claim: SlotClaim,
 ): CommandResult {
+  const full = checkNewAttempt(state, claim.job, claim.slot);
+  if (full !== null) return full;
+  state.runLedger.openRunsChanged(claim.job);
   return enter(state, claimant, {
     names: [Slots.queueOf(claim.job, claim.slot)],
     isFree: true,

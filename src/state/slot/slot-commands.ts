@@ -47,7 +47,9 @@ function checkOpen(
   { job, slot, lateMs, retry = false }: CommandOf<"slot.claim">,
 ): Refusal | null {
   const floor = state.slots.job(job)?.floor ?? 0;
-  if (slot < floor) return refuse("SLOT_CLOSED", { job, slot, floor });
+  // The floor cannot rise above the highest slot, so at that value it includes the slot.
+  const isAtEnd = floor === Number.MAX_SAFE_INTEGER && state.applying.format >= 6;
+  if (slot < floor || isAtEnd) return refuse("SLOT_CLOSED", { job, slot, floor });
   const closed = state.slots.find(job, slot);
   if (closed !== undefined && !(retry && closed.outcome !== "done")) {
     const { outcome, note } = closed;

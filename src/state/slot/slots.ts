@@ -5,6 +5,7 @@
  */
 import { KeyMap } from "../kv/key-map.js";
 import { twentyDigits } from "../kv/sequence.js";
+import type { RunLedger } from "../run-history/ledger.js";
 
 export type SlotOutcome = "done" | "failed" | "abandoned";
 
@@ -38,8 +39,8 @@ export interface SlotJob {
   readonly closed: number;
 }
 
-const JOB_BYTES = 160;
-const SLOT_BYTES = 240;
+export const JOB_BYTES = 160;
+export const SLOT_BYTES = 240;
 const MAX_BELOW_FLOOR = 16;
 
 export class Slots {
@@ -47,6 +48,11 @@ export class Slots {
   /** Closed runs, sorted by job and then by slot. */
   readonly closed = new KeyMap<ClosedSlot>();
   bytes = 0;
+  readonly #ledger: RunLedger;
+
+  constructor(ledger: RunLedger) {
+    this.#ledger = ledger;
+  }
 
   /** The name of the queue for claims of this run. */
   static queueOf(job: string, slot: number): string {
@@ -97,20 +103,19 @@ export class Slots {
     let { floor, closed } = this.jobs.get(job) ?? { floor: 0, closed: 0 };
     closed++;
     const drop = (run: ClosedSlot): void => {
-      this.closed.delete(runKey(job, run.slot));
-      this.bytes -= slotBytes(run);
+      this.#remove(run);
       closed--;
     };
     const below = (): number =>
       floor === 0 ? 0 : this.closed.count(runKey(job, 0), runKey(job, floor));
     while (closed > limit && closed - below() > limit) {
-      const oldest = this.#oldest(job, floor) as ClosedSlot;
+      const oldest = this.oldest(job, floor) as ClosedSlot;
       floor = oldest.slot + 1;
       if (oldest !== ended) drop(oldest);
     }
     if (slot < floor && below() > MAX_BELOW_FLOOR) {
-      const oldest = this.#oldest(job) as ClosedSlot;
-      drop(oldest === ended ? (this.#oldest(job, slot + 1) as ClosedSlot) : oldest);
+      const oldest = this.oldest(job) as ClosedSlot;
+      drop(oldest === ended ? (this.oldest(job, slot + 1) as ClosedSlot) : oldest);
     }
     this.setJob({ name: job, floor, closed });
   }
@@ -118,6 +123,11 @@ export class Slots {
   /** Makes the job known, even if it has no closed run. */
   ensureJob(name: string): void {
     if (!this.jobs.has(name)) this.setJob({ name, floor: 0, closed: 0 });
+  }
+
+  raiseFloor(name: string, floor: number): void {
+    const known = this.jobs.get(name);
+    if (floor > (known?.floor ?? 0)) this.setJob({ name, floor, closed: known?.closed ?? 0 });
   }
 
   /** Like `close`, but loses the outcome of a run that the floor has passed. */
@@ -129,23 +139,21 @@ export class Slots {
     let floor = known?.floor ?? 0;
     let closed = (known?.closed ?? 0) + 1;
     while (closed > limit) {
-      const oldest = this.#oldest(job);
+      const oldest = this.oldest(job);
       if (oldest === undefined) break;
-      this.closed.delete(runKey(job, oldest.slot));
-      this.bytes -= slotBytes(oldest);
+      this.#remove(oldest);
       floor = oldest.slot + 1;
       closed--;
     }
     this.setJob({ name: job, floor, closed });
   }
 
-  /** Removes a closed run, so that it can be claimed again. */
+  /** Removes a closed run, so that it can be claimed again unless it is below the floor. */
   reopen(job: string, slot: number): void {
     const known = this.jobs.get(job);
     const closed = this.find(job, slot);
     if (known === undefined || closed === undefined) return;
-    this.closed.delete(runKey(job, slot));
-    this.bytes -= slotBytes(closed);
+    this.#remove(closed);
     this.setJob({ ...known, closed: known.closed - 1 });
   }
 
@@ -153,10 +161,8 @@ export class Slots {
   forget(job: string): number {
     const known = this.jobs.get(job);
     if (known === undefined) return 0;
-    for (let one = this.#oldest(job); one !== undefined; one = this.#oldest(job)) {
-      this.closed.delete(runKey(job, one.slot));
-      this.bytes -= slotBytes(one);
-    }
+    for (let one = this.oldest(job); one !== undefined; one = this.oldest(job)) this.#remove(one);
+    this.#ledger.edit(job).hasFloor = false;
     this.jobs.delete(job);
     this.bytes -= JOB_BYTES + job.length;
     return known.closed;
@@ -166,14 +172,23 @@ export class Slots {
   add(ended: ClosedSlot): void {
     this.closed.set(runKey(ended.job, ended.slot), ended);
     this.bytes += slotBytes(ended);
+    this.#ledger.count(ended.job, "closed", 1, slotBytes(ended));
+  }
+
+  #remove(run: ClosedSlot): void {
+    this.closed.delete(runKey(run.job, run.slot));
+    this.bytes -= slotBytes(run);
+    this.#ledger.count(run.job, "closed", -1, slotBytes(run));
   }
 
   setJob(job: SlotJob): void {
-    if (!this.jobs.has(job.name)) this.bytes += JOB_BYTES + job.name.length;
-    this.jobs.set(job.name, job);
+    if (!this.jobs.set(job.name, job)) return;
+    this.bytes += JOB_BYTES + job.name.length;
+    this.#ledger.edit(job.name).hasFloor = true;
   }
 
-  #oldest(job: string, from = 0): ClosedSlot | undefined {
+  /** Returns the job's first closed run at or after `from`. */
+  oldest(job: string, from = 0): ClosedSlot | undefined {
     let found: ClosedSlot | undefined;
     this.closed.scan(runKey(job, from), null, (_key, slot) => {
       found = slot;

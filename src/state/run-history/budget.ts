@@ -1,0 +1,81 @@
+/**
+ * Decides how much of the state jobs and their past runs may use. The values in this file affect
+ * the results of commands, so they are part of log entry format 6.
+ */
+import { type Refusal, refuse } from "../command/result.js";
+import { totalBytes } from "../kv/check.js";
+import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
+import { updateRanking } from "./ranking.js";
+import { keptRuns, reserveFor } from "./reserve.js";
+
+// Each of these values is a fraction of `maxStateBytes`.
+/** The share of job definitions and their histories together. */
+const JOBS_SHARE = 1 / 2;
+/** Older runs also give way to other data, so that the state stays below this size. */
+const ROOMY = 3 / 4;
+/** Above this size, jobs that exceed their share lose even their latest runs. */
+const TIGHT = 9 / 10;
+/** Above this size, jobs that exceed their share cannot repeat a run. */
+const NEARLY_FULL = 19 / 20;
+
+const part = ({ limits }: ReadonlyState, fraction: number): number =>
+  Math.floor(limits.maxStateBytes * fraction);
+
+const overShare = (state: ReadonlyState): number =>
+  state.slots.bytes + state.jobs.bytes - part(state, JOBS_SHARE);
+
+const above = (state: ReadonlyState, fraction: number): number =>
+  totalBytes(state) - part(state, fraction);
+
+/** Returns by how many bytes the history is too large. A negative number is the free space. */
+export const excessBytes = (state: ReadonlyState): number =>
+  Math.max(overShare(state), above(state, ROOMY));
+
+/**
+ * Like `excessBytes`, for the latest runs of each job. They fit into the share unless their notes
+ * are long or they have many attempts, or the jobs were admitted under a higher limit.
+ */
+export const urgentExcessBytes = (state: ReadonlyState): number =>
+  Math.min(overShare(state), above(state, TIGHT));
+
+/** Returns the size up to which the history may currently grow. */
+export const budgetBytes = (state: ReadonlyState): number =>
+  Math.max(0, state.runLedger.bytes - excessBytes(state));
+
+/** Returns the part of the share that definitions and the latest runs need, and the share. */
+export const jobsShare = (state: ReadonlyState): { usedBytes: number; maxBytes: number } => ({
+  usedBytes: state.jobs.definedBytes + state.runLedger.reservedBytes,
+  maxBytes: part(state, JOBS_SHARE),
+});
+
+const jobsFull = (state: ReadonlyState): Refusal =>
+  refuse("STATE_FULL", {
+    limitBytes: part(state, JOBS_SHARE),
+    jobs: state.runLedger.accounts.size,
+  });
+
+/** Checks that the share has room for a job with this many runs, and for `moreBytes`. */
+function checkReserve(state: ReplicatedState, job: string, runs: number, moreBytes: number) {
+  updateRanking(state);
+  const reserved = state.runLedger.accounts.get(job)?.reservedBytes ?? 0;
+  const growth = reserveFor(state, job, runs) - reserved + moreBytes;
+  const { usedBytes, maxBytes } = jobsShare(state);
+  return growth > 0 && usedBytes + growth > maxBytes ? jobsFull(state) : null;
+}
+
+/** A new definition reserves the space for all runs that the job is going to keep. */
+export function checkNewJob(state: ReplicatedState, job: string, bytes: number): Refusal | null {
+  return state.applying.format < 6 ? null : checkReserve(state, job, keptRuns(state), bytes);
+}
+
+/**
+ * A job without a definition may never run again, so a new name needs room for only one run.
+ * Dropping records cannot limit the attempts of open runs, so a repeat fails before locks would.
+ */
+export function checkNewAttempt(state: ReplicatedState, job: string, slot: number): Refusal | null {
+  if (state.applying.format < 6) return null;
+  const isPressed = overShare(state) > 0 && above(state, NEARLY_FULL) > 0;
+  if (isPressed && state.jobs.attempts.latest(job, slot)?.slot === slot) return jobsFull(state);
+  updateRanking(state);
+  return state.runLedger.accounts.has(job) ? null : checkReserve(state, job, 1, 0);
+}

@@ -1,0 +1,74 @@
+/**
+ * Drops the oldest records of the largest history while the history exceeds its budget. Each
+ * command drops as much as it has added. Any other excess, such as after the state limit has
+ * shrunk, is dropped in portions at the start of each log entry.
+ */
+import { assert } from "../../base/assert.js";
+import { totalBytes } from "../kv/check.js";
+import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
+import { excessBytes, urgentExcessBytes } from "./budget.js";
+import { oldestRecords } from "./oldest.js";
+import { nextStage, type Stage, updateRanking } from "./ranking.js";
+
+/** The most that one command, or the start of an entry, drops. It takes about 2 ms. */
+const PORTION_BYTES = 128 * 1024;
+/** A smaller excess, as a fraction of the state limit, waits for the next entry that comes anyway. */
+const TOLERATED = 1 / 64;
+
+const EXCESS: Record<Stage, (state: ReadonlyState) => number> = {
+  olderRuns: excessBytes,
+  latestRuns: urgentExcessBytes,
+};
+
+function droppableExcess(state: ReadonlyState): number {
+  const stage = nextStage(state);
+  return stage === undefined ? 0 : EXCESS[stage](state);
+}
+
+/** Whether the leader should append an entry only to drop records. */
+export const isTrimDue = (state: ReadonlyState): boolean =>
+  state.entryFormat >= 6 && droppableExcess(state) > state.limits.maxStateBytes * TOLERATED;
+
+/** `bytesBefore` is the size of the history before the command. */
+export function trimAfterCommand(state: ReplicatedState, bytesBefore: number): void {
+  const addedBytes = state.runLedger.bytes - bytesBefore;
+  if (addedBytes > 0) trim(state, Math.min(addedBytes, PORTION_BYTES));
+}
+
+/**
+ * A state that is far above its limit needs many entries to shrink. Meanwhile, the commands of each
+ * entry may use half of the space that the entry has freed, so that locks can be acquired.
+ */
+export function trimBeforeCommands(state: ReplicatedState): void {
+  if (state.runLedger.bytes === 0) return;
+  const before = totalBytes(state);
+  trim(state, PORTION_BYTES);
+  const freed = before - totalBytes(state);
+  if (freed > 0) state.applying.allowedStateBytes = before - Math.ceil(freed / 2);
+}
+
+function trim(state: ReplicatedState, bytes: number): void {
+  if (state.applying.format < 6) return;
+  const ledger = state.runLedger;
+  const leastBytes = ledger.bytes - bytes;
+  updateRanking(state);
+  while (ledger.bytes > leastBytes && droppableExcess(state) > 0) {
+    dropOldest(state, ledger.ranking.nextId() as string);
+    updateRanking(state);
+  }
+}
+
+/** The floor replaces the records, so that their times can never run again. */
+function dropOldest(state: ReplicatedState, job: string): void {
+  const { attempts, gaps } = state.jobs;
+  const oldest = oldestRecords(state, job);
+  assert(oldest !== null, "a ranked job has records to drop");
+  const { slot, hasAttempts, gap } = oldest;
+  state.slots.raiseFloor(job, Math.min(slot + 1, Number.MAX_SAFE_INTEGER));
+  state.slots.reopen(job, slot);
+  if (hasAttempts) for (const attempt of attempts.of(job, slot)) attempts.delete(attempt);
+  if (gap === undefined) return;
+  gaps.delete(gap);
+  // The scheduler ignores a paused job only while a gap stands for the pause.
+  if (gap.reason === "paused") state.applying.out.jobChanged(job);
+}
