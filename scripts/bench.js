@@ -17,6 +17,7 @@ const BENCHMARKS = {
   security: node("dist/bench/security/main.js"),
   jobs: node("dist/bench/jobs/timing.js"),
   languages: node("dist/bench/languages/main.js"),
+  "job-history": node("dist/bench/jobs/history.js"),
   "job-kills": node("dist/bench/jobs/kill-run.js"),
   "queue-kills": node("dist/bench/queues/kill-run.js"),
   "queue-rates": node("dist/bench/queues/rates.js"),
