@@ -255,7 +255,7 @@ export class JobModel {
     this.#wallMs = wallTimeMs;
     for (const name of this.#changed) {
       const job = this.#jobs.get(name);
-      if (job === undefined) continue;
+      if (job === undefined || !name.startsWith(JOB_PREFIX)) continue;
       const stored = state.jobs.get(name) ?? this.#fail(`${name} has lost its definition`);
       const problem = wrongRecord(state, stored, {
         ...job,

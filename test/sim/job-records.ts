@@ -24,7 +24,10 @@ export interface Expected {
 export function wrongRecord(state: ReadonlyState, job: Job, expected: Expected): string | null {
   const last = Math.floor(job.throughMs / 1_000);
   const seconds = Array.from({ length: CHECKED_SECONDS }, (_, at) => (last - at) * 1_000);
+  const floor = state.slots.job(job.name)?.floor ?? 0;
   for (const slot of [...seconds, ...expected.manualSlots]) {
+    // run-history.ts checks which records may be dropped.
+    if (slot < floor) continue;
     const records = recordsOf(state, job, slot);
     const isRun = expected.manualSlots.has(slot) || isScheduled(expected, slot);
     const run = `${job.name} ${slot}`;

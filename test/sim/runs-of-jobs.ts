@@ -54,7 +54,7 @@ export class RunsOfJobs {
     if (result.kind === "slotFinished") this.#over.set(runOf(result), result.outcome);
     if (command?.kind !== "slot.claim" || result.kind !== "refused") return;
     const run = runOf(command);
-    if (result.code === "SLOT_CLOSED" && !this.#over.has(run))
+    if (result.code === "SLOT_CLOSED" && !this.#over.has(run) && result.details.floor === undefined)
       this.#fail(`${run} is said to be over, and is not`);
     if (result.code === "SLOT_TAKEN" && !this.#claimed.has(run))
       this.#fail(`${run} is said to be claimed, and is not`);

@@ -31,6 +31,7 @@ import { type Conditions, LeaseModel } from "./lease-model.js";
 import { LockModel } from "./lock-model.js";
 import { Pacing } from "./paced-items.js";
 import { toSkip } from "./poison.js";
+import { RunHistory } from "./run-history.js";
 import { RunsOfJobs } from "./runs-of-jobs.js";
 
 export class Violation extends Error {
@@ -67,6 +68,7 @@ export class Truth implements MachineOutput, Conditions {
   readonly leases: LeaseModel;
   readonly locks: LockModel;
   readonly #runs: RunsOfJobs;
+  readonly #runHistory: RunHistory;
   readonly jobs: JobModel;
   readonly items: Items;
   readonly pacing: Pacing;
@@ -108,6 +110,7 @@ export class Truth implements MachineOutput, Conditions {
     this.leases = new LeaseModel(this, nowMs, fail);
     this.locks = new LockModel(() => this.#audit, fail);
     this.#runs = new RunsOfJobs(fail);
+    this.#runHistory = new RunHistory(this.machine, fail);
     this.jobs = new JobModel(this.machine, fail);
     this.items = new Items(fail);
     this.pacing = new Pacing(fail);
@@ -181,6 +184,7 @@ export class Truth implements MachineOutput, Conditions {
     }
     this.locks.entryOver();
     this.jobs.entryOver();
+    this.#runHistory.entryOver();
     this.pacing.sawTime(this.machine.wallTimeMs);
   }
 
@@ -212,6 +216,7 @@ export class Truth implements MachineOutput, Conditions {
     this.deliveries.answered(client, number, result);
     this.locks.answered(command, result, again);
     this.#runs.answered(command, result, again);
+    this.#runHistory.answered(command);
     this.jobs.answered(command, result, again);
     this.items.answered(this.machine, command, result, again);
     this.pacing.answered(this.machine, command, result);

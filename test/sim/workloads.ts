@@ -13,6 +13,7 @@ import { elections, observers } from "./elections.js";
 import { etcdLocks } from "./etcd-locks.js";
 import { hauls, searches } from "./expensive-requests.js";
 import { foreignReleases } from "./foreign-releases.js";
+import { frequentRuns } from "./frequent-runs.js";
 import { lockCycles } from "./holders.js";
 import { jobAdministrators, jobWorkers } from "./job-workers.js";
 import { multiLocks } from "./multi-locks.js";
@@ -85,6 +86,7 @@ const RARE = {
     oneIn: 6,
     parts: [...times(3, "job", jobWorkers), ...times(1, "jobAdmin", jobAdministrators)],
   },
+  frequentRuns: { oneIn: 10, parts: times(1, "frequent", frequentRuns) },
   diagnosis: {
     oneIn: 12,
     parts: [...times(2, "declarer", declarations), ...times(2, "timed", timedHolders)],

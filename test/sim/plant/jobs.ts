@@ -1,5 +1,6 @@
 /** Bugs in jobs whose schedule is stored in the cluster. */
 import type { Bug } from "./bug.js";
+import { RUN_HISTORY_BUGS } from "./run-history.js";
 
 const JOBS = { workloads: ["job", "job", "job", "jobAdmin"], workMs: 12_000 } as const;
 /** These bugs need no faults, and a run without faults is cheaper. */
@@ -111,4 +112,5 @@ export const JOB_BUGS: readonly Bug[] = [
     by: /was in progress at that time/,
     overrides: { ...FAULTY, plan: "leaderHunt", blind: false },
   },
+  ...RUN_HISTORY_BUGS,
 ];

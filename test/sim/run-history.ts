@@ -1,0 +1,88 @@
+/**
+ * Checks the budget for the records of runs, by comparing the tables before and after each entry.
+ * A record disappears only if the floor passes it, oldest first, and never while its run is open.
+ * A job keeps its latest 16 runs while the state has room, and the history stays near its budget.
+ * That no dropped run is claimed again is checked by runs-of-jobs.ts and job-model.ts.
+ */
+import type { Command, ReadonlyState, StateMachine } from "../../src/state/index.js";
+import { sometimes } from "./coverage.js";
+
+const KEPT_RUNS = 16;
+/** The commands of one entry can free or use this many bytes after records have been dropped. */
+const SLACK_BYTES = 3_000;
+
+interface Records {
+  /** Maps the first time of each record to the latest time that the record covers. */
+  readonly times: Map<number, number>;
+  /** The number of earlier attempts, by slot. */
+  readonly attempts: Map<number, number>;
+}
+
+function recordsByJob({ slots, jobs }: ReadonlyState): Map<string, Records> {
+  const all = new Map<string, Records>();
+  const add = (job: string, slot: number, lastSlot = slot): Records => {
+    const records = all.get(job) ?? { times: new Map(), attempts: new Map() };
+    records.times.set(slot, Math.max(lastSlot, records.times.get(slot) ?? 0));
+    all.set(job, records);
+    return records;
+  };
+  slots.closed.scan("", null, (_, { job, slot }) => Boolean(add(job, slot)));
+  jobs.gaps.all.scan("", null, (_, { job, slot, lastSlot }) => Boolean(add(job, slot, lastSlot)));
+  jobs.attempts.all.scan("", null, (_, { job, slot }) => {
+    const { attempts } = add(job, slot);
+    return Boolean(attempts.set(slot, (attempts.get(slot) ?? 0) + 1));
+  });
+  return all;
+}
+
+export class RunHistory {
+  readonly #machine: StateMachine;
+  readonly #fail: (what: string) => never;
+  #before = new Map<string, Records>();
+  #wasTight = false;
+
+  constructor(machine: StateMachine, fail: (what: string) => never) {
+    this.#machine = machine;
+    this.#fail = fail;
+  }
+
+  answered(command: Command | null): void {
+    if (command?.kind === "job.forget") this.#before.delete(command.job);
+  }
+
+  entryOver(): void {
+    const { state } = this.#machine;
+    const { maxStateBytes } = state.limits;
+    // Only a small state reaches its budget, and only a small state is cheap to compare.
+    if (maxStateBytes > 100_000 || (state.slots.bytes === 0 && state.jobs.bytes === 0)) return;
+    const overShare = state.slots.bytes + state.jobs.bytes - maxStateBytes / 2;
+    const { stateBytes } = this.#machine.counters();
+    const isTight = overShare > -SLACK_BYTES && stateBytes > 0.9 * maxStateBytes - SLACK_BYTES;
+    const after = recordsByJob(state);
+    for (const [job, records] of this.#before)
+      this.#compare(job, records, after.get(job), isTight || this.#wasTight);
+    for (const job of after.keys()) {
+      const { closed = 0 } = state.slots.job(job) ?? {};
+      if (closed > KEPT_RUNS && overShare > SLACK_BYTES && state.entryFormat >= 6)
+        this.#fail(`${job} keeps ${closed} runs, although the history exceeds its budget`);
+    }
+    this.#before = after;
+    this.#wasTight = isTight;
+  }
+
+  #compare(job: string, before: Records, after: Records | undefined, isTight: boolean): void {
+    const { state } = this.#machine;
+    const floor = state.slots.job(job)?.floor ?? 0;
+    for (const { slot } of state.jobs.get(job)?.open ?? [])
+      if ((after?.attempts.get(slot) ?? 0) < (before.attempts.get(slot) ?? 0))
+        this.#fail(`${job} ${slot} is open, but has lost an attempt`);
+    for (const [slot, lastSlot] of before.times) {
+      if (after?.times.has(slot)) continue;
+      sometimes("a run gave way to the budget");
+      if (lastSlot >= floor) this.#fail(`${job} ${slot} was dropped, but is not below the floor`);
+      const later = [...(after?.times.keys() ?? [])].filter(one => one > lastSlot).length;
+      if (later < KEPT_RUNS && !isTight)
+        this.#fail(`${job} ${slot} was dropped, although only ${later} later runs are kept`);
+    }
+  }
+}
