@@ -183,11 +183,12 @@ export const ERRORS = {
   REVISION_IN_FUTURE: refused(400, "The requested revision does not exist yet.", "revision"),
   STATE_FULL: refused(
     429,
-    "The replicated state has reached a limit on its size (`limitBytes`), on the number of " +
+    "The replicated state has reached a limit on its size (`limitBytes`, with `jobs` if only the " +
+      "share of jobs is full), on the number of " +
       "leases or of requests in the wait-for graph (`limit`), or on the work in one log entry " +
       "(`looks` for deadlock detection, `work` for keys). Deletes, lock releases and lease " +
       "revocations still succeed.",
-    "limitBytes? or limit? or looks? or work?",
+    "limitBytes?, jobs? or limit? or looks? or work?",
   ),
   TOO_MANY_KEYS: refused(
     400,

@@ -98,3 +98,14 @@ test("a run in progress is listed after more than 10,000 recent runs", () => {
   s.result(client.call("slot.claim", { job, slot: 20_000, lease }));
   expect(s.do("job.get", { job }).lastRuns[0]).toMatchObject({ slot: 20_000, state: "running" });
 });
+
+test("a job whose floor lies in the future is reported, and none of its times becomes due", () => {
+  const s = new JobWorld({}, 1, { slotsPerJob: 2 });
+  const a = s.worker("a");
+  for (const seconds of [1_000, 1_010, 1_020]) a.finish(s.result(s.claimAt(seconds)));
+  const waiting = a.wait();
+  s.at(25);
+  expect(waiting.outcome).toBeNull();
+  const { findings } = s.result(s.client().call("diagnosis.list", {}));
+  expect(findings.map(({ cause }) => cause).join()).toMatch(/so many runs in the future/);
+});

@@ -165,9 +165,9 @@ test("a schedule in a zone that this node does not know", () => {
     ...{ name: job, open: [], formerTz: "", postponedWallMs: 0, plainClaim: { wallMs: 0 } },
     definition: { cron: "0 3 * * *", tz: "Mars/Olympus" },
   } as unknown as Job;
-  expect(scheduleFindings(moment, { job: stored, runs: () => [], workerlessMs: null })).toEqual([
-    expect.objectContaining({ code: "schedule-unknown" }),
-  ]);
+  expect(
+    scheduleFindings(moment, { job: stored, runs: () => [], floor: 0, workerlessMs: null }),
+  ).toEqual([expect.objectContaining({ code: "schedule-unknown" })]);
 });
 
 test("the metrics count a job's runs, and name its finding until it is muted", () => {

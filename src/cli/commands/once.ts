@@ -150,9 +150,9 @@ function warnOfClocks(announce: Announce, { every, tz, at }: EveryOptions): void
 /**
  * Returns a warning if another host has run a tick that lies in the future, and "" otherwise.
  *
- * The cluster remembers only a job's 1,024 latest ticks, and treats all earlier ticks as finished.
- * After 1,024 runs of future ticks, the current tick would therefore count as finished, and the job
- * would silently stop running.
+ * The cluster remembers up to 1,024 ticks of a job, and treats all earlier ticks as finished.
+ * After that many runs of future ticks, the current tick would therefore count as finished, and the
+ * job would silently stop running.
  */
 async function whyAhead(client: Client, job: string, { every }: EveryOptions): Promise<string> {
   // The warning is only advice, so an error here must not change the exit code. The call can fail

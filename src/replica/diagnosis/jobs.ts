@@ -46,7 +46,8 @@ export function findingsOfJob(
   if (job === undefined) return jobFindings(moment, name, limit => lastAttempts(runs(limit)));
   const sinceMs = workerlessSinceMs(state, moment, name, workerless);
   const workerlessMs = sinceMs === null ? null : moment.nowMs - sinceMs;
-  return scheduleFindings(moment, { job, runs, workerlessMs });
+  const floor = state.slots.job(name)?.floor ?? 0;
+  return scheduleFindings(moment, { job, runs, floor, workerlessMs });
 }
 
 export function jobUse(state: ReadonlyState, moment: Moment, name: string): Use | null {

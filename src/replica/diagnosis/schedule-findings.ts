@@ -25,6 +25,8 @@ export interface DefinedJob {
   readonly job: Job;
   /** Returns up to `limit` records whose slot is below `before`, newest first. */
   readonly runs: (limit: number, before?: number) => readonly JobRun[];
+  /** No time below this slot becomes due. */
+  readonly floor: number;
   /** How long this node has seen the job without a worker, or null if the job lacks none. */
   readonly workerlessMs: number | null;
 }
@@ -45,7 +47,7 @@ export function scheduleFindings(moment: Moment, defined: DefinedJob): Finding[]
   const runs = sinceLastSuccess(defined);
   return [
     long,
-    postponed(moment, job) ?? unknownSchedule(moment, job),
+    postponed(moment, job) ?? floorAhead(moment, defined) ?? unknownSchedule(moment, job),
     noWorker(moment, defined),
     notStarted(moment, job) ?? missed(moment, job, runs),
     failed(moment, job, runs),
@@ -97,6 +99,16 @@ function postponed(moment: Moment, job: Job): Finding | null {
 
 /** Differences between the members' clocks up to this size are not worth a finding. */
 const MAX_AHEAD_MS = 60_000;
+
+function floorAhead(moment: Moment, { job, floor }: DefinedJob): Finding | null {
+  if (floor <= moment.wallMs + MAX_AHEAD_MS || floor <= job.throughMs) return null;
+  return warning(moment, job, {
+    code: "run-missed",
+    cause: `Clients have claimed so many runs in the future that all runs before ${isTime(floor) ? timeText(floor) : `slot ${floor}`} count as finished. No run becomes due before then.`,
+    advice:
+      "Check the clocks of the hosts that claim this job's runs. Then run holdfast job forget with --force. The workers then declare the job again, without its records or pause.",
+  });
+}
 
 function unknownSchedule(moment: Moment, job: Job): Finding | null {
   if (job.throughMs > moment.wallMs + MAX_AHEAD_MS)
