@@ -46,13 +46,20 @@ const healthOf =
 
 type Schedule = Omit<ParamsOf<"job.define">, "job">;
 
-/** Node 1 is the leader, and node 3 is asked. */
-function diagnosed(members: readonly Member[], schedule: Schedule = { cron: "0 9 * * *", tz }) {
+/** Node 1 is the leader. */
+function clusterOf(members: readonly Member[], schedule: Schedule = { cron: "0 9 * * *", tz }) {
   const s = new Cluster(3, {}, {}, (zones, wallMs, node) =>
     healthOf(members[node - 1] ?? members[0] ?? {})(zones, wallMs),
   );
   s.loop.advance(2_000);
   s.result(s.client(3).call("job.define", { job: "shop", ...schedule }));
+  return s;
+}
+
+const diagnosed = (members: readonly Member[], schedule?: Schedule): string[] =>
+  findingsIn(clusterOf(members, schedule));
+
+function findingsIn(s: Cluster): string[] {
   s.loop.advance(2_000);
   const { findings } = s.result(s.client(3).call("diagnosis.list", {}));
   const explained = s.result(s.client(3).call("diagnosis.explain", { name: "shop" }));
@@ -118,6 +125,14 @@ test.each<[string, readonly Member[], Schedule?]>([
   ["a short interval", [{ file: NEW }], { everyMs: 600_000, tz }],
 ])("a job has no finding with %s", (_what, members, schedule) => {
   expect(diagnosed(members, schedule)).toEqual([]);
+});
+
+test("a finding stays when a member's reply is lost", () => {
+  const s = clusterOf([{}, { builtIn: NEW }]);
+  const before = findingsIn(s);
+  s.logs.askFate = (_from, to) => (to === s.log(2) ? "lose" : "deliver");
+  expect(before).toHaveLength(1);
+  expect(findingsIn(s)).toEqual(before);
 });
 
 test.each<Schedule>([

@@ -97,6 +97,7 @@ export class Diagnosis {
   #nextSampleMs: number;
   #waiting: Done[] = [];
   #answers: Answers | null = null;
+  readonly #zoneRules = new Map<NodeId, NodeReport["zoneRules"]>();
   #zoneConflicts: ZoneConflicts | undefined;
 
   constructor(core: DiagnosisCore, rpc: PeerRpc, health: ReadHealth = () => ({})) {
@@ -264,16 +265,20 @@ export class Diagnosis {
     this.#continue(steps, answers, moment);
   }
 
+  /** A member that is slow to reply keeps its last rules, so that a finding does not flap. */
   #compareZones(reports: ReadonlyMap<NodeId, NodeReport>): void {
     const { bytes, log, wall } = this.#core;
-    const { leader } = log.status();
+    const { leader, peers } = log.status();
+    const isConnected = (id: NodeId): boolean => peers.some(one => one.id === id && one.connected);
+    for (const id of this.#zoneRules.keys()) if (!isConnected(id)) this.#zoneRules.delete(id);
+    for (const [id, { zoneRules }] of reports) this.#zoneRules.set(id, zoneRules);
     const members = log
       .members()
-      .filter(({ id }) => reports.has(id))
+      .filter(({ id }) => this.#zoneRules.has(id))
       .sort((a, b) => Number(b.id === leader) - Number(a.id === leader))
       .map(({ id, name }) => ({
         name: shownText(bytes, name || formatNodeId(id)),
-        zoneRules: reports.get(id)?.zoneRules,
+        zoneRules: this.#zoneRules.get(id),
       }));
     this.#zoneConflicts = zoneConflicts(members, wall.nowMs());
   }

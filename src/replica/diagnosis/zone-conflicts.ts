@@ -35,7 +35,7 @@ type Member = ZoneReport & ZoneOffsets & { readonly name: string };
 const TWICE = "If the leader changes between the two times, the job can run twice.";
 const WRONG_TIME = "The job may run at the wrong local time.";
 const RESTART =
-  "one at a time, the leader last. Do not restart them between the two times, or the job can run twice.";
+  "one at a time, the leader last. Do not restart them between a day's old and new time, or that run can be repeated.";
 const USE_FILES = `Update the package tzdata on all nodes, and restart the nodes with --zone-dir /usr/share/zoneinfo, ${RESTART}`;
 const RESTART_ALL = `Update the zone files on all nodes, and restart the nodes ${RESTART}`;
 
