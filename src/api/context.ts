@@ -7,10 +7,12 @@ import type { Bytes, Clock, EndOfTurn } from "../base/ports.js";
 import type { Coordinator } from "../replica/coordinator/index.js";
 import { FairInput } from "../transport/fairness/input.js";
 import type { Source } from "../transport/fairness/source.js";
+import type { MemoryBudget } from "../transport/memory/budget.js";
 import { FieldCodec } from "./calls/byte-strings.js";
 import { checkedOperations, type Operations } from "./calls/validation.js";
 import { API_LIMITS, type ApiLimits } from "./limits.js";
 import { FairCalls } from "./overload/calls.js";
+import { makeMemoryBudget } from "./overload/memory.js";
 
 /** Reports a completed call to the metrics. */
 export type ObserveCall = (operation: OperationName, tookMs: number, ok: boolean) => void;
@@ -27,6 +29,7 @@ export interface ApiContext {
   readonly observe: ObserveCall;
   readonly calls: FairCalls;
   readonly input: FairInput;
+  readonly memory: MemoryBudget;
   readonly version: string;
   nextRequestId(): string;
   /** Drops the queued input and calls of a client that has disconnected. */
@@ -41,6 +44,8 @@ export interface ApiContextOptions {
   readonly logger: FastifyBaseLogger;
   readonly version: string;
   readonly limits?: ApiLimits;
+  /** Returns the size of the memory budget for all clients. If absent, the budget is unlimited. */
+  readonly memoryBytes?: () => number;
 }
 
 export function makeApiContext(
@@ -49,6 +54,7 @@ export function makeApiContext(
 ): ApiContext {
   const calls = new FairCalls(options);
   const input = new FairInput(options);
+  const { memoryBytes = () => Number.POSITIVE_INFINITY, clock, logger } = options;
   const prefix = nanoid(8);
   let requests = 0;
   return {
@@ -59,6 +65,7 @@ export function makeApiContext(
     observe,
     calls,
     input,
+    memory: makeMemoryBudget(memoryBytes, clock, logger),
     nextRequestId: () => {
       requests += 1;
       return `${prefix}-${requests}`;

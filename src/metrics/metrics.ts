@@ -1,10 +1,11 @@
 /** Collects all metrics of a node and renders them in the Prometheus text format. */
+
 import { getHeapStatistics } from "node:v8";
 import { type Metric, Registry } from "prom-client";
 import type { ApiContext } from "../api/context.js";
 import type { CoordinatorStatus } from "../replica/coordinator/index.js";
 import { EtcdMetrics } from "./etcd.js";
-import { type Family, gauge, histogram, type Sample } from "./family.js";
+import { counter, type Family, gauge, histogram, type Sample } from "./family.js";
 import type { Counted } from "./histogram.js";
 import { jobMetrics } from "./jobs.js";
 import type { Latencies } from "./latency.js";
@@ -69,6 +70,7 @@ export class Metrics {
     const status = coordinator.status();
     return [
       ...listenerMetrics(this.#sources),
+      ...memoryMetrics(this.#context.memory.usage()),
       ...diskMetrics(this.#sources),
       ...this.#nodeFamilies(status),
       ...lockMetrics(coordinator.lockMetrics(), jsonCodec),
@@ -122,6 +124,36 @@ const listenerMetrics = (sources: MetricsSources): Family[] => [
     "holdfast_certificate_expiry_timestamp_seconds",
     "The expiry time of the node's certificates, in seconds since 1970.",
     byKind(sources.certificateExpiries?.() ?? {}, 1_000),
+  ),
+];
+
+type MemoryUsage = ReturnType<ApiContext["memory"]["usage"]>;
+
+const memoryMetrics = ({
+  sizeBytes,
+  anonymousSizeBytes,
+  used,
+  refusals,
+}: MemoryUsage): Family[] => [
+  gauge(
+    "holdfast_client_memory_bytes",
+    "The used part of the memory budget for clients, by kind.",
+    byKind(used),
+  ),
+  gauge(
+    "holdfast_max_client_memory_bytes",
+    "The size of the memory budget for clients.",
+    sizeBytes,
+  ),
+  gauge(
+    "holdfast_max_anonymous_client_memory_bytes",
+    "The part of the memory budget that clients may use before they have logged in.",
+    anonymousSizeBytes,
+  ),
+  counter(
+    "holdfast_client_memory_refusals_total",
+    "Requests and connections that were rejected, and evictions, because the budget was used up.",
+    byKind(refusals),
   ),
 ];
 

@@ -21,17 +21,31 @@ const ENDS_EARLY = "the frame ends within a value";
  * Returns null if `frame` is exactly one valid value, and otherwise describes the problem. A stack
  * holds the number of remaining items in each open container. In a valid frame, the sum of these
  * numbers never exceeds the number of remaining bytes.
+ *
+ * `onItem` is called for each item of the outermost container, with the offset at which the item
+ * ends and the number of values in the item. The keys of maps are not counted as values.
  */
-export function msgpackProblem(frame: Uint8Array): string | null {
+export function msgpackProblem(
+  frame: Uint8Array,
+  onItem?: (end: number, values: number) => void,
+): string | null {
   const open: number[] = [];
   let left = 1;
   let at = 0;
+  /** The number of values in the current item, or 0 between items. */
+  let values = 0;
   for (;;) {
     while (left === 0) {
       const outer = open.pop();
-      if (outer === undefined)
+      if (outer === undefined) {
+        if (values > 0) onItem?.(at, values);
         return at === frame.length ? null : `bytes after the frame's end at ${at}`;
+      }
       left = outer;
+    }
+    if (open.length === 1) {
+      if (values > 0) onItem?.(at, values);
+      values = 1;
     }
     left -= 1;
     const type = frame[at];
@@ -55,6 +69,7 @@ export function msgpackProblem(frame: Uint8Array): string | null {
     if (items < 0) continue;
     if (items > frame.length - at) return `a length at ${at} passes the frame's end`;
     if (open.length === MAX_DEPTH) return `nested deeper than ${MAX_DEPTH}`;
+    if (values > 0) values += type < 0x90 || type >= 0xde ? items / 2 : items;
     open.push(left);
     left = items;
   }

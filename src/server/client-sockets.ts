@@ -1,7 +1,9 @@
 /** Determines the socket threads and the limit on client connections, once at startup. */
+
 import { type ChildProcess, spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { API_LIMITS } from "../api/limits.js";
+import { COPIES } from "../transport/acceptors.js";
 import { supportsReusePort } from "../transport/sockets/shared-port.js";
 import type { Configuration } from "./configuration.js";
 import { connectionsWithin, descriptorsAllowed } from "./descriptors.js";
@@ -30,8 +32,11 @@ export function clientSockets(
   const threads = socketThreads(configuration.socketThreads ?? 0);
   const maxConnections = configuration.maxConnections ?? API_LIMITS.maxConnections;
   const descriptors = descriptorsAllowed();
-  const connections = connectionsWithin(descriptors, maxConnections * listeners, threads?.count);
-  if (connections !== null)
+  // Socket threads accept connections without waiting for the main thread.
+  const acceptors = process.platform === "linux" && threads === undefined ? ACCEPTORS : undefined;
+  const wanted = (maxConnections + (acceptors === undefined ? 0 : COPIES)) * listeners;
+  const connections = connectionsWithin(descriptors, wanted, threads?.count);
+  if (connections !== null && connections < maxConnections * listeners)
     logger.warn(
       { connections, descriptors },
       `client connections are limited to ${connections} because this process can open only ` +
@@ -44,8 +49,7 @@ export function clientSockets(
   if (advice !== null) logger.warn(advice);
   return {
     socketThreads: threads,
-    // Socket threads accept connections without waiting for the main thread.
-    acceptors: process.platform === "linux" && threads === undefined ? ACCEPTORS : undefined,
+    acceptors,
     maxSockets: connections,
     limits: { ...API_LIMITS, maxConnections },
   };

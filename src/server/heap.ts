@@ -1,8 +1,10 @@
 /** Measures this process's heap, and determines how much cluster state fits in it. */
+
 import { constants, type PerformanceEntry, PerformanceObserver } from "node:perf_hooks";
 import { getHeapStatistics } from "node:v8";
 import { HEAP_FOR_ALL_BYTES, type LiveHeap, stateWithin } from "../replica/index.js";
 import { STATE_LIMITS } from "../state/index.js";
+import { CONNECTION_BYTES } from "../transport/memory/budget.js";
 
 const MIB = 1024 * 1024;
 
@@ -58,9 +60,6 @@ export function heapAdvice(heap: number): string | null {
     `NODE_OPTIONS=--max-old-space-size=${mib(HEAP_FOR_ALL_BYTES) + 1}`
   );
 }
-
-/** The heap usage of one idle WebSocket connection, rounded up. */
-const CONNECTION_BYTES = 10 * 1024;
 
 /**
  * Returns a warning if `connections` would use more than the quarter of the heap that the limit on
@@ -119,19 +118,22 @@ const isFullCollection = ({ detail }: PerformanceEntry & { readonly detail?: unk
 
 /** Measures the heap after each full garbage collection, until `stop` is called. */
 export class HeapMeter {
-  readonly #heap: number;
+  readonly heapBytes: number;
   readonly #warn: (message: string) => void;
   #hasWarned = false;
+  /** Called after each measurement. */
+  onMeasured: (liveBytes: number) => void = () => {};
   #live: LiveHeap = { bytes: 0, collections: 0 };
   readonly #observer = new PerformanceObserver(list => {
     if (!list.getEntries().some(isFullCollection)) return;
     const { used_heap_size: bytes } = getHeapStatistics();
     this.#live = { bytes, collections: this.#live.collections + 1 };
     this.#warnOnce(bytes);
+    this.onMeasured(bytes);
   });
 
   constructor(heap: number, warn: (message: string) => void) {
-    this.#heap = heap;
+    this.heapBytes = heap;
     this.#warn = warn;
     this.#observer.observe({ entryTypes: ["gc"] });
   }
@@ -143,7 +145,7 @@ export class HeapMeter {
   }
 
   #warnOnce(bytes: number): void {
-    const warning = this.#hasWarned ? null : fullHeapWarning(this.#heap, bytes);
+    const warning = this.#hasWarned ? null : fullHeapWarning(this.heapBytes, bytes);
     if (warning === null) return;
     this.#hasWarned = true;
     this.#warn(warning);

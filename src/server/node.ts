@@ -3,6 +3,7 @@
  * this order, and are stopped in reverse order. The exception is the API, which is drained before
  * the replica stops but closed only afterwards. Programs embed a node with `startNode`.
  */
+
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { getHeapStatistics } from "node:v8";
@@ -18,6 +19,7 @@ import { IDENTITY_NAME } from "../storage/names.js";
 import { listenAddresses } from "./addresses.js";
 import { AppliedIndexRecord } from "./applied-index.js";
 import { openAuditLog } from "./audit-log.js";
+import { clientMemory } from "./client-memory.js";
 import { clientSockets } from "./client-sockets.js";
 import {
   type Configuration,
@@ -283,6 +285,7 @@ export async function startNode(
   try {
     api = await startApi({
       coordinator: replica.coordinator,
+      memoryBytes: clientMemory(heapMeter, nodeClock, replica, () => api?.memoryBytes() ?? 0),
       clock: nodeClock,
       endOfTurn: nodeEndOfTurn,
       bytes: nodeBytes,

@@ -70,18 +70,32 @@ test("a queue that is too full drops the newest item of the address with the mos
   ]);
 });
 
-test("the last tenth is reserved for clients that have few", () => {
+test("the last eleventh is reserved for clients that have few", () => {
   const shares = new ClientShares(100);
   const takes = (client: string) => {
     let taken = 0;
     while (shares.take(client)) taken += 1;
     return taken;
   };
-  expect([takes("a"), takes("b"), takes("c")]).toEqual([90, 10, 0]);
+  expect([takes("a"), takes("b"), takes("c")]).toEqual([91, 9, 0]);
   shares.giveBack("a");
-  expect([takes("a"), takes("c"), shares.takenBy("a")]).toEqual([0, 1, 89]);
+  expect([takes("a"), takes("c"), shares.takenBy("a")]).toEqual([0, 1, 90]);
   for (let n = 0; n < 50; n++) shares.giveBack("a");
-  expect(takes("a")).toBe(40);
+  expect(takes("a")).toBe(41);
+});
+
+test("a limit that is a tenth above a fleet fits the fleet behind one address", () => {
+  for (const fleet of [50, 600, 10_000]) {
+    const shares = new ClientShares(fleet + fleet / 10);
+    while (shares.take("proxy"));
+    expect(shares.takenBy("proxy")).toBe(fleet);
+  }
+});
+
+test("units that cannot all be set aside stay available", () => {
+  const shares = new ClientShares(30);
+  expect([shares.setAside(31), shares.take("a"), shares.setAside(29)]).toEqual([false, true, true]);
+  expect(shares.take("b")).toBe(false);
 });
 
 describe("input", () => {

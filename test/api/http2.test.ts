@@ -1,4 +1,5 @@
 /** Requests over HTTP/2 that are no gRPC: from browsers, curl and proxies written in Go. */
+
 import { once } from "node:events";
 import { createServer, request } from "node:http";
 import {
@@ -12,6 +13,7 @@ import { PassThrough } from "node:stream";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { frame } from "../../src/etcd/grpc/frames.js";
 import { InnerConnections } from "../../src/transport/http2/http1-bridge.js";
+import { Account } from "../../src/transport/memory/account.js";
 import { Authority } from "../tls/authority.js";
 import { nodeWith, type TestNode } from "../tls/node-with-tls.js";
 import { type NodeUnderTest, startNode } from "./node-under-test.js";
@@ -150,7 +152,7 @@ test("requests in succession share a connection within the process, until their 
   const server = createServer((_request, response) => void response.end("done"));
   const carrier = new PassThrough();
   const opened: Socket[] = [];
-  const agent = new InnerConnections(carrier as unknown as Socket, socket => {
+  const agent = new InnerConnections(carrier as unknown as Socket, new Account(), socket => {
     opened.push(socket);
     server.emit("connection", socket);
   });

@@ -1,6 +1,7 @@
 /**
  * A server whose service returns the headers of a request that has no body, and otherwise the body.
  */
+
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import type { Clock, EndOfTurn } from "../../src/base/ports.js";
@@ -11,6 +12,7 @@ import { encodeHeaders } from "../../src/transport/http2/hpack.js";
 import { ERROR } from "../../src/transport/http2/protocol.js";
 import type { Carrier } from "../../src/transport/http2/sender.js";
 import { DISCARD, type Http2Stream, type StreamReader } from "../../src/transport/http2/stream.js";
+import { Account } from "../../src/transport/memory/account.js";
 
 const OK = encodeHeaders([[":status", "200"]]);
 
@@ -30,6 +32,7 @@ export class Echo {
   accept(socket: Carrier): Http2Connection {
     const connection: Http2Connection = new Http2Connection({
       socket,
+      account: new Account(),
       clock: this.#clock,
       endOfTurn: this.#endOfTurn,
       maxStreams: 100,

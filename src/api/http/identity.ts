@@ -1,8 +1,10 @@
 /** Authenticates the sender of an HTTP request before the request is served. */
+
 import type { FastifyRequest } from "fastify";
 import type { Caller } from "../../replica/coordinator/index.js";
 import { proofOf } from "../calls/proof.js";
 import type { ApiContext } from "../context.js";
+import { noteCaller } from "../overload/memory.js";
 import { sourceOf } from "./socket.js";
 
 const callers = new WeakMap<FastifyRequest, Caller>();
@@ -12,7 +14,7 @@ const callers = new WeakMap<FastifyRequest, Caller>();
  * request.
  */
 export function identify(
-  { coordinator }: Pick<ApiContext, "coordinator">,
+  context: Pick<ApiContext, "coordinator" | "memory">,
   request: FastifyRequest,
   next: () => void,
 ): void {
@@ -20,9 +22,11 @@ export function identify(
     next();
     return;
   }
-  const { address, certificate } = sourceOf(request.raw);
+  const source = sourceOf(request.raw);
+  const { address, certificate } = source;
   const proof = proofOf(request.headers.authorization, certificate);
-  coordinator.identify(proof, address, caller => {
+  context.coordinator.identify(proof, address, caller => {
+    noteCaller(context, source, caller);
     callers.set(request, caller);
     next();
   });

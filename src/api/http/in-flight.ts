@@ -12,10 +12,14 @@
  * Pipelined requests are limited in number and size, because each request stays in memory until its
  * response has been sent.
  */
+
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import type { Failure } from "../../replica/coordinator/index.js";
-import { plainFailure } from "../calls/failure.js";
+import type { Account } from "../../transport/memory/account.js";
+import { plainFailure, responsesUnread } from "../calls/failure.js";
+import { NO_MEMORY } from "../overload/memory.js";
+import { sourceOf } from "./socket.js";
 
 export interface InFlightLimits {
   /** The maximum number of requests in flight on one connection. */
@@ -26,8 +30,8 @@ export interface InFlightLimits {
 }
 
 /**
- * Responses below this size are not counted as unsent data. Their total size stays bounded, because
- * the number of responses per connection is limited.
+ * Responses below this size are not counted as unsent data. The charge for their requests covers
+ * them.
  */
 const COUNTED_BYTES = 1_024;
 /** The memory overhead of a string. */
@@ -43,8 +47,8 @@ const tooManyBytes = (limitBytes: number): Failure => ({
 interface Pipeline {
   readonly socket: Socket;
   readonly responses: Set<ServerResponse>;
-  /** The size of the responses that are ready but not yet sent. */
-  unsentBytes: number;
+  /** Counts the responses that are ready but not yet sent. */
+  readonly account: Account;
   /** The total size of the requests that arrived while an earlier request was unanswered. */
   requestBytes: number;
   whenIdle: (() => void) | null;
@@ -117,20 +121,25 @@ export class InFlightRequests {
     if (pending === undefined) return;
     const { pipeline } = pending;
     pending.bytes += bytes;
-    pipeline.unsentBytes += bytes;
+    const { account } = pipeline;
+    account.chargeAs("responseBytes", bytes);
     // A single large response does not indicate a slow client, so a response is exempt from the
     // limit if the connection has no other unsent data.
-    const isAlone = pipeline.unsentBytes === pending.bytes;
-    if (pipeline.unsentBytes > 2 * this.#limits.maxConnectionBacklogBytes && !isAlone)
+    const isAlone = account.responseBytes === pending.bytes;
+    if (account.exceeds("responseBytes", 2 * this.#limits.maxConnectionBacklogBytes) && !isAlone)
       this.#cut(pipeline);
   }
 
   /**
-   * Whether the response's connection has so much unsent data that read requests must be rejected.
+   * Returns the error for a read request if its connection has too much unsent data, and otherwise
+   * null. While the node is short of memory, any unsent data is too much.
    */
-  isUnread(response: ServerResponse): boolean {
-    const unsentBytes = this.#pending.get(response)?.pipeline.unsentBytes ?? 0;
-    return unsentBytes > this.#limits.maxConnectionBacklogBytes;
+  unreadFailure(response: ServerResponse): Failure | null {
+    const account = this.#pending.get(response)?.pipeline.account;
+    if (account === undefined) return null;
+    const { maxConnectionBacklogBytes: limitBytes } = this.#limits;
+    if (account.exceeds("responseBytes", limitBytes)) return responsesUnread(limitBytes);
+    return account.connection.responseBytes === 0 || account.admits(0) ? null : NO_MEMORY;
   }
 
   /**
@@ -172,7 +181,7 @@ export class InFlightRequests {
     const pipeline: Pipeline = {
       socket,
       responses: new Set(),
-      unsentBytes: 0,
+      account: sourceOf({ socket }).account,
       requestBytes: 0,
       whenIdle: null,
     };
@@ -200,7 +209,7 @@ export class InFlightRequests {
     const { pipeline, callbacks, bytes } = pending;
     this.#pending.delete(response);
     pipeline.responses.delete(response);
-    pipeline.unsentBytes -= bytes;
+    pipeline.account.chargeAs("responseBytes", -bytes);
     pipeline.requestBytes -= pending.requestBytes;
     for (const callback of callbacks) callback();
     if (pipeline.responses.size === 0) this.#notifyIdle(pipeline);

@@ -21,6 +21,7 @@ import type { ApiContext } from "../context.js";
 import { type Callers, isFromBrowser } from "./callers.js";
 import { originIn, preflight, sharedWith } from "./cross-origin.js";
 import type { InFlightRequests } from "./in-flight.js";
+import { chargeHeaders, chargeRequest, memoryRefusal } from "./memory.js";
 import { operationPath } from "./operations.js";
 import { KEY_ROUTE, pathOf, routedUrl } from "./path.js";
 import {
@@ -28,7 +29,6 @@ import {
   handleRequest,
   rejectOnResponse,
   rejectOnSocket,
-  sourceOf,
   wasRejected,
 } from "./socket.js";
 import { sendBug, sendFailure } from "./unary-calls.js";
@@ -114,11 +114,14 @@ export function makeServer(
     frameworkErrors: (error, _request, reply) => void answerError(context, error, reply),
   });
   serveInShares(context, app.server);
+  chargeHeaders(app.server);
   app.server.maxConnections = context.limits.maxConnections;
-  app.server.on("checkExpectation", (request, response) =>
-    rejectOnResponse(context, UNEXPECTED, response, sharing(callers, request.headers.origin)),
-  );
+  app.server.on("checkExpectation", (request, response) => {
+    if (!chargeRequest(context, request, response)) return;
+    rejectOnResponse(context, UNEXPECTED, response, sharing(callers, request.headers.origin));
+  });
   app.server.on("checkContinue", (request, response) => {
+    if (!chargeRequest(context, request, response)) return;
     // If the declared body is too large, a client that is waiting for "100 Continue" gets the error
     // before it sends the body.
     if (Number(request.headers["content-length"]) > context.limits.maxRequestBytes)
@@ -137,16 +140,9 @@ export function makeServer(
   return app;
 }
 
-/**
- * A safety limit on the queued requests of one connection. A connection normally stays far below
- * this limit: its socket is paused as soon as a request is queued, and the 64 KiB that were already
- * read contain fewer than 4,000 requests. But pausing depends on Node's internals, and memory must
- * stay bounded even if those internals change.
- */
-const MAX_QUEUED_REQUESTS = 10_000;
-
 /** Passes every request through fair scheduling before any work is done for the request. */
-function serveInShares({ input, logger }: ApiContext, server: Server): void {
+function serveInShares(context: ApiContext, server: Server): void {
+  const { input, logger } = context;
   const listeners = server.listeners("request") as RequestListener[];
   // An error event without a listener would stop the process.
   function abort(this: ServerResponse, error: Error): void {
@@ -155,8 +151,7 @@ function serveInShares({ input, logger }: ApiContext, server: Server): void {
   }
   server.removeAllListeners("request");
   server.on("request", (request, response) => {
-    const source = sourceOf(request);
-    if (input.queuedOf(source) >= MAX_QUEUED_REQUESTS) return void request.socket.destroy();
+    if (!chargeRequest(context, request, response)) return;
     response.on("error", abort);
     handleRequest(input, request, 0, () => {
       for (const serve of listeners) serve(request, response);
@@ -167,27 +162,10 @@ function serveInShares({ input, logger }: ApiContext, server: Server): void {
 /** Bodies are read as bytes, whatever their Content-Type. The route handlers parse the JSON. */
 function addBodies(app: FastifyInstance): void {
   app.removeAllContentTypeParsers();
-  app.addContentTypeParser("*", { parseAs: "buffer" }, (_request, body, done) => done(null, body));
-}
-
-/**
- * Limits the number of chunks in a body. Fastify stores each chunk as an object, so a body that
- * arrives in one-byte chunks would use far more memory than its size suggests.
- */
-const MAX_BODY_PIECES = 65_536;
-
-function limitPieces(request: IncomingMessage): void {
-  const length = request.headers["content-length"];
-  if (length !== undefined && Number(length) <= MAX_BODY_PIECES) return;
-  let pieces = 0;
-  // Adding the listener with `on` would start the body stream before fastify is ready to read it.
-  // `prependListener` does not start the stream.
-  request.prependListener("data", () => {
-    pieces += 1;
-    // If there is no error listener, fastify has already stopped collecting the body.
-    if (pieces !== MAX_BODY_PIECES + 1 || request.listenerCount("error") === 0) return;
-    const message = `the body arrived in more than ${MAX_BODY_PIECES} pieces; send larger chunks`;
-    request.emit("error", new RequestError({ code: "INVALID_REQUEST", message }));
+  app.addContentTypeParser("*", { parseAs: "buffer" }, (request, body, done) => {
+    // Part of the body is missing if the request was rejected while the body arrived.
+    const refusal = memoryRefusal(request.raw);
+    done(refusal === null ? null : new RequestError(refusal), body);
   });
 }
 
@@ -215,6 +193,7 @@ function addChecks(
       (inFlight.stopping ? plainFailure("SHUTTING_DOWN") : null) ??
       unserved(request.url, checkConnection(request.raw.socket)) ??
       forbidden ??
+      memoryRefusal(request.raw) ??
       hostless(request.raw) ??
       unreadable(headers, upgrade, request.url);
     if (refusal !== null) {
@@ -227,7 +206,6 @@ function addChecks(
     // such a body, because etcd ignores it and Patroni sends one.
     if (BODYLESS.has(method) && hasBody(headers) && pathOf(request.originalUrl).startsWith("/v1/"))
       return sendFailure(context, reply, bodyless(method));
-    if (hasBody(headers)) limitPieces(request.raw);
     // Replace the Content-Type, because fastify would reject an invalid value before the body
     // reaches the catch-all parser.
     if (request.raw.headers["content-type"] !== undefined || request.method !== "GET")

@@ -2,6 +2,7 @@
  * Helpers for the raw sockets underneath fastify. The helpers identify a socket's client, and send
  * error responses for requests that Node or ws rejected before the requests reached fastify.
  */
+
 import { type IncomingMessage, type ServerResponse, STATUS_CODES } from "node:http";
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
@@ -10,6 +11,7 @@ import type { WebSocket } from "ws";
 import type { Failure } from "../../replica/coordinator/index.js";
 import type { FairInput } from "../../transport/fairness/input.js";
 import { ClientSource } from "../../transport/fairness/source.js";
+import type { Account } from "../../transport/memory/account.js";
 import { PausableSocket } from "../../transport/pausing.js";
 import { remoteAddressOf } from "../../transport/remote-address.js";
 import { certificateName } from "../../transport/tls.js";
@@ -18,8 +20,14 @@ import type { ApiContext } from "../context.js";
 
 const sources = new WeakMap<Socket, ClientSource>();
 
-/** Returns the request's connection as a `ClientSource`, for fair scheduling. */
-export function sourceOf({ socket }: Pick<IncomingMessage, "socket">): ClientSource {
+/**
+ * Returns the request's connection as a `ClientSource`, for fair scheduling. The first call for a
+ * connection supplies its account.
+ */
+export function sourceOf(
+  { socket }: Pick<IncomingMessage, "socket">,
+  account?: Account,
+): ClientSource {
   const known = sources.get(socket);
   if (known !== undefined) return known;
   const source = new ClientSource({
@@ -27,6 +35,7 @@ export function sourceOf({ socket }: Pick<IncomingMessage, "socket">): ClientSou
     certificate: certificateName(socket),
     connection: socket,
     readable: new PausableSocket(socket),
+    account,
   });
   sources.set(socket, source);
   return source;
@@ -34,9 +43,13 @@ export function sourceOf({ socket }: Pick<IncomingMessage, "socket">): ClientSou
 
 const always = (): boolean => true;
 
+/** The path of a keep-alive has the same end in the native API and etcd's gateway. */
+export const isKeepAlivePath = (url: string | undefined): boolean =>
+  url?.endsWith("/keepalive") === true;
+
 /**
  * Passes one step of a request through fair scheduling. `bodyBytes` is the size of the body that
- * the step parses. The path of a keep-alive has the same end in the native API and etcd's gateway.
+ * the step parses.
  */
 export function handleRequest(
   input: FairInput,
@@ -45,14 +58,14 @@ export function handleRequest(
   run: () => void,
 ): void {
   const source = sourceOf(request);
-  if (request.url?.endsWith("/keepalive")) input.handleMessage(source, bodyBytes, always, run);
+  if (isKeepAlivePath(request.url)) input.handleMessage(source, bodyBytes, always, run);
   else input.handle(source, run);
 }
 
 /** Creates the source for a connection that has been upgraded to a WebSocket. */
 export function webSocketSource(socket: WebSocket, request: IncomingMessage): ClientSource {
-  const { address, certificate } = sourceOf(request);
-  return new ClientSource({ address, certificate, connection: socket, readable: socket });
+  const { address, certificate, account } = sourceOf(request);
+  return new ClientSource({ address, certificate, connection: socket, readable: socket, account });
 }
 
 /** How long a rejected client may keep sending its request before the connection is closed. */
@@ -65,7 +78,7 @@ const errorHeaders = (body: string): Readonly<Record<string, string>> => ({
   connection: "close",
 });
 
-const errorBody = (context: ApiContext, failure: Failure): string =>
+export const errorBody = (context: ApiContext, failure: Failure): string =>
   JSON.stringify({ error: wireError(failure, context.nextRequestId(), context.jsonCodec) });
 
 const refused = new WeakSet<Duplex>();

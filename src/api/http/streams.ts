@@ -4,6 +4,7 @@
  * pauses if the client is slow. A client that stops reading entirely is disconnected, and can
  * resume from its last id.
  */
+
 import type { FastifyReply, FastifyRequest } from "fastify";
 import { OPERATION_KINDS, type OperationName, type PushedEvent } from "holdfast-protocol";
 import { AssertionError } from "../../base/assert.js";
@@ -16,6 +17,7 @@ import type { ApiContext } from "../context.js";
 import { Backlog } from "../overload/backlog.js";
 import { callerOf } from "./identity.js";
 import type { InFlightRequests } from "./in-flight.js";
+import { sourceOf } from "./socket.js";
 import { answering, sendFailure, type UnaryCalls } from "./unary-calls.js";
 
 type StreamName = {
@@ -108,6 +110,7 @@ class EventStream {
     this.#beganMs = context.clock.monotonicMs();
     this.#connection = context.coordinator.connect(event => this.#onEvent(event));
     this.#backlog = new Backlog(context.clock, context.limits, {
+      account: sourceOf(reply.request.raw).account,
       bufferedBytes: () => reply.raw.writableLength,
       hold: () => this.#connection.holdStreams(),
       resume: () => this.#resumed(),

@@ -2,6 +2,7 @@
  * Runs one coordinator call for one HTTP request. If the client disconnects, its queued lock
  * request is cancelled, unless the request has an Idempotency-Key.
  */
+
 import { isUtf8 } from "node:buffer";
 import type { FastifyReply, FastifyRequest } from "fastify";
 import {
@@ -25,11 +26,13 @@ import type {
   Outcome,
 } from "../../replica/coordinator/index.js";
 import { TextError } from "../calls/byte-strings.js";
-import { plainFailure, RequestError, responsesUnread, wireError } from "../calls/failure.js";
+import { plainFailure, RequestError, wireError } from "../calls/failure.js";
+import { decodedBytes, hasTooManyValues, TOO_MANY_PARAMETERS } from "../calls/measure.js";
 import type { Params } from "../calls/validation.js";
 import type { ApiContext } from "../context.js";
 import { callerOf, identify } from "./identity.js";
 import type { InFlightRequests } from "./in-flight.js";
+import { chargeDecoded } from "./memory.js";
 import { handleRequest, sourceOf } from "./socket.js";
 
 const JSON_TYPE = "application/json; charset=utf-8";
@@ -147,6 +150,7 @@ export function jsonParams(context: ApiContext, request: FastifyRequest): Params
   request.body = undefined;
   if (!isUtf8(body))
     throw new RequestError({ code: "INVALID_JSON", message: "invalid UTF-8 in the body" });
+  if (hasTooManyValues(body)) throw new RequestError(TOO_MANY_PARAMETERS);
   let params: unknown;
   try {
     params = JSON.parse(body.toString("utf8"));
@@ -157,6 +161,7 @@ export function jsonParams(context: ApiContext, request: FastifyRequest): Params
   if (typeof params !== "object" || params === null || Array.isArray(params))
     throw new RequestError({ code: "INVALID_JSON", message: "the body must be a JSON object" });
   toByteStrings(context, params as Params);
+  chargeDecoded(request.raw, decodedBytes(params));
   return params as Params;
 }
 
@@ -358,9 +363,8 @@ export class UnaryCalls {
 
   /** Returns a failure if the client has too much unread data, and otherwise null. */
   #rejectUnread(reply: FastifyReply): { readonly ok: false; readonly failure: Failure } | null {
-    if (!this.#inFlight.isUnread(reply.raw)) return null;
-    const { maxConnectionBacklogBytes } = this.#context.limits;
-    return { ok: false, failure: responsesUnread(maxConnectionBacklogBytes) };
+    const failure = this.#inFlight.unreadFailure(reply.raw);
+    return failure === null ? null : { ok: false, failure };
   }
 
   /** During shutdown, reports SHUTTING_DOWN instead of CANCELLED. */

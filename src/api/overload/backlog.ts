@@ -6,14 +6,23 @@
  * A slow client is only delayed. A client is disconnected only if it reads nothing for a minute
  * while its connection is held. The size of the backlog alone does not show that a client is slow,
  * because a single message may exceed the limit.
+ *
+ * The unsent data is charged to the connection's account. While the node is short of memory, a
+ * connection is held much earlier, so that it slows down instead of being evicted.
  */
+
 import type { Cancel, Clock } from "../../base/ports.js";
+import { type Account, Charge, PIECE_BYTES } from "../../transport/memory/account.js";
 import type { ApiLimits } from "../limits.js";
 
 /** A connection that is over its limit and makes no progress for this long is closed. */
 export const STALLED_AFTER_MS = 60_000;
 
+/** While the node is short of memory, a connection is held above this much unsent data. */
+const CROWDED_LIMIT_BYTES = 16 * 1024;
+
 export interface BacklogOwner {
+  readonly account: Account;
   /** Returns the bytes that were written to the socket but are still buffered in this process. */
   bufferedBytes(): number;
   /** Stops sending, as far as possible. */
@@ -28,6 +37,11 @@ export class Backlog {
   readonly #clock: Clock;
   readonly #limitBytes: number;
   readonly #owner: BacklogOwner;
+  readonly #charge: Charge;
+  /** The number of buffered writes. */
+  #writes = 0;
+  /** The connection resumes when its unsent data has fallen to this amount. */
+  #resumeBytes = 0;
   #held = false;
   #ended = false;
   #movedAtMs = 0;
@@ -37,6 +51,7 @@ export class Backlog {
     this.#clock = clock;
     this.#limitBytes = limits.maxWatchBacklogBytes;
     this.#owner = owner;
+    this.#charge = new Charge(owner.account, "responseBytes");
   }
 
   get held(): boolean {
@@ -45,8 +60,11 @@ export class Backlog {
 
   /** Call this after writing data to the socket. */
   sent(): void {
-    if (this.#held || this.#ended) return;
-    if (this.#owner.bufferedBytes() <= this.#limitBytes) return;
+    const bytes = this.#count(1);
+    if (this.#held || this.#ended || bytes === 0) return;
+    const isCrowded = bytes > CROWDED_LIMIT_BYTES && this.#owner.account.isCrowded();
+    if (bytes <= this.#limitBytes && !isCrowded) return;
+    this.#resumeBytes = Math.min(bytes, this.#limitBytes) / 2;
     this.#held = true;
     this.#movedAtMs = this.#clock.monotonicMs();
     this.#checkAfter(STALLED_AFTER_MS);
@@ -55,9 +73,10 @@ export class Backlog {
 
   /** Call this when buffered data has been sent. */
   drained(): void {
+    const bytes = this.#count(-1);
     if (!this.#held || this.#ended) return;
     this.#movedAtMs = this.#clock.monotonicMs();
-    if (this.#owner.bufferedBytes() > this.#limitBytes / 2) return;
+    if (bytes > this.#resumeBytes) return;
     this.#held = false;
     this.#cancelTimer();
     this.#owner.resume();
@@ -67,6 +86,14 @@ export class Backlog {
   end(): void {
     this.#ended = true;
     this.#cancelTimer();
+  }
+
+  /** Updates the charge, and returns the number of buffered bytes. */
+  #count(writes: number): number {
+    const bytes = this.#owner.bufferedBytes();
+    this.#writes = bytes === 0 ? 0 : Math.max(1, this.#writes + writes);
+    this.#charge.set(bytes + this.#writes * PIECE_BYTES);
+    return bytes;
   }
 
   #checkAfter(afterMs: number): void {

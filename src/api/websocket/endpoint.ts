@@ -2,6 +2,7 @@
  * Serves `/v1/ws` by connecting WebSockets to sessions. It selects the subprotocol, decodes and
  * encodes frames, and closes dead connections. session.ts handles the messages.
  */
+
 import { createServer, type IncomingMessage, type Server } from "node:http";
 import type { Duplex } from "node:stream";
 import websocket from "@fastify/websocket";
@@ -13,12 +14,17 @@ import {
   takePlainFrames,
 } from "holdfast-protocol";
 import type { WebSocket } from "ws";
+import type { Failure } from "../../replica/coordinator/index.js";
+import type { ClientSource } from "../../transport/fairness/source.js";
 import { FieldCodec, type Spelling } from "../calls/byte-strings.js";
 import { RequestError } from "../calls/failure.js";
 import type { ApiContext } from "../context.js";
 import { rejectOnSocket, webSocketSource } from "../http/socket.js";
-import { Liveness } from "./liveness.js";
-import { DecodeError, decodeMsgpack, encodeFrame } from "./msgpack.js";
+import { NO_MEMORY } from "../overload/memory.js";
+import { decodeFrame, LargeFrame, SLICE_BYTES } from "./frames.js";
+import { type ClientActivity, Liveness } from "./liveness.js";
+import { limitMemory, QUEUED_BYTES } from "./memory.js";
+import { DecodeError, encodeFrame } from "./msgpack.js";
 import { CLOSE, FrameSession, type SessionContext, type SessionSink } from "./session.js";
 
 const NO_UPGRADE =
@@ -165,7 +171,7 @@ export class WebSocketEndpoint {
       return;
     }
     const spelling = socket.protocol === "holdfast.v1.msgpack" ? "msgpack" : "json";
-    const { input, limits, logger } = this.#context;
+    const { input, limits, logger, clock } = this.#context;
     const source = webSocketSource(socket, request);
     const stream: Duplex = request.socket;
     const maxBytes = limits.maxFrameBytes;
@@ -179,14 +185,14 @@ export class WebSocketEndpoint {
     const session: FrameSession = new FrameSession(this.#sessions[spelling], { ...sink, source });
     const client = this.#liveness.add(socket);
     this.#live.add(session);
-    socket.on("message", (data, isBinary) => {
-      const receive = (): void => {
-        client.isAlive = true;
-        this.#receive(session, data as Buffer, isBinary, spelling);
-      };
-      const frame = data as Buffer;
-      input.handleMessage(source, frame.length, () => looksLikeKeepAlive(frame), receive);
-    });
+    const receiver: Receiver = { session, source, spelling, client };
+    const reject = (): void => {
+      input.drop(source);
+      this.#live.delete(session);
+      session.fail(NO_MEMORY, CLOSE.tryAgain);
+    };
+    limitMemory({ socket, stream, account: source.account, clock, reject });
+    socket.on("message", (data, isBinary) => this.#received(receiver, data as Buffer, isBinary));
     // The close event is queued behind the messages that arrived earlier.
     socket.on("close", () =>
       input.handle(source, () => {
@@ -196,17 +202,66 @@ export class WebSocketEndpoint {
     );
   }
 
-  #receive(session: FrameSession, data: Buffer, isBinary: boolean, spelling: Spelling): void {
-    let frame: unknown;
-    try {
-      frame = decode(data, isBinary, spelling);
-    } catch (error) {
-      if (!(error instanceof DecodeError)) throw error;
-      session.fail({ code: "INVALID_FRAME", message: error.message }, CLOSE.policy);
+  /** Queues a frame for fair scheduling. The frame is charged until it has been handled. */
+  #received(
+    { session, source, spelling, client }: Receiver,
+    frame: Buffer,
+    isBinary: boolean,
+  ): void {
+    const { input, limits } = this.#context;
+    const { account } = source;
+    if (account.isEvicted) return;
+    const isText = spelling === "msgpack" && !isBinary;
+    const large = frame.length > SLICE_BYTES && !isText ? new LargeFrame(frame, spelling) : null;
+    const bytes = frame.length + (large?.slices ?? 1) * QUEUED_BYTES;
+    account.charge(bytes);
+    if (large === null) {
+      const receive = (): void => {
+        client.isAlive = true;
+        account.charge(-bytes);
+        if (isText) session.fail(TEXT_FRAME, CLOSE.policy);
+        else pass(session, () => decodeFrame(frame, spelling));
+      };
+      input.handleMessage(source, frame.length, () => looksLikeKeepAlive(frame), receive);
       return;
     }
-    session.receive(frame);
+    input.handle(source, () => {
+      client.isAlive = true;
+      const failure = large.measure(limits.maxMessagesPerFrame, account.isAnonymous);
+      const isTooLarge = failure?.code === "FRAME_TOO_LARGE";
+      if (failure !== null) session.fail(failure, isTooLarge ? CLOSE.tooBig : CLOSE.policy);
+    });
+    for (let left = large.slices; left > 0; left -= 1)
+      input.handle(source, () => {
+        if (left === 1) account.charge(-bytes);
+        if (session.isOpen) pass(session, () => large.next());
+      });
   }
+}
+
+interface Receiver {
+  readonly session: FrameSession;
+  readonly source: ClientSource;
+  readonly spelling: Spelling;
+  readonly client: ClientActivity;
+}
+
+const TEXT_FRAME: Failure = {
+  code: "INVALID_FRAME",
+  message: "unexpected text frame: holdfast.v1.msgpack uses binary frames",
+};
+
+/** Passes decoded messages to the session, or closes the session if they cannot be decoded. */
+function pass(session: FrameSession, decode: () => unknown): void {
+  let messages: unknown;
+  try {
+    messages = decode();
+  } catch (error) {
+    if (!(error instanceof DecodeError)) throw error;
+    session.fail({ code: "INVALID_FRAME", message: error.message }, CLOSE.policy);
+    return;
+  }
+  session.receive(messages);
 }
 
 /**
@@ -214,19 +269,6 @@ export class WebSocketEndpoint {
  * guess only lets a few small frames skip the queue.
  */
 const looksLikeKeepAlive = (frame: Buffer): boolean => frame.includes("lease.keepalive");
-
-function decode(data: Buffer, isBinary: boolean, spelling: Spelling): unknown {
-  if (spelling === "msgpack") {
-    if (!isBinary)
-      throw new DecodeError("unexpected text frame: holdfast.v1.msgpack uses binary frames");
-    return decodeMsgpack(data);
-  }
-  try {
-    return JSON.parse(data.toString("utf8"));
-  } catch {
-    throw new DecodeError("invalid JSON in the frame");
-  }
-}
 
 function sinkOf(
   socket: WebSocket,

@@ -23,6 +23,15 @@ export interface Request {
   readonly low: number;
 }
 
+/** Stands for a request that was not decoded because it contains too many values. */
+export class OversizedRequest {
+  readonly id: number;
+
+  constructor(id: number) {
+    this.id = id;
+  }
+}
+
 type Fields = Record<string, unknown>;
 
 export const isRecord = (value: unknown): value is Fields =>

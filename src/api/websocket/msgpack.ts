@@ -5,7 +5,7 @@
 import { msgpackProblem } from "holdfast-protocol";
 import { Packr, RESERVE_START_SPACE } from "msgpackr";
 
-/** An invalid frame. The connection is closed; nothing in the frame was executed. */
+/** An invalid frame. The connection is closed. */
 export class DecodeError extends Error {
   override readonly name = "DecodeError";
 }

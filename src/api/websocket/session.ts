@@ -7,6 +7,7 @@
  * Requests reach the coordinator in order of arrival. Messages to the client are collected and sent
  * in one frame at the end of the event-loop iteration.
  */
+
 import type {
   AnswerMessage,
   ErrorMessage,
@@ -27,8 +28,11 @@ import type {
   Outcome,
 } from "../../replica/coordinator/index.js";
 import { ClientSource } from "../../transport/fairness/source.js";
+import { Charge, PIECE_BYTES } from "../../transport/memory/account.js";
+import type { MemoryBudget } from "../../transport/memory/budget.js";
 import { type FieldCodec, TextError } from "../calls/byte-strings.js";
 import { plainFailure, responsesUnread, wireError } from "../calls/failure.js";
+import { decodedBytes, TOO_MANY_PARAMETERS } from "../calls/measure.js";
 import { proofOf } from "../calls/proof.js";
 import {
   type CheckedOperation,
@@ -40,10 +44,12 @@ import type { ObserveCall } from "../context.js";
 import type { ApiLimits } from "../limits.js";
 import { Backlog } from "../overload/backlog.js";
 import { FairCalls } from "../overload/calls.js";
+import { CALL_BYTES, NO_MEMORY, noteCaller } from "../overload/memory.js";
 import {
   type Hello,
   isRecord,
   MessageError,
+  OversizedRequest,
   type Request,
   readCancel,
   readHello,
@@ -74,6 +80,8 @@ export interface SessionContext {
   readonly observe: ObserveCall;
   /** If absent, the session creates its own scheduler for expensive calls. */
   readonly calls?: FairCalls;
+  /** The budget that the accounts of the sessions' sources belong to. */
+  readonly memory?: MemoryBudget;
   /** Creates the id that identifies an error in the log. */
   nextRequestId(): string;
 }
@@ -98,6 +106,12 @@ interface Frame {
   readonly bytes: number;
 }
 
+interface OpenCall {
+  readonly call: Call;
+  /** The amount that the call is charged with. */
+  readonly bytes: number;
+}
+
 const POLL_WITHOUT_CLIENT: Failure = {
   code: "INVALID_PARAMETER",
   message:
@@ -112,7 +126,7 @@ export class FrameSession {
   readonly #source: ClientSource;
   readonly #fairCalls: FairCalls;
   /** The unanswered calls and the open streams. */
-  readonly #calls = new NumberMap<Call>();
+  readonly #calls = new NumberMap<OpenCall>();
   readonly #flush = (): void => this.#flushNow();
   readonly #cancelHelloTimer: Cancel;
   #out: ServerMessage[] = [];
@@ -131,6 +145,9 @@ export class FrameSession {
   /** Frames that are waiting for the backlog to drain before they are encoded and sent. */
   readonly #waiting = new Ring<Frame>();
   #waitingBytes = 0;
+  #waitingMessages = 0;
+  /** The charge for the messages that are not encoded yet because the connection is held. */
+  readonly #unencoded: Charge;
 
   constructor(context: SessionContext, sink: SessionSink) {
     this.#context = context;
@@ -138,7 +155,10 @@ export class FrameSession {
     this.#source = sink.source ?? new ClientSource({ address: "", connection: this });
     this.#fairCalls = context.calls ?? new FairCalls(context);
     this.#connection = context.coordinator.connect(event => this.#onEvent(event));
+    const { account } = this.#source;
+    this.#unencoded = new Charge(account, "responseBytes");
     this.#backlog = new Backlog(context.clock, context.limits, {
+      account,
       bufferedBytes: () => sink.bufferedBytes(),
       hold: () => {
         this.#connection.holdStreams();
@@ -168,11 +188,16 @@ export class FrameSession {
   #take(messages: readonly unknown[]): void {
     const nowMs = this.#context.clock.monotonicMs();
     try {
-      for (const message of messages) if (this.#open) this.#message(message, nowMs, messages);
+      for (const message of messages) if (this.isOpen) this.#message(message, nowMs, messages);
     } catch (error) {
       if (!(error instanceof MessageError)) throw error;
       this.#rejectFrame(error.message);
     }
+  }
+
+  /** False once the session ignores its input. */
+  get isOpen(): boolean {
+    return this.#open && !this.#source.account.isEvicted;
   }
 
   #rejectFrame(message: string): void {
@@ -230,6 +255,7 @@ export class FrameSession {
     if (this.#early === null && this.#isOutdated()) this.#identify(() => {});
     if (this.#early !== null) {
       this.#early.push(message);
+      this.#source.account.charge(decodedBytes(message));
       return;
     }
     const { op, cancel, hello } = message;
@@ -238,7 +264,13 @@ export class FrameSession {
       return;
     }
     if (cancel !== undefined) {
-      this.#calls.get(readCancel(message))?.cancel();
+      this.#calls.get(readCancel(message))?.call.cancel();
+      return;
+    }
+    if (message instanceof OversizedRequest) {
+      if (this.#calls.has(message.id))
+        throw new MessageError(`request ${message.id} is already in flight`);
+      this.#refuse(message.id, TOO_MANY_PARAMETERS);
       return;
     }
     if (hello !== undefined)
@@ -264,6 +296,8 @@ export class FrameSession {
     this.#context.coordinator.identify(proof, address, caller => {
       if (!this.#open) return;
       this.#connection.caller = caller;
+      noteCaller(this.#context, this.#source, caller);
+      for (const message of early) this.#source.account.charge(-decodedBytes(message));
       this.#early = null;
       this.#source.pause("identity", false);
       next();
@@ -298,12 +332,23 @@ export class FrameSession {
       this.#calls.size >= limit
         ? { ...plainFailure("TOO_MANY_REQUESTS"), details: { limit } }
         : this.#unfit(operation, params);
-    if (refusal !== null) {
+    const { account } = this.#source;
+    const bytes = refusal === null ? CALL_BYTES + decodedBytes(params) : 0;
+    // A keep-alive is never rejected. A client that piles them up is evicted instead.
+    const fits =
+      refusal === null && (operation.name === "lease.keepalive" || account.admits(bytes));
+    if (!fits) {
       this.#context.observe(operation.name, 0, false);
-      this.#refuse(id, refusal);
+      this.#refuse(id, refusal ?? NO_MEMORY);
       return;
     }
-    this.#calls.set(id, this.#begin(operation, id, params, nowMs));
+    account.charge(bytes);
+    this.#calls.set(id, { call: this.#begin(operation, id, params, nowMs), bytes });
+  }
+
+  #forget(id: number): void {
+    this.#source.account.charge(-(this.#calls.get(id)?.bytes ?? 0));
+    this.#calls.delete(id);
   }
 
   #begin(operation: CheckedOperation, id: number, params: Params, nowMs: number): Call {
@@ -350,7 +395,7 @@ export class FrameSession {
     const bytes = codec.encodedBytes;
     const failure = outcome.ok ? this.#unreadFailure(operation, bytes) : outcome.failure;
     observe(operation.name, clock.monotonicMs() - beganMs, failure === null);
-    if (failure !== null || operation.kind !== "stream") this.#calls.delete(id);
+    if (failure !== null || operation.kind !== "stream") this.#forget(id);
     if (failure === null) this.#queue({ id, ok: ok as AnswerMessage["ok"] }, bytes);
     else this.#refuse(id, failure);
   }
@@ -360,19 +405,21 @@ export class FrameSession {
   }
 
   /**
-   * Returns a failure for a read whose response would exceed the backlog limit, and otherwise null.
-   * A read can be rejected after it has run, because it changed nothing.
+   * Returns a failure for a read whose response would exceed the backlog limit or the memory
+   * budget, and otherwise null. A read can be rejected after it has run, because it changed
+   * nothing.
    */
   #unreadFailure(operation: CheckedOperation, bytes: number): Failure | null {
     const { maxConnectionBacklogBytes: limitBytes } = this.#context.limits;
     if (operation.kind !== "read" || !this.#backlog.held) return null;
-    if (this.#unsentBytes + bytes <= limitBytes) return null;
-    return responsesUnread(limitBytes);
+    if (this.#unsentBytes + bytes > limitBytes) return responsesUnread(limitBytes);
+    const isKeepAlive = operation.name === "lease.keepalive";
+    return isKeepAlive || this.#source.account.admits(bytes) ? null : NO_MEMORY;
   }
 
   #onEvent(event: PushedEvent): void {
     if (!this.#open) return;
-    if (event.event === "end") this.#calls.delete(event.id);
+    if (event.event === "end") this.#forget(event.id);
     const { codec } = this.#context;
     this.#queue(codec.encode(event) as EventMessage, codec.encodedBytes);
   }
@@ -402,7 +449,7 @@ export class FrameSession {
 
   #flushNow(): void {
     this.#flushScheduled = false;
-    if (!this.#open || this.#out.length === 0) return;
+    if (!this.isOpen || this.#out.length === 0) return;
     if (!this.#backlog.held) {
       const messages = this.#out;
       this.#out = [];
@@ -414,12 +461,20 @@ export class FrameSession {
       if (this.#unsentBytes > 2 * this.#context.limits.maxConnectionBacklogBytes) this.#cut();
       else this.#setAside();
     }
+    this.#chargeUnencoded();
+  }
+
+  #chargeUnencoded(): void {
+    this.#unencoded.set(
+      this.#unsentBytes + (this.#waitingMessages + this.#out.length) * PIECE_BYTES,
+    );
   }
 
   /** Stores the collected messages as one frame, to be sent when the backlog has drained. */
   #setAside(): void {
     this.#waiting.push({ messages: this.#out, bytes: this.#outBytes });
     this.#waitingBytes += this.#outBytes;
+    this.#waitingMessages += this.#out.length;
     this.#out = [];
     this.#outBytes = 0;
   }
@@ -433,6 +488,8 @@ export class FrameSession {
         return;
       }
       this.#waitingBytes -= frame.bytes;
+      this.#waitingMessages -= frame.messages.length;
+      this.#chargeUnencoded();
       this.#send(frame.messages);
     }
   }

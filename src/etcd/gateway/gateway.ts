@@ -1,19 +1,24 @@
 /**
  * Serves etcd's v3 services as JSON over HTTP and WebSockets, at the paths of etcd's gRPC gateway.
  */
+
 import type { IncomingMessage } from "node:http";
 // Adds `wsHandler` to the types of routes.
 import type {} from "@fastify/websocket";
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import type { WebSocket } from "ws";
 import { RequestError } from "../../api/calls/failure.js";
+import { decodedBytes, hasTooManyValues, TOO_MANY_VALUES } from "../../api/calls/measure.js";
 import type { ApiContext } from "../../api/context.js";
 import type { InFlightRequests } from "../../api/http/in-flight.js";
+import { chargeDecoded } from "../../api/http/memory.js";
 import { pathOf } from "../../api/http/path.js";
 import { handleRequest } from "../../api/http/socket.js";
+import { NO_MEMORY } from "../../api/overload/memory.js";
 import { Liveness } from "../../api/websocket/liveness.js";
+import { limitMemory, QUEUED_BYTES } from "../../api/websocket/memory.js";
 import { AssertionError } from "../../base/assert.js";
-import type { Method, Services, StreamMethod } from "../grpc/method.js";
+import type { Method, RequestReader, Services, StreamMethod } from "../grpc/method.js";
 import { RpcError, STATUS } from "../grpc/status.js";
 import { parseAll, parseExactly } from "./exact-json.js";
 import { JsonCall } from "./http-call.js";
@@ -24,6 +29,7 @@ import { JsonSocketCall } from "./websocket-call.js";
 const ROOT = "/v3/";
 /** Larger than the native limit, because base64 makes values a third longer. */
 const BODY_BYTES = 3 * 1024 * 1024;
+const MESSAGES_PER_STEP = 100;
 
 type AnyStream = StreamMethod<unknown, unknown>;
 type GatewayCall = JsonCall | JsonSocketCall;
@@ -90,19 +96,41 @@ export class JsonGateway {
       const body = request.body as Buffer | undefined;
       request.body = undefined;
       if (method.kind === "unary") {
+        const message = messageIn(method, body);
+        chargeDecoded(request.raw, 2 * decodedBytes(message));
         method
-          .handle(messageIn(method, body), call)
+          .handle(message, call)
           .then(response => call.answer(response))
           .catch(fail);
         return;
       }
       const messages = messagesIn(method, body);
-      const requests = method.open(call);
-      for (const message of messages) if (!call.isOver) requests.message(message);
-      if (!call.isOver) requests.end();
+      chargeDecoded(request.raw, decodedBytes(messages));
+      this.#pass(call, method.open(call), messages, 0);
     } catch (error) {
       fail(error);
     }
+  }
+
+  /** Passes a body's messages in steps of fair scheduling, because each may start a watch. */
+  #pass(
+    call: JsonCall,
+    requests: RequestReader<unknown>,
+    messages: readonly unknown[],
+    at: number,
+  ): void {
+    const end = at + MESSAGES_PER_STEP;
+    try {
+      for (const message of messages.slice(at, end)) if (!call.isOver) requests.message(message);
+      if (!call.isOver && end >= messages.length) requests.end();
+    } catch (error) {
+      this.#fail(call, error);
+    }
+    if (call.isOver || end >= messages.length) return;
+    const { endOfTurn, input } = this.#context;
+    endOfTurn.schedule(() =>
+      input.handle(call.source, () => this.#pass(call, requests, messages, end)),
+    );
   }
 
   /** A WebSocket carries one streaming call, and each frame is one request. */
@@ -112,11 +140,19 @@ export class JsonGateway {
     this.#track(method, call);
     call.whenOver(() => this.#context.disconnected(call.source));
     const fail = (error: unknown): void => this.#fail(call, error);
+    const { account } = call.source;
+    const { clock, input } = this.#context;
+    const reject = (): void => call.end(new RpcError(STATUS.resourceExhausted, NO_MEMORY.message));
+    limitMemory({ socket, stream: request.socket, account, clock, reject });
     try {
       const requests = method.open(call);
       socket.on("message", data => {
+        if (call.isOver || account.isEvicted) return;
         client.isAlive = true;
-        this.#context.input.handle(call.source, () => {
+        const bytes = (data as Buffer).length + QUEUED_BYTES;
+        account.charge(bytes);
+        input.handle(call.source, () => {
+          account.charge(-bytes);
           if (call.isOver) return;
           try {
             requests.message(messageIn(method, data as Buffer));
@@ -159,19 +195,21 @@ function rejectGet(path: string, reply: FastifyReply): never {
 
 /** Decodes the body, regardless of its Content-Type. An empty body is an empty object. */
 const messageIn = (method: Method, body: Buffer | undefined): unknown =>
-  decoding(() => {
+  decoding(body, () => {
     const json = body === undefined || body.length === 0 ? {} : parseExactly(body.toString("utf8"));
     return method.request.fromJson(json);
   });
 
 /** Decodes the body of a streaming call, which may contain several messages. */
 const messagesIn = (method: Method, body: Buffer | undefined): readonly unknown[] =>
-  decoding(() => {
+  decoding(body, () => {
     const values = parseAll(body?.toString("utf8") ?? "");
     return (values.length === 0 ? [{}] : values).map(json => method.request.fromJson(json));
   });
 
-function decoding<Result>(decode: () => Result): Result {
+function decoding<Result>(body: Buffer | undefined, decode: () => Result): Result {
+  if (body !== undefined && hasTooManyValues(body))
+    throw new RpcError(STATUS.resourceExhausted, TOO_MANY_VALUES);
   try {
     return decode();
   } catch (error) {

@@ -2,12 +2,14 @@
  * One RPC over HTTP/1.1, in the format of grpc-gateway. A unary call has one JSON object in each
  * direction, and a stream sends one object per line.
  */
+
 import { type IncomingHttpHeaders, STATUS_CODES } from "node:http";
 import type { FastifyReply } from "fastify";
 import type { InFlightRequests } from "../../api/http/in-flight.js";
 import { sourceOf } from "../../api/http/socket.js";
 import type { Caller } from "../../replica/coordinator/index.js";
 import type { ClientSource } from "../../transport/fairness/source.js";
+import { PIECE_BYTES } from "../../transport/memory/account.js";
 import type { ResponseType, RpcStream } from "../grpc/method.js";
 import { RpcError, STATUS } from "../grpc/status.js";
 
@@ -133,12 +135,18 @@ export class JsonCall implements RpcStream<unknown> {
   #write(line: object): boolean {
     const { raw } = this.#reply;
     const text = `${JSON.stringify(line)}\n`;
-    const hasRoom = raw.write(text);
     // A stream that is pipelined behind an unanswered request cannot send yet, so its output is
     // buffered. Count the output against the connection's limit, because one connection may have
     // thousands of such streams.
-    if (raw.socket === null) this.#inFlight.given(raw, text.length);
-    return hasRoom;
+    if (raw.socket === null) {
+      const hasRoom = raw.write(text);
+      this.#inFlight.given(raw, text.length);
+      return hasRoom;
+    }
+    const { account } = this.source;
+    const bytes = text.length + PIECE_BYTES;
+    account.chargeAs("responseBytes", bytes);
+    return raw.write(text, () => account.chargeAs("responseBytes", -bytes));
   }
 
   #over(): void {

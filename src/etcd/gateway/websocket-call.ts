@@ -39,6 +39,7 @@ export class JsonSocketCall implements RpcStream<unknown> {
     this.#responses = responses;
     this.#client = client;
     this.#backlog = new Backlog(clock, limits, {
+      account: this.source.account,
       bufferedBytes: () => socket.bufferedAmount,
       hold: () => this.source.pause("responses", true),
       resume: () => {

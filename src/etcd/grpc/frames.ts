@@ -3,7 +3,8 @@
  * length. Message boundaries are independent of HTTP/2 frames.
  */
 import { gunzipSync } from "node:zlib";
-import { compact, PIECE_BYTES } from "../../transport/http2/buffers.js";
+import { PIECE_BYTES } from "../../transport/memory/account.js";
+import { compact } from "../../transport/memory/compact.js";
 import { RpcError, STATUS } from "./status.js";
 
 const PREFIX_BYTES = 5;
@@ -28,6 +29,7 @@ export class MessageReader {
   /** Chunks that arrived after `#bytes`. They are joined only when a message needs them. */
   #more: Buffer[] = [];
   #moreBytes = 0;
+  #isCompressed = false;
 
   /**
    * `gzip` is true if the sender uses gzip. The caller must already have rejected any other
@@ -86,15 +88,20 @@ export class MessageReader {
    * is too large or malformed.
    */
   next(): Buffer | null {
+    const message = this.nextPacked();
+    return message === null ? null : this.unpack(message);
+  }
+
+  /** Like `next`, but does not decompress the message. `unpack` must be called before `next`. */
+  nextPacked(): Buffer | null {
     if (!this.#has(PREFIX_BYTES)) return null;
     const length = this.#bytes.readUInt32BE(this.#at + 1);
     if (length > this.#limitBytes) throw tooLarge(length, this.#limitBytes);
     if (!this.#has(PREFIX_BYTES + length)) return null;
-    const isCompressed = this.#bytes[this.#at] !== 0;
+    this.#isCompressed = this.#bytes[this.#at] !== 0;
     const begin = this.#at + PREFIX_BYTES;
     this.#at = begin + length;
-    const message = this.#bytes.subarray(begin, this.#at);
-    return isCompressed ? this.#unpacked(message) : message;
+    return this.#bytes.subarray(begin, this.#at);
   }
 
   /** Whether `count` bytes have arrived. If they have, they are made contiguous in `#bytes`. */
@@ -109,7 +116,9 @@ export class MessageReader {
     return true;
   }
 
-  #unpacked(message: Buffer): Buffer {
+  /** Decompresses the message that `nextPacked` has returned last, if it is compressed. */
+  unpack(message: Buffer): Buffer {
+    if (!this.#isCompressed) return message;
     if (!this.#gzip)
       throw new RpcError(
         STATUS.internal,

@@ -2,11 +2,13 @@
  * Passes the requests of one call to its service, in order. While a request is queued, the call's
  * stream is not read, and HTTP/2 flow control stops the client. Even if a client sends a million
  * requests, each call therefore buffers at most one flow-control window of data. The total for all
- * calls of a connection is limited too (src/transport/http2/buffers.ts).
+ * calls of a connection is limited too (src/transport/http2/stream.ts).
  */
 
+import { CALL_BYTES, NO_MEMORY } from "../../api/overload/memory.js";
 import type { FairInput } from "../../transport/fairness/input.js";
 import { DISCARD, type Http2Stream, type StreamReader } from "../../transport/http2/stream.js";
+import { compact } from "../../transport/memory/compact.js";
 import type { Http2Call } from "./call.js";
 import type { MessageReader } from "./frames.js";
 import type { RequestReader, RequestType } from "./method.js";
@@ -57,9 +59,12 @@ export class CallRequests implements StreamReader {
     this.#options.call.closed();
   }
 
-  overflowed(limitBytes: number): void {
+  overflowed(limitBytes: number | null): void {
     const { stream, call } = this.#options;
-    const message = `limit of ${limitBytes} bytes of unfinished requests reached on this connection; send fewer large requests at a time`;
+    const message =
+      limitBytes === null
+        ? NO_MEMORY.message
+        : `limit of ${limitBytes} bytes of unfinished requests reached on this connection; send fewer large requests at a time`;
     call.end(new RpcError(STATUS.resourceExhausted, message));
     // Detach the reader. The stream lives until the status is sent, and would otherwise keep the
     // call in memory through the reader.
@@ -80,7 +85,7 @@ export class CallRequests implements StreamReader {
     const { stream, call, reader, fail } = this.#options;
     try {
       while (!call.isOver && call.isReady) {
-        const message = reader.next();
+        const message = reader.nextPacked();
         if (message === null) {
           this.#readOn();
           return;
@@ -94,16 +99,22 @@ export class CallRequests implements StreamReader {
     stream.read(call.isOver);
   }
 
-  /** Passes a message to the service, immediately or when fair scheduling allows. */
+  /**
+   * Passes a message to the service, immediately or when fair scheduling allows. Decompression is
+   * part of that step, because a few kilobytes can expand to the largest message.
+   */
   #handle(message: Buffer): void {
-    const { call, input, isKeepAlive, type, service, fail } = this.#options;
+    const { call, reader, input, isKeepAlive, type, service, fail } = this.#options;
+    const { account } = call.source;
     let isLater = false;
-    this.#waiting = message;
+    this.#waiting = compact(message);
     const run = (): void => {
+      if (isLater) account.charge(-CALL_BYTES);
       const waiting = this.#waiting;
       this.#waiting = null;
       try {
-        if (waiting !== null && !call.isOver) service.message(decoded(type, waiting));
+        if (waiting !== null && !call.isOver)
+          service.message(decoded(type, reader.unpack(waiting)));
       } catch (error) {
         fail(error);
       }
@@ -111,6 +122,8 @@ export class CallRequests implements StreamReader {
     };
     input.handleMessage(call.source, message.length, () => isKeepAlive, run);
     isLater = true;
+    // The queue keeps the call in memory, even if the client resets the stream.
+    if (this.#waiting !== null) account.charge(CALL_BYTES);
   }
 
   #readOn(): void {
@@ -130,6 +143,7 @@ function decoded(type: RequestType<unknown>, bytes: Buffer): unknown {
   try {
     return type.decode(bytes);
   } catch (error) {
+    if (error instanceof RpcError) throw error;
     const why = error instanceof Error ? error.message : "no message";
     throw new RpcError(STATUS.internal, `grpc: error unmarshalling request: ${why}`);
   }

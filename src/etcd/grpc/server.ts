@@ -1,4 +1,6 @@
 /** Serves a table of gRPC methods on the streams that the HTTP/2 server hands over. */
+import { decodedBytes } from "../../api/calls/measure.js";
+import { NO_MEMORY } from "../../api/overload/memory.js";
 import { AssertionError } from "../../base/assert.js";
 import type { Clock } from "../../base/ports.js";
 import type { FairInput } from "../../transport/fairness/input.js";
@@ -6,6 +8,7 @@ import type { Headers } from "../../transport/http2/headers.js";
 import { encodeHeaders } from "../../transport/http2/hpack.js";
 import type { GrpcHandler, Http2Client } from "../../transport/http2/server.js";
 import { DISCARD, type Http2Stream, type StreamReader } from "../../transport/http2/stream.js";
+import type { Account } from "../../transport/memory/account.js";
 import { Http2Call } from "./call.js";
 import { parseTimeout } from "./deadline.js";
 import { MessageReader } from "./frames.js";
@@ -15,6 +18,8 @@ import { RpcError, STATUS } from "./status.js";
 
 /** Excludes `application/grpc-web`, which uses different framing. */
 const GRPC = /^application\/grpc(?:$|[+;])/;
+/** The heap usage of a call that waits or streams, without its stream and its messages. */
+const RPC_BYTES = 6 * 1024;
 const UNSUPPORTED_TYPE = encodeHeaders([[":status", "415"]]);
 
 export interface GrpcOptions {
@@ -102,10 +107,13 @@ export class GrpcServer {
     const method = this.#methods.get(path) ?? this.#unknown(path);
     const responses = method instanceof RpcError ? NONE : method.response;
     const call = new Http2Call(stream, headers, session.source, responses);
+    const isKeepAlive = path.endsWith("/LeaseKeepAlive");
     const refusal =
       method instanceof RpcError
         ? method
-        : (this.#refusal(session, headers) ?? this.#unread(session, path));
+        : (this.#refusal(session, headers) ??
+          this.#unread(session, path) ??
+          charged(stream, isKeepAlive));
     if (refusal !== null || method instanceof RpcError) {
       call.end(refusal ?? undefined);
       return DISCARD;
@@ -130,9 +138,12 @@ export class GrpcServer {
         call,
         reader: new MessageReader(maxMessageBytes, headers["grpc-encoding"] === "gzip"),
         input,
-        isKeepAlive: path.endsWith("/LeaseKeepAlive"),
+        isKeepAlive,
         type: method.request,
-        service: method.kind === "unary" ? one(method, call, answer, fail) : method.open(call),
+        service:
+          method.kind === "unary"
+            ? one(method, call, stream.account, answer, fail)
+            : method.open(call),
         fail,
       });
     } catch (error) {
@@ -176,7 +187,10 @@ export class GrpcServer {
    */
   #unread({ connection }: Session, path: string): RpcError | null {
     const { maxUnsentBytes, reads } = this.#options;
-    if (!connection.buffers.responses.exceeds(maxUnsentBytes) || !reads.has(path)) return null;
+    const { account } = connection;
+    if (account.responseBytes === 0 || !reads.has(path)) return null;
+    if (!account.exceeds("responseBytes", maxUnsentBytes))
+      return account.admits(0) ? null : noMemory();
     return new RpcError(
       STATUS.resourceExhausted,
       `limit of ${maxUnsentBytes} bytes of unread responses reached on this connection`,
@@ -204,6 +218,16 @@ export class GrpcServer {
   }
 }
 
+const noMemory = (): RpcError => new RpcError(STATUS.resourceExhausted, NO_MEMORY.message);
+
+/** Charges a new call. Returns an error if the node's memory budget has no room for the call. */
+function charged({ account }: Http2Stream, isKeepAlive: boolean): RpcError | null {
+  if (!account.admits(RPC_BYTES, isKeepAlive)) return noMemory();
+  if (isKeepAlive) account.spare(true);
+  account.charge(RPC_BYTES);
+  return null;
+}
+
 /** A placeholder response type for calls to unknown methods, which never send a message. */
 const NONE = { encode: () => Buffer.alloc(0), toJson: () => ({}) };
 
@@ -211,6 +235,7 @@ const NONE = { encode: () => Buffer.alloc(0), toJson: () => ({}) };
 function one(
   method: UnaryMethod<unknown, unknown>,
   call: Http2Call,
+  account: Account,
   answer: (response: unknown) => void,
   failed: (error: unknown) => void,
 ): RequestReader<unknown> {
@@ -220,6 +245,8 @@ function one(
       if (isBegun)
         throw new RpcError(STATUS.internal, "too many requests: the method takes only one");
       isBegun = true;
+      // The service keeps the request and the parameters that it converts the request to.
+      account.charge(2 * decodedBytes(request));
       method.handle(request, call).then(answer).catch(failed);
     },
     end() {

@@ -3,7 +3,9 @@
  * a parameter is repeated, its first value is used, and the form takes precedence over the query.
  * The checks run in etcd's order, because clients see only the first error.
  */
+
 import { LIMITS } from "holdfast-protocol";
+import { MAX_VALUES, TOO_MANY_VALUES } from "../../api/calls/measure.js";
 import { V2Error, type V2ErrorName } from "./errors.js";
 import { cleanPath, directoriesAbove, MAX_DEPTH } from "./paths.js";
 
@@ -36,18 +38,38 @@ export interface KeyRequest {
 
 type Form = ReadonlyMap<string, string>;
 
+const [SPACE, PERCENT, PLUS] = [0x20, 0x25, 0x2b];
+/** The value of each hex digit, by its character code. Other characters have NaN. */
+const HEX = Array.from({ length: 256 }, (_, code) =>
+  Number.parseInt(String.fromCharCode(code), 16),
+);
+
+/** Decodes in a loop, because a replacement for each of 700,000 escapes would block the node. */
 function decoded(text: string): string {
-  const plain = text.replaceAll("+", " ");
-  if (!plain.includes("%")) return plain;
-  return plain.replace(/%(.{0,2})/gs, (all, digits: string) => {
-    if (!/^[0-9a-fA-F]{2}$/.test(digits))
-      throw new V2Error("invalidForm", `invalid URL escape "${all}"`);
-    return String.fromCharCode(Number.parseInt(digits, 16));
-  });
+  if (!/[%+]/.test(text)) return text;
+  const bytes = Buffer.from(text, "latin1");
+  let length = 0;
+  for (let at = 0; at < bytes.length; at += 1) {
+    let byte = bytes[at] as number;
+    if (byte === PLUS) byte = SPACE;
+    else if (byte === PERCENT) {
+      byte = 16 * (HEX[bytes[at + 1] ?? 0] as number) + (HEX[bytes[at + 2] ?? 0] as number);
+      if (Number.isNaN(byte)) {
+        const shown = text.slice(at, at + 3).replaceAll("+", " ");
+        throw new V2Error("invalidForm", `invalid URL escape "${shown}"`);
+      }
+      at += 2;
+    }
+    bytes[length] = byte;
+    length += 1;
+  }
+  return bytes.toString("latin1", 0, length);
 }
 
 function addFields(form: Map<string, string>, text: string): void {
-  for (const pair of text.split("&")) {
+  const pairs = text.split("&", MAX_VALUES + 1);
+  if (pairs.length > MAX_VALUES) throw new V2Error("invalidForm", TOO_MANY_VALUES);
+  for (const pair of pairs) {
     if (pair === "") continue;
     const equals = pair.indexOf("=");
     const name = decoded(equals < 0 ? pair : pair.slice(0, equals));

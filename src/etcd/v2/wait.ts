@@ -7,10 +7,12 @@
  * must be sent in revision order, so an event is held back until both watches have reached the
  * event's revision.
  */
+
 import type { FastifyReply } from "fastify";
 import type { ParamsOf, PushedEvent, WatchedChange } from "holdfast-protocol";
 import type { ApiContext } from "../../api/context.js";
 import { callerOf, identify } from "../../api/http/identity.js";
+import { sourceOf } from "../../api/http/socket.js";
 import { Backlog } from "../../api/overload/backlog.js";
 import type { Cancel } from "../../base/ports.js";
 import type { Connection, Failure } from "../../replica/coordinator/index.js";
@@ -54,6 +56,7 @@ export class KeyWait {
     this.#owner = owner;
     this.#connection = context.coordinator.connect(event => this.#received(event));
     this.#backlog = new Backlog(context.clock, context.limits, {
+      account: sourceOf(reply.request.raw).account,
       bufferedBytes: () => reply.raw.writableLength,
       hold: () => this.#connection.holdStreams(),
       resume: () => {

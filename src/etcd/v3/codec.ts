@@ -1,9 +1,12 @@
 /**
  * Encodes messages as protobuf and as etcd's JSON, both with protobufjs and the table of messages.
  */
+
 import protobuf from "protobufjs/light.js";
+import { MAX_VALUES, TOO_MANY_VALUES } from "../../api/calls/measure.js";
 import { exactInteger } from "../gateway/exact-json.js";
 import type { RequestType, ResponseType } from "../grpc/method.js";
+import { RpcError, STATUS } from "../grpc/status.js";
 import {
   ENUMS,
   type Field,
@@ -42,6 +45,39 @@ const makeRoot = (): protobuf.Root =>
     },
   });
 
+/** The methods with which the generated decoders read each field and each packed list. */
+interface FieldReader {
+  tag(): number;
+  int32s(list: number[]): number[];
+}
+
+/**
+ * Returns a reader that throws once it has read too many fields. Counting in the reader is safer
+ * than a separate scan, which could disagree with the decoder about malformed input.
+ */
+function limitedReader(bytes: Uint8Array): protobuf.Reader {
+  const reader = protobuf.Reader.create(bytes);
+  const fields = reader as unknown as FieldReader;
+  const { tag, int32s } = fields;
+  let left = MAX_VALUES;
+  const spend = (values: number): void => {
+    left -= values;
+    if (left < 0) throw new RpcError(STATUS.resourceExhausted, TOO_MANY_VALUES);
+  };
+  fields.tag = () => {
+    spend(1);
+    return tag.call(fields);
+  };
+  fields.int32s = list => {
+    // Each number takes at least one byte of the list's length.
+    const { pos } = reader;
+    spend(reader.uint32());
+    reader.pos = pos;
+    return int32s.call(fields, list);
+  };
+  return reader;
+}
+
 /** Built on first use, to keep startup fast. */
 let root: protobuf.Root | null = null;
 
@@ -50,10 +86,13 @@ export class MessageType<Name extends MessageName>
   implements RequestType<Message<Name>>, ResponseType<Reply<Name>>
 {
   readonly name: Name;
+  readonly #isFromClient: boolean;
   #found: protobuf.Type | null = null;
 
-  constructor(name: Name) {
+  /** `isFromClient` limits the number of values that `decode` accepts. */
+  constructor(name: Name, isFromClient = false) {
     this.name = name;
+    this.#isFromClient = isFromClient;
   }
 
   get #type(): protobuf.Type {
@@ -63,7 +102,8 @@ export class MessageType<Name extends MessageName>
   }
 
   decode(bytes: Uint8Array): Message<Name> {
-    return this.#type.decode(bytes) as unknown as Message<Name>;
+    const isLimited = this.#isFromClient && bytes.length > MAX_VALUES;
+    return this.#type.decode(isLimited ? limitedReader(bytes) : bytes) as unknown as Message<Name>;
   }
 
   encode(message: Reply<Name>): Uint8Array {

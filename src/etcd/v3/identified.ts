@@ -5,6 +5,7 @@
  */
 
 import { proofOf } from "../../api/calls/proof.js";
+import { noteCaller } from "../../api/overload/memory.js";
 import type { Method, RpcCall, Services, StreamMethod } from "../grpc/method.js";
 import type { Backend } from "./backend.js";
 import { type Admit, deferringOpen } from "./deferred-open.js";
@@ -61,13 +62,15 @@ const streamOf = (method: StreamMethod<unknown, unknown>, identify: Admit): Meth
   );
 
 /** Wraps every method so that it authenticates its caller first. */
-export function identified(services: Services, { context: { coordinator } }: Backend): Services {
+export function identified(services: Services, { context }: Backend): Services {
+  const { coordinator } = context;
   const identify =
     (isOpen: boolean): Admit =>
     (call, next, refuse) => {
       const { address, certificate } = call.source;
       coordinator.identify(proofOf(tokenIn(call), certificate), address, caller => {
         call.caller = caller;
+        noteCaller(context, call.source, caller);
         const refused = isOpen ? null : coordinator.refusalOf(caller);
         if (refused === null) next();
         else refuse(errorOf(refused));

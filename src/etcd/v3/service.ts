@@ -14,7 +14,7 @@ export function unary<Request extends MessageName, Response extends MessageName>
   response: Response,
   handle: (request: Message<Request>, call: RpcCall) => Promise<Reply<Response>>,
 ): UnaryMethod<Message<Request>, Reply<Response>> {
-  const [received, sent] = [new MessageType(request), new MessageType(response)];
+  const [received, sent] = [new MessageType(request, true), new MessageType(response)];
   return { kind: "unary", request: received, response: sent, handle };
 }
 
@@ -29,6 +29,6 @@ export function streaming<Request extends MessageName, Response extends MessageN
   response: Response,
   open: (stream: RpcStream<Reply<Response>>) => RequestReader<Message<Request>>,
 ): StreamMethod<Message<Request>, Reply<Response>> {
-  const [received, sent] = [new MessageType(request), new MessageType(response)];
+  const [received, sent] = [new MessageType(request, true), new MessageType(response)];
   return { kind: "stream", request: received, response: sent, open };
 }

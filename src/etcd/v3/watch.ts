@@ -5,7 +5,9 @@
  * the revision of the events. If it carried the node's newest revision, a resuming client would
  * skip the events in between.
  */
+
 import type { EndEvent, PushedEvent, WatchEvent } from "holdfast-protocol";
+import { CALL_BYTES, NO_MEMORY } from "../../api/overload/memory.js";
 import type { Call, Connection, Failure } from "../../replica/coordinator/index.js";
 import type { Method, RequestReader, RpcStream } from "../grpc/method.js";
 import { RequestWindow } from "../grpc/request-window.js";
@@ -33,6 +35,8 @@ interface Watch extends Receiver {
   /** Changes up to and including this revision are omitted. */
   readonly after: number;
   readonly progress: boolean;
+  /** The amount that the watch is charged with. */
+  readonly bytes: number;
 }
 
 export const watchService = (backend: Backend): ReadonlyMap<string, Method> =>
@@ -65,7 +69,10 @@ class WatchSession implements RequestReader<Message<"WatchRequest">> {
     );
     this.#connection = backend.context.coordinator.connect(event => this.#received(event));
     stream.onDrain(() => this.#connection.resumeStreams());
-    stream.whenOver(() => this.#connection.close(false));
+    stream.whenOver(() => {
+      this.#connection.close(false);
+      for (const number of this.#watches.keys()) this.#forget(number);
+    });
   }
 
   message(request: Message<"WatchRequest">): void {
@@ -123,7 +130,9 @@ class WatchSession implements RequestReader<Message<"WatchRequest">> {
     if (span === null) this.#refuse(revision, "mvcc: watcher range is empty");
     else if (wanted !== 0 && this.#numbers.has(wanted))
       this.#refuse(revision, "mvcc: duplicate watch ID provided on the WatchStream");
-    else this.#start(request, span, wanted === 0 ? this.#freeId() : wanted, revision);
+    else if (this.#stream.source.account.admits(bytesOfWatch(request)))
+      this.#start(request, span, wanted === 0 ? this.#freeId() : wanted, revision);
+    else this.#refuse(revision, NO_MEMORY.message);
   }
 
   #start(request: Create, span: Span, id: number, revision: number): void {
@@ -142,8 +151,11 @@ class WatchSession implements RequestReader<Message<"WatchRequest">> {
       if (outcome.ok) this.#send(start > 0 ? outcome.result.revision : revision, created(id));
       else this.#failed(number, id, outcome.failure);
     });
+    const bytes = bytesOfWatch(request);
+    this.#stream.source.account.charge(bytes);
     this.#watches.set(number, {
       id,
+      bytes,
       call,
       after: start > 0 ? start - 1 : revision,
       progress: request.progress_notify,
@@ -182,7 +194,9 @@ class WatchSession implements RequestReader<Message<"WatchRequest">> {
   #forget(number: number): void {
     const watch = this.#watches.get(number);
     this.#watches.delete(number);
-    if (watch !== undefined) this.#numbers.delete(watch.id);
+    if (watch === undefined) return;
+    this.#numbers.delete(watch.id);
+    this.#stream.source.account.charge(-watch.bytes);
   }
 
   #received(event: PushedEvent): void {
@@ -215,6 +229,9 @@ class WatchSession implements RequestReader<Message<"WatchRequest">> {
     else this.#stream.end(endOfStream(isOfNode(error) ? errorOf(error) : null));
   }
 }
+
+const bytesOfWatch = ({ key, range_end }: Create): number =>
+  CALL_BYTES + key.length + range_end.length;
 
 const named = (id: number): Reply<"WatchResponse"> => (id === 0 ? {} : { watch_id: id });
 

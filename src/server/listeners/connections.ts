@@ -1,10 +1,15 @@
 /** Accepts, counts and limits the client connections of all listeners. */
+
 import type { DropArgument, Socket } from "node:net";
 import type { FastifyInstance } from "fastify";
 import type { ApiContext } from "../../api/context.js";
 import { SOCKET_OPTIONS } from "../../api/http/server.js";
+import { errorBody, isKeepAlivePath, sourceOf } from "../../api/http/socket.js";
+import { identifyEarly, NO_MEMORY } from "../../api/overload/memory.js";
 import { type AcceptorMethod, Acceptors, COPIES } from "../../transport/acceptors.js";
 import { ClientShares } from "../../transport/fairness/connections.js";
+import type { Http2Routes } from "../../transport/http2/server.js";
+import type { Account } from "../../transport/memory/account.js";
 import { remoteAddressOf } from "../../transport/remote-address.js";
 
 /**
@@ -24,10 +29,15 @@ const FLEET_CONNECTIONS = 500;
 export const backlogFor = (maxConnections: number): number =>
   Math.max(DEFAULT_BACKLOG, maxConnections);
 
+interface ConnectionOptions {
+  readonly acceptors?: AcceptorMethod | undefined;
+  readonly maxSockets?: number | null;
+}
+
 /** `copies` is null if the listeners' descriptors are never copied. */
 export function clientConnections(
   apps: readonly FastifyInstance[],
-  method: AcceptorMethod | undefined,
+  { acceptors: method, maxSockets = null }: ConnectionOptions,
   maxConnections: number,
   context: ApiContext,
 ): { readonly open: ReadonlySet<Socket>; readonly copies: Acceptors | null } {
@@ -44,8 +54,8 @@ export function clientConnections(
     server.on("connection", function prepare() {
       if (open.size < FLEET_CONNECTIONS) return;
       server.off("connection", prepare);
-      // The copies count as connections, because the limit protects the node's descriptors.
-      if (Array.from({ length: COPIES }).every(() => shares.take("listeners"))) copies.add(server);
+      // The copies take the place of connections only if the node is short of descriptors.
+      if (maxSockets === null || shares.setAside(COPIES)) copies.add(server);
     });
   return { open, copies };
 }
@@ -57,7 +67,7 @@ export function clientConnections(
 function openSockets(
   apps: readonly FastifyInstance[],
   shares: ClientShares,
-  { clock, logger, limits }: ApiContext,
+  { clock, logger, limits, memory }: ApiContext,
 ): ReadonlySet<Socket> {
   const open = new Set<Socket>();
   let warnedMs = Number.NEGATIVE_INFINITY;
@@ -86,8 +96,11 @@ function openSockets(
         ofListener.giveBack(client);
         return refuse(socket, client);
       }
+      const hasMemory = memory.connect(client);
+      if (!hasMemory) socket.destroy();
       open.add(socket);
       socket.once("close", () => {
+        if (hasMemory) memory.disconnect();
         open.delete(socket);
         shares.giveBack(client);
         ofListener.giveBack(client);
@@ -96,3 +109,40 @@ function openSockets(
   }
   return open;
 }
+
+export const openAccount = ({ memory, coordinator }: ApiContext, socket: Socket): Account =>
+  memory.open(remoteAddressOf(socket), coordinator.enforcesPermissions);
+
+/** Notifies the context when a connection opens and closes, and closes the connection's account. */
+export function trackConnection(context: ApiContext, socket: Socket, account: Account): void {
+  context.calls.connected();
+  const source = sourceOf({ socket }, account);
+  // HTTP/2 and WebSockets replace this callback, because they can tell the client the reason.
+  account.onEvicted = () => {
+    socket.destroy();
+    context.input.drop(source);
+  };
+  socket.once("close", () => {
+    account.close();
+    context.disconnected(source);
+  });
+}
+
+/** `http1` passes a connection to the HTTP/1.1 server. */
+export const http2Routes = (
+  context: ApiContext,
+  grpc: Http2Routes["grpc"],
+  http1: (socket: Socket) => void,
+): Http2Routes => ({
+  grpc,
+  http1: {
+    serve: (inner, account) => {
+      trackConnection(context, inner, account);
+      http1(inner);
+    },
+    isKeepAlive: isKeepAlivePath,
+    refusal: () => errorBody(context, NO_MEMORY),
+  },
+  identify: (source, { token, authorization }) =>
+    identifyEarly(context, source, token ?? authorization, 0),
+});

@@ -41,7 +41,13 @@ import { type SocketThreadOptions, SocketThreads } from "../../transport/sockets
 import { ownPort, shared } from "../../transport/sockets/shared-port.js";
 import { type ApiTls, type ClientTls, TlsAcceptor } from "../../transport/tls.js";
 import { hostsIn } from "../tls/certificates.js";
-import { backlogFor, clientConnections } from "./connections.js";
+import {
+  backlogFor,
+  clientConnections,
+  http2Routes,
+  openAccount,
+  trackConnection,
+} from "./connections.js";
 import { Shutdown } from "./shutdown.js";
 
 export { Durations } from "../../metrics/histogram.js";
@@ -100,6 +106,8 @@ export interface Api {
    * Node's error and changes nothing.
    */
   setCertificates(certificates: ApiTls["certificates"], endConnections: boolean): void;
+  /** Returns the used part of the memory budget for clients. */
+  memoryBytes(): number;
   /** Drains if necessary, responds to all remaining requests and closes all connections. */
   stop(): Promise<void>;
 }
@@ -135,7 +143,8 @@ export async function startApi(options: ApiOptions): Promise<Api> {
   const etcd = new EtcdV3Api(context, inFlight);
   const http2 = http2Server(context);
   const acceptors: ClientTls[] = [];
-  const connected = trackConnection(context);
+  const connected = (socket: Socket): void =>
+    trackConnection(context, socket, openAccount(context, socket));
   const backups = new Set<object>();
   const apps = options.listen.map((listener, at) => {
     const checkConnection = connectionCheck(options, listener);
@@ -146,13 +155,8 @@ export async function startApi(options: ApiOptions): Promise<Api> {
     const serveHttp1 = sharePort(app.server, context.clock, times.headersTimeoutMs, {
       http2: (socket, http1) => {
         const refusal = listener.onlyMetrics ? ONLY_METRICS : checkConnection(socket);
-        http2.accept(socket, {
-          grpc: client => etcd.openGrpc(client, refusal),
-          http1: inner => {
-            connected(inner);
-            http1(inner);
-          },
-        });
+        const routes = http2Routes(context, client => etcd.openGrpc(client, refusal), http1);
+        http2.accept(socket, sourceOf({ socket }).account, routes);
       },
       tls: acceptors[at],
       handshakes,
@@ -175,12 +179,19 @@ export async function startApi(options: ApiOptions): Promise<Api> {
     });
     return app;
   });
-  const { open, copies } = clientConnections(apps, options.acceptors, maxConnections, context);
+  const { open, copies } = clientConnections(apps, options, maxConnections, context);
   const endpoints = { unaryCalls, streams, sockets, etcd, etcdV2, metrics, copies };
   const shutdown = new Shutdown({ ...endpoints, context, apps, open, inFlight, http2, threads });
   const addresses = await listenAll(apps, options, context, shutdown);
   const setCertificates = certificateSetter(acceptors, callers);
-  return { addresses, setCertificates, drain: () => shutdown.drain(), stop: () => shutdown.stop() };
+  const memoryBytes = (): number => context.memory.usedBytes;
+  return {
+    addresses,
+    setCertificates,
+    memoryBytes,
+    drain: () => shutdown.drain(),
+    stop: () => shutdown.stop(),
+  };
 }
 
 function allowedCallers({
@@ -199,10 +210,18 @@ function allowedCallers({
   return callers;
 }
 
-const http2Server = ({ clock, endOfTurn, limits, logger, disconnected }: ApiContext): Http2Server =>
+const http2Server = ({
+  clock,
+  endOfTurn,
+  input,
+  limits,
+  logger,
+  disconnected,
+}: ApiContext): Http2Server =>
   new Http2Server({
     clock,
     endOfTurn,
+    input,
     maxStreams: limits.maxPendingPerConnection,
     maxRequestBytes: limits.maxBufferedRequestBytes,
     maxUnsentBytes: 2 * limits.maxConnectionBacklogBytes,
@@ -230,15 +249,6 @@ const connectionCheck =
     if (requiresAccessControl && !coordinator.enforcesPermissions && !isLocal(socket))
       return ACCESS_CONTROL_OFF;
     return tlsRejection(socket, { requiresTls, requiresClientCertificate });
-  };
-
-/** Notifies the context when a connection opens and closes. */
-const trackConnection =
-  (context: ApiContext) =>
-  (socket: Socket): void => {
-    context.calls.connected();
-    const source = sourceOf({ socket });
-    socket.once("close", () => context.disconnected(source));
   };
 
 const certificateSetter =

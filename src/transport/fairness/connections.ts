@@ -1,12 +1,14 @@
 /**
- * Divides a limited resource, such as connections, among clients. The last tenth of the resource is
- * reserved for clients that use little of it, so a client that leaks connections is rejected before
- * other clients are.
+ * Divides a limited resource, such as connections, among clients. The last eleventh of the resource
+ * is reserved for clients that use little of it, so a client that leaks connections is rejected
+ * before other clients are.
  *
  * A client is identified by its IP address. All clients behind a proxy therefore count as one
- * client, and share nine tenths of the resource.
+ * client, and cannot use the reserve. They all fit if the limit is a tenth above their number.
  */
-const RESERVED = 0.1;
+const RESERVED_ONE_IN = 11;
+/** A client that uses less than this share may use the reserve. */
+const LITTLE = 0.1;
 
 export class ClientShares {
   readonly #max: number;
@@ -23,10 +25,17 @@ export class ClientShares {
    */
   take(client: string): boolean {
     const own = this.#taken.get(client) ?? 0;
-    const isScarce = this.#total >= this.#max * (1 - RESERVED);
-    if (this.#total >= this.#max || (isScarce && own >= this.#max * RESERVED)) return false;
+    const isScarce = this.#total >= this.#max - Math.round(this.#max / RESERVED_ONE_IN);
+    if (this.#total >= this.#max || (isScarce && own >= this.#max * LITTLE)) return false;
     this.#taken.set(client, own + 1);
     this.#total += 1;
+    return true;
+  }
+
+  /** Takes `count` units permanently, or none if fewer are left. */
+  setAside(count: number): boolean {
+    if (this.#total + count > this.#max) return false;
+    this.#total += count;
     return true;
   }
 

@@ -1,6 +1,7 @@
 /**
  * Identifies a client connection for fair scheduling, and applies backpressure to the connection.
  */
+import { Account } from "../memory/account.js";
 
 export interface Source {
   readonly address: string;
@@ -30,19 +31,23 @@ interface ClientOptions {
   readonly connection: object;
   /** The stream to pause. Absent for HTTP/2, where each stream is paused separately. */
   readonly readable?: Pausable;
+  /** If absent, the connection is not charged to the node's memory budget. */
+  readonly account?: Account | undefined;
 }
 
 export class ClientSource implements Source {
   readonly address: string;
   readonly certificate: string | undefined;
   readonly connection: object;
+  readonly account: Account;
   readonly #readable: Pausable | undefined;
   readonly #reasons = new Set<PauseReason>();
 
-  constructor({ address, certificate, connection, readable }: ClientOptions) {
+  constructor({ address, certificate, connection, readable, account }: ClientOptions) {
     this.address = address;
     this.certificate = certificate;
     this.connection = connection;
+    this.account = account ?? new Account(address);
     this.#readable = readable;
   }
 

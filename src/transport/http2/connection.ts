@@ -4,8 +4,8 @@
  */
 import { AssertionError } from "../../base/assert.js";
 import type { Cancel, Clock, EndOfTurn } from "../../base/ports.js";
+import { type Account, Charge } from "../memory/account.js";
 import { Budget } from "./budget.js";
-import { type BufferLimits, StreamBuffers } from "./buffers.js";
 import { checkControlFrame, FrameReader } from "./frame-reader.js";
 import type { Headers } from "./headers.js";
 import { encodeHeaders, HeaderDecoder, MAX_HEADER_BYTES } from "./hpack.js";
@@ -26,7 +26,13 @@ import {
   settingsFrame,
 } from "./protocol.js";
 import { type Carrier, Sender } from "./sender.js";
-import { DISCARD, Http2Stream, type StreamOwner, type StreamReader } from "./stream.js";
+import {
+  DISCARD,
+  Http2Stream,
+  type StreamLimits,
+  type StreamOwner,
+  type StreamReader,
+} from "./stream.js";
 
 /**
  * The receive window of a stream. With HTTP/2's default of 64 KiB, receiving a large value would
@@ -61,10 +67,16 @@ const MAX_RESET_STREAMS = 1_000;
 /** Adjusting the windows of this many streams costs as much credit (see `Budget`) as one frame. */
 const STREAMS_FOR_ONE = 16;
 
+/** The memory for remembering one reset stream. */
+const RESET_BYTES = 24;
+
+const NO_MEMORY = "the node's memory budget for clients is used up";
 const TOO_LARGE = encodeHeaders([[":status", "431"]]);
 
-export interface ConnectionOptions extends BufferLimits {
+export interface ConnectionOptions extends StreamLimits {
   readonly socket: Carrier;
+  /** The connection's account. The owner of the socket closes it. */
+  readonly account: Account;
   readonly clock: Clock;
   readonly endOfTurn: EndOfTurn;
   readonly maxStreams: number;
@@ -78,7 +90,11 @@ export interface ConnectionOptions extends BufferLimits {
 const broken = (message: string): ConnectionError => new ConnectionError(ERROR.protocol, message);
 
 export class Http2Connection implements StreamOwner {
-  readonly buffers: StreamBuffers;
+  readonly account: Account;
+  readonly limits: StreamLimits;
+  readonly endOfTurn: EndOfTurn;
+  /** The memory for incoming frames that belongs to no stream. */
+  readonly #input: Charge;
   readonly #options: ConnectionOptions;
   readonly #budget: Budget;
   readonly #sender: Sender;
@@ -103,13 +119,18 @@ export class Http2Connection implements StreamOwner {
   #cancelLinger: Cancel | null = null;
 
   constructor(options: ConnectionOptions) {
-    const { socket, clock, endOfTurn, maxStreams } = options;
+    const { socket, clock, endOfTurn, maxStreams, account } = options;
     this.#options = options;
     this.#budget = new Budget(clock);
-    this.buffers = new StreamBuffers(options, endOfTurn);
+    this.account = account;
+    this.limits = options;
+    this.endOfTurn = endOfTurn;
+    this.#input = new Charge(account);
+    account.onEvicted = () => this.#fail(new ConnectionError(ERROR.enhanceYourCalm, NO_MEMORY));
     this.#sender = new Sender({
       socket,
       endOfTurn,
+      account,
       onWrite: () => this.#budget.wrote(),
       onData: bytes => this.#budget.sent(bytes),
       onError: error => this.#crashed(error),
@@ -188,6 +209,9 @@ export class Http2Connection implements StreamOwner {
       if (this.#sender.isOverfull)
         throw new ConnectionError(ERROR.enhanceYourCalm, "the client is not reading its frames");
       frames.push(chunk);
+      this.#input.set(
+        frames.memoryBytes + this.#decoder.cachedBytes + this.#reset.size * RESET_BYTES,
+      );
     } catch (error) {
       if (error instanceof ConnectionError) this.#fail(error);
       else this.#crashed(error);
@@ -235,6 +259,7 @@ export class Http2Connection implements StreamOwner {
 
   #headers(id: number, block: Buffer, isLast: boolean, dependsOn: number): void {
     if (!this.#hasSettings) throw broken("the first frame must be SETTINGS");
+    if (this.account.isEvicted) throw new ConnectionError(ERROR.enhanceYourCalm, NO_MEMORY);
     // Even unused headers must be decoded, because they may change the HPACK table.
     const headers = this.#decoder.decode(block);
     if (id > this.#lastId) this.#request(id, headers, isLast, dependsOn);
@@ -345,7 +370,7 @@ export class Http2Connection implements StreamOwner {
     stream.isClosed = true;
     this.#streams.delete(stream.id);
     this.#sender.forget(stream);
-    this.buffers.forget(stream);
+    stream.account.close();
     stream.unreadBytes = 0;
     stream.reader?.closed();
     this.#endIfIdle();
@@ -366,7 +391,7 @@ export class Http2Connection implements StreamOwner {
   /**
    * Replenishes the connection's window as soon as data arrives, even if the data is for a paused
    * stream. Otherwise, paused streams could use up the window and block all other streams. The
-   * memory that paused streams use is limited by `buffers` instead.
+   * memory that paused streams use is limited by `StreamLimits` instead.
    */
   #widen(bytes: number): void {
     this.#receivedBytes += bytes;

@@ -2,6 +2,8 @@
  * Splits a client's bytes into frames, joins the fragments of header blocks and removes padding.
  * Performs the checks that do not need the connection's state.
  */
+import { PIECE_BYTES } from "../memory/account.js";
+import { compact } from "../memory/compact.js";
 import {
   ConnectionError,
   DEFAULT_FRAME_BYTES,
@@ -50,6 +52,12 @@ export class FrameReader {
     this.#handler = handler;
   }
 
+  /** The memory of the incomplete frame and the incomplete header block. */
+  get memoryBytes(): number {
+    const pieces = this.#parts.length + (this.#block?.parts.length ?? 0);
+    return this.#partBytes + (this.#block?.bytes ?? 0) + pieces * PIECE_BYTES;
+  }
+
   /** Parses a chunk. May throw a {@link ConnectionError}, after which `push` must not be called. */
   push(chunk: Buffer): void {
     let bytes = chunk;
@@ -63,7 +71,7 @@ export class FrameReader {
     }
     const read = this.#read(bytes);
     if (read === bytes.length) return;
-    this.#parts.push(bytes.subarray(read));
+    this.#parts.push(compact(bytes.subarray(read)));
     this.#partBytes = bytes.length - read;
   }
 
@@ -113,13 +121,14 @@ export class FrameReader {
     const fragment = hasPriority ? payload.subarray(PRIORITY_BYTES) : payload;
     const isLast = (flags & FLAG.endStream) !== 0;
     if ((flags & FLAG.endHeaders) !== 0) this.#handler.headers(id, fragment, isLast, dependsOn);
-    else this.#block = { id, isLast, dependsOn, parts: [fragment], bytes: fragment.length };
+    else
+      this.#block = { id, isLast, dependsOn, parts: [compact(fragment)], bytes: fragment.length };
   }
 
   #continue(block: Block, type: number, flags: number, id: number, fragment: Buffer): void {
     if (type !== FRAME.continuation || id !== block.id) throw broken("incomplete headers");
     if (fragment.length === 0) this.#handler.empty();
-    block.parts.push(fragment);
+    block.parts.push(compact(fragment));
     block.bytes += fragment.length;
     if (block.bytes > MAX_BLOCK_BYTES)
       throw new ConnectionError(ERROR.enhanceYourCalm, "the headers are too large");

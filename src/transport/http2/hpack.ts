@@ -34,6 +34,12 @@ export class HeaderDecoder {
   #at = 0;
   /** The decoded size of the last block. */
   #listBytes = 0;
+  #cachedBytes = 0;
+
+  /** The decoded size of the cached blocks. */
+  get cachedBytes(): number {
+    return this.#known.size === 0 ? 0 : this.#cachedBytes;
+  }
 
   decode(block: Buffer): Headers {
     const key = block.length <= MAX_CACHED_BLOCK_BYTES ? block.toString("latin1") : null;
@@ -45,7 +51,9 @@ export class HeaderDecoder {
     // A block that changes the table is not cached, because the change must be applied every time
     // the block arrives.
     const isKept = isSmall && this.#changes === before && this.#known.size < MAX_CACHED_BLOCKS;
-    if (key !== null && isKept) this.#known.set(key, headers);
+    if (key === null || !isKept) return headers;
+    this.#cachedBytes = this.cachedBytes + this.#listBytes;
+    this.#known.set(key, headers);
     return headers;
   }
 

@@ -12,8 +12,11 @@ import {
 } from "node:http";
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
+import type { FairInput } from "../fairness/input.js";
+import type { ClientSource } from "../fairness/source.js";
+import { type Account, PIECE_BYTES } from "../memory/account.js";
+import { compact } from "../memory/compact.js";
 import { carriedBy } from "../tls.js";
-import { compact, PIECE_BYTES } from "./buffers.js";
 import type { Headers } from "./headers.js";
 import { encodeHeaders } from "./hpack.js";
 import { MemorySocket } from "./memory-socket.js";
@@ -32,8 +35,40 @@ const HOP_BY_HOP: ReadonlySet<string> = new Set([
 const BAD_REQUEST = encodeHeaders([[":status", "400"]]);
 const CONTINUE = encodeHeaders([[":status", "100"]]);
 
+const UNAVAILABLE = encodeHeaders([
+  [":status", "503"],
+  ["content-type", "application/json; charset=utf-8"],
+  ["retry-after", "1"],
+]);
+
+/** The heap usage of an in-process connection, with its two sockets and two parsers. */
+const INNER_BYTES = 6 * 1024;
+/** The heap usage of a request on the client's side of an in-process connection. */
+const FORWARDED_BYTES = 4 * 1024;
+/** The least that the HTTP/1.1 server charges for a request. */
+const SERVED_BYTES = 8 * 1024;
+/** The memory that a request keeps until its turn has come, even if it is reset. */
+const QUEUED_BYTES = 2 * 1024;
+
 /** Few idle connections are needed, because most clients send only a few requests at a time. */
 const MAX_IDLE_CONNECTIONS = 32;
+
+/** The parts of the HTTP/1.1 server that the bridge uses. */
+export interface Bridge {
+  /** Serves an in-process connection, and closes its account together with the connection. */
+  serve(socket: Socket, account: Account): void;
+  /** Whether the request may be a keep-alive. */
+  isKeepAlive(path: string | undefined): boolean;
+  /** Returns the JSON body of the error for a request that the memory budget has no room for. */
+  refusal(): string;
+}
+
+export interface Forwarding {
+  readonly bridge: Bridge;
+  readonly agent: InnerConnections;
+  readonly input: FairInput;
+  readonly source: ClientSource;
+}
 
 /**
  * The in-process connections for the requests of one HTTP/2 connection. The in-process connections
@@ -41,12 +76,13 @@ const MAX_IDLE_CONNECTIONS = 32;
  */
 export class InnerConnections extends Agent {
   readonly #carrier: Socket;
-  readonly #serve: (socket: Socket) => void;
+  readonly #account: Account;
+  readonly #serve: Bridge["serve"];
 
-  /** `serve` is the HTTP/1.1 server's connection listener. */
-  constructor(carrier: Socket, serve: (socket: Socket) => void) {
+  constructor(carrier: Socket, account: Account, serve: Bridge["serve"]) {
     super({ keepAlive: true, maxFreeSockets: MAX_IDLE_CONNECTIONS });
     this.#carrier = carrier;
+    this.#account = account;
     this.#serve = serve;
     carrier.once("close", () => this.destroy());
   }
@@ -57,7 +93,9 @@ export class InnerConnections extends Agent {
     server.encrypted = "encrypted" in this.#carrier;
     const socket = server as unknown as Socket;
     carriedBy(socket, this.#carrier);
-    this.#serve(socket);
+    const account = this.#account.openPart(false);
+    this.#serve(socket, account);
+    account.charge(INNER_BYTES);
     return client;
   }
 
@@ -74,29 +112,78 @@ export class InnerConnections extends Agent {
  */
 const BODYLESS: ReadonlySet<string | undefined> = new Set(["GET", "HEAD", "DELETE"]);
 
+/**
+ * Forwarding is a step of fair scheduling, because it takes far longer than reading the request:
+ * one read from the socket can contain thousands of requests.
+ */
 export function passToHttp1(
   stream: Http2Stream,
   headers: Headers["values"],
-  agent: InnerConnections,
+  { bridge, agent, input, source }: Forwarding,
 ): StreamReader {
+  const isKeepAlive = bridge.isKeepAlive(headers[":path"]);
+  // The connection and the server's side are charged only later, so reserve room for them.
+  const reserved = INNER_BYTES + SERVED_BYTES;
+  if (!stream.account.admits(FORWARDED_BYTES + reserved, isKeepAlive)) {
+    stream.respond(UNAVAILABLE);
+    stream.write(Buffer.from(bridge.refusal()));
+    stream.end();
+    return DISCARD;
+  }
+  if (isKeepAlive) stream.account.spare(true);
+  stream.account.charge(FORWARDED_BYTES + reserved);
+  source.account.charge(QUEUED_BYTES);
   if (headers["expect"] !== undefined && !stream.hasEnded) stream.respond(CONTINUE);
-  if (stream.hasEnded || !BODYLESS.has(headers[":method"])) return begin(stream, headers, agent);
-  // Wait for the next frame, which shows whether the request has a body.
-  const begun = (): StreamReader => {
-    stream.reader = begin(stream, headers, agent);
-    return stream.reader;
+  const early: Buffer[] = [];
+  let [earlyBytes, hasTurn] = [0, false];
+  let reader: StreamReader | null = null;
+  const forward = (): void => {
+    // For a method without a body, wait for the next frame, which shows whether there is a body.
+    const isUndecided = !stream.hasEnded && early.length === 0 && BODYLESS.has(headers[":method"]);
+    if (!hasTurn || isUndecided || stream.account.isGone) return;
+    stream.account.charge(-reserved);
+    stream.read(true);
+    reader = begin(stream, headers, agent, !stream.hasEnded || early.length > 0);
+    stream.reader = reader;
+    for (const bytes of early.splice(0)) reader.data(bytes);
   };
-  return { ...DISCARD, data: bytes => begun().data(bytes), end: () => begun().end() };
+  const forwardAll = (): void => {
+    forward();
+    if (stream.hasEnded && !stream.isClosed) reader?.end();
+  };
+  let isLater = false;
+  input.handleMessage(
+    source,
+    0,
+    () => isKeepAlive,
+    () => {
+      source.account.charge(-QUEUED_BYTES);
+      hasTurn = true;
+      // If the request is already complete, the connection is about to call `end`.
+      if (isLater) forwardAll();
+      else forward();
+    },
+  );
+  isLater = true;
+  const data = (bytes: Buffer): void => {
+    early.push(compact(bytes));
+    earlyBytes += bytes.length + PIECE_BYTES;
+    stream.read(false);
+    stream.holdRequest(earlyBytes);
+    forward();
+  };
+  return reader ?? { ...DISCARD, data, end: forwardAll, closed: () => void early.splice(0) };
 }
 
 function begin(
   stream: Http2Stream,
   headers: Headers["values"],
   agent: InnerConnections,
+  hasBody: boolean,
 ): StreamReader {
   try {
     // Only a CONNECT request has no path.
-    if (headers[":path"] !== undefined) return pass(stream, headers, agent);
+    if (headers[":path"] !== undefined) return pass(stream, headers, agent, hasBody);
   } catch {
     // Node throws if the path or a header is invalid in HTTP/1.1.
   }
@@ -109,12 +196,13 @@ function pass(
   stream: Http2Stream,
   headers: Headers["values"],
   agent: InnerConnections,
+  hasBody: boolean,
 ): StreamReader {
   const sent = requestOverHttp1({
     agent,
     method: headers[":method"] as string,
     path: headers[":path"] as string,
-    headers: requestHeaders(headers, !stream.hasEnded),
+    headers: requestHeaders(headers, hasBody),
     setHost: false,
   });
   let response: IncomingMessage | null = null;

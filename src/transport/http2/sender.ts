@@ -2,8 +2,10 @@
  * Sends all output of a connection in one write at the end of the event-loop iteration. Streams are
  * served round-robin, one frame at a time, as far as flow control and the socket allow.
  */
+
 import type { Duplex } from "node:stream";
 import { type EndOfTurn, STAGE } from "../../base/ports.js";
+import { type Account, PIECE_BYTES } from "../memory/account.js";
 import {
   ConnectionError,
   DEFAULT_FRAME_BYTES,
@@ -24,6 +26,8 @@ const MAX_UNSENT_BYTES = 256 * 1024;
  * from its socket reaches this limit.
  */
 const MAX_CONTROL_BYTES = 1024 * 1024;
+/** The memory of a control frame until it is written. */
+const CONTROL_FRAME_BYTES = 128;
 /**
  * An HPACK instruction that sets the dynamic table size to 0. A client that has changed its table
  * size limit may require this instruction.
@@ -43,6 +47,8 @@ export type Carrier = Pick<Duplex, "on" | "write" | "cork" | "uncork" | "end" | 
 export interface SenderOptions {
   readonly socket: Carrier;
   readonly endOfTurn: EndOfTurn;
+  /** Is charged for the frames that have left their streams but have not been sent. */
+  readonly account: Account;
   /** Called when part of a response is queued. */
   readonly onWrite: () => void;
   /** Called with the size of each DATA frame that is sent. */
@@ -97,6 +103,7 @@ export class Sender {
   control(frame: Buffer): void {
     this.#control.push(frame);
     this.#controlBytes += frame.length;
+    this.#options.account.charge(CONTROL_FRAME_BYTES);
     this.#schedule();
   }
 
@@ -147,6 +154,7 @@ export class Sender {
       this.#reserve(frame.length);
       length += frame.copy(frames, length);
     }
+    this.#options.account.charge(-this.#control.length * CONTROL_FRAME_BYTES);
     this.#control = [];
     this.#controlBytes = 0;
     while (this.#unsentBytes + length < MAX_UNSENT_BYTES) {
@@ -267,7 +275,10 @@ export class Sender {
     const bytes = Buffer.from(frames.subarray(0, sent));
     length = 0;
     this.#unsentBytes += sent;
-    this.#options.socket.write(bytes, () => {
+    const { socket, account } = this.#options;
+    account.charge(sent + PIECE_BYTES);
+    socket.write(bytes, () => {
+      account.charge(-sent - PIECE_BYTES);
       this.#unsentBytes -= sent;
       if (this.#ready.size > 0 || this.#blocked.size > 0) this.#schedule();
     });

@@ -2,14 +2,17 @@
  * Owns the HTTP/2 connections of a node. Requests with a gRPC content type go to the connection's
  * gRPC handler, and all others go to the HTTP/1.1 server.
  */
+
 import type { Socket } from "node:net";
 import type { Cancel, Clock, EndOfTurn } from "../../base/ports.js";
+import type { FairInput } from "../fairness/input.js";
 import { ClientSource } from "../fairness/source.js";
+import type { Account } from "../memory/account.js";
 import { remoteAddressOf } from "../remote-address.js";
 import { certificateName } from "../tls.js";
 import { Http2Connection } from "./connection.js";
 import type { Headers } from "./headers.js";
-import { InnerConnections, passToHttp1 } from "./http1-bridge.js";
+import { type Bridge, type Forwarding, InnerConnections, passToHttp1 } from "./http1-bridge.js";
 import type { Http2Stream, StreamReader } from "./stream.js";
 
 /**
@@ -22,6 +25,7 @@ const PING_WITHIN_MS = 20_000;
 export interface Http2Options {
   readonly clock: Clock;
   readonly endOfTurn: EndOfTurn;
+  readonly input: FairInput;
   readonly maxStreams: number;
   /** The memory limit for the incomplete and queued requests of one connection. */
   readonly maxRequestBytes: number;
@@ -49,8 +53,9 @@ export interface GrpcHandler {
 
 export interface Http2Routes {
   readonly grpc: (client: Http2Client) => GrpcHandler;
-  /** Serves an in-process HTTP/1.1 connection. */
-  readonly http1: (socket: Socket) => void;
+  readonly http1: Bridge;
+  /** Called with the headers of each request while no request has had a valid login. */
+  readonly identify: (source: ClientSource, headers: Headers["values"]) => void;
 }
 
 export class Http2Server {
@@ -67,22 +72,30 @@ export class Http2Server {
   }
 
   /** Takes over a connection whose unread bytes begin with the HTTP/2 preface. */
-  accept(socket: Socket, routes: Http2Routes): void {
+  accept(socket: Socket, account: Account, routes: Http2Routes): void {
     // This source gets no socket to pause, because each gRPC call pauses its own stream instead.
     const source = new ClientSource({
       address: remoteAddressOf(socket),
       certificate: certificateName(socket),
       connection: socket,
+      account,
     });
-    let inner: InnerConnections | null = null;
+    let forwarding: Forwarding | null = null;
     const connection: Http2Connection = new Http2Connection({
       ...this.#options,
       socket,
+      account,
       onRequest: (stream, headers) => {
+        if (account.isAnonymous) routes.identify(source, headers);
         if (headers["content-type"]?.startsWith("application/grpc"))
           return grpc.serve(stream, headers);
-        inner ??= new InnerConnections(socket, routes.http1);
-        return passToHttp1(stream, headers, inner);
+        forwarding ??= {
+          bridge: routes.http1,
+          agent: new InnerConnections(socket, account, routes.http1.serve),
+          input: this.#options.input,
+          source,
+        };
+        return passToHttp1(stream, headers, forwarding);
       },
       onClosed: () => {
         cancelPings();

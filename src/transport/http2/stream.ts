@@ -1,6 +1,8 @@
 /** The state of one HTTP/2 request and its response. */
-import type { StreamBuffers } from "./buffers.js";
+import type { EndOfTurn } from "../../base/ports.js";
+import type { Account, Kind } from "../memory/account.js";
 import type { Headers } from "./headers.js";
+import { ERROR } from "./protocol.js";
 import type { Sender } from "./sender.js";
 
 /** Receives the body of a request and notifications about its response. */
@@ -14,28 +16,49 @@ export interface StreamReader {
   /** Called when the request and the response are complete, or the stream was reset. */
   closed(): void;
   /**
-   * Called when the connection holds too much request data. The request must fail and release its
-   * memory. If this method is absent, the stream is reset.
+   * Called when the request must fail and release its memory. `limitBytes` is the connection's
+   * limit on request data, or null if the node's budget is used up. If this method is absent, the
+   * stream is reset.
    */
-  overflowed?(limitBytes: number): void;
+  overflowed?(limitBytes: number | null): void;
 }
 
 /** The reader for a request whose body is ignored. */
 export const DISCARD: StreamReader = { data() {}, end() {}, drained() {}, closed() {} };
 
+/**
+ * The limits on the total memory of a connection's streams. Flow control alone is not enough,
+ * because it limits neither the incomplete requests that the server has already read nor the
+ * responses that the client has not read.
+ */
+export interface StreamLimits {
+  /** The memory limit for request headers and for request bodies that are incomplete or queued. */
+  readonly maxRequestBytes: number;
+  /** The memory limit for unsent responses, not counting the largest response. */
+  readonly maxUnsentBytes: number;
+}
+
 /** The connection that a stream belongs to. */
 export interface StreamOwner {
-  readonly buffers: StreamBuffers;
+  readonly account: Account;
+  readonly limits: StreamLimits;
+  readonly endOfTurn: EndOfTurn;
   /** Adds the bytes that the reader has consumed back to the stream's receive window. */
   countRead(stream: Http2Stream): void;
   reset(stream: Http2Stream, code: number): void;
 }
 
+/** The heap usage of a stream, without its headers and its reader. */
+const STREAM_BYTES = 768;
+/** The overhead of each buffer of a response. */
+const CHUNK_BYTES = 128;
 const HIGH_WATER_BYTES = 16 * 1024;
 const NOTHING = Buffer.alloc(0);
 
 export class Http2Stream {
   readonly id: number;
+  /** The stream's part of the connection's account. It is closed together with the stream. */
+  readonly account: Account;
   readonly #owner: StreamOwner;
   readonly #sender: Sender;
   readonly #headerBytes: number;
@@ -62,6 +85,7 @@ export class Http2Stream {
   /** Set when the response is complete. An empty buffer means that there are no trailers. */
   trailers: Buffer | null = null;
   needsDrain = false;
+  #hasResponse = false;
   /** Response bytes that are still buffered by their producer. */
   #upstreamBytes = 0;
   /** Whether the response was discarded and a reset is pending. */
@@ -82,11 +106,16 @@ export class Http2Stream {
     this.receiveWindow = receiveWindow;
     this.missingBytes = headers.contentLength;
     this.#headerBytes = headers.bytes;
+    this.account = owner.account.openPart(true);
+    this.account.onEvicted = exceeded => this.#evicted(exceeded);
+    this.account.charge(STREAM_BYTES);
   }
 
   /** Starts the response with an encoded header block. Must be called before `write`. */
   respond(head: Buffer): void {
     this.head = head;
+    this.#hasResponse = true;
+    this.account.charge(head.length);
     this.#sender.ready(this);
   }
 
@@ -107,7 +136,7 @@ export class Http2Stream {
    * exceeded, this stream or another stream fails.
    */
   holdRequest(bodyBytes: number): void {
-    if (!this.isClosed) this.#owner.buffers.requests.set(this, this.#headerBytes + bodyBytes);
+    this.#hold("requestBytes", this.#headerBytes + bodyBytes, this.#owner.limits.maxRequestBytes);
   }
 
   /** Reports how many response bytes are buffered but not yet passed to `write`. */
@@ -117,12 +146,34 @@ export class Http2Stream {
   }
 
   countUnsent(): void {
-    if (this.isClosed || this.isAbandoned) return;
-    this.#owner.buffers.responses.set(this, this.chunkBytes + this.#upstreamBytes);
+    const bytes = this.chunkBytes + this.chunks.length * CHUNK_BYTES + this.#upstreamBytes;
+    this.#hold("responseBytes", bytes, this.#owner.limits.maxUnsentBytes);
   }
 
-  /** Discards the unsent response. The caller must reset the stream. */
-  abandon(): void {
+  #hold(kind: Kind, bytes: number, limitBytes: number): void {
+    const growth = bytes - this.account[kind];
+    this.account.chargeAs(kind, growth);
+    if (growth > 0) this.#owner.account.enforce(kind, limitBytes);
+  }
+
+  #evicted(exceeded: Kind | null): void {
+    if (this.isClosed || this.isAbandoned) return;
+    const { limits, endOfTurn } = this.#owner;
+    const isIncomplete = !this.hasEnded && !this.#hasResponse;
+    if (exceeded === "requestBytes" || (exceeded === null && isIncomplete)) {
+      if (this.reader?.overflowed === undefined) this.reset(ERROR.enhanceYourCalm);
+      else this.reader.overflowed(exceeded === null ? null : limits.maxRequestBytes);
+      return;
+    }
+    this.#abandon();
+    // The reset is deferred, because a service does not expect its call to close during a write.
+    // The error code INTERNAL_ERROR tells clients that the outcome is unknown. It also makes etcd
+    // clients resume their watches.
+    endOfTurn.schedule(() => this.reset(ERROR.internal));
+  }
+
+  /** Discards the unsent response. */
+  #abandon(): void {
     this.isAbandoned = true;
     this.needsDrain = true;
     this.chunks.length = 0;

@@ -1,0 +1,187 @@
+/**
+ * Charges HTTP/1.1 requests to the account of their connection. A request is charged from the
+ * moment at which Node has parsed its headers until its response has been sent. A body of known
+ * length is charged in advance, so that it is rejected before the node has read any of it.
+ */
+import type { IncomingMessage, Server, ServerResponse } from "node:http";
+import type { Socket } from "node:net";
+import type { Failure } from "../../replica/coordinator/index.js";
+import { type Account, Charge, PIECE_BYTES } from "../../transport/memory/account.js";
+import { RequestError } from "../calls/failure.js";
+import type { ApiContext } from "../context.js";
+import { identifyEarly, NO_MEMORY } from "../overload/memory.js";
+import { isKeepAlivePath, sourceOf } from "./socket.js";
+
+/** The heap usage of a request that waits or streams, without its headers and its body. */
+const REQUEST_BYTES = 8 * 1024;
+/** The memory overhead of a header's name or value. */
+const STRING_BYTES = 48;
+/** A request up to this size may be a keep-alive. */
+const SMALL_BYTES = REQUEST_BYTES + 4 * 1024;
+/** The fixed amount of a connection covers headers up to this size. */
+const USUAL_HEAD_BYTES = 4 * 1024;
+/** A body that arrives in pieces of at least this size never exceeds its advance charge. */
+const USUAL_PIECE_BYTES = 1024;
+/**
+ * Limits the number of chunks in a body. Fastify stores each chunk as an object, so a body that
+ * arrives in one-byte chunks would use far more memory than its size suggests.
+ */
+const MAX_BODY_PIECES = 65_536;
+const TOO_MANY_PIECES: Failure = {
+  code: "INVALID_REQUEST",
+  message: `the body arrived in more than ${MAX_BODY_PIECES} pieces; send larger chunks`,
+};
+/** No route accepts a larger body. Such a body is rejected without being stored. */
+const MAX_BODY_BYTES = 4 * 1024 * 1024;
+
+function bytesOfStrings(strings: readonly string[]): number {
+  let bytes = 0;
+  for (const text of strings) bytes += text.length + STRING_BYTES;
+  return bytes;
+}
+
+const headBytesOf = ({ url = "", rawHeaders }: IncomingMessage): number =>
+  url.length + bytesOfStrings(rawHeaders);
+
+class RequestCharge extends Charge {
+  /** Set if the request must fail with this error instead of being served. */
+  refusal: Failure | null = null;
+  headBytes = 0;
+  isOver = false;
+}
+
+const charges = new WeakMap<IncomingMessage, RequestCharge>();
+/** The connections that have a rejected request whose response has not been sent. */
+const rejecting = new WeakSet<Socket>();
+
+/** Returns the error for a request that the budget has no room for, and otherwise null. */
+export const memoryRefusal = (request: IncomingMessage): Failure | null =>
+  charges.get(request)?.refusal ?? null;
+
+/** Replaces the charge for the body by the size of the values that were decoded from the body. */
+export function chargeDecoded(request: IncomingMessage, bytes: number): void {
+  const charge = charges.get(request);
+  if (charge !== undefined && !charge.isOver) charge.set(charge.headBytes + bytes);
+}
+
+/** Charges a request that Node has just parsed. Returns false if its connection was closed. */
+export function chargeRequest(
+  context: ApiContext,
+  request: IncomingMessage,
+  response: ServerResponse,
+): boolean {
+  if (charges.has(request)) return true;
+  const { socket, headers } = request;
+  const source = sourceOf(request);
+  const { account } = source;
+  if (request.rawHeaders.length >= NATIVE_STRINGS) chargeHead(socket, 0);
+  const charge = new RequestCharge(account);
+  const isChunked = headers["transfer-encoding"] !== undefined;
+  const declared = Number(headers["content-length"] ?? 0);
+  const length = declared > MAX_BODY_BYTES ? 0 : declared;
+  const pieces = length === 0 && !isChunked ? 0 : 2 + Math.floor(length / USUAL_PIECE_BYTES);
+  charge.headBytes = REQUEST_BYTES + headBytesOf(request);
+  const bytes = charge.headBytes + length + pieces * PIECE_BYTES;
+  const isKeepAlive = bytes <= SMALL_BYTES && isKeepAlivePath(request.url);
+  identifyEarly(context, source, headers.authorization, bytes);
+  if (account.admits(bytes, isKeepAlive)) {
+    account.spare(isKeepAlive);
+    charge.set(bytes);
+    if (length > pieces || isChunked) countPieces(request, account, charge);
+  } else if (rejecting.has(socket)) {
+    // A rejection takes memory too until it is sent, so only one may wait on each connection.
+    cut(socket);
+    return false;
+  } else {
+    rejecting.add(socket);
+    charge.refusal = NO_MEMORY;
+    charge.set(charge.headBytes);
+  }
+  charges.set(request, charge);
+  response.on("close", () => {
+    charge.isOver = true;
+    charge.set(0);
+    if (charge.refusal !== null) rejecting.delete(socket);
+  });
+  return true;
+}
+
+/** Counts the pieces as Node parses them, because they pile up while a request is queued. */
+function countPieces(request: IncomingMessage, account: Account, charge: RequestCharge): void {
+  const { push } = request;
+  let [pieces, bytes] = [0, charge.headBytes];
+  request.push = (chunk: Buffer | null): boolean => {
+    if (chunk === null || charge.isOver) return push.call(request, chunk);
+    if (charge.refusal !== null) return true;
+    pieces += 1;
+    bytes += chunk.length + PIECE_BYTES;
+    if (pieces > MAX_BODY_PIECES) charge.refusal = TOO_MANY_PIECES;
+    else if (bytes > charge.bytes) {
+      if (bytes <= SMALL_BYTES || account.admits(bytes - charge.bytes)) charge.set(bytes);
+      else charge.refusal = NO_MEMORY;
+    }
+    if (charge.refusal === null) return push.call(request, chunk);
+    // Without an error listener, fastify has either stopped collecting the body or not yet started.
+    // In the latter case, `memoryRefusal` rejects the request.
+    if (request.listenerCount("error") > 0) request.emit("error", new RequestError(charge.refusal));
+    return true;
+  };
+}
+
+/** The internals of Node's HTTP parser, which offers no other way to see incomplete headers. */
+interface Parser {
+  readonly constructor: { readonly kOnHeaders: number };
+  readonly socket: (Socket & { readonly server?: unknown }) | null;
+  readonly _headers: readonly string[];
+  onIncoming: (() => number) | null;
+  [callback: number]: OnHeaders;
+}
+
+type OnHeaders = (this: Parser, headers: readonly string[], url: string) => void;
+
+const parserOf = (socket: Socket): Parser | null =>
+  (socket as { readonly parser?: Parser | null }).parser ?? null;
+
+/** The result of `onIncoming` that makes the parser ignore the rest of its input. */
+const STOP_PARSING = (): number => 2;
+
+/** Closes a connection. Node would otherwise still parse the thousands of requests it has read. */
+function cut(socket: Socket): void {
+  const parser = parserOf(socket);
+  if (parser !== null) parser.onIncoming = STOP_PARSING;
+  socket.destroy();
+}
+
+/** Node's parser keeps fewer names and values than this in native memory, and not in the heap. */
+const NATIVE_STRINGS = 60;
+const headerCharges = new WeakMap<Socket, Charge>();
+/** Parsers are reused for other connections, and keep their callbacks. */
+const countingParsers = new WeakSet<Parser>();
+
+function chargeHead(socket: Socket, bytes: number): void {
+  const charge = headerCharges.get(socket) ?? new Charge(sourceOf({ socket }).account);
+  headerCharges.set(socket, charge);
+  charge.set(bytes);
+}
+
+/**
+ * Charges the headers that belong to no request, which are incomplete headers and the headers of
+ * upgrade requests. Thousands of short headers take several times as much heap as they take bytes.
+ */
+export function chargeHeaders(server: Server): void {
+  server.on("connection", (socket: Socket) => {
+    const parser = parserOf(socket);
+    if (parser === null || countingParsers.has(parser)) return;
+    countingParsers.add(parser);
+    const { kOnHeaders } = parser.constructor;
+    const collect = parser[kOnHeaders] as OnHeaders;
+    parser[kOnHeaders] = function (headers, url) {
+      collect.call(this, headers, url);
+      if (this.socket?.server) chargeHead(this.socket, bytesOfStrings(this._headers));
+    };
+  });
+  server.prependListener("upgrade", (request: IncomingMessage, socket: Socket) => {
+    const bytes = headBytesOf(request);
+    if (bytes > USUAL_HEAD_BYTES) chargeHead(socket, bytes);
+  });
+}

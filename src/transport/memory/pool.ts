@@ -1,0 +1,121 @@
+/**
+ * An amount of memory that connections share, and the rules that decide who gives way when it runs
+ * out. A connection is "heavy" if it holds more than a small amount, and "quiet" otherwise. Only
+ * heavy connections are tracked individually, so an ordinary request changes nothing but a sum.
+ *
+ * Addresses are compared first, so a client gains nothing by opening more connections. Within an
+ * address, the connections are compared, so the clients behind a proxy are still told apart.
+ */
+
+/** Above this share of the limit, the new input of the heaviest clients is rejected. */
+const CROWDED = 3 / 4;
+/** Above this share of the limit, the heaviest client is evicted to make room for the others. */
+const FULL = 7 / 8;
+/** Keep-alives may exceed the limit up to this share. */
+const OVERDRAFT = 9 / 8;
+
+export interface Holder {
+  readonly address: string;
+  readonly bytes: number;
+  /** Whether the holder is being closed. Its memory is still in use, but will be freed soon. */
+  readonly isEvicted: boolean;
+}
+
+/** The heavy connections of one address. */
+interface Address<Member> {
+  bytes: number;
+  readonly members: Set<Member>;
+}
+
+/** Returns the item with the highest `sizeOf`. The last item wins a tie. */
+export function largestOf<Item>(
+  items: Iterable<Item>,
+  sizeOf: (item: Item) => number,
+): Item | null {
+  let largest: Item | null = null;
+  let largestSize = 1;
+  for (const item of items) {
+    const size = sizeOf(item);
+    if (size < largestSize) continue;
+    largest = item;
+    largestSize = size;
+  }
+  return largest;
+}
+
+const bytesOf = ({ bytes }: { readonly bytes: number }): number => bytes;
+
+export class Pool<Member extends Holder> {
+  limitBytes = Number.POSITIVE_INFINITY;
+  bytes = 0;
+  readonly #quietBytes: number;
+  readonly #addresses = new Map<string, Address<Member>>();
+  #heavyBytes = 0;
+  #evictedBytes = 0;
+
+  /** A connection that holds at most `quietBytes` is never evicted. */
+  constructor(quietBytes: number) {
+    this.#quietBytes = quietBytes;
+  }
+
+  /** The bytes that no eviction can free. */
+  get quietBytes(): number {
+    return this.bytes - this.#heavyBytes - this.#evictedBytes;
+  }
+
+  isCrowded(moreBytes: number): boolean {
+    return this.bytes + moreBytes > CROWDED * this.limitBytes;
+  }
+
+  /** Records that the memory of `member` has changed from `before` to `after` bytes. */
+  change(member: Member, before: number, after: number): void {
+    this.bytes += after - before;
+    if (member.isEvicted) this.#evictedBytes += after - before;
+    else if (before > this.#quietBytes || after > this.#quietBytes)
+      this.#changeHeavy(member, this.#heavy(before), this.#heavy(after));
+  }
+
+  admits(member: Member, bytes: number, isKeepAlive: boolean): boolean {
+    if (!this.isCrowded(bytes)) return true;
+    if (isKeepAlive) return this.bytes + bytes <= OVERDRAFT * this.limitBytes;
+    const canMakeRoom = this.quietBytes + bytes <= FULL * this.limitBytes;
+    return canMakeRoom && this.bytes <= this.limitBytes && !this.#holdsMost(member, bytes);
+  }
+
+  /** Returns the connection that must free memory, or null if there is enough room. */
+  victim(): Member | null {
+    if (this.bytes - this.#evictedBytes <= FULL * this.limitBytes) return null;
+    const address = largestOf(this.#addresses.values(), bytesOf);
+    return address === null ? null : largestOf(address.members, bytesOf);
+  }
+
+  #heavy(bytes: number): number {
+    return bytes > this.#quietBytes ? bytes : 0;
+  }
+
+  #changeHeavy(member: Member, before: number, after: number): void {
+    let address = this.#addresses.get(member.address);
+    if (address === undefined) {
+      address = { bytes: 0, members: new Set() };
+      this.#addresses.set(member.address, address);
+    }
+    this.#heavyBytes += after - before;
+    address.bytes += after - before;
+    if (before === 0) address.members.add(member);
+    else if (after === 0) address.members.delete(member);
+    if (address.members.size === 0) this.#addresses.delete(member.address);
+  }
+
+  /**
+   * Whether `member` would hold at least the average of the heavy clients after `moreBytes`. The
+   * average is used because it takes constant time, and the heaviest client always reaches it.
+   */
+  #holdsMost(member: Member, moreBytes: number): boolean {
+    const own = this.#heavy(member.bytes + moreBytes);
+    if (own === 0) return false;
+    const address = this.#addresses.get(member.address);
+    const ofAddress = (address?.bytes ?? 0) - this.#heavy(member.bytes) + own;
+    if (ofAddress * this.#addresses.size < this.#heavyBytes) return false;
+    return address === undefined || own * address.members.size >= address.bytes;
+  }
+}

@@ -1,0 +1,181 @@
+/** Every transport charges the node's memory budget, and gives all of it back. */
+import { afterEach, describe, expect, test } from "vitest";
+import { NO_MEMORY } from "../../src/api/overload/memory.js";
+import type { ApiOptions } from "../../src/server/listeners/index.js";
+import { CONNECTION_BYTES } from "../../src/transport/memory/budget.js";
+import { Socket } from "../e2e/harness/socket.js";
+import {
+  HOLDING,
+  Hog,
+  incompleteHeaders,
+  MANY_VALUES,
+  NOT_READING,
+  pipelined,
+  post,
+  posted,
+  session,
+  times,
+} from "./hogs.js";
+import { type NodeUnderTest, startNode } from "./node-under-test.js";
+
+const MIB = 1024 * 1024;
+const BUDGET_BYTES = 4 * MIB;
+const QUICKLY = { interval: 5, timeout: 20_000 };
+const LARGE = { key: "large", value: "v".repeat(500_000), createRevision: 2, modRevision: 2 };
+
+let node: NodeUnderTest;
+const hogs: Hog[] = [];
+afterEach(async () => {
+  for (const { socket } of hogs.splice(0)) socket.destroy();
+  await node.stop();
+});
+
+async function start(options: Partial<ApiOptions> = {}): Promise<void> {
+  node = await startNode({ memoryBytes: () => BUDGET_BYTES, ...options });
+  const { scripts } = node.coordinator;
+  scripts["lease.keepalive"] = call => call.succeed({ lease: "1", ttlMs: 5_000 });
+  scripts["watch.start"] = call => call.succeed({ revision: 1 });
+  scripts["kv.put"] = call => call.succeed({ key: "k", revision: 2 });
+  scripts["kv.get"] = call => call.succeed(LARGE);
+  scripts["kv.range"] = call =>
+    call.succeed({ records: [LARGE], count: 1, more: false, revision: 2 });
+}
+
+function hog(bytes: Buffer, options?: ConstructorParameters<typeof Hog>[2]): Hog {
+  const one = new Hog(node.port, bytes, options);
+  hogs.push(one);
+  return one;
+}
+
+const received = (one: Hog) => expect.poll(() => one.received, QUICKLY);
+const used = () => expect.poll(() => node.api.memoryBytes(), QUICKLY);
+
+/** Sums the series of a metric. A scrape that the budget rejects counts as NaN. */
+async function metric(name: string): Promise<number> {
+  const { status, text } = await node.ask("GET", "/metrics", { headers: { connection: "close" } });
+  const lines = text.split("\n").filter(line => line.startsWith(name));
+  return status === 200
+    ? lines.reduce((sum, line) => sum + Number(line.split(" ")[1]), 0)
+    : Number.NaN;
+}
+
+/** Checks that the hogs are stopped, a holder is served, and no charge outlives its connection. */
+async function survives(bytes: Buffer, count: number, reads = true): Promise<void> {
+  const holder = await Socket.hello(node.url);
+  for (let made = 0; made < count; made += 1) hog(bytes, { reads });
+  await expect
+    .poll(() => metric("holdfast_client_memory_refusals_total"), QUICKLY)
+    .toBeGreaterThan(0);
+  holder.send([{ id: 1, op: "lease.keepalive", params: { lease: "1" } }]);
+  expect(await holder.answered(1)).toHaveProperty("ok");
+  await used().toBeLessThanOrEqual(BUDGET_BYTES);
+  for (const { socket } of hogs.splice(0)) socket.resetAndDestroy();
+  await used().toBe(CONNECTION_BYTES);
+  holder.cut();
+}
+
+describe("the budget limits", () => {
+  test.each(Object.entries(HOLDING))("%s", async (_name, bytes) => {
+    await start();
+    const sent = bytes();
+    await survives(sent, sent.length > 900_000 ? 5 : 1);
+  });
+
+  test.each(Object.entries(NOT_READING))("unread responses over %s", async (_name, bytes) => {
+    await start();
+    await survives(bytes(), 1, false);
+  });
+
+  test("incomplete headers", async () => {
+    await start();
+    await survives(incompleteHeaders(), 40);
+  });
+
+  test("pipelined requests", async () => {
+    await start();
+    await survives(pipelined(), 1, false);
+  });
+});
+
+describe("a client is told why the node rejects", () => {
+  const kinds = [
+    "incomplete bodies",
+    "incomplete WebSocket frames",
+    "incomplete frames for etcd's gateway",
+    "watches on a WebSocket",
+  ] as const;
+  test("HTTP/2 requests", async () => {
+    await start({ memoryBytes: () => MIB });
+    await received(hog(HOLDING["HTTP/2 requests"](60))).toContain(NO_MEMORY.message);
+  });
+
+  test.each(kinds)("%s", async kind => {
+    await start({ memoryBytes: () => MIB });
+    await received(hog(HOLDING[kind]())).toContain(NO_MEMORY.message);
+  });
+});
+
+test("an open connection is not charged for the requests that have been answered", async () => {
+  await start();
+  const put = { op: "kv.put", params: { key: "k", value: "v".repeat(100_000) } };
+  await received(
+    hog(session([{ id: 1, ...put }], [{ id: 2, op: "kv.get", params: { key: "k" } }])),
+  ).toMatch(/"id":2,"ok".*}]$/);
+  await received(hog(posted("/v1/kv/put", JSON.stringify(put.params)))).toContain("200 OK");
+  await used().toBe(2 * CONNECTION_BYTES);
+});
+
+test("a client that holds little makes room by evicting the address that holds the most", async () => {
+  await start();
+  const holding = post("/v1/kv/put", "Content-Length: 50000\r\n");
+  const greedy = times(60, () => hog(holding, { localAddress: "127.0.0.2" }));
+  await expect
+    .poll(() => greedy.some(one => one.received.includes("OVERLOADED")), QUICKLY)
+    .toBe(true);
+  const body = JSON.stringify({ key: "k", value: "v".repeat(1_000_000) });
+  await received(hog(posted("/v1/kv/put", body))).toContain("200 OK");
+  expect(await metric('holdfast_client_memory_refusals_total{kind="eviction"}')).toBeGreaterThan(0);
+});
+
+test("a connection that the budget has no room for is closed", async () => {
+  await start({ memoryBytes: () => 8 * CONNECTION_BYTES });
+  const idle = times(10, () => hog(Buffer.alloc(0)));
+  await expect.poll(() => idle.filter(({ socket }) => socket.destroyed).length, QUICKLY).toBe(3);
+});
+
+test("with access control, only a client that has logged in can exceed the anonymous share", async () => {
+  await start({ memoryBytes: () => 64 * MIB });
+  Object.assign(node.coordinator, {
+    enforcesPermissions: true,
+    identify: (proof: unknown, address: string, done: (caller: object) => void) =>
+      done({ user: proof === null ? 0 : 7, credential: 0, name: "", address, revision: 1 }),
+  });
+  const uploads = (headers: string): Hog[] =>
+    times(8, () => hog(post("/v1/kv/put", `${headers}Content-Length: 2000000\r\n`)));
+  const rejected = (all: Hog[]): number => all.filter(one => one.received !== "").length;
+  const anonymous = uploads("");
+  await expect.poll(() => rejected(anonymous), QUICKLY).toBe(6);
+  const known = uploads("Authorization: Bearer token\r\n");
+  await used().toBeGreaterThan(10 * 2_400_000);
+  expect(rejected(known)).toBe(0);
+});
+
+test("a request with too many values fails, and its WebSocket stays open", async () => {
+  await start();
+  const socket = await Socket.hello(node.url);
+  socket.send([
+    { id: 1, op: "kv.get", params: { key: times(50_000, () => 0) } },
+    { id: 2, op: "kv.put", params: { key: "k", value: "v" } },
+  ]);
+  expect((await socket.answered(1)).error?.code).toBe("INVALID_PARAMETER");
+  expect(await socket.answered(2)).toHaveProperty("ok");
+  socket.cut();
+});
+
+describe("too many values are rejected before they are decoded from", () => {
+  test.each(Object.entries(MANY_VALUES))("%s", async (_name, bytes) => {
+    await start({ memoryBytes: () => 64 * MIB });
+    await received(hog(bytes())).toContain("values in one request exceeded");
+    expect(node.coordinator.calls).toEqual([]);
+  });
+});

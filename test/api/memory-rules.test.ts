@@ -1,0 +1,86 @@
+/** Who gives way when the memory budget runs out, and how large the budget is. */
+import { expect, test } from "vitest";
+import { ClientMemory } from "../../src/server/client-memory.js";
+import type { Account } from "../../src/transport/memory/account.js";
+import { MemoryBudget } from "../../src/transport/memory/budget.js";
+import { times } from "./hogs.js";
+
+const [KIB, MIB] = [1024, 1024 * 1024];
+
+function budgetOf(sizeBytes: number) {
+  const budget = new MemoryBudget({ sizeBytes: () => sizeBytes });
+  const holding = (address: string, bytes: number, isAnonymous = false): Account => {
+    const account = budget.open(address, isAnonymous);
+    account.charge(bytes);
+    return account;
+  };
+  return { budget, holding };
+}
+
+function sizing(stateBytes: number): ClientMemory {
+  const clock = { monotonicMs: () => 0, wallMs: () => 0, after: () => () => {} };
+  return new ClientMemory(256 * MIB, clock, () => stateBytes);
+}
+
+test("behind one address, only the connection that holds the most is rejected", () => {
+  const { holding } = budgetOf(100 * MIB);
+  const accounts = [70 * MIB, 6 * MIB, 0].map(bytes => holding("proxy", bytes));
+  expect(accounts.map(account => account.admits(KIB))).toEqual([false, true, true]);
+  expect(accounts.some(({ isEvicted }) => isEvicted)).toBe(false);
+});
+
+test("a client cannot take the memory of others by spreading over many connections", () => {
+  const { holding } = budgetOf(100 * MIB);
+  const spread = times(80, () => holding("greedy", MIB));
+  const other = holding("other", 5 * MIB);
+  expect([spread[0]?.admits(KIB), other.admits(5 * MIB)]).toEqual([false, true]);
+  other.charge(5 * MIB);
+  expect(other.isEvicted).toBe(false);
+  expect(spread.filter(({ isEvicted }) => isEvicted)).toHaveLength(3);
+});
+
+test("quiet connections are never evicted, and may still send keep-alives when they fill the budget", () => {
+  const { holding } = budgetOf(10 * MIB);
+  const quiet = times(320, () => holding("proxy", 32 * KIB));
+  expect(quiet.some(({ isEvicted }) => isEvicted)).toBe(false);
+  expect([quiet[0]?.admits(KIB), quiet[0]?.admits(KIB, true)]).toEqual([false, true]);
+});
+
+test("an HTTP/2 connection loses its largest stream, and never a stream of keep-alives alone", async () => {
+  const { holding } = budgetOf(8 * MIB);
+  const connection = holding("proxy", 0);
+  const evicted: string[] = [];
+  for (const [name, bytes] of [
+    ["keep-alives", 4],
+    ["large", 2],
+    ["small", 1.5],
+  ] as const) {
+    const stream = connection.openPart(true);
+    stream.spare(name === "keep-alives");
+    stream.onEvicted = () => void evicted.push(name);
+    stream.charge(bytes * MIB);
+  }
+  expect(evicted).toEqual([]);
+  await Promise.resolve();
+  expect([evicted, connection.isEvicted, connection.bytes]).toEqual([["large"], false, 5.5 * MIB]);
+});
+
+test("10,000 clients behind one address can say hello with a heap of 256 MiB and 60 MiB of state", () => {
+  const { budget, holding } = budgetOf(sizing(60 * MIB).sizeBytes());
+  const greedy = holding("greedy", 60 * MIB);
+  const fleet = times(10_000, () => {
+    if (greedy.isEvicted) greedy.close();
+    return budget.connect("proxy") ? holding("proxy", KIB, true) : null;
+  });
+  expect(fleet.filter(account => account === null || account.isEvicted)).toEqual([]);
+  for (const account of fleet) budget.identified(account as Account);
+  expect(budget.usage().used).toMatchObject({ anonymous: 0, requests: 10_000 * KIB });
+});
+
+test("the budget shrinks as the state grows, also if the state takes more heap than it counts", () => {
+  const mib = (memory: ClientMemory): number => Math.round(memory.sizeBytes() / MIB);
+  expect([0, 129, 500].map(state => mib(sizing(state * MIB)))).toEqual([128, 77, 32]);
+  const memory = sizing(60 * MIB);
+  memory.measured(200 * MIB, 30 * MIB);
+  expect(mib(memory)).toBe(60);
+});

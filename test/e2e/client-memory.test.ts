@@ -1,0 +1,56 @@
+/** A real node with a small heap survives clients that try to fill it, and keeps serving a holder. */
+import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
+import { HOLDING, Hog, incompleteHeaders, MANY_VALUES, pipelined, times } from "../api/hogs.js";
+import { Cluster, type Node } from "./harness/cluster.js";
+import { Socket } from "./harness/socket.js";
+
+/** The input for each connection, and a number of connections that would fill the heap. */
+const FLOODS: Readonly<Record<string, readonly [() => Buffer, number]>> = {
+  "HTTP/2 requests": [HOLDING["HTTP/2 requests"], 3],
+  "HTTP/2 header blocks": [HOLDING["HTTP/2 header blocks in one-byte pieces"], 20],
+  "gRPC calls": [HOLDING["gRPC calls"], 8],
+  "bodies in one-byte pieces": [HOLDING["bodies in one-byte pieces"], 15],
+  "fragments of WebSocket messages": [HOLDING["fragments of a WebSocket message"], 40],
+  "incomplete headers": [incompleteHeaders, 600],
+  "pipelined requests": [pipelined, 30],
+  "a msgpack frame of empty maps": [MANY_VALUES["a msgpack frame"], 1],
+  "a JSON frame of empty objects": [MANY_VALUES["a JSON frame"], 1],
+  "a compressed gRPC message": [MANY_VALUES["a compressed gRPC message"], 1],
+};
+
+describe.each([0, 1])("with %i socket threads, a heap of 64 MiB survives", threads => {
+  let cluster: Cluster;
+  let node: Node;
+  let holder: Socket;
+  let hogs: Hog[] = [];
+  let id = 1;
+  beforeAll(async () => {
+    const env = () => ({ NODE_OPTIONS: "--max-old-space-size=64" });
+    cluster = await Cluster.start(1, [`--socket-threads=${threads}`], { env });
+    node = cluster.nodes[0] as Node;
+    holder = await Socket.hello(node.url);
+    holder.send([{ id, op: "lease.grant", params: { ttlMs: 600_000 } }]);
+  });
+  afterEach(() => {
+    for (const { socket } of hogs) socket.destroy();
+  });
+  afterAll(() => cluster.close());
+
+  // Socket threads change only how the bytes arrive, so one flood of each protocol is enough.
+  const floods = Object.entries(FLOODS).filter((_, at) => threads === 0 || [0, 3, 4].includes(at));
+  test.each(floods)("%s", async (_name, [bytes, connections]) => {
+    const lease = (await holder.answered(1)).ok?.["lease"];
+    const sent = bytes();
+    hogs = times(connections, () => new Hog(Number(new URL(node.url).port), sent));
+    await Promise.all(hogs.map(hog => hog.sent));
+    // Each round trip takes at least one iteration of the node, in which it reads from every hog.
+    for (let round = 0; round < 5; round += 1) {
+      id += 1;
+      holder.send([{ id, op: "lease.keepalive", params: { lease } }]);
+      await expect
+        .poll(() => holder.answer(id) ?? holder.closed, { interval: 5, timeout: 30_000 })
+        .toBeDefined();
+      expect(holder.answer(id), node.log().slice(-2_000)).toHaveProperty("ok");
+    }
+  });
+});
