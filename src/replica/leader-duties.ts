@@ -77,7 +77,7 @@ export class LeaderDuties {
     const { batcher, clusterTime, core, limits, log, rpc, scheduler, time } = parts;
     const isPostponed = (lease: string): boolean => core().machine.isExpiryPostponed(lease);
     this.leaseClock = new LeaseClock(time, limits, proposeExpiry(core), isPostponed);
-    const service = new KeepAliveService(log, this.leaseClock, limits, scheduler, {
+    const service = new KeepAliveService(log, this.leaseClock, time, limits, scheduler, {
       endOf: lease => leaseEndReason(core().machine.state, lease) ?? "forgotten",
       notices: () => new DeadlineNotices(core().machine.state, clusterTime.stampMs()),
       lastBreakIndex: () => batcher.lastBreakIndex,

@@ -20,6 +20,7 @@ import { type KvRecord, NO_GROUP } from "./kv/record.js";
 import { SequencedKeys } from "./kv/sequence.js";
 import { EndedLeases, LeaseKeys } from "./lease/lease.js";
 import { LiveLeases } from "./lease/live-leases.js";
+import { TimedHolds } from "./lease/timed-holds.js";
 import { raised, rememberedForDay, type StateLimits } from "./limits.js";
 import { EndedRequests } from "./lock/ended.js";
 import type { LockQueue } from "./lock/lock-queue.js";
@@ -84,7 +85,7 @@ export class ReplicatedState {
   /** Keys of requests that have a deadline. */
   readonly deadlines = new DeadlineHeap<string>();
   /** Keys of grants that have a deadline, by lease. */
-  readonly timedGrants = new LeaseKeys();
+  readonly timedGrants = new TimedHolds<string>();
   /** Maps the original key of each requeued request to its current key. */
   readonly moved = new Map<string, string>();
   /**

@@ -3,9 +3,10 @@
  * another TTL, so it must name every grant and claim that the cluster is going to end sooner.
  */
 import {
-  deadlinesOfLease,
   type HoldDeadline,
+  imposedDeadlines,
   mayHaveDeadlines,
+  nearTimeLimits,
   type ReadonlyState,
 } from "../../state/index.js";
 import type { DeadlineNotice, LeaseReply } from "./methods.js";
@@ -20,12 +21,20 @@ const OPTIONAL_BYTES = 512 * 1024;
 /** No lease is reported as renewed if its notices would make the reply larger than this. */
 const MAX_BYTES = 3 * 1024 * 1024;
 
-/** Builds the renewals of one reply. */
+/** The notices without which a lease must not be reported as renewed. */
+interface RequiredNotices {
+  readonly notices: readonly DeadlineNotice[];
+  readonly bytes: number;
+  /** False once the lease is known to have no time limit that is near. */
+  mayHaveOptional: boolean;
+}
+
+/** Builds the renewals of one reply. The work is limited by the size of the reply. */
 export class DeadlineNotices {
   readonly #state: ReadonlyState;
   readonly #clusterMs: number;
   /** A request may name a lease many times, but each lease is examined only once. */
-  #known: Map<string, readonly DeadlineNotice[]> | null = null;
+  #known: Map<string, RequiredNotices> | null = null;
   #bytes = 0;
 
   /** `clusterMs` must have been read after the keep-alives arrived. */
@@ -38,41 +47,41 @@ export class DeadlineNotices {
   renewal(lease: string, ttlMs: number): LeaseReply | null {
     if (!mayHaveDeadlines(this.#state, lease)) return ttlMs;
     this.#known ??= new Map();
-    const all = this.#known.get(lease) ?? this.#noticesOf(lease, ttlMs);
-    this.#known.set(lease, all);
-    if (all.length === 0) return ttlMs;
-    const deadlines: DeadlineNotice[] = [];
-    let bytes = this.#bytes;
-    for (const notice of all) {
-      if (notice.reason === "overdue" && bytes > OPTIONAL_BYTES) break;
-      bytes += sizeOf(notice);
-      if (bytes > MAX_BYTES) return null;
-      deadlines.push(notice);
+    const required = this.#known.get(lease) ?? this.#requiredOf(lease);
+    this.#known.set(lease, required);
+    if (this.#bytes + required.bytes > MAX_BYTES) return null;
+    this.#bytes += required.bytes;
+    const deadlines = [...required.notices];
+    if (required.mayHaveOptional && this.#bytes <= OPTIONAL_BYTES) {
+      // The holder's estimate is early by the margin too, and the next keep-alive may be a TTL away.
+      for (const deadline of nearTimeLimits(this.#state, lease, this.#clusterMs + 2 * ttlMs)) {
+        const notice = this.#noticeOf(deadline);
+        deadlines.push(notice);
+        this.#bytes += sizeOf(notice);
+        if (this.#bytes > OPTIONAL_BYTES) break;
+      }
+      required.mayHaveOptional = deadlines.length > required.notices.length;
     }
-    this.#bytes = bytes;
     return deadlines.length === 0 ? ttlMs : { ttlMs, deadlines };
   }
 
-  /** Returns the notices of a lease, with the optional notices last. */
-  #noticesOf(lease: string, ttlMs: number): DeadlineNotice[] {
-    const required: DeadlineNotice[] = [];
-    const optional: DeadlineNotice[] = [];
-    for (const deadline of deadlinesOfLease(this.#state, lease)) {
-      const { hold, reason, endsMs, by, why } = deadline;
-      const inMs = Math.max(0, endsMs - this.#clusterMs);
-      if (reason !== "overdue") required.push({ hold, reason, inMs, by, why });
-      else if (isNear(deadline, inMs, ttlMs)) optional.push({ hold, reason, inMs, by, why });
+  /** Stops early if the notices do not fit, because the lease is then not reported as renewed. */
+  #requiredOf(lease: string): RequiredNotices {
+    const notices: DeadlineNotice[] = [];
+    let bytes = 0;
+    for (const deadline of imposedDeadlines(this.#state, lease)) {
+      const notice = this.#noticeOf(deadline);
+      notices.push(notice);
+      bytes += sizeOf(notice);
+      if (this.#bytes + bytes > MAX_BYTES) break;
     }
-    return required.concat(optional);
+    return { notices, bytes, mayHaveOptional: true };
+  }
+
+  #noticeOf({ hold, reason, endsMs, by, why }: HoldDeadline): DeadlineNotice {
+    return { hold, reason, inMs: Math.max(0, endsMs - this.#clusterMs), by, why };
   }
 }
-
-/**
- * Whether the holder's own estimate of a time limit may run out soon. The estimate is early by a
- * few percent of the limit and by the margin, and the next keep-alive may be a TTL away.
- */
-const isNear = ({ sinceMs, endsMs }: HoldDeadline, inMs: number, ttlMs: number): boolean =>
-  inMs <= 2 * ttlMs + (endsMs - sinceMs) / 10;
 
 const sizeOf = ({ hold, by, why }: DeadlineNotice): number =>
   NOTICE_BYTES + (typeof hold === "string" ? hold.length : 0) + by.length + why.length;

@@ -14,13 +14,21 @@
  * applied yet is missing from the state, so keep-alives that arrive after a break also wait until
  * that break has been applied. See docs/internals/adr/0007-deadline-of-a-break.md.
  */
+import { Ring } from "../../base/ring.js";
 import type { ReplicatedLog } from "../../log/port/index.js";
 import type { EndReason } from "../../state/index.js";
 import type { FlushScheduler } from "../flush-scheduler.js";
 import type { ReplicaLimits } from "../limits.js";
+import type { NodeTime } from "../time.js";
 import type { DeadlineNotices } from "./deadline-notices.js";
 import type { Heard, LeaseClock } from "./lease-clock.js";
 import type { LeaseReplies, LeaseReply } from "./methods.js";
+
+/**
+ * The time budget for answering confirmed keep-alives at once. A slow round of heartbeats can
+ * confirm a million renewals together.
+ */
+const SLICE_MS = 10;
 
 type Done = (replies: LeaseReplies) => void;
 
@@ -54,6 +62,7 @@ interface Confirmation {
 export class KeepAliveService {
   readonly #log: ReplicatedLog;
   readonly #clock: LeaseClock;
+  readonly #time: NodeTime;
   readonly #limits: ReplicaLimits;
   readonly #scheduler: FlushScheduler;
   readonly #state: LeaderState;
@@ -65,18 +74,24 @@ export class KeepAliveService {
   readonly #underWay = new Set<Confirmation>();
   /** The confirmations that have succeeded, but still wait for a break to be applied. */
   readonly #behindBreak = new Set<Confirmation>();
+  /** The confirmed keep-alives that have not been answered yet. Their leases cannot expire. */
+  readonly #answerable = new Ring<Round>();
+  /** The time spent on answers since the last flush. */
+  #answeredMs = 0;
   confirmations = 0;
   extended = 0;
 
   constructor(
     log: ReplicatedLog,
     clock: LeaseClock,
+    time: NodeTime,
     limits: ReplicaLimits,
     scheduler: FlushScheduler,
     state: LeaderState,
   ) {
     this.#log = log;
     this.#clock = clock;
+    this.#time = time;
     this.#limits = limits;
     this.#scheduler = scheduler;
     this.#state = state;
@@ -104,6 +119,8 @@ export class KeepAliveService {
    * keep-alives of that iteration. The iteration's breaks must already have been appended.
    */
   flush(): void {
+    this.#answeredMs = 0;
+    this.#answerSome();
     if (this.#arrived.length === 0) return;
     const rounds = this.#arrived;
     this.#arrived = [];
@@ -130,7 +147,7 @@ export class KeepAliveService {
   }
 
   get isIdle(): boolean {
-    return this.#underWay.size === 0;
+    return this.#underWay.size + this.#answerable.length === 0;
   }
 
   /**
@@ -148,10 +165,26 @@ export class KeepAliveService {
     if (!this.#underWay.delete(confirmation)) return;
     this.#behindBreak.delete(confirmation);
     for (const round of confirmation.rounds) {
-      this.#clock.releaseExpiry(round.heard);
-      if (!isConfirmed) round.done(null);
+      if (isConfirmed) this.#answerable.push(round);
+      else this.#drop(round);
     }
-    if (isConfirmed) for (const round of confirmation.rounds) this.#answer(round);
+    if (isConfirmed) this.#answerSome();
+  }
+
+  #drop(round: Round): void {
+    this.#clock.releaseExpiry(round.heard);
+    round.done(null);
+  }
+
+  #answerSome(): void {
+    while (this.#answeredMs < SLICE_MS) {
+      const round = this.#answerable.shift();
+      if (round === undefined) return;
+      const beganMs = this.#time.nowMs();
+      this.#answer(round);
+      this.#answeredMs += this.#time.nowMs() - beganMs;
+    }
+    if (this.#answerable.length > 0) this.#scheduler.schedule();
   }
 
   /** Called when this node loses leadership and can no longer know what happens to the leases. */
@@ -159,10 +192,13 @@ export class KeepAliveService {
     const rounds = this.#arrived;
     this.#arrived = [];
     for (const round of rounds) round.done(null);
+    for (let round = this.#answerable.shift(); round; round = this.#answerable.shift())
+      this.#drop(round);
     for (const confirmation of this.#underWay) this.#confirmed(confirmation, false);
   }
 
   #answer(round: Round): void {
+    this.#clock.releaseExpiry(round.heard);
     this.extended += round.leases.length;
     const notices = this.#state.notices();
     round.done(round.leases.map(lease => this.#extend(lease, notices)));

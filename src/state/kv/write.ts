@@ -8,6 +8,7 @@ import { REVOKED_BY } from "../access/revocations.js";
 import type { Labels } from "../command/command.js";
 import { recordHold } from "../diagnosis/durations.js";
 import { EndedLease } from "../lease/lease.js";
+import { ALWAYS, noticeMsOf } from "../lease/timed-holds.js";
 import { type Blame, EndedRequest } from "../lock/ended.js";
 import type { LockQueue } from "../lock/lock-queue.js";
 import type { RequestEnd } from "../output.js";
@@ -142,9 +143,18 @@ export function indexRequest(
   return queue;
 }
 
+const breaksAt = ({ extra: { asked } }: LockRequest, deadlineMs: number): boolean =>
+  asked?.breaks === true && asked.untilMs <= deadlineMs;
+
+/** `record` must be the current record, in which the deadline is already set. */
 export function indexDeadline(state: ReplicatedState, record: KvRecord, deadlineMs: number): void {
   state.deadlines.set(record.key, deadlineMs);
-  if (record.lease !== "") state.timedGrants.add(record.lease, record.key);
+  const { key, lease, request } = record;
+  if (lease === "" || request === null) return;
+  const noticeMs = breaksAt(request, deadlineMs)
+    ? ALWAYS
+    : noticeMsOf(request.grantedMs, deadlineMs);
+  state.timedGrants.set(lease, key, noticeMs);
 }
 
 function leaveQueue(

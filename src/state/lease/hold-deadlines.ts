@@ -7,6 +7,7 @@ import { REVOKED_BY } from "../access/revocations.js";
 import { NEED } from "../access/verbs.js";
 import { isActiveRequest } from "../kv/record.js";
 import type { ReadonlyState } from "../replicated-state.js";
+import { ALWAYS } from "./timed-holds.js";
 
 export interface HoldDeadline {
   /** The key of a grant, or the token of a claim on a queue item. */
@@ -45,23 +46,38 @@ export function claimDeadline(state: ReadonlyState, token: number): HoldDeadline
 
 /** Returns false if the lease has no deadlines. This check is cheap enough for every keep-alive. */
 export const mayHaveDeadlines = (state: ReadonlyState, lease: string): boolean =>
-  state.timedGrants.count(lease) > 0 ||
-  state.workQueues.countClaims(lease) > 0 ||
+  state.timedGrants.has(lease) ||
+  state.workQueues.timedClaims.has(lease) ||
   state.access.revocations.size > 0;
 
-/** Yields all deadlines on a lease. A hold whose permission was revoked can have two deadlines. */
-export function* deadlinesOfLease(state: ReadonlyState, lease: string): Iterable<HoldDeadline> {
-  for (const key of state.timedGrants.sorted(lease)) {
+/**
+ * Yields the deadlines on a lease that its holder cannot foresee, which are those of breaks and of
+ * revoked permissions. A hold can have both.
+ */
+export function* imposedDeadlines(state: ReadonlyState, lease: string): Iterable<HoldDeadline> {
+  for (const key of state.timedGrants.between(lease, ALWAYS, ALWAYS)) {
     const deadline = grantDeadline(state, key);
-    if (deadline !== null) yield deadline;
-  }
-  for (const token of state.workQueues.tokensOf(lease)) {
-    const deadline = claimDeadline(state, token);
     if (deadline !== null) yield deadline;
   }
   const revocation = state.access.revocations.of(state.leases.get(lease)?.user ?? 0);
   if (revocation !== undefined && state.access.mode === "on")
     yield* denials(state, lease, revocation.endMs);
+}
+
+/** Yields the time limits on a lease whose last tenth has begun by the cluster time `byMs`. */
+export function* nearTimeLimits(
+  state: ReadonlyState,
+  lease: string,
+  byMs: number,
+): Iterable<HoldDeadline> {
+  for (const key of state.timedGrants.between(lease, 0, byMs)) {
+    const deadline = grantDeadline(state, key);
+    if (deadline !== null) yield deadline;
+  }
+  for (const token of state.workQueues.timedClaims.between(lease, 0, byMs)) {
+    const deadline = claimDeadline(state, token);
+    if (deadline !== null) yield deadline;
+  }
 }
 
 /** Yields the holds that end at `endsMs`, unless their user gets the permission back. */

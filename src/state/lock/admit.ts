@@ -150,7 +150,7 @@ function hold(
   queue.granted++;
   state.waitGraph.hold(holding);
   if (request.ownsLease) renew(state, record.lease);
-  if (extra.deadlineMs > 0) indexDeadline(state, record, extra.deadlineMs);
+  if (extra.deadlineMs > 0) indexDeadline(state, holding, extra.deadlineMs);
   return holding as EntryRecord;
 }
 

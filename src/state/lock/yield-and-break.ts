@@ -193,7 +193,8 @@ function scheduleBreak(
     return { ...extra, deadlineMs: endsMs, asked: { ...asked, to } };
   });
   if (full !== null) return full;
-  for (const part of requestsOf(state, record)) indexDeadline(state, part, endsMs);
+  for (const part of requestsOf(state, record))
+    indexDeadline(state, state.kv.get(part.key) ?? part, endsMs);
   reportYield(state, record, { by, why, untilMs: endsMs, breaks: true });
   return { kind: "broken", broken: false, pending: { key, endsMs } };
 }

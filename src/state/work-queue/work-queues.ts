@@ -5,6 +5,7 @@
 import { assert } from "../../base/assert.js";
 import { DeadlineHeap } from "../../base/deadline-heap.js";
 import { KeyMap } from "../kv/key-map.js";
+import { noticeMsOf, TimedHolds } from "../lease/timed-holds.js";
 import { itemBytes, itemKey, type QueueItem, stateOf } from "./item.js";
 import { type ClaimBatch, capacityOf, NO_RATE, rateBytes, rateDeadlineMs } from "./rate.js";
 import { DEFAULT_SETTINGS, isDefault, type QueueSettings } from "./settings.js";
@@ -46,6 +47,8 @@ export class WorkQueues {
   /** Items that are claimed, by the claim's token. */
   readonly #claims = new Map<number, QueueItem>();
   readonly #tokensOfLease = new Map<string, Set<number>>();
+  /** The tokens of the claims that have a `maxRunMs`. */
+  readonly timedClaims = new TimedHolds<number>();
   /** Ids of dead items, by the items' keys. */
   readonly dead = new KeyMap<number>();
   /** Ids of delayed items, by the items' keys. */
@@ -199,11 +202,14 @@ export class WorkQueues {
   #putClaim(prev: QueueItem | null, item: QueueItem | null): void {
     if (prev !== null && prev.token > 0 && prev.token !== item?.token) {
       this.#claims.delete(prev.token);
+      this.timedClaims.delete(prev.lease, prev.token);
       const tokens = this.#tokensOfLease.get(prev.lease);
       if (tokens?.delete(prev.token) && tokens.size === 0) this.#tokensOfLease.delete(prev.lease);
     }
     if (item === null || item.token === 0) return;
     this.#claims.set(item.token, item);
+    if (item.dueMs === 0) this.timedClaims.delete(item.lease, item.token);
+    else this.timedClaims.set(item.lease, item.token, noticeMsOf(item.sinceMs, item.dueMs));
     if (prev?.token === item.token) return;
     const tokens = this.#tokensOfLease.get(item.lease);
     if (tokens === undefined) this.#tokensOfLease.set(item.lease, new Set([item.token]));

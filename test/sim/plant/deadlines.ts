@@ -36,8 +36,8 @@ export const DEADLINE_BUGS: readonly Bug[] = [
   {
     name: "keep-alives do not report the deadline of a break",
     file: "dist/replica/leases/deadline-notices.js",
-    find: 'if (reason !== "overdue")',
-    replace: 'if (reason === "broken") continue; if (reason !== "overdue")',
+    find: "notices.push(notice);",
+    replace: 'if (notice.reason !== "broken") notices.push(notice);',
     withinSeeds: 6,
     why: "a holder that keeps renewing its lease learns of the break only afterwards",
     by,
