@@ -3,8 +3,9 @@
 import { type Refusal, refuse } from "../command/result.js";
 import type { StateLimits } from "../limits.js";
 import type { ReadonlyState } from "../replicated-state.js";
-import type { RangeQuery, SortBy } from "./command-types.js";
+import type { RangeQuery } from "./command-types.js";
 import type { RangeResult, RecordView } from "./declarations.js";
+import { firstInOrder } from "./first-in-order.js";
 import type { KeyMap } from "./key-map.js";
 import { firstOfQueue } from "./queue-range.js";
 import { type KvRecord, viewOf } from "./record.js";
@@ -228,61 +229,19 @@ function sortedRange(
   query: RangeQuery,
   picked: Picked,
 ): Found {
-  const { limit } = picked;
-  const byField = orderBy(query.sortBy ?? "key");
-  const order: Order = query.descending === true ? (a, b) => byField(b, a) : byField;
-  // Select one extra record, to find out whether more records follow the page.
-  const first = limit < FEW ? new FirstFew(limit + 1, order) : null;
-  const found: KvRecord[] = first?.records ?? [];
-  let count = 0;
+  const field = query.sortBy ?? "key";
+  const found: KvRecord[] = [];
+  const ranks: (string | number)[] = [];
   scan(live, layer, boundsOf(query.span), false, record => {
     if (!matches(query, record)) return true;
-    count++;
-    if (first === null) found.push(record);
-    else first.add(record);
+    found.push(record);
+    ranks.push(record[field]);
     return true;
   });
-  if (first === null) found.sort(order);
-  for (const record of found) picked.add(record);
-  return { records: picked.records, count, more: picked.more };
-}
-
-type Order = (a: KvRecord, b: KvRecord) => number;
-
-/**
- * If a page has fewer records than this, the records are selected during the scan. That is several
- * times faster than sorting all records.
- */
-const FEW = 32;
-
-/**
- * Keeps the `maximum` records that sort first among the added records. Ties are resolved as in a
- * stable sort.
- */
-class FirstFew {
-  readonly records: KvRecord[] = [];
-  readonly #maximum: number;
-  readonly #order: Order;
-
-  constructor(maximum: number, order: Order) {
-    this.#maximum = maximum;
-    this.#order = order;
-  }
-
-  add(record: KvRecord): void {
-    const { records } = this;
-    let at = records.length;
-    while (at > 0 && this.#order(record, records[at - 1] as KvRecord) < 0) at--;
-    if (at >= this.#maximum) return;
-    records.splice(at, 0, record);
-    if (records.length > this.#maximum) records.pop();
-  }
-}
-
-function orderBy(field: SortBy): Order {
-  if (field === "key") return (a, b) => (a.key < b.key ? -1 : 1);
-  if (field === "value") return (a, b) => (a.value < b.value ? -1 : a.value > b.value ? 1 : 0);
-  return (a, b) => a[field] - b[field];
+  // Select one extra record, to find out whether more records follow the page.
+  for (const at of firstInOrder(ranks, picked.limit + 1, query.descending === true))
+    if (!picked.add(found[at] as KvRecord)) break;
+  return { records: picked.records, count: found.length, more: picked.more };
 }
 
 function matches(query: RangeQuery, record: KvRecord): boolean {
