@@ -11,9 +11,13 @@ import { dirname, join } from "node:path";
 export type Observed = Readonly<Record<string, string>>;
 
 const UNSHARE = ["unshare", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"];
-/** The time limit also ends the daemon if the test process is killed. */
+/**
+ * The daemon starts without inherited descriptors, as under a service manager. The time limit ends
+ * the daemon even if the test process is killed.
+ */
 const ENTER = `mount --bind "$0/etc" /etc; mount --bind "$0/run" /run; mount --bind "$0/spool" /var/spool
-mount -t tmpfs tmpfs /dev/shm; cd /; umask 027; exec timeout -s KILL 280 env -i "$@"`;
+mount -t tmpfs tmpfs /dev/shm; cd /; umask 027
+exec perl -MPOSIX -e 'POSIX::close($_) for 3 .. 255; exec @ARGV' timeout -s KILL 280 env -i "$@"`;
 
 const COPIED = ["alternatives", "ld.so.cache", "login.defs", "pam.d", "security"];
 const FILES = {
