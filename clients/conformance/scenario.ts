@@ -15,6 +15,7 @@ export interface Scenario {
   readonly nodes?: number;
   readonly startsAtFollower?: boolean;
   readonly welcomesLast?: boolean;
+  readonly crowded?: boolean;
   readonly omitsScheme?: boolean;
   readonly client?: Fields;
   readonly hold?: readonly string[];
@@ -69,6 +70,7 @@ export class Player {
     stall: ({ stall }) => {
       this.#cluster.stalls = Number(stall);
     },
+    admit: step => this.#admit(step),
     reject: ({ reject }) => {
       this.#cluster.rejectsWith = Number(reject);
     },
@@ -126,6 +128,7 @@ export class Player {
     const cluster = await ScriptedCluster.start(scenario.nodes ?? 1);
     cluster.startsAtFollower = scenario.startsAtFollower === true;
     cluster.welcomesLast = scenario.welcomesLast === true;
+    cluster.isCrowded = scenario.crowded === true;
     const player = new Player(scenario, driver, prefix, cluster);
     try {
       await player.#play(patience);
@@ -338,9 +341,18 @@ export class Player {
       throw new Error("the frame of the hello contains no keep-alive");
   }
 
-  /** The time counts from the `cut`, so a slow machine can only lower the number of handshakes. */
-  async #dials({ dials, withinMs }: Fields): Promise<void> {
-    const [fromMs, toMs] = [this.#cutAtMs, this.#cutAtMs + Number(withinMs)];
+  async #admit({ admit, afterMs }: Fields): Promise<void> {
+    const at = Number(admit) - 1;
+    const stalled = await this.#until("a stalled handshake", () => this.#cluster.stalled[at]);
+    await pause(Math.max(stalled.atMs + Number(afterMs) - performance.now(), 0));
+    if (stalled.isAbandoned) throw new Error("the client has abandoned the handshake");
+    stalled.admit();
+  }
+
+  /** The period starts at an event in the past, so a slow machine can only lower the count. */
+  async #dials({ dials, since, withinMs }: Fields): Promise<void> {
+    const fromMs = since === undefined ? this.#cutAtMs : this.#named(since).atMs;
+    const toMs = fromMs + Number(withinMs);
     await this.#until("the time to pass", () => performance.now() > toMs);
     const count = this.#cluster.dialledAtMs.filter(ms => fromMs <= ms && ms <= toMs).length;
     if (count > Number(dials)) throw new Error(`the client dialled ${count} times`);

@@ -30,6 +30,13 @@ export interface Pending {
   isTaken: boolean;
 }
 
+/** A WebSocket handshake that the node has left unanswered. */
+export interface Stalled {
+  readonly atMs: number;
+  isAbandoned: boolean;
+  admit(): void;
+}
+
 export class Connection {
   readonly node: ScriptedNode;
   hello: Fields = {};
@@ -122,8 +129,11 @@ export class ScriptedCluster {
   leader: ScriptedNode | undefined;
   /** If true, a keep-alive in the hello's frame is answered before the welcome, as in 0.3.0. */
   welcomesLast = false;
-  /** The number of future connections whose WebSocket handshake will never be answered. */
+  /** The number of future connections whose WebSocket handshake is left unanswered. */
   stalls = 0;
+  readonly stalled: Stalled[] = [];
+  /** If true, the responses to keep-alives report that the node is crowded. */
+  isCrowded = false;
   /** The HTTP status with which WebSocket handshakes are rejected, or 0 if they are accepted. */
   rejectsWith = 0;
   /** The number of handshakes that were rejected. */
@@ -162,6 +172,17 @@ export class ScriptedCluster {
     else this.answer(request);
   }
 
+  stall(socket: Socket, admit: () => void): void {
+    const stalled = { atMs: performance.now(), isAbandoned: false, admit };
+    const abandon = (): void => {
+      stalled.isAbandoned = true;
+    };
+    // A socket reports its end only while it is being read.
+    socket.resume().on("end", abandon).on("close", abandon);
+    this.stalls -= 1;
+    this.stalled.push(stalled);
+  }
+
   /** Stops holding back an operation, and answers the requests that no step has taken. */
   serve(op: string): void {
     this.held.delete(op);
@@ -185,7 +206,7 @@ export class ScriptedCluster {
       // The client may have resent the request on a new connection in the meantime.
       for (const retry of this.pending.filter(one => requestId(one) === requestId(request))) {
         retry.isTaken = true;
-        connection = retry.connection;
+        if (retry.atMs >= atMs) connection = retry.connection;
       }
     }
     connection.send({ id, ok });
@@ -205,7 +226,8 @@ export class ScriptedCluster {
     }
     const ok = healthyAnswer(op, { ...params, token }, () => ++this.#revision);
     if (op !== "lease.keepalive") return ok;
-    return { ...ok, leases: (ok.leases as Fields[]).map(one => this.ended(one.lease) ?? one) };
+    const leases = (ok.leases as Fields[]).map(one => this.ended(one.lease) ?? one);
+    return { ...ok, leases, crowded: this.isCrowded ? true : undefined };
   }
 
   async close(): Promise<void> {
@@ -233,9 +255,9 @@ export class ScriptedNode {
     server.on("connection", socket => this.#sockets.add(socket.on("error", () => {})));
     const webSockets = new WebSocketServer({
       server,
-      verifyClient: (_request, accept) => {
+      verifyClient: ({ req }, accept) => {
         cluster.dialledAtMs.push(performance.now());
-        if (cluster.stalls > 0) cluster.stalls -= 1;
+        if (cluster.stalls > 0) cluster.stall(req.socket, () => accept(true));
         else if (cluster.rejectsWith === 0) accept(true);
         else {
           cluster.rejected += 1;

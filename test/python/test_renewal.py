@@ -141,6 +141,7 @@ def test_a_holder_waits_longer_for_a_host_that_has_accepted_the_connection():
     assert len(holder.wires) == 2
     holder.pass_time(left / 4)
     assert len(holder.wires) > 2
+    holder.pass_time(60_000 - left * 3 / 4)
     assert busy.is_open
     holder.pass_time(2)
     assert not busy.is_open

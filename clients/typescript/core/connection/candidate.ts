@@ -1,7 +1,7 @@
 /**
  * A connection that may replace a suspect connection. A welcome message does not prove that the
- * candidate is better, because its node may be just as slow or have no quorum. A candidate therefore
- * sends only keep-alives, until one of them gets a response.
+ * candidate is better, because its node may be just as slow or have no quorum. A candidate
+ * therefore sends only keep-alives, until one of them gets a response.
  */
 import type { Cancel, Platform, Wire } from "../platform.js";
 import { decodeFrame, encodeFrame, FrameError } from "../protocol/codec.js";

@@ -42,8 +42,8 @@ export interface AttemptOwner {
   /** Called when the node's host has accepted the TCP connection, if the platform reports that. */
   onReached?(attempt: ConnectionAttempt): void;
   /**
-   * Called when an attempt that the host has accepted is overdue. The attempt then continues. If the
-   * owner lacks this method, the attempt fails instead.
+   * Called when an attempt that the host has accepted is overdue. The attempt then continues. If
+   * the owner lacks this method, the attempt fails instead.
    */
   onOverdue?(attempt: ConnectionAttempt, reason: string): void;
   /** Called when the connection opens. The node's welcome message may arrive much later. */

@@ -97,8 +97,9 @@ function handshakeGapMs(now: Circumstances, stage: Stage): number {
 }
 
 /**
- * If two nodes do not respond, the cluster is far more likely to be overloaded than frozen. A client
- * that is just starting still tries each endpoint once, so that a short command is not delayed.
+ * If two nodes do not respond, the cluster is far more likely to be overloaded than frozen. A
+ * client that is just starting still tries each endpoint once, so that a short command is not
+ * delayed.
  */
 function besideManyMs({ isReconnect, patience }: Circumstances, accepted: number): number {
   if (accepted < 2 || !(isReconnect || patience.hasFailed)) return 0;

@@ -103,8 +103,8 @@ export class Patience {
 
   /**
    * Records that a request has been overdue since `overdueAtMs`, and returns when its connection
-   * becomes suspect. A node that answers keep-alives is busy rather than dead, so it gets more time.
-   * That time is limited, because the node may never be able to commit a write.
+   * becomes suspect. A node that answers keep-alives is busy rather than dead, so it gets more
+   * time. That time is limited, because the node may never be able to commit a write.
    */
   suspectAtMs(demand: Demand, sentAtMs: number, overdueAtMs: number, hasLease: boolean): number {
     this.#stalledAtMs = Math.min(this.#stalledAtMs, overdueAtMs);

@@ -95,7 +95,9 @@ export class Search {
     this.#failedRounds = 0;
   }
 
-  /** Uses a candidate without its proof, because the suspect connection is no longer worth keeping. */
+  /**
+   * Uses a candidate without its proof, because the suspect connection is no longer worth keeping.
+   */
   takeCandidate(): void {
     const newest = [...this.#candidates].at(-1);
     if (newest !== undefined) this.#found(newest[0], newest[1].welcome, []);

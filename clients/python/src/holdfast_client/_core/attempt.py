@@ -7,7 +7,7 @@ keep-alive for the valid leases accompanies the hello.
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any, Protocol
+from typing import Any, Literal, Protocol
 
 from ..errors import HoldfastError, error_from
 from .address_book import AddressBook
@@ -15,12 +15,26 @@ from .platform import Cancel, Fields, Platform, Wire
 from .renewal import Renewal
 from .wire import frame_of, messages_of
 
+#: How far an attempt has come. The stage "reached" means that the host has accepted it.
+Stage = Literal["dialled", "reached", "open"]
+#: The longest time for which an accepted handshake is kept.
+KEPT_MS = 60_000
+
 
 class AttemptOwner(Protocol):
-    def on_reached(self) -> None: ...
-    def on_connected(self) -> None: ...
+    def on_progress(self, attempt: Attempt) -> None:
+        """Called when the attempt has reached a new stage."""
+
+    def on_overdue(self, attempt: Attempt, reason: str) -> None:
+        """Called when an attempt that the host has accepted is overdue. The attempt continues."""
+
     def on_welcome(self, attempt: Attempt, welcome: Fields, rest: list[dict[str, Any]]) -> None: ...
     def on_failed(self, attempt: Attempt, reason: str, refusal: HoldfastError | None) -> None: ...
+
+
+class Listener(Protocol):
+    """Receives the events of a connection after its welcome message."""
+
     def on_frame(self, frame: bytes) -> None: ...
     def on_lost(self, reason: str) -> None: ...
 
@@ -28,7 +42,10 @@ class AttemptOwner(Protocol):
 class Attempt:
     def __init__(self, platform: Platform, owner: AttemptOwner, at: int, url: str) -> None:
         self._platform = platform
-        self.owner = owner
+        self._owner = owner
+        self.listener: Listener | None = None
+        self.stage: Stage = "dialled"
+        self.is_overdue = False
         #: If True, the hello message is not sent until the owner calls `greet`.
         self.defers_hello = False
         #: The index of this endpoint in the list of endpoints.
@@ -48,7 +65,6 @@ class Attempt:
         #: The messages that arrived before the welcome message.
         self._early: list[dict[str, Any]] = []
         self._is_over = False
-        self._is_used = False
 
     def start(
         self,
@@ -60,8 +76,7 @@ class Attempt:
         self._hello = {"v": 1, "client": client}
         self._leases = leases
         self._make_renewal = make_renewal
-        late = f"no answer within {within_ms:.0f} ms"
-        self._timer = self._platform.after(within_ms, lambda: self._failed(late, None))
+        self._timer = self._platform.after(within_ms, lambda: self._overdue(within_ms))
         self._platform.token(self._dial)
 
     @property
@@ -72,12 +87,29 @@ class Attempt:
         """
         return set(self._leases()) <= set(self._leases_in_hello)
 
-    def drop(self) -> None:
-        """Closes the connection. No further events are delivered."""
-        self._is_over = True
+    def _overdue(self, within_ms: float) -> None:
+        reason = f"no answer within {within_ms:.0f} ms"
+        if self.stage == "dialled" or self.is_overdue:
+            self.fail(reason)
+            return
+        self.is_overdue = True
+        self._timer = self._platform.after(KEPT_MS - within_ms, lambda: self._overdue(KEPT_MS))
+        self._owner.on_overdue(self, reason)
+
+    def use(self, listener: Listener) -> None:
+        """Starts to use the connection, which ends the time limit of the attempt."""
+        self.listener = listener
+        self._cancel_timer()
+
+    def _cancel_timer(self) -> None:
         if self._timer is not None:
             self._timer()
             self._timer = None
+
+    def drop(self) -> None:
+        """Closes the connection. No further events are delivered."""
+        self._is_over = True
+        self._cancel_timer()
         if self.wire is not None:
             self.wire.close()
             self.wire = None
@@ -86,7 +118,7 @@ class Attempt:
         if self._is_over:
             return
         if problem is not None:
-            self._failed(f"could not get a token: {problem}", None)
+            self.fail(f"could not get a token: {problem}")
             return
         if token:
             self._hello["token"] = token
@@ -94,14 +126,17 @@ class Attempt:
 
     def on_reached(self) -> None:
         if not self._is_over:
-            self.owner.on_reached()
+            self.stage = "reached"
+            self._owner.on_progress(self)
 
     def on_open(self) -> None:
         if self._is_over or self.wire is None:
             return
+        self.stage = "open"
         if not self.defers_hello:
             self.greet()
-        self.owner.on_connected()
+        if not self._is_over:
+            self._owner.on_progress(self)
 
     def greet(self) -> None:
         """Sends the hello message on the open connection."""
@@ -116,13 +151,13 @@ class Attempt:
     def on_frame(self, frame: bytes) -> None:
         if self._is_over:
             return
-        if self._is_used:
-            self.owner.on_frame(frame)
+        if self.listener is not None:
+            self.listener.on_frame(frame)
             return
         try:
             messages = messages_of(frame)
         except ValueError as error:
-            self._failed(f"the node sent a malformed frame: {error}", None)
+            self.fail(f"the node sent a malformed frame: {error}")
             return
         if self.renewal is not None:
             # Nodes up to version 0.3.0 may answer the keep-alive before they send the welcome.
@@ -135,29 +170,26 @@ class Attempt:
         if not isinstance(welcome, dict):
             told = first.get("error")
             reason = error_from(told).message if isinstance(told, dict) else "not a Holdfast node"
-            self._failed(reason, None)
+            self.fail(reason)
             return
         objection = self.book.objection_to(self.at, welcome.get("clusterId")) if self.book else None
         if objection is not None:
-            self._failed(objection, None)
+            self.fail(objection)
             return
-        if self._timer is not None:
-            self._timer()
-            self._timer = None
-        self._is_used = True
         rest, self._early = [*self._early, *messages[1:]], []
-        self.owner.on_welcome(self, welcome, rest)
+        self._owner.on_welcome(self, welcome, rest)
 
     def on_close(self, reason: str, refusal: Fields | None) -> None:
         if self._is_over:
             return
-        if self._is_used:
-            self.owner.on_lost(reason)
+        if self.listener is not None:
+            self.listener.on_lost(reason)
         else:
-            self._failed(reason, None if refusal is None else error_from(refusal))
+            self.fail(reason, None if refusal is None else error_from(refusal))
 
-    def _failed(self, reason: str, refusal: HoldfastError | None) -> None:
+    def fail(self, reason: str, refusal: HoldfastError | None = None) -> None:
+        """Closes the connection and reports the failure to the owner."""
         if self._is_over:
             return
         self.drop()
-        self.owner.on_failed(self, reason, refusal)
+        self._owner.on_failed(self, reason, refusal)

@@ -228,9 +228,13 @@ class Call:
         return self.is_write and (self.doubt or self.state is State.IN_FLIGHT)
 
     @property
+    def is_local(self) -> bool:
+        """Whether a node that is cut off from its cluster can still answer the request."""
+        return self.op in _LOCAL or "consistency" in self.params
+
+    @property
     def needs_quorum(self) -> bool:
-        is_local = self.op in _LOCAL or "consistency" in self.params
-        return not is_local and not self.policy.per_connection
+        return not self.is_local and not self.policy.per_connection
 
     def settle(self, ok: Fields | None, error: HoldfastError | None) -> None:
         if self.settled:

@@ -14,7 +14,7 @@ from .keepalive import KeepAlive
 from .link import Link
 from .placement import Placement
 from .platform import FOREVER, Fields, Platform
-from .renewal import Probe
+from .renewal import Probe, Renewal
 from .requests import Requests
 from .service import Service
 from .streams import Streams
@@ -44,7 +44,7 @@ class Engine:
         self.link = Link(platform, urls, client, has_password)
         self.service = Service(platform, self.link)
         self.requests = Requests(platform, self.link, self.service.on_service)
-        self.keepalive = KeepAlive(platform, self.requests)
+        self.keepalive = KeepAlive(platform, self.requests, self.link.patience)
         self.streams = Streams(platform, self.requests, self.link)
         self.placement = Placement(
             platform, self.link, self.requests, lambda: len(self.streams) > 0
@@ -53,7 +53,7 @@ class Engine:
         self.link.owner = self
         self.requests.on_event = self.keepalive.on_event
         self.service.requests = self.requests
-        self.service.shortest_ttl = lambda: self.keepalive.shortest_ttl
+        self.service.shortest_ttl = self.shortest_ttl
         self.service.is_busy = self._is_busy
         self._is_guess = is_guess
         self._cluster: str | None = None
@@ -100,13 +100,16 @@ class Engine:
         times = (lease.deadline - now for lease in self.keepalive.leases())
         return min((left for left in times if left > 0), default=FOREVER)
 
+    def shortest_ttl(self) -> float:
+        return self.keepalive.shortest_ttl
+
     def probe(self) -> Probe | None:
         return self.keepalive.probe()
 
     def next_request_id(self) -> int:
         return self.requests.next_id()
 
-    def on_open(self, welcome: Fields, renewed: list[str]) -> None:
+    def on_open(self, welcome: Fields, renewal: Renewal | None) -> None:
         cluster = str(welcome.get("clusterId"))
         if self._cluster not in (None, cluster):
             log.warning("the endpoints now belong to a different cluster: %s", cluster)
@@ -122,7 +125,7 @@ class Engine:
         # Restart streams after the resent requests and in the same frame, so that a watch sees
         # earlier writes.
         self.streams.connected()
-        self.keepalive.connected(welcome, renewed)
+        self.keepalive.connected(welcome, renewal)
         if self._discovery is not None and self.link.is_open:
             self._discovery.connected(cluster)
         self.requests.flush()

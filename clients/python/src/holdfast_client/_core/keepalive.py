@@ -12,8 +12,9 @@ from typing import Callable
 from ..errors import HoldfastError, LockLost, blame, loss_reason
 from .call import KEEPALIVE, RELEASE, STREAM, Call
 from .lease import Lease, Tenant
+from .patience import Patience
 from .platform import FOREVER, DeadlineTimer, Fields, Platform
-from .renewal import Probe
+from .renewal import Probe, Renewal
 from .requests import Requests
 
 LONGEST_SILENCE_MS = 4000
@@ -33,9 +34,10 @@ _ITEM_LOSSES = {
 
 
 class KeepAlive:
-    def __init__(self, platform: Platform, requests: Requests) -> None:
+    def __init__(self, platform: Platform, requests: Requests, patience: Patience) -> None:
         self._platform = platform
         self._requests = requests
+        self._patience = patience
         self._leases: dict[str, Lease] = {}
         self._timer = DeadlineTimer(platform, self._look)
         #: When the newest keep-alive for any lease was sent, or the first lease was requested.
@@ -100,11 +102,11 @@ class KeepAlive:
 
     # Messages from the cluster.
 
-    def connected(self, welcome: Fields, renewed: list[str]) -> None:
-        """Renews the leases that are not in `renewed`, and verifies all grants and items."""
+    def connected(self, welcome: Fields, renewal: Renewal | None) -> None:
+        """Renews the leases that `renewal` does not cover, and verifies all grants and items."""
         for status in welcome.get("leases") or []:
             self._ended_if(status)
-        done = set(renewed)
+        done = set() if renewal is None else self._covered_by(renewal)
         self._renew(lease for lease in self.leases() if lease.id not in done)
         for lease in self.leases():
             for key, grant in dict(lease.grants).items():
@@ -112,6 +114,26 @@ class KeepAlive:
                     self._confirm(lease, key, grant)
             for token, (queue, item) in dict(lease.items).items():
                 self._confirm_item(queue, token, item)
+
+    def _covered_by(self, renewal: Renewal) -> set[str]:
+        """Returns the ids of the leases that need no further keep-alive on a new connection.
+
+        A crowded node gets a moment to answer the keep-alive that accompanied the hello, if the
+        lease has time.
+        """
+        listed = set(renewal.leases)
+        covered = set(listed) if renewal.state == "answered" else set()
+        if not self._patience.is_crowded:
+            return covered
+        now = self._platform.now()
+        for lease in (lease for lease in self.leases() if lease.id in listed):
+            # A keep-alive that was due during the handshake has been skipped.
+            lease.kept_alive_at = renewal.stamp
+            if renewal.state == "pending" and lease.deadline - now >= lease.ttl / 4:
+                covered.add(lease.id)
+                lease.kept_alive_at = now - lease.ttl * (1 / 3 - SOON)
+            self._timer.add(self._due(lease))
+        return covered
 
     def on_event(self, event: Fields) -> None:
         """Handles the events `lost`, `leaseEnded`, `itemLost` and `yield`."""
@@ -199,6 +221,8 @@ class KeepAlive:
         for lease in leases:
             lease.check()
             lease.kept_alive_at = stamp
+        if not self._requests.is_connected and self._patience.is_crowded:
+            return  # The next connection renews the leases anyway.
 
         params, on_answer = self._request(leases, stamp)
 
@@ -226,6 +250,7 @@ class KeepAlive:
 
     def _request(self, leases: list[Lease], stamp: int) -> Probe:
         def on_answer(ok: Fields) -> None:
+            self._patience.renewed(ok.get("crowded") is True)
             for status in ok.get("leases") or []:
                 self._kept(status, stamp)
 

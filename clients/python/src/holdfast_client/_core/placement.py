@@ -29,10 +29,14 @@ QUIET_AFTER_MS = 60_000
 SEEK_EVERY_MS = 10_000
 #: A quiet client returns home after one to three times this delay, so a fleet returns gradually.
 RETURN_AFTER_MS = 15_000
+#: The earliest return in a crowded cluster, and the time over which the returns are spread. The
+#: fleet is then even again within a minute, in time for the next restart of a rolling upgrade.
+CROWDED_RETURN_AFTER_MS = 10_000
+CROWDED_RETURN_SPREAD_MS = 30_000
 #: Each move doubles the delay before the next move of its kind, because moves may keep failing.
 MAX_DOUBLINGS = 4
 FORGET_RETURNS_MS = 20 * 60_000
-#: The longest time for which a move holds back requests.
+#: The longest time for which a move holds back requests, unless the cluster is crowded.
 MAX_HOLD_MS = 250
 
 
@@ -53,9 +57,15 @@ class Placement:
 
     def connected(self, welcome: Fields) -> None:
         self.cluster = welcome.get("clusterId")
-        self._seek_at = 0.0
+        now, is_crowded = self.platform.now(), self.link.patience.is_crowded
+        # Right after a failover, a crowded cluster has no time for optional handshakes.
+        self._seek_at = now + self._return_delay() if is_crowded else 0.0
         if self.link.at != self.link.home:
-            self.plan_return(self.platform.now())
+            self.plan_return(now)
+        elif is_crowded:
+            # Only failed returns slow down a crowded fleet, or repeated restarts would leave it
+            # uneven.
+            self._returns = 0
 
     def served(self, call: Call) -> None:
         """Called for each successful response to a request that needs a quorum."""
@@ -92,8 +102,12 @@ class Placement:
     def plan_return(self, now: float) -> None:
         if now - self._returned_at > FORGET_RETURNS_MS:
             self._returns = 0
-        delay = RETURN_AFTER_MS * 2 ** min(self._returns, MAX_DOUBLINGS)
-        self._return_at = now + delay * (1 + 2 * self.platform.random())
+        self._return_at = now + self._return_delay() * 2 ** min(self._returns, MAX_DOUBLINGS)
+
+    def _return_delay(self) -> float:
+        if self.link.patience.is_crowded:
+            return CROWDED_RETURN_AFTER_MS + CROWDED_RETURN_SPREAD_MS * self.platform.random()
+        return RETURN_AFTER_MS * (1 + 2 * self.platform.random())
 
     def _return_if_due(self, now: float) -> None:
         if self.link.at == self.link.home or now < self._return_at:
@@ -133,12 +147,15 @@ class _Move:
     def _is_drained(self) -> bool:
         return self._placement.requests.is_drained and not self._placement.has_streams()
 
-    def on_reached(self) -> None:
-        pass
+    def on_overdue(self, attempt: Attempt, reason: str) -> None:
+        self._cancel()
 
-    def on_connected(self) -> None:
+    def on_progress(self, attempt: Attempt) -> None:
+        if attempt.stage != "open":
+            return
         self._link.is_holding = True
-        self._cancel_limit = self._placement.platform.after(MAX_HOLD_MS, self._cancel)
+        limit = self._link.patience.pace(MAX_HOLD_MS)
+        self._cancel_limit = self._placement.platform.after(limit, self._cancel)
         self._greet_when_drained()
 
     def _greet_when_drained(self) -> None:
@@ -159,10 +176,4 @@ class _Move:
             self._cancel()
 
     def on_failed(self, attempt: Attempt, reason: str, refusal: HoldfastError | None) -> None:
-        self._cancel()
-
-    def on_frame(self, frame: bytes) -> None:
-        """Never called, because the connection is handed over or closed at its welcome."""
-
-    def on_lost(self, reason: str) -> None:
         self._cancel()

@@ -27,13 +27,13 @@ class Renewal:
         self.request = {"id": request_id, "op": "lease.keepalive", "params": probe.params}
         #: "retry" stands for a temporary error, and "rejected" for a permanent error.
         self.state: Literal["pending", "answered", "retry", "rejected"] = "pending"
+        self.stamp: float = probe.params["stamp"]
         self._id = request_id
         self._probe = probe
 
     @property
-    def answered_leases(self) -> list[str]:
-        """The leases whose status the node has reported."""
-        return list(self._probe.params["leases"]) if self.state == "answered" else []
+    def leases(self) -> list[str]:
+        return list(self._probe.params["leases"])
 
     def receive(self, messages: list[dict[str, Any]]) -> None:
         """Handles the response if it is among `messages`."""

@@ -13,6 +13,7 @@ from .failures import out_of_time, outcome_unknown, rejected_in_doubt, wait_over
 from .link import Link
 from .open_calls import OpenCalls
 from .outbox import Outbox
+from .patience import WRITE, demand_of
 from .platform import FOREVER, DeadlineTimer, Fields, Platform
 from .wire import packed
 
@@ -65,9 +66,11 @@ class Requests:
         self._stalled_until = 0.0
         #: The write that is sent first to test whether the cluster has recovered.
         self._probe: Call | None = None
+        #: True while the node is suspect although it answers keep-alives.
+        self._is_stuck = False
         #: Receives the events that concern leases and grants.
         self.on_event: Callable[[Fields], None] = lambda _event: None
-        #: Called for each successful response to a call that needs a quorum.
+        #: Called for each successful response to a keep-alive, or to a call that needs a quorum.
         self.on_served: Callable[[Call], None] = lambda _call: None
         self.on_members_changed: Callable[[], None] = lambda: None
         #: Receives the events of streams.
@@ -270,7 +273,7 @@ class Requests:
             call.settle(ok, None)
         elif call.undo is not None:
             call.undo(ok)
-        if call.needs_quorum:
+        if call.needs_quorum or call.op == "lease.keepalive":
             self._on_service(True)
             self.on_served(call)
 
@@ -280,10 +283,13 @@ class Requests:
         A response that needs no quorum proves nothing, because a node that is cut off from the
         cluster can still send such a response.
         """
+        self._link.patience.answered(call)
         if not self._link.is_in_doubt:
             return
         is_overdue = not call.policy.is_queued and call.answer_by <= self._platform.now()
-        if call.op == "lease.keepalive" or (is_overdue and call.needs_quorum):
+        if (call.op == "lease.keepalive" and not self._is_stuck) or (
+            is_overdue and call.needs_quorum
+        ):
             self._link.trust()
 
     def _refused(self, call: Call, error: HoldfastError) -> None:
@@ -338,7 +344,7 @@ class Requests:
         call.last_failure = error
         if pause_ms is None:
             longest = min(FIRST_RETRY_MS * 2 ** min(call.attempts, 10), LONGEST_RETRY_MS)
-            pause_ms = longest * (1 + self._platform.random()) / 2
+            pause_ms = self._link.patience.pace(longest * (1 + self._platform.random()) / 2)
             self._on_service(False)
         call.attempts += 1
         call.state = State.PARKED
@@ -349,8 +355,11 @@ class Requests:
             self._stalled = True
             self._stalled_until = call.retry_at
         self._deadlines.add(call.retry_at)
+        is_outage = error.code != "NOT_AUTHENTICATED"
         if error.code == "SHUTTING_DOWN":
             self._link.rotate(error.message)
+        elif is_outage and demand_of(call) == WRITE and self._link.patience.rejected_write():
+            self._link.doubt(error.message)
 
     def _remove(self, call: Call) -> None:
         if call.state is State.DONE:
@@ -371,7 +380,8 @@ class Requests:
     def _look(self, now: float) -> float:
         """Checks the timeouts of all calls, and returns when to check again."""
         following = FOREVER
-        is_silent = is_due = False
+        is_silent = is_due = self._is_stuck = False
+        has_lease = self._link.has_valid_lease
         for call in self._calls.all():
             if call.deadline <= now or (call.state is State.PARKED and call.retry_until <= now):
                 if call.settled:
@@ -388,9 +398,13 @@ class Requests:
             elif call.state is State.IN_FLIGHT and not call.policy.is_queued:
                 # The response does not count as overdue while a frame is arriving. That frame may
                 # contain the response or may be delaying it.
+                suspect_at = call.answer_by
                 if call.answer_by <= now and not self._link.is_receiving(now):
-                    is_silent = True
-                following = min(following, max(call.answer_by, now + LOOK_AGAIN_MS))
+                    suspect_at = self._link.patience.suspect_at(call, has_lease)
+                    if suspect_at <= now:
+                        is_silent = True
+                        self._is_stuck |= has_lease and suspect_at != call.answer_by
+                following = min(following, max(suspect_at, now + LOOK_AGAIN_MS))
         if is_due:
             self._retry()
         if is_silent:

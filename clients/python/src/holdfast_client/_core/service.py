@@ -71,11 +71,12 @@ class Service:
             listener(state)
 
     def _ask_later(self) -> None:
-        self._asking = self._platform.after(ASK_EVERY_MS, self._ask)
+        self._asking = self._platform.after(self._link.patience.pace(ASK_EVERY_MS), self._ask)
 
     def _ask(self) -> None:
         self._asking = None
-        patience = min(LEAVE_AFTER_MS, max(STAY_MS, self.shortest_ttl() / 3))
+        usual = self._link.patience.stretch(LEAVE_AFTER_MS)
+        patience = min(usual, max(STAY_MS, self.shortest_ttl() / 3))
         if self._platform.now() - self._without_since >= patience:
             self._link.doubt("the node has no quorum")
             if not self._link.is_in_doubt:
