@@ -11,6 +11,8 @@ const HELP: Readonly<Record<string, string>> = {
   connections: "Client sessions inside the node.",
   entries_appended_total: "Log entries that this node appended as the leader.",
   entries_applied_total: "Log entries that this node has applied.",
+  failover_capacity_used_ratio:
+    "The estimated share of the other members' capacity that this node's clients need to reconnect.",
   forward_asks_total: "Batches of writes forwarded to the leader.",
   has_leader: "1 if this node knows the current leader.",
   heap_limit_bytes: "The maximum heap size of the process.",

@@ -15,6 +15,7 @@ import { type Life, ReplicaCore } from "./core.js";
 import { Diagnosis } from "./diagnosis/diagnosis.js";
 import { FlushScheduler } from "./flush-scheduler.js";
 import { LeaderDuties } from "./leader-duties.js";
+import { FleetLoad } from "./leases/fleet-load.js";
 import { LastKeepAlives } from "./leases/last-keepalives.js";
 import { LeaseRpc, type LocalLeases } from "./leases/lease-rpc.js";
 import { LeaseSubscriptions } from "./leases/lease-subscriptions.js";
@@ -100,6 +101,7 @@ export function assemble(options: ReplicaOptions, life: Life): Assembly {
     remaining: new LeaseRpc(() => REMAINING, toLeader),
     lastKeepAlives: new LastKeepAlives({ ...forLeases, leases: leader.leaseClock }),
     subscriptions: new LeaseSubscriptions(),
+    fleet: new FleetLoad(limits.reconnectMs),
     members: new MembershipService(log, bytes, self, rpc),
     rpc,
     secrets: options.secrets,

@@ -89,6 +89,8 @@ export class ClientConnection implements Connection, Listener, Recipient {
   readonly #resources = new ConnectionResources();
   readonly #leases = new Set<string>();
   #session: string | null = null;
+  /** The shortest TTL in the last successful keep-alive, or null if there is no lease. */
+  #renewedTtlMs: number | null = null;
   #open = 0;
   #paused = false;
   #postponed: ReadTask[] | null = null;
@@ -135,6 +137,13 @@ export class ClientConnection implements Connection, Listener, Recipient {
   stamped(stamp: number | undefined, arrivedMs: number): void {
     if (stamp === undefined || !this.takesEvents) return;
     if (this.stamp === null || stamp > this.stamp.stamp) this.stamp = { stamp, arrivedMs };
+  }
+
+  /** Counts this connection among the clients that would have to reconnect in a failover. */
+  renewed(ttlMs: number | null): void {
+    const counted = this.closed || !this.takesEvents ? null : ttlMs;
+    this.#core.fleet.replace(this.#renewedTtlMs, counted);
+    this.#renewedTtlMs = counted;
   }
 
   /** True while the connection accepts no stream events. */
@@ -229,6 +238,7 @@ export class ClientConnection implements Connection, Listener, Recipient {
 
   forget(lease: string): void {
     this.#leases.delete(lease);
+    if (this.#leases.size === 0) this.renewed(null);
     if (this.#session !== lease) return;
     this.#session = null;
     this.#bind();
@@ -309,6 +319,7 @@ export class ClientConnection implements Connection, Listener, Recipient {
     this.closed = true;
     for (const lease of this.#leases) this.#core.subscriptions.detach(lease, this);
     this.#leases.clear();
+    this.renewed(null);
     this.#core.memberNotices.remove(this);
     for (const resource of this.#resources.takeAll()) resource.connectionClosed(abandon);
     this.#onClose();

@@ -31,6 +31,7 @@ import type { Caller, Failure } from "./coordinator/index.js";
 import type { Diagnosis } from "./diagnosis/diagnosis.js";
 import { LongPolls } from "./diagnosis/long-polls.js";
 import { notUpgraded, notUpgradedFor, unavailable } from "./failure.js";
+import type { FleetLoad } from "./leases/fleet-load.js";
 import type { LastKeepAlives } from "./leases/last-keepalives.js";
 import type { LeaseRpc } from "./leases/lease-rpc.js";
 import type { LeaseSubscriptions } from "./leases/lease-subscriptions.js";
@@ -75,6 +76,7 @@ class IndependentParts {
   readonly remaining!: LeaseRpc;
   readonly lastKeepAlives!: LastKeepAlives;
   readonly subscriptions!: LeaseSubscriptions;
+  readonly fleet!: FleetLoad;
   readonly members!: MembershipService;
   readonly rpc!: PeerRpc;
   readonly secrets!: Secrets;

@@ -4,6 +4,7 @@
  */
 import { LIMITS } from "holdfast-protocol";
 import { SHARED_LIMITS } from "../base/limits.js";
+import { RECONNECT_MS } from "./leases/fleet-load.js";
 
 export const REPLICA_LIMITS = {
   /** How long a command may take from its call to its response. */
@@ -19,6 +20,8 @@ export const REPLICA_LIMITS = {
   routineKeepAliveMs: 1_000,
   /** From this rate of keep-alives at a node, a connection's first keep-alive is routine too. */
   crowdedKeepAlivesPerSecond: 100,
+  /** The CPU time of one client's reconnect, from which the capacity for failovers is estimated. */
+  reconnectMs: RECONNECT_MS.plain as number,
   /** The time budget for applying committed entries in one event-loop iteration. */
   applyMs: 5,
   /** The time between two ticks. */

@@ -316,7 +316,8 @@ describe("the cluster", () => {
     });
     const other = s.log(3).status().nodeId;
     const behindMs = (atMs: number, appliedIndex: number) => {
-      const reports = new Map([[other, { appliedIndex, blockedMs: 0, workers: [] }]]);
+      const report = { appliedIndex, blockedMs: 0, holders: 0, capacityPercent: 0, workers: [] };
+      const reports = new Map([[other, report]]);
       return watch.view(atMs, atMs, reports).members.find(({ id }) => id === other)?.behindMs;
     };
     watch.tick(0);
@@ -347,6 +348,33 @@ describe("the cluster", () => {
       ["certificate-ends", "critical"],
       ["heap-full", "warning"],
     ]);
+  });
+
+  it("a member with too many clients for a failover, until they follow the advice", () => {
+    // Two other members can take over 2 × 0.35 × 10 s ÷ 700 ms = 10 clients with a TTL of 10 s.
+    const s = new Cluster(3, { reconnectMs: 700 });
+    s.loop.advance(3_000);
+    const join = (ttlMs: number) => {
+      const client = s.client(2);
+      const { lease } = s.result(client.call("lease.grant", { ttlMs }));
+      s.result(client.call("lease.keepalive", { lease }));
+      return { client, lease };
+    };
+    const used = () => s.replicas[1]?.coordinator.status().counters.failover_capacity_used_ratio;
+    const first = Array.from({ length: 4 }, () => join(10_000));
+    expect([findings(s), used()]).toEqual([[], expect.closeTo(0.4)]);
+    first.push(join(10_000), join(10_000));
+    expect(found(s)).toMatchObject({
+      code: "member-crowded",
+      cause: expect.stringContaining("6 clients with leases would need about 60 %"),
+      advice: expect.stringContaining("TTL 2 times as long"),
+    });
+    for (const [at, { client, lease }] of first.entries())
+      if (at % 2 === 0) client.connection.close(false);
+      else s.result(client.call("lease.revoke", { lease }));
+    expect(used()).toBe(0);
+    for (let n = 0; n < 6; n++) join(20_000);
+    expect([findings(s), used()]).toEqual([[], expect.closeTo(0.3)]);
   });
 
   it("a lost majority, with what to start and the last known state below it", () => {

@@ -25,6 +25,7 @@ const Code = Type.Union(
     Type.Literal("member-away"),
     Type.Literal("member-behind"),
     Type.Literal("member-blocked"),
+    Type.Literal("member-crowded"),
     Type.Literal("certificate-ends"),
     Type.Literal("disk-full"),
     Type.Literal("heap-full"),

@@ -56,6 +56,7 @@ interface DiagnosisCore {
   readonly reads: Reads;
   readonly proposals: { readonly blockedMs: number };
   readonly lastKeepAlives: LastKeepAlives;
+  readonly fleet: FleetLoad;
 }
 
 export interface Diagnosed extends Survey {
@@ -218,7 +219,10 @@ export class Diagnosis {
     const health = this.#health(zonesOfJobs(state), this.#core.wall.nowMs());
     const workers = this.#core.itemWaits.workers(MAX_WORKERS);
     const { blockedMs } = this.#core.proposals;
-    return { ...health, appliedIndex, blockedMs, workers };
+    const { fleet, log } = this.#core;
+    const capacityPercent = Math.floor(100 * fleet.usedCapacity(log.status().peers.length + 1));
+    const holders = fleet.clients;
+    return { ...health, appliedIndex, blockedMs, holders, capacityPercent, workers };
   }
 
   #ask(nowMs: number): void {

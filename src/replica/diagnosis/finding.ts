@@ -20,6 +20,7 @@ export const FINDING_CODES: readonly FindingCode[] = [
   "member-away",
   "member-behind",
   "member-blocked",
+  "member-crowded",
   "clock-wrong",
   "deadlock",
   "holder-silent",

@@ -21,6 +21,8 @@ const CERTIFICATE_NOW_MS = 2 * DAY;
 const DISK_LOW_BYTES = GIB;
 const DISK_FULL_BYTES = GIB / 8;
 const HEAP_PART = 0.9;
+/** After one failover, a member has half as many clients again, and may be the next to fail. */
+const CROWDED_PERCENT = 50;
 
 /** A member as this node sees it. */
 export interface MemberView extends LogMember {
@@ -71,6 +73,7 @@ export function clusterFindings(moment: Moment, cluster: ClusterView): Finding[]
     lost === null ? away(moment, cluster, member) : null,
     behind(moment, member),
     blocked(moment, member),
+    crowded(moment, member),
     wrongClock(moment, cluster, member),
     ...endingSoon(moment, member),
   ]);
@@ -167,6 +170,21 @@ function blocked(moment: Moment, member: MemberView): Finding | null {
     advice:
       "Send clients to another member. Check the leader's load and log, and the network between the two members.",
     ...command(moment, "status"),
+  };
+}
+
+function crowded(moment: Moment, member: MemberView): Finding | null {
+  const { holders = 0, capacityPercent: percent = 0 } = member.report ?? {};
+  if (percent < CROWDED_PERCENT) return null;
+  const factor = Math.floor(percent / CROWDED_PERCENT) + 1;
+  return {
+    ...about(moment, member, "member-crowded", "warning"),
+    cause:
+      `The member's ${plural(holders, "client")} with leases would need about ${percent} % of the other members' ` +
+      "capacity to reconnect in time. Above 100 %, they can lose their locks if this member fails.",
+    advice:
+      `Make the clients' TTL ${factor} times as long, or let the holders in one process share a client. ` +
+      "If the other members have fewer clients, give every client all endpoints.",
   };
 }
 

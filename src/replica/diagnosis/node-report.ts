@@ -38,6 +38,10 @@ export interface NodeReport extends NodeHealth {
    * accepting them or if the duration is unknown.
    */
   readonly blockedMs: number;
+  /** The number of connections that renew leases. */
+  readonly holders: number;
+  /** The part of the capacity for a failover that those connections use; see `FleetLoad`. */
+  readonly capacityPercent: number;
   /** The first `MAX_WORKERS` waiting workers. */
   readonly workers: readonly WaitingWorker[];
 }
@@ -64,6 +68,8 @@ function writeReport(to: Writer, report: NodeReport): void {
     to.string(owner);
   }
   to.count(report.blockedMs);
+  to.count(report.holders);
+  to.count(report.capacityPercent);
   writeZoneReport(to, report.zoneRules);
 }
 
@@ -86,7 +92,19 @@ function readReport(from: Reader): NodeReport {
     });
   // A report from a member that runs 0.3.0 has no further fields.
   const blockedMs = from.remaining > 0 ? from.count("blockedMs") : 0;
-  return { appliedIndex, blockedMs, ...health, certificateEnds, workers, ...readZoneReport(from) };
+  // A report from a member that runs 0.4.0 ends here.
+  const holders = from.remaining > 0 ? from.count("holders") : 0;
+  const capacityPercent = from.remaining > 0 ? from.count("capacityPercent") : 0;
+  return {
+    appliedIndex,
+    blockedMs,
+    holders,
+    capacityPercent,
+    ...health,
+    certificateEnds,
+    workers,
+    ...readZoneReport(from),
+  };
 }
 
 export const NODE_REPORT: Method<"report", NodeReport> = {

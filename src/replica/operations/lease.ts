@@ -139,12 +139,14 @@ class KeepAlive implements LeaseWaiter {
     }
     const { stamp } = this.#params;
     const { subscriptions, keepAlives } = this.#call.core;
+    let shortestMs: number | null = null;
     for (let i = 0; i < replies.length; i++) {
-      const lease = this.#leases[i];
-      if (lease !== undefined && typeof replies[i] === "number") {
-        subscriptions.extended(lease, this.#arrivedMs);
-      }
+      const [lease, ttlMs] = [this.#leases[i], replies[i]];
+      if (lease === undefined || typeof ttlMs !== "number") continue;
+      subscriptions.extended(lease, this.#arrivedMs);
+      shortestMs = Math.min(shortestMs ?? ttlMs, ttlMs);
     }
+    this.#call.connection.renewed(shortestMs);
     const echoed = stamp === undefined ? {} : { stamp };
     if ("leases" in this.#params) {
       const leases = replies.map((reply, i) => this.#one(i, reply, deadlines[i]));

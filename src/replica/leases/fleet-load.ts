@@ -1,0 +1,44 @@
+/**
+ * Estimates whether the other members could take over this node's clients before their leases run
+ * out, if this node failed. docs/operating/cluster.md, "Large fleets", states the rule.
+ */
+
+/**
+ * The part of a TTL that a member may spend on reconnects. A client has at least 45% of its TTL
+ * left when its node fails, and the member also has an election and its own clients to serve.
+ */
+const USABLE_TTL = 0.35;
+/** Weights are integers, so that adding and removing them leaves no rounding error. */
+const SCALE = 1e9;
+
+/** The main thread's time for one reconnect on a 2 GHz core, without and with a TLS handshake. */
+export const RECONNECT_MS = { plain: 1.2, tls: 3.2 } as const;
+
+const weightOf = (ttlMs: number | null): number => (ttlMs === null ? 0 : Math.ceil(SCALE / ttlMs));
+
+export class FleetLoad {
+  readonly #reconnectMs: number;
+  #clients = 0;
+  #weight = 0;
+
+  constructor(reconnectMs: number) {
+    this.#reconnectMs = reconnectMs;
+  }
+
+  /** The number of connections that renew leases. */
+  get clients(): number {
+    return this.#clients;
+  }
+
+  /** Records the shortest TTL that a connection renews. Null stands for no lease. */
+  replace(oldTtlMs: number | null, ttlMs: number | null): void {
+    this.#clients += Number(ttlMs !== null) - Number(oldTtlMs !== null);
+    this.#weight += weightOf(ttlMs) - weightOf(oldTtlMs);
+  }
+
+  /** Returns the used part of the capacity, which is 0 for a single node: it has no failover. */
+  usedCapacity(members: number): number {
+    if (members < 2) return 0;
+    return ((this.#weight / SCALE) * this.#reconnectMs) / (members - 1) / USABLE_TTL;
+  }
+}
