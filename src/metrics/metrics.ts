@@ -23,6 +23,7 @@ export interface MetricsSources {
   readonly connections: () => Readonly<Record<string, number>>;
   /** The maximum number of open client sockets. */
   readonly maxConnections: number;
+  readonly handshakes: { readonly size: number; readonly skipped: number };
   readonly certificateExpiries?: CertificateExpiries | undefined;
   /** Returns the free space on the data directory's disk, or null if it is unknown. */
   readonly freeDiskBytes?: (() => number | null) | undefined;
@@ -89,7 +90,7 @@ export class Metrics {
   }
 
   #nodeFamilies(status: CoordinatorStatus): Family[] {
-    const { threads } = this.#sources;
+    const { threads, handshakes } = this.#sources;
     const gauges: Record<string, number> = {
       term: status.term,
       commitIndex: status.commitIndex,
@@ -103,6 +104,9 @@ export class Metrics {
       peers: status.peers.length,
       peersConnected: status.peers.filter(peer => peer.connected).length,
       heapLimitBytes: getHeapStatistics().heap_size_limit,
+      handshakesQueued: handshakes.size,
+      handshakesSkippedTotal: handshakes.skipped,
+      inputQueued: this.#context.input.size,
       socketThreads: threads?.count ?? 0,
       socketThreadsBusySecondsTotal: threads?.busySeconds ?? 0,
     };

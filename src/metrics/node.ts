@@ -14,8 +14,11 @@ const HELP: Readonly<Record<string, string>> = {
   failover_capacity_used_ratio:
     "The estimated share of the other members' capacity that this node's clients need to reconnect.",
   forward_asks_total: "Batches of writes forwarded to the leader.",
+  handshakes_queued: "New connections that are waiting for their TLS or WebSocket handshake.",
+  handshakes_skipped_total: "Handshakes that were skipped because the client had disconnected.",
   has_leader: "1 if this node knows the current leader.",
   heap_limit_bytes: "The maximum heap size of the process.",
+  input_queued: "Requests and frames that are waiting to be decoded.",
   is_leader: "1 if this node is the leader.",
   item_waits: "Workers that are waiting on this node for a queue item.",
   keepalive_rounds_total: "Heartbeat rounds that confirmed keep-alives.",

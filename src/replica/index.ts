@@ -2,6 +2,7 @@
 export type { NodeHealth, ReadHealth } from "./diagnosis/node-report.js";
 export type { ZoneOffsets, ZoneReport } from "./diagnosis/zone-report.js";
 export { HEAP_FOR_ALL_BYTES, type LiveHeap, stateWithin } from "./fitting-state.js";
+export { RECONNECT_MS } from "./leases/fleet-load.js";
 export type { ReplicaLimits } from "./limits.js";
 export type { Replica, ReplicaOptions } from "./options.js";
 export { createReplica } from "./replica.js";

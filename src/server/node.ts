@@ -13,7 +13,7 @@ import type { Network } from "../base/network.js";
 import type { Random } from "../base/ports.js";
 import { createEmbeddedLog, DEFAULT_LOG_LIMITS } from "../log/index.js";
 import type { LogFailure, ReplicatedLog } from "../log/port/index.js";
-import { createReplica, type Replica } from "../replica/index.js";
+import { createReplica, RECONNECT_MS, type Replica, type ReplicaLimits } from "../replica/index.js";
 import { BLOCKING_STORAGE_LIMITS } from "../storage/contract.js";
 import { IDENTITY_NAME } from "../storage/names.js";
 import { listenAddresses } from "./addresses.js";
@@ -254,7 +254,6 @@ export async function startNode(
   const { certificates, peers } = await openNetworks(bound, logger);
   const diskSyncs = new Durations(SYNC_BOUNDS_MS);
   const log: ReplicatedLog = makeLog(bound, peers.network, logger, diskSyncs.add);
-  const { snapshotAfterBytes, historyBytes, historyRevisions } = configuration;
   const heap = heapToUse(logger);
   const heapMeter = new HeapMeter(heap, message => logger.warn(message));
   const stopFollowing = (): void => {
@@ -275,7 +274,7 @@ export async function startNode(
     onAudit: event => audit.write(event),
     version: VERSION,
     ...skipping,
-    limits: { snapshotAfterBytes, historyBytes, historyRevisions, heapBytes: heap },
+    limits: replicaLimits(configuration, heap, certificates !== null),
     health: healthOf(freeDiskBytes, certificateExpiries, describeZones),
     liveHeap: heapMeter.live,
     onFatal: failure => fail(new NodeFailure(failure)),
@@ -322,6 +321,16 @@ export async function startNode(
     throw peerListenFailure(error, configuration);
   }
   return { clientUrls: clientUrlsOf(configuration, listen, api), failed, stop };
+}
+
+function replicaLimits(
+  configuration: Configuration,
+  heapBytes: number,
+  usesTls: boolean,
+): Partial<ReplicaLimits> {
+  const { snapshotAfterBytes, historyBytes, historyRevisions } = configuration;
+  const reconnectMs = usesTls ? RECONNECT_MS.tls : RECONNECT_MS.plain;
+  return { snapshotAfterBytes, historyBytes, historyRevisions, heapBytes, reconnectMs };
 }
 
 /** Returns the configuration with the hosts that the listeners bind. The URLs stay as given. */

@@ -9,6 +9,7 @@ import type { ReplicatedLog } from "../../log/port/index.js";
 import type { StateMachine } from "../../state/index.js";
 import type { TrustedClock } from "../clock/trusted-clock.js";
 import type { FindingCount } from "../coordinator/index.js";
+import type { FleetLoad } from "../leases/fleet-load.js";
 import {
   ASKS_SINCE_FORMAT,
   type LastKeepAlives,

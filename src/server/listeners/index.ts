@@ -137,8 +137,8 @@ export async function startApi(options: ApiOptions): Promise<Api> {
   const threads = await socketThreads(options, context, maxConnections);
   // Clients usually share one listener, so a second listener does not make room for more of them.
   const reachable = Math.min(maxConnections, context.limits.maxConnections);
-  const sources = { ...options, latencies, connections, maxConnections: reachable, threads };
-  const metrics = new Metrics(context, sources);
+  const sources = { ...options, latencies, connections, handshakes, threads };
+  const metrics = new Metrics(context, { ...sources, maxConnections: reachable });
   const times = { ...SERVER_TIMES, ...options.times };
   const etcd = new EtcdV3Api(context, inFlight);
   const http2 = http2Server(context);

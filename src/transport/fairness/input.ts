@@ -102,6 +102,11 @@ export class FairInput {
     else run();
   }
 
+  /** The number of queued items. */
+  get size(): number {
+    return this.#queue.size;
+  }
+
   /** Returns the number of queued items of the connection. */
   queuedOf(source: Source): number {
     return this.#queue.size === 0 ? 0 : this.#queue.lengthOf(source);
