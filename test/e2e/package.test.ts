@@ -1,6 +1,14 @@
 /** The output of `npm run package`: the single executable and the wheels, used without Node. */
 import { execFile } from "node:child_process";
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  linkSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
@@ -67,7 +75,15 @@ describe.skipIf(!canEmbed)("the package (needs Linux and a Node without libnode)
     expect(inherited).toEqual(["PATH", "HOME", "TMPDIR"]);
 
     const script = "echo $$; exec /bin/sleep 600";
-    const holder = start(["lock", "a", "--", "/bin/sh", "-c", script], endpoints);
+    // The watchdog starts after the grant, when a deployment has already deleted the executable.
+    const first = start(["lock", "a", "--", "/bin/sh", "-c", script], endpoints);
+    await first.printed(/^(\d+)\n/);
+    linkSync(at("out/holdfast"), at("deleted"));
+    const args = ["lock", "a", "--", "/bin/sh", "-c", script];
+    const holder = new Holdfast(args, { command: ["env", "-i", endpoints, at("deleted")] });
+    await holder.said(/held by/);
+    rmSync(at("deleted"));
+    first.signal("SIGTERM");
     const pid = Number(await holder.printed(/^(\d+)\n/));
     holder.signal("SIGKILL");
     await until("the watchdog to stop the command", () => !lives(pid));

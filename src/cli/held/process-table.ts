@@ -1,6 +1,6 @@
 /** Lists the processes of this machine, using /proc or, on macOS and BSD, `ps`. */
 import { execFileSync } from "node:child_process";
-import { closeSync, openSync, readdirSync, readFileSync, readlinkSync, readSync } from "node:fs";
+import { closeSync, openSync, readdirSync, readlinkSync, readSync } from "node:fs";
 
 export interface ProcessEntry {
   readonly pid: number;
@@ -13,14 +13,6 @@ export interface ProcessEntry {
   readonly name: string;
   /** Whether the process has exited, and only waits for its parent to notice. */
   readonly isZombie: boolean;
-}
-
-/** What a process has inherited, and keeps when its parent exits. */
-export interface Heritage {
-  /** The entries of its environment whose names begin with `HOLDFAST_`. */
-  readonly variables: readonly string[];
-  /** The targets of descriptors 0, 1 and 2. */
-  readonly streams: readonly (string | null)[];
 }
 
 /** The indexes of the fields in /proc/PID/stat, counted from the first field after the name. */
@@ -36,6 +28,8 @@ const FORKS_PER_WRAP = 8_192;
 /** A new process may not have called exec yet, so its heritage is cached only after this time. */
 const SETTLED_MS = 1_000;
 
+const OWN_VARIABLE = /HOLDFAST_(?<=(?:^|\0)HOLDFAST_)[^\0]*/g;
+
 /** Returns null if the file cannot be read, usually because its process has exited. */
 function attempt<T>(read: () => T): T | null {
   try {
@@ -45,24 +39,32 @@ function attempt<T>(read: () => T): T | null {
   }
 }
 
-const textOf = (path: string): string => attempt(() => readFileSync(path, "latin1")) ?? "";
+const buffer = Buffer.alloc(65_536);
 
-const statBuffer = Buffer.alloc(1_024);
-
-/** `readFileSync` would take twice as long, which matters for thousands of processes. */
-function readStat(pid: number): string {
-  const descriptor = openSync(`/proc/${pid}/stat`, "r");
+/**
+ * Reads a file in /proc, which fills the buffer unless the file ends. `readFileSync` would take
+ * several times as long, which matters for thousands of processes.
+ */
+function readWhole(path: string): string {
+  const descriptor = openSync(path, "r");
   try {
-    return statBuffer.toString("latin1", 0, readSync(descriptor, statBuffer));
+    let text = "";
+    for (let length = buffer.length; length === buffer.length; ) {
+      length = readSync(descriptor, buffer);
+      text += buffer.toString("latin1", 0, length);
+    }
+    return text;
   } finally {
     closeSync(descriptor);
   }
 }
 
+const textOf = (path: string): string => attempt(() => readWhole(path)) ?? "";
+
 /** Returns null if the process does not exist, or if the system has no /proc. */
 export function entryOf(pid: number): ProcessEntry | null {
-  const stat = attempt(() => readStat(pid));
-  if (!stat) return null;
+  const stat = textOf(`/proc/${pid}/stat`);
+  if (stat === "") return null;
   // The name is in parentheses and may contain any character, so the fields follow the last ")".
   const nameEnd = stat.lastIndexOf(")");
   const fields = stat.slice(nameEnd + 2).split(" ", FIELD.startedAt + 1);
@@ -102,6 +104,16 @@ const allocation = (): { readonly pid: number; readonly forks: number } => ({
   forks: Number(/^processes (\d+)/m.exec(textOf("/proc/stat"))?.[1]),
 });
 
+/** Caches what a process has inherited, which is read only on demand. */
+interface Heritage {
+  /** When the process was first listed. */
+  readonly seenMs: number;
+  /** The last version of the table for which the fields below are valid. */
+  validUntil: number;
+  variables: readonly string[] | null;
+  streams: readonly string[] | null;
+}
+
 /**
  * A cache of the process table. An update reads only the processes that are new, so an entry shows
  * a process as it was when it was first seen. Use `current` before acting on an entry.
@@ -110,10 +122,10 @@ export class ProcessTable {
   #entries = new Map<number, ProcessEntry>();
   #allocation: ReturnType<typeof allocation> = { pid: Number.NaN, forks: Number.NaN };
   #hasProc = true;
+  #relatives: Map<number, ProcessEntry[]> | null = null;
+  /** Counts the updates. */
+  #version = 0;
   readonly #heritages = new WeakMap<ProcessEntry, Heritage>();
-  /** The heritages that are valid only until the next update. */
-  readonly #unsettled = new Map<ProcessEntry, Heritage>();
-  readonly #seenAtMs = new WeakMap<ProcessEntry, number>();
   /** Whether a process exited during the last update, and so may have left an unlisted child. */
   hasMissed = false;
 
@@ -129,7 +141,8 @@ export class ProcessTable {
     // A working /proc lists at least this process.
     this.#hasProc = pids.length > 0;
     this.hasMissed = false;
-    this.#unsettled.clear();
+    this.#version += 1;
+    this.#relatives = null;
     if (!this.#hasProc) {
       this.#entries = new Map(attempt(fromPs)?.map(entry => [entry.pid, entry]));
       return;
@@ -142,14 +155,34 @@ export class ProcessTable {
         ? pid <= before.pid || pid > now.pid
         : pid <= before.pid && pid > now.pid;
     const entries = new Map<number, ProcessEntry>();
+    const seenMs = performance.now();
     // The newest processes are the most likely to exit, so they are read first.
     for (const pid of pids.reverse()) {
       const cached = isCounted && isUnchanged(pid) ? this.#entries.get(pid) : undefined;
       const entry = cached ?? entryOf(pid);
       if (entry !== null) entries.set(pid, entry);
+      if (entry !== null && cached === undefined)
+        this.#heritages.set(entry, { seenMs, validUntil: 0, variables: null, streams: null });
       if (cached === undefined && entry?.isZombie !== false) this.hasMissed = true;
     }
     this.#entries = entries;
+  }
+
+  /** Returns the processes that have `id` as their parent, their group or their session. */
+  relativesOf(id: number): readonly ProcessEntry[] {
+    if (this.#relatives === null) {
+      const relatives = new Map<number, ProcessEntry[]>();
+      const add = (key: number, entry: ProcessEntry): unknown =>
+        relatives.get(key)?.push(entry) ?? relatives.set(key, [entry]);
+      for (const entry of this.#entries.values()) {
+        const { parent, group, session } = entry;
+        add(parent, entry);
+        if (group !== parent) add(group, entry);
+        if (session !== null && session !== parent && session !== group) add(session, entry);
+      }
+      this.#relatives = relatives;
+    }
+    return this.#relatives.get(id) ?? [];
   }
 
   /** Returns the process as it is now, or null if it is gone. */
@@ -158,20 +191,32 @@ export class ProcessTable {
     return now?.startedAt === entry.startedAt ? now : null;
   }
 
-  /** The result is empty without /proc, and for a process that this user may not debug. */
-  heritageOf(entry: ProcessEntry): Heritage {
-    if (!this.#hasProc) return { variables: [], streams: [] };
-    const cached = this.#heritages.get(entry) ?? this.#unsettled.get(entry);
-    if (cached !== undefined) return cached;
-    const directory = `/proc/${entry.pid}`;
-    const heritage = {
-      variables: textOf(`${directory}/environ`).match(/(?<=^|\0)HOLDFAST_[^\0]*/g) ?? [],
-      streams: [0, 1, 2].map(fd => attempt(() => readlinkSync(`${directory}/fd/${fd}`))),
-    };
-    const seenAtMs = this.#seenAtMs.get(entry) ?? performance.now();
-    this.#seenAtMs.set(entry, seenAtMs);
-    if (performance.now() - seenAtMs >= SETTLED_MS) this.#heritages.set(entry, heritage);
-    else this.#unsettled.set(entry, heritage);
-    return heritage;
+  /**
+   * Returns the entries of the process's environment whose names begin with `HOLDFAST_`. The result
+   * is empty without /proc, and for a process that this user may not debug.
+   */
+  variablesOf(pid: number): readonly string[] {
+    const heritage = this.#heritageOf(pid);
+    if (heritage === undefined) return [];
+    heritage.variables ??= textOf(`/proc/${pid}/environ`).match(OWN_VARIABLE) ?? [];
+    return heritage.variables;
+  }
+
+  /** Returns the targets of descriptors 0, 1 and 2, with the same limits as `variablesOf`. */
+  streamsOf(pid: number): readonly string[] {
+    const heritage = this.#heritageOf(pid);
+    if (heritage === undefined) return [];
+    const targetOf = (fd: number) => attempt(() => readlinkSync(`/proc/${pid}/fd/${fd}`)) ?? [];
+    heritage.streams ??= [0, 1, 2].flatMap(targetOf);
+    return heritage.streams;
+  }
+
+  #heritageOf(pid: number): Heritage | undefined {
+    const entry = this.#entries.get(pid);
+    const heritage = entry && this.#heritages.get(entry);
+    if (heritage === undefined || heritage.validUntil >= this.#version) return heritage;
+    const isSettled = performance.now() - heritage.seenMs >= SETTLED_MS;
+    const validUntil = isSettled ? Number.POSITIVE_INFINITY : this.#version;
+    return Object.assign(heritage, { validUntil, variables: null, streams: null });
   }
 }

@@ -56,6 +56,9 @@ export function trySignal(pid: number, signal: NodeJS.Signals | 0): Sent {
   }
 }
 
+const isMark = (variable: string): boolean =>
+  variable.startsWith(`${MARK_VARIABLE}=`) || variable.startsWith(`${OUTER_MARKS_VARIABLE}=`);
+
 const idsOf = ({ group, session }: Pick<ProcessEntry, "group" | "session">): number[] =>
   session === null ? [group] : [group, session];
 
@@ -113,17 +116,12 @@ export class ProcessTree {
     if (entries.size === 0) return;
     for (const id of this.#owned) if (this.#isLedByStranger(id)) this.#owned.delete(id);
     this.#members = new Map();
-    let rest = [...entries.values()].filter(({ startedAt }) => startedAt >= this.#since);
-    rest.sort((a, b) => a.startedAt - b.startedAt || a.pid - b.pid);
-    // An entry may be outdated, so its relation is checked again after it has been read again.
-    const byRelation = (entry: ProcessEntry): boolean =>
-      this.#isRelated(entry) && this.#adopt(entry, now => this.#isRelated(now));
-    const byHeritage = (entry: ProcessEntry): boolean =>
-      this.#hasInherited(entry) && this.#adopt(entry, () => true);
-    if (isThorough) rest = rest.filter(entry => !byRelation(entry) && !byHeritage(entry));
-    for (let count = -1; count !== rest.length; ) {
-      count = rest.length;
-      rest = rest.filter(entry => !byRelation(entry));
+    this.#follow([...this.#known.keys(), ...this.#owned]);
+    if (isThorough) {
+      for (const entry of entries.values()) {
+        if (!this.#isCandidate(entry) || !this.#hasInherited(entry)) continue;
+        this.#follow(this.#adopt(entry, () => true));
+      }
     }
     // CMD may run for years, and the IDs of empty groups and exited processes are reused.
     const members = [...this.#members.values()];
@@ -178,6 +176,23 @@ export class ProcessTree {
     return fresh;
   }
 
+  /** Adopts the processes that are related to the given IDs, and then their relatives. */
+  #follow(start: readonly number[]): void {
+    const ids = [...start];
+    for (const id of ids) {
+      const own = this.#table.entries.get(id);
+      for (const entry of [...(own ? [own] : []), ...this.#table.relativesOf(id)]) {
+        // An entry may be outdated, so its relation is checked again after it has been read again.
+        if (this.#isCandidate(entry) && this.#isRelated(entry))
+          ids.push(...this.#adopt(entry, now => this.#isRelated(now)));
+      }
+    }
+  }
+
+  #isCandidate({ pid, startedAt }: ProcessEntry): boolean {
+    return startedAt >= this.#since && !this.#members.has(pid);
+  }
+
   #isKnown({ pid, startedAt }: ProcessEntry): boolean {
     const known = this.#known.get(pid);
     return known === null || known === startedAt;
@@ -191,37 +206,39 @@ export class ProcessTree {
   #hasInherited(entry: ProcessEntry): boolean {
     if (entry.isZombie) return false;
     const { mark, pipes } = this.#origin;
-    const { variables, streams } = this.#table.heritageOf(entry);
-    const marks = variables.filter(
-      one => one.startsWith(`${MARK_VARIABLE}=`) || one.startsWith(`${OUTER_MARKS_VARIABLE}=`),
-    );
-    if (marks.some(one => one.includes(mark))) return true;
-    if (marks.length > 0 || !streams.some(link => link !== null && pipes.includes(link)))
-      return false;
+    const marks = this.#table.variablesOf(entry.pid).filter(isMark);
+    if (marks.length > 0) return marks.some(one => one.includes(mark));
+    if (pipes.length === 0) return false;
     // Any process of this user can open the pipe in /proc. The orphans of CMD, however, are adopted
     // by init or by a process that is older than CMD and in another session.
-    const now = this.#table.current(entry);
-    const parent = this.#table.entries.get(now?.parent ?? 0);
-    return (
-      parent === undefined || (parent.startedAt < this.#since && parent.session !== now?.session)
-    );
+    const mayBeOrphan = (one: ProcessEntry | null): boolean => {
+      const parent = this.#table.entries.get(one?.parent ?? 0);
+      if (parent === undefined || parent.isZombie) return true;
+      return parent.startedAt < this.#since && parent.session !== one?.session;
+    };
+    if (!mayBeOrphan(entry)) return false;
+    const hasPipe = this.#table.streamsOf(entry.pid).some(link => pipes.includes(link));
+    return hasPipe && mayBeOrphan(this.#table.current(entry));
   }
 
-  #isNested(member: ProcessEntry): boolean {
-    const entry = this.#table.entries.get(member.pid) ?? member;
+  #isNested({ pid }: ProcessEntry): boolean {
     const isOuter = (one: string): boolean =>
       one.startsWith(`${OUTER_MARKS_VARIABLE}=`) && one.includes(this.#origin.mark);
-    return this.#table.heritageOf(entry).variables.some(isOuter);
+    return this.#table.variablesOf(pid).some(isOuter);
   }
 
-  /** Makes the process a member if it still exists and `holds` is true of its current state. */
-  #adopt(entry: ProcessEntry, holds: (now: ProcessEntry) => boolean): boolean {
+  /**
+   * Makes the process a member if it still exists and `holds` is true of its current state. Returns
+   * the IDs whose relatives are members too as a result.
+   */
+  #adopt(entry: ProcessEntry, holds: (now: ProcessEntry) => boolean): readonly number[] {
     const now = this.#table.current(entry);
-    if (now === null || !holds(now)) return false;
+    if (now === null || !holds(now)) return [];
     this.#members.set(now.pid, now);
     this.#known.set(now.pid, now.startedAt);
-    for (const id of idsOf(now)) if (!this.#owned.has(id) && this.#isOwn(id)) this.#owned.add(id);
-    return true;
+    const created = idsOf(now).filter(id => !this.#owned.has(id) && this.#isOwn(id));
+    for (const id of created) this.#owned.add(id);
+    return [now.pid, ...created];
   }
 
   #isLedByStranger(id: number): boolean {
@@ -243,7 +260,7 @@ export class ProcessTree {
     if (leader !== undefined && !leader.isZombie) return false;
     const isOlder = (entry: ProcessEntry): boolean =>
       entry.startedAt < this.#since && idsOf(entry).includes(id);
-    if ([...this.#table.entries.values()].some(isOlder)) return false;
+    if (this.#table.relativesOf(id).some(isOlder)) return false;
     if (leader !== undefined) this.#known.set(id, leader.startedAt);
     return true;
   }
