@@ -20,6 +20,8 @@ export class Promises {
   readonly #holders: readonly Holder[];
   /** When each client was last displaced. */
   readonly #displacedAtMs = new Map<string, number>();
+  /** Until when each displaced client may lose its lock in a fleet beyond the capacity. */
+  readonly #exposedUntilMs = new Map<string, number>();
   #faultAtMs = 0;
   #ledAtMs = 0;
   #isWithinCapacity = true;
@@ -48,7 +50,11 @@ export class Promises {
     const isFirst = this.#displacedAtMs.size === 0;
     const surplus = isFirst ? 1 : Math.max(1, (3 * names.size) / this.#holders.length);
     this.#isWithinCapacity = !this.#isRecovering && plan.load * surplus <= 1;
-    for (const name of names) this.#displacedAtMs.set(name, nowMs);
+    for (const name of names) {
+      this.#displacedAtMs.set(name, nowMs);
+      // A lease that is not renewed after the fault is lost within one TTL.
+      this.#exposedUntilMs.set(name, nowMs + TTL_MS);
+    }
     this.figures.displaced += names.size;
     this.#handshakesLeft = MAX_HANDSHAKES_PER_DISPLACED * names.size;
     this.#faultAtMs = nowMs;
@@ -59,8 +65,7 @@ export class Promises {
   lost({ name }: Holder, reason: string): void {
     this.#cluster.note(`${name} loses its lock (${reason})`);
     this.figures.lostLocks += 1;
-    // A lease that was not renewed since the fault is lost within one TTL.
-    if (this.#cluster.nowMs - (this.#displacedAtMs.get(name) ?? -TTL_MS) >= TTL_MS)
+    if (this.#cluster.nowMs >= (this.#exposedUntilMs.get(name) ?? 0))
       this.#fail(`${name} lost its lock although its node stayed up`);
     if (this.#isWithinCapacity) this.#fail(`${name} lost its lock in a fleet within the capacity`);
   }
@@ -92,6 +97,10 @@ export class Promises {
     const sinceMs = Math.round(nowMs - this.#faultAtMs);
     this.figures.recoveryMs = Math.max(this.figures.recoveryMs, sinceMs);
     const connected = new Set(this.#connected().flat());
+    // A lease that a client requests while it is disconnected may arrive with little time left.
+    for (const [name, untilMs] of this.#exposedUntilMs)
+      if (nowMs < untilMs && !connected.has(name))
+        this.#exposedUntilMs.set(name, Math.max(untilMs, nowMs + TTL_MS / 3));
     const waiting = this.#holders.filter(
       ({ name, isServed, isWriting }) =>
         !isServed || !connected.has(name) || (plan.writes === "burst" && isWriting),
