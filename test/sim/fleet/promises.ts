@@ -10,6 +10,8 @@ import type { Socket } from "./socket.js";
 
 /** A displaced client may dial both other nodes, and a few clients return to their first node. */
 const MAX_HANDSHAKES_PER_DISPLACED = 2.25;
+/** The clients of a frozen node have less time, because they must first notice its silence. */
+const FROZEN_CAPACITY = 0.8;
 const RECOVERY_MS = 3 * TTL_MS;
 const MAX_LEADERLESS_MS = 2_000;
 /** The greatest share of the fleet on one node, once the fleet has had time to even out. */
@@ -49,7 +51,8 @@ export class Promises {
     // The capacity assumes a third of the fleet on each node, which an earlier fault has changed.
     const isFirst = this.#displacedAtMs.size === 0;
     const surplus = isFirst ? 1 : Math.max(1, (3 * names.size) / this.#holders.length);
-    this.#isWithinCapacity = !this.#isRecovering && plan.load * surplus <= 1;
+    const capacity = plan.fault === "freeze" ? FROZEN_CAPACITY : 1;
+    this.#isWithinCapacity = !this.#isRecovering && plan.load * surplus <= capacity;
     for (const name of names) {
       this.#displacedAtMs.set(name, nowMs);
       // A lease that is not renewed after the fault is lost within one TTL.

@@ -25,7 +25,7 @@ const TWICE: readonly number[] = [11, 13];
 /** Fleets under overload. Their nodes are slow, so that the fleets are small and cheap. */
 const FLEETS: readonly Task[] = [
   { ...fleet(1, { fault: "killFollower", load: 0.9, tls: true, writes: "steady" }), twice: true },
-  fleet(1, { fault: "freeze", load: 0.9, tls: true, writes: "burst" }),
+  fleet(1, { fault: "freeze", load: 0.8, tls: true, writes: "burst" }),
   fleet(1, { fault: "reset", load: 0.9, tls: true, writes: "burst" }),
   fleet(2, { fault: "killLeader", load: 2, tls: false, writes: "burst" }),
 ];
