@@ -53,6 +53,20 @@ test("a range comes in parts of one revision, and the last has the header and th
   expect(asked.map(({ params }) => params.revision)).toEqual([undefined, 10, 10]);
 });
 
+test("a range of several pages is one response, with its keys in order", async () => {
+  serve(6_000);
+  const request = { ...ALL, limit: 5_500 };
+  const types = ["RangeRequest", "RangeResponse"] as const;
+  const [response] = (await client.ask("/etcdserverpb.KV/Range", types, request)).responses;
+  const keys = response?.kvs.map(({ key }) => Number(byteString(key)));
+  expect(keys?.join()).toBe([...Array(5_500).keys()].join());
+  expect([response?.header?.revision.low, response?.count.low, response?.more]).toEqual([
+    10,
+    6_000,
+    true,
+  ]);
+});
+
 test("a limit ends it, and large values have parts of their own", async () => {
   serve(6_000, "v".repeat(700_000));
   const { responses } = await stream({ ...ALL, limit: 3 });

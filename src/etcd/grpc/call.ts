@@ -5,13 +5,20 @@ import type { ClientSource } from "../../transport/fairness/source.js";
 import { encodeHeaders, type ResponseHeaders } from "../../transport/http2/hpack.js";
 import type { Http2Stream } from "../../transport/http2/stream.js";
 import { frame } from "./frames.js";
-import type { ResponseType, RpcCall, RpcStream } from "./method.js";
+import {
+  ENCODED_PARTS,
+  type ResponseType,
+  type RpcCall,
+  type RpcStream,
+  type WithParts,
+} from "./method.js";
 import { encodeStatusMessage, RpcError, STATUS } from "./status.js";
 
 const HEADERS: ResponseHeaders = [
   [":status", "200"],
   ["content-type", "application/grpc"],
 ];
+const NO_PARTS: readonly Uint8Array[] = [];
 const ENCODED_HEADERS = encodeHeaders(HEADERS);
 /**
  * The response headers for a rejected call. The headers list the supported encodings, in case the
@@ -69,12 +76,19 @@ export class Http2Call implements RpcStream<unknown> {
     this.#cancelDeadline = cancel;
   }
 
+  encodePart(fields: object): Uint8Array {
+    return this.#responses.encode(fields);
+  }
+
   /** Sends the response of a unary call and finishes the call. */
   answer(response: unknown): void {
     if (this.#isOver) return;
     const body = frame(this.#responses.encode(response));
+    const parts = (response as WithParts)[ENCODED_PARTS] ?? NO_PARTS;
+    for (const { length } of parts) body.writeUInt32BE(body.readUInt32BE(1) + length, 1);
     this.#stream.respond(ENCODED_HEADERS);
     this.#stream.write(body);
+    for (const part of parts) this.#stream.write(part as Buffer);
     this.#stream.end(ENCODED_SUCCESS);
     this.#over();
   }

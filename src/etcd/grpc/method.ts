@@ -18,6 +18,16 @@ export interface ResponseType<Message> {
   toJson(message: Message): object;
 }
 
+/**
+ * The property of a unary response that holds results of `encodePart`. Protobuf merges concatenated
+ * messages, so a response with a million records need not be encoded in one step.
+ */
+export const ENCODED_PARTS = Symbol("encoded parts");
+
+export interface WithParts {
+  readonly [ENCODED_PARTS]?: readonly Uint8Array[];
+}
+
 /** A call in progress, as its service sees it. */
 export interface RpcCall {
   /** The client's headers, with lowercase names. */
@@ -33,6 +43,11 @@ export interface RpcCall {
    * immediately.
    */
   whenOver(callback: () => void): void;
+  /**
+   * Encodes some fields of the response in advance; see {@link ENCODED_PARTS}. It is absent if the
+   * transport can encode only whole responses.
+   */
+  encodePart?(fields: object): Uint8Array;
 }
 
 /** A call with any number of responses. */

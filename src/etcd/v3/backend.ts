@@ -1,4 +1,5 @@
 /** The v3 services' access to the node: operations that return promises, and response headers. */
+import { getHeapStatistics } from "node:v8";
 import type { OperationName, ParamsOf, ResultOf } from "holdfast-protocol";
 import type { ApiContext } from "../../api/context.js";
 import { formatNodeId } from "../../base/ids.js";
@@ -13,6 +14,7 @@ import type {
 } from "../../replica/coordinator/index.js";
 import type { RpcCall } from "../grpc/method.js";
 import type { RpcError } from "../grpc/status.js";
+import { CollectedPages } from "./collected-pages.js";
 import { ERRORS, errorOf } from "./errors.js";
 import type { Int64, Reply } from "./messages.js";
 import { int64 } from "./values.js";
@@ -38,6 +40,7 @@ export class Backend {
    */
   readonly #connections: readonly Connection[];
   readonly #ofClients = new WeakMap<object, Connection>();
+  readonly pages = new CollectedPages(getHeapStatistics().heap_size_limit / 4);
   #next = 0;
   #identity: Identity | null = null;
 

@@ -6,7 +6,7 @@
 import type { ParamsOf, ResultOf } from "holdfast-protocol";
 import { LIMITS } from "holdfast-protocol";
 import type { Mutable } from "../../base/mutable.js";
-import type { RpcCall } from "../grpc/method.js";
+import { ENCODED_PARTS, type RpcCall, type WithParts } from "../grpc/method.js";
 import { RpcError, STATUS } from "../grpc/status.js";
 import type { Backend } from "./backend.js";
 import { ERRORS } from "./errors.js";
@@ -25,6 +25,9 @@ const DESCEND = 2;
  * between pages.
  */
 const ATTEMPTS = 5;
+/** The heap that a record needs until it is encoded, and the copies of its bytes in the gateway. */
+const RECORD_HEAP_BYTES = 600;
+const COPIES = 3;
 
 /** Returns the error for an invalid request, and otherwise null. */
 export function rangeProblem({ key, sort_order, sort_target }: Request): RpcError | null {
@@ -76,12 +79,38 @@ export async function range(
   backend: Backend,
   request: Request,
   call: RpcCall,
-): Promise<Reply<"RangeResponse">> {
+): Promise<Reply<"RangeResponse"> & WithParts> {
   const problem = rangeProblem(request);
   if (problem !== null) throw problem;
   const params = rangeParams(request);
-  const found = await completeRange(backend, params, limitOf(request), call);
+  const limit = limitOf(request);
+  const isInKeyOrder =
+    !isOneKey(params) && params.countOnly !== true && params.sortBy === undefined;
+  if (isInKeyOrder && call.encodePart !== undefined) {
+    const read = () => encodedRange(backend, params, limit, call as Required<RpcCall>);
+    return params.revision === undefined ? retryingCompacted(read) : read();
+  }
+  const found = await completeRange(backend, params, limit, call);
   return rangeReply(backend.header(found.revision), found);
+}
+
+/** Encodes each page when it has been read, so that no step and no heap holds the whole range. */
+async function encodedRange(
+  backend: Backend,
+  params: Params,
+  limit: number,
+  call: Required<RpcCall>,
+): Promise<Reply<"RangeResponse"> & WithParts> {
+  const first = await firstPage(backend, params, limit, call);
+  const header = backend.header(first.revision);
+  if (!first.more || first.records.length >= limit) return rangeReply(header, first);
+  const parts: Uint8Array[] = [];
+  const more = await eachPage(backend, params, { first, limit }, call, records => {
+    const part = call.encodePart({ kvs: records.map(keyValueOf) });
+    backend.pages.add(call, part.length, true);
+    parts.push(part);
+  });
+  return { ...rangeReply(header, { ...first, records: [], more }), [ENCODED_PARTS]: parts };
 }
 
 export function rangeReply(
@@ -164,15 +193,34 @@ async function readOn(
   call: RpcCall,
 ): Promise<Page> {
   const first = await firstPage(backend, params, limit, call);
-  if (!first.more) return first;
-  let page = first;
-  const records = [...first.records];
-  while (page.more && records.length < limit && !call.isOver) {
-    const [after, left] = [records.at(-1)?.key ?? "", limit - records.length];
+  if (!first.more || first.records.length >= limit) return first;
+  const all: ListedRecord[] = [];
+  const more = await eachPage(backend, params, { first, limit }, call, records => {
+    let bytes = 0;
+    for (const { key, value = "" } of records)
+      bytes += RECORD_HEAP_BYTES + COPIES * (key.length + value.length);
+    backend.pages.add(call, bytes, false);
+    for (const record of records) all.push(record);
+  });
+  return { ...first, records: all, more };
+}
+
+/** Passes the first page and all further pages to `take`. Returns whether more records follow. */
+async function eachPage(
+  backend: Backend,
+  params: Params,
+  { first, limit }: { readonly first: Page; readonly limit: number },
+  call: RpcCall,
+  take: (records: readonly ListedRecord[]) => void,
+): Promise<boolean> {
+  let left = limit;
+  for (let page = first; ; ) {
+    take(page.records);
+    left -= page.records.length;
+    if (!page.more || left <= 0 || call.isOver) return page.more;
+    const after = page.records.at(-1)?.key ?? "";
     page = await nextPage(backend, params, { first, after, left }, call);
-    for (const record of page.records) records.push(record);
   }
-  return { ...first, records, more: page.more };
 }
 
 async function sortedHere(
