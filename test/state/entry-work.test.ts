@@ -5,6 +5,7 @@ import { nodeBytes as bytes } from "../../src/server/ports/index.js";
 import {
   type Command,
   type CommandResult,
+  ENTRY_WORK,
   EntryBuilder,
   encodeCommand,
   estimateWork,
@@ -154,4 +155,12 @@ test("what ends with a lock is counted, whichever command ends it", () => {
   });
   const grant = { key: one.kind === "granted" ? one.grant.key : "" };
   expect(work({ kind: "lock.release", grant })).toBe(0);
+});
+
+test("an entry holds few requests for many locks, and a single lock needs no estimate", () => {
+  const { state } = new Driver().machine;
+  const single = { kind: "lock.acquire", name: "0", lease: "1", wait: true } as const;
+  const names = Array.from({ length: 64 }, (_, n) => `${n}`);
+  expect(estimateWork(state, single)).toBe(0);
+  expect(estimateWork(state, { ...single, names })).toBeGreaterThan(ENTRY_WORK / 10);
 });

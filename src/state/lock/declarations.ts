@@ -21,7 +21,7 @@ import { WORK } from "../work.js";
 import { applyAcquire } from "./acquire.js";
 import { acquire } from "./acquire-codec.js";
 import { applyLockConfigure } from "./configure-lock.js";
-import { grantWork, handOverWork } from "./estimate-work.js";
+import { acquireWork, grantWork, handOverWork } from "./estimate-work.js";
 import { applyAnnotate, applyCancel, applyProclaim, applyRelease } from "./lock-commands.js";
 import { grantView, lockRequestView, ruleView } from "./views.js";
 import { applyBreak, applyYield } from "./yield-and-break.js";
@@ -32,6 +32,7 @@ export const LOCK = {
     permission: ({ name, names = [name], lease }, permissions) =>
       firstRefusal(names, one => permissions.name(NEED.lock, one)) ??
       permissions.lease(existingLease(lease)),
+    work: acquireWork,
   }),
   /**
    * Cancels a wait. If the request was already granted, the lock stays held and the response

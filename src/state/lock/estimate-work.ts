@@ -1,4 +1,4 @@
-/** Estimates the work of ending a grant. See `work.ts`. */
+/** Estimates the work of acquiring locks and of ending a grant. See `work.ts`. */
 
 import type { GrantRef } from "../command/command.js";
 import { endWork } from "../kv/estimate-work.js";
@@ -7,6 +7,10 @@ import { WORK } from "../work.js";
 import { findRequest } from "./grant-status.js";
 
 type OfGrant = { readonly grant: GrantRef };
+
+/** Each name costs as much as a single lock, of which an entry holds at most 512. */
+export const acquireWork = ({ names = [] }: { readonly names?: readonly string[] }): number =>
+  names.length * 2 * WORK.move;
 
 export const grantWork = ({ grant }: OfGrant, state: ReadonlyState): number =>
   endWork(state, findRequest(state, grant));
