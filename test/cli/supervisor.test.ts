@@ -105,7 +105,7 @@ const THEN_QUIET = `sh -c 'trap "" TERM; echo $$; exec sleep 100 >&2'`;
 describe.runIf(process.platform === "linux")("on Linux", () => {
   test.each([
     ["is a descendant", `env -i setsid ${QUIET} & wait`],
-    ["is in CMD's session", orphan(`env -i bash -mc "${QUIET.replace(/["$]/g, "\\$&")} &"`)],
+    ["is in CMD's session", orphan(`env -i timeout 100 sh -c '"$@" &' - ${QUIET}`)],
     ["has the mark", orphan(`setsid ${QUIET}`)],
     ["has one of the pipes", orphan(`env -i setsid ${THEN_QUIET}`)],
     [
