@@ -93,7 +93,8 @@ class World extends Driver {
   /** Appends empty entries for as long as a leader would, and returns their number. */
   idle(): number {
     let entries = 0;
-    for (; nextDeadlineMs(this.machine.state) <= this.nowMs; entries++) this.apply();
+    for (; nextDeadlineMs(this.machine.state) <= this.nowMs; this.apply())
+      expect(++entries).toBeLessThan(100);
     return entries;
   }
 }
@@ -306,4 +307,22 @@ test("a machine that is restored from snapshots drops the same records", () => {
     }
     expect(["a", "b"].some(job => s.machine.state.slots.job(job)?.floor)).toBe(true);
   }
+});
+
+test("a job's rank follows its runs as they open and close, as it would after a snapshot", () => {
+  const s = new World();
+  const expectRanked = (job: string, isRanked: boolean): void => {
+    for (const { state } of [s.machine, restored(s.machine, 65_536)])
+      expect(state.runLedger.ranking.has(job)).toBe(isRanked);
+  };
+  s.end(s.claim("job", 1_000), "abandoned");
+  expectRanked("job", true);
+  const claim = s.claim("job", 1_000);
+  expectRanked("job", false);
+  if (claim.kind === "granted")
+    s.do({ kind: "slot.finish", grant: { key: claim.grant.key }, outcome: "unused" });
+  expectRanked("job", true);
+  s.define("job");
+  s.due("job", 1_000);
+  expectRanked("job", false);
 });

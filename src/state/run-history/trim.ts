@@ -10,7 +10,7 @@ import { excessBytes, urgentExcessBytes } from "./budget.js";
 import { oldestRecords } from "./oldest.js";
 import { nextStage, type Stage, updateRanking } from "./ranking.js";
 
-/** The most that one command, or the start of an entry, drops. It takes about 2 ms. */
+/** The most that one command, or the start of an entry, drops. It takes a few milliseconds. */
 const PORTION_BYTES = 128 * 1024;
 /** A smaller excess, as a fraction of the state limit, waits for the next entry that comes anyway. */
 const TOLERATED = 1 / 64;
