@@ -50,7 +50,21 @@ const userBytes = ({ name, password, roleIds }: User): number =>
   USER_BYTES + name.length + password.length + 8 * roleIds.length;
 const tokenBytes = ({ label }: ApiToken): number => TOKEN_BYTES + label.length;
 
+/**
+ * A check follows the ranges of a user's roles from one to the next. The ranges of 100 roles can
+ * alternate 100,000 times, so after this many steps the check uses the union of the roles instead.
+ */
+const MAX_STEPS = 4;
+const MAX_UNIONS = 4;
+
+interface Union {
+  readonly roles: readonly Role[];
+  readonly union: Role;
+}
+
 export class Access {
+  /** The most recent unions. Roles are immutable, so a changed role never matches an old union. */
+  #unions: readonly Union[] = [];
   mode: AccessMode = "off";
   /** The cluster time at which permissions began to be enforced, or 0. */
   enforcedMs = 0;
@@ -182,7 +196,11 @@ export class Access {
   allows(user: User, { bits }: Need, from: string, to: string | null): boolean {
     if (isAdmin(user)) return true;
     let at = from;
-    while (to === null || at < to) {
+    for (let step = 0; to === null || at < to; step++) {
+      if (step === MAX_STEPS) {
+        const end = this.#unionOf(user).allowedUntil(bits, at);
+        return end === null || (end !== undefined && to !== null && to <= end);
+      }
       let furthest: string | null = at;
       for (const id of user.roleIds) {
         const end = this.#rolesById.get(id)?.allowedUntil(bits, at);
@@ -193,5 +211,17 @@ export class Access {
       at = furthest;
     }
     return true;
+  }
+
+  #unionOf(user: User): Role {
+    const roles = this.rolesOf(user);
+    const isCurrent = (known: Union): boolean =>
+      known.roles.length === roles.length && known.roles.every((role, at) => role === roles[at]);
+    let known = this.#unions.find(isCurrent);
+    if (known === undefined) {
+      known = { roles, union: Role.union(roles) };
+      this.#unions = [known, ...this.#unions.slice(0, MAX_UNIONS - 1)];
+    }
+    return known.union;
   }
 }

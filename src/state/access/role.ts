@@ -41,6 +41,15 @@ export class Role {
     this.permissions = permissions;
   }
 
+  /** Returns a role that allows exactly what these roles allow together. It is only for checks. */
+  static union(roles: readonly Role[]): Role {
+    return new Role(
+      0,
+      "",
+      ([] as Permission[]).concat(...roles.map(role => role.permissions)).sort(inOrder),
+    );
+  }
+
   get bytes(): number {
     let bytes = ROLE_BYTES + this.name.length;
     for (const { from, to } of this.permissions)
