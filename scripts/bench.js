@@ -14,6 +14,7 @@ const BENCHMARKS = {
   idle: node("dist/bench/idle.js"),
   mixed: node("dist/bench/mixed/main.js"),
   memory: node("dist/bench/memory/main.js"),
+  limits: node("dist/bench/limits/main.js"),
   security: node("dist/bench/security/main.js"),
   jobs: node("dist/bench/jobs/timing.js"),
   languages: node("dist/bench/languages/main.js"),

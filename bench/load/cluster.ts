@@ -14,7 +14,7 @@ import {
 } from "../processes.js";
 
 /** As the installed package runs it: in one file, which starts sooner than the compiled modules. */
-const PROGRAM = fileURLToPath(new URL("../../cjs/node.cjs", import.meta.url));
+export const PROGRAM = fileURLToPath(new URL("../../cjs/node.cjs", import.meta.url));
 
 export interface PlannedNode {
   readonly name: string;

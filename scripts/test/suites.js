@@ -67,6 +67,12 @@ export const SUITES = [
     covers: [...REPLICATED, ...src("transport", "api", "server"), ...e2e("harness/")],
   },
   {
+    name: "limits",
+    about: "the most expensive input of every operation, at a tenth of the limits",
+    files: e2e("limits."),
+    covers: [...src("protocol", "state", "replica", "transport", "api", "etcd"), "bench/limits/"],
+  },
+  {
     name: "upgrade",
     about: "rolling upgrades from the last release",
     files: ["test/compat/"],

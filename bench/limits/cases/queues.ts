@@ -1,0 +1,98 @@
+/** The cases for work queues and sequences. */
+import { LIMITS } from "holdfast-protocol";
+import { HOUR_MS, leaseId, padded, REMARK, TEXT, times, type World } from "../world.js";
+import { type Cases, inState } from "./case.js";
+import { page } from "./keys.js";
+
+const QUEUE = { name: "q" };
+const claimed = (world: World, n: number) => ({ ...QUEUE, token: world.number(n) });
+
+/** Claims as many items as one request can, and records their tokens. */
+const claims = {
+  async prepare(world: World): Promise<void> {
+    const claim = { ...QUEUE, lease: leaseId(0), limit: LIMITS.itemsPerClaim };
+    await world.call("queue.push", { ...QUEUE, items: times(100, () => ({ value: "" })) });
+    world.numbers = (await world.call("queue.claim", claim)).items.map(({ token }) => token);
+  },
+};
+
+export const QUEUE_CASES: Cases<"queue" | "sequence"> = {
+  "queue.push": [
+    inState("small", "most items", world => ({
+      name: TEXT,
+      items: times(world.scaled(LIMITS.itemsPerPush), () => {
+        const text = padded(world.unique(), LIMITS.textBytes);
+        return { value: "", group: text, dedupeKey: text, delayMs: 1 };
+      }),
+    })),
+  ],
+  "queue.claim": [
+    inState("items", "most items", world => ({
+      ...QUEUE,
+      ttlMs: 1_000,
+      ...page(world, LIMITS.itemsPerClaim),
+    })),
+    inState(
+      "small",
+      "most waiting workers",
+      () => ({
+        name: "empty",
+        lease: leaseId(0),
+        waitMs: HOUR_MS,
+      }),
+      { waits: true },
+    ),
+  ],
+  "queue.extend": [inState("items", "one claim each", claimed, claims)],
+  "queue.ack": [
+    inState(
+      "items",
+      "most puts",
+      (world, n) => ({
+        ...claimed(world, n),
+        put: times(world.scaled(127), at => ({ key: padded(at, LIMITS.keyBytes), value: "" })),
+      }),
+      claims,
+    ),
+  ],
+  "queue.nack": [
+    inState(
+      "items",
+      "longest error",
+      (w, n) => ({ ...claimed(w, n), outcome: "dead", error: REMARK }),
+      claims,
+    ),
+  ],
+  "queue.inspect": [inState("items", "with workers", () => ({ ...QUEUE, workers: true }))],
+  "queue.list": [inState("names", "longest page", world => ({ ...page(world), workers: true }))],
+  "queue.items": [
+    inState("items", "longest page", world => ({ ...QUEUE, ...page(world) })),
+    inState("items", "rare state", () => ({ ...QUEUE, state: "dead", limit: 1 })),
+  ],
+  "queue.requeue": [
+    inState("items", "most ids", world => ({
+      ...QUEUE,
+      ids: times(world.scaled(LIMITS.itemsPerChange), n => n + 1),
+    })),
+  ],
+  "queue.purge": [inState("items", "most items", () => ({ ...QUEUE, state: "delayed" }))],
+  "queue.configure": [
+    inState("items", "all settings", (_, n) => ({
+      ...QUEUE,
+      maxRunMs: HOUR_MS + n,
+      blockOnDead: n % 2 === 0,
+      rateLimit: LIMITS.queueRateLimit,
+      rateWindowMs: 1_000,
+    })),
+  ],
+  "sequence.next": [
+    inState("names", "new names", world => ({
+      name: padded(world.unique(), LIMITS.textBytes),
+      count: LIMITS.numbersPerDraw,
+    })),
+  ],
+  "sequence.get": [inState("small", "longest name", () => ({ name: TEXT }))],
+  "sequence.list": [inState("names", "longest page", world => page(world))],
+  "sequence.set": [inState("small", "longest name", w => ({ name: TEXT, nextNumber: w.unique() }))],
+  "sequence.drop": [inState("small", "unknown name", () => ({ name: "unknown", nextNumber: 1 }))],
+};

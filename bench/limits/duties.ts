@@ -1,0 +1,81 @@
+/** The work that a state causes without a request: snapshots, restarts, a new leader, expiries. */
+import { combined } from "./node.js";
+import type { Reading } from "./probe.js";
+import type { StateName } from "./states.js";
+import { leaseId, times, type World } from "./world.js";
+
+export interface Duty {
+  readonly about: string;
+  /** The duty is measured in all states if this is absent. */
+  readonly state?: StateName;
+  /** A restart costs the same at every scale, so a reduced run makes only one in each state. */
+  readonly isFullScaleOnly?: true;
+  readonly run: (world: World) => Promise<Reading>;
+}
+
+/** Long enough for the periodic work of a leader, such as the diagnosis, to have begun. */
+const QUIET_POLLS = 100;
+const MAX_BUSY_MS = 3_000;
+
+const untilQuiet = (world: World): Promise<Reading> =>
+  world.node.watch(
+    ({ busyMs }, idlePolls) =>
+      idlePolls >= world.scaled(QUIET_POLLS) || busyMs > world.scaled(MAX_BUSY_MS),
+  );
+
+const download = (path: string) => async (world: World) => {
+  const { node } = world;
+  await node.read();
+  const headers = { authorization: `Bearer ${node.token}` };
+  const response = await fetch(`${node.url}${path}`, { headers });
+  if (!response.ok) throw new Error(`${path}: HTTP ${response.status}`);
+  for await (const _chunk of response.body ?? []);
+  return node.read();
+};
+
+const restart = (signal: "SIGTERM" | "SIGKILL") => async (world: World) => {
+  await world.node.stop(signal);
+  return combined(await world.node.start(), await untilQuiet(world));
+};
+
+/**
+ * Lets leases expire at the same moment. A new leader restarts every TTL, so after a restart the
+ * leases are due together, however long it took to create them.
+ */
+const expiry =
+  (create: (world: World, ttlMs: number) => Promise<unknown>) => async (world: World) => {
+    const { node } = world;
+    await node.erase();
+    await node.start();
+    await create(world, 1_000 + world.scaled(20_000));
+    let reading = await restart("SIGTERM")(world);
+    while ((await world.call("lease.list", { limit: 1 })).leases.length > 0)
+      reading = combined(reading, await untilQuiet(world));
+    return combined(reading, await untilQuiet(world));
+  };
+
+/** The duties run in this order, after the cases of a state. */
+export const DUTIES: readonly Duty[] = [
+  { about: "metrics", run: download("/metrics") },
+  { about: "snapshot for a backup", run: download("/v1/backup") },
+  { about: "restart from the log, as new leader", run: restart("SIGKILL"), isFullScaleOnly: true },
+  { about: "restart from a snapshot, as new leader", run: restart("SIGTERM") },
+  {
+    about: "expiry of the most leases",
+    state: "leases",
+    run: expiry((world, ttlMs) =>
+      world.each("lease.grant", world.scaled(400_000), () => ({ ttlMs })),
+    ),
+  },
+  {
+    about: "expiry of leases with the most locks",
+    state: "timed locks",
+    run: expiry(async (world, ttlMs) => {
+      await world.each("lease.grant", 10, n => ({ lease: leaseId(n), ttlMs }));
+      await world.each("lock.acquire", world.scaled(1_500), n => ({
+        names: times(64, at => `${n}/${at}`),
+        lease: leaseId(n % 10),
+      }));
+    }),
+  },
+];

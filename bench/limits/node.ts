@@ -1,0 +1,134 @@
+/** A packaged node with a capped heap and the probe. It is alone, so it also has the leader's work. */
+import type { ChildProcess } from "node:child_process";
+import { once } from "node:events";
+import { mkdirSync, readFileSync, rmSync } from "node:fs";
+import { connect, type Socket } from "node:net";
+import { join } from "node:path";
+import { setTimeout as pause } from "node:timers/promises";
+import { PROGRAM } from "../load/cluster.js";
+import { answers, freePorts, startProcess, until } from "../processes.js";
+import type { Reading } from "./probe.js";
+
+export const HEAP_MIB = 256;
+export const NOTHING: Reading = { longestMs: 0, busyMs: 0, heapMib: 0, residentMib: 0 };
+
+export const combined = (a: Reading, b: Reading): Reading => ({
+  longestMs: Math.max(a.longestMs, b.longestMs),
+  busyMs: a.busyMs + b.busyMs,
+  heapMib: Math.max(a.heapMib, b.heapMib),
+  residentMib: Math.max(a.residentMib, b.residentMib),
+});
+
+/** The node's process has exited, although the benchmark did not stop it. */
+export class NodeExited extends Error {}
+
+const POLL_MS = 4;
+/** A node counts as idle if it used less CPU time than this between two polls. */
+const IDLE_MS = 1.5;
+
+export class ProbedNode {
+  readonly url: string;
+  readonly #folder: string;
+  readonly #flags: readonly string[];
+  #process: ChildProcess | null = null;
+  #probe: Socket | null = null;
+  #exited: Promise<unknown> = Promise.resolve();
+  /** The token of the local administrator, which changes at each start. */
+  token = "";
+
+  private constructor(folder: string, [client, peer]: readonly number[]) {
+    this.url = `http://127.0.0.1:${client}`;
+    this.#folder = folder;
+    this.#flags = [
+      "--name=n1",
+      `--data-dir=${join(folder, "data")}`,
+      `--listen-client-urls=${this.url}`,
+      `--listen-peer-urls=http://127.0.0.1:${peer}`,
+      `--initial-cluster=n1=http://127.0.0.1:${peer}`,
+      "--log-level=warn",
+    ];
+  }
+
+  /** Returns a node that has not been started. Its files are below `folder`. */
+  static async plan(folder: string): Promise<ProbedNode> {
+    mkdirSync(folder, { recursive: true });
+    return new ProbedNode(folder, await freePorts(2));
+  }
+
+  /** Starts the node, and returns the reading from when it listens until it is ready. */
+  async start(): Promise<Reading> {
+    const probe = new URL("probe.js", import.meta.url);
+    probe.searchParams.set("folder", this.#folder);
+    const options = [`--max-old-space-size=${HEAP_MIB}`, `--import=${probe}`];
+    const args = [...options, PROGRAM, ...this.#flags];
+    const child = startProcess(process.execPath, args, join(this.#folder, "log"));
+    this.#process = child;
+    this.#exited = once(child, "exit");
+    // Loading the program is one long iteration, during which the node has no clients yet.
+    await this.#until("the listener", () => answers(`${this.url}/version`));
+    this.#probe = connect(join(this.#folder, `${child.pid}.probe`)).on("error", () => {});
+    await this.read();
+    await this.#until("readiness", () => answers(`${this.url}/readyz`));
+    this.token = readFileSync(join(this.#folder, "data/admin-token"), "utf8").trim();
+    return this.read();
+  }
+
+  #until(what: string, condition: () => Promise<boolean>): Promise<void> {
+    return until(what, () => (this.isRunning ? condition() : Promise.reject(this.#exit())), 600);
+  }
+
+  get isRunning(): boolean {
+    return this.#process?.exitCode === null && this.#process.signalCode === null;
+  }
+
+  #exit(): NodeExited {
+    const log = readFileSync(join(this.#folder, "log"), "utf8");
+    const isHeap = log.includes("heap out of memory");
+    return new NodeExited(isHeap ? "out of memory" : `exited: ${log.slice(-1_000)}`);
+  }
+
+  /** Returns what the probe has measured since the previous reading. */
+  read(): Promise<Reading> {
+    const probe = this.#probe as Socket;
+    return new Promise((resolve, reject) => {
+      const closed = (): void => void this.#exited.then(() => reject(this.#exit()));
+      if (probe.destroyed) return closed();
+      probe.once("close", closed).once("data", (data: Buffer) => {
+        probe.off("close", closed);
+        resolve(JSON.parse(data.toString()) as Reading);
+      });
+      probe.write("?");
+    });
+  }
+
+  /** Collects readings until `isDone` returns true. `idlePolls` counts consecutive idle polls. */
+  async watch(isDone: (sum: Reading, idlePolls: number) => boolean): Promise<Reading> {
+    let sum = NOTHING;
+    let idlePolls = 0;
+    do {
+      await pause(POLL_MS);
+      const reading = await this.read();
+      idlePolls = reading.busyMs < IDLE_MS ? idlePolls + 1 : 0;
+      sum = combined(sum, reading);
+    } while (!isDone(sum, idlePolls));
+    return sum;
+  }
+
+  async metric(name: string): Promise<number> {
+    const headers = { authorization: `Bearer ${this.token}` };
+    const text = await (await fetch(`${this.url}/metrics`, { headers })).text();
+    return Number(new RegExp(`^${name}(?:\\{[^}]*\\})? (\\S+)`, "m").exec(text)?.[1]);
+  }
+
+  /** With SIGTERM, the node writes a snapshot before it exits. */
+  async stop(signal: "SIGTERM" | "SIGKILL"): Promise<void> {
+    this.#process?.kill(signal);
+    await this.#exited;
+  }
+
+  async erase(): Promise<void> {
+    await this.stop("SIGKILL");
+    for (const name of ["data", "log"])
+      rmSync(join(this.#folder, name), { recursive: true, force: true });
+  }
+}

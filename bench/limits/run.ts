@@ -1,0 +1,133 @@
+/** Builds each state, and measures its loads and duties. */
+import { DUTIES, type Duty } from "./duties.js";
+import { allLoads, type Load } from "./loads.js";
+import { type Measurement, measure } from "./measure.js";
+import { NOTHING } from "./node.js";
+import type { Reading } from "./probe.js";
+import { STATES, type StateName } from "./states.js";
+import { EXTRAPOLATION_ERROR, slowness, verdictOf } from "./verdict.js";
+import type { World } from "./world.js";
+
+export interface Row {
+  readonly name: string;
+  readonly transport: string;
+  readonly verdict: "ok" | "known" | "FAILED";
+  /** The reading of a single request or of a duty, and the reading of a flood. */
+  readonly one: Reading;
+  readonly flood: Reading | null;
+  /** The outcomes of the flood, or the reason for the failure. */
+  readonly note: string;
+}
+
+export interface RunOptions {
+  /** Selects rows by their name and transport. */
+  readonly only: RegExp;
+  /** A measurement that exceeds the bound is made up to this many times, and the lowest counts. */
+  readonly attempts: number;
+}
+
+const shown = ({ outcomes }: Measurement): string =>
+  [...outcomes].map(([outcome, count]) => `${count} ${outcome}`).join(", ");
+
+export class Run {
+  readonly #world: World;
+  readonly #options: RunOptions;
+  #built: StateName | null = null;
+
+  constructor(world: World, options: RunOptions) {
+    this.#world = world;
+    this.#options = options;
+  }
+
+  async *rows(): AsyncIterable<Row> {
+    const loads = allLoads().flat();
+    for (const state of Object.keys(STATES) as StateName[]) {
+      for (const load of loads.filter(load => load.state === state)) {
+        const name = `${state}: ${load.call}, ${load.about}`;
+        yield* this.#row(name, load.transport, () => this.#load(`${name} ${load.transport}`, load));
+      }
+      for (const duty of DUTIES.filter(duty => (duty.state ?? state) === state)) {
+        const name = `${state}: ${duty.about}`;
+        const isLeftOut = duty.isFullScaleOnly === true && this.#world.scale < 1;
+        if (!isLeftOut) yield* this.#row(name, "duty", () => this.#duty(name, state, duty));
+      }
+    }
+  }
+
+  async *#row(name: string, transport: string, run: () => Promise<Result>): AsyncIterable<Row> {
+    if (!this.#options.only.test(`${name} ${transport}`)) return;
+    const result = await run().catch(async (error: Error): Promise<Result> => {
+      // A closed connection is often the first sign that the node has exited.
+      const cause: Error = await this.#world.node.read().then(
+        () => error,
+        exit => exit,
+      );
+      this.#built = null;
+      return {
+        verdict: "FAILED",
+        one: NOTHING,
+        flood: null,
+        note: cause.message,
+      };
+    });
+    yield { name, transport, ...result };
+  }
+
+  async #build(state: StateName): Promise<void> {
+    if (this.#built === state) return;
+    const { node } = this.#world;
+    this.#built = null;
+    await node.erase();
+    await node.start();
+    await STATES[state](this.#world);
+    await node.watch((_, idlePolls) => idlePolls >= 3);
+    this.#built = state;
+  }
+
+  async #load(name: string, load: Load): Promise<Result> {
+    const { scale } = this.#world;
+    const growth = load.options.isSliced ? 1 : Math.max(1, 1 / scale / EXTRAPOLATION_ERROR);
+    const one = await this.#lowest(name, growth, () => this.#single(load));
+    const flood = await this.#lowest(name, 1, () => measure(this.#world, load, true));
+    const verdict = verdictOf(name, Math.max(one.ms, flood.ms));
+    return { verdict, one: one.reading, flood: flood.reading, note: shown(flood.reading) };
+  }
+
+  /** Measures one request. If an earlier flood has used up what it needs, the state is rebuilt. */
+  async #single(load: Load): Promise<Measurement> {
+    const { mayFail, waits } = load.options;
+    for (let isFresh = this.#built !== load.state; ; isFresh = true) {
+      await this.#build(load.state);
+      try {
+        const one = await measure(this.#world, load, false);
+        const isWaiting = waits === true && one.outcomes.size === 0;
+        if (mayFail || isWaiting || one.outcomes.has("ok")) return one;
+        throw new Error(`the case is invalid, because its request got: ${shown(one) || "nothing"}`);
+      } catch (error) {
+        if (isFresh || !this.#world.node.isRunning) throw error;
+        this.#built = null;
+      }
+    }
+  }
+
+  async #duty(name: string, state: StateName, duty: Duty): Promise<Result> {
+    if (duty.state === undefined) await this.#build(state);
+    else this.#built = null;
+    const { ms, reading } = await this.#lowest(name, 1, () => duty.run(this.#world));
+    return { verdict: verdictOf(name, ms), one: reading, flood: null, note: "" };
+  }
+
+  /** `ms` is the longest iteration, multiplied by `growth` and corrected for a slow machine. */
+  async #lowest<R extends Reading>(name: string, growth: number, take: () => Promise<R>) {
+    let lowest: { readonly ms: number; readonly reading: R } | null = null;
+    for (let attempt = 1; ; attempt++) {
+      const reading = await take();
+      let ms = reading.longestMs * growth;
+      if (verdictOf(name, ms) === "FAILED") ms /= slowness();
+      if (lowest === null || ms < lowest.ms) lowest = { ms, reading };
+      if (verdictOf(name, ms) !== "FAILED" || attempt >= this.#options.attempts) return lowest;
+    }
+  }
+}
+
+type Result = Omit<Row, "name" | "transport">;

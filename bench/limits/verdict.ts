@@ -1,0 +1,53 @@
+/** The bound on one event-loop iteration, and the loads that are known to exceed it. */
+
+/** The bound is 100 ms on a 2 GHz core, which is 75 ms on the machine of `REFERENCE_MS`. */
+const BOUND_MS = 75;
+/** The CPU time of `referenceMs` on that machine. */
+const REFERENCE_MS = 24;
+/**
+ * An extrapolation also multiplies the fixed costs and the noise, so it fails only beyond this
+ * multiple of the bound. The run at full scale has no such allowance.
+ */
+export const EXTRAPOLATION_ERROR = 2;
+/** A known excess fails once it has grown by this factor. */
+const KNOWN_GROWTH = 2;
+
+/**
+ * The longest iterations of the rows that exceed the bound, by the start of the name and transport.
+ * docs/reference/limits.md states each of them. Remove an entry when its cause is fixed.
+ */
+const KNOWN_MS: Readonly<Record<string, number>> = {
+  "small: kv.delete, most keys": 180,
+  "small: DeleteRange, most keys": 180,
+  "small: keys, DELETE of the most keys": 220,
+  "small: keys, GET of the most keys": 190,
+  "small: lock.release, to the most readers": 700,
+  "keys: kv.range, oldest revision": 800,
+  "keys: Range, all keys gateway": 1_400,
+  "keys: Range, all keys, sorted by value": 1_400,
+  "keys: Txn, range of all keys": 1_400,
+  "values: Range, all values gateway": 1_400,
+  "leases: LeaseLeases": 1_000,
+};
+
+/** Returns the CPU time of a fixed amount of allocating, hashing and sorting. */
+function referenceMs(): number {
+  const before = process.cpuUsage();
+  const map = new Map<string, number>();
+  for (let n = 0; n < 30_000; n++) map.set(`key/${(n * 7_919) % 30_011}`, n);
+  [...map.keys()].sort();
+  const { user, system } = process.cpuUsage(before);
+  return (user + system) / 1_000;
+}
+
+/** Returns how much slower this machine is at the moment. A faster machine gets no lower bound. */
+export function slowness(): number {
+  const [, , median = 0] = Array.from({ length: 5 }, referenceMs).sort((a, b) => a - b);
+  return Math.max(1, median / REFERENCE_MS);
+}
+
+export function verdictOf(name: string, ms: number): "ok" | "known" | "FAILED" {
+  if (ms <= BOUND_MS) return "ok";
+  const [, knownMs = 0] = Object.entries(KNOWN_MS).find(([start]) => name.startsWith(start)) ?? [];
+  return ms <= knownMs * KNOWN_GROWTH ? "known" : "FAILED";
+}
