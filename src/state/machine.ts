@@ -30,6 +30,7 @@ import { checkPast, readRange } from "./kv/range.js";
 import { isActiveRequest } from "./kv/record.js";
 import { readTxn } from "./kv/txn.js";
 import { STATE_LIMITS, type StateLimits } from "./limits.js";
+import { maxEndedTextBytes } from "./lock/ended.js";
 import { requestStatus } from "./lock/grant-status.js";
 import { type MachineOutput, requestIdOf, type StateStop } from "./output.js";
 import { type ReadonlyState, ReplicatedState } from "./replicated-state.js";
@@ -169,9 +170,12 @@ export class StateMachine {
   }
 
   #forgetRequests(beforeMs: number): void {
-    const { endedRequests, lockQueues, limits } = this.#state;
+    const { endedRequests, lockQueues, limits, applying } = this.#state;
+    const maxTextBytes = maxEndedTextBytes(limits.maxStateBytes, applying.format);
     for (let ended = endedRequests.first(); ended !== undefined; ended = endedRequests.first()) {
-      if (ended.endedMs > beforeMs && endedRequests.size <= limits.endedEntriesKept) return;
+      const fits =
+        endedRequests.size <= limits.endedEntriesKept && endedRequests.textBytes <= maxTextBytes;
+      if (ended.endedMs > beforeMs && fits) return;
       endedRequests.shift();
       lockQueues.forget(ended);
     }

@@ -326,3 +326,19 @@ test("a job's rank follows its runs as they open and close, as it would after a 
   s.due("job", 1_000);
   expectRanked("job", false);
 });
+
+test.each([
+  [5, 600],
+  [6, 518],
+])("format %i remembers %i of 600 ended claims with long names", (format, remembered) => {
+  const s = new Driver({ maxStateBytes: 20_000_000 });
+  s.format = format;
+  s.do({ kind: "lease.grant", lease: LEASE, ttlMs: 60_000 });
+  const job = "j".repeat(4_015);
+  for (const slot of range(1, 600)) {
+    const claim = s.do({ kind: "slot.claim", job, slot, onAbandon: "close", lease: LEASE });
+    if (claim.kind === "granted") s.do({ kind: "lock.release", grant: { key: claim.grant.key } });
+  }
+  s.apply();
+  expect(s.machine.state.endedRequests.size).toBe(remembered);
+});

@@ -132,6 +132,8 @@ export class EndedRequests {
    * whether a grant never existed or was forgotten.
    */
   forgottenToken = 0;
+  /** The total length of the requests' names, keys and other texts. */
+  textBytes = 0;
 
   get size(): number {
     return this.#queue.size;
@@ -151,6 +153,7 @@ export class EndedRequests {
 
   push(ended: EndedRequest): void {
     this.#queue.push(ended);
+    this.textBytes += textBytes(ended);
     if (ended.was !== "") this.#byFirstKey.set(ended.was, ended);
     this.#byToken.push(ended);
     if (!hasSequencedKey(ended)) this.#byOtherKey.set(ended.key, ended);
@@ -163,6 +166,7 @@ export class EndedRequests {
   shift(): void {
     const ended = this.#queue.shift();
     if (ended === undefined) return;
+    this.textBytes -= textBytes(ended);
     if (ended.token > this.forgottenToken) this.forgottenToken = ended.token;
     this.#byToken.shift();
     if (this.#byFirstKey.get(ended.was) === ended) this.#byFirstKey.delete(ended.was);
@@ -176,6 +180,18 @@ export class EndedRequests {
     return this.#queue.walk();
   }
 }
+
+function textBytes({ name, key, owner, was, movedTo, blame }: EndedRequest): number {
+  const blameBytes = blame === null ? 0 : blame.by.length + blame.why.length;
+  return name.length + key.length + owner.length + was.length + movedTo.length + blameBytes;
+}
+
+/**
+ * Ended requests are not counted in the size of the state, and long names would let them fill the
+ * heap. Since format 6, their texts have a limit of their own, which ordinary names do not reach.
+ */
+export const maxEndedTextBytes = (maxStateBytes: number, format: number): number =>
+  format < 6 ? Number.POSITIVE_INFINITY : Math.max(4 * 1024 * 1024, maxStateBytes / 8);
 
 /**
  * Whether the request has a sequenced key, which ends in a 20-digit revision. A request key that is
