@@ -69,6 +69,7 @@ export function msgpackProblem(
     if (items < 0) continue;
     if (items > frame.length - at) return `a length at ${at} passes the frame's end`;
     if (open.length === MAX_DEPTH) return `nested deeper than ${MAX_DEPTH}`;
+    if (items === 0) continue;
     if (values > 0) values += type < 0x90 || type >= 0xde ? items / 2 : items;
     open.push(left);
     left = items;

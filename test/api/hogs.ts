@@ -149,6 +149,8 @@ export const MANY_VALUES = {
   "a JSON body": () => posted("/v1/kv/put", `{"key":${objects(690_000)}}`),
   "a body for etcd's gateway": () => posted("/v3/kv/txn", `{"compare":${objects(1_000_000)}}`),
   "a stream for etcd's gateway": () => posted("/v3/watch", "{}".repeat(1_500_000)),
+  "strings without commas": () =>
+    posted("/v3/kv/put", `${"1".repeat(16)}${'""'.repeat(1_500_000)}`),
   "a form for etcd's v2 API": () => posted("/v2/keys/k", "a&".repeat(1_000_000)),
   "a compressed gRPC message": () => compares(1_000_000),
 } satisfies Record<string, () => Buffer>;

@@ -57,9 +57,9 @@ describe.each(["json", "msgpack"] as const)("with %s", encoding => {
   test("the limit on values applies to each message, and before a login to the frame", () => {
     const largest = times(MAX_VALUES - 1, () => 0);
     expect(slicesOf(encode([0, [...largest, 0]]), encoding)).toBe("FRAME_TOO_LARGE");
-    const three = encode([largest, largest, largest]);
-    expect(slicesOf(three, encoding)).toBeInstanceOf(Array);
-    expect(slicesOf(three, encoding, true)).toBe("FRAME_TOO_LARGE");
+    const six = encode(times(6, () => largest));
+    expect(slicesOf(six, encoding)).toBeInstanceOf(Array);
+    expect(slicesOf(six, encoding, true)).toBe("FRAME_TOO_LARGE");
   });
 
   test.each([1, 200, 70_000, 2 ** 31])(

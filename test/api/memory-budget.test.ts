@@ -164,7 +164,7 @@ test("a request with too many values fails, and its WebSocket stays open", async
   await start();
   const socket = await Socket.hello(node.url);
   socket.send([
-    { id: 1, op: "kv.get", params: { key: times(50_000, () => 0) } },
+    { id: 1, op: "kv.get", params: { key: times(20_000, () => 0) } },
     { id: 2, op: "kv.put", params: { key: "k", value: "v" } },
   ]);
   expect((await socket.answered(1)).error?.code).toBe("INVALID_PARAMETER");

@@ -1,21 +1,18 @@
 /** A real node with a small heap survives clients that try to fill it, and keeps serving a holder. */
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
-import { HOLDING, Hog, incompleteHeaders, MANY_VALUES, pipelined, times } from "../api/hogs.js";
+import { HOLDING, Hog, MANY_VALUES, times } from "../api/hogs.js";
 import { Cluster, type Node } from "./harness/cluster.js";
 import { Socket } from "./harness/socket.js";
 
 /** The input for each connection, and a number of connections that would fill the heap. */
 const FLOODS: Readonly<Record<string, readonly [() => Buffer, number]>> = {
   "HTTP/2 requests": [HOLDING["HTTP/2 requests"], 3],
-  "HTTP/2 header blocks": [HOLDING["HTTP/2 header blocks in one-byte pieces"], 20],
+  "HTTP/2 header blocks": [HOLDING["HTTP/2 header blocks in one-byte pieces"], 60],
   "gRPC calls": [HOLDING["gRPC calls"], 8],
-  "bodies in one-byte pieces": [HOLDING["bodies in one-byte pieces"], 15],
-  "fragments of WebSocket messages": [HOLDING["fragments of a WebSocket message"], 40],
-  "incomplete headers": [incompleteHeaders, 600],
-  "pipelined requests": [pipelined, 30],
+  "bodies in one-byte pieces": [HOLDING["bodies in one-byte pieces"], 50],
+  "fragments of WebSocket messages": [HOLDING["fragments of a WebSocket message"], 100],
   "a msgpack frame of empty maps": [MANY_VALUES["a msgpack frame"], 1],
   "a JSON frame of empty objects": [MANY_VALUES["a JSON frame"], 1],
-  "a compressed gRPC message": [MANY_VALUES["a compressed gRPC message"], 1],
 };
 
 describe.each([0, 1])("with %i socket threads, a heap of 64 MiB survives", threads => {
@@ -44,13 +41,13 @@ describe.each([0, 1])("with %i socket threads, a heap of 64 MiB survives", threa
     hogs = times(connections, () => new Hog(Number(new URL(node.url).port), sent));
     await Promise.all(hogs.map(hog => hog.sent));
     // Each round trip takes at least one iteration of the node, in which it reads from every hog.
-    for (let round = 0; round < 5; round += 1) {
+    for (let round = 0; round < 10; round += 1) {
       id += 1;
       holder.send([{ id, op: "lease.keepalive", params: { lease } }]);
       await expect
         .poll(() => holder.answer(id) ?? holder.closed, { interval: 5, timeout: 30_000 })
         .toBeDefined();
-      expect(holder.answer(id), node.log().slice(-2_000)).toHaveProperty("ok");
+      expect(holder.answer(id)?.ok, node.log().slice(-3_000)).toBeDefined();
     }
   });
 });

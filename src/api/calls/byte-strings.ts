@@ -25,7 +25,7 @@ export class TextError extends Error {
 
 const BYTES = new Set<string>(BYTE_FIELDS);
 const BASE64_SUFFIX = "Base64";
-const BASE64_FORM = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}(?:==)?|[A-Za-z0-9+/]{3}=?)?$/;
+const BEYOND_BASE64 = /[^A-Za-z0-9+/]/;
 const MAX_DEPTH = 64;
 const MAX_INT32 = 0xffff_ffff;
 const MIN_INT32 = -0x8000_0000;
@@ -50,8 +50,16 @@ class InBase64 {
 
 const toBase64 = (bytes: string): string => Buffer.from(bytes, "latin1").toString("base64");
 
+/** Padding is optional. One pattern for the whole value would be slow, because it would backtrack. */
+function isBase64(value: string): boolean {
+  const found = value.search(BEYOND_BASE64);
+  const digits = found < 0 ? value.length : found;
+  const padding = ["", null, "==", "="][digits % 4];
+  return padding !== null && (found < 0 || value.slice(found) === padding);
+}
+
 function fromBase64(field: string, value: string): string {
-  if (!BASE64_FORM.test(value)) throw new TextError(field, `${field} is not base64`);
+  if (!isBase64(value)) throw new TextError(field, `${field} is not base64`);
   return Buffer.from(value, "base64").toString("latin1");
 }
 

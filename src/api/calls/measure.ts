@@ -7,9 +7,9 @@ import type { Failure } from "../../replica/coordinator/index.js";
 /**
  * The maximum number of values in one request, in every encoding. Each object, array, string and
  * number is a value, and field names are not. The limit leaves room for a keep-alive with 10,000
- * leases, and for a transaction that pushes thousands of items.
+ * leases, which is the largest valid request.
  */
-export const MAX_VALUES = 50_000;
+export const MAX_VALUES = 20_000;
 
 export const TOO_MANY_VALUES = `limit of ${MAX_VALUES} values in one request exceeded; split the request`;
 
@@ -30,11 +30,13 @@ export type OnItem = (end: number, values: number) => void;
  * outermost value is an array or object, `onItem` is called for each of its items.
  */
 export function measureJson(json: Uint8Array, onItem?: OnItem): number {
-  let [values, before, depth] = [1, 1, 0];
+  let [values, before, depth, strings] = [1, 1, 0, 0];
   for (let at = 0; at < json.length; at += 1) {
     const byte = json[at];
-    if (byte === QUOTE) at = closingQuote(json, at);
-    else if (byte === OPEN_ARRAY || byte === OPEN_OBJECT) {
+    if (byte === QUOTE) {
+      at = closingQuote(json, at);
+      strings += 1;
+    } else if (byte === OPEN_ARRAY || byte === OPEN_OBJECT) {
       depth += 1;
       values += 1;
     } else if (byte === COMMA || byte === CLOSE_ARRAY || byte === CLOSE_OBJECT) {
@@ -46,7 +48,8 @@ export function measureJson(json: Uint8Array, onItem?: OnItem): number {
       else depth -= 1;
     }
   }
-  return values;
+  // Valid JSON has at most two strings per value. etcd's gateway also works through invalid JSON.
+  return Math.max(values, strings / 2);
 }
 
 /** Strings up to this length are searched in a loop, because `indexOf` has a high fixed cost. */

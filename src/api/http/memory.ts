@@ -87,7 +87,6 @@ export function chargeRequest(
   if (account.admits(bytes, isKeepAlive)) {
     account.spare(isKeepAlive);
     charge.set(bytes);
-    if (length > pieces || isChunked) countPieces(request, account, charge);
   } else if (rejecting.has(socket)) {
     // A rejection takes memory too until it is sent, so only one may wait on each connection.
     cut(socket);
@@ -97,6 +96,7 @@ export function chargeRequest(
     charge.refusal = NO_MEMORY;
     charge.set(charge.headBytes);
   }
+  if (declared > pieces || isChunked) countPieces(request, account, charge);
   charges.set(request, charge);
   response.on("close", () => {
     charge.isOver = true;
@@ -106,7 +106,10 @@ export function chargeRequest(
   return true;
 }
 
-/** Counts the pieces as Node parses them, because they pile up while a request is queued. */
+/**
+ * Counts the pieces as Node parses them, because they pile up while a request is queued. The pieces
+ * of a rejected request are discarded.
+ */
 function countPieces(request: IncomingMessage, account: Account, charge: RequestCharge): void {
   const { push } = request;
   let [pieces, bytes] = [0, charge.headBytes];

@@ -40,8 +40,17 @@ const tooLarge = (message: string): Failure => ({
   details: { limitBytes: LIMITS.frameBytes },
 });
 
-const isSpace = (byte: number): boolean =>
-  byte === 0x20 || byte === 0x0a || byte === 0x0d || byte === 0x09;
+/** Returns the offset of the first byte from `from` up that is not JSON's whitespace. */
+function afterSpaces(json: Buffer, from: number): number {
+  let at = from;
+  for (
+    let byte = json[at];
+    byte === 0x20 || byte === 0x0a || byte === 0x0d || byte === 0x09;
+    byte = json[at]
+  )
+    at += 1;
+  return at;
+}
 
 /**
  * Returns the id of a request without decoding the request, or null unless the id is its first
@@ -87,20 +96,20 @@ export class LargeFrame {
 
   /** Returns the reason to reject the frame, or null. Must be called once, before `next`. */
   measure(maxMessages: number, isAnonymous: boolean): Failure | null {
-    let [messages, total] = [0, 0];
+    let total = 0;
     const oversized: number[] = [];
-    const problem = this.#scan((end, values) => {
-      if (values > MAX_VALUES) oversized.push(messages);
-      else total += values;
-      messages += 1;
-      if (messages <= maxMessages) this.#ends.push(end);
-    });
-    if (problem !== null) return { code: "INVALID_FRAME", message: problem };
-    if (messages > maxMessages)
-      return {
-        code: "INVALID_FRAME",
-        message: `limit of ${maxMessages} messages in a frame exceeded`,
-      };
+    try {
+      this.#scan((end, values) => {
+        if (this.#ends.length === maxMessages)
+          throw new DecodeError(`limit of ${maxMessages} messages in a frame exceeded`);
+        if (values > MAX_VALUES) oversized.push(this.#ends.length);
+        else total += values;
+        this.#ends.push(end);
+      });
+    } catch (error) {
+      if (!(error instanceof DecodeError)) throw error;
+      return { code: "INVALID_FRAME", message: error.message };
+    }
     for (const index of oversized) {
       const id = leadingId(this.#data.subarray(this.#startOf(index)), this.#spelling);
       if (id === null) return tooLarge(TOO_MANY_VALUES);
@@ -146,17 +155,20 @@ export class LargeFrame {
     return decoded;
   }
 
-  /** Finds the messages. Returns what is wrong with the frame around them, or null. */
-  #scan(onItem: OnItem): string | null {
+  /** Finds the messages. Throws {@link DecodeError} if the frame around them is invalid. */
+  #scan(onItem: OnItem): void {
     const data = this.#data;
     if (this.#spelling === "msgpack") {
       const type = data[0] as number;
-      if (type >> 4 !== 9 && type !== ARRAY_32 && type !== ARRAY_32 - 1) return NO_ARRAY;
+      if (type >> 4 !== 9 && type !== ARRAY_32 && type !== ARRAY_32 - 1)
+        throw new DecodeError(NO_ARRAY);
       this.#start = type === ARRAY_32 ? 5 : type === ARRAY_32 - 1 ? 3 : 1;
-      return msgpackProblem(data, onItem);
+      const problem = msgpackProblem(data, onItem);
+      if (problem !== null) throw new DecodeError(problem);
+      return;
     }
-    const first = data.findIndex(byte => !isSpace(byte));
-    if (data[first] !== OPEN[0]) return NO_ARRAY;
+    const first = afterSpaces(data, 0);
+    if (data[first] !== OPEN[0]) throw new DecodeError(NO_ARRAY);
     this.#start = first + 1;
     let [last, isSeparated] = [-1, true];
     measureJson(data, (end, values) => {
@@ -164,7 +176,7 @@ export class LargeFrame {
       last = end;
       onItem(end, values);
     });
-    const isWhole = data[last] === CLOSE[0] && data.subarray(last + 1).every(isSpace);
-    return isSeparated && isWhole ? null : INVALID_JSON;
+    const isWhole = data[last] === CLOSE[0] && afterSpaces(data, last + 1) === data.length;
+    if (!isSeparated || !isWhole) throw new DecodeError(INVALID_JSON);
   }
 }

@@ -24,7 +24,7 @@ export function parseExactly(text: string): unknown {
  * Parses a sequence of JSON objects, separated by optional whitespace. Streaming methods receive
  * their requests in this form over HTTP/1.1.
  */
-export function parseAll(text: string): readonly unknown[] {
+export function parseAll(text: string, maxValues = Number.POSITIVE_INFINITY): readonly unknown[] {
   const values: unknown[] = [];
   let [begin, depth] = [0, 0];
   for (let at = 0; at < text.length; ) {
@@ -37,6 +37,8 @@ export function parseAll(text: string): readonly unknown[] {
     if (character === "{") depth += 1;
     else if (character === "}") depth -= 1;
     if (character !== "}" || depth > 0) continue;
+    if (values.length === maxValues)
+      throw new RangeError(`limit of ${maxValues} requests in one body exceeded`);
     values.push(parseExactly(text.slice(begin, at)));
     begin = at;
   }

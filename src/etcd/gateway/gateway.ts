@@ -6,6 +6,7 @@ import type { IncomingMessage } from "node:http";
 // Adds `wsHandler` to the types of routes.
 import type {} from "@fastify/websocket";
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
+import { LIMITS } from "holdfast-protocol";
 import type { WebSocket } from "ws";
 import { RequestError } from "../../api/calls/failure.js";
 import { decodedBytes, hasTooManyValues, TOO_MANY_VALUES } from "../../api/calls/measure.js";
@@ -203,7 +204,7 @@ const messageIn = (method: Method, body: Buffer | undefined): unknown =>
 /** Decodes the body of a streaming call, which may contain several messages. */
 const messagesIn = (method: Method, body: Buffer | undefined): readonly unknown[] =>
   decoding(body, () => {
-    const values = parseAll(body?.toString("utf8") ?? "");
+    const values = parseAll(body?.toString("utf8") ?? "", LIMITS.messagesPerFrame);
     return (values.length === 0 ? [{}] : values).map(json => method.request.fromJson(json));
   });
 

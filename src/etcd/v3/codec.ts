@@ -137,8 +137,16 @@ const RANGES: ReadonlyMap<string, { readonly min: bigint; readonly max: bigint }
   ["uint64", { min: 0n, max: 2n ** 64n - 1n }],
 ]);
 
-const camelCase = (name: string): string =>
-  name.replace(/_([a-z])/g, (_all, letter: string) => letter.toUpperCase());
+/** The names are cached, because each object in a request needs the names of all of its fields. */
+const CAMEL_CASE = new Map<string, string>();
+
+function camelCase(name: string): string {
+  const known = CAMEL_CASE.get(name);
+  if (known !== undefined) return known;
+  const converted = name.replace(/_([a-z])/g, (_all, letter: string) => letter.toUpperCase());
+  CAMEL_CASE.set(name, converted);
+  return converted;
+}
 
 /** Checks a JSON object, and renames its fields to the spelling in the table of messages. */
 function spelt(type: protobuf.Type, json: unknown): unknown {

@@ -98,6 +98,7 @@ export class Http2Connection implements StreamOwner {
   readonly #options: ConnectionOptions;
   readonly #budget: Budget;
   readonly #sender: Sender;
+  readonly #frames: FrameReader;
   readonly #decoder = new HeaderDecoder();
   readonly #streams = new Map<number, Http2Stream>();
   readonly #reset = new Set<number>();
@@ -144,14 +145,14 @@ export class Http2Connection implements StreamOwner {
     this.#sender.control(settingsFrame(settings));
     const widened = CONNECTION_WINDOW - DEFAULT_WINDOW;
     this.#sender.control(numbersFrame(FRAME.windowUpdate, 0, widened));
-    const frames = new FrameReader({
+    this.#frames = new FrameReader({
       headers: (id, block, isLast, dependsOn) => this.#headers(id, block, isLast, dependsOn),
       data: (id, bytes, size, isLast) => this.#data(id, bytes, size, isLast),
       other: (type, flags, id, payload) => this.#other(type, flags, id, payload),
       empty: () => this.#budget.spend(1),
     });
     socket.on("data", (chunk: Buffer) => {
-      if (!this.#isDone) this.#receive(frames, chunk);
+      if (!this.#isDone && !account.isEvicted) this.#receive(chunk);
     });
     // HTTP/1.1 allows a client to half-close, but in HTTP/2 that counts as a disconnect.
     for (const event of ["end", "error", "close"]) socket.on(event, () => this.destroy());
@@ -204,7 +205,8 @@ export class Http2Connection implements StreamOwner {
     this.#forget(stream);
   }
 
-  #receive(frames: FrameReader, chunk: Buffer): void {
+  #receive(chunk: Buffer): void {
+    const frames = this.#frames;
     try {
       if (this.#sender.isOverfull)
         throw new ConnectionError(ERROR.enhanceYourCalm, "the client is not reading its frames");
@@ -229,6 +231,8 @@ export class Http2Connection implements StreamOwner {
   #fail({ code, message }: ConnectionError): void {
     if (this.#isDone) return;
     this.#isDone = true;
+    this.#frames.clear();
+    this.#input.set(0);
     for (const stream of [...this.#streams.values()]) this.#forget(stream);
     this.#sender.control(goAwayFrame(Math.max(0, this.#lastId), code, message));
     this.#end(LINGER_MS);

@@ -58,6 +58,13 @@ export class FrameReader {
     return this.#partBytes + (this.#block?.bytes ?? 0) + pieces * PIECE_BYTES;
   }
 
+  /** Discards the incomplete input. `push` must not be called afterwards. */
+  clear(): void {
+    this.#block = null;
+    this.#parts = [];
+    this.#partBytes = 0;
+  }
+
   /** Parses a chunk. May throw a {@link ConnectionError}, after which `push` must not be called. */
   push(chunk: Buffer): void {
     let bytes = chunk;

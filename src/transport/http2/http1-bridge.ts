@@ -4,6 +4,7 @@
  * the HTTP/1.1 server over an in-process connection, so that both versions have the same limits,
  * checks and responses.
  */
+
 import {
   Agent,
   type IncomingMessage,
@@ -12,6 +13,7 @@ import {
 } from "node:http";
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
+import { Ring } from "../../base/ring.js";
 import type { FairInput } from "../fairness/input.js";
 import type { ClientSource } from "../fairness/source.js";
 import { type Account, PIECE_BYTES } from "../memory/account.js";
@@ -52,6 +54,7 @@ const QUEUED_BYTES = 2 * 1024;
 
 /** Few idle connections are needed, because most clients send only a few requests at a time. */
 const MAX_IDLE_CONNECTIONS = 32;
+const DISCARDS_PER_ITERATION = 200;
 
 /** The parts of the HTTP/1.1 server that the bridge uses. */
 export interface Bridge {
@@ -78,13 +81,41 @@ export class InnerConnections extends Agent {
   readonly #carrier: Socket;
   readonly #account: Account;
   readonly #serve: Bridge["serve"];
+  readonly #discarded = new Ring<{ destroy(): unknown }>();
+  /** The number of discards in this iteration. */
+  #discards = 0;
 
   constructor(carrier: Socket, account: Account, serve: Bridge["serve"]) {
     super({ keepAlive: true, maxFreeSockets: MAX_IDLE_CONNECTIONS });
     this.#carrier = carrier;
     this.#account = account;
     this.#serve = serve;
-    carrier.once("close", () => this.destroy());
+    // The in-process connections outlive the carrier by a few iterations, and must stay charged.
+    account.retain();
+    const destroy = (): void => {
+      this.destroy();
+      account.close();
+    };
+    carrier.once("close", () => this.discard({ destroy }));
+  }
+
+  /**
+   * Destroys a request or the agent, in order and only a few per event-loop iteration. A closing
+   * HTTP/2 connection may have 10,000 requests, and destroying all at once would block the node.
+   */
+  discard(target: { destroy(): unknown }): void {
+    if (this.#discards === 0) setImmediate(() => this.#discardMore());
+    this.#discards += 1;
+    if (this.#discards <= DISCARDS_PER_ITERATION && this.#discarded.length === 0) target.destroy();
+    else this.#discarded.push(target);
+  }
+
+  #discardMore(): void {
+    this.#discards = 0;
+    if (this.#discarded.length === 0) return;
+    this.#discards = DISCARDS_PER_ITERATION;
+    setImmediate(() => this.#discardMore());
+    for (let left = DISCARDS_PER_ITERATION; left > 0; left -= 1) this.#discarded.shift()?.destroy();
   }
 
   override createConnection(): Duplex {
@@ -226,7 +257,7 @@ function pass(
     },
     end: () => void sent.end(),
     drained: () => void response?.resume(),
-    closed: () => void sent.destroy(),
+    closed: () => agent.discard(sent),
   };
 }
 

@@ -54,6 +54,7 @@ export class Account {
   #parts: Set<Account> | null = null;
   #sharesLimits = false;
   #isSpared = false;
+  #owners = 1;
   #isClosed = false;
 
   /** An account without a bank has no budget, but still counts for the limits of a connection. */
@@ -146,7 +147,14 @@ export class Account {
     return largestOf(this.#parts ?? [], ({ bytes }) => bytes);
   }
 
+  /** Makes the account stay open until `close` is called once more. */
+  retain(): void {
+    this.#owners += 1;
+  }
+
   close(): void {
+    this.#owners -= 1;
+    if (this.#owners > 0) return;
     this.chargeAs("requestBytes", -this.requestBytes);
     this.chargeAs("responseBytes", -this.responseBytes);
     this.charge(-this.bytes);
