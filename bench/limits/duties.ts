@@ -72,10 +72,14 @@ export const DUTIES: readonly Duty[] = [
     state: "timed locks",
     run: expiry(async (world, ttlMs) => {
       await world.each("lease.grant", 10, n => ({ lease: leaseId(n), ttlMs }));
-      await world.each("lock.acquire", world.scaled(1_500), n => ({
-        names: times(64, at => `${n}/${at}`),
-        lease: leaseId(n % 10),
-      }));
+      const leases = times(10, leaseId);
+      for (let round = 0; round < world.scaled(150); round++) {
+        await world.call("lease.keepalive", { leases });
+        await world.each("lock.acquire", 10, n => ({
+          names: times(64, at => `${round}/${n}/${at}`),
+          lease: leaseId(n),
+        }));
+      }
     }),
   },
 ];

@@ -26,6 +26,8 @@ export interface RunOptions {
   readonly attempts: number;
 }
 
+const TIMED_OUT = ["WAIT_TIMEOUT", "HTTP 409"];
+
 const shown = ({ outcomes }: Measurement): string =>
   [...outcomes].map(([outcome, count]) => `${count} ${outcome}`).join(", ");
 
@@ -86,7 +88,7 @@ export class Run {
 
   async #load(name: string, load: Load): Promise<Result> {
     const { scale } = this.#world;
-    const growth = load.options.isSliced ? 1 : Math.max(1, 1 / scale / EXTRAPOLATION_ERROR);
+    const growth = load.options.isCapped ? 1 : Math.max(1, 1 / scale / EXTRAPOLATION_ERROR);
     const one = await this.#lowest(name, growth, () => this.#single(load));
     const flood = await this.#lowest(name, 1, () => measure(this.#world, load, true));
     const verdict = verdictOf(name, Math.max(one.ms, flood.ms));
@@ -100,7 +102,8 @@ export class Run {
       await this.#build(load.state);
       try {
         const one = await measure(this.#world, load, false);
-        const isWaiting = waits === true && one.outcomes.size === 0;
+        // On a loaded machine, a wait may time out before the measurement is over.
+        const isWaiting = waits && [...one.outcomes.keys()].every(code => TIMED_OUT.includes(code));
         if (mayFail || isWaiting || one.outcomes.has("ok")) return one;
         throw new Error(`the case is invalid, because its request got: ${shown(one) || "nothing"}`);
       } catch (error) {

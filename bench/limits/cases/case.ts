@@ -28,10 +28,10 @@ export interface Options {
    */
   readonly hashes?: true;
   /**
-   * The node divides the work of one request into slices of limited time or size. A slice
-   * does not grow with the scale, so its time is not extrapolated.
+   * The work of one iteration is capped by a time slice, or by a limit that a reduced run already
+   * reaches. Its time is therefore not extrapolated.
    */
-  readonly isSliced?: true;
+  readonly isCapped?: true;
 }
 
 export const inState = <const Request>(

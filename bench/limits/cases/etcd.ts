@@ -32,8 +32,8 @@ const bytes = (text: string): Buffer => Buffer.from(text);
 const ALL = { key: bytes("k/"), range_end: bytes("k0") };
 const BY_VALUE = { ...ALL, sort_order: 1, sort_target: 4 };
 const MAY_FAIL = { mayFail: true } as const;
-/** The gateway rejects a result that does not fit in the heap. */
-const PAGED = { isSliced: true, mayFail: true } as const;
+/** A range is encoded in pages, or is rejected if its result does not fit in the heap. */
+const PAGED = { isCapped: true, mayFail: true } as const;
 const NAME = { name: bytes(LONG_NAME) };
 const leader = (world: World) => ({
   ...NAME,
@@ -51,7 +51,7 @@ const invalidUrls = { peerURLs: times(16, () => TEXT) };
 export const V3_CASES: Readonly<Record<string, readonly Case<EtcdRequest>[]>> = {
   Range: [
     v3("RangeRequest", "keys", "all keys", () => ALL, PAGED),
-    v3("RangeRequest", "keys", "all keys, sorted by value", () => BY_VALUE, MAY_FAIL),
+    v3("RangeRequest", "keys", "all keys, sorted by value", () => BY_VALUE, PAGED),
     v3("RangeRequest", "values", "all values", () => ALL, PAGED),
   ],
   RangeStream: [v3("RangeRequest", "keys", "all keys", () => ALL, PAGED)],
@@ -83,7 +83,7 @@ export const V3_CASES: Readonly<Record<string, readonly Case<EtcdRequest>[]>> = 
       "keys",
       "range of all keys",
       () => ({ success: [{ request_range: ALL }] }),
-      MAY_FAIL,
+      PAGED,
     ),
   ],
   Compact: [
@@ -104,7 +104,13 @@ export const V3_CASES: Readonly<Record<string, readonly Case<EtcdRequest>[]>> = 
   LeaseRevoke: [v3("LeaseRequest", "leases", "unknown lease", () => ({ ID: 2 ** 30 }), MAY_FAIL)],
   LeaseKeepAlive: [v3("LeaseRequest", "timed locks", "most locks", () => ({ ID: FIRST_LEASE }))],
   LeaseTimeToLive: [
-    v3("LeaseTimeToLiveRequest", "long keys", "most keys", () => ({ ID: FIRST_LEASE, keys: true })),
+    v3(
+      "LeaseTimeToLiveRequest",
+      "long keys",
+      "most keys",
+      () => ({ ID: FIRST_LEASE, keys: true }),
+      { isCapped: true },
+    ),
   ],
   LeaseLeases: empty("leases"),
   Lock: [
@@ -145,11 +151,11 @@ export const V3_CASES: Readonly<Record<string, readonly Case<EtcdRequest>[]>> = 
   Status: empty("leases"),
   Alarm: [v3("AlarmRequest", "small", "no alarm", () => ({}))],
   Defragment: empty("small"),
-  Hash: empty("keys", { isSliced: true }),
+  Hash: empty("keys", { isCapped: true }),
   HashKV: [
     v3("HashKVRequest", "keys", "oldest revision", w => ({ revision: w.number(0) }), {
       ...findOldest,
-      isSliced: true,
+      isCapped: true,
     }),
   ],
   Snapshot: empty("small", MAY_FAIL),

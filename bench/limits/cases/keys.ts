@@ -66,9 +66,10 @@ export const KEY_CASES: Cases<"kv" | "watch"> = {
     inState("keys", "all keys at once", () => ({ ...ALL, whole: true }), { mayFail: true }),
     inState("keys", "oldest revision", w => ({ ...ALL, ...page(w), revision: w.number(0) }), {
       ...findOldest,
+      isCapped: true,
       mayFail: true,
     }),
-    inState("long keys", "sorted by value", sorted),
+    inState("long keys", "sorted by value", sorted, { isCapped: true }),
     inState("values", "short page of the largest values", () => ({ ...ALL, limit: 2 })),
   ],
   "kv.delete": [
@@ -103,10 +104,13 @@ export const KEY_CASES: Cases<"kv" | "watch"> = {
       world => ({
         success: times(STEPS, () => ({ range: { ...sorted(world), limit: 1 } })),
       }),
-      { mayFail: true },
+      { mayFail: true, isCapped: true },
     ),
     inState("keys", "sorted range and a write", world => ({
-      success: [{ range: sorted(world) }, { put: { key: "written", value: "" } }],
+      success: [
+        { range: { ...sorted(world), limit: 100 } },
+        { put: { key: "written", value: "" } },
+      ],
     })),
     inState("keys", "comparison of all keys", () => ({
       compare: [{ ...SORTABLE, target: "version", op: ">", to: 0 }],

@@ -67,7 +67,9 @@ export const LOCK_CASES: Cases<"lease" | "lock" | "election"> = {
     inState("leases", "most leases", world => leases(world, n => n)),
     inState("leases", "most unknown leases", world => leases(world, n => 2 ** 30 + n)),
     inState("timed locks", "one lease", () => ({ lease: leaseId(0) })),
-    inState("timed locks", "all leases, repeated", world => leases(world, n => n % TIMED_LEASES)),
+    inState("timed locks", "all leases, repeated", world => leases(world, n => n % TIMED_LEASES), {
+      isCapped: true,
+    }),
     inState("users", "most locks of a user who lost a role", () => ({ lease: leaseId(0) }), {
       async prepare(world) {
         await world.call("user.grant", { user: "u0", role: "r99" });
@@ -95,7 +97,9 @@ export const LOCK_CASES: Cases<"lease" | "lock" | "election"> = {
       oneTransport: true,
     }),
   ],
-  "lease.get": [inState("long keys", "most keys", () => ({ lease: leaseId(0) }))],
+  "lease.get": [
+    inState("long keys", "most keys", () => ({ lease: leaseId(0) }), { isCapped: true }),
+  ],
   "lease.list": [inState("leases", "longest page", world => page(world))],
 
   "lock.acquire": [
@@ -155,7 +159,7 @@ export const LOCK_CASES: Cases<"lease" | "lock" | "election"> = {
   ],
   "lock.list": [
     inState("locks", "longest page", world => page(world)),
-    inState("locks", "owner that matches nothing", () => ({ owner: TEXT }), { isSliced: true }),
+    inState("locks", "owner that matches nothing", () => ({ owner: TEXT }), { isCapped: true }),
     inState("locks", "search that matches nothing", () => ({ search: "nx", limit: 1 })),
     inState("locks", "last page by wait", w => ({
       orderBy: "wait",

@@ -13,7 +13,7 @@ const peerUrls = [
   ...times(LIMITS.peerUrls - 1, n => `http://127.0.0.1:1/${padded(n, 250)}`),
   "invalid",
 ];
-const SLICED = { isSliced: true } as const;
+const CAPPED = { isCapped: true } as const;
 const MAY_FAIL = { mayFail: true } as const;
 
 export const NODE_CASES: Cases<"diagnosis" | "client" | "live" | "activity" | "cluster"> = {
@@ -23,7 +23,7 @@ export const NODE_CASES: Cases<"diagnosis" | "client" | "live" | "activity" | "c
     inState("jobs", "most jobs", () => ({ limit: 1_000 })),
   ],
   "diagnosis.explain": [
-    inState("locks", "most similar names", () => ({ name: SIMILAR }), SLICED),
+    inState("locks", "most similar names", () => ({ name: SIMILAR }), CAPPED),
     inState("lines", "longest line", () => ({ name: "line" })),
     inState("lines", "most holders", () => ({ name: "shared" })),
     inState("items", "most items", () => ({ name: "q" })),
@@ -41,7 +41,7 @@ export const NODE_CASES: Cases<"diagnosis" | "client" | "live" | "activity" | "c
   ],
   "diagnosis.unmute": [inState("small", "longest name", () => MUTED)],
   "client.list": [
-    inState("leases", "search that matches nothing", () => ({ search: "nx", limit: 1 }), SLICED),
+    inState("leases", "search that matches nothing", () => ({ search: "nx", limit: 1 }), CAPPED),
     inState("timed locks", "most locks", () => ({ limit: 100 })),
     inState("lines", "longest line", world => ({ name: "line", ...page(world, 1_000) })),
   ],
