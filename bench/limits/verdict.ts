@@ -28,7 +28,7 @@ const KNOWN_MS: Readonly<Record<string, number>> = {
   "keys: Txn, range of all keys": 450,
   "values: Range, all values gateway": 450,
   "locks: live.next": 200,
-  "long keys: LeaseTimeToLive": 1_300,
+  "long keys: LeaseTimeToLive, most keys gateway": 140,
   "leases: LeaseLeases": 1_000,
   "timed locks: lease.keepalive, all leases": 110,
   "timed locks: lease.revoke, most locks": 140,

@@ -104,7 +104,13 @@ export const V3_CASES: Readonly<Record<string, readonly Case<EtcdRequest>[]>> = 
   LeaseRevoke: [v3("LeaseRequest", "leases", "unknown lease", () => ({ ID: 2 ** 30 }), MAY_FAIL)],
   LeaseKeepAlive: [v3("LeaseRequest", "timed locks", "most locks", () => ({ ID: FIRST_LEASE }))],
   LeaseTimeToLive: [
-    v3("LeaseTimeToLiveRequest", "long keys", "most keys", () => ({ ID: FIRST_LEASE, keys: true })),
+    v3(
+      "LeaseTimeToLiveRequest",
+      "long keys",
+      "most keys",
+      () => ({ ID: FIRST_LEASE, keys: true }),
+      { isCapped: true },
+    ),
   ],
   LeaseLeases: empty("leases"),
   Lock: [
