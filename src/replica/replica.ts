@@ -116,6 +116,7 @@ class Running implements Replica, Coordinator, LogHost {
       limits,
       () => core.machine,
       () => this.#stateLimits.isCrowded,
+      () => time.nowMs(),
     );
     this.#applier = new Applier(core, leader.leaseClock, leader.jobs);
     this.#applyBudget = new ApplyBudget(time, limits.applyMs);
@@ -130,7 +131,8 @@ class Running implements Replica, Coordinator, LogHost {
       fatal: failure => this.fatal(failure),
     });
     core.machine.skip(this.#skipped.ids);
-    this.#stateLimits = new StateLimits(core, options.liveHeap ?? (() => NEVER_MEASURED));
+    const { liveHeap = () => NEVER_MEASURED } = options;
+    this.#stateLimits = new StateLimits(core, liveHeap, this.#snapshots);
     this.#defineTurn();
   }
 

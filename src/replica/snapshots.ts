@@ -13,13 +13,21 @@ import type { ReplicaLimits } from "./limits.js";
 const MIN_LOG_BYTES = 16 * 1024 * 1024;
 /** Loading a state takes about half as long as replaying a log of the same size. */
 const LOG_SHARE = 2;
+/**
+ * A busy node writes only one slice per event-loop iteration, while it keeps changed data twice.
+ * The next slice therefore grows by the usual size for each such period that the last slice took.
+ */
+const SLICE_PERIOD_MS = 5;
+const MAX_SLICE_FACTOR = 4;
 
 export class Snapshots {
   readonly #log: ReplicatedLog;
   readonly #limits: ReplicaLimits;
   readonly #machine: () => StateMachine;
   readonly #isCrowded: () => boolean;
+  readonly #nowMs: () => number;
   #sink: SnapshotSink | null = null;
+  #stateBytes = 0;
   #wanted = false;
   /** If the last snapshot failed, the time at which it started. Used to delay the next attempt. */
   #failedMs = Number.NEGATIVE_INFINITY;
@@ -39,11 +47,18 @@ export class Snapshots {
     limits: ReplicaLimits,
     machine: () => StateMachine,
     isCrowded: () => boolean,
+    nowMs: () => number,
   ) {
     this.#log = log;
     this.#limits = limits;
     this.#machine = machine;
     this.#isCrowded = isCrowded;
+    this.#nowMs = nowMs;
+  }
+
+  /** The size of the state that the snapshot in progress keeps in memory, or 0 if there is none. */
+  get retainedBytes(): number {
+    return this.#sink === null ? 0 : this.#stateBytes;
   }
 
   /** Called when the log needs a snapshot soon. */
@@ -87,7 +102,8 @@ export class Snapshots {
     this.#wanted = false;
     this.#sink = sink;
     this.#failedMs = nowMs;
-    this.#step(sink, machine.snapshot());
+    this.#stateBytes = machine.counters().stateBytes;
+    this.#step(sink, machine.snapshot(), 0);
   }
 
   /** Abandons the snapshot in progress, because the state was replaced or the node is stopping. */
@@ -99,13 +115,15 @@ export class Snapshots {
     this.#idle();
   }
 
-  #step(sink: SnapshotSink, view: StateView): void {
+  #step(sink: SnapshotSink, view: StateView, lastTookMs: number): void {
     if (this.#sink !== sink) return;
-    const slice = view.next(this.#limits.snapshotSliceBytes);
+    const factor = Math.min(1 + Math.floor(lastTookMs / SLICE_PERIOD_MS), MAX_SLICE_FACTOR);
+    const slice = view.next(factor * this.#limits.snapshotSliceBytes);
     if (slice !== null) {
       this.bytes += slice.length;
+      const beganMs = this.#nowMs();
       sink.write(slice, goesOn => {
-        if (goesOn) this.#step(sink, view);
+        if (goesOn) this.#step(sink, view, this.#nowMs() - beganMs);
         else this.#ended(sink, false);
       });
       return;

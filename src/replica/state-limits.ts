@@ -15,6 +15,7 @@ import type { ReplicaCore } from "./core.js";
 import { fittingState, isCrowded, type LiveHeap, NEVER_MEASURED } from "./fitting-state.js";
 import type { Method } from "./rpc/method.js";
 import { RPC } from "./rpc/wire.js";
+import type { Snapshots } from "./snapshots.js";
 
 /** The history size is limited to the state size limit divided by this number. */
 const HISTORY_SHARE = 16;
@@ -50,6 +51,7 @@ const usualHistory = (maxStateBytes: number): number =>
 export class StateLimits {
   readonly #core: ReplicaCore;
   readonly #liveHeap: () => LiveHeap;
+  readonly #snapshots: Pick<Snapshots, "retainedBytes">;
   /** The garbage collection count at the time when `#fitting` was computed. */
   #collections = -1;
   #fitting = 0;
@@ -60,8 +62,13 @@ export class StateLimits {
   #askAtMs = 0;
   #isProposed = false;
 
-  constructor(core: ReplicaCore, liveHeap: () => LiveHeap) {
+  constructor(
+    core: ReplicaCore,
+    liveHeap: () => LiveHeap,
+    snapshots: Pick<Snapshots, "retainedBytes">,
+  ) {
     this.#core = core;
+    this.#snapshots = snapshots;
     this.#liveHeap = liveHeap;
     core.rpc.serve(FITTING, (_, respond) => {
       const isKnown = !this.#isLoading && core.machine.appliedIndex > 0;
@@ -124,7 +131,11 @@ export class StateLimits {
       this.#collections = live.collections;
       const counters = machine.counters();
       const bytes = live.bytes + (this.#leads ? 0 : counters.leases * TIMER_BYTES);
-      this.#fitting = fittingState(limits.heapBytes, { ...live, bytes }, counters);
+      // Data that is deleted during a snapshot stays in the heap. If it were not counted, each
+      // deletion would lower the limit, which would make the run history drop even more.
+      const stateBytes = Math.max(counters.stateBytes, this.#snapshots.retainedBytes);
+      const size = { ...counters, stateBytes };
+      this.#fitting = fittingState(limits.heapBytes, { ...live, bytes }, size);
     }
     return this.#fitting;
   }

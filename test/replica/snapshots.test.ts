@@ -22,6 +22,7 @@ test("one that the disk has no space for is tried again after a minute, not at o
   } as unknown as ReplicatedLog;
   const machine = {
     appliedIndex: 1,
+    counters: () => ({ stateBytes: 0 }),
     snapshot: () => {
       const slices = [new Uint8Array(1)];
       return { next: () => slices.pop() ?? null };
@@ -33,6 +34,7 @@ test("one that the disk has no space for is tried again after a minute, not at o
     limits,
     () => machine,
     () => false,
+    () => 0,
   );
   for (let nowMs = 0; nowMs < 60_000; nowMs += 200) snapshots.look(nowMs);
   expect([begun, snapshots.failed, snapshots.written]).toEqual([1, 1, 0]);
@@ -83,6 +85,7 @@ describe("before an orderly stop", () => {
       REPLICA_LIMITS,
       () => machine as unknown as StateMachine,
       () => isCrowded,
+      () => 0,
     );
     let isDone = false;
     snapshots.beforeStop(0, () => {
@@ -113,4 +116,29 @@ describe("before an orderly stop", () => {
     snapshots.look(2);
     expect([isDone(), snapshots.failed]).toEqual([true, 1]);
   });
+});
+
+test("a busy node writes larger slices, so that the snapshot does not take much longer", () => {
+  const waitsMs = [0, 7, 60, 1];
+  const asked: number[] = [];
+  let nowMs = 0;
+  const sink: SnapshotSink = {
+    write: (_, next) => {
+      nowMs += waitsMs.shift() ?? 0;
+      next(true);
+    },
+    finish: done => done(true),
+    abort: () => {},
+  };
+  const next = (bytes: number) => (asked.push(bytes) > 4 ? null : new Uint8Array(1));
+  const machine = { appliedIndex: 1, counters: () => ({}), snapshot: () => ({ next }) };
+  const log = { status: () => ({ bytesSinceSnapshot: Infinity }), beginSnapshot: () => sink };
+  new Snapshots(
+    log as unknown as ReplicatedLog,
+    { ...REPLICA_LIMITS, snapshotSliceBytes: 100 },
+    () => machine as unknown as StateMachine,
+    () => false,
+    () => nowMs,
+  ).look(0);
+  expect(asked).toEqual([100, 100, 200, 400, 100]);
 });

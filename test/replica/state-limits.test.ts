@@ -78,6 +78,20 @@ describe("the limit on the state", () => {
   });
 });
 
+it("does not fall further when data is deleted that a snapshot still holds", () => {
+  const s = new Cluster(1, { heapBytes: 4 * HEAP, snapshotAfterBytes: 8 * MIB });
+  const unfinished = { write: () => {}, finish: () => {}, abort: () => {} };
+  const begin = vi.spyOn(s.log(1), "beginSnapshot").mockReturnValue(unfinished);
+  for (let n = 0; n < 8; n++) s.result(s.client().call("kv.put", { key: `${n}`, value: VALUE }));
+  s.loop.advance(ROUNDS_MS);
+  expect(begin).toHaveBeenCalledOnce();
+  for (const key of ["0", "1", "2"]) s.result(s.client().call("kv.delete", { key }));
+  s.live[0] = { bytes: 0.8 * 4 * HEAP, collections: 1 };
+  s.loop.advance(ROUNDS_MS);
+  const limit = Number(s.replicas[0]?.coordinator.status().counters.state_max_state_bytes);
+  expect(limit / MIB).toBeCloseTo(8, 1);
+});
+
 it("does not follow a member that is loading a snapshot", () => {
   const heapBytes = 64 * MIB;
   const s = new Cluster(3, { heapBytes, snapshotAfterBytes: 1 });
