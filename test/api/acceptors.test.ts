@@ -5,7 +5,7 @@ import { type AddressInfo, connect, createServer, Socket } from "node:net";
 import { fileURLToPath } from "node:url";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { Acceptors, COPIES } from "../../src/transport/acceptors.js";
-import { supportsReusePort } from "../../src/transport/sockets/shared-port.js";
+import { supportsReusePort, withOwnPort } from "../../src/transport/sockets/shared-port.js";
 
 const PROGRAM = fileURLToPath(new URL("../../dist/cjs/copy-listener.cjs", import.meta.url));
 
@@ -80,3 +80,21 @@ test("the listener keeps working if the child cannot start", async () => {
   expect(await echo()).toBe("ping");
   expect(onError).toHaveBeenCalledOnce();
 });
+
+test.runIf(process.platform === "linux")(
+  "of two nodes that start on one port at once, only one gets to bind it",
+  async () => {
+    const host = "127.0.0.1";
+    let binds = 0;
+    let other: Promise<unknown> = Promise.resolve();
+    const server = createServer();
+    onTestFinished(() => void server.close());
+    await withOwnPort({ host, port: 0 }, async port => {
+      // The other node begins after this node's check, and gets as far as it can before this bind.
+      other = withOwnPort({ host, port }, async () => void binds++).catch(error => error.code);
+      for (let n = 0; n < 20; n++) await new Promise(setImmediate);
+      await once(server.listen(port, host), "listening");
+    });
+    expect([await other, binds]).toEqual(["EADDRINUSE", 0]);
+  },
+);

@@ -38,7 +38,7 @@ import { Http2Server } from "../../transport/http2/server.js";
 import { sharePort } from "../../transport/port-sharing.js";
 import { socketHandshakes } from "../../transport/socket-handshakes.js";
 import { type SocketThreadOptions, SocketThreads } from "../../transport/sockets/index.js";
-import { ownPort, shared } from "../../transport/sockets/shared-port.js";
+import { shared, withOwnPort } from "../../transport/sockets/shared-port.js";
 import { type ApiTls, type ClientTls, TlsAcceptor } from "../../transport/tls.js";
 import { hostsIn } from "../tls/certificates.js";
 import {
@@ -291,9 +291,10 @@ async function listen(
   const listenTextResolver = (address: string): string =>
     `Server listening at ${requiresTls ? address.replace(/^http:/, "https:") : address}`;
   const backlog = backlogFor(limits.maxConnections);
-  const given = { host, port: wantedPort };
-  const bound = sharesPort ? { ...shared(given), port: await ownPort(given) } : given;
-  await app.listen({ ...bound, backlog, listenTextResolver });
+  const given = { host, port: wantedPort, backlog, listenTextResolver };
+  if (!sharesPort) await app.listen(given);
+  else
+    await withOwnPort({ host, port: wantedPort }, port => app.listen(shared({ ...given, port })));
   // Without a handler, an error from accepting a connection would crash the node. A lack of file
   // descriptors does not arrive here, because libuv then closes the waiting connections silently.
   app.server.on("error", err => logger.error({ err }, "cannot accept a connection"));

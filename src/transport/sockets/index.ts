@@ -12,7 +12,7 @@ import type { BaseLogger } from "pino";
 import type { Clock } from "../../base/ports.js";
 import type { ApiTls, ClientTls } from "../tls.js";
 import { OpenSockets } from "./open-sockets.js";
-import { canSharePort, ownPort, shared } from "./shared-port.js";
+import { canSharePort, shared, withOwnPort } from "./shared-port.js";
 import { type Listening, type SocketReceiver, SocketThread } from "./socket-thread.js";
 
 /** The data that is passed to a new thread. */
@@ -134,13 +134,13 @@ export class SocketThreads {
   }
 
   async #listen(at: number, one: Listener, { host, port, backlog }: ListenOptions): Promise<void> {
-    const given: ListenOptions = { host, port };
-    const isShared = this.count > 1;
-    const address = isShared ? shared({ host, port: await ownPort(given) }) : given;
-    const options = { ...address, backlog };
-    const addresses = await this.#all(thread => thread.listen(at, this.#wanted(one, options)));
-    one.address = addresses[0] ?? null;
-    one.options = { ...options, port: one.address?.port };
+    const bind = async (options: ListenOptions): Promise<void> => {
+      const addresses = await this.#all(thread => thread.listen(at, this.#wanted(one, options)));
+      one.address = addresses[0] ?? null;
+      one.options = { ...options, port: one.address?.port };
+    };
+    if (this.count === 1) await bind({ host, port, backlog });
+    else await withOwnPort({ host, port }, own => bind(shared({ host, port: own, backlog })));
   }
 
   #wanted({ server, tls }: Listener, options: ListenOptions): Listening {

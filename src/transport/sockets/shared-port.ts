@@ -7,6 +7,7 @@
  */
 import { once } from "node:events";
 import { type AddressInfo, createServer, type ListenOptions, type Server } from "node:net";
+import { setTimeout as pause } from "node:timers/promises";
 
 /** Node's types do not have `reusePort` yet. */
 export const shared = <Options extends ListenOptions>(options: Options): Options =>
@@ -35,14 +36,51 @@ export async function canSharePort(): Promise<boolean> {
   return second !== null;
 }
 
-/**
- * Returns the port in `options`, or a free port if that port is 0. Rejects with Node's error if
- * another process is using the port. This separate check is needed because listening with
- * SO_REUSEPORT would succeed, and hide the conflict, if the other process also uses SO_REUSEPORT.
- */
-export async function ownPort(options: ListenOptions): Promise<number> {
+async function freePort(options: ListenOptions): Promise<number> {
   const server = await listening(options);
   const port = portOf(server);
   await new Promise(resolve => server.close(resolve));
   return port;
+}
+
+const GUARD_RETRY_MS = 20;
+/** Any local user can take a guard's name, which must not keep a node from starting. */
+const GUARD_TRIES = 250;
+
+/**
+ * Excludes other Holdfast processes of this network namespace, through an abstract Unix socket that
+ * the kernel frees if the process exits. Returns null on systems that have no such sockets.
+ */
+async function guardOf(port: number): Promise<Server | null> {
+  if (process.platform !== "linux") return null;
+  for (let tries = 0; tries < GUARD_TRIES; tries++) {
+    try {
+      const guard = await listening({ path: `\0holdfast-port-${port}` });
+      return guard.on("connection", socket => socket.destroy());
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== "EADDRINUSE") break;
+      await pause(GUARD_RETRY_MS);
+    }
+  }
+  return null;
+}
+
+/**
+ * Calls `bind` with the port in `options`, or with a free port if that port is 0. Rejects with
+ * Node's error if another process is using the port. This separate check is needed because
+ * listening with SO_REUSEPORT would succeed, and hide the conflict, if the other process also uses
+ * SO_REUSEPORT. Two nodes that start at once must not both pass the check before either has bound
+ * the port, because their clients would then be split between two clusters.
+ */
+export async function withOwnPort<Result>(
+  options: ListenOptions,
+  bind: (port: number) => Promise<Result>,
+): Promise<Result> {
+  const port = options.port || (await freePort(options));
+  const guard = await guardOf(port);
+  try {
+    return await bind(await freePort({ ...options, port }));
+  } finally {
+    guard?.close();
+  }
 }
