@@ -25,7 +25,7 @@ async function reportsIn(changes: CrontabChanges, ms: number): Promise<string[]>
   const reports: string[] = [];
   for (let elapsed = CHECK_EVERY_MS; elapsed <= ms; elapsed += CHECK_EVERY_MS) {
     const change = await changes.check();
-    const version = change === "writing" ? change : change?.version;
+    const version = typeof change === "string" ? change : change?.version;
     if (typeof version === "object") reports.push(version.files.map(({ text }) => text).join(""));
     else if (version !== undefined) reports.push(version);
   }
@@ -34,14 +34,33 @@ async function reportsIn(changes: CrontabChanges, ms: number): Promise<string[]>
 
 test.each([
   ["an edit", () => write("crontab", NEW), NEW],
-  ["an edit without a final newline", () => write("crontab", NEW.trim()), NEW.trim()],
-  ["an emptied file", () => write("crontab", ""), ""],
+  ["an edit without a final newline", () => write("crontab", NEW.trim()), "cut-off"],
+  ["an emptied file", () => write("crontab", ""), "cut-off"],
   ["a deletion", () => fs.rmSync(at("crontab")), "the file does not exist"],
 ])("%s is reported once within a minute", async (_, change, expected) => {
   const changes = await follow(at("crontab"));
   change();
   expect(await reportsIn(changes, 60_000)).toEqual([expected]);
   expect(await reportsIn(changes, 60_000)).toEqual([]);
+});
+
+test("a file that has lost its final newline waits for a signal, whatever came in between", async () => {
+  const changes = await follow(at("crontab"));
+  fs.rmSync(at("crontab"));
+  await reportsIn(changes, 60_000);
+  for (const text of ["@daily purge /srv", "@daily purge /srv/app"]) {
+    write("crontab", text);
+    expect(await reportsIn(changes, 60_000)).toEqual(["cut-off"]);
+  }
+  await changes.readNow();
+  write("crontab", NEW.trim());
+  expect(await reportsIn(changes, 60_000)).toEqual([NEW.trim()]);
+});
+
+test("a new file without a final newline in a directory waits for a signal", async () => {
+  const changes = await follow(directory);
+  write("extra", NEW.trim());
+  expect(await reportsIn(changes, 60_000)).toEqual(["cut-off"]);
 });
 
 test("a swap of a ConfigMap's symbolic link is noticed, even if size and time stay equal", async () => {

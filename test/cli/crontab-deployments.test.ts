@@ -1,14 +1,19 @@
-/** Deployments of a crontab, on a cluster with a virtual clock. Commands are recorded, not started. */
+/**
+ * Deployments of a crontab, on a cluster with a virtual clock. Commands are recorded, not
+ * started.
+ */
 import { beforeEach, expect, test } from "vitest";
 import { CHECK_EVERY_MS } from "../../src/cli/crontab/changes.js";
 import { cancelledTime } from "../../src/cli/crontab/hand-over.js";
 import { parseCrontab } from "../../src/cli/crontab/parse.js";
+import { RemovedJobs } from "../../src/cli/crontab/removed.js";
 import { CrontabWorkers } from "../../src/cli/crontab/workers.js";
 import type { JobHost } from "../../src/cli/job/host.js";
 import type { TestCluster } from "../../src/testing/index.js";
 import { begin } from "../testing/begin.js";
 
 const release = (number: number): string => `*/2 * * * * /srv/${number}/bin/report`;
+const named = (name: string): string => `# holdfast: ${name}\n*/2 * * * * ${name}\n`;
 
 let cluster: TestCluster;
 let operator: JobHost["client"];
@@ -27,6 +32,7 @@ beforeEach(async () => {
 });
 
 const jobs = async () => (await cluster.until(operator.call("job.list", { prefix: "app/" }))).jobs;
+const dropped = () => log.filter(line => /was dropped.*holdfast job run/.test(line));
 const inspect = (job: string) => cluster.until(operator.call("job.get", { job }));
 
 /** Advances the clock beyond the next scheduled time, and returns that time. */
@@ -39,7 +45,10 @@ async function passTime(): Promise<number> {
 
 function newHost() {
   const client = cluster.connect();
-  const announcerOf = (name: string) => (_: string, text: string) => log.push(`${name}: ${text}`);
+  // Like the real host's method, this function fails if it is called without its object.
+  function announcerOf(this: { readonly owner: string }, name: string) {
+    return (_: string, text: string) => log.push(`${this.owner} ${name}: ${text}`);
+  }
   const work: JobHost["work"] = ({ job, schedule, launch, onReady }, signal) =>
     client.schedule(job, schedule).work(
       run => {
@@ -49,7 +58,8 @@ function newHost() {
       { signal, onReady, onError() {} },
     );
   const stopping = new AbortController().signal;
-  const host = { client, owner: "web", stopping, announce: announcerOf("app"), announcerOf, work };
+  const announce = (_: string, text: string) => log.push(text);
+  const host = { client, owner: "web", stopping, announce, announcerOf, work };
   const workers = new CrontabWorkers(host as unknown as JobHost, "app", () => {});
   const load = async (text: string): Promise<void> => {
     const parsed = parseCrontab(text, { name: "app", system: false, hostZone: () => "UTC" });
@@ -69,7 +79,8 @@ function newHost() {
     }
   };
   const stop = () => cluster.until(workers.stop());
-  return { client, load, wait, stop, review: () => cluster.until(workers.review()) };
+  const review = () => cluster.until(workers.review());
+  return { client, load, wait, stop, review, jobHost: host as unknown as JobHost };
 }
 
 async function start(text: string) {
@@ -128,12 +139,79 @@ test("a due run goes to the line with the same program, and not to an added line
   expect(started).toEqual([["/srv/2/bin/report", time]]);
 });
 
-test("the log names a due run that no line can take", async () => {
-  await (await start(release(1))).stop();
+test.each([
+  ["the same program", release(1)],
+  ["another program", "*/2 * * * * old-report"],
+  ["another schedule", "0-58/2 * * * * /srv/1/bin/report"],
+  ["a name", named("report")],
+])("a withdrawn canary does not repeat a time that a version with %s ran", async (_, text) => {
+  const host = await start(text);
+  await (await start(release(2))).stop();
   await passTime();
-  await start("@yearly other");
+  await cluster.until(host.load(release(3)));
+  await host.wait();
+  expect(started).toHaveLength(1);
+  expect(dropped()).toHaveLength(1);
+});
+
+test("a withdrawn canary does not make up a time at which the operator paused the line", async () => {
+  await (await start(release(1))).stop();
+  await cluster.until(operator.call("job.pause", { job: String((await jobs())[0]?.job) }));
+  await (await start(release(2))).stop();
+  await passTime();
+  await start(release(3));
   expect(started).toEqual([]);
-  expect(log.filter(line => line.includes("was cancelled"))).toHaveLength(1);
+});
+
+test.each([
+  ["an unrelated line", named("purge")],
+  ["a line with the same program", release(2)],
+])("%s does not run a time at which the operator paused it", async (_, text) => {
+  await (await start(text)).stop();
+  const job = String((await jobs())[0]?.job ?? "purge");
+  await cluster.until(operator.call("job.pause", { job }));
+  await (await start(`${text}\n${release(1)}`)).stop();
+  await passTime();
+  await cluster.until(operator.call("job.resume", { job }));
+  await start(text);
+  expect(started).toEqual([]);
+  expect(dropped()).toHaveLength(1);
+});
+
+const lines = (...commands: string[]): string => commands.map(c => `*/2 * * * * ${c}\n`).join("");
+
+test.each([
+  ["another schedule", release(1), "@yearly other", []],
+  ["another program", lines("report"), lines("purge"), []],
+  ["an unknown program", lines("(report)"), lines("(purge)"), []],
+  ["two possible lines", lines("curl -a"), lines("curl -b", "curl -c"), []],
+  ["a line beside its twin", lines("curl -a", "curl -b"), lines("wget", "curl -b"), ["curl -b"]],
+  ["another name", named("backup") + named("report"), named("backup") + named("new"), ["backup"]],
+])("a due run is dropped and logged if its line gives way to %s", async (_, old, text, ran) => {
+  await (await start(old)).stop();
+  await passTime();
+  await start(text);
+  expect(started.map(([command]) => command)).toEqual(ran);
+  expect(dropped()).toHaveLength(1);
+});
+
+test("lines with one schedule and different programs each make up their run", async () => {
+  await (await start(lines("/1/report", "/1/purge"))).stop();
+  await passTime();
+  await start(lines("/2/report", "/2/purge"));
+  expect(started.map(([command]) => command).sort()).toEqual(["/2/purge", "/2/report"]);
+  expect(dropped()).toEqual([]);
+});
+
+test("a crontab does not pause the named job of another crontab with the same name", async () => {
+  const blog = await start(named("digest"));
+  const shop = await start("# holdfast: sync\n@yearly sync");
+  await blog.stop();
+  await shop.wait();
+  const time = await passTime();
+  await start(named("digest"));
+  expect(started).toEqual([["digest", time]]);
+  expect(log).toContainEqual(expect.stringMatching(/digest.*--name/));
 });
 
 test("a time that the leader reports only after the pause counts as cancelled", () => {
@@ -161,29 +239,42 @@ test.each([
   ["with", "# holdfast: report\n"],
   ["without", ""],
 ])("a line %s a name does not make up a time at which it was removed", async (_, comment) => {
-  await (await start(comment + release(1))).stop();
-  const without = await start("");
+  const kept = "# holdfast: kept\n@yearly kept\n";
+  await (await start(kept + comment + release(1))).stop();
+  const without = await start(kept);
   await passTime();
   await without.stop();
-  await start(comment + release(1));
+  await start(kept + comment + release(1));
   expect(started).toEqual([]);
   const time = await passTime();
   expect(started).toEqual([["/srv/1/bin/report", time]]);
 });
 
-test("only the previous version of a line is kept after many deployments", async () => {
-  const host = await start(`@yearly removed\n${release(1)}`);
-  for (const number of [2, 3, 4]) {
-    await cluster.until(host.load(release(number)));
-    await host.wait();
-  }
-  const before = await jobs();
+test("the jobs of removed lines are kept, even if similar lines remain", async () => {
+  const host = await start(lines("curl -a", "curl -b", "curl -c", "curl -d"));
+  await cluster.until(host.load(lines("curl -a")));
+  await host.wait();
   await host.review();
-  const times = before.flatMap(({ paused }) => (paused ? [paused.atMs] : []));
-  const after = await jobs();
-  expect(before).toHaveLength(5);
-  expect(after.map(({ job }) => String(job).slice(4, 10))).toEqual(["remove", "report", "report"]);
-  expect(after.map(({ paused }) => paused?.atMs)).toContain(Math.max(...times));
+  expect(await jobs()).toHaveLength(4);
+});
+
+test("a removed line's job is deleted after a week, unless somebody has touched it", async () => {
+  await (await start(lines("edited", "held", "idle", "run"))).stop();
+  const [edited = "", held = "", idle = "", run = ""] = (await jobs()).map(({ job }) => `${job}`);
+  await cluster.until(operator.call("job.pause", { job: held }));
+  const removed = new RemovedJobs((await start("")).jobHost, "app");
+  await cluster.until(operator.call("job.define", { job: edited, cron: "@daily" }));
+  await cluster.until(operator.call("job.run", { job: run }));
+  const pausedMs = (await inspect(idle)).paused?.atMs ?? 0;
+  const jobsAfter = async (days: number): Promise<string[]> => {
+    const lastSuccessAtMs = pausedMs + days * 86_400_000;
+    const clock = { job: "app/clock", workers: [], lastRuns: [], lastSuccessAtMs };
+    const listed = (await jobs()).map(info => ({ ...info, job: `${info.job}` }));
+    await cluster.until(removed.forgetOld([...listed, clock]));
+    return (await jobs()).map(({ job }) => `${job}`);
+  };
+  expect(await jobsAfter(6.9)).toEqual([edited, held, idle, run]);
+  expect(await jobsAfter(7.1)).toEqual([edited, held, run]);
 });
 
 test("a pause by an operator is neither ended nor deleted", async () => {

@@ -111,7 +111,8 @@ test.each([
   ["# holdfast: retries=1 retries=2", "retries is given twice"],
   ["TZ=Europe/Berlin */15 * * * * a", "put the zone in a CRON_TZ= line above the job"],
   ["CRON_TZ=UTC @daily a", "contains a schedule and a command"],
-  ['A="b" 0 3 * * 1-5 echo "c"', "put the variable on a line above the job"],
+  ["TZ=UTC @reboot a", "contains a schedule and a command"],
+  ['MAILTO="b" 0 3 * * 1-5 echo "c"', "put the variable on a line above the job"],
   ["PATH=/bin0 3 * * * a", "contains a schedule and a command"],
   ["\u200b0 3 * * * a", "a zero-width space (U+200B) at column 1"],
   ["0 3\u2060 * * * a", "an invisible character (U+2060) at column 4"],
@@ -126,6 +127,7 @@ test.each([
   ["# nightly\u20280 3 * * * a", "the comment continues after a line separator"],
   ["@daily a && \\\n  B=c d", "a crontab has no continuation lines"],
   ["@daily a.sh*/5 * * * * b.sh", "the command contains another schedule"],
+  ["TASK=0 3 * * * backup", "contains a schedule and a command"],
   ["LOGNAME=other", "cannot set LOGNAME"],
 ])("the text %j causes a warning", (text, cause) => {
   expect(parse(text).warnings).toEqual([expect.stringContaining(cause)]);
@@ -133,6 +135,9 @@ test.each([
 
 test.each([
   "WHEN=*/5 * * * *",
+  "SPRING_CRON=0 0 3 * * *",
+  "SPRING_CRON=0 0 3 * * MON-FRI",
+  "QUARTZ=0 0 3 * * ? 2030",
   "PORTS=1 2 3 4 5 6 7",
   'LINE="0 3 * * * a"',
   "TO=ops@daily b",

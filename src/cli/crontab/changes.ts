@@ -5,7 +5,7 @@
 import { readdir, readFile, readlink, realpath } from "node:fs/promises";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import { CrontabError } from "./parse.js";
+import { CrontabError, type CrontabFile } from "./parse.js";
 import { type CrontabText, readCrontabText } from "./read.js";
 
 export const CHECK_EVERY_MS = 3_000;
@@ -28,6 +28,18 @@ const looksComplete = (version: Version): boolean =>
   typeof version !== "string" &&
   version.files.length > 0 &&
   version.files.every(({ text }) => text.endsWith("\n"));
+
+/**
+ * Returns whether a file has lost its final newline, or is new and has none. A writer that crashed
+ * or filled the disk leaves such a file, and the rest of its last line is a different command.
+ */
+function isCutOff({ files }: CrontabText, previous: readonly CrontabFile[]): boolean {
+  return files.some(({ file, text }) => {
+    const before = previous.find(other => other.file === file)?.text ?? "";
+    if (text === before || text.endsWith("\n")) return false;
+    return text === "" || before === "" || before.endsWith("\n");
+  });
+}
 
 /**
  * Returns whether a process has one of the files open for writing, as in `generate > crontab`. Only
@@ -55,6 +67,8 @@ export class CrontabChanges {
   /** The last version that was loaded or reported. */
   #known: Version;
   #latest: Version;
+  /** The files of the last readable version that was passed on for loading. */
+  #accepted: readonly CrontabFile[] = [];
   /** How many checks in a row have found `#latest` unchanged. */
   #stableChecks = 0;
 
@@ -62,19 +76,28 @@ export class CrontabChanges {
     this.#path = path;
     this.#known = loaded;
     this.#latest = loaded;
+    this.#accept(loaded);
   }
 
-  /** Reads the crontab without waiting for it to settle, because the operator asked for a reload. */
+  #accept(version: Version): Version {
+    if (typeof version !== "string") this.#accepted = version.files;
+    return version;
+  }
+
+  /**
+   * Reads the crontab without waiting for it to settle, because the operator asked for a reload.
+   */
   async readNow(): Promise<Version> {
     this.#known = await readVersion(this.#path);
-    return this.#known;
+    return this.#accept(this.#known);
   }
 
   /**
    * Returns each new version once, as soon as it has settled. A file that is still open for writing
-   * is reported once as `writing`. Call this method every `CHECK_EVERY_MS`.
+   * is reported once as `writing`, and a version that only a signal may load as `cut-off`. Call
+   * this method every `CHECK_EVERY_MS`.
    */
-  async check(): Promise<{ readonly version: Version } | "writing" | null> {
+  async check(): Promise<{ readonly version: Version } | "writing" | "cut-off" | null> {
     const version = await readVersion(this.#path);
     this.#stableChecks = isDeepStrictEqual(version, this.#latest) ? this.#stableChecks + 1 : 0;
     this.#latest = version;
@@ -87,6 +110,7 @@ export class CrontabChanges {
     // A writer may have finished during the search.
     if (!isDeepStrictEqual(version, await readVersion(this.#path))) return null;
     this.#known = version;
-    return { version };
+    if (typeof version !== "string" && isCutOff(version, this.#accepted)) return "cut-off";
+    return { version: this.#accept(version) };
   }
 }

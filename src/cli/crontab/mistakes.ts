@@ -29,7 +29,11 @@ export const lineBreakIn = (text: string): string | null => describe(LINE_BREAK.
 export const withoutZeroWidth = (text: string): string =>
   text.replace(/\p{Default_Ignorable_Code_Point}/gu, "");
 
+/** A further field of a longer expression, such as those of Spring and Quartz. */
+const FIELD = /^(?:[\d*?][\d*?,/#LW-]*|(?:sun|mon|tue|wed|thu|fri|sat)(?:[,/#-]\S*)?)$/i;
+
 function isSchedule(text: string): boolean {
+  if (text.toLowerCase() === "@reboot") return true;
   try {
     parseCron(text, { seconds: false });
     return true;
@@ -50,6 +54,6 @@ export function containsJob(text: string): boolean {
     // A list of numbers is also a valid schedule, so at least one field must be `*`.
     const fields = words.slice(at + 1, at + 5);
     if (at + 5 >= words.length || !/[\d*]$/.test(word) || !fields.includes("*")) return false;
-    return isSchedule(`* ${fields.join(" ")}`);
+    return !FIELD.test(words[at + 5] ?? "") && isSchedule(`* ${fields.join(" ")}`);
   });
 }

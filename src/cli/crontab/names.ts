@@ -7,6 +7,7 @@ import { createHash } from "node:crypto";
 const MAX_WORDS = 3;
 const MAX_LABEL_LENGTH = 40;
 const HASH_LENGTH = 8;
+const UNKNOWN_PROGRAM = "job";
 
 /**
  * Returns the program and its first plain arguments. The label stops before options, URLs and
@@ -22,7 +23,7 @@ function labelOf(command: string): string {
     if (baseName === undefined || label.length === MAX_WORDS) break;
     label.push(baseName);
   }
-  return label.join("-").slice(0, MAX_LABEL_LENGTH) || "job";
+  return label.join("-").slice(0, MAX_LABEL_LENGTH) || UNKNOWN_PROGRAM;
 }
 
 const DERIVED = new RegExp(`^[^/]+-[0-9a-f]{${HASH_LENGTH}}(-\\d+)?$`);
@@ -36,8 +37,15 @@ const NUMBERED = new RegExp(`(-[0-9a-f]{${HASH_LENGTH}})-\\d{1,${HASH_LENGTH - 1
 /** Returns a derived name without the number that distinguishes the lines of one command. */
 export const unnumbered = (job: string): string => job.replace(NUMBERED, "$1");
 
-/** Returns the part of a derived name that stays equal if only directories or options change. */
-export const withoutHash = (job: string): string => unnumbered(job).slice(0, -HASH_LENGTH);
+/**
+ * Returns the part of a derived name that stays equal if only directories or options change, or
+ * null if the name does not show the program.
+ */
+export function programOf(job: string, prefix: string): string | null {
+  if (!isDerivedName(job, prefix)) return null;
+  const label = unnumbered(job).slice(prefix.length + 1, -HASH_LENGTH - 1);
+  return label === UNKNOWN_PROGRAM ? null : label;
+}
 
 export class JobNames {
   readonly #prefix: string;

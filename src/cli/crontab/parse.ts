@@ -57,6 +57,10 @@ export interface CrontabOptions {
 }
 
 const ASSIGNMENT = /^([^\s=\d*@][^\s=]*)\s*=\s*(.*)$/s;
+/**
+ * The variables whose values cannot contain a schedule. Any other variable may do so on purpose.
+ */
+const NEVER_A_SCHEDULE = /^(?:TZ|CRON_TZ|PATH|SHELL|HOME|MAILTO)$/;
 const JOB_LINE = /^(@\S*|\S+(?:\s+\S+){0,4})\s*(.*)$/s;
 const USER_AND_COMMAND = /^([\w.][\w.@\\$-]*)\s+(.+)$/s;
 /** A first word that is a field of a cron expression, rather than a program or a user. */
@@ -188,12 +192,14 @@ class Parser {
 
   #assign(name: string, text: string): void {
     if (name === "") throw new CrontabError("the name of the variable is missing");
-    if (containsJob(text))
-      throw new CrontabError(
+    if (containsJob(text)) {
+      const message =
         `the value of ${name} contains a schedule and a command, which would never run; put the ` +
-          `${/^(CRON_)?TZ$/.test(name) ? "zone in a CRON_TZ= line" : "variable on a line"} above ` +
-          "the job, or quote the value if it is not a job",
-      );
+        `${/^(CRON_)?TZ$/.test(name) ? "zone in a CRON_TZ= line" : "variable on a line"} above ` +
+        "the job, or quote the value if it is not a job";
+      if (NEVER_A_SCHEDULE.test(name)) throw new CrontabError(message);
+      this.#warn(message);
+    }
     const value = unquoted(text);
     if (name === "LOGNAME") {
       this.#warn("as in cron, a crontab cannot set LOGNAME");

@@ -5,13 +5,14 @@
 import { isDeepStrictEqual } from "node:util";
 import type { JobInfo } from "holdfast-client";
 import { isoTime } from "../job/times.js";
-import { cancelledTime, makeDue, successorsOf } from "./hand-over.js";
+import { cancelledTime, makeDue, successorOf } from "./hand-over.js";
 import type { NamedLine } from "./keep-names.js";
-import { isDerivedName, withoutHash } from "./names.js";
+import { isDerivedName } from "./names.js";
 import {
   derivedJobs,
   type Host,
   isRunning,
+  isScheduled,
   isTemporary,
   RECENT_RUNS,
   REMOVED,
@@ -25,15 +26,29 @@ const WAIT_FOR_CHECKS = 1_200;
 const HAND_OVER_CHECKS = 3;
 const FORGET_AFTER_MS = 7 * 86_400_000;
 
+/** Returns whether the job was paused as removed a week ago, and has not been used since. */
+function isAbandoned(info: JobInfo, nowMs: number): boolean {
+  const { paused, changedAtMs = 0, lastSuccessAtMs = 0, workers, lastRuns } = info;
+  if (paused?.why !== REMOVED || nowMs - paused.atMs <= FORGET_AFTER_MS) return false;
+  if (workers.length > 0 || isRunning(info)) return false;
+  const requested = lastRuns.filter(run => !isScheduled(run) || run.attempts.length > 0);
+  return Math.max(changedAtMs, lastSuccessAtMs, ...requested.map(run => run.slot)) <= paused.atMs;
+}
+
 export class RemovedJobs {
   readonly #host: Host;
   readonly #crontab: string;
-  /** The jobs that must be paused, with the number of checks for which to wait for their workers. */
+  /**
+   * The jobs that must be paused, with the number of checks for which to wait for their workers.
+   */
   readonly #waiting = new Map<string, number>();
   /** The jobs that this host has just paused, with their status from before the pause. */
   readonly #paused = new Map<string, { readonly before: JobInfo; checksLeft: number }>();
   readonly #warnings = new Set<string>();
   #lines: readonly NamedLine[] = [];
+  /** The given names of earlier versions of the crontab, which no prefix can list. */
+  readonly #formerNames = new Set<string>();
+  #jobsBeforeLoad: readonly JobInfo[] = [];
   #mustSearch = false;
   /** The given names as this host last read or wrote them, or null if it may not read them. */
   #storedNames: readonly string[] | null = null;
@@ -43,9 +58,13 @@ export class RemovedJobs {
     this.#crontab = crontab;
   }
 
-  /** Called at the start and after each reload. */
-  setLines(lines: readonly NamedLine[]): void {
-    for (const { job } of this.#lines) this.#waiting.set(job, WAIT_FOR_CHECKS);
+  /** Called at the start and after each reload, with the crontab's jobs from just before. */
+  setLines(lines: readonly NamedLine[], jobsBeforeLoad: readonly JobInfo[]): void {
+    this.#jobsBeforeLoad = jobsBeforeLoad;
+    for (const { job, hasGivenName } of this.#lines) {
+      this.#waiting.set(job, WAIT_FOR_CHECKS);
+      if (hasGivenName) this.#formerNames.add(job);
+    }
     for (const { job } of lines) this.#waiting.delete(job);
     this.#lines = lines;
     this.#mustSearch = true;
@@ -59,7 +78,9 @@ export class RemovedJobs {
     if (this.#mustSearch) await this.#search();
     if (this.#waiting.size > 0) await this.#pauseIdle();
     for (const [job, paused] of this.#paused) {
-      const handOver = () => this.#handOver(paused.before, paused.checksLeft === 1);
+      const handOver = async (): Promise<void> => {
+        if (await this.#handOver(paused.before, paused.checksLeft === 1)) paused.checksLeft = 1;
+      };
       if (!(await this.#attempt("pass on a due run", handOver))) break;
       paused.checksLeft -= 1;
       if (paused.checksLeft === 0) this.#paused.delete(job);
@@ -68,29 +89,16 @@ export class RemovedJobs {
   }
 
   /**
-   * Forgets the removed jobs with derived names, because each deployment can leave more of them. A
-   * line's previous version stays for a week, so that its records outlast the deployment.
+   * Forgets old removed jobs with derived names, because each deployment can leave more of them.
    */
   async forgetOld(jobs: readonly JobInfo[]): Promise<void> {
-    const kindOf = (job: string, schedule?: NamedLine["schedule"]): string =>
-      `${withoutHash(job)} ${schedule?.cron} ${schedule?.tz}`;
-    const places = new Map<string, number>();
-    for (const { job, schedule } of this.#lines)
-      places.set(kindOf(job, schedule), (places.get(kindOf(job, schedule)) ?? 0) + 1);
     // This host's clock may be wrong, so the latest time in the cluster's records stands for now.
     const nowMs = jobs.reduce(
       (ms, job) => Math.max(ms, job.paused?.atMs ?? 0, job.lastSuccessAtMs ?? 0),
       0,
     );
-    const pausedMs = ({ paused }: JobInfo): number => paused?.atMs ?? 0;
-    const removed = jobs.filter(({ job, paused }) => paused?.why === REMOVED && !this.#has(job));
-    for (const info of removed.sort((a, b) => pausedMs(b) - pausedMs(a))) {
-      const kind = kindOf(info.job, info.definition);
-      const free = places.get(kind);
-      if (free !== undefined) places.set(kind, Math.max(0, free - 1));
-      if (free === 0 || nowMs - pausedMs(info) > FORGET_AFTER_MS)
-        await this.#attempt("forget the jobs of removed lines", () => this.#forget(info.job));
-    }
+    for (const { job } of jobs.filter(info => isAbandoned(info, nowMs) && !this.#has(info.job)))
+      await this.#attempt("forget the jobs of removed lines", () => this.#forget(job, nowMs));
   }
 
   #has(job: string): boolean {
@@ -102,7 +110,9 @@ export class RemovedJobs {
     return client.schedule(job).inspect({ runs: RECENT_RUNS, signal });
   }
 
-  /** Returns false if `act` must be retried. A permanent error, such as denied access, is logged. */
+  /**
+   * Returns false if `act` must be retried. A permanent error, such as denied access, is logged.
+   */
   async #attempt(what: string, act: () => Promise<unknown>): Promise<boolean> {
     try {
       await act();
@@ -126,12 +136,28 @@ export class RemovedJobs {
     });
     const hasRead = await this.#attempt("look for named lines that were removed", async () => {
       this.#storedNames = await readGivenNames(client, this.#crontab, stopping);
-      this.#storedNames.forEach(add);
+      const names = this.#storedNames;
+      for (const job of names) this.#formerNames.add(job);
+      // Another application's crontab can have the same name, and then writes to the same key.
+      if (names.some(job => this.#has(job))) names.forEach(add);
+      else this.#warnOfUnknown(names.filter(job => !this.#waiting.has(job)));
     });
     this.#mustSearch = !(hasListed && hasRead);
   }
 
-  /** A removed name stays listed until its job is paused, in case this host restarts before then. */
+  #warnOfUnknown(names: readonly string[]): void {
+    if (names.length === 0) return;
+    this.#host.announce(
+      "warning",
+      `a crontab named ${this.#crontab} had the jobs ${names.join(", ")}; if you removed their ` +
+        "lines, run holdfast job pause NAME, and if they belong to another crontab, give each " +
+        "crontab its own --name",
+    );
+  }
+
+  /**
+   * A removed name stays listed until its job is paused, in case this host restarts before then.
+   */
   async #storeNames(): Promise<void> {
     const names = [...this.#lines.map(({ job }) => job), ...this.#waiting.keys()]
       .filter(job => !isDerivedName(job, this.#crontab))
@@ -172,28 +198,57 @@ export class RemovedJobs {
     return true;
   }
 
-  /** A shutdown does not cancel these requests, because no other host would pass on the run. */
-  async #handOver(before: JobInfo, isLastCheck: boolean): Promise<void> {
-    const after = await this.#host.client.schedule(before.job).inspect({ runs: RECENT_RUNS });
-    const slot = after === null ? null : cancelledTime(before, after);
-    if (slot === null) return;
+  /**
+   * Returns true once a cancelled run has been made up or reported as dropped. A shutdown does not
+   * cancel these requests, because no other host would pass on the run.
+   */
+  async #handOver(removed: JobInfo, isLastCheck: boolean): Promise<boolean> {
+    const { client } = this.#host;
+    const after = await client.schedule(removed.job).inspect({ runs: RECENT_RUNS });
+    const slot = after === null ? null : cancelledTime(removed, after);
+    if (slot === null) return false;
     const run = `the run for ${isoTime(slot)}`;
-    const successors = successorsOf(before, this.#lines);
-    if (successors.length === 0 && isLastCheck) {
-      const message = `${run} was cancelled, because no remaining line has this schedule`;
-      this.#host.announcerOf(before.job)("run-cancelled", message, { slot });
-    }
-    for (const job of successors) {
-      if (!(await makeDue(this.#host.client, job, slot))) continue;
-      const message = `${run} is made up, because this line replaces ${before.job}`;
-      this.#host.announcerOf(job)("run-made-up", message, { slot, replaces: before.job });
+    const drop = (reason: string): true => {
+      const message =
+        `${run} was dropped, because ${reason}; if holdfast job list shows that no other job ` +
+        "has done the work, start the new line's job with holdfast job run NAME";
+      this.#host.announcerOf(removed.job)("run-cancelled", message, { slot });
+      return true;
+    };
+    try {
+      const successor = await successorOf(client, {
+        crontab: this.#crontab,
+        removed,
+        slot,
+        lines: this.#lines,
+        jobs: await this.#allJobs(),
+        jobsBeforeLoad: this.#jobsBeforeLoad,
+      });
+      if ("reason" in successor) return drop(successor.reason);
+      const { job } = successor;
+      if (!(await makeDue(client, job, slot))) return isLastCheck && drop(`${job} cannot take it`);
+      const message = `${run} is made up, because this line replaces ${removed.job}`;
+      this.#host.announcerOf(job)("run-made-up", message, { slot, replaces: removed.job });
+      return true;
+    } catch (error) {
+      if (isTemporary(error) && !this.#host.stopping.aborted) throw error;
+      return drop(`a request failed (${(error as Error).message})`);
     }
   }
 
-  async #forget(job: string): Promise<void> {
+  async #allJobs(): Promise<JobInfo[]> {
+    const { client } = this.#host;
+    const jobs = await derivedJobs({ client }, this.#crontab, RECENT_RUNS);
+    for (const job of [...this.#formerNames].filter(name => !this.#has(name))) {
+      const info = await client.schedule(job).inspect({ runs: RECENT_RUNS });
+      if (info !== null) jobs.push(info);
+    }
+    return jobs;
+  }
+
+  async #forget(job: string, nowMs: number): Promise<void> {
     const info = await this.#inspect(job);
-    if (info?.paused?.why !== REMOVED || this.#paused.has(job)) return;
-    if (info.workers.length > 0 || isRunning(info)) return;
+    if (info === null || !isAbandoned(info, nowMs)) return;
     const forgotten = this.#host.client.call(
       "job.forget",
       { job },

@@ -53,6 +53,12 @@ export async function serveCrontab(host: JobHost, crontab: ServedCrontab): Promi
     const change = (await changes?.check()) ?? null;
     if (change === "writing")
       host.announce("changed", "the file has changed, but a process still has it open for writing");
+    else if (change === "cut-off")
+      host.announce(
+        "changed",
+        "the file has changed, but does not end with a newline and may be incomplete; the " +
+          "previous version stays in use; add the newline, or send SIGHUP to load the file as it is",
+      );
     else if (change !== null && crontab.watch) await reload(change.version);
     else if (change !== null)
       host.announce(

@@ -15,13 +15,23 @@ export const RECENT_RUNS = 3;
 export const isTemporary = (error: unknown): boolean =>
   error instanceof HoldfastError && (error.retryable || exitCodeOf(error) === EXIT.unreachable);
 
+export type Run = JobInfo["lastRuns"][number];
+
+export const lastTimeOf = ({ slot, lastSlot = slot }: Run): number => lastSlot;
+/** The slot of a manual run is never a whole second. */
+export const isScheduled = ({ slot }: Run): boolean => slot % 1_000 === 0;
+
 export const isRunning = ({ lastRuns }: JobInfo): boolean =>
   lastRuns.some(({ state }) => state === "running");
 
 /** Lists the jobs whose names were derived for the crontab. */
-export async function derivedJobs(host: Host, crontab: string, runs = 0): Promise<JobInfo[]> {
+export async function derivedJobs(
+  host: Pick<Host, "client"> & Partial<Host>,
+  crontab: string,
+  runs = 0,
+): Promise<JobInfo[]> {
   const jobs: JobInfo[] = [];
-  const { client, stopping: signal } = host;
+  const { client, stopping: signal = new AbortController().signal } = host;
   for await (const info of client.jobs({ prefix: `${crontab}/`, runs, signal }))
     if (isDerivedName(info.job, crontab)) jobs.push(info);
   return jobs;

@@ -43,6 +43,8 @@ export class CrontabWorkers {
   readonly #workers = new Map<string, Worker>();
   /** Everything that the shutdown waits for, including the workers that a reload has replaced. */
   readonly #tasks = new Set<Promise<void>>();
+  /** The jobs as `withStoredNames` last listed them, before any line resumed its job. */
+  #listed: readonly JobInfo[] = [];
 
   /** `onFailure` is called if a worker stops with a permanent error, such as denied access. */
   constructor(host: JobHost, crontab: string, onFailure: OnFailure) {
@@ -61,10 +63,8 @@ export class CrontabWorkers {
     if (lines.every(({ hasGivenName }) => hasGivenName)) return lines;
     while (!signal.aborted) {
       try {
-        return keepNames(
-          lines,
-          (await derivedJobs(this.#host, this.#crontab)).flatMap(storedJobOf),
-        );
+        this.#listed = await derivedJobs(this.#host, this.#crontab);
+        return keepNames(lines, this.#listed.flatMap(storedJobOf));
       } catch (error) {
         if (!isTemporary(error)) break;
         await delay(LIST_RETRY_MS, null, { signal }).catch(() => null);
@@ -95,7 +95,7 @@ export class CrontabWorkers {
       worker?.stop.abort();
       this.#start(line);
     }
-    this.#removed.setLines(lines);
+    this.#removed.setLines(lines, this.#listed);
   }
 
   /** Pauses the jobs of removed lines, and passes their due runs to the lines that replace them. */
