@@ -46,6 +46,8 @@ export interface ApiContextOptions {
   readonly limits?: ApiLimits;
   /** Returns the size of the memory budget for all clients. If absent, the budget is unlimited. */
   readonly memoryBytes?: () => number;
+  /** Called whenever that budget rejects or evicts something. */
+  readonly onMemoryRefusal?: () => void;
 }
 
 export function makeApiContext(
@@ -65,7 +67,7 @@ export function makeApiContext(
     observe,
     calls,
     input,
-    memory: makeMemoryBudget(memoryBytes, clock, logger),
+    memory: makeMemoryBudget(memoryBytes, clock, logger, options.onMemoryRefusal),
     nextRequestId: () => {
       requests += 1;
       return `${prefix}-${requests}`;

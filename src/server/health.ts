@@ -3,12 +3,28 @@ import { getHeapStatistics } from "node:v8";
 import type { ReadHealth } from "../replica/index.js";
 import type { DescribeZones } from "./zone-rules.js";
 
+const RECENT_MS = 60_000;
+
+/** Remembers when the memory budget for clients last rejected or evicted something. */
+export class MemoryShortage {
+  #lastMs = Number.NEGATIVE_INFINITY;
+
+  readonly record = (): void => {
+    this.#lastMs = performance.now();
+  };
+
+  get isRecent(): boolean {
+    return performance.now() - this.#lastMs < RECENT_MS;
+  }
+}
+
 /** `freeDiskBytes` returns null while the amount of free disk space is unknown. */
 export const healthOf =
   (
     freeDiskBytes: () => number | null,
     certificateEnds: () => Record<string, number>,
     describeZones: DescribeZones,
+    shortage: MemoryShortage,
   ): ReadHealth =>
   (zones, wallMs) => {
     const { used_heap_size: heapUsedBytes, heap_size_limit: heapLimitBytes } = getHeapStatistics();
@@ -18,6 +34,7 @@ export const healthOf =
     return {
       ...disk,
       zoneRules,
+      isShortOfMemory: shortage.isRecent,
       certificateEnds: certificateEnds(),
       heapUsedBytes,
       heapLimitBytes,

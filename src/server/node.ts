@@ -34,7 +34,7 @@ import { withDualStack } from "./dual-stack.js";
 import { rejectEtcdData } from "./etcd-data.js";
 import { refuseIfExpected } from "./expected-member.js";
 import { isForcedNow, noteForced } from "./forced-once.js";
-import { healthOf } from "./health.js";
+import { healthOf, MemoryShortage } from "./health.js";
 import { containerAdvice, HeapMeter, heapAdvice, heapBytes } from "./heap.js";
 import { type Api, type ApiTls, Durations, startApi } from "./listeners/index.js";
 import { drawLocalAdminToken, writeLocalAdminToken } from "./local-admin.js";
@@ -252,7 +252,7 @@ export async function startNode(
   await prepareDirectory(configuration);
   const bound = await withBoundHosts(configuration);
   const { certificates, peers } = await openNetworks(bound, logger);
-  const diskSyncs = new Durations(SYNC_BOUNDS_MS);
+  const [diskSyncs, shortage] = [new Durations(SYNC_BOUNDS_MS), new MemoryShortage()];
   const log: ReplicatedLog = makeLog(bound, peers.network, logger, diskSyncs.add);
   const heap = heapToUse(logger);
   const heapMeter = new HeapMeter(heap, message => logger.warn(message));
@@ -275,7 +275,7 @@ export async function startNode(
     version: VERSION,
     ...skipping,
     limits: replicaLimits(configuration, heap, certificates !== null),
-    health: healthOf(freeDiskBytes, certificateExpiries, describeZones),
+    health: healthOf(freeDiskBytes, certificateExpiries, describeZones, shortage),
     liveHeap: heapMeter.live,
     onFatal: failure => fail(new NodeFailure(failure)),
   });
@@ -285,6 +285,7 @@ export async function startNode(
     api = await startApi({
       coordinator: replica.coordinator,
       memoryBytes: clientMemory(heapMeter, nodeClock, replica, () => api?.memoryBytes() ?? 0),
+      onMemoryRefusal: shortage.record,
       clock: nodeClock,
       endOfTurn: nodeEndOfTurn,
       bytes: nodeBytes,

@@ -350,6 +350,34 @@ describe("the cluster", () => {
     ]);
   });
 
+  it("a member that has run out of memory for clients, from every node", () => {
+    const all = findings(upgraded(3, { isShortOfMemory: true }));
+    expect(all.map(({ code }) => code)).toEqual(Array(3).fill("client-memory-full"));
+  });
+
+  it("a state that is nearly full, until keys are deleted", () => {
+    const s = new Cluster(1, {}, { maxStateBytes: 100_000 });
+    const put = (key: string, bytes: number) =>
+      s.code(s.client().call("kv.put", { key, value: "x".repeat(bytes) }));
+    put("a", 92_000);
+    expect(found(s)).toMatchObject({ code: "state-full", severity: "warning" });
+    for (let n = 0; put(`b${n}`, 100) === "ok"; ) n++;
+    expect(found(s)).toMatchObject({ code: "state-full", severity: "critical" });
+    s.result(s.client().call("kv.delete", { key: "a" }));
+    expect(findings(s)).toEqual([]);
+  });
+
+  it("jobs that have used up their share of a state that is far from full", () => {
+    const s = new Cluster(1, {}, { maxStateBytes: 200_000 });
+    s.loop.advance(3_000);
+    const define = (job: string) => s.code(s.client().call("job.define", { job, cron: "@yearly" }));
+    let code = "ok";
+    for (let n = 0; code === "ok"; n++) code = define(`job${n}`);
+    expect(code).toBe("STATE_FULL");
+    const ofCluster = findings(s).filter(({ kind }) => kind === "cluster");
+    expect(ofCluster.map(one => one.code)).toEqual(["jobs-full"]);
+  });
+
   it("a member with too many clients for a failover, until they follow the advice", () => {
     // Two other members can take over 2 × 0.35 × 10 s ÷ 700 ms = 10 clients with a TTL of 10 s.
     const s = new Cluster(3, { reconnectMs: 700 });

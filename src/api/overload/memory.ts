@@ -30,11 +30,13 @@ export function makeMemoryBudget(
   sizeBytes: () => number,
   clock: Clock,
   logger: FastifyBaseLogger,
+  onRefusal?: () => void,
 ): MemoryBudget {
   let warnedMs = Number.NEGATIVE_INFINITY;
   const budget: MemoryBudget = new MemoryBudget({
     sizeBytes,
     onRefusal: (refusal, client) => {
+      onRefusal?.();
       if (clock.monotonicMs() - warnedMs < WARN_EVERY_MS) return;
       warnedMs = clock.monotonicMs();
       logger.warn(

@@ -26,6 +26,7 @@ import { type ClusterView, clusterFindings } from "./member-findings.js";
 import { MemberWatch } from "./member-watch.js";
 import { withMutes } from "./muting.js";
 import { MAX_WORKERS, NODE_REPORT, type NodeReport, type ReadHealth } from "./node-report.js";
+import { stateFindings } from "./state-findings.js";
 import { hasSubjects, type Survey, takeSurvey } from "./survey.js";
 import { shownText } from "./words.js";
 import { type ZoneConflicts, zoneConflicts } from "./zone-conflicts.js";
@@ -175,7 +176,7 @@ export class Diagnosis {
 
   /** Returns the current findings about the cluster. */
   clusterFindings(): Finding[] {
-    return clusterFindings(this.moment(), this.cluster()).sort(byUrgency);
+    return this.#findingsOf(this.moment(), this.cluster()).sort(byUrgency);
   }
 
   /** If this node has no leader, returns how long the node has been without a leader. */
@@ -208,7 +209,12 @@ export class Diagnosis {
   /** Whether this node knows of a problem with the cluster without asking the other members. */
   #seesTrouble(nowMs: number): boolean {
     const own = new Map([[this.#core.log.status().nodeId, this.#report()]]);
-    return clusterFindings(this.moment(), this.#clusterWith(own, nowMs)).length > 0;
+    return this.#findingsOf(this.moment(), this.#clusterWith(own, nowMs)).length > 0;
+  }
+
+  #findingsOf(moment: Moment, cluster: ClusterView): Finding[] {
+    const ofState = stateFindings(cluster.clusterId, this.#core.machine);
+    return [...clusterFindings(moment, cluster), ...ofState];
   }
 
   #clusterWith(reports: ReadonlyMap<NodeId, NodeReport>, reportedMs: number): ClusterView {
@@ -299,7 +305,7 @@ export class Diagnosis {
         if (next.done !== true) continue;
         const { reportedMs } = answers;
         const cluster = this.#clusterWith(answers.reports, reportedMs);
-        const findings = [...clusterFindings(moment, cluster), ...next.value.findings];
+        const findings = [...this.#findingsOf(moment, cluster), ...next.value.findings];
         findings.sort(byUrgency);
         this.#freshMs = Math.max(FRESH_MS, REST * (this.#spentMs + time.nowMs() - beginMs));
         this.#finish({ ...next.value, findings, takenMs: time.nowMs(), reportedMs, cluster });

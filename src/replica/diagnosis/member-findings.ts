@@ -216,6 +216,7 @@ function endingSoon(moment: Moment, member: MemberView): (Finding | null)[] {
     ),
     disk(moment, member, report.freeDiskBytes),
     heap(moment, member, report),
+    report.isShortOfMemory === true ? clientMemory(moment, member) : null,
   ];
 }
 
@@ -259,3 +260,12 @@ function heap(moment: Moment, member: MemberView, report: NodeReport): Finding |
       "Increase the heap with NODE_OPTIONS=--max-old-space-size, or delete data that is no longer needed.",
   };
 }
+
+const clientMemory = (moment: Moment, member: MemberView): Finding => ({
+  ...about(moment, member, "client-memory-full", "warning"),
+  cause:
+    "The member's memory budget for clients was used up in the last minute, so it rejected requests or connections.",
+  advice:
+    "The member's log names the client's address. Reduce that client's watches, waiting requests or unread responses, " +
+    "or increase the heap with NODE_OPTIONS=--max-old-space-size.",
+});

@@ -16,6 +16,8 @@ export interface NodeHealth {
   readonly certificateEnds?: Readonly<Record<string, number>>;
   readonly heapUsedBytes?: number;
   readonly heapLimitBytes?: number;
+  /** Whether the memory budget for clients has rejected or evicted anything in the last minute. */
+  readonly isShortOfMemory?: boolean;
   readonly zoneRules?: ZoneReport;
 }
 
@@ -70,6 +72,7 @@ function writeReport(to: Writer, report: NodeReport): void {
   to.count(report.blockedMs);
   to.count(report.holders);
   to.count(report.capacityPercent);
+  to.count(Number(report.isShortOfMemory ?? false));
   writeZoneReport(to, report.zoneRules);
 }
 
@@ -95,7 +98,9 @@ function readReport(from: Reader): NodeReport {
   // A report from a member that runs 0.4.0 ends here.
   const holders = from.remaining > 0 ? from.count("holders") : 0;
   const capacityPercent = from.remaining > 0 ? from.count("capacityPercent") : 0;
+  const isShortOfMemory = from.remaining > 0 && from.count("isShortOfMemory") > 0;
   return {
+    isShortOfMemory,
     appliedIndex,
     blockedMs,
     holders,
