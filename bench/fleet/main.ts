@@ -88,7 +88,9 @@ async function strike(
   if (node === undefined || victim === undefined) throw new Error(`there is no node ${at}`);
   const nodesMs = () => sum(running.filter(one => one !== victim).map(({ pid }) => cpuMs(pid)));
   const driversMs = () => sum(drivers.map(({ pid }) => cpuMs(pid)));
-  if (!flags.etcd) await askAll(drivers, `spare ${await nodeIdAt(system, node.url)}`);
+  const onOtherNodes = flags.etcd
+    ? null
+    : await askAll(drivers, `spare ${await nodeIdAt(system, node.url)}`);
   const connected = await Promise.all(nodes.map(({ url }) => clientsAt(system, url)));
   const lostBefore = await askAll(drivers, "lost");
   const sparedBefore = await askAll(drivers, "lost-spared");
@@ -102,6 +104,7 @@ async function strike(
   const figures = {
     displaced: connected[at],
     connected,
+    onOtherNodes,
     failedWrites,
     recoveryMs: Math.round(performance.now() - before.atMs),
     nodeCpuMsPerClient: perClient(ofNodes),
