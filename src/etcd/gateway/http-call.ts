@@ -10,7 +10,12 @@ import { sourceOf } from "../../api/http/socket.js";
 import type { Caller } from "../../replica/coordinator/index.js";
 import type { ClientSource } from "../../transport/fairness/source.js";
 import { PIECE_BYTES } from "../../transport/memory/account.js";
-import type { ResponseType, RpcStream } from "../grpc/method.js";
+import {
+  ENCODED_PARTS,
+  type ResponseType,
+  type RpcStream,
+  type WithParts,
+} from "../grpc/method.js";
 import { RpcError, STATUS } from "../grpc/status.js";
 
 const HTTP_STATUS: Readonly<Record<number, number>> = {
@@ -83,7 +88,8 @@ export class JsonCall implements RpcStream<unknown> {
 
   answer(response: unknown): void {
     if (this.#isOver) return;
-    const body = JSON.stringify(this.#responses.toJson(response));
+    const [encoded] = (response as WithParts)[ENCODED_PARTS] ?? [];
+    const body = encoded ?? JSON.stringify(this.#responses.toJson(response));
     void this.#reply.code(200).headers(HEADERS).send(body);
     this.#over();
   }

@@ -19,8 +19,9 @@ export interface ResponseType<Message> {
 }
 
 /**
- * The property of a unary response that holds results of `encodePart`. Protobuf merges concatenated
- * messages, so a response with a million records need not be encoded in one step.
+ * The property of a unary response that holds bytes that were encoded in advance. Over gRPC, they
+ * follow the response's other fields, because protobuf merges concatenated messages. For the JSON
+ * gateway, the only part is the whole body.
  */
 export const ENCODED_PARTS = Symbol("encoded parts");
 

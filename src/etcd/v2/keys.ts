@@ -10,6 +10,7 @@ import { AssertionError } from "../../base/assert.js";
 import { backendOf } from "./backend.js";
 import { V2Error, v2ErrorOf } from "./errors.js";
 import { type KeyRequest, keyRequestOf, METHODS, type V2Method } from "./form.js";
+import { listingOf } from "./listing.js";
 import type { V2Event } from "./node.js";
 import { read } from "./read.js";
 import { KeyWait } from "./wait.js";
@@ -74,7 +75,11 @@ export class V2Keys {
     const backend = backendOf(this.#context, this.#calls, reply);
     if (method === "GET" || method === "HEAD") {
       const { node, revision } = await read(backend, asked);
-      this.#send(reply, 200, { action: "get", node }, revision);
+      if (node.nodes === undefined) this.#send(reply, 200, { action: "get", node }, revision);
+      else {
+        const body = await backend.run(listingOf(node));
+        void reply.code(200).headers(this.#headers(revision)).send(body);
+      }
       return;
     }
     const { event, revision, isCreated } = await write(backend, asked);

@@ -62,7 +62,7 @@ async function readOnce(backend: V2Backend, request: KeyRequest): Promise<Found>
   if (first) await fill(backend, tree, request, first, revision);
   const own = head !== undefined && head.key === below ? head.lease : undefined;
   const times = await expirations(backend, [...tree.leases(), ...(own === undefined ? [] : [own])]);
-  const nodes = tree.nodes(times);
+  const nodes = await backend.run(tree.nodes(times));
   if (head === undefined || path === ROOT)
     return { node: nodes.length === 0 ? { dir: true } : { dir: true, nodes }, revision };
   return { node: directoryNode(path, head, times(own), nodes), revision };

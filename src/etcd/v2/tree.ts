@@ -1,5 +1,6 @@
 /** Arranges the records below a directory as a tree. */
 
+import { ITEMS_PER_STEP, type Steps, sorted } from "../steps.js";
 import { directoryNode, type Expiration, fileNode, type ShownRecord, type V2Node } from "./node.js";
 import { directoryKey, directoryOf } from "./paths.js";
 
@@ -13,13 +14,13 @@ const isDirectory = (child: Directory | ShownRecord): child is Directory => "chi
 
 const isHidden = (name: string): boolean => name.startsWith("_");
 
-const byName = ([a]: readonly [string, unknown], [b]: readonly [string, unknown]): number =>
-  a < b ? -1 : 1;
+const byName = (a: string, b: string): number => (a < b ? -1 : 1);
 
 export class Tree {
   readonly #path: string;
   readonly #recursive: boolean;
   readonly #top = new Map<string, Directory | ShownRecord>();
+  readonly #leases = new Set<string>();
 
   constructor(path: string, recursive: boolean) {
     this.#path = path;
@@ -38,40 +39,44 @@ export class Tree {
       if (child === undefined) {
         child = { record, children: new Map() };
         children.set(name, child);
+        this.#note(record);
       }
       if (!isDirectory(child)) return;
       if (!this.#recursive) return;
       children = child.children;
     }
-    if (last !== "" && !isHidden(last)) children.set(last, record);
+    if (last === "" || isHidden(last)) return;
+    children.set(last, record);
+    this.#note(record);
   }
 
   /** Returns the leases of all entries in the tree. */
   leases(): readonly string[] {
-    const leases = new Set<string>();
-    const collect = (children: ReadonlyMap<string, Directory | ShownRecord>): void => {
-      for (const child of children.values()) {
-        const { lease } = isDirectory(child) ? child.record : child;
-        if (lease !== undefined) leases.add(lease);
-        if (isDirectory(child)) collect(child.children);
-      }
-    };
-    collect(this.#top);
-    return [...leases];
+    return [...this.#leases];
   }
 
-  nodes(expirationOf: (lease: string | undefined) => Expiration): readonly V2Node[] {
-    const shown = (
-      directory: string,
-      children: ReadonlyMap<string, Directory | ShownRecord>,
-    ): readonly V2Node[] =>
-      [...children].sort(byName).map(([name, child]) => {
-        if (!isDirectory(child)) return fileNode(child, expirationOf(child.lease));
+  nodes(expirationOf: (lease: string | undefined) => Expiration): Steps<readonly V2Node[]> {
+    let count = 0;
+    function* shown(directory: string, children: Directory["children"]): Steps<readonly V2Node[]> {
+      const nodes: V2Node[] = [];
+      for (const name of yield* sorted([...children.keys()], byName)) {
+        if (++count % ITEMS_PER_STEP === 0) yield;
+        const child = children.get(name) as Directory | ShownRecord;
+        if (!isDirectory(child)) {
+          nodes.push(fileNode(child, expirationOf(child.lease)));
+          continue;
+        }
         const { record } = child;
         const path = directoryKey(directory) + name;
         const own = directoryOf(record.key) === path ? expirationOf(record.lease) : {};
-        return directoryNode(path, record, own, shown(path, child.children));
-      });
+        nodes.push(directoryNode(path, record, own, yield* shown(path, child.children)));
+      }
+      return nodes;
+    }
     return shown(this.#path, this.#top);
+  }
+
+  #note({ lease }: ShownRecord): void {
+    if (lease !== undefined) this.#leases.add(lease);
   }
 }

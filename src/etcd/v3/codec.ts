@@ -124,7 +124,6 @@ export class MessageType<Name extends MessageName>
     const shown = this.#type.toObject(this.#type.fromObject(message as object), {
       longs: String,
       enums: String,
-      bytes: String,
     });
     return sparse(this.#type, shown);
   }
@@ -193,8 +192,9 @@ function checked({ name, type }: protobuf.Field, given: unknown): unknown {
 function sparse(type: protobuf.Type, shown: Readonly<Record<string, unknown>>): object {
   const kept: Record<string, unknown> = {};
   for (const field of type.fieldsArray) {
-    const value = shown[field.name];
-    if (value === undefined || value === null) continue;
+    const given = shown[field.name];
+    if (given === undefined || given === null) continue;
+    const value = field.type === "bytes" ? base64Of(given as Uint8Array | Uint8Array[]) : given;
     const inner = field.resolve().resolvedType;
     if (inner instanceof protobuf.Type) {
       const one = (item: unknown): object => sparse(inner, item as Record<string, unknown>);
@@ -204,6 +204,12 @@ function sparse(type: protobuf.Type, shown: Readonly<Record<string, unknown>>): 
   }
   return kept;
 }
+
+/** The base64 encoder of protobufjs is written in JavaScript, and is many times slower. */
+const base64Of = (bytes: Uint8Array | Uint8Array[]): unknown =>
+  Array.isArray(bytes)
+    ? bytes.map(base64Of)
+    : (Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes)).toString("base64");
 
 const isDefault = (value: unknown, inner: protobuf.ReflectionObject | null): boolean =>
   value === "" ||

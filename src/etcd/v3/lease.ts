@@ -10,6 +10,7 @@ import { RequestWindow } from "../grpc/request-window.js";
 import { RpcError, STATUS } from "../grpc/status.js";
 import type { Backend } from "./backend.js";
 import { ERRORS, endOfStream, holdfastError } from "./errors.js";
+import { Lists } from "./long-lists.js";
 import type { Int64, Message, Reply } from "./messages.js";
 import { streaming, unary } from "./service.js";
 import { bytesOf, hexOf, int64, numberOf } from "./values.js";
@@ -21,6 +22,8 @@ import { bytesOf, hexOf, int64, numberOf } from "./values.js";
 const SHORTEST_S = 2;
 const LONGEST_S = 9_000_000_000;
 const PAGE = 10_000;
+/** The memory that a list of all leases needs for each id and its encoding. */
+const LISTED_LEASE_BYTES = 64;
 
 /** Returns null if no lease can have this id. */
 function leaseOf(id: Int64): string | null {
@@ -68,20 +71,23 @@ export const leaseService = (backend: Backend): ReadonlyMap<string, Method> =>
         timeToLive(backend, ID, keys, call),
       ),
     ],
-    [
-      "LeaseLeases",
-      unary("Empty", "LeaseLeasesResponse", async (_request, call) => {
-        const leases: Reply<"LeaseStatus">[] = [];
-        let after = "";
-        for (;;) {
-          const page = await backend.ask(call, "lease.list", { after, limit: PAGE });
-          for (const { lease } of page.leases) leases.push({ ID: int64(lease) });
-          after = page.leases.at(-1)?.lease ?? "";
-          if (!page.more || call.isOver) return { header: backend.headerNow(), leases };
-        }
-      }),
-    ],
+    ["LeaseLeases", unary("Empty", "LeaseLeasesResponse", (_, call) => allLeases(backend, call))],
   ]);
+
+async function allLeases(backend: Backend, call: RpcCall): Promise<Reply<"LeaseLeasesResponse">> {
+  const ids: string[] = [];
+  for (let more = true; more && !call.isOver; ) {
+    const page = await backend.ask(call, "lease.list", { after: ids.at(-1) ?? "", limit: PAGE });
+    for (const { lease } of page.leases) ids.push(lease);
+    ({ more } = page);
+    if (more) backend.pages.add(call, page.leases.length * LISTED_LEASE_BYTES, true);
+  }
+  const lists = new Lists();
+  const statusOf = (lease: string): Reply<"LeaseStatus"> => ({ ID: int64(lease) });
+  const leases = lists.of(ids, statusOf, lease => lease.length);
+  const reply = { header: backend.headerNow(), leases };
+  return lists.finish(backend, call, "LeaseLeasesResponse", reply);
+}
 
 /**
  * Generates a 53-bit id, although lease ids may have 63 bits. Many programs read etcd's JSON with

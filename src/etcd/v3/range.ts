@@ -8,8 +8,10 @@ import { LIMITS } from "holdfast-protocol";
 import type { Mutable } from "../../base/mutable.js";
 import { ENCODED_PARTS, type RpcCall, type WithParts } from "../grpc/method.js";
 import { RpcError, STATUS } from "../grpc/status.js";
+import { runSteps, sorted } from "../steps.js";
 import type { Backend } from "./backend.js";
 import { ERRORS } from "./errors.js";
+import { Lists } from "./long-lists.js";
 import type { Message, Reply } from "./messages.js";
 import { keyValueOf, numberOf, safeNumberOf, spanOf } from "./values.js";
 
@@ -91,7 +93,9 @@ export async function range(
     return params.revision === undefined ? retryingCompacted(read) : read();
   }
   const found = await completeRange(backend, params, limit, call);
-  return rangeReply(backend.header(found.revision), found);
+  const lists = new Lists();
+  const reply = rangeReply(backend.header(found.revision), found, lists);
+  return lists.finish(backend, call, "RangeResponse", reply);
 }
 
 /** Encodes each page when it has been read, so that no step and no heap holds the whole range. */
@@ -116,12 +120,16 @@ async function encodedRange(
 export function rangeReply(
   header: Reply<"ResponseHeader">,
   { records, more, count }: Omit<Page, "revision">,
+  lists: Lists | null = null,
 ): Reply<"RangeResponse"> {
   const reply: Mutable<Reply<"RangeResponse">> = { header, count };
-  if (records.length > 0) reply.kvs = records.map(keyValueOf);
+  if (records.length > 0)
+    reply.kvs = lists?.of(records, keyValueOf, bytesOfRecord) ?? records.map(keyValueOf);
   if (more) reply.more = true;
   return reply;
 }
+
+const bytesOfRecord = ({ key, value = "" }: ListedRecord): number => key.length + value.length;
 
 export const isOneKey = ({ key, rangeEnd, toEnd }: Params): boolean =>
   key !== undefined && rangeEnd === undefined && toEnd === undefined;
@@ -139,8 +147,8 @@ export function completeRange(
     // The node cannot continue a sorted read on a second page. If one page is not enough, the whole
     // range is read and then sorted here.
     if (limit <= LIMITS.rangeRecords) {
-      const sorted = await firstPage(backend, params, limit, call);
-      if (!sorted.more || sorted.records.length >= limit) return sorted;
+      const page = await firstPage(backend, params, limit, call);
+      if (!page.more || page.records.length >= limit) return page;
     }
     return sortedHere(backend, params, limit, call);
   };
@@ -197,8 +205,7 @@ async function readOn(
   const all: ListedRecord[] = [];
   const more = await eachPage(backend, params, { first, limit }, call, records => {
     let bytes = 0;
-    for (const { key, value = "" } of records)
-      bytes += RECORD_HEAP_BYTES + COPIES * (key.length + value.length);
+    for (const record of records) bytes += RECORD_HEAP_BYTES + COPIES * bytesOfRecord(record);
     backend.pages.add(call, bytes, false);
     for (const record of records) all.push(record);
   });
@@ -234,15 +241,15 @@ async function sortedHere(
   const asked: Params = { ...unsorted, ...(keysOnly === true && !isByValue ? { keysOnly } : {}) };
   const all = await readOn(backend, asked, Number.POSITIVE_INFINITY, call);
   const sign = order === "descend" ? -1 : 1;
-  const sorted = [...all.records].sort((a, b) => sign * compare(a[sortBy] ?? "", b[sortBy] ?? ""));
-  const records = sorted.slice(0, limit);
+  const inOrder = sorted(all.records, (a, b) => sign * compare(a[sortBy] ?? "", b[sortBy] ?? ""));
+  const records = (await runSteps(backend.context, call, inOrder)).slice(0, limit);
   return {
     ...all,
     records: keysOnly === true && isByValue ? records.map(withoutValue) : records,
-    more: sorted.length > limit,
+    more: all.records.length > limit,
   };
 }
 
 const compare = (a: string | number, b: string | number): number => (a < b ? -1 : a > b ? 1 : 0);
 
-const withoutValue = ({ value: _value, ...record }: ListedRecord): ListedRecord => record;
+const withoutValue = (record: ListedRecord): ListedRecord => ({ ...record, value: "" });

@@ -11,6 +11,7 @@ import type { Mutable } from "../../base/mutable.js";
 import type { RpcCall } from "../grpc/method.js";
 import type { Backend } from "./backend.js";
 import { ResultTooLarge } from "./errors.js";
+import { Lists } from "./long-lists.js";
 import type { Int64, Message, Reply } from "./messages.js";
 import { pagedTxn, readsOnly } from "./paged-txn.js";
 import { putParams } from "./put.js";
@@ -41,9 +42,10 @@ export async function txn(
     if (!(error instanceof ResultTooLarge && readsOnly(branches))) throw error;
     result = await pagedTxn(backend, request, branches, call);
   }
-  const reply = new StepResponses(result).of(result);
+  const lists = new Lists();
+  const reply = new StepResponses(result, lists).of(result);
   reply.header = backend.header(result.revision);
-  return reply;
+  return lists.finish(backend, call, "TxnResponse", reply);
 }
 
 const branchesOf = ({ compare, success, failure }: Message<"TxnRequest">): TxnBranches => ({
@@ -125,9 +127,11 @@ function operationOf(operation: Message<"RequestOp">): TxnOperation {
 class StepResponses {
   readonly #before: number;
   readonly #after: number;
+  readonly #lists: Lists;
   #hasChanged = false;
 
-  constructor(result: TxnResult) {
+  constructor(result: TxnResult, lists: Lists) {
+    this.#lists = lists;
     this.#after = result.revision;
     this.#before = result.revision - (changes(result) ? 1 : 0);
   }
@@ -158,7 +162,7 @@ class StepResponses {
       return { response_delete_range: { header, deleted, ...former } };
     }
     if ("range" in step) {
-      return { response_range: rangeReply(this.#header(false), step.range) };
+      return { response_range: rangeReply(this.#header(false), step.range, this.#lists) };
     }
     if ("txn" in step) return { response_txn: { header: {}, ...this.of(step.txn) } };
     throw new Error("an etcd transaction cannot contain an append");
