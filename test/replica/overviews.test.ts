@@ -198,6 +198,27 @@ describe("a page", () => {
     });
   const versionOf = ({ results: [first] }: Live): string => first?.version ?? "";
 
+  it("gets large results in several responses, and each result in its turn", () => {
+    const s = upgraded(1);
+    const client = s.client();
+    const value = "v".repeat(1_100_000);
+    s.result(client.call("election.campaign", { name: "e", ttlMs: TTL, value }));
+    const versions: { version?: string }[] = [{}, {}, {}];
+    const poll = (): number[] => {
+      const reads = versions.map(
+        known => ({ operation: "election.list", params: {}, ...known }) as const,
+      );
+      const call = client.call("live.next", { reads });
+      while (call.outcome === null) s.loop.advance(100);
+      const { results } = s.result(call);
+      // An outdated version makes the result count as changed in every later call.
+      for (const { at } of results) versions[at] = { version: "outdated" };
+      return results.map(({ at }) => at);
+    };
+    expect([poll(), poll(), poll()]).toEqual([[0], [1], [2]]);
+    expect(new Set(Array.from({ length: 8 }, poll).flat()).size).toBe(3);
+  });
+
   it("gets what has changed, soon, and everything after a while", () => {
     const s = upgraded();
     const client = s.client(2);

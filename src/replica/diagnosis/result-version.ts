@@ -31,9 +31,13 @@ const SENTENCES = new Set(["cause", "advice", "state", "answer"]);
 const DURATION = /\d+ (?:ms|s|min|h|d)\b/g;
 
 /**
- * Returns a version for the result. Two results that look the same to a viewer get equal versions.
+ * Returns a version for the result, and the result's approximate size as JSON. Two results that look
+ * the same to a viewer get equal versions.
  */
-export function resultVersion(result: object): string {
+export function resultVersion(result: object): {
+  readonly version: string;
+  readonly bytes: number;
+} {
   let high = 0x811c9dc5;
   let low = 0x1b873593;
   const text = JSON.stringify(result, (name, value: unknown) => {
@@ -45,5 +49,6 @@ export function resultVersion(result: object): string {
     high = Math.imul(high ^ unit, 0x01000193);
     low = Math.imul(low ^ unit, 0x85ebca6b);
   }
-  return (high >>> 0).toString(16) + (low >>> 0).toString(16).padStart(8, "0");
+  const version = (high >>> 0).toString(16) + (low >>> 0).toString(16).padStart(8, "0");
+  return { version, bytes: text.length };
 }

@@ -6,7 +6,8 @@
  *
  * The first call has no versions and returns all results immediately. A call with versions returns
  * after a third of a second at the earliest. A slow read delays the other results by one second at
- * most. Its own result is then omitted, so the caller's next call asks for it again.
+ * most. Its own result is then omitted, so the caller's next call asks for it again. Results that
+ * would make the response too large are omitted in the same way.
  */
 
 import { isOfNode, type OperationName, type ParamsOf, type ResultOf } from "holdfast-protocol";
@@ -22,6 +23,8 @@ type Read = ParamsOf<"live.next">["reads"][number];
 type Answer = ResultOf<"live.next">["results"][number];
 
 const MAX_DELAY_MS = 1_000;
+/** A response is encoded in one step, so only its first result may exceed this size. */
+const MAX_BYTES = 2 * 1024 * 1024;
 
 class Live implements ConnectionResource {
   before: ConnectionResource | null = null;
@@ -78,14 +81,31 @@ class Live implements ConnectionResource {
     const answers: Answer[] = [];
     this.#answers = answers;
     let missing = this.#reads.length;
-    for (const [at, read] of this.#reads.entries())
+    let totalBytes = 0;
+    for (const [at, read] of this.#inOrderOfNeed(nowMs))
       this.#read(read, outcome => {
         if (this.#call.answered) return;
-        const answer = answerOf(read, at, outcome);
-        if (isOver || answer.version !== read.version) answers.push(answer);
+        const { answer, bytes } = answerOf(read, at, outcome);
+        if (isOver || answer.version !== read.version) {
+          totalBytes += bytes;
+          if (totalBytes > MAX_BYTES && answers.length > 0) return this.#answered(answers, true);
+          answers.push(answer);
+        }
         missing--;
         if (missing === 0) this.#answered(answers, isOver);
       });
+  }
+
+  /**
+   * The reads without a version come first. The others begin at a varying position, so that a large
+   * result that changes all the time does not always displace the same results.
+   */
+  #inOrderOfNeed(nowMs: number): readonly (readonly [number, Read])[] {
+    const all = [...this.#reads.entries()];
+    const known = all.filter(([, { version }]) => version !== undefined);
+    const first = (Math.imul(nowMs, 0x9e3779b1) >>> 16) % Math.max(1, known.length);
+    const unknown = all.filter(([, { version }]) => version === undefined);
+    return [...unknown, ...known.slice(first), ...known.slice(0, first)];
   }
 
   /**
@@ -112,13 +132,18 @@ class Live implements ConnectionResource {
   }
 }
 
-function answerOf({ operation }: Read, at: number, outcome: Outcome): Answer {
+function answerOf(
+  { operation }: Read,
+  at: number,
+  outcome: Outcome,
+): { readonly answer: Answer; readonly bytes: number } {
   if (outcome.ok) {
     const { result } = outcome;
-    return { at, operation, version: resultVersion(result), result } as Answer;
+    const { version, bytes } = resultVersion(result);
+    return { answer: { at, operation, version, result } as Answer, bytes };
   }
   const { code, message } = outcome.failure;
-  return { at, version: code, error: { code, message } };
+  return { answer: { at, version: code, error: { code, message } }, bytes: 0 };
 }
 
 export const next: Handler<"live.next"> = (call, { reads }) => new Live(call, reads).start();
