@@ -13,6 +13,8 @@ import { endReason } from "./views.js";
  * beyond this limit share one overflow group.
  */
 const MAX_GROUPS = 100;
+/** A longer segment also belongs to the overflow group, because each of its series repeats it. */
+const MAX_GROUP_BYTES = 256;
 
 const SECOND = 1000;
 const MINUTE = 60 * SECOND;
@@ -93,7 +95,7 @@ export class LockMetrics {
     const first = slash === -1 ? name : name.slice(0, slash);
     const known = this.#byGroup.get(first);
     if (known !== undefined) return known;
-    if (this.#byGroup.size >= MAX_GROUPS) return this.#others;
+    if (this.#byGroup.size >= MAX_GROUPS || first.length > MAX_GROUP_BYTES) return this.#others;
     const group = new Group(first);
     this.#byGroup.set(first, group);
     return group;

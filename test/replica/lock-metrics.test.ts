@@ -61,6 +61,12 @@ describe("lock metrics", () => {
     ).toBe(3);
   });
 
+  it("of first segments that are too long for a label are counted together", () => {
+    const s = new Cluster(1);
+    for (const length of [256, 257, 4_000]) held(s, 1, "n".repeat(length));
+    expect(talliesOf(s, LEADER).map(({ group }) => group?.length)).toEqual([256, undefined]);
+  });
+
   // Grants that end must be counted even if no other grant follows.
   it("have the remaining groups also if only ends were counted there", () => {
     const s = new Cluster(1);
