@@ -8,8 +8,8 @@ export interface Duty {
   readonly about: string;
   /** The duty is measured in all states if this is absent. */
   readonly state?: StateName;
-  /** A restart costs the same at every scale, so a reduced run makes only one in each state. */
-  readonly isFullScaleOnly?: true;
+  /** Starting a node is expensive at every scale, so a reduced run uses only these states. */
+  readonly whenReduced?: readonly StateName[];
   readonly run: (world: World) => Promise<Reading>;
 }
 
@@ -58,8 +58,12 @@ const expiry =
 export const DUTIES: readonly Duty[] = [
   { about: "metrics", run: download("/metrics") },
   { about: "snapshot for a backup", run: download("/v1/backup") },
-  { about: "restart from the log, as new leader", run: restart("SIGKILL"), isFullScaleOnly: true },
-  { about: "restart from a snapshot, as new leader", run: restart("SIGTERM") },
+  { about: "restart from the log, as new leader", run: restart("SIGKILL"), whenReduced: [] },
+  {
+    about: "restart from a snapshot, as new leader",
+    run: restart("SIGTERM"),
+    whenReduced: ["small", "jobs"],
+  },
   {
     about: "expiry of the most leases",
     state: "leases",

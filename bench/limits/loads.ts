@@ -101,11 +101,43 @@ const v2Loads = (): Load[][] =>
     })),
   ]);
 
-/** Returns the loads of each case, with one load for each transport. */
-export function allLoads(): Load[][] {
+/**
+ * The cases whose cost depends on the transport, because the request or the response is large or
+ * has many parts, or because the request stays open.
+ */
+const TRANSPORT_MATTERS = [
+  "kv.put, largest value",
+  "kv.get, largest value",
+  "kv.range, longest page",
+  "kv.txn, most puts",
+  "watch.start, whole history",
+  "lease.keepalive, most leases",
+  "lock.acquire, longest line",
+  "live.next, ",
+  "Range, ",
+  "RangeStream, ",
+  "Put, ",
+  "Txn, ",
+  "Watch, ",
+  "LeaseKeepAlive, ",
+  "LeaseTimeToLive, ",
+  "LeaseLeases, ",
+  "Observe, ",
+];
+
+/**
+ * Returns a load for each transport of the cases in `TRANSPORT_MATTERS`, or of all cases with
+ * `everyTransport`. Any other case uses its first transport, which is msgpack or gRPC.
+ */
+export function allLoads(everyTransport: boolean): Load[] {
   const names = Object.keys(OPERATION_TABLE) as OperationName[];
   const native = names.flatMap(op => CASES[op].map(one => nativeLoads(op, one)));
-  return [...native, ...v3Loads(), ...v2Loads()].map(loads =>
-    loads[0]?.options.oneTransport === true ? loads.slice(0, 1) : loads,
-  );
+  const cases = [...native, ...v3Loads(), ...v2Loads()];
+  const isNamed = ({ call, about }: Load, start: string) => `${call}, ${about}`.startsWith(start);
+  const stale = TRANSPORT_MATTERS.find(start => !cases.flat().some(load => isNamed(load, start)));
+  if (stale !== undefined) throw new Error(`no case begins with "${stale}"`);
+  const usesAll = (load: Load): boolean =>
+    load.options.oneTransport !== true &&
+    (everyTransport || TRANSPORT_MATTERS.some(start => isNamed(load, start)));
+  return cases.flatMap(loads => loads.filter((load, at) => at === 0 || usesAll(load)));
 }

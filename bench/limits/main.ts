@@ -5,6 +5,7 @@
 import { parseArgs } from "node:util";
 import { positive } from "../arguments.js";
 import { workFolder } from "../processes.js";
+import { measured, writeResult } from "../result-file.js";
 import { HEAP_MIB, ProbedNode } from "./node.js";
 import { type Row, Run } from "./run.js";
 import { slowness } from "./verdict.js";
@@ -15,6 +16,8 @@ const { values: flags } = parseArgs({
     percent: { type: "string", default: "100" },
     only: { type: "string", default: "" },
     attempts: { type: "string", default: "3" },
+    "every-transport": { type: "boolean", default: false },
+    output: { type: "string" },
   },
 });
 
@@ -33,7 +36,13 @@ function lineOf({ name, transport, verdict, one, flood, note }: Row): string {
 }
 
 const percent = positive("percent", flags.percent);
-const options = { only: new RegExp(flags.only), attempts: positive("attempts", flags.attempts) };
+const options = {
+  only: new RegExp(flags.only),
+  attempts: positive("attempts", flags.attempts),
+  everyTransport: flags["every-transport"],
+};
+const run = measured(["npm run bench -- limits", ...process.argv.slice(2)].join(" "), 1);
+const rows: Row[] = [];
 const node = await ProbedNode.plan(workFolder());
 console.log(
   `${percent} % of the limits, a heap of ${HEAP_MIB} MiB, and a machine that takes ` +
@@ -44,7 +53,11 @@ const counts = { ok: 0, known: 0, FAILED: 0 };
 for await (const row of new Run(new World(node, percent / 100), options).rows()) {
   counts[row.verdict] += 1;
   console.log(lineOf(row));
+  rows.push(row);
+  // The file is rewritten after each row, so that an interrupted run leaves its results.
+  if (flags.output !== undefined) writeResult("", { ...run, percent, counts, rows }, flags.output);
 }
 await node.erase();
+console.log(`The run took ${node.totalCpuSeconds().toFixed(0)} s of CPU time.`);
 console.log(`${counts.ok} within the bound, ${counts.known} known, ${counts.FAILED} failed`);
 process.exitCode = counts.FAILED > 0 || counts.ok + counts.known === 0 ? 1 : 0;

@@ -25,6 +25,14 @@ export class NodeExited extends Error {}
 const POLL_MS = 4;
 /** A node counts as idle if it used less CPU time than this between two polls. */
 const IDLE_MS = 1.5;
+/** No measurement needs this much CPU time. */
+const STUCK_MS = 60_000;
+
+/** Returns the CPU time of a process and of its children that have exited. */
+function cpuSeconds(pid: number | undefined): number {
+  const fields = readFileSync(`/proc/${pid}/stat`, "latin1").split(") ").at(-1)?.split(" ") ?? [];
+  return fields.slice(11, 15).reduce((sum, ticks) => sum + Number(ticks), 0) / 100;
+}
 
 export class ProbedNode {
   readonly url: string;
@@ -63,6 +71,7 @@ export class ProbedNode {
     const args = [...options, PROGRAM, ...this.#flags];
     const child = startProcess(process.execPath, args, join(this.#folder, "log"));
     this.#process = child;
+    this.#probe = null;
     this.#exited = once(child, "exit");
     // Loading the program is one long iteration, during which the node has no clients yet.
     await this.#until("the listener", () => answers(`${this.url}/version`));
@@ -81,17 +90,26 @@ export class ProbedNode {
     return this.#process?.exitCode === null && this.#process.signalCode === null;
   }
 
+  /** Returns the CPU time of the benchmark and of all nodes that it has started. */
+  totalCpuSeconds(): number {
+    return cpuSeconds(process.pid) + (this.isRunning ? cpuSeconds(this.#process?.pid) : 0);
+  }
+
   #exit(): NodeExited {
     const log = readFileSync(join(this.#folder, "log"), "utf8");
     const isHeap = log.includes("heap out of memory");
-    return new NodeExited(isHeap ? "out of memory" : `exited: ${log.slice(-1_000)}`);
+    const how = this.#process?.signalCode ?? `code ${this.#process?.exitCode}`;
+    const why = isHeap ? "out of memory" : JSON.stringify(log.slice(-1_000));
+    return new NodeExited(`the node exited with ${how}: ${why}`);
   }
 
   /** Returns what the probe has measured since the previous reading. */
   read(): Promise<Reading> {
-    const probe = this.#probe as Socket;
+    const probe = this.#probe;
     return new Promise((resolve, reject) => {
       const closed = (): void => void this.#exited.then(() => reject(this.#exit()));
+      if (probe === null)
+        return this.isRunning ? reject(new Error("the node does not listen")) : closed();
       if (probe.destroyed) return closed();
       probe.once("close", closed).once("data", (data: Buffer) => {
         probe.off("close", closed);
@@ -110,6 +128,7 @@ export class ProbedNode {
       const reading = await this.read();
       idlePolls = reading.busyMs < IDLE_MS ? idlePolls + 1 : 0;
       sum = combined(sum, reading);
+      if (sum.busyMs > STUCK_MS) throw new Error(`the node is still busy after ${STUCK_MS} ms`);
     } while (!isDone(sum, idlePolls));
     return sum;
   }

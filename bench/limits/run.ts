@@ -2,7 +2,7 @@
 import { DUTIES, type Duty } from "./duties.js";
 import { allLoads, type Load } from "./loads.js";
 import { type Measurement, measure } from "./measure.js";
-import { NOTHING } from "./node.js";
+import { NOTHING, NodeExited } from "./node.js";
 import type { Reading } from "./probe.js";
 import { STATES, type StateName } from "./states.js";
 import { EXTRAPOLATION_ERROR, slowness, verdictOf } from "./verdict.js";
@@ -17,6 +17,8 @@ export interface Row {
   readonly flood: Reading | null;
   /** The outcomes of the flood, or the reason for the failure. */
   readonly note: string;
+  /** The CPU time that the row took in the benchmark and the node, including its preparation. */
+  readonly costSeconds: number;
 }
 
 export interface RunOptions {
@@ -24,6 +26,7 @@ export interface RunOptions {
   readonly only: RegExp;
   /** A measurement that exceeds the bound is made up to this many times, and the lowest counts. */
   readonly attempts: number;
+  readonly everyTransport: boolean;
 }
 
 const TIMED_OUT = ["WAIT_TIMEOUT", "HTTP 409"];
@@ -42,7 +45,7 @@ export class Run {
   }
 
   async *rows(): AsyncIterable<Row> {
-    const loads = allLoads().flat();
+    const loads = allLoads(this.#options.everyTransport);
     for (const state of Object.keys(STATES) as StateName[]) {
       for (const load of loads.filter(load => load.state === state)) {
         const name = `${state}: ${load.call}, ${load.about}`;
@@ -50,7 +53,7 @@ export class Run {
       }
       for (const duty of DUTIES.filter(duty => (duty.state ?? state) === state)) {
         const name = `${state}: ${duty.about}`;
-        const isLeftOut = duty.isFullScaleOnly === true && this.#world.scale < 1;
+        const isLeftOut = this.#world.scale < 1 && duty.whenReduced?.includes(state) === false;
         if (!isLeftOut) yield* this.#row(name, "duty", () => this.#duty(name, state, duty));
       }
     }
@@ -58,21 +61,29 @@ export class Run {
 
   async *#row(name: string, transport: string, run: () => Promise<Result>): AsyncIterable<Row> {
     if (!this.#options.only.test(`${name} ${transport}`)) return;
-    const result = await run().catch(async (error: Error): Promise<Result> => {
-      // A closed connection is often the first sign that the node has exited.
-      const cause: Error = await this.#world.node.read().then(
-        () => error,
-        exit => exit,
-      );
-      this.#built = null;
-      return {
-        verdict: "FAILED",
-        one: NOTHING,
-        flood: null,
-        note: cause.message,
-      };
-    });
-    yield { name, transport, ...result };
+    const { node } = this.#world;
+    const before = node.totalCpuSeconds();
+    const result = await this.#resultOf(run);
+    yield { name, transport, ...result, costSeconds: node.totalCpuSeconds() - before };
+  }
+
+  /** After an error, the next row gets a new node. A node that has exited is never retried. */
+  async #resultOf(run: () => Promise<Result>): Promise<Result> {
+    for (let attempt = 1; ; attempt++) {
+      try {
+        return await run();
+      } catch (error) {
+        // A closed connection is often the first sign that the node has exited.
+        const cause: Error = await this.#world.node.read().then(
+          () => error,
+          exit => exit,
+        );
+        this.#built = null;
+        // On a loaded machine, a call of the preparation may time out.
+        if (cause instanceof NodeExited || attempt >= Math.min(2, this.#options.attempts))
+          return { verdict: "FAILED", one: NOTHING, flood: null, note: cause.message };
+      }
+    }
   }
 
   async #build(state: StateName): Promise<void> {
@@ -133,4 +144,4 @@ export class Run {
   }
 }
 
-type Result = Omit<Row, "name" | "transport">;
+type Result = Omit<Row, "name" | "transport" | "costSeconds">;

@@ -101,7 +101,7 @@ export async function overWebSocket(
   await once(socket, "open");
   socket.on("error", () => {}).on("close", ended);
   send([message({ hello: { v: 1, token } })]);
-  await once(socket, "message");
+  await Promise.race([once(socket, "message"), once(socket, "close")]);
   socket.on("message", (data: Buffer) => {
     for (const response of decode(data)) if (response.ok ?? response.error) respond(response);
   });

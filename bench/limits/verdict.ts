@@ -20,17 +20,8 @@ const KNOWN_MS: Readonly<Record<string, number>> = {
   "small: kv.delete, most keys": 180,
   "small: DeleteRange, most keys": 180,
   "small: keys, DELETE of the most keys": 220,
-  "small: keys, GET of the most keys": 190,
   "small: lock.release, to the most readers": 700,
   "keys: kv.range, oldest revision": 310,
-  "keys: Range, all keys gateway": 450,
-  "keys: Range, all keys, sorted by value": 450,
-  "keys: Txn, range of all keys": 450,
-  "values: Range, all values gateway": 450,
-  "locks: live.next": 200,
-  "long keys: LeaseTimeToLive, most keys gateway": 140,
-  "leases: LeaseLeases": 1_000,
-  "timed locks: lease.keepalive, all leases": 110,
   "timed locks: lease.revoke, most locks": 140,
 };
 

@@ -7,6 +7,8 @@ import { overWebSocket } from "./transports.js";
 export const HOUR_MS = 3_600_000;
 /** Below the number of leases, and of requests in flight, that a connection may have. */
 const PER_CONNECTION = 5_000;
+/** A write times out after five seconds, so batches shrink if the machine is loaded. */
+const BATCH_MS = 700;
 /** A state is filled to this share of its limit, so that the cases can still write. */
 const FILLED = 0.8;
 
@@ -75,8 +77,10 @@ export class World {
     { token = this.node.token, waits = false, batch = PER_CONNECTION }: Options = {},
   ): Promise<ResultOf<Name>[]> {
     const results: ResultOf<Name>[] = [];
-    for (let from = 0; from < count; from += batch) {
-      const calls = Math.min(batch, count - from);
+    let size = Math.ceil(batch / 8);
+    for (let from = 0; from < count; ) {
+      const calls = Math.min(size, count - from);
+      const beganMs = performance.now();
       // The writes of a connection are applied in order, so a last write confirms those that wait.
       const last = { op: "kv.delete", params: { key: "absent" } };
       const make = (n: number) => (n === calls ? last : { op, params: params(from + n) });
@@ -101,6 +105,9 @@ export class World {
       const error = await settled;
       sending.close();
       if (error !== undefined) throw error;
+      from += calls;
+      const tookMs = performance.now() - beganMs;
+      size = Math.ceil(Math.min(batch, 2 * size, (size * BATCH_MS) / tookMs));
     }
     return results;
   }

@@ -112,7 +112,7 @@ export const V3_CASES: Readonly<Record<string, readonly Case<EtcdRequest>[]>> = 
       { isCapped: true },
     ),
   ],
-  LeaseLeases: empty("leases"),
+  LeaseLeases: empty("leases", { isCapped: true }),
   Lock: [
     v3("LockRequest", "lines", "longest line", () => ({ name: bytes("line") }), { waits: true }),
   ],
@@ -256,7 +256,7 @@ export const V2_CASES: readonly Case<V2Request>[] = [
     "small",
     "GET of the most keys",
     () => ({ method: "GET", path: "dir?recursive=true&sorted=true" }),
-    directory,
+    { ...directory, isCapped: true },
   ),
   inState(
     "small",

@@ -138,11 +138,14 @@ export const KEY_CASES: Cases<"kv" | "watch"> = {
       () => ({
         success: times(STEPS, () => ({ range: { prefix: "p/", limit: 1 } })),
       }),
-      { asUser: true },
+      { asUser: true, isCapped: true },
     ),
   ],
   "watch.start": [
     inState("keys", "whole history", w => ({ ...ALL, from: w.number(0), prev: true }), findOldest),
-    inState("values", "whole history", w => ({ ...ALL, from: w.number(0) }), findOldest),
+    inState("values", "whole history", w => ({ ...ALL, from: w.number(0) }), {
+      ...findOldest,
+      isCapped: true,
+    }),
   ],
 };

@@ -168,6 +168,7 @@ export const LOCK_CASES: Cases<"lease" | "lock" | "election"> = {
     })),
     inState("lines", "most holders", () => ({ limit: 2 })),
     inState("users", "most permissions", world => ({ prefix: "p/", ...page(world) }), {
+      prepare: world => world.call("user.grant", { user: "u0", role: "r99" }),
       asUser: true,
     }),
   ],
