@@ -100,12 +100,33 @@ func (c *Client) handshakeGap(s stage, left time.Duration) (gap time.Duration) {
 
 // gapBesideMany slows the search down if two nodes do not respond, because the cluster is then far
 // more likely to be overloaded than frozen. A client that is just starting still tries each
-// endpoint once, so that a short program is not delayed.
+// endpoint once, so that a short program is not delayed. Half of a lease's time remains for an
+// untried node, which may be healthy.
 func (c *Client) gapBesideMany(accepted int) time.Duration {
 	if accepted < 2 || c.link.last < 0 && c.patience.failures == 0 {
 		return 0
 	}
-	return c.patience.pace(gapBesideTwo << min(accepted-2, 2))
+	gap := c.patience.pace(gapBesideTwo << min(accepted-2, 2))
+	if !c.hasUntriedNode() {
+		return gap
+	}
+	return min(gap, max(c.leaseTimeLeft()/2, minDialGap))
+}
+
+// hasUntriedNode reports whether another handshake of the current search may reach a node to which
+// the client has no connection yet. A single endpoint may be a load balancer.
+func (c *Client) hasUntriedNode() bool {
+	tried := map[int]bool{}
+	if s := c.link.search; s != nil {
+		for _, a := range s.attempts {
+			tried[a.endpoint] = true
+		}
+	}
+	if c.link.conn != nil {
+		tried[c.link.last] = true
+	}
+	count := len(c.settings.Endpoints)
+	return count == 1 || len(tried) < count
 }
 
 // roundPause is the pause before the next round, after the given number of earlier pauses.

@@ -55,8 +55,10 @@ func (c *Client) needsConnection() bool {
 func (c *Client) connect() {
 	if c.link.stop == nil {
 		c.startSearch()
-	} else if s := c.link.search; s != nil && s.resting {
-		s.restart()
+	} else if s := c.link.search; s != nil {
+		if s.unneeded = false; s.resting {
+			s.restart()
+		}
 	}
 }
 
@@ -103,6 +105,7 @@ func (c *Client) reconnect(reason string) {
 		c.link.shortLived = 0
 	}
 	c.link.failures = map[int]error{c.link.last: errors.New(reason)}
+	c.patience.disconnected()
 	c.link.dialAt = c.clock.now() + c.reconnectDelay()
 	// A search for a replacement continues, so that its handshakes keep their places.
 	s := c.link.search

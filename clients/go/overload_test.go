@@ -27,8 +27,9 @@ type nodeState int
 const (
 	healthy nodeState = iota
 	down
-	overloaded // The host accepts connections, but the node does not get to them.
-	writeless  // The node answers everything except writes.
+	overloaded  // The host accepts connections, but the node does not get to them.
+	writeless   // The node answers everything except writes.
+	partitioned // The node sends a welcome, but no responses.
 )
 
 // A virtualCluster has three nodes, whose connections are pipes.
@@ -131,6 +132,9 @@ func (v *virtualCluster) respond(node int, q *request) []fields {
 	id := fmt.Sprint(node)
 	if q.Hello != nil {
 		return []fields{{"welcome": fields{"clusterId": "c1", "nodeId": id, "leader": "2"}}}
+	}
+	if v.states[node] == partitioned {
+		return nil
 	}
 	v.number++
 	number := fmt.Sprint(v.number)
@@ -334,5 +338,76 @@ func TestCheckingManyLocksAfterAReconnectDoesNotMakeAClientBusy(t *testing.T) {
 		if c.placement.busyUntil > 0 {
 			t.Error("the client counts as busy")
 		}
+	})
+}
+
+func TestLeaseIsRenewedAtTheThirdEndpointWhileTwoHandshakesGetNoResponse(t *testing.T) {
+	inVirtualCluster(t, true, func(v *virtualCluster) {
+		_, held := v.holder()
+		pass(4 * time.Second)
+		v.set(1, overloaded)
+		v.set(2, overloaded)
+		v.set(0, down)
+		v.set(0, healthy)
+		pass(10 * time.Second)
+		if held.Err() != nil {
+			t.Error(held.Err())
+		}
+	})
+}
+
+func TestSingleEndpointIsDialledAgainBesideASilentCandidate(t *testing.T) {
+	inVirtualCluster(t, false, func(v *virtualCluster) {
+		c := must(Connect(Options{
+			Endpoints: []string{"http://node0:2379"}, TTL: time.Minute, Dial: v.dial, Logger: quiet,
+		}))
+		defer c.Close()
+		must(c.Lock("a").Acquire(context.Background()))
+		v.set(0, partitioned)
+		for v.open()[0] == 1 {
+			pass(100 * time.Millisecond)
+		}
+		pass(3800 * time.Millisecond)
+		v.expectOpen([3]int{2, 0, 0})
+		pass(400 * time.Millisecond)
+		v.expectOpen([3]int{3, 0, 0})
+	})
+}
+
+func TestWithoutALeaseASilentCrowdedNodeGetsMoreTimeOnlyAfterAFailover(t *testing.T) {
+	for _, failover := range []bool{false, true} {
+		inVirtualCluster(t, true, func(v *virtualCluster) {
+			c := v.client(0)
+			check(c.Call(context.Background(), "kv.get", nil, nil))
+			c.mu.Lock()
+			c.patience.renewed(true)
+			c.mu.Unlock()
+			pass(6 * time.Second)
+			if failover {
+				v.set(0, down)
+			}
+			pass(2 * time.Second)
+			for node := range 3 {
+				v.set(node, writeless)
+			}
+			go keepWriting(c)
+			pass(5500 * time.Millisecond)
+			v.expectDials(2) // The second connection follows either the failover or the silence.
+		})
+	}
+}
+
+func TestKeptHandshakesAreClosedOnceNoCallNeedsAConnection(t *testing.T) {
+	inVirtualCluster(t, false, func(v *virtualCluster) {
+		for node := range 3 {
+			v.set(node, overloaded)
+		}
+		v.client(0).Call(context.Background(), "kv.get", nil, nil)
+		pass(2 * time.Second)
+		if v.open()[0] == 0 {
+			t.Error("a caller that retries has lost its handshake")
+		}
+		pass(3 * time.Second)
+		v.expectOpen([3]int{})
 	})
 }

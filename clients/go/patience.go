@@ -11,6 +11,8 @@ const (
 	maxStretchDoublings = 2
 	// Rejections that are further apart than this belong to separate outages.
 	maxRejectionGap = 10 * time.Second
+	// A stall that begins this soon after a lost connection is attributed to a failover.
+	failoverTime = time.Minute
 )
 
 // A demand is what a request needs from its node. A response shows that the node can serve requests
@@ -43,6 +45,8 @@ type patienceLevel struct {
 	clock        *clock
 	crowdedUntil instant
 	renewedAt    instant // when a keep-alive was last answered
+
+	failoverUntil instant // failoverTime after the last lost connection
 
 	failures     int // slow connections and handshakes since the last timely response
 	failedDemand demand
@@ -90,6 +94,9 @@ func (p *patienceLevel) failed() {
 	p.failedDemand = max(p.failedDemand, p.stalledDemand)
 }
 
+// disconnected records that the connection is lost.
+func (p *patienceLevel) disconnected() { p.failoverUntil = p.clock.now() + failoverTime }
+
 // connected forgets the trouble of the previous connection.
 func (p *patienceLevel) connected() {
 	p.stalledAt, p.stalledDemand, p.rejectingSince = 0, probeDemand, 0
@@ -131,6 +138,9 @@ func (p *patienceLevel) suspectAt(k *call, hasLease bool) instant {
 			return k.answerBy
 		}
 		doublings++
+	} else if p.failures == 0 && p.stalledAt >= p.failoverUntil {
+		// Without keep-alives, a crowded node looks like a frozen node, unless there was other trouble.
+		return p.stalledAt
 	}
 	return p.stalledAt + usualAnswerTime<<min(doublings, maxGraceDoublings) - usualAnswerTime
 }

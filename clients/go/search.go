@@ -13,6 +13,11 @@ import (
 const (
 	// keepHandshakeFor is the longest time for which an accepted handshake is kept.
 	keepHandshakeFor = time.Minute
+	// proofWithin is the time after which a welcomed attempt that has not renewed the leases is
+	// overdue. Its endpoint may be a load balancer, which is dialled again only beside overdue attempts.
+	proofWithin = 4 * time.Second
+	// needCheckInterval is how often a search with overdue attempts checks that it is still needed.
+	needCheckInterval = 2500 * time.Millisecond
 	// startupGrace is the time that a node which starts together with its client needs to listen.
 	startupGrace = time.Second
 )
@@ -35,6 +40,9 @@ type search struct {
 	pauses   int         // the number of rounds that have failed
 	timer    *time.Timer // dials the next endpoint; nil if that depends on an attempt
 	resting  bool        // the client needs no connection, but attempts are still pending
+
+	needTimer *time.Timer // nil until an attempt is overdue
+	unneeded  bool        // no connection has been needed since the last check
 }
 
 type attempt struct {
@@ -58,6 +66,9 @@ func (c *Client) startSearch() {
 	c.link.stop = func() {
 		cancel()
 		s.stopTimer()
+		if s.needTimer != nil {
+			s.needTimer.Stop()
+		}
 	}
 	s.restart()
 }
@@ -177,7 +188,25 @@ func (s *search) progressed(a *attempt, to stage) {
 	})
 }
 
+// watchNeed stops a search that has not been needed for a whole interval, which closes its sockets.
+// A caller that retries sooner keeps its place in the node's queue.
+func (s *search) watchNeed() {
+	s.needTimer = time.AfterFunc(needCheckInterval, func() {
+		s.locked(func() {
+			wasUnneeded := s.unneeded
+			if s.unneeded = !s.c.needsConnection(); wasUnneeded && s.unneeded {
+				s.c.stopSearch()
+			} else {
+				s.watchNeed()
+			}
+		})
+	})
+}
+
 func (s *search) attemptOverdue(a *attempt, err error) {
+	if s.needTimer == nil {
+		s.watchNeed()
+	}
 	a.overdue = true
 	s.c.patience.failed()
 	if s.noteFailure(a.endpoint, err); s.timer == nil && !s.resting {
@@ -209,16 +238,18 @@ func (s *search) try(a *attempt, timeout time.Duration) (err error) {
 	c := s.c
 	ctx, cancel := context.WithTimeout(s.ctx, keepHandshakeFor)
 	defer cancel()
-	overdue := time.AfterFunc(timeout, func() {
-		s.locked(func() {
-			if a.stage == dialled {
-				cancel()
-			} else if slices.Contains(s.attempts, a) {
-				s.attemptOverdue(a, silentFor(timeout))
-			}
+	overdueAfter := func(d time.Duration) *time.Timer {
+		return time.AfterFunc(d, func() {
+			s.locked(func() {
+				if a.stage == dialled {
+					cancel()
+				} else if !a.overdue && slices.Contains(s.attempts, a) {
+					s.attemptOverdue(a, silentFor(d))
+				}
+			})
 		})
-	})
-	defer overdue.Stop()
+	}
+	defer overdueAfter(timeout).Stop()
 	var cn *conn
 	defer func() {
 		if err != nil && cn != nil {
@@ -241,6 +272,7 @@ func (s *search) try(a *attempt, timeout time.Duration) (err error) {
 	needsProof := c.needsProof()
 	c.mu.Unlock()
 	if needsProof {
+		defer overdueAfter(proofWithin).Stop()
 		if err := c.awaitRenewal(ctx, cn); err != nil {
 			return err
 		}

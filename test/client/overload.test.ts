@@ -37,8 +37,11 @@ const open = (): number[] =>
 test.each([false, true])(
   "accepted handshakes outlast the lease and are not repeated (crowded: %s)",
   async isCrowded => {
-    const { held, nodes } = await holder(isCrowded);
+    const { client, held, nodes } = await holder(isCrowded);
     for (const node of nodes) node.isOverloaded = true;
+    const read = (): void =>
+      void client.kv.get("k").catch(() => client.state === "closed" || read());
+    read();
     nodes[0].isDown = true;
     nodes[0].connection.cut();
     await cluster.advance(59_000);
@@ -215,4 +218,57 @@ test("a displaced client of a crowded cluster prefers its home when it is displa
   nodes[1].connection.cut();
   await cluster.advance(2000);
   expect(open()).toEqual([1, 0, 0]);
+});
+
+test("a lease is renewed at the third endpoint while two handshakes get no response", async () => {
+  const { held, nodes } = await holder(true);
+  await cluster.advance(4000);
+  nodes[1].isOverloaded = true;
+  nodes[2].isOverloaded = true;
+  nodes[0].connection.cut();
+  await cluster.advance(10_000);
+  expect([held.signal.aborted, open()]).toEqual([false, [1, 0, 0]]);
+});
+
+test("a single endpoint is dialled again beside a candidate that is silent for 4 s", async () => {
+  cluster = new Cluster(1);
+  await cluster.outcome(cluster.connect({ ttlMs: 60_000 }).lock("x").acquire());
+  cluster.scripts["lease.keepalive"] = () => {};
+  while (dials()[0] === 1) await cluster.advance(100);
+  await cluster.advance(3800);
+  expect(open()).toEqual([2]);
+  await cluster.advance(400);
+  expect(open()).toEqual([3]);
+});
+
+test.each([
+  [false, 1],
+  [true, 0],
+])(
+  "without a lease, a silent crowded node gets more time only after a failover (failover: %s)",
+  async (isAfterFailover, newDials) => {
+    cluster = new Cluster(1);
+    cluster.scripts["lease.keepalive"] = keepCrowded;
+    const client = cluster.connect();
+    const session = client.session();
+    await cluster.outcome(session.lock("x").acquire());
+    await cluster.advance(6000);
+    if (isAfterFailover) cluster.node.connection.cut();
+    await cluster.advance(2000);
+    await cluster.outcome(session.close());
+    const before = cluster.node.connections.length;
+    watchFate(client.kv.put("k", "v"));
+    await cluster.advance(5500);
+    expect(cluster.node.connections.length - before).toBe(newDials);
+  },
+);
+
+test("kept handshakes are closed within 5 s once no call needs a connection", async () => {
+  cluster = new Cluster(1);
+  cluster.node.isOverloaded = true;
+  watchFate(cluster.connect({ timeoutMs: 9000 }).kv.get("k"));
+  await cluster.advance(11_000);
+  expect(cluster.nodes[0]?.connections[0]?.isOpen).toBe(true);
+  await cluster.advance(3000);
+  expect(open()).toEqual([0]);
 });

@@ -32,7 +32,7 @@ class Connection:
 
 
 class World(FakePlatform):
-    """Three nodes, each of which is healthy, down, overloaded, writeless or rejecting."""
+    """Each of three nodes is healthy, down, overloaded, partitioned, writeless or rejecting."""
 
     def __init__(self, is_crowded):
         super().__init__()
@@ -55,6 +55,8 @@ class World(FakePlatform):
             return None
         if "hello" in message:
             return {"welcome": {"clusterId": "c", "nodeId": "1", "leader": "1"}}
+        if state == "partitioned":
+            return None
         if state == "rejecting" and op == "kv.put":
             return {"id": message["id"], "error": {"code": "UNAVAILABLE", "message": "no"}}
         leases = [{"lease": one, "remainingMs": 1} for one in message["params"].get("leases", [])]
@@ -179,3 +181,53 @@ def test_a_crowded_fleet_is_even_again_before_each_kill():
         world.states[node] = "healthy"
         world.pass_time(52_000)
         assert world.open == homes
+
+
+def test_a_lease_is_renewed_at_the_third_endpoint_while_two_handshakes_get_no_response():
+    world, _engine, lease = holder(True)
+    world.pass_time(4000)
+    world.kill(0)
+    world.states = ["healthy", "overloaded", "overloaded"]
+    world.pass_time(8000)
+    assert (world.open, lease.is_orphan, lease.is_proven) == ([1, 0, 0], False, True)
+
+
+def test_a_single_endpoint_is_dialled_again_beside_a_candidate_that_is_silent_for_4_s():
+    world = World(False)
+    world.states[0] = "partitioned"
+    engine = Engine(world, urls_of("https://node0:1"), "0" * 16)
+    engine.keepalive.add(Lease(world, "a1", 60_000, 3000, world.now()))
+    engine.link.want()
+    while world.open[0] < 2:
+        world.pass_time(100)
+    world.pass_time(3800)
+    assert world.open[0] == 2
+    world.pass_time(400)
+    assert world.open[0] == 3
+
+
+@pytest.mark.parametrize("is_after_failover", [False, True])
+def test_without_a_lease_a_silent_crowded_node_gets_more_time_only_after_a_failover(
+    is_after_failover,
+):
+    world = World(True)
+    world.states = ["writeless"] * 3
+    engine = world.client()
+    engine.link.patience.renewed(True)
+    keep_writing(engine)
+    world.pass_time(10)
+    if is_after_failover:
+        world.kill(0)
+    world.pass_time(7000)
+    # The second connection follows either the failover or the silence.
+    assert len(world.connections) == 2
+
+
+def test_kept_handshakes_are_closed_within_5_s_once_no_call_needs_a_connection():
+    world = World(False)
+    world.states = ["overloaded"] * 3
+    world.client().requests.run(Call("kv.get", {}, lambda _ok, _error: None), 9000)
+    world.pass_time(11_000)
+    assert world.connections[0].is_open
+    world.pass_time(3000)
+    assert world.open == [0, 0, 0]

@@ -9,6 +9,12 @@ import { MessageError } from "../protocol/parse.js";
 import type { ConnectionAttempt } from "./connection-attempt.js";
 import type { Renewal } from "./renewal.js";
 
+/**
+ * The time after which a candidate without proof is overdue. Its endpoint may be a load balancer,
+ * which the search dials again only beside overdue attempts.
+ */
+const PROOF_WITHIN_MS = 4000;
+
 export interface CandidateOwner {
   /** Creates a keep-alive, or returns null if no lease is valid any more. */
   renewal(): Renewal | null;
@@ -26,6 +32,7 @@ export class Candidate {
   /** The keep-alive in flight. */
   #renewal: Renewal | null = null;
   #timer: Cancel | null = null;
+  #proofTimer: Cancel | null = null;
   #isStopped = false;
 
   /** `attempt` has received its welcome message. */
@@ -40,6 +47,9 @@ export class Candidate {
       onFrame: frame => this.#receive(frame),
       onClose: reason => this.#attempt.fail(reason),
     });
+    this.#proofTimer = this.#platform.after(PROOF_WITHIN_MS, () =>
+      this.#attempt.markOverdue(PROOF_WITHIN_MS),
+    );
     this.#proceed(this.#attempt.renewal);
   }
 
@@ -47,6 +57,7 @@ export class Candidate {
   stop(): void {
     this.#isStopped = true;
     this.#timer?.();
+    this.#proofTimer?.();
   }
 
   /** Ignores events, because the client rechecks its leases and grants after it has switched. */

@@ -86,6 +86,7 @@ export class ConnectionAttempt {
   #listener: WireListener | null = null;
   #cancel: Cancel | null = null;
   #isOver = false;
+  #startedAtMs = 0;
   #token: string | undefined;
   /** The messages that arrived before the welcome message. */
   #early: readonly unknown[] = [];
@@ -108,7 +109,9 @@ export class ConnectionAttempt {
   }
 
   start(): void {
-    this.#cancel = this.#platform.after(this.target.withinMs, () => this.#overdue());
+    const { withinMs } = this.target;
+    this.#startedAtMs = this.#platform.monotonicMs();
+    this.#cancel = this.#platform.after(withinMs, () => this.markOverdue(withinMs));
     const { token } = this.#hello;
     if (typeof token !== "function") {
       this.#dial(token);
@@ -162,14 +165,17 @@ export class ConnectionAttempt {
     this.#owner.onFailed(this, reason, refusal);
   }
 
-  #overdue(): void {
-    const { withinMs } = this.target;
+  /** Reports that the node has not responded within `withinMs`. Only the first report counts. */
+  markOverdue(withinMs: number): void {
+    if (this.isOverdue) return;
     if (this.stage === "dialled" || this.#owner.onOverdue === undefined) {
       this.fail(silentFor(withinMs));
       return;
     }
     this.isOverdue = true;
-    this.#cancel = this.#platform.after(KEPT_MS - withinMs, () => this.fail(silentFor(KEPT_MS)));
+    this.#cancel?.();
+    const keptMs = this.#startedAtMs + KEPT_MS - this.#platform.monotonicMs();
+    this.#cancel = this.#platform.after(keptMs, () => this.fail(silentFor(KEPT_MS)));
     this.#owner.onOverdue(this, silentFor(withinMs));
   }
 

@@ -39,6 +39,11 @@ export interface Circumstances {
   /** True while a suspect connection is still in use. */
   readonly isReplacing: boolean;
   readonly hasPassword: boolean;
+  /**
+   * True if another handshake may reach a node to which the client has no connection yet. That is
+   * always so with a single endpoint, which may be a load balancer.
+   */
+  readonly hasUntriedNode: boolean;
   /** The remaining time of the most urgent lease, or Infinity without a valid lease. */
   readonly leaseLeftMs: number;
 }
@@ -99,11 +104,14 @@ function handshakeGapMs(now: Circumstances, stage: Stage): number {
 /**
  * If two nodes do not respond, the cluster is far more likely to be overloaded than frozen. A
  * client that is just starting still tries each endpoint once, so that a short command is not
- * delayed.
+ * delayed. Half of a lease's time remains for an untried node, which may be healthy.
  */
-function besideManyMs({ isReconnect, patience }: Circumstances, accepted: number): number {
+function besideManyMs(now: Circumstances, accepted: number): number {
+  const { hasUntriedNode, isReconnect, leaseLeftMs, patience } = now;
   if (accepted < 2 || !(isReconnect || patience.hasFailed)) return 0;
-  return patience.pace(NEXT_BESIDE_TWO_MS * 2 ** Math.min(accepted - 2, 2));
+  const patientMs = patience.pace(NEXT_BESIDE_TWO_MS * 2 ** Math.min(accepted - 2, 2));
+  if (!hasUntriedNode) return patientMs;
+  return Math.min(patientMs, Math.max(leaseLeftMs / 2, MIN_NEXT_AFTER_MS));
 }
 
 /** Returns the longest pause before the next round. The caller waits between half and all of it. */

@@ -117,6 +117,7 @@ export class Link {
         isReconnect: this.#at !== null,
         isReplacing: this.isOpen,
         hasPassword: options.hasPassword === true,
+        hasUntriedNode: this.#hasUntriedNode,
         leaseLeftMs: owner.leaseLeftMs(),
       }),
       attempt: (at, attemptOwner) => this.#attempt(at, attemptOwner),
@@ -301,6 +302,14 @@ export class Link {
 
   // The following methods search for a node.
 
+  get #hasUntriedNode(): boolean {
+    const { book, urls } = this.#options;
+    const count = book?.size ?? urls.length;
+    const tried = new Set(this.#search.endpoints);
+    if (this.isOpen) tried.add(this.at);
+    return count === 1 || tried.size < count;
+  }
+
   #order(): number[] {
     const { book, urls } = this.#options;
     const { home } = this;
@@ -415,6 +424,7 @@ export class Link {
     this.#drop();
     this.#state = "changing";
     this.#sinceMs = this.#platform.monotonicMs();
+    this.patience.disconnected();
     const hasLasted = this.#sinceMs - this.#openedAtMs >= LASTING_MS;
     if (hasLasted) this.#search.forgetFailures();
     this.#owner.onDown(false);

@@ -16,6 +16,8 @@ const MAX_GRACE_DOUBLINGS = 4;
 const MAX_STRETCH_DOUBLINGS = 2;
 /** Rejections that are further apart than this belong to separate outages. */
 const MAX_REJECTION_GAP_MS = 10_000;
+/** A stall that begins this soon after a lost connection is attributed to a failover. */
+const FAILOVER_MS = 60_000;
 
 /**
  * What a request needs from its node. A response shows that the node can serve requests of the same
@@ -28,6 +30,7 @@ export class Patience {
   readonly #platform: Platform;
   #crowdedUntilMs = Number.NEGATIVE_INFINITY;
   #renewedAtMs = Number.NEGATIVE_INFINITY;
+  #disconnectedAtMs = Number.NEGATIVE_INFINITY;
   /** The number of slow connections and handshakes since the last timely response. */
   #failures = 0;
   #failedDemand: number = DEMAND.probe;
@@ -81,6 +84,11 @@ export class Patience {
     this.#failedDemand = Math.max(this.#failedDemand, this.#stalledDemand);
   }
 
+  /** Called when the connection is lost. */
+  disconnected(): void {
+    this.#disconnectedAtMs = this.#platform.monotonicMs();
+  }
+
   /** Forgets the trouble of the previous connection. */
   connected(): void {
     this.#rejections = null;
@@ -111,6 +119,9 @@ export class Patience {
     this.#stalledDemand = Math.max(this.#stalledDemand, demand);
     // A crowded client leaves it to its next keep-alive to detect a dead node.
     if (hasLease && !this.isCrowded && this.#renewedAtMs <= sentAtMs) return overdueAtMs;
+    // Without keep-alives, a crowded node looks like a frozen node, unless there was other trouble.
+    const isAfterFailover = this.#stalledAtMs - this.#disconnectedAtMs < FAILOVER_MS;
+    if (!hasLease && !this.hasFailed && !isAfterFailover) return this.#stalledAtMs;
     const doublings = Math.min(this.#doublings + (hasLease ? 1 : 0), MAX_GRACE_DOUBLINGS);
     return this.#stalledAtMs + GRACE_UNIT_MS * (2 ** doublings - 1);
   }

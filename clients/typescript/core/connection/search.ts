@@ -32,6 +32,8 @@ export interface SearchOwner {
 }
 
 const RETRY_KEEP_ALIVE_MS = 100;
+/** The interval at which a search with overdue attempts checks that it is still needed. */
+const NEED_CHECK_MS = 2500;
 
 export class Search {
   readonly #platform: Platform;
@@ -53,6 +55,9 @@ export class Search {
   #round: number[] = [];
   #failedRounds = 0;
   #timer: Cancel | null = null;
+  #needTimer: Cancel | null = null;
+  /** True if no connection has been needed since the last check. */
+  #isUnneeded = false;
   /** False if no further endpoint will be dialled. Attempts may still be pending. */
   #isDialling = false;
   /** True if a connection was in use during this search, and may have obtained further leases. */
@@ -68,8 +73,14 @@ export class Search {
     return this.#isDialling || this.#attempts.length > 0;
   }
 
+  /** The endpoints of the pending attempts. */
+  get endpoints(): number[] {
+    return this.#attempts.map(({ target }) => target.at);
+  }
+
   /** Begins a new round, unless the search is already dialling. */
   start(): void {
+    this.#isUnneeded = false;
     if (!this.#isDialling) this.restart(0);
   }
 
@@ -108,6 +119,9 @@ export class Search {
     this.#isDialling = false;
     this.#hadConnection = false;
     this.#cancelTimer();
+    this.#needTimer?.();
+    this.#needTimer = null;
+    this.#isUnneeded = false;
     this.#refusals.clear();
     for (const attempt of this.#attempts) {
       this.#forget(attempt);
@@ -169,7 +183,22 @@ export class Search {
       this.#dialAfter(nextAfterMs(this.#owner.circumstances(), stage, this.#accepted));
   }
 
+  /**
+   * Stops a search that has not been needed for a whole interval, because its sockets would keep
+   * the process alive. A caller that retries sooner keeps its place in the node's queue.
+   */
+  #watchNeed(): void {
+    this.#needTimer ??= this.#platform.after(NEED_CHECK_MS, () => {
+      this.#needTimer = null;
+      const wasUnneeded = this.#isUnneeded;
+      this.#isUnneeded = !this.#owner.isNeeded();
+      if (wasUnneeded && this.#isUnneeded) this.stop();
+      else if (this.#attempts.length > 0) this.#watchNeed();
+    });
+  }
+
   #overdue(attempt: ConnectionAttempt, reason: string): void {
+    this.#watchNeed();
     this.#patience.failed();
     this.#refusals.delete(attempt.target.at);
     this.#owner.onFailed(attempt, reason);

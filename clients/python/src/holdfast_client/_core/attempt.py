@@ -58,6 +58,7 @@ class Attempt:
         #: that the response has no effect if the owner rejects the node.
         self.renewal: Renewal | None = None
         self._timer: Cancel | None = None
+        self._kept_until = platform.now() + KEPT_MS
         self._hello: dict[str, Any] = {}
         self._leases: Callable[[], list[str]] = list
         self._make_renewal: Callable[[], Renewal | None] = lambda: None
@@ -76,7 +77,7 @@ class Attempt:
         self._hello = {"v": 1, "client": client}
         self._leases = leases
         self._make_renewal = make_renewal
-        self._timer = self._platform.after(within_ms, lambda: self._overdue(within_ms))
+        self._timer = self._platform.after(within_ms, lambda: self.mark_overdue(within_ms))
         self._platform.token(self._dial)
 
     @property
@@ -87,13 +88,20 @@ class Attempt:
         """
         return set(self._leases()) <= set(self._leases_in_hello)
 
-    def _overdue(self, within_ms: float) -> None:
+    def mark_overdue(self, within_ms: float) -> None:
+        """Reports that the node has not responded in time. Only the first report counts."""
+        if self.is_overdue:
+            return
         reason = f"no answer within {within_ms:.0f} ms"
-        if self.stage == "dialled" or self.is_overdue:
+        if self.stage == "dialled":
             self.fail(reason)
             return
         self.is_overdue = True
-        self._timer = self._platform.after(KEPT_MS - within_ms, lambda: self._overdue(KEPT_MS))
+        self._cancel_timer()
+        self._timer = self._platform.after(
+            self._kept_until - self._platform.now(),
+            lambda: self.fail(f"no answer within {KEPT_MS} ms"),
+        )
         self._owner.on_overdue(self, reason)
 
     def use(self, listener: Listener) -> None:

@@ -16,6 +16,9 @@ from .wire import frame_of, messages_of
 
 #: The pause before a keep-alive that failed temporarily is retried.
 RETRY_MS = 100
+#: The time after which a candidate without proof is overdue. Its endpoint may be a load balancer,
+#: which the search dials again only beside overdue attempts.
+PROOF_WITHIN_MS = 4000
 
 
 class CandidateOwner(Protocol):
@@ -44,11 +47,15 @@ class Candidate:
         #: The keep-alive in flight.
         self._renewal: Renewal | None = None
         self._cancel: Cancel = lambda: None
+        self._cancel_proof: Cancel = lambda: None
         self._is_stopped = False
 
     def start(self, rest: list[dict[str, Any]]) -> None:
         """`rest` contains the messages that arrived with the welcome."""
         self._attempt.listener = self
+        self._cancel_proof = self._platform.after(
+            PROOF_WITHIN_MS, lambda: self._attempt.mark_overdue(PROOF_WITHIN_MS)
+        )
         if self._attempt.renewal is not None:
             self._attempt.renewal.receive(rest)
         self._proceed(self._attempt.renewal)
@@ -57,6 +64,7 @@ class Candidate:
         """Stops sending keep-alives, but does not close the connection."""
         self._is_stopped = True
         self._cancel()
+        self._cancel_proof()
 
     def _proceed(self, renewal: Renewal | None) -> None:
         """Takes the next step, depending on the state of the latest keep-alive."""

@@ -42,6 +42,9 @@ class Circumstances(NamedTuple):
     #: True while a suspect connection is still in use.
     is_replacing: bool
     has_password: bool
+    #: True if another handshake may reach a node to which the client has no connection yet. That is
+    #: always so with a single endpoint, which may be a load balancer.
+    has_untried_node: bool
     #: The remaining time of the most urgent lease, or FOREVER without a valid lease.
     lease_left: float
 
@@ -97,11 +100,14 @@ def _beside_many(now: Circumstances, accepted: int) -> float:
     """If two nodes do not respond, the cluster is far more likely to be overloaded than frozen.
 
     A client that is just starting still tries each endpoint once, so that a short program is not
-    delayed.
+    delayed. Half of a lease's time remains for an untried node, which may be healthy.
     """
     if accepted < 2 or not (now.is_reconnect or now.patience.failures):
         return 0
-    return now.patience.pace(NEXT_BESIDE_TWO_MS << min(accepted - 2, 2))
+    patient = now.patience.pace(NEXT_BESIDE_TWO_MS << min(accepted - 2, 2))
+    if not now.has_untried_node:
+        return patient
+    return min(patient, max(now.lease_left / 2, NEXT_BESIDE_MS))
 
 
 def round_pause(now: Circumstances, failed_rounds: int, accepted: int) -> float:

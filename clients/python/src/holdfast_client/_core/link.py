@@ -226,9 +226,18 @@ class Link:
         return order
 
     def circumstances(self) -> Circumstances:
-        left = self.owner.lease_left()
-        is_reconnect = self.at is not None
-        return Circumstances(self.patience, is_reconnect, self.is_open, self._has_password, left)
+        count = len(self.book or self.urls)
+        tried = self._search.endpoints
+        if self._current is not None:
+            tried.add(self._current.at)
+        return Circumstances(
+            self.patience,
+            is_reconnect=self.at is not None,
+            is_replacing=self.is_open,
+            has_password=self._has_password,
+            has_untried_node=count == 1 or len(tried) < count,
+            lease_left=self.owner.lease_left(),
+        )
 
     def start(self, attempt: Attempt) -> None:
         attempt.book = self.book
@@ -299,6 +308,7 @@ class Link:
         self._drop()
         self._state = "changing"
         self._since = self._platform.now()
+        self.patience.disconnected()
         has_lasted = self._since - self._opened_at >= LASTING_MS
         if has_lasted:
             self._search.failed_rounds = 0

@@ -21,6 +21,8 @@ MAX_GRACE_DOUBLINGS = 4
 MAX_STRETCH_DOUBLINGS = 2
 #: Rejections that are further apart than this belong to separate outages.
 MAX_REJECTION_GAP_MS = 10_000
+#: A stall that begins this soon after a lost connection is attributed to a failover.
+FAILOVER_MS = 60_000
 
 #: What a request needs from its node. A response shows that the node can serve requests of the same
 #: or a lower demand. For example, a node whose disk hangs may still answer keep-alives and reads.
@@ -36,7 +38,7 @@ def demand_of(call: Call) -> int:
 class Patience:
     def __init__(self, platform: Platform) -> None:
         self._platform = platform
-        self._crowded_until = self._renewed_at = -FOREVER
+        self._crowded_until = self._renewed_at = self._failover_until = -FOREVER
         #: The number of slow connections and handshakes since the last timely response.
         self.failures = 0
         self._failed_demand = PROBE
@@ -75,6 +77,10 @@ class Patience:
         self.failures += 1
         self._failed_demand = max(self._failed_demand, self._stalled_demand)
 
+    def disconnected(self) -> None:
+        """Called when the connection is lost."""
+        self._failover_until = self._platform.now() + FAILOVER_MS
+
     def connected(self) -> None:
         """Forgets the trouble of the previous connection."""
         self._stalled_at, self._stalled_demand, self._rejecting_since = FOREVER, PROBE, FOREVER
@@ -106,6 +112,10 @@ class Patience:
         is_answering = self.is_crowded or self._renewed_at > call.answer_by - call.answer_within
         if has_lease and not is_answering:
             return call.answer_by
+        # Without keep-alives, a crowded node looks like a frozen node, unless there was other
+        # trouble.
+        if not has_lease and not self.failures and self._stalled_at >= self._failover_until:
+            return self._stalled_at
         doublings = min(self._doublings + has_lease, MAX_GRACE_DOUBLINGS)
         return self._stalled_at + GRACE_UNIT_MS * ((1 << doublings) - 1)
 

@@ -16,6 +16,9 @@ from .candidate import Candidate, CandidateOwner
 from .dialling import Circumstances, next_after, round_pause
 from .platform import FOREVER, Cancel, Fields, Platform
 
+#: The interval at which a search with overdue attempts checks that it is still needed.
+NEED_CHECK_MS = 2500
+
 
 class SearchOwner(CandidateOwner, Protocol):
     urls: list[str]
@@ -44,6 +47,9 @@ class Search:
         self._round: list[int] = []
         self.failed_rounds = 0
         self._timer: Cancel | None = None
+        self._need_timer: Cancel | None = None
+        #: True if no connection has been needed since the last check.
+        self._is_unneeded = False
         #: False if no further endpoint will be dialled. Attempts may still be pending.
         self._is_dialling = False
         #: True if a connection was in use during this search, and may have obtained further leases.
@@ -53,8 +59,14 @@ class Search:
     def is_active(self) -> bool:
         return self._is_dialling or bool(self._attempts)
 
+    @property
+    def endpoints(self) -> set[int]:
+        """The endpoints of the pending attempts."""
+        return {attempt.at for attempt in self._attempts}
+
     def start(self) -> None:
         """Begins a new round, unless the search is already dialling."""
+        self._is_unneeded = False
         if not self._is_dialling:
             self.restart(0)
 
@@ -83,8 +95,11 @@ class Search:
 
     def stop(self) -> None:
         """Closes all pending attempts. No further events are delivered."""
-        self._is_dialling = self._had_connection = False
+        self._is_dialling = self._had_connection = self._is_unneeded = False
         self._cancel_timer()
+        if self._need_timer is not None:
+            self._need_timer()
+            self._need_timer = None
         self._refusals.clear()
         for attempt in list(self._attempts):
             self._forget(attempt)
@@ -127,7 +142,7 @@ class Search:
         """
         if not self._attempts:
             self._refusals.clear()
-        order, taken = self._owner.order(), {attempt.at for attempt in self._attempts}
+        order, taken = self._owner.order(), self.endpoints
         free = [at for at in order if at not in taken]
         return order if not free and self._are_all_overdue else free
 
@@ -139,6 +154,18 @@ class Search:
         self._dial_after(next_after(circumstances, attempt.stage, self._accepted))
         self._owner.start(attempt)
 
+    def _check_need(self) -> None:
+        """Stops a search that has not been needed for a whole interval, which closes its sockets.
+
+        A caller that retries sooner keeps its place in the node's queue.
+        """
+        self._need_timer = None
+        was_unneeded, self._is_unneeded = self._is_unneeded, not self._owner.is_needed()
+        if was_unneeded and self._is_unneeded:
+            self.stop()
+        elif self._attempts:
+            self._need_timer = self._platform.after(NEED_CHECK_MS, self._check_need)
+
     # Called by Attempt.
 
     def on_progress(self, attempt: Attempt) -> None:
@@ -146,6 +173,8 @@ class Search:
             self._dial_after(next_after(self._owner.circumstances(), attempt.stage, self._accepted))
 
     def on_overdue(self, attempt: Attempt, reason: str) -> None:
+        if self._need_timer is None:
+            self._need_timer = self._platform.after(NEED_CHECK_MS, self._check_need)
         self._owner.patience.failed()
         self._refusals.pop(attempt.at, None)
         self._owner.note_failure(attempt, reason)
