@@ -1,8 +1,11 @@
 /** How the start and the exit of CMD are interpreted, and how long signals are caught. */
 import { spawn } from "node:child_process";
-import { expect, test, vi } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { cannotStart, endOf } from "../../src/cli/held/child.js";
 import { Forwarding } from "../../src/cli/held/forwarding.js";
+
+// The tests may have been started under nohup.
+vi.mock("../../src/cli/signals.js", () => ({ isHangupIgnored: () => false }));
 
 const SIGNALS = ["SIGTERM", "SIGHUP", "SIGUSR1", "SIGUSR2", "SIGINT", "SIGQUIT"];
 const listeners = () => SIGNALS.map(signal => process.listenerCount(signal));
@@ -29,11 +32,40 @@ test.each([
   ["kill -KILL $$", 137, true],
   ["sh -c 'kill -KILL $$'; exit $?", 137, true],
   ["sh -c 'kill -TERM $$'; exit $?", 143, true],
+  ["kill -HUP $$", 129, true],
   ["exit 128", 128, false],
+  ["exit 129", 129, false],
+  ["sh -c 'kill -PIPE $$'; exit $?", 141, false],
   ["exit 255", 255, false],
 ])("%s exits with %i, and whether it counts as killed is %s", async (script, code, killed) => {
   expect(await endOf(spawn("sh", ["-c", script], { stdio: "ignore" }))).toEqual({ code, killed });
 });
+
+test.each([
+  ["SIGHUP", 1, 0, true],
+  ["SIGHUP", 1, 60_000, false],
+  ["SIGHUP", 129, 60_000, true],
+  ["SIGHUP", 0, 0, false],
+  ["SIGTERM", 0, 60_000, true],
+] as const)(
+  "after %s, an exit with %i that comes %i ms later counts as interrupted: %s",
+  (signal, code, laterMs, isInterrupted) => {
+    vi.useFakeTimers({ toFake: ["setTimeout", "performance"] });
+    const kill = vi.spyOn(process, "kill").mockReturnValue(true);
+    const forwarding = new Forwarding(false, () => {});
+    onTestFinished(() => {
+      forwarding.end();
+      vi.runAllTimers();
+      vi.useRealTimers();
+      kill.mockRestore();
+    });
+    forwarding.begin();
+    forwarding.to({ pid: Number.NaN, stop() {}, terminate() {} });
+    process.listeners(signal).at(-1)?.(signal);
+    vi.advanceTimersByTime(laterMs);
+    expect(forwarding.exited({ code, killed: false })).toBe(isInterrupted);
+  },
+);
 
 test("the name of a missing command is shown with its invisible characters", () => {
   expect(cannotStart("./größe\u00a0a b\u200b\r", failure("ENOENT"))).toMatchObject({

@@ -3,7 +3,9 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import fs from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
-import { afterEach, describe, expect, test, vi } from "vitest";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import { entryOf, ProcessTable } from "../../src/cli/held/process-table.js";
 import { trySignal } from "../../src/cli/held/process-tree.js";
 import { Streams } from "../../src/cli/held/streams.js";
@@ -102,6 +104,14 @@ afterEach(() => {
 const orphan = (command: string): string => `echo $(${command} &); exec sleep 100`;
 const THEN_QUIET = `sh -c 'trap "" TERM; echo $$; exec sleep 100 >&2'`;
 
+const IDLE = "while :; do sleep 0.02; done";
+/** Prints its name on SIGTERM, and exits on SIGUSR1. */
+const traps = (name: string): string =>
+  `sh -c 'trap "echo ${name}" TERM; trap "echo ${name} is done; exit" USR1; echo $$; ${IDLE}'`;
+/** Stands in for the watchdog of a nested `holdfast`, which is the parent shell. */
+const WATCHDOG = `sh -c 'trap "" TERM; printf hf-watchdog > /proc/$$/comm; echo $$; ${IDLE}'`;
+const NESTED = "HOLDFAST_OUTER_RUN_IDS=$HOLDFAST_RUN_ID HOLDFAST_RUN_ID=inner";
+
 describe.runIf(process.platform === "linux")("on Linux", () => {
   test.each([
     ["is a descendant", `env -i setsid ${QUIET} & wait`],
@@ -181,21 +191,53 @@ describe.runIf(process.platform === "linux")("on Linux", () => {
     expect(lives(pid)).toBe(true);
   });
 
-  test("a forwarded SIGTERM reaches other groups, but not the command of a nested holdfast", async () => {
-    const traps = (name: string) =>
-      `sh -c 'trap "echo ${name}" TERM; trap "echo ${name} is done; exit" USR1; echo $$; ` +
-      "while :; do sleep 0.02; done'";
-    const nested = "HOLDFAST_OUTER_RUN_IDS=$HOLDFAST_RUN_ID HOLDFAST_RUN_ID=inner";
+  test.each([
+    ["a forwarded SIGTERM", () => ({ terminate: true }) as const],
+    ["the SIGTERM before SIGKILL", () => ({ killNs: inNs(60_000) })],
+  ])("%s reaches other groups, but not the commands of a nested holdfast", async (_what, order) => {
     const run = await Run.start(
-      `setsid ${traps("own")} & ${nested} setsid ${traps("inner")} & wait`,
+      `(trap : TERM; ${WATCHDOG} & env -i setsid ${traps("child")} & ` +
+        `(${NESTED} ${traps("orphan")} &); ${IDLE}) & setsid ${traps("own")} & wait`,
     );
-    await until("both processes", () => run.pids.length === 2);
-    run.order({ terminate: true });
+    await until("all processes", () => run.pids.length === 4);
+    run.order(order());
+    await until("the signal", () => /^own$/m.test(run.out));
     for (const pid of run.pids) process.kill(pid, "SIGUSR1");
-    await until("both to finish", () => run.pids.every(pid => !lives(pid)));
-    await until("their output", () => run.out.match(/is done/g)?.length === 2);
-    expect(run.out).not.toMatch(/^inner$/m);
-    expect(run.child.signalCode).toBe("SIGTERM");
+    await until("their output", () => run.out.match(/is done/g)?.length === 3);
+    expect(run.out).not.toMatch(/^(child|orphan)$/m);
+  });
+
+  test("a nested command gets SIGTERM once its holdfast has exited, and SIGKILL in any case", async () => {
+    const run = await Run.start(`(${WATCHDOG} & ${NESTED} setsid ${traps("inner")} & wait) & wait`);
+    await until("both processes", () => run.pids.length === 2);
+    run.order({ killNs: inNs(60_000) });
+    await run.exited;
+    process.kill(
+      run.pids.find(pid => entryOf(pid)?.name === "hf-watchdog") ?? Number.NaN,
+      "SIGKILL",
+    );
+    await until("the signal", () => /^inner$/m.test(run.out));
+    expect(await run.stop()).toEqual([]);
+  });
+
+  test("a session that contains an older process is not adopted through a marked process", async () => {
+    const mark = randomUUID();
+    // A service whose session leader has exited starts a process with the run's mark on request.
+    const service = `echo $$; trap "HOLDFAST_RUN_ID=${mark} sleep 100 & echo \\$!" USR1; ${IDLE}`;
+    const other = await Run.start(`sh -c '${service}' &`);
+    await other.exited;
+    const [older = 0] = other.pids;
+    const isLater = (): boolean =>
+      Number(fs.readFileSync("/proc/uptime", "latin1").split(" ")[0]) * 100 > since + 1;
+    const since = (entryOf(older)?.startedAt ?? 0) + 1;
+    await until("the next clock tick", isLater);
+    process.kill(older, "SIGUSR1");
+    const marked = await until("the marked process", () => other.pids[1]);
+    await until("its exec", () => entryOf(marked)?.name === "sleep");
+    const host = { group: 0, session: 0, startedAt: since };
+    supervisor.carryOut({ mark, origin: { mark, pipes: [], host }, killNs: "0", exited: true });
+    await until("the report", () => reports.some(one => one.mark === mark && one.gone));
+    expect(other.pids.filter(lives)).toEqual([older]);
   });
 
   test("a process of another user is reported, and the run is not gone until it exits", async () => {
@@ -214,13 +256,40 @@ describe.runIf(process.platform === "linux")("on Linux", () => {
     await run.reported("gone");
   });
 
-  test("an update of the process table reads only new processes", () => {
+  test.each([
+    ["has not been allocated since", [-1, -1, 1], true],
+    ["has been allocated since", [-1, 0, 1], false],
+    ["lies in a range that has wrapped around", [9, 0, 1], false],
+    ["may have been reused after many forks", [-1, -1, 100_000], false],
+  ] as const)(
+    "the process table keeps the entry of an ID that %s (%j): %s",
+    (_what, [before, after, forks], isKept) => {
+      const table = new ProcessTable();
+      const { openSync } = fs;
+      const files = fs.mkdtempSync(join(tmpdir(), "holdfast-proc-"));
+      onTestFinished(() => fs.rmSync(files, { recursive: true }));
+      vi.spyOn(fs, "openSync").mockImplementation((path, ...rest) =>
+        openSync(String(path).replace(/^\/proc(?=\/(loadavg|stat)$)/, files), ...rest),
+      );
+      syncBuiltinESMExports();
+      const entryAfter = (offset: number, count: number) => {
+        fs.writeFileSync(join(files, "loadavg"), `0 0 0 1/1 ${process.pid + offset}\n`);
+        fs.writeFileSync(join(files, "stat"), `processes ${count}\n`);
+        table.update();
+        return table.entries.get(process.pid);
+      };
+      const own = entryAfter(before, 1);
+      expect(own).toMatchObject({ parent: process.ppid });
+      expect(entryAfter(after, 1 + forks) === own).toBe(isKept);
+    },
+  );
+
+  test("a /proc of another PID namespace is not used", () => {
+    vi.spyOn(fs, "readlinkSync").mockReturnValue(String(process.pid + 1));
+    syncBuiltinESMExports();
     const table = new ProcessTable();
     table.update();
-    const own = table.entries.get(process.pid);
-    table.update();
-    expect(own).toMatchObject({ parent: process.ppid });
-    expect(table.entries.get(process.pid)).toBe(own);
+    expect([table.entries.size, entryOf(process.pid)]).toEqual([0, null]);
   });
 
   test("without /proc, descendants in other groups are found with ps", async () => {

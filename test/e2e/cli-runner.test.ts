@@ -62,8 +62,11 @@ test("commands run as under cron, even with a deleted installation and noisy Nod
   cpSync(join(PROGRAM, "../../../package.json"), join(release, "package.json"));
   writeFileSync(join(directory, ".bashrc"), "exit 9");
   const node = [process.execPath, join(release, "dist/cjs/holdfast.cjs")];
+  writeFileSync(join(directory, "crlf.sh"), "#!/bin/sh\r\ntrue\r\n", { mode: 0o755 });
   const host = await cron(
     {
+      crlf: "./crlf.sh",
+      "prompt max-run=1s": "sleep 3 &",
       streams: "cat /dev/stdin >> /dev/stdout && echo warned > /dev/stderr%typed",
       descriptors: "[ ! /dev/fd/200 -ef /etc/passwd ]",
       missing: "back\u200bup",
@@ -89,6 +92,9 @@ test("commands run as under cron, even with a deleted installation and noisy Nod
   expect(missing?.note).toContain("back\\u{200b}up");
   expect(limited?.state).toBe("failed");
   await host.printed(/(cleaned)/);
+  expect((await runNow("crlf")).note).toContain("./crlf.sh: the script has Windows (CRLF) line");
+  // The background process keeps the output open until after the time limit.
+  expect((await runNow("prompt")).state).toBe("done");
 
   const pid = Number(await host.printed(/daemon (\d+)/));
   host.signal("SIGTERM");
@@ -174,4 +180,37 @@ test("after SIGTERM, nested locks are kept until all of the work has stopped", a
   await next;
   expect(lives(pid)).toBe(false);
   expect((await lock.ended).code).toBe(143);
+});
+
+test("a nested worker does not acknowledge an item when the outer lock is broken", async () => {
+  await client.queue("nested").push("one");
+  const script = `trap 'exit 0' TERM; echo "outer $HOLDFAST_OUTER_RUN_IDS."; sleep 100 & wait`;
+  const inner = [process.execPath, PROGRAM, "queue", "work", "nested", "--", "sh", "-c", script];
+  const lock = start(["lock", "around", "--ttl", "5s", "--", ...inner]);
+  expect(await lock.printed(/(outer .*)\./)).toMatch(/[0-9a-f-]{36}$/);
+  const { holders } = await client.call("lock.inspect", { name: "around" });
+  await client.call("lease.revoke", { lease: holders[0]?.lease ?? "" });
+  expect((await lock.ended).code).toBe(121);
+  expect(await client.call("queue.inspect", { name: "nested" })).toMatchObject({ claimed: 1 });
+});
+
+test("a command that exits with 0 after the watchdog's SIGTERM runs again, even if the claim is still held", async () => {
+  const stoppedOnce = (name: string, args: readonly string[]): Holdfast => {
+    const late = join(directory, `late-${name}`);
+    // While the file exists, the watchdog reads every deadline for SIGTERM as passed.
+    const inWatchdog = `const { parse } = JSON; JSON.parse = text =>
+      ({ ...parse(text), ...(require("fs").existsSync("${late}") && { softNs: "0" }) });`;
+    const script =
+      `[ $HOLDFAST_ATTEMPT$HOLDFAST_ITEM_ATTEMPT = 1 ] || exit 0; ` +
+      `trap 'rm ${late}; exit 0' TERM; sleep 100 & : > ${late}; wait`;
+    const environment = preloading("", inWatchdog);
+    return start([name, "work", "late", ...args, "--ttl", "5s", "--", "sh", "-c", script], {
+      environment,
+    });
+  };
+  await client.queue("late").push("one");
+  const worker = stoppedOnce("queue", []);
+  await stoppedOnce("job", ["--cron", RARELY]).said(/waiting for/);
+  expect((await runNow("late")).attempts.map(({ state }) => state)).toEqual(["abandoned", "done"]);
+  await worker.said(/CMD was stopped .* for item/);
 });

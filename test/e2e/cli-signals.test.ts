@@ -2,9 +2,10 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
+import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from "vitest";
 import { endAll, Holdfast } from "./cli/holdfast.js";
 import { preloading } from "./cli/preload.js";
+import { lives } from "./cli/processes.js";
 import { Terminal, typed } from "./cli/terminal.js";
 import { Cluster } from "./harness/cluster.js";
 import { until } from "./harness/until.js";
@@ -51,6 +52,18 @@ test("Ctrl-C reaches CMD once", async () => {
   process.kill(pid, "SIGQUIT");
   expect(await terminal.ended()).toBe(3);
   expect(terminal.shown).toContain("all 1");
+});
+
+test("Ctrl-C reaches a command that has left the foreground, and its daemon is then stopped", async () => {
+  const script = "trap 'exit 3' INT; setsid sh -c 'echo daemon $$; exec sleep 100' & wait";
+  terminal = new Terminal(
+    typed("lock", "group", "--", "timeout", "100", "sh", "-c", script),
+    endpoint(),
+  );
+  const pid = Number(await terminal.shows(/daemon (\d+)\s/));
+  terminal.type("\u0003");
+  expect(await terminal.ended()).toBe(3);
+  expect(lives(pid)).toBe(false);
 });
 
 /** A CMD that SIGHUP would end, and that responds to the signal after it. */
@@ -101,4 +114,19 @@ test("a CMD of another user cannot be killed: that is reported at the start and 
   );
   writeFileSync(mayEnd, "");
   expect((await lock.ended).code).toBe(121);
+});
+
+test("a signal ends the wait for a process that cannot be killed, and the lock is not released", async () => {
+  const script = "sleep 100 >&- 2>&- & echo pid $!; kill -KILL $$";
+  const lock = new Holdfast(["lock", "kept", "--kill-after", "100ms", "--", "sh", "-c", script], {
+    endpoints: endpoint(),
+    environment: preloading("", NOT_PERMITTED),
+  });
+  const pid = Number(await lock.printed(/pid (\d+)/));
+  onTestFinished(() => void process.kill(pid, "SIGKILL"));
+  await lock.said(/holdfast keeps kept until it exits/);
+  lock.signal("SIGINT");
+  expect((await lock.ended).code).toBe(130);
+  const looked = await cluster.nodes[0]?.post("/v1/lock/inspect", { name: "kept" });
+  expect(looked?.body.holders).toHaveLength(1);
 });

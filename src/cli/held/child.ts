@@ -73,26 +73,27 @@ export const inEnvironment = (name: string): string => name.replaceAll("\0", "%0
 export interface End {
   /** The exit code, or 128 + the signal number if CMD was killed, as in a shell. */
   readonly code: number;
-  /** Whether a signal killed CMD, or the program that CMD ran as a shell. */
+  /** Whether a signal killed CMD, or CMD reports that SIGKILL or SIGTERM killed its child. */
   readonly killed: boolean;
 }
 
 /** A shell reports a program that a signal killed with this code plus the signal's number. */
-const KILLED = 128;
-const NOT_FATAL = /^SIG(CHLD|CONT|STOP|TSTP|TTIN|TTOU|URG|WINCH|INFO)$/;
-const KILLED_CODES: ReadonlySet<number> = new Set(
-  Object.entries(constants.signals).flatMap(([name, number]) =>
-    NOT_FATAL.test(name) ? [] : [KILLED + number],
-  ),
-);
+export const KILLED = 128;
+/**
+ * Other codes above 128 are often ordinary failures: a pipeline with `pipefail` and `head` exits
+ * with 141, and git exits with 129 after a usage error.
+ */
+const KILLED_CODES = [KILLED + constants.signals.SIGKILL, KILLED + constants.signals.SIGTERM];
 
-/** Resolves when a process that has started exits. */
+/**
+ * Resolves when a process that has started exits. Node reports a death by a real-time signal as an
+ * exit with 0, and offers no way to tell the two apart.
+ */
 export function endOf(child: ChildProcess): Promise<End> {
   return new Promise(resolve =>
     child.once("exit", (code, signal) => {
-      if (signal === null) resolve({ code: code ?? 0, killed: KILLED_CODES.has(code ?? 0) });
-      // Node has no name for a real-time signal.
-      else resolve({ code: KILLED + (constants.signals[signal] ?? 0), killed: true });
+      if (signal === null) resolve({ code: code ?? 0, killed: KILLED_CODES.includes(code ?? 0) });
+      else resolve({ code: KILLED + constants.signals[signal], killed: true });
     }),
   );
 }

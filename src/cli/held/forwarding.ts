@@ -1,7 +1,9 @@
 /** Forwards the signals that `lock`, `elect` and `once` receive to CMD. */
+import { randomUUID } from "node:crypto";
+import { constants } from "node:os";
 import { isatty } from "node:tty";
 import { isHangupIgnored } from "../signals.js";
-import type { End } from "./child.js";
+import { type End, KILLED } from "./child.js";
 import { ProcessTable } from "./process-table.js";
 import { ProcessTree, trySignal } from "./process-tree.js";
 import type { Running } from "./runner.js";
@@ -16,6 +18,10 @@ const FROM_TERMINAL: ReadonlySet<string> = new Set(["SIGINT", "SIGQUIT"]);
  * late signal, because it still has to release the lock.
  */
 const LATE_SIGNAL_MS = 1_000;
+/** A failure this soon after a signal is attributed to the signal. */
+const CAUSED_WITHIN_MS = 1_000;
+
+const codeOf = (signal: NodeJS.Signals): number => KILLED + constants.signals[signal];
 
 export const hasTerminal = (): boolean => [0, 1, 2].some(fd => isatty(fd));
 
@@ -30,11 +36,13 @@ export const keepingHangupIgnored = (command: readonly string[]): readonly strin
 export class Forwarding {
   readonly #isInTerminal: boolean;
   readonly #refused: (signal: NodeJS.Signals) => void;
-  readonly #received = new Set<NodeJS.Signals>();
+  /** When each signal was last received. */
+  readonly #received = new Map<NodeJS.Signals, number>();
   #removals: readonly (() => void)[] = [];
   /** Detects signals that the terminal has also sent to CMD, which must not be forwarded. */
   #senders: SenderDetection | null = null;
   #to: Running | null = null;
+  #giveUp: ((exitCode: number) => void) | null = null;
 
   /** `refused` is called if a signal cannot be forwarded because CMD runs as another user. */
   constructor(isInTerminal: boolean, refused: (signal: NodeJS.Signals) => void) {
@@ -59,20 +67,31 @@ export class Forwarding {
     this.#to = running;
   }
 
+  /** From now on, a signal that asks this process to exit calls `giveUp` and is not forwarded. */
+  onNextSignal(giveUp: (exitCode: number) => void): void {
+    this.#giveUp = giveUp;
+  }
+
   /**
    * Called when CMD has exited. Returns whether a signal has interrupted CMD. A program may survive
-   * SIGINT, SIGQUIT and SIGHUP, so those count only if CMD has not succeeded.
+   * SIGINT, SIGQUIT and SIGHUP and fail much later, so those count only if they explain the failure.
    */
   exited({ code }: End): boolean {
     this.#to = null;
-    const hasReceived = (signal: NodeJS.Signals): boolean => this.#received.has(signal);
-    if (hasReceived("SIGTERM")) return true;
-    return code !== 0 && (["SIGINT", "SIGQUIT", "SIGHUP"] as const).some(hasReceived);
+    const isCause = (signal: NodeJS.Signals): boolean => {
+      const atMs = this.#received.get(signal);
+      if (atMs === undefined || code === 0) return false;
+      return code === codeOf(signal) || performance.now() - atMs < CAUSED_WITHIN_MS;
+    };
+    return (
+      this.#received.has("SIGTERM") || (["SIGINT", "SIGQUIT", "SIGHUP"] as const).some(isCause)
+    );
   }
 
   /** Ignores signals for LATE_SIGNAL_MS, after which they have their default effect again. */
   end(): void {
     this.#to = null;
+    this.#giveUp = null;
     this.#senders?.end();
     setTimeout(() => {
       for (const remove of this.#removals) remove();
@@ -80,26 +99,48 @@ export class Forwarding {
   }
 
   async #pass(signal: (typeof PASSED_ON)[number]): Promise<void> {
-    if (this.#to === null || (signal === "SIGHUP" && isHangupIgnored())) return;
-    this.#received.add(signal);
+    if (signal === "SIGHUP" && isHangupIgnored()) return;
+    if (this.#giveUp !== null && !signal.startsWith("SIGUSR")) return this.#giveUp(codeOf(signal));
+    if (this.#to === null) return;
+    this.#received.set(signal, performance.now());
     const { pid } = this.#to;
     if (signal === "SIGTERM") this.#to.terminate();
     else if (this.#senders === null) trySignal(-pid, signal);
     else if (!FROM_TERMINAL.has(signal)) signalDescendants(pid, signal);
-    // Signal only CMD and not its children, because the original sender also signalled a single
-    // process.
-    else if (!(await this.#senders.isTerminal()) && this.#to !== null) trySignal(pid, signal);
-    else return;
+    else {
+      const isFromTerminal = await this.#senders.isTerminal();
+      if (this.#to === null) return;
+      if (isFromTerminal) return signalBackgroundGroups(pid, signal);
+      // Signal only CMD and not its children, because the original sender also signalled a single
+      // process.
+      trySignal(pid, signal);
+    }
     if (trySignal(pid, 0) === "denied") this.#refused(signal);
   }
 }
 
-/** In a terminal, CMD has no process group of its own that could be signalled. */
-function signalDescendants(pid: number, signal: NodeJS.Signals): void {
+function descendantsOf(pid: number): { readonly table: ProcessTable; readonly tree: ProcessTree } {
   const table = new ProcessTable();
-  const tree = new ProcessTree(table, { mark: "", pipes: [], host: null });
+  const tree = new ProcessTree(table, { mark: randomUUID(), pipes: [], host: null });
   table.update();
   tree.started({ pid, ownGroup: false });
   tree.look(false);
-  for (const member of tree.members) trySignal(member.pid, signal);
+  return { table, tree };
+}
+
+/** In a terminal, CMD has no process group of its own that could be signalled. */
+function signalDescendants(pid: number, signal: NodeJS.Signals): void {
+  for (const member of descendantsOf(pid).tree.members) trySignal(member.pid, signal);
+}
+
+/**
+ * Passes the terminal's signal on to programs such as `timeout`, which leave the foreground group
+ * but not the terminal's session. While an interactive shell or one of its jobs is in the
+ * foreground, this process receives no signals from the terminal, so none is sent twice.
+ */
+function signalBackgroundGroups(pid: number, signal: NodeJS.Signals): void {
+  const { table, tree } = descendantsOf(pid);
+  const own = table.entries.get(process.pid);
+  if (own === undefined) return;
+  for (const group of tree.groupsIn(own.session)) trySignal(-group, signal);
 }

@@ -14,8 +14,8 @@ import { problemOfCommand } from "./script-check.js";
  * Prints a message. `event` is one of waiting, unreachable, clocks, script-format, granted,
  * not-acquired, asked, not-passed-on, not-stoppable, lost, not-stopped, release-failed, item-failed
  * and failed. Workers of jobs also use ready, run-started, run-done, run-failed, run-abandoned,
- * run-skipped, run-made-up, run-cancelled, draining, warning, changed, reloaded, not-reloaded,
- * removed and forgotten.
+ * run-skipped, run-missed, run-made-up, run-cancelled, draining, warning, changed, reloaded,
+ * not-reloaded, removed and forgotten.
  */
 export type Announce = (
   event: string,

@@ -61,8 +61,13 @@ function readWhole(path: string): string {
 
 const textOf = (path: string): string => attempt(() => readWhole(path)) ?? "";
 
-/** Returns null if the process does not exist, or if the system has no /proc. */
-export function entryOf(pid: number): ProcessEntry | null {
+/** A /proc that was mounted in another PID namespace lists other processes under the same IDs. */
+const hasOwnProc = (): boolean => attempt(() => readlinkSync("/proc/self")) === String(process.pid);
+
+/** Returns null if the process does not exist, or if the system has no usable /proc. */
+export const entryOf = (pid: number): ProcessEntry | null => (hasOwnProc() ? readEntry(pid) : null);
+
+function readEntry(pid: number): ProcessEntry | null {
   const stat = textOf(`/proc/${pid}/stat`);
   if (stat === "") return null;
   // The name is in parentheses and may contain any character, so the fields follow the last ")".
@@ -139,12 +144,14 @@ export class ProcessTable {
     this.#allocation = now;
     const pids = (attempt(() => readdirSync("/proc")) ?? []).map(Number).filter(pid => pid > 0);
     // A working /proc lists at least this process.
-    this.#hasProc = pids.length > 0;
+    this.#hasProc = pids.length > 0 && hasOwnProc();
     this.hasMissed = false;
     this.#version += 1;
     this.#relatives = null;
     if (!this.#hasProc) {
-      this.#entries = new Map(attempt(fromPs)?.map(entry => [entry.pid, entry]));
+      // On Linux, `ps` would read the same foreign /proc.
+      const listed = pids.length > 0 && process.platform === "linux" ? [] : attempt(fromPs);
+      this.#entries = new Map(listed?.map(entry => [entry.pid, entry]));
       return;
     }
     // The kernel allocates IDs in a cycle, so only those between the two readings can be reused.
@@ -159,7 +166,7 @@ export class ProcessTable {
     // The newest processes are the most likely to exit, so they are read first.
     for (const pid of pids.reverse()) {
       const cached = isCounted && isUnchanged(pid) ? this.#entries.get(pid) : undefined;
-      const entry = cached ?? entryOf(pid);
+      const entry = cached ?? readEntry(pid);
       if (entry !== null) entries.set(pid, entry);
       if (entry !== null && cached === undefined)
         this.#heritages.set(entry, { seenMs, validUntil: 0, variables: null, streams: null });
@@ -187,7 +194,7 @@ export class ProcessTable {
 
   /** Returns the process as it is now, or null if it is gone. */
   current(entry: ProcessEntry): ProcessEntry | null {
-    const now = this.#hasProc ? entryOf(entry.pid) : this.#entries.get(entry.pid);
+    const now = this.#hasProc ? readEntry(entry.pid) : this.#entries.get(entry.pid);
     return now?.startedAt === entry.startedAt ? now : null;
   }
 

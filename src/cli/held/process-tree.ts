@@ -8,6 +8,7 @@
  * - Its environment contains the run's mark.
  * - It is an orphan, and one of its standard streams is a pipe that was created for the run.
  */
+import { nestedAmong } from "./nested.js";
 import type { ProcessEntry, ProcessTable } from "./process-table.js";
 
 /** The environment variable that marks CMD with a random ID for this run. */
@@ -56,6 +57,11 @@ export function trySignal(pid: number, signal: NodeJS.Signals | 0): Sent {
   }
 }
 
+function askToExit(target: number): void {
+  trySignal(target, "SIGTERM");
+  trySignal(target, "SIGCONT"); // A suspended process could not handle the signal.
+}
+
 const isMark = (variable: string): boolean =>
   variable.startsWith(`${MARK_VARIABLE}=`) || variable.startsWith(`${OUTER_MARKS_VARIABLE}=`);
 
@@ -76,6 +82,8 @@ export class ProcessTree {
   #owned = new Set<number>();
   /** The arguments for kill(2) that have been suspended and not yet killed. */
   readonly #frozen = new Set<number>();
+  /** The members that got no SIGTERM, because a nested `holdfast` was responsible for them. */
+  readonly #spared = new Set<number>();
 
   constructor(table: ProcessTable, origin: Origin) {
     this.#table = table;
@@ -131,22 +139,36 @@ export class ProcessTree {
       if (!inUse.has(id) && trySignal(-id, 0) === "gone") this.#owned.delete(id);
   }
 
-  /**
-   * Sends SIGTERM once to the members that a new look finds. With `sparesNested`, the commands of a
-   * nested `holdfast` are left to that process.
-   */
-  terminate(sent: Set<number>, isThorough: boolean, sparesNested = false): void {
+  /** Sends SIGTERM once to the members that a new look finds, except for nested commands. */
+  terminate(sent: Set<number>, isThorough: boolean): void {
     this.look(isThorough);
-    for (const target of this.#targets(sent, sparesNested)) {
-      trySignal(target, "SIGTERM");
-      trySignal(target, "SIGCONT"); // A suspended process could not handle the signal.
-    }
+    const nested = this.#nested();
+    this.#spared.clear();
+    for (const pid of nested) this.#spared.add(pid);
+    for (const target of this.#targets(sent, nested)) askToExit(target);
+  }
+
+  /** Takes a new look, and sends SIGTERM to the spared members that have outlived their `holdfast`. */
+  terminateSpared(): void {
+    this.look(false);
+    if (this.#spared.size === 0 || this.#nested().size > 0) return;
+    for (const pid of this.#spared) if (this.#members.has(pid)) askToExit(pid);
+    this.#spared.clear();
+  }
+
+  /** The process groups in `session` at the last look, except for those of nested commands. */
+  groupsIn(session: number | null): readonly number[] {
+    const nested = this.#nested();
+    const groups = [...this.#members.values()]
+      .filter(member => member.session === session && !nested.has(member.pid))
+      .map(({ group }) => group);
+    return [...this.#owned].filter(id => groups.includes(id));
   }
 
   /** Suspends the members that a new look finds. Returns whether any were not yet suspended. */
   freeze(isThorough: boolean): boolean {
     this.look(isThorough);
-    const targets = this.#targets(this.#frozen, false);
+    const targets = this.#targets(this.#frozen, new Set());
     for (const target of targets) trySignal(target, "SIGSTOP");
     return targets.length > 0;
   }
@@ -161,11 +183,13 @@ export class ProcessTree {
    * Returns the arguments for kill(2) that are not yet in `done`, and adds them. Groups are
    * preferred, because the kernel signals a whole group before any of its processes can fork.
    */
-  #targets(done: Set<number>, sparesNested: boolean): readonly number[] {
-    const targets = new Set(sparesNested ? [] : [...this.#owned].map(id => -id));
+  #targets(done: Set<number>, spared: ReadonlySet<number>): readonly number[] {
+    const groups = new Set(this.#owned);
+    for (const { pid, group } of this.#members.values()) if (spared.has(pid)) groups.delete(group);
+    const targets = new Set([...groups].map(id => -id));
     for (const member of this.#members.values()) {
-      if (member.isZombie || (sparesNested && this.#isNested(member))) continue;
-      const isInGroup = this.#owned.has(member.group) && !done.has(member.pid);
+      if (member.isZombie || spared.has(member.pid)) continue;
+      const isInGroup = groups.has(member.group) && !done.has(member.pid);
       targets.add(isInGroup ? -member.group : member.pid);
     }
     const root = this.#root;
@@ -221,10 +245,11 @@ export class ProcessTree {
     return hasPipe && mayBeOrphan(this.#table.current(entry));
   }
 
-  #isNested({ pid }: ProcessEntry): boolean {
+  #nested(): ReadonlySet<number> {
     const isOuter = (one: string): boolean =>
       one.startsWith(`${OUTER_MARKS_VARIABLE}=`) && one.includes(this.#origin.mark);
-    return this.#table.variablesOf(pid).some(isOuter);
+    const members = [...this.#members.values()];
+    return nestedAmong(members, ({ pid }) => this.#table.variablesOf(pid).some(isOuter));
   }
 
   /**

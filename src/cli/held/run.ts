@@ -115,9 +115,22 @@ async function runWatched(run: HeldRun): Promise<Outcome> {
     isLost = true;
     announce("lost", messageOf(signal.reason));
   };
+  const events = guardEvents(announce, held.name, held);
+  const giveUp = (exitCode: number): never => {
+    if (!isLost)
+      announce("not-stopped", `exiting; ${held.name} is released when its lease expires`);
+    // An orderly exit would close the client, which releases the lock.
+    process.exit(isLost ? HELD_EXIT.lost : exitCode);
+  };
   const end = await runSupervised(what, {
     ...{ held, ttlMs, killAfterMs },
-    events: guardEvents(announce, held.name, held),
+    events: {
+      ...events,
+      onLeft(members) {
+        forwarding.onNextSignal(giveUp);
+        events.onLeft(members);
+      },
+    },
     mayStart() {
       // A signal that arrived while the watchdog was starting prevents CMD from being started.
       if (interruption.exitCode === null) forwarding.begin();

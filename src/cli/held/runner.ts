@@ -5,7 +5,6 @@
  */
 import type { SpawnOptions } from "node:child_process";
 import { once } from "node:events";
-import { constants } from "node:os";
 import { cannotStart, type End, endOf, hostCannotStart, spawnCommand } from "./child.js";
 import { Guard, type GuardEvents, type Proven } from "./guard.js";
 import { Streams, type StreamUse } from "./streams.js";
@@ -13,8 +12,6 @@ import { watchdog } from "./watchdog-link.js";
 
 /** The default time between SIGTERM and SIGKILL while the lock or claim is still held. */
 export const KILL_AFTER_MS = 10_000;
-
-const INTERRUPTED = 128 + constants.signals.SIGINT;
 
 /** Describes the process to start. */
 export interface Process extends StreamUse {
@@ -93,9 +90,7 @@ export async function runSupervised(
     guard = new Guard(held, ttlMs, streams.links, events);
     const end = await start(what, streams, guard, supervision);
     const wasStopped = await guard.mayHaveStopped();
-    // An interactive shell also exits with this code if its last command was interrupted.
-    const isKilled = end.killed && !(what.sharesTerminal && end.code === INTERRUPTED);
-    if (supervision.wasInterrupted?.(end) || wasStopped || isKilled)
+    if (supervision.wasInterrupted?.(end) || wasStopped || end.killed)
       await guard.stopRest(killAfterMs);
     return { ...end, wasStopped, wasUnwatched: guard.isUnwatched };
   } finally {

@@ -7,12 +7,14 @@
  * Some of these scripts work anyway, so a detected problem never prevents a script from being
  * started.
  */
+import type { SpawnOptions } from "node:child_process";
 import { accessSync, closeSync, constants, openSync, readSync, statSync } from "node:fs";
-import { delimiter, join } from "node:path";
+import { delimiter, join, resolve } from "node:path";
 import { encodingOf, markedEncoding } from "holdfast-protocol";
 
 /** Linux reads at most this many bytes of a `#!` line. */
 const HEAD_BYTES = 256;
+const MAX_FIELDS = 4;
 const SHELL = /[/ ](ba|da|k|z|a)?sh\s/;
 
 /** Describes what is wrong with the format of a script that begins with `head`, or returns null. */
@@ -46,12 +48,17 @@ function isProgram(path: string): boolean {
   }
 }
 
+type Surroundings = Pick<SpawnOptions, "env" | "cwd">;
+
 /** Returns a message if `command` is a script in a problematic format, otherwise null. */
-export function problemOfCommand(command: string): string | null {
+export function problemOfCommand(
+  command: string,
+  { env = process.env, cwd = "" }: Surroundings = {},
+): string | null {
   if (process.platform === "win32") return null;
-  const directories = (process.env.PATH ?? "").split(delimiter);
+  const directories = (env.PATH ?? "").split(delimiter);
   const paths = command.includes("/") ? [command] : directories.map(one => join(one, command));
-  const path = paths.find(isProgram);
+  const path = paths.map(one => (cwd === "" ? one : resolve(String(cwd), one))).find(isProgram);
   if (path === undefined) return null;
   let descriptor: number | undefined;
   try {
@@ -64,4 +71,13 @@ export function problemOfCommand(command: string): string | null {
   } finally {
     if (descriptor !== undefined) closeSync(descriptor);
   }
+}
+
+/**
+ * Checks the files that a shell names in its last message, such as "sh: 1: ./a.sh: not found". The
+ * position of the name depends on the shell and its language, so the first fields are all tried.
+ */
+export function problemInMessage(message: string, surroundings: Surroundings): string | null {
+  const names = message.split(": ", MAX_FIELDS).reverse();
+  return names.map(name => problemOfCommand(name, surroundings)).find(Boolean) ?? null;
 }

@@ -70,7 +70,7 @@ export class Supervisor {
     if (order.released) this.#runs.delete(order.mark);
     else if (order.terminate) {
       this.#table.update();
-      run.tree.terminate(new Set(), true, true);
+      run.tree.terminate(new Set(), true);
       run.wasForwarded = true;
     }
     // The processes that CMD leaves may be cleaning up, which a second SIGTERM could interrupt.
@@ -174,7 +174,7 @@ export class Supervisor {
     for (const run of late) run.killedMs ??= nowMs;
     const asked = new Map<Run, Set<number>>();
     for (const run of runs.filter(one => !late.includes(one))) {
-      if (run.isAsked) run.tree.look(false);
+      if (run.isAsked) run.tree.terminateSpared();
       else asked.set(run, new Set());
     }
     for (const isThorough of [false, true])

@@ -5,6 +5,7 @@
  */
 import { Socket } from "node:net";
 import { createInterface } from "node:readline";
+import { WATCHDOG_TITLE } from "./nested.js";
 import { Supervisor } from "./supervisor.js";
 import {
   CHANNEL_DESCRIPTOR,
@@ -12,8 +13,7 @@ import {
   type WatchdogReport,
 } from "./watchdog-protocol.js";
 
-// The title contains neither "holdfast" nor "node", so that killing those by name spares it.
-process.title = "hf-watchdog";
+process.title = WATCHDOG_TITLE;
 // The watchdog must outlive CMD. An unhandled SIGUSR1 would also start Node's debugger.
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT", "SIGUSR1", "SIGUSR2"] as const)
   process.on(signal, () => {});

@@ -12,10 +12,9 @@ import { type Announce, announceError, announcer, watchCluster } from "../held/m
 import { defaultOwner } from "../held/owner.js";
 import { prepareToRun } from "../held/runner.js";
 import { marginMsOf } from "../held/watchdog-protocol.js";
-import { HELD_EXIT } from "../output/exit-codes.js";
 import { wantsWholeOutput } from "../output/reader.js";
 import { durationWithin, ttlMs } from "../program.js";
-import { type CommandEnd, type Launch, runCommand } from "./run-command.js";
+import { type CommandEnd, isStartFailure, type Launch, runCommand } from "./run-command.js";
 import type { JobSettings } from "./settings.js";
 import { reportSkips } from "./skipped.js";
 import { isoTime } from "./times.js";
@@ -45,13 +44,13 @@ export function withHostOptions(command: Command): Command {
     .option("--owner <text>", "name of this worker, shown to others (default user@host:pid)");
 }
 
-/** The message is the run's note. `summary` omits the output, unless that reveals invisible characters. */
+/** The message is the run's note. `summary` omits the output, unless that explains a failed start. */
 class CommandFailed extends Error {
   readonly summary: string;
-  constructor({ code, lastErrors }: CommandEnd) {
+  constructor(code: number, lastErrors: string) {
     const summary = `CMD's exit code was ${code}`;
     super(lastErrors === "" ? summary : `${summary}: ${lastErrors}`);
-    this.summary = code === HELD_EXIT.notFound ? this.message : summary;
+    this.summary = isStartFailure(code) ? this.message : summary;
   }
 }
 
@@ -167,12 +166,9 @@ export class JobHost {
       this.#report(run, "run-abandoned", `is abandoned: CMD was ${how} (exit code ${end.code})`);
       return await run[Symbol.asyncDispose]();
     }
-    if (end.code !== 0) throw new CommandFailed(end);
-    this.#report(
-      run,
-      "run-done",
-      `finished after ${formatDuration(performance.now() - startedMs)}`,
-    );
+    if (end.code !== 0) throw new CommandFailed(end.code, await end.lastErrors);
+    const finished = `finished after ${formatDuration(performance.now() - startedMs)}`;
+    void end.lastErrors.then(() => this.#report(run, "run-done", finished));
   }
 
   /** Resolves when the workers have stopped claiming, so that they cannot get the same run again. */

@@ -5,6 +5,7 @@ import type { JobRun } from "holdfast-client";
 import { LIMITS } from "holdfast-protocol";
 import { type ClaimedRun, runClaimed } from "../held/run-claimed.js";
 import type { Process, RunEnd } from "../held/runner.js";
+import { problemInMessage } from "../held/script-check.js";
 import { HELD_EXIT } from "../output/exit-codes.js";
 import { printable } from "../output/table.js";
 import { forwardLines, Tail } from "./output.js";
@@ -14,8 +15,11 @@ export type Launch = Omit<Process, "readOutput" | "sharesTerminal"> &
   Required<Pick<Process, "input">>;
 
 export interface CommandEnd extends RunEnd {
-  /** The last lines of standard error, as one line. */
-  readonly lastErrors: string;
+  /**
+   * Resolves, once the output has been passed on, with the last lines of standard error as one line.
+   * A success must be recorded without this wait, during which the run's time limit could pass.
+   */
+  readonly lastErrors: Promise<string>;
 }
 
 /** How long to wait for output after CMD has exited. A background process may keep the pipes. */
@@ -31,6 +35,17 @@ const environmentOf = (run: JobRun): Readonly<Record<string, string>> => ({
   HOLDFAST_LOCK_KEY: run.key,
   HOLDFAST_FENCING_TOKEN: String(run.token),
 });
+
+/** Whether a shell reports with this exit code that it could not start a program. */
+export const isStartFailure = (code: number): boolean =>
+  code === HELD_EXIT.notFound || code === HELD_EXIT.notExecutable;
+
+function lastErrorsIn(tail: Tail, code: number, { options }: Launch): string {
+  // The shell prints the name of a missing command as it is.
+  const text = tail.text(MAX_ERROR_BYTES, code === HELD_EXIT.notFound);
+  const problem = isStartFailure(code) && problemInMessage(text.split(" | ").at(-1) ?? "", options);
+  return problem || text;
+}
 
 /** Resolves and rejects like `runClaimed`. */
 export async function runCommand(
@@ -54,8 +69,12 @@ export async function runCommand(
     { ...host, claim: run, what: "run" },
   );
   if (end === null) return null;
-  await Promise.race([Promise.all(closed), pause(OUTPUT_WITHIN_MS, null, { ref: false })]);
-  for (const pipe of pipes) if (!pipe.destroyed) pipe.unref();
-  // The shell prints the name of a missing command as it is.
-  return { ...end, lastErrors: tail.text(MAX_ERROR_BYTES, end.code === HELD_EXIT.notFound) };
+  const lastErrors = Promise.race([
+    Promise.all(closed),
+    pause(OUTPUT_WITHIN_MS, null, { ref: false }),
+  ]).then(() => {
+    for (const pipe of pipes) if (!pipe.destroyed) pipe.unref();
+    return lastErrorsIn(tail, end.code, launch);
+  });
+  return { ...end, lastErrors };
 }

@@ -24,7 +24,7 @@ takes over if that host crashes. The worker that started last sets the schedule.
 
 If CMD exits with 0, the run is done. With any other code the run has failed, and
 the last lines of CMD's standard error become its note. If CMD is killed, or exits
-with 128+signal as a shell then does, the run is abandoned. CMD receives the
+with 137 or 143 as a shell then does, the run is abandoned. CMD receives the
 environment variables HOLDFAST_JOB, HOLDFAST_SLOT, HOLDFAST_ATTEMPT and
 HOLDFAST_FENCING_TOKEN.
 
