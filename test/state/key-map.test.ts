@@ -99,3 +99,33 @@ test("after many deletes the remaining keys are found and iterated", () => {
   expect(upward(map).length).toBe(50);
   expect(map.count(name(10_000), name(20_000))).toBe(10);
 });
+
+test("deletes ranges of a deep tree like a sorted array, and its clones do not change", () => {
+  const name = (n: number): string => `${n}`.padStart(4, "0");
+  const range = fc.tuple(fc.nat(3_000), fc.oneof(fc.nat(40), fc.nat(3_000), fc.constant(null)));
+  fc.assert(
+    fc.property(fc.array(range, { minLength: 1, maxLength: 6 }), ranges => {
+      const map = new KeyMap<number>();
+      const twin = new Map<string, number>();
+      const add = (n: number): void => void (map.set(name(n), n) && twin.set(name(n), n));
+      for (let n = 0; n < 3_000; n++) add((n * 7) % 3_000);
+      const [clone, before] = [map.clone(), upward(map).join()];
+      for (const [start, length] of ranges) {
+        const [from, to] = [name(start), length === null ? null : name(start + length)];
+        map.get(from);
+        map.deleteRange(from, to);
+        for (const one of twin.keys())
+          if (one >= from && (to === null || one < to)) twin.delete(one);
+        expect(map.get(from)).toBe(twin.get(from));
+        expect(map.size).toBe(twin.size);
+        add(start + 20);
+        expect(map.delete(name(start - 1))).toBe(twin.delete(name(start - 1)));
+      }
+      const names = [...twin.keys()].sort();
+      expect(upward(map).join()).toBe(listing(twin).join());
+      expect(names.every((one, at) => map.has(one) && map.keyAt(at) === one)).toBe(true);
+      expect(upward(clone).join()).toBe(before);
+    }),
+    { numRuns: cases(20) },
+  );
+});

@@ -12,6 +12,7 @@ import { Plan } from "./plan.js";
 import { type KvRecord, viewOf } from "./record.js";
 import { removeRecord } from "./remove.js";
 import { boundsOf } from "./scan.js";
+import { removePlain } from "./write.js";
 
 export function applyDelete(
   state: ReplicatedState,
@@ -77,7 +78,7 @@ function deletePlain(
   const failed = tooLarge ?? state.applying.take(found.length * WORK.change);
   if (failed !== null) return failed;
   const revision = found.length === 0 ? state.revision : state.beginWrite();
-  for (const record of found) removeRecord(state, record, { cause: "deleted" });
+  removePlain(state, found);
   const result = { kind: "delete", deleted: found.length, revision } as const;
   return wantsPrev ? { ...result, prev: found.map(record => viewOf(record)) } : result;
 }

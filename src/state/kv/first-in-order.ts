@@ -7,18 +7,22 @@ const MARGIN = 40;
 
 /**
  * Returns the positions of the first `count` ranks, exactly as a stable sort would order them.
- * Equal ranks keep their order even if `descending` is set.
+ * Equal ranks keep their order even if `descending` is set. If `keys` is given, equal ranks are in
+ * ascending order of their keys instead.
  */
 export function firstInOrder(
   ranks: readonly (string | number)[],
   count: number,
   descending: boolean,
+  keys: readonly string[] | null = null,
 ): number[] {
   const sign = descending ? -1 : 1;
   const order = (a: number, b: number): number => {
     const first = ranks[a] as string | number;
     const second = ranks[b] as string | number;
-    return first === second ? a - b : first < second ? -sign : sign;
+    if (first !== second) return first < second ? -sign : sign;
+    if (keys === null || a === b) return a - b;
+    return (keys[a] as string) < (keys[b] as string) ? -1 : 1;
   };
   const upTo = (last: number | undefined): number[] => {
     const positions: number[] = [];

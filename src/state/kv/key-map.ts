@@ -108,6 +108,47 @@ export class KeyMap<V> {
     return true;
   }
 
+  /** Deletes the keys in [from, to). Subtrees within the range are dropped without a visit. */
+  deleteRange(from: string, to: string | null): void {
+    const count = this.count(from, to);
+    if (count === 0) return;
+    this.#sought = null;
+    const start = this.rank(from);
+    if (count === this.size) this.#root = new Node<V>(this.#owner, [], [], null, 0);
+    else this.#root = this.#without(this.#root, start, start + count);
+    this.#shrinkRoot();
+  }
+
+  /** Removes the keys whose ranks within the subtree are in [start, end). Some keys must remain. */
+  #without(shared: Node<V>, start: number, end: number): Node<V> {
+    const node = this.#own(shared);
+    const { keys, values, children } = node;
+    node.size -= end - start;
+    if (children === null) {
+      keys.splice(start, end - start);
+      values?.splice(start, end - start);
+      return node;
+    }
+    let kept = 0;
+    let before = 0;
+    for (const [at, child] of children.entries()) {
+      const low = Math.max(0, start - before);
+      const high = Math.min(child.size, end - before);
+      before += child.size;
+      if (high - low === child.size) continue;
+      keys[kept] = keys[at] as string;
+      children[kept++] = low < high ? this.#without(child, low, high) : child;
+    }
+    keys.length = kept;
+    children.length = kept;
+    // Repeated deletions must not leave a tree of nearly empty nodes.
+    for (let at = kept - 2; at >= 0; at--) {
+      const sizes = [at, at + 1].map(one => childAt(children, one).keys.length);
+      if (Math.min(...sizes) < SMALL) this.#merge(node, at);
+    }
+    return node;
+  }
+
   /** A copy in O(1). Changes to one map do not affect the other. */
   clone(): KeyMap<V> {
     const copy = new KeyMap<V>();
@@ -184,10 +225,20 @@ export class KeyMap<V> {
 
   /**
    * Returns the leaf that contains `key`, or would contain it. The path to the leaf is remembered,
-   * so that a change after a lookup of the same key does not have to search again.
+   * so that a change after a lookup of the same key does not have to search again. Neither does a
+   * lookup of the following key, which is how the requests of a lock queue are visited.
    */
   #seek(key: string): Node<V> {
     if (this.#sought === key) return this.#nodeAt(this.#depth);
+    if (this.#sought !== null) {
+      const leaf = this.#nodeAt(this.#depth);
+      const next = this.#foundAt + 1;
+      if (next < leaf.keys.length && leaf.keys[next] === key) {
+        this.#foundAt = next;
+        this.#sought = key;
+        return leaf;
+      }
+    }
     let node = this.#root;
     let level = 0;
     while (node.children !== null) {
@@ -271,6 +322,10 @@ export class KeyMap<V> {
         this.#merge(parent, at === children.length - 1 ? at - 1 : at);
       }
     }
+    this.#shrinkRoot();
+  }
+
+  #shrinkRoot(): void {
     while (this.#root.children !== null && this.#root.children.length === 1) {
       this.#root = childAt(this.#root.children, 0);
     }

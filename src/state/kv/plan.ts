@@ -83,13 +83,8 @@ export class Plan {
     if (locksSkipped > MAX_EXAMINED) return refuse("TOO_MANY_KEYS", { limit: MAX_EXAMINED });
     const tooLarge = wantPrev ? checkFormer(this.#state, found) : null;
     if (tooLarge !== null) return tooLarge;
-    for (const record of found) {
-      // The record may have been deleted in the cascade of an earlier record.
-      if (this.#changes.record(record.key) !== record) continue;
-      const refused = this.#changes.delete(record);
-      if (refused !== null) return refused;
-      if (!this.#changes.hasRoom(0)) return this.#changes.tooManyKeys();
-    }
+    const refused = this.#changes.deleteRun(found) ? null : this.#deleteEach(found);
+    if (refused !== null) return refused;
     const result: DeleteResult = {
       kind: "delete",
       deleted: found.length,
@@ -99,6 +94,17 @@ export class Plan {
     if (!wantPrev) return result;
     const prev: RecordView[] = found.map(record => viewOf(record));
     return { ...result, prev };
+  }
+
+  #deleteEach(found: readonly KvRecord[]): Refusal | null {
+    for (const record of found) {
+      // The record may have been deleted in the cascade of an earlier record.
+      if (this.#changes.record(record.key) !== record) continue;
+      const refused = this.#changes.delete(record);
+      if (refused !== null) return refused;
+      if (!this.#changes.hasRoom(0)) return this.#changes.tooManyKeys();
+    }
+    return null;
   }
 
   range(query: RangeQuery): RangeResult {

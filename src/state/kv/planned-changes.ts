@@ -20,7 +20,7 @@ import { growth, KvRecord, recordBytes } from "./record.js";
 import type { Removal } from "./removal.js";
 import { removeRecord } from "./remove.js";
 import type { Layer } from "./scan.js";
-import { closeLease, leaseBytes, putRecord, removeOne } from "./write.js";
+import { closeLease, leaseBytes, putRecord, removeOne, removePlain } from "./write.js";
 
 interface PlannedPut {
   readonly put: PreparedPut;
@@ -35,15 +35,23 @@ interface Whole {
   readonly whole: KvRecord;
 }
 
+/** The deletion of consecutive plain keys. The positions of all keys but the first contain null. */
+interface Run {
+  readonly run: readonly KvRecord[];
+}
+
+/** Fewer keys than this are deleted faster one by one. */
+const MIN_RUN = 16;
+
 interface EndingLease {
   readonly lease: string;
 }
 
 /**
  * One change in a plan. A `KvRecord` stands for the removal of that record without a cascade. Null
- * marks a change that was cancelled.
+ * marks a change that was cancelled, or that is part of a run.
  */
-type PlannedChange = PlannedPut | KvRecord | Whole | EndingLease | Clearing | null;
+type PlannedChange = PlannedPut | KvRecord | Run | Whole | EndingLease | Clearing | null;
 
 const DELETED: Removal = { cause: "deleted" };
 
@@ -176,6 +184,26 @@ export class PlannedChanges implements Ending, EarlierSteps {
     return this.#refusal;
   }
 
+  /**
+   * Plans the deletion of consecutive plain keys that no earlier step has touched. They have no
+   * cascade, and are removed from the map at once. `records` must be in key order. If they are not
+   * such keys, the method plans nothing and returns false.
+   */
+  deleteRun(records: readonly KvRecord[]): boolean {
+    if (this.#isOld || records.length < MIN_RUN) return false;
+    const from = (records[0] as KvRecord).key;
+    const to = `${records.at(-1)?.key}\0`;
+    if (this.layer.count(from, to) > 0 || this.state.kv.count(from, to) !== records.length)
+      return false;
+    if (records.some(({ request }) => request !== null)) return false;
+    const start = this.#changes.length;
+    for (const record of records) this.remove(record);
+    // Each record keeps its position, because later lock requests are ordered by theirs.
+    this.#changes.fill(null, start);
+    this.#changes[start] = { run: records };
+    return true;
+  }
+
   /** Applies the changes as one write. */
   commit(): void {
     const { state } = this;
@@ -185,6 +213,7 @@ export class PlannedChanges implements Ending, EarlierSteps {
       if (change === null) continue;
       if (change instanceof KvRecord) removeOne(state, change, DELETED);
       else if ("put" in change) this.#commitPut(change);
+      else if ("run" in change) removePlain(state, change.run);
       else if ("whole" in change) this.#commitWhole(change);
       else if ("lease" in change) closeLease(state, change.lease, DELETED);
       else clearLater(state, change);

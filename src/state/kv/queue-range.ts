@@ -10,7 +10,7 @@ import type { KvRecord } from "./record.js";
 import { boundsOf, type Layer } from "./scan.js";
 
 /** If the overlay changes more keys than this, the query falls back to a scan. */
-const FEW_CHANGED = 8;
+export const FEW_CHANGED = 8;
 
 /** Returns up to two records in the query's order, or null if the query needs a scan. */
 export function firstOfQueue(

@@ -7,9 +7,10 @@ import type { RangeQuery } from "./command-types.js";
 import type { RangeResult, RecordView } from "./declarations.js";
 import { firstInOrder } from "./first-in-order.js";
 import type { KeyMap } from "./key-map.js";
-import { firstOfQueue } from "./queue-range.js";
+import { layerOf, type Past, pastOf } from "./past.js";
+import { FEW_CHANGED, firstOfQueue } from "./queue-range.js";
 import { type KvRecord, viewOf } from "./record.js";
-import { type Bounds, boundsOf, type Layer, layerOfPast, scan, within } from "./scan.js";
+import { type Bounds, boundsOf, type Layer, scan, within } from "./scan.js";
 
 /**
  * The maximum number of records that one command or read may examine. For a transaction, the limit
@@ -24,16 +25,50 @@ export function readRange(state: ReadonlyState, asked: RangeQuery): RangeResult 
   const gone = checkPast(state, query.revision);
   if (gone !== null) return gone;
   const { revision } = query;
-  const layer =
+  const past =
     revision === undefined || revision === state.revision
       ? null
-      : layerOfPast(state, revision, boundsOf(query.span), MAX_EXAMINED);
-  const changed = layer === null ? 0 : layer.size;
+      : pastOf(state, revision, boundsOf(query.span), MAX_EXAMINED);
+  const changed = past === null ? 0 : past.changed.size;
   if (changed + unboundedWork(state.kv, query) > MAX_EXAMINED) {
     return refuse("RESULT_TOO_LARGE", { limit: MAX_EXAMINED });
   }
-  const result = rangeOver(state, layer, query, state.revision);
+  const result =
+    past !== null && changed > FEW_CHANGED
+      ? rangeOfPast(state, past, query)
+      : rangeOver(state, past === null ? null : layerOf(past), query, state.revision);
   return checkWhole(query, result, state.limits) ?? result;
+}
+
+/** Gives the same result as `rangeOver` with a layer, but sorts only the records of the page. */
+function rangeOfPast(state: ReadonlyState, past: Past, query: RangeQuery): RangeResult {
+  const { kv, limits, revision } = state;
+  const { sortBy = "key", descending = false, countOnly = false } = query;
+  const limit = Math.min(query.limit ?? limits.maxRangeItems, limits.maxRangeItems);
+  const bounds = boundsOf(query.span);
+  const page = sortBy === "key" ? pageBounds(bounds, query) : bounds;
+  const isFiltered = filters(query);
+  const found: KvRecord[] = [];
+  let matching = 0;
+  const consider = (record: KvRecord): void => {
+    if (!matches(query, record)) return;
+    matching++;
+    if (!countOnly && within(page, record.key)) found.push(record);
+  };
+  const examinesAll = isFiltered || sortBy !== "key";
+  scan(kv, null, examinesAll ? bounds : page, descending, record => {
+    if (!past.changed.has(record.key)) consider(record);
+    return examinesAll || (!countOnly && found.length <= limit);
+  });
+  for (const record of past.changed.values()) if (record !== null) consider(record);
+  const keys = found.map(({ key }) => key);
+  const ranks = sortBy === "key" ? keys : found.map(record => record[sortBy]);
+  const picked = new Picked(query, limit, limits.maxRangeBytes);
+  for (const at of firstInOrder(ranks, limit + 1, descending, keys))
+    if (!picked.add(found[at] as KvRecord)) break;
+  const countsAll = !isFiltered || query.countAll === true;
+  const count = countsAll ? kv.count(bounds.from, bounds.to) + past.growth : matching;
+  return { kind: "range", records: picked.records, count, more: picked.more, revision };
 }
 
 /** Rejects a truncated response if the query does not allow truncation. */

@@ -5,7 +5,7 @@
 
 import type { KeySpan } from "../command/command.js";
 import type { ReadonlyState } from "../replicated-state.js";
-import { KeyMap } from "./key-map.js";
+import type { KeyMap } from "./key-map.js";
 import type { KvRecord } from "./record.js";
 
 /**
@@ -114,27 +114,4 @@ export function recordOfPast(state: ReadonlyState, key: string, revision: number
     if (change.key === key) return change.prev;
   }
   return state.kv.get(key) ?? null;
-}
-
-/**
- * Builds the layer that shows the range as it was at `revision`. The layer contains the old record
- * of each key in the range that has changed since that revision. The function visits every change
- * after `revision`. It stops early if the layer grows beyond `limit`, because a read that needs a
- * larger layer is rejected anyway.
- */
-export function layerOfPast(
-  state: ReadonlyState,
-  revision: number,
-  bounds: Bounds,
-  limit: number,
-): Layer {
-  const layer: Layer = new KeyMap();
-  const walk = state.history.walkFrom(revision + 1);
-  for (let change = walk.next(); change !== undefined; change = walk.next()) {
-    const { key } = change;
-    if (!within(bounds, key) || layer.has(key)) continue;
-    layer.set(key, change.prev);
-    if (layer.size > limit) break;
-  }
-  return layer;
 }

@@ -65,16 +65,17 @@ export const KEYS: Section = {
         state.kv.set(record.key, record);
         state.bytes += recordBytes(record);
         if (record.lease !== "") state.leaseKeys.add(record.lease, record.key);
-        if (record.request !== null) requests.push(record);
+        if (record.request === null) return;
+        // Indexing all requests at the end would block the node. Only the check needs the leases.
+        indexRequest(state, record, record.request);
+        requests.push(record);
       },
       finish: items => {
-        for (const record of requests) {
-          const { request, lease } = record;
+        for (const { request, lease } of requests) {
           // A request without a lease is in its lock delay.
           const stays = lease === "" && request?.granted === true && request.extra.deadlineMs > 0;
           if (request === null || !(stays || state.leases.has(lease)))
             throw new DecodeError("entry", items, "has no live lease");
-          indexRequest(state, record, request);
         }
       },
     };

@@ -104,6 +104,20 @@ export function closeLease(state: ReplicatedState, id: string, { cause }: Remova
 /** Removes only this key. The caller handles the cascade; see `ending.ts`. */
 export function removeOne(state: ReplicatedState, record: KvRecord, removal: Removal): void {
   state.kv.delete(record.key);
+  removed(state, record, removal);
+}
+
+/** Removes consecutive plain keys. No other key may exist between the first and the last record. */
+export function removePlain(state: ReplicatedState, records: readonly KvRecord[]): void {
+  const [first] = records;
+  const last = records.at(-1);
+  if (first === undefined || last === undefined) return;
+  state.kv.deleteRange(first.key, `${last.key}\0`);
+  const removal = { cause: "deleted" } as const;
+  for (const record of records) removed(state, record, removal);
+}
+
+function removed(state: ReplicatedState, record: KvRecord, removal: Removal): void {
   state.bytes -= recordBytes(record);
   if (record.lease !== "") state.leaseKeys.delete(record.lease, record.key);
   reportChange(state, removal.cause, record.key, null, record);

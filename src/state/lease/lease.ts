@@ -18,9 +18,11 @@ export class Lease implements LeaseView {
   /**
    * The log index of the command that last gave the lease its full TTL. That command granted either
    * the lease itself or the lock request that owns the lease. An expiry that was proposed before
-   * this index has no effect.
+   * this index has no effect. Only `renew` may change this field.
    */
-  readonly sinceIndex: number;
+  sinceIndex: number;
+  /** The value that `renew` replaced, or -1 if this object has not been renewed. */
+  #formerIndex = -1;
 
   constructor(fields: LeaseView & { readonly sinceIndex: number }) {
     this.sinceIndex = fields.sinceIndex;
@@ -35,6 +37,25 @@ export class Lease implements LeaseView {
   /** The labels shown for lock requests that have no labels of their own, or null. */
   get shownLabels(): Lease["labels"] | null {
     return Object.keys(this.labels).length === 0 ? null : this.labels;
+  }
+
+  /**
+   * Sets `sinceIndex` in place, because replacing the lease in the ordered map would be most of the
+   * cost of a grant. Snapshots in progress share this object and need the former value, so only one
+   * renewal is possible. Returns false, and changes nothing, for any further renewal.
+   */
+  renew(index: number): boolean {
+    if (this.#formerIndex >= 0) return false;
+    this.#formerIndex = this.sinceIndex;
+    this.sinceIndex = index;
+    return true;
+  }
+
+  /** Returns `sinceIndex` as it was when a snapshot was taken at `appliedIndex`. */
+  sinceIndexAt(appliedIndex: number): number {
+    return this.#formerIndex >= 0 && this.sinceIndex > appliedIndex
+      ? this.#formerIndex
+      : this.sinceIndex;
   }
 
   /** Returns a copy of the lease with a new `sinceIndex` (after a renewal) or a new `belongsTo`. */

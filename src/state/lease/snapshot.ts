@@ -14,13 +14,13 @@ import {
 import type { Section } from "../snapshot/section.js";
 import { EndedLease, Lease } from "./lease.js";
 
-function writeLease(into: Writer, lease: Lease, format: number): void {
+function writeLease(into: Writer, lease: Lease, format: number, appliedIndex: number): void {
   into.string(lease.id);
   into.count(lease.ttlMs);
   into.string(lease.owner);
   writeLabels(into, lease.labels);
   into.string(lease.belongsTo);
-  into.count(lease.sinceIndex);
+  into.count(lease.sinceIndexAt(appliedIndex));
   if (format >= 3) into.count(lease.user);
 }
 
@@ -49,8 +49,10 @@ function readEndedLease(from: Reader): EndedLease {
 }
 
 export const LEASES: Section = {
-  parts: ({ leases, entryFormat }, out) => [
-    out.all(leases, ITEM.lease, (into, lease) => writeLease(into, lease, entryFormat)),
+  parts: ({ leases, entryFormat, appliedIndex }, out) => [
+    out.all(leases, ITEM.lease, (into, lease) =>
+      writeLease(into, lease, entryFormat, appliedIndex),
+    ),
   ],
   load: state => ({
     [ITEM.lease]: from => {

@@ -11,10 +11,12 @@ import { assert } from "../../base/assert.js";
 import { missingPermission } from "../access/held-permissions.js";
 import { NEED } from "../access/verbs.js";
 import {
+  DEFAULTS,
   type KvRecord,
   type LockMode,
   type LockRequest,
   type LockRequestOptions,
+  NO_GROUP,
   recordBytes,
 } from "../kv/record.js";
 import { removeRecord } from "../kv/remove.js";
@@ -37,7 +39,7 @@ export function settleQueues(state: ReplicatedState): void {
     assert(queue !== undefined, "a list has no holes");
     queue.touched = false;
     if (queue.size === 0) state.lockQueues.dropIfUnused(queue);
-    else while (admitNext(state, queue)) {}
+    else admitAll(state, queue);
     reportWaiters(state, queue);
   }
   touched.length = 0;
@@ -70,6 +72,36 @@ function admitNext(state: ReplicatedState, queue: LockQueue): boolean {
     return true;
   }
   return admitGroup(state, group);
+}
+
+function admitAll(state: ReplicatedState, queue: LockQueue): void {
+  for (let count = 1; admitNext(state, queue); count++) if (count > 1) admitAlike(state, queue);
+}
+
+/**
+ * Grants the next waiters that are single readers behind readers, or single permits. The result is
+ * that of `admitNext`, but the holder is looked up only once, for what may be thousands of waiters.
+ */
+function admitAlike(state: ReplicatedState, queue: LockQueue): void {
+  const head = queue.granted === 0 ? undefined : queue.keyAt(0);
+  if (head === undefined) return;
+  const { name, mode } = recordIn(state, head).request;
+  if (!mayHold(state, queue, mode)) return;
+  const end = mode === "permit" ? Math.min(queue.size, permitsOf(state, queue)) : queue.size;
+  const maxHoldMs = shortestHold(state, [name]);
+  // Ordinary readers share their options, before the grant and after it.
+  const usual = extraOfGrant(state, name, mode, DEFAULTS, maxHoldMs);
+  while (queue.granted < end) {
+    const record = recordIn(state, queue.keyAt(queue.granted) as string);
+    const { request } = record;
+    if (request.mode !== mode || request.extra.group.length > 0) return;
+    if (state.access.mode === "on" && !isStillAllowed(state, record, request, NO_GROUP)) return;
+    const holding =
+      request.extra === DEFAULTS
+        ? holdWith(state, queue, record, request, usual)
+        : hold(state, queue, record, request, maxHoldMs);
+    state.applying.out.granted(grantOf(state, holding, holding.request));
+  }
 }
 
 /** Whether the request's user still has permission for these locks. */
@@ -141,6 +173,16 @@ function hold(
   maxHoldMs: number,
 ): EntryRecord {
   const extra = extraOfGrant(state, request.name, request.mode, request.extra, maxHoldMs);
+  return holdWith(state, queue, record, request, extra);
+}
+
+function holdWith(
+  state: ReplicatedState,
+  queue: LockQueue,
+  record: KvRecord,
+  request: LockRequest,
+  extra: LockRequestOptions,
+): EntryRecord {
   const { revision: grantRevision, now: grantedAt } = state;
   const holding = record.with({ request: request.with({ grantRevision, grantedAt, extra }) });
   state.kv.set(record.key, holding);
@@ -216,7 +258,8 @@ function recordIn(state: ReadonlyState, key: string): EntryRecord {
 function renew(state: ReplicatedState, id: string): void {
   const lease = state.leases.get(id);
   assert(lease !== undefined, "a request's lease is live");
-  state.leases.set(id, lease.with({ sinceIndex: state.appliedIndex }));
+  const { appliedIndex: sinceIndex } = state;
+  if (!lease.renew(sinceIndex)) state.leases.set(id, lease.with({ sinceIndex }));
 }
 
 /** The grant of a request, as callers see it. */
