@@ -70,7 +70,8 @@ export class Applier implements MachineOutput {
   }
 
   grantEnded(end: RequestEnd): void {
-    const { audit, log } = this.#core;
+    const { audit, log, waits } = this.#core;
+    waits.grantEnded(end);
     // Only the leader logs the denial, so that the denial appears in exactly one audit log.
     if (end.isDenied === true && log.leadership().serving) audit.denied(end);
     this.#core.subscriptions.grantEnded(end);
@@ -92,6 +93,7 @@ export class Applier implements MachineOutput {
   }
 
   yieldAsked(ask: YieldAsk): void {
+    this.#core.waits.yieldAsked(ask.key);
     this.#core.subscriptions.yieldAsked(ask);
   }
 

@@ -110,7 +110,7 @@ export function assemble(options: ReplicaOptions, life: Life): Assembly {
     life,
   };
   const core: ReplicaCore = new ReplicaCore(parts, machine, {
-    waits: core => new PendingWaits(core),
+    waits: core => new PendingWaits(core, () => scheduler.schedule()),
     itemWaits: core => new ItemWaits(core, claimableItems, () => scheduler.schedule()),
     runWaits: core => new ItemWaits(core, claimableRunCount, () => scheduler.schedule()),
     watches: core => new WatchHub(core, () => scheduler.schedule()),

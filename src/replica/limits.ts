@@ -24,6 +24,8 @@ export const REPLICA_LIMITS = {
   reconnectMs: RECONNECT_MS.plain as number,
   /** The time budget for applying committed entries in one event-loop iteration. */
   applyMs: 5,
+  /** The number of waits that learn of their grant in one event-loop iteration. */
+  grantsPerTurn: 500,
   /** The time between two ticks. */
   tickMs: 20,
   /**

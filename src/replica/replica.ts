@@ -312,6 +312,8 @@ class Running implements Replica, Coordinator, LogHost {
     this.#applyBudget.begin();
     const { machine } = this.#core;
     const stop = this.#apply(index, payload);
+    // A deadline can cause a grant in an entry that has no command whose answer would reset this.
+    this.#core.justGranted = "";
     if (stop !== null) this.fatal(stopped(stop));
     else this.#core.clusterTime.applied(machine.clusterTimeMs);
     if (payload.length > 0) this.#applyBudget.spend(machine.workOfEntry);
@@ -339,6 +341,7 @@ class Running implements Replica, Coordinator, LogHost {
     const isDue = sinceMs >= this.#core.limits.tickMs * EARLIEST_TICK;
     if (isDue && !this.#failed) this.#tick();
     this.#applyBudget.renew();
+    this.#core.waits.turnEnded();
     // Before answering the callers, append any batch that was held back until earlier entries were
     // committed.
     this.#batcher.flushHeld();
@@ -398,6 +401,7 @@ class Running implements Replica, Coordinator, LogHost {
       () => this.#becameActive(),
       // Process keep-alives first, so that a lease renewed in this iteration does not expire.
       () => this.#core.keepAlives.flush(),
+      () => this.#core.waits.flush(),
       () => this.#core.remaining.flush(),
       () => this.#leader.expire(),
       () => this.#leader.jobs.flush(),

@@ -186,7 +186,11 @@ export class LeaseClock {
     if (this.#term === null) return;
     this.#look();
     const before = this.#timers.get(lease.id);
-    this.#begin(lease, before?.aliveAtMs ?? this.nowMs, before?.isAliveKnown ?? false);
+    // As after a keep-alive, the heap keeps the earlier deadline. One release can restart thousands
+    // of leases, and moving each within the heap would take longer than granting the lock.
+    if (before?.expiring === false)
+      before.deadlineMs = this.#clocks.nowMs(before.pace) + before.ttlMs;
+    else this.#begin(lease, before?.aliveAtMs ?? this.nowMs, before?.isAliveKnown ?? false);
   }
 
   #begin({ id, ttlMs }: LeaseView, aliveAtMs: number, isAliveKnown: boolean): void {

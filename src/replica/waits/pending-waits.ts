@@ -27,9 +27,14 @@
  * A wait with a private lease is removed instead of entering `cancelFailed`, unless `isUnwanted` is
  * set. After the removal, nothing keeps the lease alive, so the request ends when the lease
  * expires.
+ *
+ * One release can grant a lock to any number of readers, so only `grantsPerTurn` waits are notified
+ * in one event-loop iteration. The others behave as on a node that has not applied the grant yet,
+ * until their turn comes or another event concerns their request.
  */
 import { assert } from "../../base/assert.js";
 import { DeadlineHeap } from "../../base/deadline-heap.js";
+import { Ring } from "../../base/ring.js";
 import {
   type Command,
   type CommandResult,
@@ -97,6 +102,8 @@ class PendingWait implements LeaseWaiter {
   /** True if no call is waiting any more. If the lock is granted anyway, the lock is released. */
   isUnwanted = false;
   position = 0;
+  /** The grant of which the calls have not been notified yet. */
+  grant: Grant | null = null;
 
   constructor(result: WaitingResult, hasOwnLease: boolean) {
     this.name = result.name;
@@ -124,11 +131,17 @@ export class PendingWaits {
   /** Locks that were granted after their caller disconnected, and whose release must be retried. */
   readonly #releaseDue = new DeadlineHeap<string>();
   readonly #positions = new Positions<PendingWait>();
+  /** The waits with a postponed grant, in the order of the grants. */
+  readonly #postponed = new Ring<PendingWait>();
+  readonly #wake: () => void;
+  #grantsOfTurn = 0;
   #nextWaiter = 1;
   #reportPositionsAtMs = 0;
   granted = 0;
 
-  constructor(core: WaitsCore) {
+  /** `wake` must cause a call of `flush`. */
+  constructor(core: WaitsCore, wake: () => void) {
+    this.#wake = wake;
     this.#core = core;
   }
 
@@ -220,6 +233,44 @@ export class PendingWaits {
   requestGranted(grant: Grant): void {
     const wait = this.#byKey.get(grant.key);
     if (wait === undefined) return;
+    const hasRoom = this.#grantsOfTurn++ < this.#core.limits.grantsPerTurn;
+    // Events about a multi-lock may name any of its keys. `maxEntangledEntries` limits such waits.
+    if (hasRoom || grant.parts !== undefined) {
+      this.#grant(wait, grant);
+      return;
+    }
+    wait.grant = grant;
+    this.#postponed.push(wait);
+    this.#wake();
+  }
+
+  /** A postponed grant that has ended is never returned. Its calls fail instead. */
+  grantEnded({ key, reason }: RequestEnd): void {
+    const wait = this.#postponed.length === 0 ? undefined : this.#byKey.get(key);
+    if (wait !== undefined && wait.grant !== null) this.#end(wait, reason, true);
+  }
+
+  /** Ends the postponement, because the event reaches only connections that know of the grant. */
+  yieldAsked(key: string): void {
+    const wait = this.#postponed.length === 0 ? undefined : this.#byKey.get(key);
+    if (wait !== undefined && wait.grant !== null) this.#grant(wait, wait.grant);
+  }
+
+  turnEnded(): void {
+    this.#grantsOfTurn = 0;
+  }
+
+  /** Notifies the next waits of their postponed grants. */
+  flush(): void {
+    for (let left = this.#core.limits.grantsPerTurn; left > 0; left--) {
+      const wait = this.#postponed.shift();
+      if (wait === undefined) return;
+      if (wait.grant !== null && this.#byKey.get(wait.key) === wait) this.#grant(wait, wait.grant);
+    }
+    if (this.#postponed.length > 0) this.#wake();
+  }
+
+  #grant(wait: PendingWait, grant: Grant): void {
     this.granted++;
     this.#remove(wait);
     if (wait.isUnwanted && wait.waiters.length === 0) this.release(wait.key);
@@ -349,7 +400,7 @@ export class PendingWaits {
   #recheck(wait: PendingWait): void {
     const truth = requestStatus(this.#core.machine.state, wait.key);
     if (truth.kind !== "entryEnded") this.#follow(wait, requestKeyOf(truth));
-    if (truth.kind === "granted") this.requestGranted(truth.grant);
+    if (truth.kind === "granted") this.#grant(wait, truth.grant);
     else if (truth.kind === "entryEnded") this.#end(wait, truth.reason, truth.granted);
   }
 
