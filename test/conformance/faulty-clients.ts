@@ -142,7 +142,7 @@ export const FAULTS: readonly Fault[] = [
   },
   {
     name: "an overdue handshake is abandoned",
-    find: /self\.stage == "dialled" or self\.is_overdue/,
+    find: /(?<=if )self\.stage == "dialled"(?=:)/,
     replace: "True",
     scenario: "a client keeps a handshake that a host has accepted",
     step: { admit: 1 },
