@@ -29,7 +29,7 @@ const DESCEND = 2;
 const ATTEMPTS = 5;
 /** The heap that a record needs until it is encoded, and the copies of its bytes in the gateway. */
 const RECORD_HEAP_BYTES = 600;
-const COPIES = 3;
+const GATEWAY_COPIES = 3;
 
 /** Returns the error for an invalid request, and otherwise null. */
 export function rangeProblem({ key, sort_order, sort_target }: Request): RpcError | null {
@@ -203,9 +203,10 @@ async function readOn(
   const first = await firstPage(backend, params, limit, call);
   if (!first.more || first.records.length >= limit) return first;
   const all: ListedRecord[] = [];
+  const copies = call.encodePart === undefined ? GATEWAY_COPIES : 1;
   const more = await eachPage(backend, params, { first, limit }, call, records => {
     let bytes = 0;
-    for (const record of records) bytes += RECORD_HEAP_BYTES + COPIES * bytesOfRecord(record);
+    for (const record of records) bytes += RECORD_HEAP_BYTES + copies * bytesOfRecord(record);
     backend.pages.add(call, bytes, false);
     for (const record of records) all.push(record);
   });
