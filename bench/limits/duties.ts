@@ -62,11 +62,12 @@ export const DUTIES: readonly Duty[] = [
   {
     about: "restart from a snapshot, as new leader",
     run: restart("SIGTERM"),
-    whenReduced: ["small", "jobs"],
+    whenReduced: ["small"],
   },
   {
     about: "expiry of the most leases",
     state: "leases",
+    whenReduced: [],
     run: expiry((world, ttlMs) =>
       world.each("lease.grant", world.scaled(400_000), () => ({ ttlMs })),
     ),

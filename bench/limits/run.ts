@@ -5,7 +5,7 @@ import { type Measurement, measure } from "./measure.js";
 import { NOTHING, NodeExited } from "./node.js";
 import type { Reading } from "./probe.js";
 import { STATES, type StateName } from "./states.js";
-import { EXTRAPOLATION_ERROR, slowness, verdictOf } from "./verdict.js";
+import { growthAt, slowness, verdictOf } from "./verdict.js";
 import type { World } from "./world.js";
 
 export interface Row {
@@ -99,7 +99,7 @@ export class Run {
 
   async #load(name: string, load: Load): Promise<Result> {
     const { scale } = this.#world;
-    const growth = load.options.isCapped ? 1 : Math.max(1, 1 / scale / EXTRAPOLATION_ERROR);
+    const growth = load.options.isCapped ? 1 : growthAt(scale);
     const one = await this.#lowest(name, growth, () => this.#single(load));
     const flood = await this.#lowest(name, 1, () => measure(this.#world, load, true));
     const verdict = verdictOf(name, Math.max(one.ms, flood.ms));

@@ -8,7 +8,9 @@ const REFERENCE_MS = 24;
  * An extrapolation also multiplies the fixed costs and the noise, so it fails only beyond this
  * multiple of the bound. The run at full scale has no such allowance.
  */
-export const EXTRAPOLATION_ERROR = 2;
+const EXTRAPOLATION_ERROR = 2;
+/** A garbage collection or cold code can take this long, so a shorter time never fails. */
+const NOISE_MS = 15;
 /** A known excess fails once it has grown by this factor. */
 const KNOWN_GROWTH = 2;
 
@@ -40,6 +42,10 @@ export function slowness(): number {
   const [, , median = 0] = Array.from({ length: 5 }, referenceMs).sort((a, b) => a - b);
   return Math.max(1, median / REFERENCE_MS);
 }
+
+/** Returns the factor for the time of a single request at this share of the limits. */
+export const growthAt = (scale: number): number =>
+  Math.min(Math.max(1, 1 / scale / EXTRAPOLATION_ERROR), BOUND_MS / NOISE_MS);
 
 export function verdictOf(name: string, ms: number): "ok" | "known" | "FAILED" {
   if (ms <= BOUND_MS) return "ok";

@@ -68,7 +68,7 @@ export const SUITES = [
   },
   {
     name: "limits",
-    about: "the most expensive input of every operation, at a tenth of the limits",
+    about: "the most expensive input of every operation, at a twentieth of the limits",
     files: e2e("limits."),
     covers: [...src("protocol", "state", "replica", "transport", "api", "etcd"), "bench/limits/"],
   },

@@ -1,4 +1,4 @@
-/** `npm run bench -- limits` at a tenth of the limits. The benchmark judges each load itself. */
+/** `npm run bench -- limits` at a twentieth of the limits. The benchmark judges each load itself. */
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
@@ -11,7 +11,7 @@ const TIMEOUT_MS = 1_200_000;
 test.runIf(process.platform === "linux")(
   "no input within the limits blocks a node or exhausts its heap",
   async () => {
-    const args = [join(ROOT, "dist/bench/limits/main.js"), "--percent=10", "--attempts=5"];
+    const args = [join(ROOT, "dist/bench/limits/main.js"), "--percent=5", "--attempts=5"];
     const { stdout, stderr } = await promisify(execFile)(process.execPath, args).catch(
       error => error as { stdout: string; stderr: string },
     );

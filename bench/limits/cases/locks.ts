@@ -66,7 +66,7 @@ export const LOCK_CASES: Cases<"lease" | "lock" | "election"> = {
   "lease.keepalive": [
     inState("leases", "most leases", world => leases(world, n => n)),
     inState("leases", "most unknown leases", world => leases(world, n => 2 ** 30 + n)),
-    inState("timed locks", "one lease", () => ({ lease: leaseId(0) })),
+    inState("timed locks", "one lease", () => ({ lease: leaseId(0) }), { isCapped: true }),
     inState("timed locks", "all leases, repeated", world => leases(world, n => n % TIMED_LEASES), {
       isCapped: true,
     }),

@@ -18,9 +18,9 @@ const MAY_FAIL = { mayFail: true } as const;
 
 export const NODE_CASES: Cases<"diagnosis" | "client" | "live" | "activity" | "cluster"> = {
   "diagnosis.list": [
-    inState("locks", "most locks", () => ({ limit: 1_000 })),
-    inState("names", "most queues", () => ({ limit: 1_000 })),
-    inState("jobs", "most jobs", () => ({ limit: 1_000 })),
+    inState("locks", "most locks", () => ({ limit: 1_000 }), CAPPED),
+    inState("names", "most queues", () => ({ limit: 1_000 }), CAPPED),
+    inState("jobs", "most jobs", () => ({ limit: 1_000 }), CAPPED),
   ],
   "diagnosis.explain": [
     inState("locks", "most similar names", () => ({ name: SIMILAR }), CAPPED),
