@@ -19,12 +19,13 @@ const KNOWN_GROWTH = 2;
  * docs/reference/limits.md states each of them. Remove an entry when its cause is fixed.
  */
 const KNOWN_MS: Readonly<Record<string, number>> = {
-  "small: kv.delete, most keys": 180,
-  "small: DeleteRange, most keys": 180,
-  "small: keys, DELETE of the most keys": 220,
-  "small: lock.release, to the most readers": 700,
-  "keys: kv.range, oldest revision": 310,
+  "small: kv.delete, most keys": 80,
+  "small: DeleteRange, most keys": 80,
+  "small: keys, DELETE of the most keys": 200,
+  "small: lock.release, to the most readers": 150,
+  "keys: kv.range, oldest revision": 160,
   "timed locks: lease.revoke, most locks": 140,
+  "timed locks: expiry of leases with the most locks": 120,
 };
 
 /** Returns the CPU time of a fixed amount of allocating, hashing and sorting. */
