@@ -5,6 +5,7 @@
 import { DeadlineHeap } from "../../base/deadline-heap.js";
 import type { Caller } from "../command/command.js";
 import { KeyMap } from "../kv/key-map.js";
+import { Coverage } from "./coverage.js";
 import type { AccessMode } from "./declarations.js";
 import { Revocations } from "./revocations.js";
 import { Role } from "./role.js";
@@ -50,21 +51,7 @@ const userBytes = ({ name, password, roleIds }: User): number =>
   USER_BYTES + name.length + password.length + 8 * roleIds.length;
 const tokenBytes = ({ label }: ApiToken): number => TOKEN_BYTES + label.length;
 
-/**
- * A check follows the ranges of a user's roles from one to the next. The ranges of 100 roles can
- * alternate 100,000 times, so after this many steps the check uses the union of the roles instead.
- */
-const MAX_STEPS = 4;
-const MAX_UNIONS = 4;
-
-interface Union {
-  readonly roles: readonly Role[];
-  readonly union: Role;
-}
-
 export class Access {
-  /** The most recent unions. Roles are immutable, so a changed role never matches an old union. */
-  #unions: readonly Union[] = [];
   mode: AccessMode = "off";
   /** The cluster time at which permissions began to be enforced, or 0. */
   enforcedMs = 0;
@@ -85,6 +72,7 @@ export class Access {
   readonly #rolesById = new Map<number, Role>([[ROOT.id, ROOT]]);
   readonly #tokensById = new Map<number, ApiToken>();
   readonly #tokensOf = new Map<number, Set<number>>();
+  readonly #coverage = new Coverage();
   readonly #admins = new Set<number>();
   readonly tokenEnds = new DeadlineHeap<number>();
 
@@ -125,7 +113,7 @@ export class Access {
   }
 
   rolesOf({ roleIds }: User): readonly Role[] {
-    return roleIds.flatMap(id => this.#rolesById.get(id) ?? []);
+    return roleIds.map(id => this.#rolesById.get(id)).filter(role => role !== undefined);
   }
 
   putUser(user: User): void {
@@ -152,12 +140,14 @@ export class Access {
     this.roles.set(role.name, role);
     this.#rolesById.set(role.id, role);
     this.bytes += role.bytes;
+    this.#coverage.clear();
   }
 
   removeRole(role: Role): void {
     this.roles.delete(role.name);
     this.#rolesById.delete(role.id);
     this.bytes -= role.bytes;
+    this.#coverage.clear();
   }
 
   putToken(token: ApiToken): void {
@@ -194,34 +184,6 @@ export class Access {
    * unbounded.
    */
   allows(user: User, { bits }: Need, from: string, to: string | null): boolean {
-    if (isAdmin(user)) return true;
-    let at = from;
-    for (let step = 0; to === null || at < to; step++) {
-      if (step === MAX_STEPS) {
-        const end = this.#unionOf(user).allowedUntil(bits, at);
-        return end === null || (end !== undefined && to !== null && to <= end);
-      }
-      let furthest: string | null = at;
-      for (const id of user.roleIds) {
-        const end = this.#rolesById.get(id)?.allowedUntil(bits, at);
-        if (end === null) return true;
-        if (end !== undefined && end > furthest) furthest = end;
-      }
-      if (furthest === at) return false;
-      at = furthest;
-    }
-    return true;
-  }
-
-  #unionOf(user: User): Role {
-    const roles = this.rolesOf(user);
-    const isCurrent = (known: Union): boolean =>
-      known.roles.length === roles.length && known.roles.every((role, at) => role === roles[at]);
-    let known = this.#unions.find(isCurrent);
-    if (known === undefined) {
-      known = { roles, union: Role.union(roles) };
-      this.#unions = [known, ...this.#unions.slice(0, MAX_UNIONS - 1)];
-    }
-    return known.union;
+    return isAdmin(user) || this.#coverage.covers(user, this.rolesOf(user), bits, from, to);
   }
 }

@@ -11,7 +11,7 @@ export interface Permission {
   readonly verbs: number;
 }
 
-type Range = Omit<Permission, "verbs">;
+export type Range = Omit<Permission, "verbs">;
 
 /** The smallest possible key, since keys cannot be empty. */
 const MIN_KEY = "\0";
@@ -29,25 +29,13 @@ export class Role {
   readonly name: string;
   /** Sorted by (from, to). Each range occurs once. */
   readonly permissions: readonly Permission[];
-  /**
-   * A cache that maps a set of verbs to the sorted, disjoint ranges in which the role allows at
-   * least one of those verbs.
-   */
+  /** A cache of the results of `rangesFor`. */
   readonly #allowed = new Map<number, readonly Range[]>();
 
   constructor(id: number, name: string, permissions: readonly Permission[]) {
     this.id = id;
     this.name = name;
     this.permissions = permissions;
-  }
-
-  /** Returns a role that allows exactly what these roles allow together. It is only for checks. */
-  static union(roles: readonly Role[]): Role {
-    return new Role(
-      0,
-      "",
-      ([] as Permission[]).concat(...roles.map(role => role.permissions)).sort(inOrder),
-    );
   }
 
   get bytes(): number {
@@ -74,26 +62,8 @@ export class Role {
     return this.permissions.find(one => one.from === from && one.to === to)?.verbs ?? 0;
   }
 
-  /**
-   * Returns the exclusive end of the contiguous range around `key` in which the role allows any of
-   * these verbs. Returns null if that range is unbounded. Returns undefined if the role allows none
-   * of the verbs on `key` itself.
-   */
-  allowedUntil(bits: number, key: string): string | null | undefined {
-    const ranges = this.#rangesFor(bits);
-    let low = 0;
-    let high = ranges.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((ranges[middle] as Range).from <= key) low = middle + 1;
-      else high = middle;
-    }
-    const range = ranges[low - 1];
-    if (range === undefined) return undefined;
-    return range.to === null || key < range.to ? range.to : undefined;
-  }
-
-  #rangesFor(bits: number): readonly Range[] {
+  /** Returns the sorted, disjoint ranges in which the role allows at least one of these verbs. */
+  rangesFor(bits: number): readonly Range[] {
     const known = this.#allowed.get(bits);
     if (known !== undefined) return known;
     const merged: { from: string; to: string | null }[] = [];

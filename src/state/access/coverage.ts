@@ -1,0 +1,146 @@
+/**
+ * Decides whether several roles together cover a range of keys. A check merges only the ranges that
+ * intersect the requested range. The ranges of 100 roles can alternate 100,000 times, so the result
+ * of a long merge is remembered. Remembered results affect only the cost of a check.
+ */
+import type { Range, Role } from "./role.js";
+
+/** A merge is remembered if it takes at least this many steps. */
+const LONG_MERGE = 32;
+/** The limit on remembered ranges, for all users together. */
+const MAX_KNOWN = 20_000;
+
+/** A position in a list of sorted, disjoint ranges. */
+interface Cursor {
+  readonly ranges: readonly Range[];
+  /** The index of the first range that the merge has not reached. */
+  next: number;
+  /** The start of that range. */
+  from: string;
+}
+
+export class Coverage {
+  /** The sorted, disjoint ranges that are known to be covered, by user and set of verbs. */
+  #known = new WeakMap<object, Map<number, Range[]>>();
+  #count = 0;
+
+  /** Must be called when a role changes. A user who changes is a new object. */
+  clear(): void {
+    this.#known = new WeakMap();
+    this.#count = 0;
+  }
+
+  /** Whether the roles allow one of these verbs on each key from `from` up to `to`. */
+  covers(
+    user: object,
+    roles: readonly Role[],
+    bits: number,
+    from: string,
+    to: string | null,
+  ): boolean {
+    const merge = new Merge(from, to);
+    const known = this.#known.get(user)?.get(bits);
+    if (known !== undefined) merge.add(known);
+    for (const role of roles) {
+      if (merge.isDone) break;
+      merge.add(role.rangesFor(bits));
+    }
+    if (merge.finish() >= LONG_MERGE) this.#remember(user, bits, merge.covered);
+    return merge.isDone;
+  }
+
+  #remember(user: object, bits: number, { from, to }: Range): void {
+    if (this.#count >= MAX_KNOWN) this.clear();
+    const byVerbs = this.#known.get(user) ?? new Map<number, Range[]>();
+    const ranges = byVerbs.get(bits) ?? [];
+    this.#known.set(user, byVerbs.set(bits, ranges));
+    // The new range replaces the known ranges that it touches, and is extended to contain them.
+    let start = firstAfter(ranges, from, 0);
+    const end = to === null ? ranges.length : firstAfter(ranges, to, start);
+    const [before, last] = [ranges[start - 1], ranges[end - 1]];
+    const joined = { from, to };
+    if (before !== undefined && (before.to === null || before.to >= from)) {
+      joined.from = before.from;
+      start--;
+    }
+    if (last !== undefined && to !== null && (last.to === null || last.to > to))
+      joined.to = last.to;
+    this.#count += 1 - ranges.splice(start, end - start, joined).length;
+  }
+}
+
+/** Extends a covered range to the right, with one cursor for each list of ranges. */
+class Merge {
+  /** The start of the first range that was used. */
+  #start: string | undefined;
+  /** All requested keys before this key are covered. Null means that there is no end. */
+  #at: string | null;
+  readonly #to: string | null;
+  /** The cursor with the earliest next range is last. */
+  readonly #cursors: Cursor[] = [];
+
+  constructor(from: string, to: string | null) {
+    this.#at = from;
+    this.#to = to;
+  }
+
+  get isDone(): boolean {
+    return this.#at === null || (this.#to !== null && this.#at >= this.#to);
+  }
+
+  get covered(): Range {
+    return { from: this.#start as string, to: this.#at };
+  }
+
+  add(ranges: readonly Range[]): void {
+    this.#advance({ ranges, next: 0, from: "" });
+  }
+
+  /** Merges up to the requested end or the first hole, and returns the number of steps. */
+  finish(): number {
+    let steps = 0;
+    for (; !this.isDone; steps++) {
+      const cursor = this.#cursors.pop();
+      if (cursor === undefined || cursor.from > (this.#at as string)) break;
+      this.#advance(cursor);
+    }
+    return steps;
+  }
+
+  #advance(cursor: Cursor): void {
+    const at = this.#at as string;
+    const { ranges } = cursor;
+    cursor.next = firstAfter(ranges, at, cursor.next);
+    const range = cursor.next === 0 ? undefined : ranges[cursor.next - 1];
+    if (range !== undefined && (range.to === null || range.to > at)) {
+      this.#start ??= range.from;
+      this.#at = range.to;
+    }
+    const next = ranges[cursor.next];
+    if (next === undefined || this.isDone) return;
+    cursor.from = next.from;
+    const cursors = this.#cursors;
+    let low = 0;
+    let high = cursors.length;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if ((cursors[middle] as Cursor).from > next.from) low = middle + 1;
+      else high = middle;
+    }
+    cursors.splice(low, 0, cursor);
+  }
+}
+
+/** Returns the index of the first range that starts after `key`, which is at least `least`. */
+function firstAfter(ranges: readonly Range[], key: string, least: number): number {
+  let low = least;
+  // A cursor usually moves by one range.
+  const near = ranges[low + 1];
+  let high = near !== undefined && near.from > key ? low + 1 : ranges.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if ((ranges[middle] as Range).from <= key) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
