@@ -46,6 +46,7 @@ export type * from "./lock/views.js";
 export { StateMachine } from "./machine.js";
 export * from "./output.js";
 export type { ReadonlyState } from "./replicated-state.js";
+export { jobsShare } from "./run-history/budget.js";
 export { CommandFailure, entryOfSkipped, MAX_SKIPPED, withoutSkipSuffix } from "./skipping.js";
 export * from "./slot/read.js";
 export { SnapshotLoader } from "./snapshot/loader.js";

@@ -166,7 +166,13 @@ test("a schedule in a zone that this node does not know", () => {
     definition: { cron: "0 3 * * *", tz: "Mars/Olympus" },
   } as unknown as Job;
   expect(
-    scheduleFindings(moment, { job: stored, runs: () => [], floor: 0, workerlessMs: null }),
+    scheduleFindings(moment, {
+      job: stored,
+      runs: () => [],
+      floor: 0,
+      isOverShare: false,
+      workerlessMs: null,
+    }),
   ).toEqual([expect.objectContaining({ code: "schedule-unknown" })]);
 });
 

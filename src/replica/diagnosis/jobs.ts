@@ -3,6 +3,7 @@ import { formatDuration, type ResultOf } from "holdfast-protocol";
 import {
   type Job,
   type JobRun,
+  jobsShare,
   listJobRuns,
   liveWorkers,
   type ReadonlyState,
@@ -47,7 +48,9 @@ export function findingsOfJob(
   const sinceMs = workerlessSinceMs(state, moment, name, workerless);
   const workerlessMs = sinceMs === null ? null : moment.nowMs - sinceMs;
   const floor = state.slots.job(name)?.floor ?? 0;
-  return scheduleFindings(moment, { job, runs, floor, workerlessMs });
+  const { usedBytes, maxBytes } = jobsShare(state);
+  const isOverShare = usedBytes > maxBytes;
+  return scheduleFindings(moment, { job, runs, floor, workerlessMs, isOverShare });
 }
 
 export function jobUse(state: ReadonlyState, moment: Moment, name: string): Use | null {

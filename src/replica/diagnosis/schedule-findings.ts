@@ -29,6 +29,8 @@ export interface DefinedJob {
   readonly floor: number;
   /** How long this node has seen the job without a worker, or null if the job lacks none. */
   readonly workerlessMs: number | null;
+  /** Whether jobs reserve more than their share of the state, so that new definitions fail. */
+  readonly isOverShare: boolean;
 }
 
 const claimedRun = ({ open }: Job) => open.find(({ claimedBy }) => claimedBy !== "nobody");
@@ -47,7 +49,7 @@ export function scheduleFindings(moment: Moment, defined: DefinedJob): Finding[]
   const runs = sinceLastSuccess(defined);
   return [
     long,
-    postponed(moment, job) ?? floorAhead(moment, defined) ?? unknownSchedule(moment, job),
+    postponed(moment, defined) ?? floorAhead(moment, defined) ?? unknownSchedule(moment, defined),
     noWorker(moment, defined),
     notStarted(moment, job) ?? missed(moment, job, runs),
     failed(moment, job, runs),
@@ -87,36 +89,38 @@ function oldestClaim(moment: Moment, { job, runs }: DefinedJob): Finding | null 
   return longRun(moment, job.name, lastAttempts(runs(RECENT_RUNS, run.slot + 1)));
 }
 
-function postponed(moment: Moment, job: Job): Finding | null {
+const startAfresh = (isOverShare: boolean): string =>
+  isOverShare
+    ? "Do not forget this job yet, because jobs exceed their share of the state, and declaring it again would fail with STATE_FULL. To start it afresh, first give every member a larger heap or forget retired jobs."
+    : "To start the job afresh, run holdfast job forget with --force. The workers then declare the job again, without its records or pause.";
+
+function postponed(moment: Moment, { job, isOverShare }: DefinedJob): Finding | null {
   if (job.postponedWallMs <= moment.wallMs) return null;
   return warning(moment, job, {
     code: "run-missed",
     cause: `No run becomes due before ${timeText(job.postponedWallMs)}, because a command for this job crashed the members and was skipped.`,
-    advice:
-      "Upgrade Holdfast before then, or run holdfast job forget with --force. The workers then declare the job again, without its records or pause.",
+    advice: `Upgrade Holdfast before then. ${startAfresh(isOverShare)}`,
   });
 }
 
 /** Differences between the members' clocks up to this size are not worth a finding. */
 const MAX_AHEAD_MS = 60_000;
 
-function floorAhead(moment: Moment, { job, floor }: DefinedJob): Finding | null {
+function floorAhead(moment: Moment, { job, floor, isOverShare }: DefinedJob): Finding | null {
   if (floor <= moment.wallMs + MAX_AHEAD_MS || floor <= job.throughMs) return null;
   return warning(moment, job, {
     code: "run-missed",
     cause: `Clients have claimed so many runs in the future that all runs before ${isTime(floor) ? timeText(floor) : `slot ${floor}`} count as finished. No run becomes due before then.`,
-    advice:
-      "Check the clocks of the hosts that claim this job's runs. Then run holdfast job forget with --force. The workers then declare the job again, without its records or pause.",
+    advice: `First correct the clocks of the hosts that claim this job's runs. ${startAfresh(isOverShare)}`,
   });
 }
 
-function unknownSchedule(moment: Moment, job: Job): Finding | null {
+function unknownSchedule(moment: Moment, { job, isOverShare }: DefinedJob): Finding | null {
   if (job.throughMs > moment.wallMs + MAX_AHEAD_MS)
     return warning(moment, job, {
       code: "run-missed",
       cause: `The job's times are already recorded up to ${timeText(job.throughMs)}, so no run becomes due before then. Either a leader's clock was ahead, or this node's clock is behind.`,
-      advice:
-        "Check the clocks of all nodes. Once they are right, run holdfast job forget with --force. The workers then declare the job again, without its records or pause.",
+      advice: `First make sure that the clocks of all nodes are right. ${startAfresh(isOverShare)}`,
     });
   if (timetableOf(job.definition).next(moment.wallMs) !== null) return null;
   return warning(moment, job, {
