@@ -61,8 +61,13 @@ export class RunHistory {
     const after = recordsByJob(state);
     for (const [job, records] of this.#before)
       this.#compare(job, records, after.get(job), isTight || this.#wasTight);
-    for (const job of after.keys()) {
-      const { closed = 0 } = state.slots.job(job) ?? {};
+    for (const [job, { times }] of after) {
+      // Runs that ended below the floor, or whose time is still to come, are kept in addition.
+      const { floor = 0 } = state.slots.job(job) ?? {};
+      const { throughMs = Number.POSITIVE_INFINITY } = state.jobs.get(job) ?? {};
+      const closed = [...times.keys()].filter(
+        slot => slot >= floor && slot <= throughMs && state.slots.find(job, slot) !== undefined,
+      ).length;
       if (closed > KEPT_RUNS && overShare > SLACK_BYTES && state.entryFormat >= 6)
         this.#fail(`${job} keeps ${closed} runs, although the history exceeds its budget`);
     }

@@ -159,17 +159,50 @@ describe("when the history exceeds its budget", () => {
     s.end(s.claim("plain", 0), "abandoned");
     s.claim("plain", 0);
     s.run("job", 1_001, 1_300);
+    s.due("job", 1_300);
     s.run("plain", 1, 300);
+    expect(s.machine.state.slots.job("job")?.floor).toBeGreaterThan(1_000);
     for (const job of ["job", "plain"])
       expect(s.runs(job)[0]?.attempts.map(({ state }) => state)).toEqual(["abandoned", "running"]);
     s.end(second, "abandoned");
     expect(s.work("job").kind).toBe("granted");
   });
 
+  test("a run that ends below the floor keeps its record until the state is nearly full", () => {
+    const s = new World();
+    s.end(s.claim("job", 0), "abandoned");
+    const long = s.claim("job", 0);
+    s.run("job", 1, 300);
+    s.end(long, "failed");
+    s.run("job", 301, 310);
+    expect(s.runs("job")[0]?.attempts.map(({ state }) => state)).toEqual(["abandoned", "failed"]);
+    s.do({ kind: "system.configure", maxStateBytes: 4_000 });
+    s.idle();
+    expect(s.slots("job")).not.toContain(0);
+  });
+
+  test("runs that were claimed in the future neither suppress nor displace earlier runs", () => {
+    const s = new World();
+    s.do({ kind: "kv.put", key: "k", value: "x".repeat(0.76 * LIMIT) });
+    s.define("job");
+    s.run("job", 100_001, 100_020);
+    const seconds = range(1, 20).map(second => second * 1_000);
+    for (const slot of seconds) {
+      s.due("job", slot);
+      s.end(s.work("job"));
+    }
+    expect(s.slots("job")).toEqual([...seconds.slice(-16), ...range(100_001, 100_020)]);
+    // Once their time has passed, they give way like other runs.
+    s.due("job", 100_020);
+    s.apply();
+    expect(s.slots("job")).toEqual(range(100_005, 100_020));
+  });
+
   test("a time that was dropped before the leader reported it does not become due", () => {
     const s = new World();
     s.define("job");
-    s.run("job", 1_000, 1_300);
+    s.run("job", 1_000, 1_400);
+    expect(s.slots("job")).not.toContain(1_000);
     s.due("job", 1_000);
     expect(s.machine.state.jobs.get("job")?.open).toEqual([]);
     s.due("job", 2_000);
@@ -183,7 +216,7 @@ describe("when the history exceeds its budget", () => {
     const { version = 0 } = s.machine.state.jobs.get("job") ?? {};
     s.do({ kind: "job.due", nowMs: 9_000, jobs: [{ job: "job", version, ...times }] });
     s.run("job", 2_000, 2_000);
-    s.run("job", 10_001, 10_016);
+    s.run("job", 8_001, 8_016);
     const { slots, jobs } = s.machine.state;
     s.do({ kind: "system.configure", maxStateBytes: 2 * (slots.bytes + jobs.bytes - 1) });
     s.apply();

@@ -147,6 +147,9 @@ export class Jobs {
     this.definedBytes += jobBytes(job) - (before === undefined ? 0 : jobBytes(before));
     this.defined.set(job.name, job);
     if (before === undefined) this.#ledger.edit(job.name).isDefined = true;
+    // Runs that were claimed ahead of their time give way once that time has passed.
+    else if (before.throughMs !== job.throughMs || before.nextMs !== job.nextMs)
+      this.#ledger.edit(job.name);
     else if (before.open !== job.open) this.#ledger.openRunsChanged(job.name);
   }
 

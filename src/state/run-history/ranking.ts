@@ -1,11 +1,11 @@
 /**
- * Orders the jobs by which gives way first. A job's rank depends only on its current records and
- * open runs, and equal ranks are ordered by name. A node that has loaded a snapshot therefore drops
- * the same records as a node that has applied the whole log.
+ * Orders the jobs by which gives way first. A job's rank depends only on its stored data, and
+ * equal ranks are ordered by name. A node that has loaded a snapshot therefore drops the same
+ * records as a node that has applied the whole log.
  */
 import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
 import type { Account } from "./ledger.js";
-import { oldestRecords, precedesKeptRuns } from "./oldest.js";
+import { lastPastSlot, olderRecords, oldestRecords } from "./oldest.js";
 import { keptRuns, reserveFor } from "./reserve.js";
 
 /** What a job loses next. All jobs pass one stage before any job enters the next stage. */
@@ -45,9 +45,10 @@ export function updateRanking(state: ReplicatedState): void {
 function stageOf(state: ReadonlyState, job: string, account: Account): Stage | null {
   // The counts decide for most jobs, which avoids searching the tables.
   if (account.records === 0) return null;
-  if (account.closed > keptRuns(state)) return "olderRuns";
-  if (account.records <= keptRuns(state) && account.records > account.attempts) return "latestRuns";
-  const oldest = oldestRecords(state, job);
-  if (oldest === null) return null;
-  return precedesKeptRuns(state, job, oldest.slot) ? "olderRuns" : "latestRuns";
+  const kept = keptRuns(state);
+  if (account.records <= kept && account.records > account.attempts) return "latestRuns";
+  if (account.closed > kept && state.slots.countFromFloor(job, lastPastSlot(state, job)) > kept)
+    return "olderRuns";
+  if (olderRecords(state, job) !== null) return "olderRuns";
+  return oldestRecords(state, job) === null ? null : "latestRuns";
 }

@@ -7,7 +7,7 @@ import { assert } from "../../base/assert.js";
 import { totalBytes } from "../kv/check.js";
 import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
 import { excessBytes, urgentExcessBytes } from "./budget.js";
-import { oldestRecords } from "./oldest.js";
+import { olderRecords, oldestRecords } from "./oldest.js";
 import { nextStage, type Stage, updateRanking } from "./ranking.js";
 
 /** The most that one command, or the start of an entry, drops. It takes a few milliseconds. */
@@ -61,7 +61,7 @@ function trim(state: ReplicatedState, bytes: number): void {
 /** The floor replaces the records, so that their times can never run again. */
 function dropOldest(state: ReplicatedState, job: string): void {
   const { attempts, gaps } = state.jobs;
-  const oldest = oldestRecords(state, job);
+  const oldest = (nextStage(state) === "olderRuns" ? olderRecords : oldestRecords)(state, job);
   assert(oldest !== null, "a ranked job has records to drop");
   const { slot, hasAttempts, gap } = oldest;
   state.slots.raiseFloor(job, Math.min(slot + 1, Number.MAX_SAFE_INTEGER));

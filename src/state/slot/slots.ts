@@ -73,6 +73,12 @@ export class Slots {
     this.closed.scanBackward(runKey(job, 0), end, (_key, closed) => visit(closed));
   }
 
+  /** Counts the job's closed runs from its floor up to, but not including, `before`. */
+  countFromFloor(job: string, before: number): number {
+    const floor = this.jobs.get(job)?.floor ?? 0;
+    return floor < before ? this.closed.count(runKey(job, floor), runKey(job, before)) : 0;
+  }
+
   /** Returns the job's last closed run below `before`. */
   latest(job: string, before: number | null): ClosedSlot | undefined {
     let found: ClosedSlot | undefined;
