@@ -36,6 +36,21 @@
     - { answer: first, error: HISTORY_GONE }
     - { result: watch, error: HISTORY_GONE }
 
+- name: a watch that an overloaded node rejects is retried after growing pauses
+  why: thousands of watches that retry at once would keep the node overloaded
+  hold: [watch.start]
+  steps:
+    - { call: watch, do: watch, prefix: a }
+    - { request: first, op: watch.start }
+    - { answer: first, error: OVERLOADED }
+    - { request: second, op: watch.start }
+    - { answer: second, error: OVERLOADED }
+    - { untold: watch.start }
+    - { request: third, op: watch.start }
+    - { answer: third, ok: { revision: 10 } }
+    - { event: watch, stream: third, revision: 11, changes: [{ kind: put, key: a1, value: "" }] }
+    - { told: watch, event: change, key: a1 }
+
 - name: a watch continues with a new token
   why: tokens are rotated while programs run
   client: { token: t1 }

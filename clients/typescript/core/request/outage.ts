@@ -43,6 +43,21 @@ export function pauseMs(platform: Platform, patience: Patience, attempts: number
   return patience.pace(longestMs / 2 + platform.below(longestMs / 2));
 }
 
+const FIRST_STREAM_PAUSE_MS = 500;
+const LONGEST_STREAM_PAUSE_MS = 10_000;
+/** Retries are rounded up to this interval, so that thousands of streams share a few timers. */
+const STREAM_STEP_MS = 250;
+
+/**
+ * Returns when to retry a stream that an overloaded node has rejected. A stream has no timeout, and
+ * the node may have no room for as long as the other streams last.
+ */
+export function streamRetryAtMs(platform: Platform, attempts: number): number {
+  const longestMs = Math.min(FIRST_STREAM_PAUSE_MS * 2 ** attempts, LONGEST_STREAM_PAUSE_MS);
+  const atMs = platform.monotonicMs() + longestMs / 2 + platform.below(longestMs / 2);
+  return Math.ceil(atMs / STREAM_STEP_MS) * STREAM_STEP_MS;
+}
+
 export class Outage {
   readonly #platform: Platform;
   readonly #patience: Patience;

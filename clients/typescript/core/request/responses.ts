@@ -5,10 +5,10 @@ import { TokenExchange } from "../connection/token-exchange.js";
 import { errorFrom, type HoldfastError, type TakenError } from "../errors.js";
 import type { Platform } from "../platform.js";
 import { fieldsOf, unreadable } from "../protocol/parse.js";
-import type { Call, Fields } from "./call.js";
+import { type Call, type Fields, STREAM } from "./call.js";
 import type { Dispatcher } from "./dispatcher.js";
 import { errorFor, outcomeUnknown, rejectedInDoubt } from "./failures.js";
-import { pauseMs } from "./outage.js";
+import { pauseMs, streamRetryAtMs } from "./outage.js";
 import { demandOf, noteResponse } from "./timeouts.js";
 
 /**
@@ -202,15 +202,18 @@ export class Responses {
   /** Retries `call` after a delay, or when the outage is over. */
   #park(call: Call, error: HoldfastError): void {
     const { deadlines, link, outage, outbox } = this.#dispatcher;
-    this.#watcher.onService(false);
+    // A node that has no room for another stream still serves the client's other requests.
+    const isSurplus = call.policy === STREAM && error.code === "OVERLOADED";
+    if (!isSurplus) this.#watcher.onService(false);
     const nowMs = this.#platform.monotonicMs();
     outbox.settled(call);
     let retryAtMs = outage.refused(call, error);
     if (retryAtMs === null) {
       const isDenied = error.code === "NOT_AUTHENTICATED";
-      retryAtMs =
-        nowMs +
-        (isDenied ? DENIED_PAUSE_MS : pauseMs(this.#platform, link.patience, call.attempts));
+      retryAtMs = isSurplus
+        ? streamRetryAtMs(this.#platform, call.attempts)
+        : nowMs +
+          (isDenied ? DENIED_PAUSE_MS : pauseMs(this.#platform, link.patience, call.attempts));
       call.lastFailure = error;
       call.attempts += 1;
       call.state = "parked";

@@ -5,10 +5,11 @@ It assigns ids, retries after a lost connection or a temporary failure, and enfo
 
 from __future__ import annotations
 
+import math
 from typing import Callable
 
 from ..errors import TRANSIENT, HoldfastError, Unavailable, error_from
-from .call import RELEASE, Call, State
+from .call import RELEASE, STREAM, Call, State
 from .failures import out_of_time, outcome_unknown, rejected_in_doubt, wait_over
 from .link import Link
 from .open_calls import OpenCalls
@@ -26,6 +27,11 @@ LOOK_AGAIN_MS = 250
 #: before the new token is available.
 EXCHANGE_MS = 30_000
 DENIED_RETRY_MS = 500
+#: A stream has no timeout, and an overloaded node may have no room for it for a long time.
+FIRST_STREAM_RETRY_MS = 500
+LONGEST_STREAM_RETRY_MS = 10_000
+#: Retries are rounded up to this interval, so that thousands of streams share a few timers.
+STREAM_STEP_MS = 250
 #: These codes mean that no node can currently serve any write.
 _CLUSTER_WIDE = frozenset({"UNAVAILABLE", "NO_QUORUM", "SHUTTING_DOWN"})
 #: A node sends these errors before it looks for a stored response, so they say nothing about an
@@ -40,6 +46,12 @@ _BEFORE_DEDUPLICATION = frozenset(
     }
 )
 _EVENTS = frozenset({"lost", "leaseEnded", "yield", "itemLost"})
+
+
+def _is_surplus(call: Call) -> bool:
+    """Returns whether the call starts a stream that the node had no room for."""
+    failure = call.last_failure
+    return call.policy is STREAM and failure is not None and failure.code == "OVERLOADED"
 
 
 def _final_error(call: Call, error: HoldfastError) -> HoldfastError:
@@ -342,7 +354,9 @@ class Requests:
     def _park(self, call: Call, error: HoldfastError, pause_ms: float | None = None) -> None:
         self._outbox.settled(call)
         call.last_failure = error
-        if pause_ms is None:
+        if _is_surplus(call):
+            pause_ms = self._stream_pause_ms(call.attempts)
+        elif pause_ms is None:
             longest = min(FIRST_RETRY_MS * 2 ** min(call.attempts, 10), LONGEST_RETRY_MS)
             pause_ms = self._link.patience.pace(longest * (1 + self._platform.random()) / 2)
             self._on_service(False)
@@ -360,6 +374,12 @@ class Requests:
             self._link.rotate(error.message)
         elif is_outage and demand_of(call) == WRITE and self._link.patience.rejected_write():
             self._link.doubt(error.message)
+
+    def _stream_pause_ms(self, attempts: int) -> float:
+        longest = min(FIRST_STREAM_RETRY_MS << min(attempts, 10), LONGEST_STREAM_RETRY_MS)
+        now = self._platform.now()
+        retry_at = now + longest * (1 + self._platform.random()) / 2
+        return math.ceil(retry_at / STREAM_STEP_MS) * STREAM_STEP_MS - now
 
     def _remove(self, call: Call) -> None:
         if call.state is State.DONE:
@@ -426,8 +446,9 @@ class Requests:
         """
         now = self._platform.now()
         for call in self._calls.numbered():
-            is_denied = call.denied_at < FOREVER
-            if call.state is not State.PARKED or (is_denied and call.retry_at > now):
+            if call.state is not State.PARKED:
+                continue
+            if call.retry_at > now and (call.denied_at < FOREVER or _is_surplus(call)):
                 continue
             if self._stalled and call.is_write and not call.policy.overtakes:
                 if self._probe is not None:
