@@ -56,11 +56,16 @@ export const session = (...frames: readonly (readonly object[])[]): Buffer =>
     ...[[{ hello: { v: 1 } }], ...frames].map(one => webSocketFrame(JSON.stringify(one))),
   );
 
-const http2 = (...frames: readonly Buffer[]): Buffer =>
+export const http2 = (...frames: readonly Buffer[]): Buffer =>
   Buffer.concat([PREFACE, NO_SETTINGS, Buffer.concat(frames)]);
 
 /** The start of a gRPC call. */
-function grpc(id: number, method: string, body: Buffer, more: [string, string][] = []): Buffer {
+export function grpc(
+  id: number,
+  method: string,
+  body: Buffer,
+  more: [string, string][] = [],
+): Buffer {
   const headers = encodeHeaders([
     [":method", "POST"],
     [":scheme", "http"],

@@ -1,12 +1,16 @@
 /** Every transport charges the node's memory budget, and gives all of it back. */
 import { afterEach, describe, expect, test } from "vitest";
 import { NO_MEMORY } from "../../src/api/overload/memory.js";
+import { frame as grpcFrame } from "../../src/etcd/grpc/frames.js";
 import type { ApiOptions } from "../../src/server/listeners/index.js";
+import { FRAME } from "../../src/transport/http2/protocol.js";
 import { CONNECTION_BYTES } from "../../src/transport/memory/budget.js";
 import { Socket } from "../e2e/harness/socket.js";
 import {
+  grpc,
   HOLDING,
   Hog,
+  http2,
   incompleteHeaders,
   MANY_VALUES,
   NOT_READING,
@@ -115,6 +119,93 @@ describe("a client is told why the node rejects", () => {
   });
 });
 
+const EVICTIONS = 'holdfast_client_memory_refusals_total{kind="eviction"}';
+
+/** Requests watches in one frame, and returns the error code of the last watch. */
+async function watch(socket: Socket, count: number, firstId = 1, key = "k") {
+  socket.send(times(count, at => ({ id: firstId + at, op: "watch.start", params: { key } })));
+  return (await socket.answered(firstId + count - 1)).error?.code;
+}
+
+describe("a connection whose watches have used up the budget", () => {
+  test("can still release a lock and revoke a lease", async () => {
+    await start({ memoryBytes: () => MIB });
+    const socket = await Socket.hello(node.url);
+    expect(await watch(socket, 400)).toBe("OVERLOADED");
+    socket.send([
+      { id: 401, op: "lock.release", params: { key: "k".repeat(3_000) } },
+      { id: 402, op: "lease.revoke", params: { lease: "1" } },
+    ]);
+    await expect
+      .poll(() => node.coordinator.calls.slice(-2).map(({ name }) => name), QUICKLY)
+      .toEqual(["lock.release", "lease.revoke"]);
+    socket.cut();
+  });
+
+  test("can still revoke a lease over gRPC", async () => {
+    await start({ memoryBytes: () => MIB });
+    const watches = times(200, at => grpc(2 * at + 1, "Watch/Watch", Buffer.alloc(0)));
+    const revoke = grpc(401, "Lease/LeaseRevoke", grpcFrame(Buffer.of(8, 1)));
+    await received(hog(http2(...watches, revoke))).toContain("memory budget");
+    await expect
+      .poll(() => node.coordinator.calls.map(({ name }) => name), QUICKLY)
+      .toContain("lease.revoke");
+  });
+
+  test("stays open when it sends a large frame, whose requests are rejected", async () => {
+    await start();
+    const socket = await Socket.hello(node.url);
+    expect(await watch(socket, 1_200)).toBe("OVERLOADED");
+    expect(await watch(socket, 100, 2_000, "k".repeat(3_900))).toBe("OVERLOADED");
+    socket.cut();
+  });
+
+  test("is not closed to make room for the watches of other connections", async () => {
+    await start({ memoryBytes: () => 2 * MIB });
+    const sockets = await Promise.all(times(4, () => Socket.hello(node.url)));
+    for (const socket of sockets) await watch(socket, 250);
+    expect(await metric(EVICTIONS)).toBe(0);
+    for (const socket of sockets) socket.cut();
+  });
+});
+
+test("closing a WebSocket because of an incomplete frame counts as an eviction", async () => {
+  await start({ memoryBytes: () => MIB });
+  await received(hog(HOLDING["incomplete WebSocket frames"]())).toContain(NO_MEMORY.message);
+  await expect.poll(() => metric(EVICTIONS), QUICKLY).toBe(1);
+});
+
+test("an evicted gRPC write that has started is reset, and not reported as rejected", async () => {
+  let budgetBytes = BUDGET_BYTES;
+  await start({ memoryBytes: () => budgetBytes });
+  node.coordinator.scripts["kv.put"] = () => {};
+  // A `PutRequest` with a value of 49,152 bytes, on a stream that the client does not end.
+  const put = Buffer.concat([Buffer.from("0a016b12808003", "hex"), Buffer.alloc(49_152)]);
+  const writer = hog(http2(grpc(1, "KV/Put", grpcFrame(put))));
+  await expect.poll(() => node.coordinator.calls.length, QUICKLY).toBe(1);
+  budgetBytes = 8 * CONNECTION_BYTES;
+  hog(Buffer.alloc(0));
+  await received(writer).toContain(
+    `\0\0\x04${String.fromCharCode(FRAME.reset)}\0\0\0\0\x01\0\0\0\x02`,
+  );
+  expect(writer.received).not.toContain("memory budget");
+});
+
+test("one gRPC response may be larger than the budget", async () => {
+  await start({ memoryBytes: () => 8 * MIB });
+  const records = times(20, () => LARGE);
+  node.coordinator.scripts["kv.range"] = call =>
+    call.succeed({ records, count: records.length, more: false, revision: 2 });
+  const range = grpcFrame(Buffer.from("0a016112017a", "hex"));
+  for (const _ of ["first", "second"]) {
+    const reader = hog(http2(grpc(1, "KV/Range", range)));
+    await received(reader).toContain("vvvv");
+    expect(await metric(EVICTIONS)).toBe(0);
+    reader.socket.resetAndDestroy();
+    await used().toBe(0);
+  }
+});
+
 test("an open connection is not charged for the requests that have been answered", async () => {
   await start();
   const put = { op: "kv.put", params: { key: "k", value: "v".repeat(100_000) } };
@@ -134,7 +225,7 @@ test("a client that holds little makes room by evicting the address that holds t
     .toBe(true);
   const body = JSON.stringify({ key: "k", value: "v".repeat(1_000_000) });
   await received(hog(posted("/v1/kv/put", body))).toContain("200 OK");
-  expect(await metric('holdfast_client_memory_refusals_total{kind="eviction"}')).toBeGreaterThan(0);
+  expect(await metric(EVICTIONS)).toBeGreaterThan(0);
 });
 
 test("a connection that the budget has no room for is closed", async () => {

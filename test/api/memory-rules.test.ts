@@ -43,7 +43,7 @@ test("quiet connections are never evicted, and may still send keep-alives when t
   const { holding } = budgetOf(10 * MIB);
   const quiet = times(320, () => holding("proxy", 32 * KIB));
   expect(quiet.some(({ isEvicted }) => isEvicted)).toBe(false);
-  expect([quiet[0]?.admits(KIB), quiet[0]?.admits(KIB, true)]).toEqual([false, true]);
+  expect([quiet[0]?.admits(KIB), quiet[0]?.admits(KIB, "keepAlive")]).toEqual([false, true]);
 });
 
 test("an HTTP/2 connection loses its largest stream, and never a stream of keep-alives alone", async () => {
@@ -63,6 +63,25 @@ test("an HTTP/2 connection loses its largest stream, and never a stream of keep-
   expect(evicted).toEqual([]);
   await Promise.resolve();
   expect([evicted, connection.isEvicted, connection.bytes]).toEqual([["large"], false, 5.5 * MIB]);
+});
+
+test("evicting thousands of streams at once does not search all streams for each of them", () => {
+  const { holding } = budgetOf(100 * MIB);
+  const connection = holding("proxy", 0);
+  let reads = 0;
+  const [watched] = times(2_000, at => {
+    const stream = connection.openPart(true);
+    stream.charge(at === 0 ? 8 * KIB : 40 * KIB);
+    return stream;
+  });
+  const count = (): number => {
+    reads += 1;
+    return 8 * KIB;
+  };
+  Object.defineProperty(watched, "bytes", { get: count });
+  holding("other", 40 * MIB);
+  expect(connection.bytes).toBeLessThan(48 * MIB);
+  expect(reads).toBeLessThan(50);
 });
 
 test("10,000 clients behind one address can say hello with a heap of 256 MiB and 60 MiB of state", () => {

@@ -10,7 +10,8 @@ import { type Account, Charge, PIECE_BYTES } from "../../transport/memory/accoun
 import { RequestError } from "../calls/failure.js";
 import type { ApiContext } from "../context.js";
 import { identifyEarly, NO_MEMORY } from "../overload/memory.js";
-import { isKeepAlivePath, sourceOf } from "./socket.js";
+import { purposeOfRequest } from "./purpose.js";
+import { sourceOf } from "./socket.js";
 
 /** The heap usage of a request that waits or streams, without its headers and its body. */
 const REQUEST_BYTES = 8 * 1024;
@@ -82,10 +83,11 @@ export function chargeRequest(
   const pieces = length === 0 && !isChunked ? 0 : 2 + Math.floor(length / USUAL_PIECE_BYTES);
   charge.headBytes = REQUEST_BYTES + headBytesOf(request);
   const bytes = charge.headBytes + length + pieces * PIECE_BYTES;
-  const isKeepAlive = bytes <= SMALL_BYTES && isKeepAlivePath(request.url);
+  const claimed = purposeOfRequest(request.method, request.url);
+  const purpose = claimed === "keepAlive" && bytes > SMALL_BYTES ? "normal" : claimed;
   identifyEarly(context, source, headers.authorization, bytes);
-  if (account.admits(bytes, isKeepAlive)) {
-    account.spare(isKeepAlive);
+  if (account.admits(bytes, purpose)) {
+    account.spare(purpose === "keepAlive");
     charge.set(bytes);
   } else if (rejecting.has(socket)) {
     // A rejection takes memory too until it is sent, so only one may wait on each connection.

@@ -5,7 +5,8 @@
 import { ERRORS, OPERATION_NAMES, OPERATION_TABLE, type OperationName } from "holdfast-protocol";
 import { OPERATIONS } from "holdfast-protocol/schemas";
 import { errorResponses, idempotencyKey, keepsAnswers } from "./error-responses.js";
-import { answersGet, operationPath } from "./operations.js";
+import { answersGet } from "./operations.js";
+import { operationPath } from "./path.js";
 import { resourcePaths } from "./resource-paths.js";
 import { jsonSchema, SchemaComponents } from "./schema-document.js";
 

@@ -7,13 +7,10 @@ import { OPERATION_NAMES, OPERATION_TABLE, type OperationName } from "holdfast-p
 import { RequestError } from "../calls/failure.js";
 import type { Params } from "../calls/validation.js";
 import type { ApiContext } from "../context.js";
-import { queryOf } from "./path.js";
+import { operationPath, queryOf } from "./path.js";
 import { paramsFrom } from "./query.js";
 import { type EventStreams, isStream } from "./streams.js";
 import { beginCall, jsonParams, sendJson, type UnaryCalls } from "./unary-calls.js";
-
-/** The path of an operation. */
-export const operationPath = (name: OperationName): string => `/v1/${name.replace(".", "/")}`;
 
 /** Whether the operation has a `GET` route in addition to its `POST` route. */
 export const answersGet = (name: OperationName): boolean => OPERATION_TABLE[name].route === "get";

@@ -2,7 +2,11 @@
  * Decodes paths and queries to byte strings, exactly once and without normalization. For example,
  * `%FF` is the byte 255. Key paths bypass the router, because the router would decode them as text.
  */
+import type { OperationName } from "holdfast-protocol";
 import { RequestError } from "../calls/failure.js";
+
+/** The path of an operation. */
+export const operationPath = (name: OperationName): string => `/v1/${name.replace(".", "/")}`;
 
 /** The single route to which all key paths are rewritten. */
 export const KEY_ROUTE = "/v1/kv/-";
@@ -50,7 +54,7 @@ export function v2PathOf(originalUrl: string): string | null {
  * The prefixes that etcd's JSON gateway used before version 3.4. These prefixes are rewritten to
  * `/v3/`, because registering separate routes for them would slow down startup.
  */
-const OLDER_GATEWAY = /^\/v3(?:alpha|beta)\//;
+export const OLDER_GATEWAY = /^\/v3(?:alpha|beta)\//;
 
 /** Rewrites a URL for the router. A POST addresses a key only if its path ends in a slash. */
 export function routedUrl(method: string | undefined, originalUrl: string): string {

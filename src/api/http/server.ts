@@ -22,8 +22,7 @@ import { type Callers, isFromBrowser } from "./callers.js";
 import { originIn, preflight, sharedWith } from "./cross-origin.js";
 import type { InFlightRequests } from "./in-flight.js";
 import { chargeHeaders, chargeRequest, memoryRefusal } from "./memory.js";
-import { operationPath } from "./operations.js";
-import { KEY_ROUTE, pathOf, routedUrl } from "./path.js";
+import { KEY_ROUTE, operationPath, pathOf, routedUrl } from "./path.js";
 import {
   closeWhenReceived,
   handleRequest,

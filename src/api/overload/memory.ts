@@ -1,9 +1,11 @@
 /** Connects the node's memory budget to logins, errors and the log. */
 import type { FastifyBaseLogger } from "fastify";
+import { OPERATION_NAMES, OPERATION_TABLE, type OperationName } from "holdfast-protocol";
 import type { Clock } from "../../base/ports.js";
 import type { Caller, Coordinator, Failure } from "../../replica/coordinator/index.js";
 import type { ClientSource } from "../../transport/fairness/source.js";
 import { MemoryBudget, type Refusal } from "../../transport/memory/budget.js";
+import type { Purpose } from "../../transport/memory/pool.js";
 import { proofOf } from "../calls/proof.js";
 
 /** The heap usage of a call, a waiting request or a watch, without its parameters. */
@@ -13,9 +15,20 @@ export const CALL_BYTES = 2_560;
 export const NO_MEMORY = {
   code: "OVERLOADED",
   message:
-    "the node's memory budget for clients is used up; send fewer or smaller requests at a time, " +
-    "read the responses, and retry",
+    "the node's memory budget for clients is used up; keep fewer watches and waiting requests open, " +
+    "send fewer or smaller requests at a time, read the responses, and retry",
 } as const satisfies Failure;
+
+const PURPOSES = new Map(
+  OPERATION_NAMES.map((name): [OperationName, Purpose] => {
+    const { kind, wait, priority } = OPERATION_TABLE[name];
+    const mayLast = kind === "stream" || (wait !== "prompt" && wait !== "longPoll");
+    return [name, mayLast ? "lasting" : priority];
+  }),
+);
+
+/** Returns how the memory budget treats a call of the operation. */
+export const purposeOf = (name: OperationName): Purpose => PURPOSES.get(name) as Purpose;
 
 /** The minimum interval between warnings, because thousands of requests may be rejected. */
 const WARN_EVERY_MS = 60_000;

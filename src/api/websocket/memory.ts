@@ -52,6 +52,8 @@ export function limitMemory({ socket, stream, account, clock, reject }: SocketMe
     }
   };
   account.onEvicted = close;
+  // The receiver of a complete message charges it, so the same bytes must not be charged here too.
+  socket.prependListener("message", () => incomplete.set(0));
   receiver.write = chunk => {
     if (isRejected) return true;
     const { _fragments: fragments, _bufferedBytes: buffered } = receiver;
@@ -66,7 +68,7 @@ export function limitMemory({ socket, stream, account, clock, reject }: SocketMe
     // Whole chunks are counted, because the smallest fragment keeps its whole chunk in memory.
     const more = chunk.length + PIECE_BYTES * (1 + pieces - (isSameMessage ? known : 0));
     const bytes = incomplete.bytes + more;
-    if (bytes <= SMALL_BYTES || account.admits(more)) incomplete.set(bytes);
+    if (bytes <= SMALL_BYTES || account.admits(more, "frame")) incomplete.set(bytes);
     else close();
     return hasRoom;
   };

@@ -44,7 +44,7 @@ import type { ObserveCall } from "../context.js";
 import type { ApiLimits } from "../limits.js";
 import { Backlog } from "../overload/backlog.js";
 import { FairCalls } from "../overload/calls.js";
-import { CALL_BYTES, NO_MEMORY, noteCaller } from "../overload/memory.js";
+import { CALL_BYTES, NO_MEMORY, noteCaller, purposeOf } from "../overload/memory.js";
 import {
   type Hello,
   isRecord,
@@ -335,8 +335,8 @@ export class FrameSession {
     const { account } = this.#source;
     const bytes = refusal === null ? CALL_BYTES + decodedBytes(params) : 0;
     // A keep-alive is never rejected. A client that piles them up is evicted instead.
-    const fits =
-      refusal === null && (operation.name === "lease.keepalive" || account.admits(bytes));
+    const purpose = purposeOf(operation.name);
+    const fits = refusal === null && (purpose === "keepAlive" || account.admits(bytes, purpose));
     if (!fits) {
       this.#context.observe(operation.name, 0, false);
       this.#refuse(id, refusal ?? NO_MEMORY);

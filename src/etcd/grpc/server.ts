@@ -1,6 +1,6 @@
 /** Serves a table of gRPC methods on the streams that the HTTP/2 server hands over. */
 import { decodedBytes } from "../../api/calls/measure.js";
-import { NO_MEMORY } from "../../api/overload/memory.js";
+import { NO_MEMORY, purposeOf } from "../../api/overload/memory.js";
 import { AssertionError } from "../../base/assert.js";
 import type { Clock } from "../../base/ports.js";
 import type { FairInput } from "../../transport/fairness/input.js";
@@ -8,7 +8,7 @@ import type { Headers } from "../../transport/http2/headers.js";
 import { encodeHeaders } from "../../transport/http2/hpack.js";
 import type { GrpcHandler, Http2Client } from "../../transport/http2/server.js";
 import { DISCARD, type Http2Stream, type StreamReader } from "../../transport/http2/stream.js";
-import type { Account } from "../../transport/memory/account.js";
+import type { Purpose } from "../../transport/memory/pool.js";
 import { Http2Call } from "./call.js";
 import { parseTimeout } from "./deadline.js";
 import { MessageReader } from "./frames.js";
@@ -21,6 +21,16 @@ const GRPC = /^application\/grpc(?:$|[+;])/;
 /** The heap usage of a call that waits or streams, without its stream and its messages. */
 const RPC_BYTES = 6 * 1024;
 const UNSUPPORTED_TYPE = encodeHeaders([[":status", "415"]]);
+/** The methods that the memory budget prefers, like the native operations that they resemble. */
+const PREFERRED: ReadonlyMap<string, Purpose> = new Map([
+  ["/etcdserverpb.Lease/LeaseKeepAlive", purposeOf("lease.keepalive")],
+  ["/etcdserverpb.Lease/LeaseRevoke", purposeOf("lease.revoke")],
+  ["/etcdserverpb.KV/DeleteRange", purposeOf("kv.delete")],
+  ["/v3lockpb.Lock/Unlock", purposeOf("lock.release")],
+  ["/v3electionpb.Election/Resign", purposeOf("election.resign")],
+]);
+
+const mayWait = (method: Method): boolean => method.kind === "stream" || method.waits === true;
 
 export interface GrpcOptions {
   readonly services: Services;
@@ -107,13 +117,13 @@ export class GrpcServer {
     const method = this.#methods.get(path) ?? this.#unknown(path);
     const responses = method instanceof RpcError ? NONE : method.response;
     const call = new Http2Call(stream, headers, session.source, responses);
-    const isKeepAlive = path.endsWith("/LeaseKeepAlive");
+    const preferred = PREFERRED.get(path);
     const refusal =
       method instanceof RpcError
         ? method
         : (this.#refusal(session, headers) ??
           this.#unread(session, path) ??
-          charged(stream, isKeepAlive));
+          charged(stream, preferred ?? (mayWait(method) ? "lasting" : "normal")));
     if (refusal !== null || method instanceof RpcError) {
       call.end(refusal ?? undefined);
       return DISCARD;
@@ -138,12 +148,10 @@ export class GrpcServer {
         call,
         reader: new MessageReader(maxMessageBytes, headers["grpc-encoding"] === "gzip"),
         input,
-        isKeepAlive,
+        isKeepAlive: preferred === "keepAlive",
         type: method.request,
         service:
-          method.kind === "unary"
-            ? one(method, call, stream.account, answer, fail)
-            : method.open(call),
+          method.kind === "unary" ? one(method, call, stream, answer, fail) : method.open(call),
         fail,
       });
     } catch (error) {
@@ -198,7 +206,7 @@ export class GrpcServer {
   }
 
   #track({ calls }: Session, call: Http2Call, method: Method, headers: Headers["values"]): void {
-    const waits = method.kind === "stream" || method.waits === true;
+    const waits = mayWait(method);
     calls.add(call);
     if (waits) this.#waiting.add(call);
     this.#calls += 1;
@@ -221,9 +229,9 @@ export class GrpcServer {
 const noMemory = (): RpcError => new RpcError(STATUS.resourceExhausted, NO_MEMORY.message);
 
 /** Charges a new call. Returns an error if the node's memory budget has no room for the call. */
-function charged({ account }: Http2Stream, isKeepAlive: boolean): RpcError | null {
-  if (!account.admits(RPC_BYTES, isKeepAlive)) return noMemory();
-  if (isKeepAlive) account.spare(true);
+function charged({ account }: Http2Stream, purpose: Purpose): RpcError | null {
+  if (!account.admits(RPC_BYTES, purpose)) return noMemory();
+  if (purpose === "keepAlive") account.spare(true);
   account.charge(RPC_BYTES);
   return null;
 }
@@ -235,22 +243,24 @@ const NONE = { encode: () => Buffer.alloc(0), toJson: () => ({}) };
 function one(
   method: UnaryMethod<unknown, unknown>,
   call: Http2Call,
-  account: Account,
+  stream: Http2Stream,
   answer: (response: unknown) => void,
   failed: (error: unknown) => void,
 ): RequestReader<unknown> {
-  let isBegun = false;
+  const { account } = stream;
+  // A range without a limit has a single response, which may contain the whole state.
+  account.allowLargeResponse();
   return {
     message(request) {
-      if (isBegun)
+      if (stream.isExecuting)
         throw new RpcError(STATUS.internal, "too many requests: the method takes only one");
-      isBegun = true;
+      stream.isExecuting = true;
       // The service keeps the request and the parameters that it converts the request to.
       account.charge(2 * decodedBytes(request));
       method.handle(request, call).then(answer).catch(failed);
     },
     end() {
-      if (!isBegun) throw new RpcError(STATUS.internal, "missing request");
+      if (!stream.isExecuting) throw new RpcError(STATUS.internal, "missing request");
     },
   };
 }

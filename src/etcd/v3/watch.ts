@@ -130,7 +130,7 @@ class WatchSession implements RequestReader<Message<"WatchRequest">> {
     if (span === null) this.#refuse(revision, "mvcc: watcher range is empty");
     else if (wanted !== 0 && this.#numbers.has(wanted))
       this.#refuse(revision, "mvcc: duplicate watch ID provided on the WatchStream");
-    else if (this.#stream.source.account.admits(bytesOfWatch(request)))
+    else if (this.#stream.source.account.admits(bytesOfWatch(request), "lasting"))
       this.#start(request, span, wanted === 0 ? this.#freeId() : wanted, revision);
     else this.#refuse(revision, NO_MEMORY.message);
   }

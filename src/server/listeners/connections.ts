@@ -3,8 +3,9 @@
 import type { DropArgument, Socket } from "node:net";
 import type { FastifyInstance } from "fastify";
 import type { ApiContext } from "../../api/context.js";
+import { purposeOfRequest } from "../../api/http/purpose.js";
 import { SOCKET_OPTIONS } from "../../api/http/server.js";
-import { errorBody, isKeepAlivePath, sourceOf } from "../../api/http/socket.js";
+import { errorBody, sourceOf } from "../../api/http/socket.js";
 import { identifyEarly, NO_MEMORY } from "../../api/overload/memory.js";
 import { type AcceptorMethod, Acceptors, COPIES } from "../../transport/acceptors.js";
 import { ClientShares } from "../../transport/fairness/connections.js";
@@ -140,7 +141,7 @@ export const http2Routes = (
       trackConnection(context, inner, account);
       http1(inner);
     },
-    isKeepAlive: isKeepAlivePath,
+    purposeOf: purposeOfRequest,
     refusal: () => errorBody(context, NO_MEMORY),
   },
   identify: (source, { token, authorization }) =>

@@ -18,6 +18,7 @@ import type { FairInput } from "../fairness/input.js";
 import type { ClientSource } from "../fairness/source.js";
 import { type Account, PIECE_BYTES } from "../memory/account.js";
 import { compact } from "../memory/compact.js";
+import type { Purpose } from "../memory/pool.js";
 import { carriedBy } from "../tls.js";
 import type { Headers } from "./headers.js";
 import { encodeHeaders } from "./hpack.js";
@@ -60,8 +61,8 @@ const DISCARDS_PER_ITERATION = 200;
 export interface Bridge {
   /** Serves an in-process connection, and closes its account together with the connection. */
   serve(socket: Socket, account: Account): void;
-  /** Whether the request may be a keep-alive. */
-  isKeepAlive(path: string | undefined): boolean;
+  /** Returns how the memory budget treats the request. */
+  purposeOf(method: string | undefined, path: string | undefined): Purpose;
   /** Returns the JSON body of the error for a request that the memory budget has no room for. */
   refusal(): string;
 }
@@ -152,10 +153,11 @@ export function passToHttp1(
   headers: Headers["values"],
   { bridge, agent, input, source }: Forwarding,
 ): StreamReader {
-  const isKeepAlive = bridge.isKeepAlive(headers[":path"]);
+  const purpose = bridge.purposeOf(headers[":method"], headers[":path"]);
+  const isKeepAlive = purpose === "keepAlive";
   // The connection and the server's side are charged only later, so reserve room for them.
   const reserved = INNER_BYTES + SERVED_BYTES;
-  if (!stream.account.admits(FORWARDED_BYTES + reserved, isKeepAlive)) {
+  if (!stream.account.admits(FORWARDED_BYTES + reserved, purpose)) {
     stream.respond(UNAVAILABLE);
     stream.write(Buffer.from(bridge.refusal()));
     stream.end();

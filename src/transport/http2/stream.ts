@@ -75,6 +75,8 @@ export class Http2Stream {
   isReading = true;
   /** Whether the request is complete. */
   hasEnded = false;
+  /** Set once the request may take effect, which can be before the client has ended the stream. */
+  isExecuting = false;
 
   /** How many bytes the server may send to the client. */
   sendWindow: number;
@@ -160,7 +162,9 @@ export class Http2Stream {
     if (this.isClosed || this.isAbandoned) return;
     const { limits, endOfTurn } = this.#owner;
     const isIncomplete = !this.hasEnded && !this.#hasResponse;
-    if (exceeded === "requestBytes" || (exceeded === null && isIncomplete)) {
+    const isRequest = exceeded === "requestBytes" || (exceeded === null && isIncomplete);
+    // A rejection tells the client that nothing was applied.
+    if (isRequest && !this.isExecuting) {
       if (this.reader?.overflowed === undefined) this.reset(ERROR.enhanceYourCalm);
       else this.reader.overflowed(exceeded === null ? null : limits.maxRequestBytes);
       return;

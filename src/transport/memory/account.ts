@@ -6,7 +6,7 @@
  * An HTTP/2 connection has a part for each stream and each in-process connection. A part is an
  * account too. Its charges count towards the connection, but it can be evicted alone.
  */
-import { largestOf } from "./pool.js";
+import { largestOf, type Purpose } from "./pool.js";
 
 /** The overhead of one buffer or queued message. It matters if data arrives one byte at a time. */
 export const PIECE_BYTES = 256;
@@ -17,11 +17,16 @@ export const PIECE_BYTES = 256;
  */
 const SMALL_PART_BYTES = 4 * 1024;
 
+/** The most that an exempt response is charged. */
+const EXEMPT_ABOVE_BYTES = 4 * 1024 * 1024;
+
 const counted = (bytes: number): number => (bytes < SMALL_PART_BYTES ? 0 : bytes);
 
 /** The budget that the account of a connection belongs to. */
 export interface Bank {
-  admits(account: Account, bytes: number, isKeepAlive: boolean): boolean;
+  admits(account: Account, bytes: number, purpose: Purpose): boolean;
+  /** Whether the account's large response is exempt. Only one response is exempt at a time. */
+  exempts(account: Account): boolean;
   isCrowded(account: Account, bytes: number): boolean;
   changed(account: Account, before: number, after: number): void;
 }
@@ -54,6 +59,9 @@ export class Account {
   #parts: Set<Account> | null = null;
   #sharesLimits = false;
   #isSpared = false;
+  #mayBeExempt = false;
+  /** The share of `responseBytes` that is not charged. */
+  #exemptBytes = 0;
   #owners = 1;
   #isClosed = false;
 
@@ -83,12 +91,25 @@ export class Account {
   }
 
   /**
+   * Allows this part's response to be larger than the budget, if no other response is exempt. The
+   * response must be stored outside the heap, and its size must be bounded by the size of the state.
+   */
+  allowLargeResponse(): void {
+    this.#mayBeExempt = true;
+  }
+
+  /** Whether the part currently holds an exempt response. */
+  get isExempt(): boolean {
+    return this.#exemptBytes > 0 && !this.connection.#isClosed;
+  }
+
+  /**
    * Whether the node accepts new input that needs `bytes`. A false result counts as a rejection in
    * the metrics, so the caller must reject the input.
    */
-  admits(bytes: number, isKeepAlive = false): boolean {
+  admits(bytes: number, purpose: Purpose = "normal"): boolean {
     const { connection } = this;
-    return connection.#bank?.admits(connection, bytes, isKeepAlive) ?? true;
+    return connection.#bank?.admits(connection, bytes, purpose) ?? true;
   }
 
   /** Whether the node would be short of memory for this client after `bytes` more. */
@@ -120,7 +141,10 @@ export class Account {
     const before = this[kind];
     this[kind] += bytes;
     if (this.#sharesLimits) this.connection[kind] += counted(this[kind]) - counted(before);
-    this.charge(bytes);
+    const wasExempt = this.#exemptBytes;
+    const excess = this.#mayBeExempt ? this.responseBytes - EXEMPT_ABOVE_BYTES : 0;
+    this.#exemptBytes = excess > 0 && this.connection.#bank?.exempts(this) ? excess : 0;
+    this.charge(bytes + wasExempt - this.#exemptBytes);
   }
 
   /**
@@ -142,9 +166,15 @@ export class Account {
     }
   }
 
-  /** Returns the part that holds the most, or null if only the whole connection can be evicted. */
-  largestPart(): Account | null {
-    return largestOf(this.#parts ?? [], ({ bytes }) => bytes);
+  /**
+   * Yields the parts that may be evicted alone, largest first. The caller must close each part. One
+   * eviction is usually enough, so the parts are sorted only if a second part is needed.
+   */
+  *largestParts(): Generator<Account, void> {
+    const largest = largestOf(this.#parts ?? [], ({ bytes }) => bytes);
+    if (largest === null) return;
+    yield largest;
+    yield* [...(this.#parts ?? [])].reverse().sort((one, other) => other.bytes - one.bytes);
   }
 
   /** Makes the account stay open until `close` is called once more. */

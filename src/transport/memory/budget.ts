@@ -7,7 +7,7 @@
  * fleet is anonymous until it has said hello.
  */
 import { Account, type Bank } from "./account.js";
-import { Pool } from "./pool.js";
+import { Pool, type Purpose } from "./pool.js";
 
 const [KIB, MIB] = [1024, 1024 * 1024];
 
@@ -47,6 +47,8 @@ export class MemoryBudget implements Bank {
   readonly #all = new Pool<Account>(QUIET_BYTES);
   readonly #anonymous = new Pool<Account>(ANONYMOUS_QUIET_BYTES);
   readonly #refusals = { request: 0, connection: 0, eviction: 0 };
+  /** The reference is weak, so that it does not keep the response of a closed stream in memory. */
+  #exempt: WeakRef<Account> | null = null;
   #sizeBytes = 0;
   #connectionBytes = 0;
   #untilResizeBytes = 0;
@@ -112,15 +114,23 @@ export class MemoryBudget implements Bank {
     return this.#all.isCrowded(bytes) || (account.isAnonymous && this.#anonymous.isCrowded(bytes));
   }
 
-  admits(account: Account, bytes: number, isKeepAlive: boolean): boolean {
+  admits(account: Account, bytes: number, purpose: Purpose): boolean {
     if (account.isEvicted) return false;
     if (!this.isCrowded(account, bytes)) return true;
     this.#resize();
     const isAdmitted =
-      this.#all.admits(account, bytes, isKeepAlive) &&
-      (!account.isAnonymous || this.#anonymous.admits(account, bytes, isKeepAlive));
-    if (!isAdmitted) this.#refused("request", account.address);
+      this.#all.admits(account, bytes, purpose) &&
+      (!account.isAnonymous || this.#anonymous.admits(account, bytes, purpose));
+    // A frame cannot be rejected without closing its connection.
+    if (!isAdmitted) this.#refused(purpose === "frame" ? "eviction" : "request", account.address);
     return isAdmitted;
+  }
+
+  exempts(account: Account): boolean {
+    const holder = this.#exempt?.deref();
+    if (holder?.isExempt === true) return holder === account;
+    this.#exempt = new WeakRef(account);
+    return true;
   }
 
   changed(account: Account, before: number, after: number): void {
@@ -151,8 +161,13 @@ export class MemoryBudget implements Bank {
   }
 
   #makeRoom(pool: Pool<Account>): void {
-    for (let victim = pool.victim(); victim !== null; victim = pool.victim()) {
-      const evicted = victim.largestPart() ?? victim;
+    let victim = pool.victim();
+    if (victim === null) return;
+    const orders = new Map<Account, Iterator<Account, void>>();
+    for (; victim !== null; victim = pool.victim()) {
+      const order = orders.get(victim) ?? victim.largestParts();
+      orders.set(victim, order);
+      const evicted = order.next().value ?? victim;
       if (evicted === victim) {
         this.#record(victim, victim.bytes, 0);
         victim.isEvicted = true;

@@ -9,10 +9,24 @@
 
 /** Above this share of the limit, the new input of the heaviest clients is rejected. */
 const CROWDED = 3 / 4;
+/** Above this share of the limit, no heavy client may start a lasting request. */
+const SETTLED = 13 / 16;
 /** Above this share of the limit, the heaviest client is evicted to make room for the others. */
 const FULL = 7 / 8;
-/** Keep-alives may exceed the limit up to this share. */
+/** Keep-alives, and the releases of quiet clients, may exceed the limit up to this share. */
 const OVERDRAFT = 9 / 8;
+
+/**
+ * What memory is needed for, which decides whether a crowded pool admits it.
+ * - `keepAlive`: admitted from every client.
+ * - `release`: admitted from every client, unless a heavy client would cause an eviction.
+ * - `frame`: incomplete input that may contain keep-alives or releases. It is admitted from the
+ *   heaviest client too, because its requests can be rejected individually once they are decoded.
+ * - `normal`: rejected if the client holds the most.
+ * - `lasting`: a watch or a waiting request. It is treated like `normal`, but a heavy client cannot
+ *   evict others for it, because those others would reconnect and do the same.
+ */
+export type Purpose = "keepAlive" | "release" | "frame" | "normal" | "lasting";
 
 export interface Holder {
   readonly address: string;
@@ -75,11 +89,18 @@ export class Pool<Member extends Holder> {
       this.#changeHeavy(member, this.#heavy(before), this.#heavy(after));
   }
 
-  admits(member: Member, bytes: number, isKeepAlive: boolean): boolean {
+  admits(member: Member, bytes: number, purpose: Purpose): boolean {
     if (!this.isCrowded(bytes)) return true;
-    if (isKeepAlive) return this.bytes + bytes <= OVERDRAFT * this.limitBytes;
-    const canMakeRoom = this.quietBytes + bytes <= FULL * this.limitBytes;
-    return canMakeRoom && this.bytes <= this.limitBytes && !this.#holdsMost(member, bytes);
+    const { limitBytes } = this;
+    const isQuiet = this.#heavy(member.bytes + bytes) === 0;
+    if (purpose === "keepAlive" || (purpose === "release" && isQuiet))
+      return this.bytes + bytes <= OVERDRAFT * limitBytes;
+    if (this.bytes > limitBytes || this.quietBytes + bytes > FULL * limitBytes) return false;
+    const keptBytes = this.bytes - this.#evictedBytes + bytes;
+    if (purpose === "frame" || (purpose === "release" && keptBytes <= FULL * limitBytes))
+      return true;
+    if (purpose === "lasting" && !isQuiet && keptBytes > SETTLED * limitBytes) return false;
+    return !this.#holdsMost(member, bytes);
   }
 
   /** Returns the connection that must free memory, or null if there is enough room. */
