@@ -92,7 +92,7 @@ export class Account {
 
   /**
    * Allows this part's response to be larger than the budget, if no other response is exempt. The
-   * response must be stored outside the heap, and its size must be bounded by the size of the state.
+   * response must be stored outside the heap, and be bounded by the size of the state.
    */
   allowLargeResponse(): void {
     this.#mayBeExempt = true;
