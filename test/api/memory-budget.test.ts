@@ -127,14 +127,32 @@ async function watch(socket: Socket, count: number, firstId = 1, key = "k") {
   return (await socket.answered(firstId + count - 1)).error?.code;
 }
 
+/** Starts watches until not even one more fits, and returns the next request id. */
+async function fill(socket: Socket): Promise<number> {
+  let id = 1;
+  for (const count of [200, 20, 1]) {
+    while ((await watch(socket, count, id)) !== "OVERLOADED") id += count;
+    id += count;
+  }
+  return id;
+}
+
+test("a watch that has started is charged less than 2 KiB", async () => {
+  await start();
+  const socket = await Socket.hello(node.url);
+  await watch(socket, 100);
+  await used().toBeLessThan(CONNECTION_BYTES + 100 * 2_048);
+  socket.cut();
+});
+
 describe("a connection whose watches have used up the budget", () => {
   test("can still release a lock and revoke a lease", async () => {
     await start({ memoryBytes: () => MIB });
     const socket = await Socket.hello(node.url);
-    expect(await watch(socket, 400)).toBe("OVERLOADED");
+    const id = await fill(socket);
     socket.send([
-      { id: 401, op: "lock.release", params: { key: "k".repeat(3_000) } },
-      { id: 402, op: "lease.revoke", params: { lease: "1" } },
+      { id, op: "lock.release", params: { key: "k".repeat(3_000) } },
+      { id: id + 1, op: "lease.revoke", params: { lease: "1" } },
     ]);
     await expect
       .poll(() => node.coordinator.calls.slice(-2).map(({ name }) => name), QUICKLY)
@@ -155,15 +173,14 @@ describe("a connection whose watches have used up the budget", () => {
   test("stays open when it sends a large frame, whose requests are rejected", async () => {
     await start();
     const socket = await Socket.hello(node.url);
-    expect(await watch(socket, 1_200)).toBe("OVERLOADED");
-    expect(await watch(socket, 100, 2_000, "k".repeat(3_900))).toBe("OVERLOADED");
+    expect(await watch(socket, 100, await fill(socket), "k".repeat(3_900))).toBe("OVERLOADED");
     socket.cut();
   });
 
   test("is not closed to make room for the watches of other connections", async () => {
     await start({ memoryBytes: () => 2 * MIB });
     const sockets = await Promise.all(times(4, () => Socket.hello(node.url)));
-    for (const socket of sockets) await watch(socket, 250);
+    for (const socket of sockets) await fill(socket);
     expect(await metric(EVICTIONS)).toBe(0);
     for (const socket of sockets) socket.cut();
   });

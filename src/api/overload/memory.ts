@@ -10,6 +10,8 @@ import { proofOf } from "../calls/proof.js";
 
 /** The heap usage of a call, a waiting request or a watch, without its parameters. */
 export const CALL_BYTES = 2_560;
+/** The heap usage of a watch on a WebSocket once it has started, without its parameters. */
+export const WATCH_BYTES = 1_536;
 
 /** The message is searched for in logs, and etcd's APIs send it too. */
 export const NO_MEMORY = {

@@ -44,7 +44,7 @@ import type { ObserveCall } from "../context.js";
 import type { ApiLimits } from "../limits.js";
 import { Backlog } from "../overload/backlog.js";
 import { FairCalls } from "../overload/calls.js";
-import { CALL_BYTES, NO_MEMORY, noteCaller, purposeOf } from "../overload/memory.js";
+import { CALL_BYTES, NO_MEMORY, noteCaller, purposeOf, WATCH_BYTES } from "../overload/memory.js";
 import {
   type Hello,
   isRecord,
@@ -351,6 +351,13 @@ export class FrameSession {
     this.#calls.delete(id);
   }
 
+  #discount(id: number, bytes: number): void {
+    const open = this.#calls.get(id);
+    if (open === undefined) return;
+    this.#calls.set(id, { call: open.call, bytes: open.bytes - bytes });
+    this.#source.account.charge(-bytes);
+  }
+
   #begin(operation: CheckedOperation, id: number, params: Params, nowMs: number): Call {
     const { name } = operation;
     const settled = (outcome: Outcome): void => this.#onOutcome(operation, id, nowMs, outcome);
@@ -396,6 +403,7 @@ export class FrameSession {
     const failure = outcome.ok ? this.#unreadFailure(operation, bytes) : outcome.failure;
     observe(operation.name, clock.monotonicMs() - beganMs, failure === null);
     if (failure !== null || operation.kind !== "stream") this.#forget(id);
+    else if (operation.name === "watch.start") this.#discount(id, CALL_BYTES - WATCH_BYTES);
     if (failure === null) this.#queue({ id, ok: ok as AnswerMessage["ok"] }, bytes);
     else this.#refuse(id, failure);
   }
