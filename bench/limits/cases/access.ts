@@ -87,7 +87,7 @@ export const ACCESS_CASES: Cases<"auth" | "user" | "role" | "token"> = {
   "role.get": [inState("users", "most permissions", () => ({ role: "r0" }))],
   "role.list": [inState("users", "longest page", world => page(world))],
   "token.create": [
-    inState("users", "longest label", w => ({ user: `u${200 + (w.unique() % 500)}`, label: TEXT })),
+    inState("users", "longest label", w => ({ user: `u${200 + (w.unique() % 200)}`, label: TEXT })),
   ],
   "token.revoke": [
     inState("users", "one token each", (world, n) => ({ id: world.number(0) - n }), {

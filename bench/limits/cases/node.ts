@@ -46,9 +46,14 @@ export const NODE_CASES: Cases<"diagnosis" | "client" | "live" | "activity" | "c
     inState("lines", "longest line", world => ({ name: "line", ...page(world, 1_000) })),
   ],
   "live.next": [
-    inState("locks", "most reads of the longest page", world => ({
-      reads: times(16, () => ({ operation: "lock.list", params: page(world) }) as const),
-    })),
+    inState(
+      "locks",
+      "most reads of the longest page",
+      world => ({
+        reads: times(16, () => ({ operation: "lock.list", params: page(world) }) as const),
+      }),
+      CAPPED,
+    ),
   ],
   "activity.lock": [inState("lines", "longest line", () => ({ name: "line" }))],
   "activity.queue": [inState("items", "most items", () => ({ name: "q" }))],
