@@ -113,7 +113,10 @@ export const PROJECTS: Readonly<Record<string, Project>> = {
     CLIENT_PACKAGES,
   ),
   "clients/typescript/redlock": open(["src/protocol", "clients/typescript/core"]),
-  bench: open([...ALL_OF_SRC, "src/server", ...CLIENT], ["ioredis", "redlock", "undici", "ws"]),
+  bench: open(
+    [...ALL_OF_SRC, "src/server", ...CLIENT],
+    ["ioredis", "msgpackr", "redlock", "undici", "ws"],
+  ),
   "test/sim": open(
     [
       ...ALL_OF_SRC,

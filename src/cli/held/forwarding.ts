@@ -74,7 +74,7 @@ export class Forwarding {
 
   /**
    * Called when CMD has exited. Returns whether a signal has interrupted CMD. A program may survive
-   * SIGINT, SIGQUIT and SIGHUP and fail much later, so those count only if they explain the failure.
+   * SIGINT, SIGQUIT and SIGHUP and fail much later, so those count only if they caused the exit.
    */
   exited({ code }: End): boolean {
     this.#to = null;

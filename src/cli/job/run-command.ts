@@ -16,7 +16,7 @@ export type Launch = Omit<Process, "readOutput" | "sharesTerminal"> &
 
 export interface CommandEnd extends RunEnd {
   /**
-   * Resolves, once the output has been passed on, with the last lines of standard error as one line.
+   * Resolves, once the output has been passed on, with the end of standard error as one line.
    * A success must be recorded without this wait, during which the run's time limit could pass.
    */
   readonly lastErrors: Promise<string>;

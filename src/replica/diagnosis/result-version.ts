@@ -31,8 +31,8 @@ const SENTENCES = new Set(["cause", "advice", "state", "answer"]);
 const DURATION = /\d+ (?:ms|s|min|h|d)\b/g;
 
 /**
- * Returns a version for the result, and the result's approximate size as JSON. Two results that look
- * the same to a viewer get equal versions.
+ * Returns a version for the result, and the result's approximate size as JSON. Two results that
+ * look the same to a viewer get equal versions.
  */
 export function resultVersion(result: object): {
   readonly version: string;

@@ -53,7 +53,7 @@ export class DeadlineNotices {
     this.#bytes += required.bytes;
     const deadlines = [...required.notices];
     if (required.mayHaveOptional && this.#bytes <= OPTIONAL_BYTES) {
-      // The holder's estimate is early by the margin too, and the next keep-alive may be a TTL away.
+      // The holder's estimate is early by the margin, and the next keep-alive may be a TTL away.
       for (const deadline of nearTimeLimits(this.#state, lease, this.#clusterMs + 2 * ttlMs)) {
         const notice = this.#noticeOf(deadline);
         deadlines.push(notice);

@@ -1,6 +1,6 @@
 /**
  * The difference between a range at a past revision and the live keys. The changed keys are not
- * sorted, because a read returns only one page of them, and sorting all of them would block the node.
+ * sorted, because a read returns only one page of them, and a full sort would block the node.
  */
 import type { ReadonlyState } from "../replicated-state.js";
 import { KeyMap } from "./key-map.js";

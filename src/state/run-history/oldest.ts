@@ -20,8 +20,8 @@ export interface OldestRecords {
 }
 
 /**
- * Returns the latest slot that the floor can pass without suppressing a scheduled time that is still
- * to come. Hosts with a fast clock can claim later slots.
+ * Returns the latest slot that the floor can pass without suppressing a scheduled time that is
+ * still to come. Hosts with a fast clock can claim later slots.
  */
 export function lastPastSlot(state: ReadonlyState, name: string): number {
   const job = state.jobs.get(name);
