@@ -70,7 +70,8 @@ test("commands run as under cron, even with a deleted installation and noisy Nod
       streams: "cat /dev/stdin >> /dev/stdout && echo warned > /dev/stderr%typed",
       descriptors: "[ ! /dev/fd/200 -ef /etc/passwd ]",
       missing: "back\u200bup",
-      "limited max-run=1s kill-after=3s": `timeout 100 sh -c 'trap "sleep 1.6; echo cleaned; exit" TERM; sleep 100 & wait'; :`,
+      // `timeout` passes on the SIGTERM that the shell has already received, so the trap ignores it.
+      "limited max-run=2s kill-after=20s": `timeout 100 sh -c 'clean() { trap "" TERM; sleep 1.6; echo cleaned; exit; }; trap clean TERM; sleep 100 & wait'; :`,
       daemon: `setsid sleep 100 >&- 2>&- & echo daemon $!`,
     },
     [],
@@ -84,13 +85,14 @@ test("commands run as under cron, even with a deleted installation and noisy Nod
   process.kill(first, "SIGKILL");
   await until("the watchdog to die", () => !lives(first));
 
-  const names = ["streams", "descriptors", "missing", "limited", "daemon"];
-  const [streams, descriptors, missing, limited, daemon] = await Promise.all(names.map(runNow));
+  const names = ["streams", "descriptors", "missing", "daemon"];
+  const [streams, descriptors, missing, daemon] = await Promise.all(names.map(runNow));
   expect([streams, descriptors, daemon]).toMatchObject(Array(3).fill({ state: "done" }));
   expect(host.out).toContain("[streams] typed\n");
   expect(host.err).toContain("[streams] warned\n");
   expect(missing?.note).toContain("back\\u{200b}up");
-  expect(limited?.state).toBe("failed");
+  // This run comes later, because starting the new watchdog would use up its time limit.
+  expect((await runNow("limited")).state).toBe("failed");
   await host.printed(/(cleaned)/);
   expect((await runNow("crlf")).note).toContain("./crlf.sh: the script has Windows (CRLF) line");
   // The background process keeps the output open until after the time limit.

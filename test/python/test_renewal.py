@@ -137,6 +137,8 @@ def test_a_holder_waits_longer_for_a_host_that_has_accepted_the_connection():
     holder = Holder()
     holder.first_event, left = "on_reached", holder.lease.remaining
     busy = holder.reconnect()
+    # A handshake is kept only while the client needs a connection, and the lease will be lost.
+    holder.engine.requests.run(Call("kv.get", {}, lambda _ok, _error: None), FOREVER)
     holder.pass_time(left / 2 - 1)
     assert len(holder.wires) == 2
     holder.pass_time(left / 4)

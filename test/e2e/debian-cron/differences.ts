@@ -49,7 +49,7 @@ export const KNOWN: Readonly<Record<string, Explains>> = {
   "a `HOME` that the file sets does not exist": startOf("missing-home"),
   "`@reboot`": startOf("reboot"),
   "`sat-sun`": startOf("backwards-range"),
-  "a schedule and a command after a variable": startOf("job-in-variable"),
+  "A schedule and a command after `TZ`": startOf("job-in-variable"),
   "`NAME=` without a value": startOf("empty-variable"),
   "no final newline": startOf("no-final-newline"),
   "a command of 1,000 characters": startOf("long-command"),
