@@ -70,7 +70,7 @@ test("commands run as under cron, even with a deleted installation and noisy Nod
       streams: "cat /dev/stdin >> /dev/stdout && echo warned > /dev/stderr%typed",
       descriptors: "[ ! /dev/fd/200 -ef /etc/passwd ]",
       missing: "back\u200bup",
-      // `timeout` passes on the SIGTERM that the shell has already received, so the trap ignores it.
+      // `timeout` passes on a second SIGTERM, which the trap ignores.
       "limited max-run=2s kill-after=20s": `timeout 100 sh -c 'clean() { trap "" TERM; sleep 1.6; echo cleaned; exit; }; trap clean TERM; sleep 100 & wait'; :`,
       daemon: `setsid sleep 100 >&- 2>&- & echo daemon $!`,
     },
