@@ -5,7 +5,7 @@ import { HOUR_MS, padded, REMARK, TEXT, times } from "../world.js";
 import { type Cases, inState } from "./case.js";
 import { page } from "./keys.js";
 
-/** A name that resembles those of all locks in the state `locks`. */
+/** A name that resembles every lock name in the state `locks`. */
 const SIMILAR = `l/${padded("x", 32)}`;
 const MUTED = { kind: "lock", name: LONG_NAME } as const;
 /** The URLs are invalid in their last element, so the node never dials one of them. */

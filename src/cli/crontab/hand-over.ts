@@ -35,7 +35,7 @@ export interface CancelledRun {
   readonly removed: JobInfo;
   readonly slot: number;
   readonly lines: readonly NamedLine[];
-  /** The crontab's jobs, including those of removed lines. */
+  /** The crontab's jobs, including the jobs of removed lines. */
   readonly jobs: readonly JobInfo[];
   /** The crontab's jobs just before this host loaded `lines`. */
   readonly jobsBeforeLoad: readonly JobInfo[];

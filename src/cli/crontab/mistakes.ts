@@ -29,7 +29,7 @@ export const lineBreakIn = (text: string): string | null => describe(LINE_BREAK.
 export const withoutZeroWidth = (text: string): string =>
   text.replace(/\p{Default_Ignorable_Code_Point}/gu, "");
 
-/** A further field of a longer expression, such as those of Spring and Quartz. */
+/** A further field of a longer expression, as in Spring and Quartz. */
 const FIELD = /^(?:[\d*?][\d*?,/#LW-]*|(?:sun|mon|tue|wed|thu|fri|sat)(?:[,/#-]\S*)?)$/i;
 
 function isSchedule(text: string): boolean {

@@ -156,7 +156,7 @@ export class ProcessTree {
     this.#spared.clear();
   }
 
-  /** The process groups in `session` at the last look, except for those of nested commands. */
+  /** The process groups in `session` at the last look, except for nested commands' groups. */
   groupsIn(session: number | null): readonly number[] {
     const nested = this.#nested();
     const groups = [...this.#members.values()]
