@@ -1,8 +1,10 @@
 /**
  * An expensive client, in a separate process: `node costly.js KIND ENDPOINT…`. All its requests are
- * allowed. The parent process ends it by closing the channel, or sends "next" and gets the number
- * of responses since the last time, by status.
+ * allowed. The process reports when it has prepared its data, and starts its load at the first
+ * "next" from the parent. Each later "next" returns the number of responses since the last time, by
+ * status. The process exits when the channel closes.
  */
+import { once } from "node:events";
 import { setPriority } from "node:os";
 import { setTimeout as pause } from "node:timers/promises";
 import { type Client, connect } from "holdfast-client";
@@ -108,6 +110,9 @@ const endpointOf = (worker: number): string => endpoints[worker % endpoints.leng
 /** A client whose connection was closed waits this long before it connects again. */
 const RECONNECT_MS = 100;
 
+/** Starts a load. Measuring begins when the promise resolves. */
+type Load = () => void | Promise<void>;
+
 /** Sends requests without waiting for responses, and reads the responses only if `reads` is set. */
 async function pipelining(
   worker: number,
@@ -183,10 +188,10 @@ async function prefixWatches(): Promise<PrefixWatches> {
  * 1,000 watches of a prefix, whose 20,000 keys are then deleted at once. The watches end before the
  * keys are written again, since those writes would be another 20 million events.
  */
-async function watchedDeletes(): Promise<void> {
+async function watchedDeletes(): Promise<Load> {
   const keys = puts("cache/", 20_000);
   await writeAll(keys);
-  forever(1, async () => {
+  const deleteWatched = async (): Promise<void> => {
     const streams = await Promise.all(Array.from({ length: 10 }, prefixWatches));
     try {
       const result = await post(0, "kv/delete", { prefix: "cache/" });
@@ -195,32 +200,34 @@ async function watchedDeletes(): Promise<void> {
       for (const { session } of streams) session.destroy();
     }
     await writeAll(keys);
-  });
+  };
+  return () => forever(1, deleteWatched);
 }
 
 /**
  * Asks about unused names that resemble those of 2,000 held locks, directly and as the web UI does.
  */
-async function diagnoses(): Promise<void> {
+async function diagnoses(): Promise<Load> {
   const name = (kind: string, n: number): string =>
     `tenants/${String(n * 7_919).padStart(12, "0")}/billing/invoices/monthly/${kind}`;
   const client = connect(endpoints);
   await Promise.all(
     Array.from({ length: 2_000 }, (_, n) => client.lock(name("export", n)).acquire()),
   );
-  forever(128, (worker, n) => {
+  const explain = (worker: number, n: number): Promise<unknown> => {
     const params = { name: name("import", worker + n) };
     return worker % 2 === 0
       ? post(worker, "diagnosis/explain", params)
       : post(worker, "live/next", { reads: [{ operation: "diagnosis.explain", params }] });
-  });
+  };
+  return () => forever(128, explain);
 }
 
 /**
  * A lock whose lease has 150 nested directories, with 18,000 keys in the innermost. Each
  * transaction deletes the lock and then fails, so it changes nothing and can be sent again.
  */
-async function nestedDirectories(): Promise<void> {
+async function nestedDirectories(): Promise<Load> {
   const lock = { name: `nested/${process.pid}`, ttlMs: 120_000 };
   const { lease, key } = (await post(0, "lock/acquire", lock)) as Record<string, string>;
   const directory = (depth: number): string => `tree${process.pid}${"/".repeat(depth)}`;
@@ -229,11 +236,10 @@ async function nestedDirectories(): Promise<void> {
   }));
   await writeAll([...directories, ...puts(directory(150), 18_000)]);
   const success = [{ delete: { key } }, { put: { key: "absent", keepValue: true } }];
-  forever(4, worker => post(worker, "kv/txn", { success }));
+  return () => forever(4, worker => post(worker, "kv/txn", { success }));
 }
 
-/** Measuring begins when the promise of a kind resolves. */
-const KINDS: Readonly<Record<string, () => void | Promise<void>>> = {
+const LOADS: Readonly<Record<string, Load>> = {
   "small reads": () => forever(128, worker => post(worker, "kv/get", { key: `many/${worker}` })),
   "sorted reads": () => forever(128, worker => post(worker, "kv/range", NEWEST)),
   "large pages": () => forever(32, worker => post(worker, "kv/range", { ...ALL, limit: 10_000 })),
@@ -291,18 +297,27 @@ const KINDS: Readonly<Record<string, () => void | Promise<void>>> = {
   "unread responses": () =>
     forever(16, worker => pipelining(worker, "kv/range", { ...ALL, limit: 10_000 }, false)),
   "half-sent requests": () => forever(600, halfSending),
+};
+
+/**
+ * These loads write their data before any load starts. All loads share one address, so each
+ * preparing write would otherwise queue behind the floods for seconds.
+ */
+const PREPARED_LOADS: Readonly<Record<string, () => Promise<Load>>> = {
   "watched large deletes": watchedDeletes,
   "a flood of diagnoses": diagnoses,
   "nested directories": nestedDirectories,
 };
 
-const start = KINDS[kind];
+process.on("disconnect", () => process.exit());
+const start = LOADS[kind] ?? (await PREPARED_LOADS[kind]?.());
 if (start === undefined) throw new Error(`there is no kind "${kind}" of load`);
+process.send?.("prepared");
+await once(process, "message");
 await start();
 process.on("message", () => {
   const counted = tally;
   tally = {};
   process.send?.(counted);
 });
-process.on("disconnect", () => process.exit());
-process.send?.("ready");
+process.send?.("started");

@@ -139,6 +139,7 @@ async function measure(
       const { child } = await start("costly", [kind, ...endpoints]);
       costly.push(child);
     }
+    await Promise.all(costly.map(child => ask(child)));
     await ask(steady);
     await pause(Number(flags.seconds) * 1_000);
     const report = await ask<SteadyReport>(steady);
