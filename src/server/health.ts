@@ -1,6 +1,7 @@
 /** Collects the information about this process that is needed to diagnose problems. */
-import { getHeapStatistics } from "node:v8";
+import { getHeapSpaceStatistics } from "node:v8";
 import type { ReadHealth } from "../replica/index.js";
+import { heapBytes, oldGenerationBytes } from "./heap.js";
 import type { DescribeZones } from "./zone-rules.js";
 
 const RECENT_MS = 60_000;
@@ -27,7 +28,6 @@ export const healthOf =
     shortage: MemoryShortage,
   ): ReadHealth =>
   (zones, wallMs) => {
-    const { used_heap_size: heapUsedBytes, heap_size_limit: heapLimitBytes } = getHeapStatistics();
     const free = freeDiskBytes();
     const disk = free === null ? {} : { freeDiskBytes: free };
     const zoneRules = describeZones(zones, wallMs);
@@ -36,7 +36,7 @@ export const healthOf =
       zoneRules,
       isShortOfMemory: shortage.isRecent,
       certificateEnds: certificateEnds(),
-      heapUsedBytes,
-      heapLimitBytes,
+      heapUsedBytes: oldGenerationBytes(getHeapSpaceStatistics()),
+      heapLimitBytes: heapBytes(),
     };
   };

@@ -1,7 +1,7 @@
 /** Measures this process's heap, and determines how much cluster state fits in it. */
 
 import { constants, type PerformanceEntry, PerformanceObserver } from "node:perf_hooks";
-import { getHeapStatistics } from "node:v8";
+import { getHeapStatistics, type HeapSpaceInfo } from "node:v8";
 import { HEAP_FOR_ALL_BYTES, type LiveHeap, stateWithin } from "../replica/index.js";
 import { STATE_LIMITS } from "../state/index.js";
 import { CONNECTION_BYTES } from "../transport/memory/budget.js";
@@ -47,6 +47,14 @@ export function heapBytes(): number {
   const nodeMajor = Number.parseInt(process.versions.node, 10);
   return Math.floor(heapForState(getHeapStatistics().heap_size_limit, options, nodeMajor));
 }
+
+/** Returns the used part of the old generation, which is the space that `heapBytes` limits. */
+export const oldGenerationBytes = (
+  spaces: readonly Pick<HeapSpaceInfo, "space_name" | "space_used_size">[],
+): number =>
+  spaces
+    .filter(space => !space.space_name.startsWith("new_"))
+    .reduce((bytes, space) => bytes + space.space_used_size, 0);
 
 /** Returns advice to log at startup, or null if the largest possible state fits in the heap. */
 export function heapAdvice(heap: number): string | null {

@@ -14,6 +14,7 @@ export interface NodeHealth {
   readonly freeDiskBytes?: number;
   /** Certificate expiry times in milliseconds since the Unix epoch, keyed by `client` or `peer`. */
   readonly certificateEnds?: Readonly<Record<string, number>>;
+  /** The usage and limit of V8's old generation. Older releases report the whole heap. */
   readonly heapUsedBytes?: number;
   readonly heapLimitBytes?: number;
   /** Whether the memory budget for clients has rejected or evicted anything in the last minute. */
