@@ -49,6 +49,15 @@ export function rejectLostSettings(sources: Sources): void {
 }
 
 /**
+ * Logged at the first start without a list of members. Unlike an empty `ETCD_INITIAL_CLUSTER`, this
+ * is no error, because single-node deployments rely on empty `HOLDFAST_*` variables being unset.
+ */
+export const EMPTY_MEMBER_LIST =
+  "the variable HOLDFAST_INITIAL_CLUSTER is empty, so this node starts a new cluster of one. If " +
+  "it should be a member of a larger cluster, stop it, delete its data directory and set the " +
+  "variable";
+
+/**
  * Throws ConfigurationError if `ETCD_*` variables would move an existing member to an empty
  * directory. This can happen after an upgrade. Releases before 0.4.0 ignored those variables, so
  * the member's data may be in a different directory from the one that the variables select.

@@ -17,14 +17,17 @@ import { describeIgnored } from "./etcd-flags.js";
 import { etcdVariableOf } from "./etcd-variables.js";
 import { type Flags, parseServe } from "./flags.js";
 import { fileWriterTo, LogWriter, writerTo } from "./log-writer.js";
-import { rejectLostSettings, rejectMovedDirectory } from "./lost-settings.js";
+import { EMPTY_MEMBER_LIST, rejectLostSettings, rejectMovedDirectory } from "./lost-settings.js";
 import { rejectMisplacedMember } from "./misplaced-member.js";
 import { NodeFailure, type RunningNode, startNode, VERSION } from "./node.js";
 import { settingsOf } from "./settings.js";
 import { failureText } from "./skipped-commands.js";
-import { readSources, type Sources, withOrigin } from "./sources.js";
+import { namesMembers, readSources, type Sources, withOrigin } from "./sources.js";
 import { asError, isJournal, notifyStarted, withPriority } from "./systemd.js";
 import { dropEmpty } from "./variables.js";
+
+/** Read before `dropEmpty` deletes the variable. */
+const hasEmptyVariable = process.env.HOLDFAST_INITIAL_CLUSTER?.trim() === "";
 
 const EXIT = { stopped: 0, cannotGoOn: 1, refused: 4 } as const;
 
@@ -147,7 +150,8 @@ async function run(sources: Sources): Promise<void> {
   const note: Joining["note"] = (level, message) => early[level](message);
   const flags = await discovered(given, { holdsMember, note });
   const configuration = configurationFrom(flags, holdsMember);
-  if (!holdsMember(configuration.dataDirectory)) rejectLostSettings(sources);
+  const isNew = !holdsMember(configuration.dataDirectory);
+  if (isNew) rejectLostSettings(sources);
   appliedBefore = readAppliedIndex(configuration.dataDirectory);
   const settings = settingsOf(flags, configuration);
   logger = pino({ level: configuration.logLevel, base: { node: configuration.name } }, log);
@@ -159,6 +163,7 @@ async function run(sources: Sources): Promise<void> {
   if (variables.length > 0) logger.info({ variables }, "read settings from ETCD_ variables");
   const ignored = describeIgnored(flags);
   if (ignored !== null) logger.warn(ignored);
+  if (isNew && hasEmptyVariable && !namesMembers(given)) logger.warn(EMPTY_MEMBER_LIST);
   for (const variable of sources.unknownVariables)
     logger.warn({ variable }, `unknown environment variable ${variable}`);
   try {

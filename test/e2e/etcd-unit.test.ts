@@ -66,3 +66,24 @@ test("an empty settings file starts no cluster of one, and nothing is written", 
   expect(status).toBe(4);
   expect(readdirSync(cwd)).toEqual(["etcd.yaml"]);
 });
+
+test("a new node warns if HOLDFAST_INITIAL_CLUSTER is empty, and starts alone", async () => {
+  const { cwd, env, words } = await unit();
+  const node = spawn(process.execPath, words, {
+    cwd,
+    env: { ...env, HOLDFAST_INITIAL_CLUSTER: "" },
+    stdio: ["ignore", "pipe", "inherit"],
+  });
+  const exited = once(node, "exit");
+  let log = "";
+  node.stdout.on("data", data => {
+    log += data;
+  });
+  try {
+    await expect.poll(() => log, { timeout: 60_000 }).toContain('"msg":"listening"');
+    expect(log).toContain("HOLDFAST_INITIAL_CLUSTER is empty");
+  } finally {
+    node.kill("SIGKILL");
+    await exited;
+  }
+});
