@@ -127,7 +127,15 @@ export const EXAMPLES: { readonly [Name in OperationName]: Examples } = {
     [{ job: "a" }, { job: "a", before: 0, limit: 1 }],
     [{}, { job: "a", limit: 0 }],
   ],
-  "slot.jobs": [[{}, { prefix: "a", after: "b", limit: 5 }], [{ limit: 0 }]],
+  "slot.jobs": [
+    [
+      {},
+      { prefix: "a", after: "b", limit: 5 },
+      { prefix: "a".repeat(300), after: "a".repeat(301) },
+      { afterBase64: "/w==" },
+    ],
+    [{ limit: 0 }],
+  ],
   "slot.forget": [[{ job: "a" }], [{}, { job: "" }]],
   "job.define": [
     [
@@ -145,7 +153,7 @@ export const EXAMPLES: { readonly [Name in OperationName]: Examples } = {
   ],
   "job.claim": [[{ job: "a", ttlMs: 1000, waitMs: -1 }], [{ job: "a", ttlMs: 999 }]],
   "job.get": [[{ job: "a", runs: 20 }], [{}, { job: "a", runs: 21 }]],
-  "job.list": [[{}, { prefix: "a", limit: 1, runs: 0 }], [{ limit: 0 }]],
+  "job.list": [[{}, { prefix: "a".repeat(300), limit: 1, runs: 0 }], [{ limit: 0 }]],
   "job.runs": [[{ job: "a", before: 5, limit: 1 }], [{}]],
   "job.pause": [[{ job: "a", by: "b", why: "c", ifNoWorker: true }], [{ job: "" }]],
   "job.resume": [[{ job: "a" }], [{}]],

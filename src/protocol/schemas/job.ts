@@ -304,7 +304,7 @@ export const JOB_OPERATIONS = {
   "job.list": {
     description: "Lists the jobs that have a definition or have had runs.",
     params: record({
-      prefix: Type.Optional(text("Only jobs whose names begin with this prefix.")),
+      prefix: Type.Optional(bytes("Only jobs whose names begin with this prefix.")),
       after: Type.Optional(bytes("Start after this name. Used for pagination.")),
       limit: Type.Optional(Limit),
       runs: Type.Optional(LastRuns),

@@ -6,6 +6,7 @@
 import * as Type from "typebox";
 import { LIMITS } from "../limits.js";
 import {
+  bytes,
   Consistency,
   count,
   flag,
@@ -22,7 +23,6 @@ import {
   remark,
   Token,
   TtlMs,
-  text,
 } from "./fields.js";
 import { Granted } from "./lock.js";
 import { GUARDED, LEASED } from "./operation-errors.js";
@@ -130,8 +130,8 @@ const Outcomes = Type.Union([
   Type.Literal("abandoned"),
 ]);
 export const SlotJobsParams = record({
-  prefix: Type.Optional(text("Only jobs whose names begin with this prefix.")),
-  after: Type.Optional(text("Start after this name. Used for pagination.")),
+  prefix: Type.Optional(bytes("Only jobs whose names begin with this prefix.")),
+  after: Type.Optional(bytes("Start after this name. Used for pagination.")),
   limit: Type.Optional(
     count("The maximum number to return; default 1000.", 1, LIMITS.rangeRecords),
   ),
