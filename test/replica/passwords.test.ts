@@ -11,6 +11,7 @@ class World {
   readonly checks: (() => void)[] = [];
   readonly results: string[] = [];
   nowMs = 0;
+  hasLeader = true;
   readonly passwords: Passwords;
 
   constructor() {
@@ -23,7 +24,8 @@ class World {
       },
       nowMs: () => this.nowMs,
       access: () => this.access,
-      barrier: next => next(),
+      barrier: (next, fail) =>
+        this.hasLeader ? next() : fail({ code: "UNAVAILABLE", message: "no leader" }),
     });
     secrets.hashPassword("right", password =>
       this.access.putUser({ id: 20, name: "ana", password, passwordId: 21, roleIds: [] }),
@@ -108,4 +110,34 @@ it("a client that guesses cannot join the check of another client's login", () =
   world.login("right", "b");
   world.checkAll();
   expect(world.results.filter(code => code === "ok")).toEqual(["ok"]);
+});
+
+it("a wrong password starts a delay even if the node knows no leader", () => {
+  const world = new World();
+  world.hasLeader = false;
+  for (const password of ["guess 1", "guess 2", "right"]) {
+    world.login(password);
+    world.checkAll();
+  }
+  world.nowMs += 1_000;
+  world.login("right");
+  world.checkAll();
+  expect(world.results).toEqual(["UNAVAILABLE", "TOO_MANY_LOGINS", "TOO_MANY_LOGINS", "ok"]);
+});
+
+it.each([
+  ["2001:db8:0:1:a:b:c:d", false],
+  ["2001:db8:0:1::", false],
+  ["2001:db8::1:0:0:1", true],
+  ["2001:db8:0:2::1", true],
+])("after guesses from 2001:db8:0:1::/64, whether %s may use the cache is %s", (address, may) => {
+  const world = new World();
+  world.login("right");
+  world.checkAll();
+  for (let n = 1; n <= 4; n++) world.login(`guess ${n}`, `2001:db8:0:1::${n}`);
+  world.checkAll();
+  world.login("right", address);
+  expect(world.checkAll()).toBe(may ? 0 : 1);
+  // A host is not locked out by its neighbours.
+  expect(world.results.at(-1)).toBe("ok");
 });

@@ -9,6 +9,10 @@
  * address. A cached password is accepted during the delay, so that a client with an outdated
  * password does not lock out its neighbours. An address that tries many different passwords loses
  * the use of the cache, which would otherwise confirm a guess without any delay.
+ *
+ * One host can use all addresses of an IPv6 /64, so those addresses lose the cache together. They
+ * do not share a delay, because a whole fleet can be in one /64, and a single client with an
+ * outdated password would then lock out the others.
  */
 import type { Secrets } from "../../base/ports.js";
 import type { Access, User } from "../../state/index.js";
@@ -134,14 +138,14 @@ export class Passwords {
   }
 
   #recentGuesses({ user, address }: Login): Set<string> {
-    const guesses = this.#guesses.get(pairOf(user, address));
+    const guesses = this.#guesses.get(pairOf(user, networkOf(address)));
     return guesses !== undefined && guesses.untilMs > this.#ports.nowMs() ? guesses.ids : new Set();
   }
 
   #guessed(login: Login, id: string): void {
     const ids = this.#recentGuesses(login);
     if (ids.has(id) || ids.size >= MAX_GUESSES) return;
-    const pair = pairOf(login.user, login.address);
+    const pair = pairOf(login.user, networkOf(login.address));
     const untilMs = this.#ports.nowMs() + LONGEST_PAUSE_MS;
     this.#guesses.delete(pair);
     putLast(this.#guesses, pair, { ids: ids.add(id), untilMs }, MAX_PAUSES);
@@ -210,18 +214,25 @@ export class Passwords {
             if (isNew) this.#run(check, true);
             else this.#failed(check);
           },
-          failure => this.#end(check, failure),
+          failure => {
+            // A correct password needs no barrier, so this failure also answers a guess.
+            this.#pauseAll(check);
+            this.#end(check, failure);
+          },
         );
       }
     });
   }
 
   #failed(check: Check): void {
-    const { user } = check.login;
     this.wrong++;
-    for (const address of new Set(check.askers.map(asker => asker.address)))
-      this.#pause(user, address);
-    this.#end(check, wrongPassword(user));
+    this.#pauseAll(check);
+    this.#end(check, wrongPassword(check.login.user));
+  }
+
+  #pauseAll({ login, askers }: Check): void {
+    for (const address of new Set(askers.map(asker => asker.address)))
+      this.#pause(login.user, address);
   }
 
   #pause(user: string, address: string): void {
@@ -238,7 +249,7 @@ export class Passwords {
     this.accepted++;
     for (const { address } of askers) {
       this.#pauses.delete(pairOf(login.user, address));
-      this.#guesses.delete(pairOf(login.user, address));
+      this.#guesses.delete(pairOf(login.user, networkOf(address)));
     }
     const digest = this.#digest(user, login);
     this.#known.delete(digest);
@@ -263,6 +274,14 @@ export class Passwords {
 }
 
 const pairOf = (user: string, address: string): string => `${address} ${user}`;
+
+/** Returns the /64 of an IPv6 address in canonical form, and any other address unchanged. */
+function networkOf(address: string): string {
+  if (!address.includes(":")) return address;
+  const [head = [], tail = []] = address.split("::").map(part => part.match(/[^:]+/g) ?? []);
+  const zeros = new Array<string>(Math.max(8 - head.length - tail.length, 0)).fill("0");
+  return [...head, ...zeros, ...tail].slice(0, 4).join(":");
+}
 
 /** Evicts the oldest entry if the map is full. */
 function putLast<T>(map: Map<string, T>, key: string, value: T, most: number): void {
