@@ -34,6 +34,16 @@ async function print({ json = false }: Output, work: () => string | Promise<stri
 
 const say = (message: string): void => void process.stderr.write(`holdfast: ${message}\n`);
 
+/**
+ * Handles a failed write to stdout. A reader that has closed the pipe, as `head` does, leaves the
+ * exit code unchanged. See docs/internals/adr/0008-exit-code-for-failed-output.md.
+ */
+export function onOutputError(error: NodeJS.ErrnoException): void {
+  if (error.code === "EPIPE") return;
+  say(`cannot write the output: ${error.message}`);
+  process.exitCode = EXIT.notWritten;
+}
+
 /** Rethrows an error that indicates a bug. */
 function expected(error: unknown): CommandError {
   if (error instanceof CommandError) return error;

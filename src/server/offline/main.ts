@@ -3,7 +3,10 @@
  * from-etcd` and `config check`. src/cli/server-program.ts runs this program for them.
  */
 import { dropEmpty } from "../variables.js";
-import { offlineCommands } from "./commands.js";
+import { offlineCommands, onOutputError } from "./commands.js";
 
+process.stdout.on("error", onOutputError);
+// A warning that cannot be written must not interrupt a restore.
+process.stderr.on("error", () => {});
 dropEmpty(process.env);
 void offlineCommands().parseAsync(process.argv);
