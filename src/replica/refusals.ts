@@ -1,7 +1,7 @@
 /**
  * Converts the state's rejections into failures whose messages say what was wrong and what to do.
  */
-import type { Holder } from "holdfast-protocol";
+import { type Holder, LIMITS } from "holdfast-protocol";
 import type { LockRequestView, Refusal, RuleView, StateErrorCode } from "../state/index.js";
 import type { Failure } from "./coordinator/index.js";
 import { heldText, holderOf, holderText } from "./views.js";
@@ -63,7 +63,9 @@ const MESSAGES: { readonly [Code in StateErrorCode]: (details: Details) => strin
   NO_SUCH_LEASE: d =>
     `there is no lease ${shown(d, "lease")}, or it ended long ago; create a lease with lease.grant`,
   LEASE_FULL: d =>
-    `the lease has reached its limit of ${shown(d, "limit")} attached keys; use another lease`,
+    d.limit === LIMITS.keysPerLease
+      ? `the lease has reached its limit of ${shown(d, "limit")} attached keys; use another lease`
+      : `the lease has reached its limit of ${shown(d, "limit")} claimed queue items; settle some items, or use another lease`,
   CONDITION_FAILED: d =>
     `a condition is false at revision ${shown(d, "revision")}; details.current contains the current record, if there is one`,
   ENTRY_PROTECTED: d =>

@@ -69,7 +69,7 @@ export class SocketThreads {
     const count = wanted.count > 1 && !(await canSharePort()) ? 1 : wanted.count;
     const message =
       count < wanted.count
-        ? `using 1 socket thread instead of ${wanted.count}: more than one requires Linux and Node 22.12 or newer`
+        ? `using 1 socket thread instead of ${wanted.count}: more than one requires Linux and Node 22.12 or newer, except 23.0`
         : "client connections are served by socket threads";
     context.logger.info({ threads: count }, message);
     return new SocketThreads({ ...wanted, count }, context);

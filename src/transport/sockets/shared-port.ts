@@ -1,6 +1,6 @@
 /**
  * Several threads can accept connections on one port if each thread has its own listening socket
- * (SO_REUSEPORT). Node has supported this option since 22.12, except on macOS.
+ * (SO_REUSEPORT). Node has supported this option since 22.12, except in 23.0 and on macOS.
  *
  * Sharing one file descriptor would not work. Each thread would close the descriptor, and the
  * second close could hit an unrelated file that had reused the descriptor's number.
