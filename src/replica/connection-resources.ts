@@ -28,6 +28,10 @@ export class ConnectionResources {
   #first: ConnectionResource | null = null;
   #last: ConnectionResource | null = null;
 
+  get isEmpty(): boolean {
+    return this.#first === null;
+  }
+
   /** Does nothing if the resource is already in the list. */
   add(resource: ConnectionResource): void {
     if (this.#has(resource)) return;

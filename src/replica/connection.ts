@@ -25,6 +25,7 @@ import type { ReplicaCore } from "./core.js";
 import { tooMany, tooManyLeases } from "./failure.js";
 import type { Listener } from "./leases/lease-subscriptions.js";
 import type { OutboxItem, Recipient } from "./outbox.js";
+import { HeldInput } from "./pause/held-input.js";
 import type { ReadTask } from "./reads.js";
 import type { RequestNumbers } from "./request-numbers.js";
 
@@ -92,6 +93,7 @@ export class ClientConnection implements Connection, Listener, Recipient {
   /** The shortest TTL in the last successful keep-alive, or null if there is no lease. */
   #renewedTtlMs: number | null = null;
   #open = 0;
+  #held: HeldInput | null = null;
   #paused = false;
   #postponed: ReadTask[] | null = null;
   backlog: Ring<OutboxItem> | null = null;
@@ -135,6 +137,17 @@ export class ClientConnection implements Connection, Listener, Recipient {
   /** False for a connection that does not belong to a single client. See `Coordinator.connect`. */
   get takesEvents(): boolean {
     return this.#onEvent !== null;
+  }
+
+  /** This connection's input that waits at the gate. Most connections never have any. */
+  get held(): HeldInput {
+    this.#held ??= new HeldInput(this.#core.gate);
+    return this.#held;
+  }
+
+  #query(run: () => void): void {
+    if (!this.#core.gate.holdsClients) run();
+    else if (!this.hasLeft) this.held.query(run);
   }
 
   /** Records the `stamp` of a request. A shared connection has no single client clock. */
@@ -216,9 +229,11 @@ export class ClientConnection implements Connection, Listener, Recipient {
   }
 
   attachLeases(leases: readonly string[]): void {
-    this.#core.gate.admit(() => {
+    const attach = (): void => {
       for (const lease of leases) if (!this.#isForeign(lease)) this.attach(lease);
-    });
+    };
+    if (!this.#core.gate.holdsClients) attach();
+    else if (!this.hasLeft) this.held.attachment(leases, attach);
   }
 
   /** True for another user's lease. Only the owner is notified when a lease ends. */
@@ -272,7 +287,7 @@ export class ClientConnection implements Connection, Listener, Recipient {
     leases: readonly string[],
     done: (statuses: readonly LeaseStatus[] | null) => void,
   ): void {
-    this.#core.gate.admit(() => this.#leaseStatuses(leases, done));
+    this.#query(() => this.#leaseStatuses(leases, done));
   }
 
   #leaseStatuses(
@@ -316,7 +331,7 @@ export class ClientConnection implements Connection, Listener, Recipient {
   }
 
   watchProgress(done: (revision: number | null, delivered: number) => void): void {
-    this.#core.gate.admit(() => this.#watchProgress(done));
+    this.#query(() => this.#watchProgress(done));
   }
 
   #watchProgress(done: (revision: number | null, delivered: number) => void): void {
@@ -339,7 +354,11 @@ export class ClientConnection implements Connection, Listener, Recipient {
   close(abandon: boolean): void {
     if (this.hasLeft) return;
     this.hasLeft = true;
-    this.#core.gate.admit(() => this.#close(abandon));
+    this.#held?.closed();
+    // Closing a connection without leases, streams or waits does not read the state.
+    const isBare = this.#leases.size === 0 && this.#resources.isEmpty;
+    if (isBare && this.#held?.hasCalls !== true) this.#close(abandon);
+    else this.#core.gate.admit(() => this.#close(abandon));
   }
 
   #close(abandon: boolean): void {

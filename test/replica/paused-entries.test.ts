@@ -1,8 +1,9 @@
 /** What clients see while a large delete is applied over many event-loop iterations. */
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { Writer } from "../../src/base/codec.js";
 import { nodeId } from "../../src/base/ids.js";
 import type { ReplicaLimits } from "../../src/replica/index.js";
+import { Gate } from "../../src/replica/pause/gate.js";
 import { RPC, writeRpc } from "../../src/replica/rpc/wire.js";
 import { nodeBytes } from "../../src/server/ports/index.js";
 import { ADMIN_TOKEN, Cluster } from "./cluster.js";
@@ -162,6 +163,36 @@ test.each([
     expect(s.replicas[0]!.coordinator.keysIn({ prefix: "b/" })).toBe(fit);
   },
 );
+
+test("a connection that opens and closes during the delete leaves nothing at the gate", () => {
+  const { s, lease, deletion, begin } = halfDeleted();
+  begin();
+  const admit = vi.spyOn(Gate.prototype, "admit");
+  const connection = s.replicas[0]!.coordinator.connect(() => {});
+  connection.attachLeases([lease]);
+  connection.leaseStatuses([lease], () => {});
+  connection.watchProgress(() => {});
+  connection.close(false);
+  const gate = admit.mock.contexts[0] as Gate;
+  admit.mockRestore();
+  // Reports whether input is waiting at the moment when the gate opens.
+  const open = gate.open.bind(gate);
+  const waiting: boolean[] = [];
+  gate.open = () => {
+    open();
+    waiting.push(gate.holdsClients);
+  };
+  s.result(deletion);
+  expect(waiting).toEqual([false]);
+});
+
+test("the leases of a connection count towards the bytes that wait for the delete", () => {
+  const { s, lease, begin } = halfDeleted(LOCKS, undefined, { maxPendingProposalBytes: 35_000 });
+  begin();
+  const client = s.client();
+  client.connection.attachLeases(new Array<string>(1_500).fill(lease));
+  expect(s.code(client.call("kv.put", { key: "b", value: "" }))).toBe("OVERLOADED");
+});
 
 test("the requests of other nodes that wait for the delete are limited", () => {
   const { s, deletion, begin } = halfDeleted(LOCKS, undefined, { maxPendingProposals: 120 });

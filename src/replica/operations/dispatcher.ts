@@ -69,13 +69,14 @@ function passGate(call: PendingCall<"lease.keepalive">): boolean {
 }
 
 function waitAtGate<Name extends OperationName>(call: PendingCall<Name>, room: WaitingRoom): void {
-  const bytes = bytesOfParams(call.params);
+  const { held } = call.connection;
+  const bytes = bytesOfParams(call.params) + held.unchargedBytes;
   const failure = room.enter(bytes);
   if (failure !== null) {
     call.fail(failure);
     return;
   }
-  call.core.gate.admit(() => {
+  held.call(() => {
     room.leave(bytes);
     start(call);
   });

@@ -13,7 +13,7 @@ export class Gate {
   readonly #time: Pick<NodeTime, "slice">;
   readonly #wake: () => void;
   readonly #events = new Ring<() => void>();
-  readonly #fromClients = new Ring<() => void>();
+  readonly #fromClients = new Set<() => void>();
   #isClosed = false;
 
   /** `wake` must cause a call of `flush`. */
@@ -28,7 +28,7 @@ export class Gate {
 
   /** Whether `admit` would hold its callback back. */
   get holdsClients(): boolean {
-    return this.#isClosed || this.#fromClients.length > 0;
+    return this.#isClosed || this.#fromClients.size > 0;
   }
 
   close(): void {
@@ -59,15 +59,24 @@ export class Gate {
 
   /** Handles a client's input now, or else after all input that was held back before it. */
   admit(input: () => void): void {
-    if (this.holdsClients) this.#fromClients.push(input);
+    if (this.holdsClients) this.#fromClients.add(input);
     else input();
+  }
+
+  /** Drops an input that `admit` is holding back. */
+  withdraw(input: () => void): void {
+    this.#fromClients.delete(input);
   }
 
   /** Handles some of the clients' input. The gate must be open. */
   flush(): void {
-    if (this.#fromClients.length === 0) return;
+    if (this.#fromClients.size === 0) return;
     const slice = this.#time.slice(SLICE_MS);
-    while (this.#fromClients.length > 0 && slice.take()) this.#fromClients.shift()?.();
-    if (this.#fromClients.length > 0) this.#wake();
+    for (const input of this.#fromClients) {
+      if (!slice.take()) break;
+      this.#fromClients.delete(input);
+      input();
+    }
+    if (this.#fromClients.size > 0) this.#wake();
   }
 }
