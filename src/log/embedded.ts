@@ -13,6 +13,7 @@ import type { EmbeddedLogOptions } from "./options.js";
 import type {
   AppendOutcome,
   ChangeOutcome,
+  CommittedEntry,
   Leadership,
   LogFailure,
   LogHost,
@@ -117,6 +118,10 @@ class EmbeddedLog implements ReplicatedLog {
 
   leadership(): Leadership {
     return this.#active?.leadership() ?? NO_LEADER;
+  }
+
+  committedEntry(index: LogIndex): CommittedEntry | null {
+    return this.#active?.committedEntry(index) ?? null;
   }
 
   request(

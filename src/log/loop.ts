@@ -270,7 +270,7 @@ export class Loop {
     const { raft, reads, applyQueue, host, events, limits } = this.#parts;
     this.#reportApplied();
     raft.hasClients = host.hasClients?.() ?? true;
-    reads.request(raft, this.leadership().serving);
+    reads.request(raft, raft.leader === this.#parts.self);
     let entriesLeft = limits.sliceEntries;
     for (let round = 0; round < READYS_PER_PASS && !this.#stopped; round++) {
       if (!raft.hasReady && !applyQueue.ready) return;
@@ -314,8 +314,8 @@ export class Loop {
     if (ready.leadership !== null) reads.retry();
     if (ready.reads.length > 0) reads.onReads(ready.reads, applyQueue.index);
     if (ready.confirmations.length > 0) {
-      const { serving, term } = this.leadership();
-      reads.onConfirmations(ready.confirmations, serving ? term : null);
+      const { raft, self } = this.#parts;
+      reads.onConfirmations(ready.confirmations, raft.leader === self ? raft.term : null);
     }
     return sentBytes;
   }

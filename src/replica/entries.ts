@@ -27,6 +27,8 @@ export class Entries {
   readonly #applier: Applier;
   readonly budget: ApplyBudget;
   applied = 0;
+  /** The payload of the paused entry. */
+  #paused: Uint8Array | null = null;
 
   constructor(
     { core, batcher, leader }: Assembly,
@@ -73,6 +75,7 @@ export class Entries {
     if (!machine.isPaused) this.#core.justGranted = "";
     else if (!gate.isClosed) {
       gate.close();
+      this.#paused = payload;
       this.#leader.leaseClock.pause();
     }
     // The entry may still crash the node and then be skipped, so no client may learn of it yet.
@@ -96,12 +99,13 @@ export class Entries {
   sliceEnded(): void {
     const { machine, keepAlives, outbox, gate, time } = this.#core;
     if (machine.isPaused) {
-      // The pass that began this entry may have applied a break that keep-alives are waiting for.
-      this.#leader.keepAlives.applied();
+      assert(this.#paused !== null, "a paused entry has a payload");
+      this.#leader.sliceEnded(this.#paused);
       keepAlives.tick(time.nowMs());
       outbox.flush();
       return;
     }
+    this.#paused = null;
     this.#leader.leaseClock.resume();
     outbox.release();
     gate.open();

@@ -395,6 +395,7 @@ class Running implements Replica, Coordinator, LogHost {
   }
 
   leadershipChanged(now: Leadership): void {
+    if (this.#core.gate.isClosed) this.#core.keepAlives.leadershipChanged();
     this.#core.gate.run(() => this.#leadershipChanged(now));
   }
 

@@ -8,6 +8,7 @@ import type { SimCluster } from "./cluster.js";
 import { PLANS, type Plan } from "./defaults.js";
 import { IsolatedChange, IsolatedRemoval } from "./isolated-changes.js";
 import type { SimNode } from "./node.js";
+import { PausedFailover } from "./paused-failover.js";
 import {
   DoubleVote,
   EmptyDisk,
@@ -23,8 +24,12 @@ import { Trap } from "./trap.js";
 /** Not the number of plans, so that a new plan changes no draw of the others. */
 const SPREAD = 11;
 
-/** Plans that were added later replace a similar one in half of the seeds. */
-function instead(seed: number, drawn: Plan | null): Plan | null {
+/** Plans that were added later replace a similar one in some of the seeds. */
+function instead(cluster: SimCluster, drawn: Plan | null): Plan | null {
+  const { seed } = cluster;
+  // Entries pause only in the seeds with the smallest slices (settings.ts).
+  const mayPause = cluster.drawn.watchSliceEvents === 1;
+  if (mayPause && (drawn === "leaderHunt" || drawn === "musicalChairs")) return "pausedFailover";
   if (drawn === "stallingLeader" && randomStream(seed, "adversary/replay").below(2) === 0)
     return "slowReplay";
   const isOther = randomStream(seed, "adversary/instead").below(2) === 0;
@@ -47,7 +52,7 @@ export class Adversary {
     this.#random = randomStream(cluster.seed, "adversary");
     this.#withins = randomStream(cluster.seed, "adversary/within");
     const drawn = PLANS.slice(0, SPREAD)[this.#random.below(2 * SPREAD)] ?? null;
-    this.plan = plan === "none" ? null : (plan ?? instead(cluster.seed, drawn));
+    this.plan = plan === "none" ? null : (plan ?? instead(cluster, drawn));
     cluster.note(`plan: ${String(this.plan)}`);
   }
 
@@ -66,6 +71,7 @@ export class Adversary {
     else if (this.plan === "emptyDisk") new EmptyDisk(...told).begin();
     else if (this.plan === "hastyCandidate") new HastyCandidate(...told).begin();
     else if (this.plan === "slowReplay") new SlowReplay(...told).begin();
+    else if (this.plan === "pausedFailover") new PausedFailover(...told).begin();
     else if (this.plan === "leaderHunt") this.#hunt();
     else if (this.plan !== null) this.#again();
   }

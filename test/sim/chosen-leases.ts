@@ -74,12 +74,17 @@ function mustBeKnown(me: SimClient, lease: string, outcome: Outcome | null): voi
 }
 
 /** The remaining time counts from the request; clock rates differ by less than 1 %. */
-async function keepAlive(me: SimClient, work: Work, lease: string): Promise<void> {
+export async function keepAlive(
+  me: SimClient,
+  work: Work,
+  lease: string,
+  withinMs = 3_000,
+): Promise<void> {
   const { truth } = me.cluster;
   const grant = truth.leases.grantsOf(lease);
   const askedMs = me.cluster.nowMs;
   const call = { op: "lease.keepalive" as const, params: { lease } };
-  const outcome = await me.plainCall(anyNode(me), call, 3_000);
+  const outcome = await me.plainCall(anyNode(me), call, withinMs);
   mustBeKnown(me, lease, outcome);
   const kept = resultOf(outcome, work, OVER);
   if (kept !== null)

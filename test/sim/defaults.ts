@@ -116,6 +116,7 @@ export const PLANS = [
   "lonelyFarewell",
   "hastyCandidate",
   "slowReplay",
+  "pausedFailover",
 ] as const;
 export type Plan = (typeof PLANS)[number];
 

@@ -55,6 +55,8 @@ export class LeaseModel {
   readonly #nowMs: () => number;
   readonly #fail: (what: string) => never;
   readonly #live = new Map<string, LiveLease>();
+  /** When the newest lease of each id expired, if it did. */
+  readonly #expiredMs = new Map<string, number>();
   /** How often a lease of each id was granted. */
   readonly #grants = new Map<string, number>();
   /**
@@ -107,8 +109,11 @@ export class LeaseModel {
   /** A response confirmed the lease that was the `grant`th of this id. */
   provenUntil(id: string, grant: number, atMs: number): void {
     const lease = this.#live.get(id);
-    if (lease === undefined || this.grantsOf(id) !== grant) return;
-    lease.provenMs = Math.max(atMs, lease.provenMs);
+    if (this.grantsOf(id) !== grant) return;
+    if (lease !== undefined) lease.provenMs = Math.max(atMs, lease.provenMs);
+    const expiredMs = this.#expiredMs.get(id) ?? Number.POSITIVE_INFINITY;
+    if (expiredMs < atMs && !this.#conditions.clocksLie)
+      this.#fail(`the lease ${id} was renewed until ${atMs}, but expired at ${expiredMs}`);
   }
 
   // What the log says.
@@ -121,6 +126,7 @@ export class LeaseModel {
   granted({ id }: LeaseView): void {
     const grantedMs = this.#nowMs();
     this.#live.set(id, { term: this.#term, grantedMs, provenMs: 0, lockedMs: 0 });
+    this.#expiredMs.delete(id);
     this.#grants.set(id, this.grantsOf(id) + 1);
   }
 
@@ -154,6 +160,7 @@ export class LeaseModel {
       if (lastedMs * (1 + MAX_DRIFT_PPM / 1_000_000) < ttlMs)
         this.#fail(`the lease ${id} of ${ttlMs} ms ran out after ${lastedMs} ms`);
     }
+    this.#expiredMs.set(id, nowMs);
     sometimes("lease expired");
     if (this.#conditions.isCalm) this.#expiredInCalm({ id, owner, ttlMs }, lease, fullMs);
   }

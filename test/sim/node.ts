@@ -34,6 +34,8 @@ import type { Trap } from "./trap.js";
 
 /** A slice of a paused entry takes this long, so that faults and input arrive during the pause. */
 const SLICE_MS = 2;
+/** The duration of a slice while a scenario prolongs the entry. */
+const LONG_SLICE_MS = 10;
 /** Comparing the state after every paused entry would make the simulator too slow. */
 const SLICED_HASH_EVERY = 8;
 
@@ -130,6 +132,9 @@ export class SimNode {
     this.#joins = true;
     this.isLater = false;
   }
+
+  /** Until this time, a paused entry makes no progress, as if its command were very large. */
+  pausesUntilMs = 0;
 
   get memberId(): number | null {
     return this.#memberId;
@@ -392,6 +397,10 @@ export class SimNode {
       },
       isMidEntry: () => process.isAlive && host.isMidEntry?.() === true,
       continueEntry: () => {
+        if (process.isAlive && this.#cluster.nowMs < this.pausesUntilMs) {
+          process.waitFor(LONG_SLICE_MS);
+          return;
+        }
         if (!process.isAlive || !this.#applies(() => host.continueEntry?.())) return;
         truth.count("slices of paused entries");
         process.waitFor(SLICE_MS);

@@ -23,8 +23,12 @@ export function observed(log: ReplicatedLog, observer: Observer): ReplicatedLog 
     start: (host, started) => log.start(observer.host(host), started),
     append: (payload, onlyInTerm) => log.append(payload, onlyInTerm),
     barrier: done => log.barrier(done),
-    confirmLeadership: done => log.confirmLeadership(done),
+    confirmLeadership: done => {
+      if (!log.leadership().serving) observer.cluster.truth.count("rounds before serving");
+      log.confirmLeadership(done);
+    },
     leadership: () => log.leadership(),
+    committedEntry: index => log.committedEntry(index),
     resumeApplying: () => log.resumeApplying?.(),
     request: (node, question, done) => log.request(node, question, done),
     beginSnapshot: index => {

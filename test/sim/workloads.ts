@@ -21,6 +21,7 @@ import { jobAdministrators, jobWorkers } from "./job-workers.js";
 import { multiLocks } from "./multi-locks.js";
 import { oneLease } from "./one-lease.js";
 import { pacedWorkers } from "./paced-workers.js";
+import { lateRenewals } from "./paused-failover.js";
 import { pausedHolders, suspendedHolders } from "./paused-holders.js";
 import { permits } from "./permits.js";
 import { poisonings } from "./poisonings.js";
@@ -92,6 +93,7 @@ const RARE = {
       ...times(1, "jobOperator", jobOperators),
     ],
   },
+  lateRenewals: { oneIn: 16, parts: times(2, "late", lateRenewals) },
   frequentRuns: { oneIn: 10, parts: times(1, "frequent", frequentRuns) },
   output: { oneIn: 10, parts: times(2, "output", attachedOutput) },
   diagnosis: {

@@ -13,12 +13,18 @@
  * A renewal names the holds that will end before the lease does. A break that is in the log but not
  * applied yet is missing from the state, so keep-alives that arrive after a break also wait until
  * that break has been applied. See docs/internals/adr/0007-deadline-of-a-break.md.
+ *
+ * A new leader that is still applying a large command has no lease timers yet. It renews leases by
+ * what it has found in the unapplied entries (pause/inherited.ts). Such a renewal changes nothing,
+ * because every lease gets its full TTL when the leader begins to serve.
  */
+import type { Term } from "../../base/ids.js";
 import { Ring } from "../../base/ring.js";
 import type { ReplicatedLog } from "../../log/port/index.js";
 import type { EndReason } from "../../state/index.js";
 import type { FlushScheduler } from "../flush-scheduler.js";
 import type { ReplicaLimits } from "../limits.js";
+import type { Inheritance } from "../pause/inherited.js";
 import type { NodeTime } from "../time.js";
 import type { DeadlineNotices } from "./deadline-notices.js";
 import type { Heard, LeaseClock } from "./lease-clock.js";
@@ -35,7 +41,11 @@ type Done = (replies: LeaseReplies) => void;
 /** The leader's view of the replicated state. */
 export interface LeaderState {
   endOf(lease: string): EndReason;
-  notices(): DeadlineNotices;
+  ttlOf(lease: string): number | undefined;
+  /** `clusterMs` defaults to the serving leader's cluster time. */
+  notices(clusterMs?: number): DeadlineNotices;
+  /** Returns null unless this node may renew leases although it is not serving yet. */
+  inheritance(): Inheritance | null;
   /** The index of the newest entry that this leader has appended with a break in it, or 0. */
   lastBreakIndex(): number;
   appliedIndex(): number;
@@ -45,6 +55,8 @@ interface Round {
   readonly leases: readonly string[];
   readonly done: Done;
   readonly heard: readonly Heard[];
+  /** Null if the keep-alives arrived at a serving leader. */
+  readonly inheritance: Inheritance | null;
 }
 
 /**
@@ -98,11 +110,14 @@ export class KeepAliveService {
   }
 
   keepAlive(leases: readonly string[], done: Done): void {
-    if (!this.#log.leadership().serving) {
+    const { serving } = this.#log.leadership();
+    const inheritance = serving ? null : this.#state.inheritance();
+    if (!serving && inheritance === null) {
       done(null);
       return;
     }
-    this.#arrived.push({ leases, done, heard: this.#clock.holdExpiry(leases) });
+    const heard = serving ? this.#clock.holdExpiry(leases) : [];
+    this.#arrived.push({ leases, done, heard, inheritance });
     this.#scheduler.schedule();
   }
 
@@ -129,11 +144,18 @@ export class KeepAliveService {
     const confirmation = { rounds, deadlineMs, breakIndex: this.#state.lastBreakIndex() };
     this.#underWay.add(confirmation);
     this.#log.confirmLeadership(term => {
-      const now = this.#log.leadership();
-      const isConfirmed = term !== null && now.serving && now.term === term;
+      const isConfirmed = this.#confirms(term, rounds);
       if (isConfirmed && this.#isBehindBreak(confirmation)) this.#behindBreak.add(confirmation);
       else this.#confirmed(confirmation, isConfirmed);
     });
+  }
+
+  #confirms(term: Term | null, rounds: readonly Round[]): boolean {
+    const now = this.#log.leadership();
+    if (now.term !== term) return false;
+    return rounds.every(({ inheritance }) =>
+      inheritance === null ? now.serving : inheritance.term === term,
+    );
   }
 
   /** Called after entries have been applied. */
@@ -200,8 +222,16 @@ export class KeepAliveService {
   #answer(round: Round): void {
     this.#clock.releaseExpiry(round.heard);
     this.extended += round.leases.length;
-    const notices = this.#state.notices();
-    round.done(round.leases.map(lease => this.#extend(lease, notices)));
+    const { leases, inheritance } = round;
+    const notices = this.#state.notices(inheritance?.clusterMs);
+    if (inheritance === null) round.done(leases.map(lease => this.#extend(lease, notices)));
+    else round.done(leases.map(lease => this.#promise(lease, inheritance, notices)));
+  }
+
+  #promise(lease: string, { withheld }: Inheritance, notices: DeadlineNotices): LeaseReply {
+    const ttlMs = this.#state.ttlOf(lease);
+    if (ttlMs === undefined) return this.#state.endOf(lease);
+    return withheld.get(lease) ?? notices.renewal(lease, ttlMs) ?? "expired";
   }
 
   #extend(lease: string, notices: DeadlineNotices): LeaseReply {

@@ -107,11 +107,14 @@ export class PeerRpc {
     log.request(node, this.#writer.finish(), replied, method.isUrgent);
   }
 
-  /** True if a leader is known. If this node is the leader, it must also be serving. */
+  /**
+   * True if a leader is known. If this node is the leader, it must also be serving, or be in a
+   * paused entry, during which it may renew leases before it serves.
+   */
   get hasServingLeader(): boolean {
-    const { log, self } = this.#ports;
+    const { log, self, gate } = this.#ports;
     const { leader, serving } = log.leadership();
-    return leader !== null && (serving || leader !== self());
+    return leader !== null && (serving || leader !== self() || gate?.isClosed === true);
   }
 
   /**

@@ -16,7 +16,7 @@ import type { Decoding } from "./field.js";
 import { Fingerprint } from "./fingerprint.js";
 import { ENTRY_FORMAT, FIRST_ENTRY_FORMAT, KEEPING_PUT, REQUEST_TAG } from "./number.js";
 import { RepeatedTexts } from "./repeated.js";
-import { COMMAND_CODEC, COMMANDS } from "./table.js";
+import { COMMAND_CODEC, COMMANDS, type CommandKind } from "./table.js";
 
 /** Builds one entry. Call `begin`, then `add` or `encode` for each command, then `finish`. */
 export class EntryBuilder {
@@ -109,6 +109,11 @@ export class EntryBuilder {
     return this.#into.finish();
   }
 }
+
+const KINDS = new Map<number, Command["kind"]>([
+  [KEEPING_PUT, "kv.put"],
+  ...Object.entries(COMMANDS).map(([kind, { number }]) => [number, kind as CommandKind] as const),
+]);
 
 /** Skips the origin and the request identity that precede a command. See `writeCommand`. */
 function skipToCommand(from: Reader): void {
@@ -245,6 +250,18 @@ export class EntryReader {
    */
   get frame(): Uint8Array {
     return this.#payload.subarray(this.#frameAt, this.#frameEnd);
+  }
+
+  /** Returns the kind of the current command without decoding it, or null if it is unknown. */
+  peekKind(): Command["kind"] | null {
+    this.#body.reset(this.#payload, this.#frameAt, this.#frameEnd);
+    try {
+      skipToCommand(this.#body);
+      return KINDS.get(this.#body.count("command")) ?? null;
+    } catch (error) {
+      notReadable(error);
+      return null;
+    }
   }
 
   read(): void {
