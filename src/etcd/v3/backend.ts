@@ -1,6 +1,11 @@
 /** The v3 services' access to the node: operations that return promises, and response headers. */
 import { getHeapStatistics } from "node:v8";
-import type { OperationName, ParamsOf, ResultOf } from "holdfast-protocol";
+import {
+  OPERATION_KINDS,
+  type OperationName,
+  type ParamsOf,
+  type ResultOf,
+} from "holdfast-protocol";
 import type { ApiContext } from "../../api/context.js";
 import { formatNodeId } from "../../base/ids.js";
 import type {
@@ -13,7 +18,7 @@ import type {
   Position,
 } from "../../replica/coordinator/index.js";
 import type { RpcCall } from "../grpc/method.js";
-import type { RpcError } from "../grpc/status.js";
+import { RpcError, STATUS } from "../grpc/status.js";
 import { CollectedPages } from "./collected-pages.js";
 import { ERRORS, errorOf } from "./errors.js";
 import type { Int64, Reply } from "./messages.js";
@@ -32,6 +37,11 @@ const CONNECTIONS = 16;
 
 const contextOf = (caller: Caller | null): CallContext => (caller === null ? {} : { caller });
 
+/** No client receives this error. It is shared, because thousands of calls may end together. */
+const ABANDONED = new RpcError(STATUS.cancelled, "context canceled");
+
+type Reject = (error: Error) => void;
+
 export class Backend {
   readonly context: ApiContext;
   /**
@@ -40,6 +50,8 @@ export class Backend {
    */
   readonly #connections: readonly Connection[];
   readonly #ofClients = new WeakMap<object, Connection>();
+  /** The functions that reject each call's reads in progress. */
+  readonly #reads = new WeakMap<RpcCall, Set<Reject>>();
   readonly pages = new CollectedPages(getHeapStatistics().heap_size_limit / 4);
   #next = 0;
   #identity: Identity | null = null;
@@ -76,15 +88,23 @@ export class Backend {
     return { cluster_id, member_id, raft_term: this.position.term };
   }
 
-  /** Runs an operation. On failure, rejects with the corresponding etcd error. */
+  /**
+   * Runs an operation. On failure, rejects with the corresponding etcd error. A read is also
+   * rejected when its call finishes. The memory budget no longer counts such a call, so the call
+   * must not stay in memory while the read waits behind thousands of large responses.
+   */
   ask<Name extends OperationName>(
-    { source, caller }: Pick<RpcCall, "source" | "caller">,
+    call: RpcCall,
     name: Name,
     params: ParamsOf<Name>,
   ): Promise<ResultOf<Name>> {
+    const { source, caller } = call;
     const { calls } = this.context;
+    const isRead = OPERATION_KINDS[name] === "read";
+    if (isRead && call.isOver) return Promise.reject(ABANDONED);
     return new Promise((resolve, reject) => {
-      const done = this.#settling(name, resolve, reject);
+      const reads = isRead ? this.#readsOf(call).add(reject) : undefined;
+      const done = this.#settling(name, resolve, reject, reads);
       calls.call(source, this.#connectionOf(source), name, params, contextOf(caller), done);
     });
   }
@@ -108,6 +128,17 @@ export class Backend {
     for (const connection of this.#connections) connection.close(false);
   }
 
+  #readsOf(call: RpcCall): Set<Reject> {
+    const known = this.#reads.get(call);
+    if (known !== undefined) return known;
+    const reads = new Set<Reject>();
+    this.#reads.set(call, reads);
+    call.whenOver(() => {
+      for (const reject of reads) reject(ABANDONED);
+    });
+    return reads;
+  }
+
   #connectionOf({ connection: client }: RpcCall["source"]): Connection {
     const known = this.#ofClients.get(client);
     if (known !== undefined) return known;
@@ -120,11 +151,13 @@ export class Backend {
   #settling<Name extends OperationName>(
     name: Name,
     resolve: (result: ResultOf<Name>) => void,
-    reject: (error: Error) => void,
+    reject: Reject,
+    reads?: Set<Reject>,
   ): (outcome: Outcome<Name>) => void {
     const { clock, observe } = this.context;
     const beganMs = clock.monotonicMs();
     return outcome => {
+      reads?.delete(reject);
       observe(name, clock.monotonicMs() - beganMs, outcome.ok);
       if (outcome.ok) resolve(outcome.result);
       else reject(errorOfCall(outcome.failure));

@@ -17,7 +17,7 @@ type ListedRecord = ResultOf<"kv.range">["records"][number];
 /** Finds the leader at `revision`, or the current leader if no revision is given. */
 export async function leaderOf(
   backend: Backend,
-  call: Pick<RpcCall, "source" | "caller">,
+  call: RpcCall,
   name: string,
   revision?: number,
 ): Promise<{ readonly leader: ListedRecord | undefined; readonly revision: number }> {
@@ -61,7 +61,7 @@ export class Observer {
   start(): void {
     this.#then(async () => {
       const { leader, revision } = await leaderOf(this.#backend, this.#stream, this.#name);
-      if (leader !== undefined) this.#report(leader, revision);
+      if (leader !== undefined) await this.#report(leader, revision);
       const params = { prefix: `${this.#name}/`, from: revision + 1 };
       await this.#backend.askOn(this.#stream, this.#connection, "watch.start", params);
     });
@@ -98,16 +98,33 @@ export class Observer {
   async #follow(changes: readonly WatchedChange[], revision: number): Promise<void> {
     if (this.#stream.isOver) return;
     const own = changes.filter(({ key }) => key === this.#leader).at(-1);
-    if (own?.kind === "put") this.#report(own, revision);
+    if (own?.kind === "put") await this.#report(own, revision);
     else if (own !== undefined || (this.#leader === "" && changes.length > 0)) {
       const { leader } = await leaderOf(this.#backend, this.#stream, this.#name, revision);
       this.#leader = "";
-      if (leader !== undefined) this.#report(leader, revision);
+      if (leader !== undefined) await this.#report(leader, revision);
     }
   }
 
-  #report(leader: KeyRecord, revision: number): void {
+  /**
+   * One change can reach thousands of observers, and no other time budget covers the encoding,
+   * because it happens in a promise callback.
+   */
+  async #report(leader: KeyRecord, revision: number): Promise<void> {
     this.#leader = leader.key;
+    await new Promise<void>((resolve, reject) =>
+      this.#backend.context.slices.run(() => {
+        try {
+          resolve(this.#send(leader, revision));
+        } catch (error) {
+          reject(error);
+        }
+      }),
+    );
+  }
+
+  #send(leader: KeyRecord, revision: number): void {
+    if (this.#stream.isOver) return;
     const response = { header: this.#backend.header(revision), kv: keyValueOf(leader) };
     if (this.#stream.send(response)) return;
     this.#isUnread = true;
