@@ -8,3 +8,6 @@ const LARGE_CHARACTERS = 64 * 1024;
  */
 export const offHeap = (text: string): string | Buffer =>
   text.length < LARGE_CHARACTERS ? text : Buffer.from(text);
+
+/** The options that make a WebSocket send the result of `offHeap` as a text frame. */
+export const AS_TEXT = { binary: false } as const;

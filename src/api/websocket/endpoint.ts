@@ -19,6 +19,7 @@ import type { ClientSource } from "../../transport/fairness/source.js";
 import { FieldCodec, type Spelling } from "../calls/byte-strings.js";
 import { RequestError } from "../calls/failure.js";
 import type { ApiContext } from "../context.js";
+import { AS_TEXT, offHeap } from "../http/off-heap.js";
 import { rejectOnSocket, webSocketSource } from "../http/socket.js";
 import { NO_MEMORY } from "../overload/memory.js";
 import { decodeFrame, LargeFrame, SLICE_BYTES } from "./frames.js";
@@ -278,7 +279,7 @@ function sinkOf(
   sent: () => void,
 ): SessionSink {
   const send = (messages: readonly ServerMessage[]): void => {
-    if (spelling === "json") socket.send(JSON.stringify(messages), sent);
+    if (spelling === "json") socket.send(offHeap(JSON.stringify(messages)), AS_TEXT, sent);
     // Write the whole frame directly to the stream, because `ws` would use separate writes for the
     // header and the payload.
     else if (socket.readyState === socket.OPEN) stream.write(encodeFrame(messages), sent);

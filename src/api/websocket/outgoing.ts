@@ -84,10 +84,14 @@ export class Outgoing {
     this.#context.endOfTurn.schedule(this.#flush, STAGE.responses);
   }
 
-  /** Sends the collected messages and a final error immediately, even if the connection is held. */
+  /**
+   * Sends a final error immediately, even if the connection is held. The collected messages precede
+   * the error, unless they would overtake waiting frames or are too large. An evicted connection
+   * collects messages without a limit, and encoding all of them could exhaust the heap.
+   */
   sendLast(message: ServerMessage): void {
-    this.#out.push(message);
-    this.#send(this.#out);
+    const areDropped = this.#waiting.length > 0 || this.#outBytes > EARLY_FLUSH_BYTES;
+    this.#send(areDropped ? [message] : [...this.#out, message]);
   }
 
   drained(): void {

@@ -2,6 +2,7 @@
 import type { IncomingMessage } from "node:http";
 import type { WebSocket } from "ws";
 import type { ApiContext } from "../../api/context.js";
+import { AS_TEXT, offHeap } from "../../api/http/off-heap.js";
 import { webSocketSource } from "../../api/http/socket.js";
 import { Backlog } from "../../api/overload/backlog.js";
 import type { ClientActivity } from "../../api/websocket/liveness.js";
@@ -87,7 +88,7 @@ export class JsonSocketCall implements RpcStream<unknown> {
   }
 
   #write(message: object): void {
-    this.#socket.send(JSON.stringify(message), () => {
+    this.#socket.send(offHeap(JSON.stringify(message)), AS_TEXT, () => {
       // A paused socket does not receive pongs. While the socket is paused, the client therefore
       // counts as alive as long as it keeps consuming the data that the node sends.
       if (this.#socket.isPaused) this.#client.isAlive = true;
