@@ -9,6 +9,7 @@ import { Backlog } from "../../src/api/overload/backlog.js";
 import { nodeEndOfTurn } from "../../src/server/ports/index.js";
 import { parseInSlices } from "../../src/transport/fairness/pipelining.js";
 import { Slices } from "../../src/transport/fairness/slices.js";
+import { ClientSource } from "../../src/transport/fairness/source.js";
 import { Http2Connection } from "../../src/transport/http2/connection.js";
 import { DISCARD } from "../../src/transport/http2/stream.js";
 import { Account } from "../../src/transport/memory/account.js";
@@ -92,6 +93,29 @@ test("pipelined requests of many connections are parsed in order over many itera
       .write(text);
   await vi.waitFor(() => expect([...paths.values()]).toEqual([sent, sent, sent, sent]), 30_000);
   expect(most).toBeLessThan(500);
+});
+
+test("connections with pipelined requests close in separate iterations, without stack traces", () => {
+  const { time, iterate, slices } = loop();
+  const frames: [number, number][] = [];
+  const sockets = [1, 2, 3].map(() => {
+    const socket = Object.assign(new EventEmitter(), { parser: {} });
+    let ofNode = -1;
+    socket.on("close", () => {
+      ofNode = Error.stackTraceLimit;
+      time.nowMs += 15;
+    });
+    parseInSlices(socket as never, new ClientSource({ address: "", connection: socket }), slices);
+    socket.on("close", () => frames.push([ofNode, Error.stackTraceLimit]));
+    socket.emit("data", Buffer.from("GET / HTTP/1.1\r\n\r\n".repeat(3)));
+    return socket;
+  });
+  for (const socket of sockets) socket.emit("close");
+  expect(frames).toEqual([[0, Error.stackTraceLimit]]);
+  for (const closed of [2, 3]) {
+    iterate();
+    expect(frames).toHaveLength(closed);
+  }
 });
 
 test("connections whose backlogs drain together resume in separate iterations", () => {
