@@ -4,6 +4,7 @@ import type { Reader, Writer } from "../../base/codec.js";
 import { count, list, oneOf, struct } from "../command/field.js";
 import { ITEM, readText } from "../snapshot/format.js";
 import type { ReadField, Section } from "../snapshot/section.js";
+import { IndexLoader } from "./index-loader.js";
 import { type ItemNumbers, MAX_SEQUENCES_PER_ITEM, NO_NUMBERS, type QueueItem } from "./item.js";
 import { batchRecord, MAX_BATCHES, NO_RATE } from "./rate.js";
 import { COUNTED_SETTINGS, DEFAULT_SETTINGS, type QueueSettings } from "./settings.js";
@@ -147,6 +148,7 @@ export const WORK_QUEUES: Section = {
   ],
   load: (state, read) => {
     const { workQueues, leases } = state;
+    const index = new IndexLoader(workQueues);
     return {
       [ITEM.counter]: from => {
         workQueues.counter = from.count("counter");
@@ -157,7 +159,9 @@ export const WORK_QUEUES: Section = {
         if (!workQueues.has(item)) throw from.error("item", "belongs to no queue");
         if (item.token > 0 && !leases.has(item.lease))
           throw from.error("item", "has no live lease");
-        workQueues.put(workQueues.ofItem(item), null, item);
+        const queue = workQueues.ofItem(item);
+        workQueues.put(queue, null, item);
+        index.add(queue, item);
       },
       [ITEM.takenKey]: from => {
         const taken = readTakenKey(from);
@@ -165,7 +169,7 @@ export const WORK_QUEUES: Section = {
         workQueues.takeKey(taken);
       },
       [ITEM.sequence]: from => workQueues.setSequence(read(sequenceRecord, from)),
-      finish: () => workQueues.index(),
+      finish: () => index.finish(),
     };
   },
 };

@@ -53,6 +53,11 @@ export class IdQueue {
     this.#ids.push(id);
   }
 
+  /** Replaces the ids of a queue from which nothing has been removed yet. */
+  reorder(ids: number[]): void {
+    this.#ids = ids;
+  }
+
   /**
    * Records the removal of an item that was not first in the list. Stale ids are purged once they
    * make up half of the list. Without purging, a stale id would be dropped only when it reached the
@@ -96,6 +101,20 @@ export class ReadyItems {
   add(id: number, turn: number): void {
     this.#turns.push(turn);
     this.#ids.push(id);
+  }
+
+  /**
+   * Adds an item of a snapshot, where the turns are in any order. A higher turn at the end moves to
+   * the heap, because a single such turn would otherwise force all later items into the heap.
+   */
+  restore(id: number, turn: number): void {
+    if (this.#lastTurn > turn) this.putBack(this.#ids.pop() as number, this.#turns.pop() as number);
+    if (this.#lastTurn > turn) this.putBack(id, turn);
+    else this.add(id, turn);
+  }
+
+  get #lastTurn(): number {
+    return this.#turns.at(-1) ?? 0;
   }
 
   putBack(id: number, turn: number): void {

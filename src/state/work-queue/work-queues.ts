@@ -259,21 +259,6 @@ export class WorkQueues {
     this.sequences.delete(name);
     this.bytes -= this.sequenceGrowth(name);
   }
-
-  /** Rebuilds the order of groups and of claimable items, after a snapshot has been loaded. */
-  index(): void {
-    const inGroups: QueueItem[] = [];
-    const ready: QueueItem[] = [];
-    this.items.scan("", null, (_key, item) => {
-      if (item.group !== "" && item.place > 0 && !(item.dead && !item.blocks)) inGroups.push(item);
-      if (stateOf(item) === "ready") ready.push(item);
-      return true;
-    });
-    inGroups.sort((a, b) => a.place - b.place);
-    ready.sort((a, b) => a.turn - b.turn);
-    for (const item of inGroups) enterGroup(this.ofItem(item), item);
-    for (const item of ready) this.ofItem(item).ready.add(item.id, item.turn);
-  }
 }
 
 /** A time of 0 means that there is no deadline. */
