@@ -9,19 +9,21 @@ import { clearSome } from "./kv/remove.js";
 import { endOverdue } from "./lock/deadlines.js";
 import type { ReadonlyState, ReplicatedState } from "./replicated-state.js";
 import { isTrimDue, trimBeforeCommands } from "./run-history/trim.js";
-import { settle } from "./settle.js";
+import { settle, settleInSteps } from "./settle.js";
+import type { Steps } from "./steps.js";
 import { endQuietTime } from "./system/quiet-time.js";
 import { fireDueItems, fireRateLimits, fireTimedItems } from "./work-queue/due.js";
 
-export function doWhatIsDue(state: ReplicatedState): void {
+export function* doWhatIsDue(state: ReplicatedState): Steps {
   const { access, clusterTimeMs, deadlines, quietTime, workQueues } = state;
-  if (deadlines.nextDeadline() <= clusterTimeMs) settled(state, endOverdue);
+  if (deadlines.nextDeadline() <= clusterTimeMs) yield* settledInSteps(state, endOverdue);
   if (workQueues.due.nextDeadline() <= clusterTimeMs) fireDueItems(state);
   if (workQueues.dueByWall.nextDeadline() <= state.wallTimeMs) fireTimedItems(state);
   if (workQueues.ratesDue.nextDeadline() <= clusterTimeMs) fireRateLimits(state);
   if (quietTime.untilMs > 0 && !state.isQuiet) settled(state, endQuietTime);
   if (access.tokenEnds.nextDeadline() <= clusterTimeMs) endTokens(state);
-  if (access.revocations.nextDeadline() <= clusterTimeMs) settled(state, endRevocations);
+  if (access.revocations.nextDeadline() <= clusterTimeMs)
+    yield* settledInSteps(state, endRevocations);
   if (state.clearings.size > 0) settled(state, clearSome);
   trimBeforeCommands(state);
 }
@@ -30,6 +32,12 @@ function settled(state: ReplicatedState, change: (state: ReplicatedState) => voi
   const before = state.revision;
   change(state);
   settle(state, before);
+}
+
+function* settledInSteps(state: ReplicatedState, change: (state: ReplicatedState) => Steps): Steps {
+  const before = state.revision;
+  yield* change(state);
+  yield* settleInSteps(state, before);
 }
 
 /**

@@ -188,8 +188,7 @@ export class StateMachine {
     const entry = this.#entry;
     const skipping = this.#skipping;
     try {
-      if (isStart && hasExcess(state)) this.#steps = this.#beforeCommandsInSteps();
-      else if (isStart) this.#beforeCommands();
+      if (isStart) this.#steps = this.#beforeCommands();
       for (;;) {
         if (this.#steps !== null) this.#takeSteps(this.#steps);
         if (this.#isPaused) return;
@@ -214,20 +213,15 @@ export class StateMachine {
     this.#steps = null;
   }
 
-  #beforeCommands(): void {
+  *#beforeCommands(): Steps {
     const state = this.#state;
     const { clusterTimeMs: now, postponed, limits } = state;
     if (now >= postponed.forgettingMs) {
+      if (hasExcess(state)) yield* forgetExcess(state);
       forgetEnded(state);
       state.dedup.expire(now, limits, this.#isLive, state.applying.format);
     }
-    if (now >= postponed.deadlinesMs) doWhatIsDue(state);
-  }
-
-  *#beforeCommandsInSteps(): Steps {
-    const state = this.#state;
-    if (state.clusterTimeMs >= state.postponed.forgettingMs) yield* forgetExcess(state);
-    this.#beforeCommands();
+    if (now >= postponed.deadlinesMs) yield* doWhatIsDue(state);
   }
 
   #moveTime(clusterTimeMs: number, wallTimeMs: number): void {

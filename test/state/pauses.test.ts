@@ -75,6 +75,25 @@ test.each([
   expect(machine.state.endedLeases.size + machine.state.endedRequests.size).toBeLessThanOrEqual(20);
 });
 
+test("the deadline of a break ends a private lease in short steps, with the same outcome", () => {
+  const what = "locks on a private lease";
+  const [whole, sliced] = [filled(what), filled(what)];
+  for (const driver of [whole, sliced]) {
+    driver.do({ kind: "lock.break", grant: FIRST, afterMs: 1_000 });
+    driver.nowMs = 3_600_000;
+  }
+  const { machine, recorder } = sliced;
+  recorder.pauses = true;
+  const payload = whole.entry([]).slice();
+  whole.applyBytes(payload);
+  machine.apply(machine.appliedIndex + 1, payload, recorder);
+  expect(recorder.events.length).toBeLessThanOrEqual(128);
+  while (machine.isPaused) machine.resume();
+  expect(recorder.take()).toEqual(whole.recorder.take());
+  expect(machine.counters().keys).toBe(0);
+  expect(machine.hash()).toBe(whole.machine.hash());
+});
+
 test("a half-applied state can be neither read nor copied, and takes no further entry", () => {
   const driver = filled("locks on one lease");
   const { machine, recorder } = driver;

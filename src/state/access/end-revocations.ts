@@ -10,9 +10,10 @@
  * Without this grace period, one wrong command could break all the locks of a fleet.
  */
 import { isActiveRequest } from "../kv/record.js";
-import { removeRecord } from "../kv/remove.js";
+import { removeInSteps } from "../kv/remove.js";
 import { forgetNotice, giveNotice } from "../lock/yield-and-break.js";
 import type { ReplicatedState } from "../replicated-state.js";
+import type { Steps } from "../steps.js";
 import { WORK } from "../work.js";
 import { announce, fail, tellEnded } from "../work-queue/changes.js";
 import { endClaimLease } from "../work-queue/due.js";
@@ -47,23 +48,23 @@ export function permissionsLost(state: ReplicatedState, users: readonly number[]
 }
 
 /** Processes the revocations that are due, up to the budget for one entry. */
-export function endRevocations(state: ReplicatedState): void {
+export function* endRevocations(state: ReplicatedState): Steps {
   const { access, applying, clusterTimeMs } = state;
   const before = applying.work;
   while (applying.work - before < MAX_WORK) {
     const revocation = access.revocations.due(clusterTimeMs);
     if (revocation === undefined) return;
-    if (access.mode === "on") checkSome(state, revocation, before + MAX_WORK);
+    if (access.mode === "on") yield* checkSome(state, revocation, before + MAX_WORK);
     else access.revocations.remove(revocation);
   }
 }
 
-function checkSome(state: ReplicatedState, revocation: Revocation, untilWork: number): void {
+function* checkSome(state: ReplicatedState, revocation: Revocation, untilWork: number): Steps {
   const { access, applying, leases, workQueues } = state;
   const owned = leases.ownedBy(revocation.user, revocation.from, LEASES_AT_ONCE);
   applying.spend(WORK.change);
   for (const lease of owned) {
-    const reached = checkLocks(state, lease, revocation, untilWork);
+    const reached = yield* checkLocks(state, lease, revocation, untilWork);
     if (reached !== null) {
       access.revocations.put({ ...revocation, from: lease, afterKey: reached });
       return;
@@ -85,12 +86,12 @@ function checkSome(state: ReplicatedState, revocation: Revocation, untilWork: nu
  * Checks the lock requests on a lease. If the budget runs out, returns the last key that was
  * checked. Returns null if all keys were checked.
  */
-function checkLocks(
+function* checkLocks(
   state: ReplicatedState,
   lease: string,
   { isAsking, endMs, from, afterKey }: Revocation,
   untilWork: number,
-): string | null {
+): Steps<string | null> {
   const keys = state.leaseKeys.sorted(lease);
   state.applying.spend(keys.length * WORK.record);
   let reached = lease === from ? afterKey : "";
@@ -117,7 +118,7 @@ function checkLocks(
       state.applying.spend(2 * WORK.endedKey);
       state.beginWrite();
       const broken = { cause: "broken", blame: { by: REVOKED_BY, why }, isDenied: true } as const;
-      removeRecord(state, record, granted ? broken : { cause: "cancelled" });
+      yield* removeInSteps(state, record, granted ? broken : { cause: "cancelled" });
     }
   }
   return null;

@@ -49,7 +49,7 @@ export function finishByRemoving(
   removal: Removal,
   result: CommandResult,
 ): CommandResult | InSteps {
-  if (mayEndOtherKeys(state, record)) return inSteps(removeInSteps(state, record, removal, result));
+  if (mayEndOtherKeys(state, record)) return inSteps(finishInSteps(state, record, removal, result));
   removeRecord(state, record, removal);
   return result;
 }
@@ -62,16 +62,22 @@ function mayEndOtherKeys(state: ReplicatedState, record: KvRecord): boolean {
   return (first === undefined ? request : state.kv.get(first)?.request)?.ownsLease === true;
 }
 
-function* removeInSteps(
+function* finishInSteps(
   state: ReplicatedState,
   record: KvRecord,
   removal: Removal,
   result: CommandResult,
 ): Steps<CommandResult> {
+  yield* removeInSteps(state, record, removal);
+  return result;
+}
+
+/** Like {@link removeRecord}, but can pause while it ends a private lease that holds other keys. */
+export function* removeInSteps(state: ReplicatedState, record: KvRecord, removal: Removal): Steps {
+  if (!mayEndOtherKeys(state, record)) return removeRecord(state, record, removal);
   const before = state.applying.gone;
   yield* endRecordInSteps(new LiveEnding(state), record, removal);
   countCascade(state, before);
-  return result;
 }
 
 function countCascade(state: ReplicatedState, goneBefore: number): void {

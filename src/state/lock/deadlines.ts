@@ -5,11 +5,12 @@
  */
 import { assert } from "../../base/assert.js";
 import type { Removal } from "../kv/removal.js";
-import { removeRecord } from "../kv/remove.js";
+import { removeInSteps, removeRecord } from "../kv/remove.js";
 import type { ReplicatedState } from "../replicated-state.js";
+import type { Steps } from "../steps.js";
 
 /** Removes the requests whose deadline has passed, each in its own write. */
-export function endOverdue(state: ReplicatedState): void {
+export function* endOverdue(state: ReplicatedState): Steps {
   const { applying, deadlines, clusterTimeMs, limits } = state;
   for (let ends = 0; ends < limits.maxMovesPerCommand; ends++) {
     if (deadlines.nextDeadline() > clusterTimeMs) return;
@@ -28,6 +29,6 @@ export function endOverdue(state: ReplicatedState): void {
     const removal: Removal = isBroken
       ? { cause: "broken", blame: { by: asked.by, why: asked.why } }
       : { cause: "overdue" };
-    removeRecord(state, record, removal);
+    yield* removeInSteps(state, record, removal);
   }
 }
