@@ -347,6 +347,10 @@ describe("expensive calls", () => {
     expect(isCostly("kv.get", { key: "a", revision: 5 })).toBe(true);
     expect(isCostly("kv.delete", { prefix: "" })).toBe(true);
     expect(isCostly("kv.delete", { key: "a" })).toBe(false);
+    for (const name of ["lock.release", "election.resign"] as const) {
+      expect(isCostly(name, { key: "a/1" })).toBe(false);
+      expect(isCostly(name, { key: "a/1", toKey: "a/9" })).toBe(true);
+    }
     expect(isCostly("kv.range", { prefix: "u/", limit: 10 })).toBe(false);
     expect(isCostly("kv.txn", { compare: [{ key: "a" }], success: [put] })).toBe(false);
     expect(isCostly("kv.put", put.put)).toBe(false);
