@@ -1,13 +1,16 @@
 /** The work that a state causes without a request: snapshots, restarts, a new leader, expiries. */
 import { combined } from "./node.js";
 import type { Reading } from "./probe.js";
-import type { StateName } from "./states.js";
-import { leaseId, times, type World } from "./world.js";
+import { LOCKS_PER_LEASE, type StateName } from "./states.js";
+import { overWebSocket } from "./transports.js";
+import { HOUR_MS, leaseId, times, type World } from "./world.js";
 
 export interface Duty {
   readonly about: string;
   /** The duty is measured in all states if this is absent. */
   readonly state?: StateName;
+  /** The duty runs in the built `state`. Otherwise a duty with a `state` fills a new node. */
+  readonly inState?: true;
   /** Starting a node is expensive at every scale, so a reduced run uses only these states. */
   readonly whenReduced?: readonly StateName[];
   readonly run: (world: World) => Promise<Reading>;
@@ -54,6 +57,56 @@ const expiry =
     return combined(reading, await untilQuiet(world));
   };
 
+/** Waits for the time limit of a lock whose private lease holds the most other locks. */
+async function timeLimit(world: World): Promise<Reading> {
+  const { node } = world;
+  await node.erase();
+  await node.start();
+  const name = "owner";
+  await world.call("lock.configure", { name, maxHoldMs: 1_000 + world.scaled(4_000) });
+  const { lease } = (await world.call("lock.acquire", { name, ttlMs: HOUR_MS })) as Leased;
+  await world.each("lock.acquire", world.scaled(LOCKS_PER_LEASE), n => ({ name: `${n}`, lease }));
+  await node.read();
+  let reading = await untilQuiet(world);
+  while ((await world.call("lease.list", { limit: 1 })).leases.length > 0)
+    reading = combined(reading, await untilQuiet(world));
+  return reading;
+}
+
+interface Leased {
+  readonly lease: string;
+}
+
+/** The node spreads the checks of this many polls, which is its limit, over 20 s. */
+const LONG_POLLS = 2_000;
+
+/** Starts the most long polls with outdated versions, and waits until all of them are answered. */
+async function longPolls(world: World): Promise<Reading> {
+  const { node } = world;
+  const read = { operation: "lock.list", params: { limit: 100 }, version: "outdated" };
+  const poll = { op: "live.next", params: { reads: times(16, () => read) } };
+  const amount = { copies: LONG_POLLS, bytes: Number.POSITIVE_INFINITY };
+  let [answered, problem] = [0, ""];
+  await node.read();
+  const sending = await overWebSocket(
+    "msgpack",
+    node,
+    amount,
+    () => poll,
+    ({ error }) => {
+      answered += 1;
+      problem ||= error?.message ?? "";
+    },
+    () => {
+      problem ||= "the node closed the connection";
+    },
+  );
+  const reading = await node.watch(() => answered === LONG_POLLS || problem !== "");
+  sending.close();
+  if (problem !== "") throw new Error(`live.next: ${problem}`);
+  return reading;
+}
+
 /** The duties run in this order, after the cases of a state. */
 export const DUTIES: readonly Duty[] = [
   { about: "metrics", run: download("/metrics") },
@@ -63,6 +116,13 @@ export const DUTIES: readonly Duty[] = [
     about: "restart from a snapshot, as new leader",
     run: restart("SIGTERM"),
     whenReduced: ["small"],
+  },
+  { about: "most long polls", state: "locks", inState: true, whenReduced: [], run: longPolls },
+  {
+    about: "time limit of a lock with the most locks on its private lease",
+    state: "empty",
+    whenReduced: [],
+    run: timeLimit,
   },
   {
     about: "expiry of the most leases",

@@ -147,7 +147,7 @@ export class Run {
   }
 
   async #duty(name: string, state: StateName, duty: Duty): Promise<Result> {
-    if (duty.state === undefined) await this.#build(state);
+    if (duty.state === undefined || duty.inState) await this.#build(state);
     else this.#built = null;
     const { verdict, explanation, reading } = await this.#lowest(name, 1, () =>
       duty.run(this.#world),

@@ -20,10 +20,7 @@ const KNOWN_GROWTH = 2;
  * The longest iterations of the rows that exceed the bound, by the start of the name and transport.
  * docs/reference/limits.md states each of them. Remove an entry when its cause is fixed.
  */
-const KNOWN_MS: Readonly<Record<string, number>> = {
-  // Only the flood exceeds the bound.
-  "empty: lease.revoke, directory of locks": 160,
-};
+const KNOWN_MS: Readonly<Record<string, number>> = {};
 
 /** Returns the CPU time of a fixed amount of allocating, hashing and sorting. */
 function referenceMs(): number {
