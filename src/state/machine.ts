@@ -10,18 +10,11 @@
 import { assert } from "../base/assert.js";
 import type { Bytes } from "../base/ports.js";
 import type { Access } from "./access/access.js";
-import { keysOf } from "./access/request-keys.js";
 import { withoutHiddenLocks } from "./access/shown-deadlock.js";
-import type { Caller, Command, CommandOf } from "./command/command.js";
+import type { Caller, Command } from "./command/command.js";
 import { EntryReader } from "./command/entry.js";
 import { ENTRY_FORMAT } from "./command/number.js";
-import {
-  type CommandResult,
-  type Refusal,
-  refuse,
-  requestKeyOf,
-  type TxnResult,
-} from "./command/result.js";
+import { type CommandResult, type Refusal, refuse, type TxnResult } from "./command/result.js";
 import { checkPermission, execute } from "./command/table.js";
 import { type StateCounters, stateCounters } from "./counters.js";
 import { doWhatIsDue } from "./due.js";
@@ -30,12 +23,11 @@ import type { RangeResult } from "./kv/declarations.js";
 import type { KeyspaceView } from "./kv/keyspace-stream.js";
 import { KeyspaceStream } from "./kv/keyspace-stream.js";
 import { checkPast, readRange } from "./kv/range.js";
-import { isActiveRequest } from "./kv/record.js";
 import { readTxn } from "./kv/txn.js";
 import { STATE_LIMITS, type StateLimits } from "./limits.js";
-import { requestStatus } from "./lock/grant-status.js";
-import { type MachineOutput, requestIdOf, type StateStop } from "./output.js";
+import type { MachineOutput, StateStop } from "./output.js";
 import { type ReadonlyState, ReplicatedState } from "./replicated-state.js";
+import { Responses } from "./responses.js";
 import { forgetEnded, forgetExcess, hasExcess } from "./retention.js";
 import { updateRanking } from "./run-history/ranking.js";
 import { trimAfterCommand } from "./run-history/trim.js";
@@ -46,7 +38,6 @@ import type { StateView } from "./snapshot/stream.js";
 import { SnapshotStream } from "./snapshot/stream.js";
 import { type InSteps, inSteps, type Steps } from "./steps.js";
 import { performJump } from "./system/jump.js";
-import { claimedItems } from "./work-queue/read.js";
 
 const MAX_CLUSTER_TIME_MS = 2 ** 52;
 
@@ -55,12 +46,10 @@ export class StateMachine {
   readonly #state: ReplicatedState;
   readonly #entry: EntryReader;
   readonly #skipping: Skipping;
-  readonly #isLive: (result: CommandResult) => boolean;
+  readonly #responses: Responses;
   #stop: StateStop | null = null;
   /** The remaining steps of the current command, or of the work before the first command. */
   #steps: Steps | null = null;
-  /** The current command's idempotency key, as the client sent it. */
-  #givenKey = "";
   #isPaused = false;
   #indexBefore = 0;
   #revisionBefore = 0;
@@ -72,12 +61,7 @@ export class StateMachine {
     this.#state = held;
     this.#entry = new EntryReader(bytes);
     this.#skipping = new Skipping(() => this.#entry.frame);
-    this.#isLive = result => {
-      if (result.kind === "claimed" && result.isOpen === true) return held.leases.has(result.lease);
-      if (result.kind === "claimed") return claimedItems(held, result).length > 0;
-      const key = requestKeyOf(result);
-      return key !== "" && isActiveRequest(held.kv.get(held.movedKey(key)));
-    };
+    this.#responses = new Responses(held, this.#entry);
   }
 
   /**
@@ -219,7 +203,7 @@ export class StateMachine {
     if (now >= postponed.forgettingMs) {
       if (hasExcess(state)) yield* forgetExcess(state);
       forgetEnded(state);
-      state.dedup.expire(now, limits, this.#isLive, state.applying.format);
+      state.dedup.expire(now, limits, this.#responses.isLive, state.applying.format);
     }
     if (now >= postponed.deadlinesMs) yield* doWhatIsDue(state);
   }
@@ -245,79 +229,22 @@ export class StateMachine {
       );
       return;
     }
-    const stored = this.#storedResult();
+    const stored = this.#responses.storedResult();
     if (stored !== null) {
-      this.#state.applying.out.answer(originBoot, originNumber, this.#presentResult(stored));
+      this.#state.applying.out.answer(
+        originBoot,
+        originNumber,
+        this.#responses.presentResult(stored),
+      );
       return;
     }
     const result = this.#execute(command);
     if (result.kind === "steps") this.#steps = this.#answerAfter(command, result.steps);
-    else this.#answer(command, result);
+    else this.#responses.answer(command, result);
   }
 
   *#answerAfter(command: Command, steps: Steps<CommandResult>): Steps {
-    this.#answer(command, yield* steps);
-  }
-
-  /**
-   * Returns the result of the command's first execution, or null if the command is new. Refusals
-   * are stored too, because a rejected command must not succeed later. For example, a client
-   * receives `STATE_FULL` and gives up. A duplicate of the client's command may arrive through
-   * another node when there is space again, and that duplicate must not be executed.
-   */
-  #storedResult(): CommandResult | null {
-    const { dedup, limits, clusterTimeMs, access, leases } = this.#state;
-    const request = this.#entry;
-    if (request.client !== "") {
-      const { sessionLease } = request;
-      const lease = sessionLease !== "" && leases.has(sessionLease) ? sessionLease : "";
-      return dedup.find(request, lease, clusterTimeMs, limits);
-    }
-    this.#givenKey = request.idempotencyKey;
-    if (this.#givenKey === "") return null;
-    const { own, former } = keysOf(access, request.caller, this.#givenKey);
-    request.idempotencyKey = former !== null && dedup.hasKey(former) ? former : own;
-    return dedup.findKey(request, clusterTimeMs, limits);
-  }
-
-  /** Reports the result of a command that was executed, and stores the result for retries. */
-  #answer(command: Command, executed: CommandResult): void {
-    const { client, originBoot, originNumber } = this.#entry;
-    let result = executed;
-    if (client !== "") result = this.#keepByNumber(command, executed);
-    else if (this.#givenKey !== "") result = this.#keepByKey(command, executed);
-    this.#state.applying.out.answer(originBoot, originNumber, result);
-  }
-
-  #keepByNumber(command: Command, executed: CommandResult): CommandResult {
-    const { dedup, limits } = this.#state;
-    const request = this.#entry;
-    const result = markOpen(command, executed);
-    dedup.keep(request, result, limits, this.#isLive);
-    if (isWaitingClaim(command)) this.#reportClaim(command, result, requestIdOf(request));
-    return result;
-  }
-
-  #keepByKey(command: Command, executed: CommandResult): CommandResult {
-    const { dedup, limits, clusterTimeMs } = this.#state;
-    const { idempotencyKey: key, keyFingerprint: fingerprint } = this.#entry;
-    const result = markOpen(command, executed);
-    if (!isOpenClaim(result)) dedup.keepKey(key, fingerprint, result, clusterTimeMs, limits);
-    if (isWaitingClaim(command))
-      this.#reportClaim(command, result, requestIdOf({ key: this.#givenKey }));
-    return result;
-  }
-
-  #reportClaim(command: WaitingClaim, result: CommandResult, request: string): void {
-    const isOpen = isOpenClaim(result);
-    const user = this.#entry.callerUser;
-    this.#state.applying.out.claimExecuted({ kind: command.kind, request, user, isOpen });
-  }
-
-  /** Refreshes a stored result. A retried acquire receives the current status of its request. */
-  #presentResult(first: CommandResult): CommandResult {
-    const key = requestKeyOf(first);
-    return key === "" ? first : requestStatus(this.#state, key);
+    this.#responses.answer(command, yield* steps);
   }
 
   #execute(command: Command): CommandResult | InSteps {
@@ -451,25 +378,4 @@ export class StateMachine {
   counters(): StateCounters {
     return stateCounters(this.#state);
   }
-}
-
-type WaitingClaim = CommandOf<"queue.claim" | "job.claim">;
-
-const isWaitingClaim = (command: Command): command is WaitingClaim =>
-  command.kind === "queue.claim" || command.kind === "job.claim";
-
-const isOpenClaim = (result: CommandResult): boolean =>
-  result.kind === "claimed" && result.isOpen === true;
-
-/**
- * Replaces the result of a claim that found no work, if its node will retry the claim under the
- * same request identity. The node keeps waiting only after such a placeholder, because any other
- * empty result is final and every retry would receive it again. The placeholder also reserves room
- * in the client's window, no matter how many other requests the client makes in the meantime.
- */
-function markOpen(command: Command, result: CommandResult): CommandResult {
-  if (!isWaitingClaim(command) || !command.asksAgain) return result;
-  if (result.kind !== "claimed" || result.count > 0) return result;
-  const lease = typeof command.lease === "string" ? command.lease : "";
-  return { kind: "claimed", token: 0, count: 0, lease, ttlMs: 0, isOpen: true };
 }

@@ -6,48 +6,23 @@
  * clone instead.
  */
 import { assert } from "../../base/assert.js";
+import {
+  childAt,
+  insertAt,
+  MAX,
+  merge,
+  Node,
+  Owner,
+  owned,
+  removeAt,
+  SMALL,
+  treeOf,
+  without,
+} from "./key-tree.js";
+import { childOf, itemsOf, lowerBound, rankBelow, scanDown, scanUp } from "./key-tree-search.js";
 
-const MAX = 32;
-const SMALL = 8;
 /** Inserting one key takes about as long as copying this many keys into a new tree. */
 const COPIES_PER_INSERT = 16;
-
-/**
- * Identifies the map that owns a node. Only the owner may modify a node in place. Owners are
- * compared by identity.
- */
-class Owner {}
-
-/**
- * A tree node. A leaf has values and no children (null). A branch has children and no values
- * (null).
- */
-class Node<V> {
-  readonly owner: Owner;
-  /**
-   * In a leaf, the keys. In a branch, the lower bound of each child, where the first child's bound
-   * is unused.
-   */
-  readonly keys: string[];
-  readonly values: V[] | null;
-  readonly children: Node<V>[] | null;
-  /** Keys in this subtree. */
-  size: number;
-
-  constructor(
-    owner: Owner,
-    keys: string[],
-    values: V[] | null,
-    children: Node<V>[] | null,
-    size: number,
-  ) {
-    this.owner = owner;
-    this.keys = keys;
-    this.values = values;
-    this.children = children;
-    this.size = size;
-  }
-}
 
 export class KeyMap<V> {
   #owner = new Owner();
@@ -138,38 +113,8 @@ export class KeyMap<V> {
     this.#sought = null;
     const start = this.rank(from);
     if (count === this.size) this.#root = new Node<V>(this.#owner, [], [], null, 0);
-    else this.#root = this.#without(this.#root, start, start + count);
+    else this.#root = without(this.#owner, this.#root, start, start + count);
     this.#shrinkRoot();
-  }
-
-  /** Removes the keys whose ranks within the subtree are in [start, end). Some keys must remain. */
-  #without(shared: Node<V>, start: number, end: number): Node<V> {
-    const node = this.#own(shared);
-    const { keys, values, children } = node;
-    node.size -= end - start;
-    if (children === null) {
-      keys.splice(start, end - start);
-      values?.splice(start, end - start);
-      return node;
-    }
-    let kept = 0;
-    let before = 0;
-    for (const [at, child] of children.entries()) {
-      const low = Math.max(0, start - before);
-      const high = Math.min(child.size, end - before);
-      before += child.size;
-      if (high - low === child.size) continue;
-      keys[kept] = keys[at] as string;
-      children[kept++] = low < high ? this.#without(child, low, high) : child;
-    }
-    keys.length = kept;
-    children.length = kept;
-    // Repeated deletions must not leave a tree of nearly empty nodes.
-    for (let at = kept - 2; at >= 0; at--) {
-      const sizes = [at, at + 1].map(one => childAt(children, one).keys.length);
-      if (Math.min(...sizes) < SMALL) this.#merge(node, at);
-    }
-    return node;
   }
 
   /** A copy in O(1). Changes to one map do not affect the other. */
@@ -242,18 +187,6 @@ export class KeyMap<V> {
     scanDown(this.#root, from, to, visit);
   }
 
-  #own(node: Node<V>): Node<V> {
-    if (node.owner === this.#owner) return node;
-    const { keys, values, children, size } = node;
-    return new Node<V>(
-      this.#owner,
-      keys.slice(),
-      values === null ? null : values.slice(),
-      children === null ? null : children.slice(),
-      size,
-    );
-  }
-
   /**
    * Returns the leaf that contains `key`, or would contain it. The path to the leaf is remembered,
    * so that a change after a lookup of the same key does not have to search again. Neither does a
@@ -299,7 +232,7 @@ export class KeyMap<V> {
     for (let level = 0; level <= this.#depth; level++) {
       const node = this.#nodeAt(level);
       if (node.owner === this.#owner) continue;
-      const own = this.#own(node);
+      const own = owned(this.#owner, node);
       this.#path[level] = own;
       if (level === 0) this.#root = own;
       else this.#setChild(level - 1, own);
@@ -350,7 +283,7 @@ export class KeyMap<V> {
         removeAt(parent.keys, at);
         removeAt(children, at);
       } else if (node.keys.length < SMALL && children.length > 1) {
-        this.#merge(parent, at === children.length - 1 ? at - 1 : at);
+        merge(this.#owner, parent, at === children.length - 1 ? at - 1 : at);
       }
     }
     this.#shrinkRoot();
@@ -383,160 +316,4 @@ export class KeyMap<V> {
     node.size -= size;
     return new Node<V>(this.#owner, rightKeys, null, rightChildren, size);
   }
-
-  /** Merges the children at indexes `at` and `at + 1`, if they fit in one node. */
-  #merge(node: Node<V>, at: number): void {
-    const children = node.children;
-    assert(children !== null, "only branches have children to merge");
-    const right = childAt(children, at + 1);
-    if (childAt(children, at).keys.length + right.keys.length > MAX - SMALL) return;
-    const left = this.#own(childAt(children, at));
-    children[at] = left;
-    const start = left.keys.length;
-    for (const key of right.keys) left.keys.push(key);
-    // A branch does not use the bound of its first child. In the merged node, the right branch's
-    // first child is no longer first and needs a bound. Use the parent's bound for the right
-    // branch.
-    if (right.children !== null) left.keys[start] = node.keys[at + 1] ?? "";
-    for (const value of right.values ?? []) left.values?.push(value);
-    for (const child of right.children ?? []) left.children?.push(child);
-    left.size += right.size;
-    removeAt(node.keys, at + 1);
-    removeAt(children, at + 1);
-  }
-}
-
-function childAt<V>(children: readonly Node<V>[], at: number): Node<V> {
-  const child = children[at];
-  assert(child !== undefined, "a branch has a child for every key");
-  return child;
-}
-
-/** Builds a tree of full nodes from at least one key. The keys must be in ascending order. */
-function treeOf<V>(owner: Owner, keys: readonly string[], values: readonly V[]): Node<V> {
-  let level: Node<V>[] = [];
-  for (let at = 0; at < keys.length; at += MAX) {
-    const some = keys.slice(at, at + MAX);
-    level.push(new Node(owner, some, values.slice(at, at + MAX), null, some.length));
-  }
-  while (level.length > 1) {
-    const below = level;
-    level = [];
-    for (let at = 0; at < below.length; at += MAX) {
-      const children = below.slice(at, at + MAX);
-      const bounds = children.map(child => child.keys[0] as string);
-      const size = children.reduce((sum, child) => sum + child.size, 0);
-      level.push(new Node(owner, bounds, null, children, size));
-    }
-  }
-  return childAt(level, 0);
-}
-
-/** Copies `count` keys or values, starting at the rank `start`. */
-function itemsOf<V, T>(
-  root: Node<V>,
-  start: number,
-  count: number,
-  listOf: (leaf: Node<V>) => readonly T[],
-): T[] {
-  const found = new Array<T>(count);
-  let skip = start;
-  let length = 0;
-  const visit = (node: Node<V>): void => {
-    if (length === count) return;
-    if (skip >= node.size) skip -= node.size;
-    else if (node.children !== null) node.children.forEach(visit);
-    else {
-      const list = listOf(node);
-      for (let at = skip; at < list.length && length < count; at++) found[length++] = list[at] as T;
-      skip = 0;
-    }
-  };
-  visit(root);
-  return found;
-}
-
-/** How many keys of this subtree are before `key`. */
-function rankBelow<V>(top: Node<V>, key: string): number {
-  let node = top;
-  let before = 0;
-  while (node.children !== null) {
-    const at = childOf(node.keys, key);
-    for (let i = 0; i < at; i++) before += childAt(node.children, i).size;
-    node = childAt(node.children, at);
-  }
-  return before + lowerBound(node.keys, key);
-}
-
-/** The first index whose key is not before `key`. */
-function lowerBound(keys: readonly string[], key: string): number {
-  let low = 0;
-  let high = keys.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((keys[middle] as string) < key) low = middle + 1;
-    else high = middle;
-  }
-  return low;
-}
-
-/** Returns the index of the last child whose bound is not after `key`, or 0. */
-function childOf(bounds: readonly string[], key: string): number {
-  let low = 1;
-  let high = bounds.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((bounds[middle] as string) <= key) low = middle + 1;
-    else high = middle;
-  }
-  return low - 1;
-}
-
-function insertAt<T>(list: T[], at: number, item: T): void {
-  list.push(item);
-  for (let i = list.length - 1; i > at; i--) list[i] = list[i - 1] as T;
-  list[at] = item;
-}
-
-function removeAt<T>(list: T[], at: number): void {
-  for (let i = at + 1; i < list.length; i++) list[i - 1] = list[i] as T;
-  list.pop();
-}
-
-type Visit<V> = (key: string, value: V) => boolean;
-
-function scanUp<V>(node: Node<V>, from: string, to: string | null, visit: Visit<V>): boolean {
-  const { keys, values, children } = node;
-  if (children !== null) {
-    for (let i = childOf(keys, from); i < children.length; i++) {
-      if (to !== null && i > 0 && (keys[i] as string) >= to) return false;
-      if (!scanUp(childAt(children, i), from, to, visit)) return false;
-    }
-    return true;
-  }
-  for (let i = lowerBound(keys, from); i < keys.length; i++) {
-    const key = keys[i] as string;
-    if (to !== null && key >= to) return false;
-    if (!visit(key, (values as V[])[i] as V)) return false;
-  }
-  return true;
-}
-
-function scanDown<V>(node: Node<V>, from: string, to: string | null, visit: Visit<V>): boolean {
-  const { keys, values, children } = node;
-  if (children !== null) {
-    const last = to === null ? children.length - 1 : childOf(keys, to);
-    for (let i = last; i >= 0; i--) {
-      if (!scanDown(childAt(children, i), from, to, visit)) return false;
-      if ((keys[i] as string) <= from && i > 0) return false;
-    }
-    return true;
-  }
-  const end = to === null ? keys.length : lowerBound(keys, to);
-  for (let i = end - 1; i >= 0; i--) {
-    const key = keys[i] as string;
-    if (key < from) return false;
-    if (!visit(key, (values as V[])[i] as V)) return false;
-  }
-  return true;
 }

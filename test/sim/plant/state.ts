@@ -112,7 +112,7 @@ export const STATE: readonly Bug[] = [
   },
   {
     name: "an idempotency key's response is not stored",
-    file: "dist/state/machine.js",
+    file: "dist/state/responses.js",
     find: "dedup.keepKey(key, fingerprint, result, clusterTimeMs, limits);",
     replace: "void 0;",
     withinSeeds: 10,

@@ -1,0 +1,117 @@
+/**
+ * Reports the result of the command that is being applied, and keeps the result in the
+ * deduplication table, so that a retry receives the same result and is not executed again.
+ */
+import { keysOf } from "./access/request-keys.js";
+import type { Command, CommandOf } from "./command/command.js";
+import type { EntryReader } from "./command/entry.js";
+import { type CommandResult, requestKeyOf } from "./command/result.js";
+import { isActiveRequest } from "./kv/record.js";
+import { requestStatus } from "./lock/grant-status.js";
+import { requestIdOf } from "./output.js";
+import type { ReplicatedState } from "./replicated-state.js";
+import { claimedItems } from "./work-queue/read.js";
+
+export class Responses {
+  readonly #state: ReplicatedState;
+  readonly #entry: EntryReader;
+  /** Whether a stored result refers to a lock request or a claim that has not ended. */
+  readonly isLive: (result: CommandResult) => boolean;
+  /** The current command's idempotency key, as the client sent it. */
+  #givenKey = "";
+
+  /** `entry` is the reader whose current command the methods refer to. */
+  constructor(state: ReplicatedState, entry: EntryReader) {
+    this.#state = state;
+    this.#entry = entry;
+    this.isLive = result => {
+      if (result.kind === "claimed" && result.isOpen === true)
+        return state.leases.has(result.lease);
+      if (result.kind === "claimed") return claimedItems(state, result).length > 0;
+      const key = requestKeyOf(result);
+      return key !== "" && isActiveRequest(state.kv.get(state.movedKey(key)));
+    };
+  }
+
+  /**
+   * Returns the result of the command's first execution, or null if the command is new. Refusals
+   * are stored too, because a rejected command must not succeed later. For example, a client
+   * receives `STATE_FULL` and gives up. A duplicate of the client's command may arrive through
+   * another node when there is space again, and that duplicate must not be executed.
+   */
+  storedResult(): CommandResult | null {
+    const { dedup, limits, clusterTimeMs, access, leases } = this.#state;
+    const request = this.#entry;
+    if (request.client !== "") {
+      const { sessionLease } = request;
+      const lease = sessionLease !== "" && leases.has(sessionLease) ? sessionLease : "";
+      return dedup.find(request, lease, clusterTimeMs, limits);
+    }
+    this.#givenKey = request.idempotencyKey;
+    if (this.#givenKey === "") return null;
+    const { own, former } = keysOf(access, request.caller, this.#givenKey);
+    request.idempotencyKey = former !== null && dedup.hasKey(former) ? former : own;
+    return dedup.findKey(request, clusterTimeMs, limits);
+  }
+
+  /** Reports the result of a command that was executed, and stores the result for retries. */
+  answer(command: Command, executed: CommandResult): void {
+    const { client, originBoot, originNumber } = this.#entry;
+    let result = executed;
+    if (client !== "") result = this.#keepByNumber(command, executed);
+    else if (this.#givenKey !== "") result = this.#keepByKey(command, executed);
+    this.#state.applying.out.answer(originBoot, originNumber, result);
+  }
+
+  #keepByNumber(command: Command, executed: CommandResult): CommandResult {
+    const { dedup, limits } = this.#state;
+    const request = this.#entry;
+    const result = markOpen(command, executed);
+    dedup.keep(request, result, limits, this.isLive);
+    if (isWaitingClaim(command)) this.#reportClaim(command, result, requestIdOf(request));
+    return result;
+  }
+
+  #keepByKey(command: Command, executed: CommandResult): CommandResult {
+    const { dedup, limits, clusterTimeMs } = this.#state;
+    const { idempotencyKey: key, keyFingerprint: fingerprint } = this.#entry;
+    const result = markOpen(command, executed);
+    if (!isOpenClaim(result)) dedup.keepKey(key, fingerprint, result, clusterTimeMs, limits);
+    if (isWaitingClaim(command))
+      this.#reportClaim(command, result, requestIdOf({ key: this.#givenKey }));
+    return result;
+  }
+
+  #reportClaim(command: WaitingClaim, result: CommandResult, request: string): void {
+    const isOpen = isOpenClaim(result);
+    const user = this.#entry.callerUser;
+    this.#state.applying.out.claimExecuted({ kind: command.kind, request, user, isOpen });
+  }
+
+  /** Refreshes a stored result. A retried acquire receives the current status of its request. */
+  presentResult(first: CommandResult): CommandResult {
+    const key = requestKeyOf(first);
+    return key === "" ? first : requestStatus(this.#state, key);
+  }
+}
+
+type WaitingClaim = CommandOf<"queue.claim" | "job.claim">;
+
+const isWaitingClaim = (command: Command): command is WaitingClaim =>
+  command.kind === "queue.claim" || command.kind === "job.claim";
+
+const isOpenClaim = (result: CommandResult): boolean =>
+  result.kind === "claimed" && result.isOpen === true;
+
+/**
+ * Replaces the result of a claim that found no work, if its node will retry the claim under the
+ * same request identity. The node keeps waiting only after such a placeholder, because any other
+ * empty result is final and every retry would receive it again. The placeholder also reserves room
+ * in the client's window, no matter how many other requests the client makes in the meantime.
+ */
+function markOpen(command: Command, result: CommandResult): CommandResult {
+  if (!isWaitingClaim(command) || !command.asksAgain) return result;
+  if (result.kind !== "claimed" || result.count > 0) return result;
+  const lease = typeof command.lease === "string" ? command.lease : "";
+  return { kind: "claimed", token: 0, count: 0, lease, ttlMs: 0, isOpen: true };
+}
