@@ -45,7 +45,7 @@ import { ItemWaits } from "./waits/item-waits.js";
 import { PendingWaits } from "./waits/pending-waits.js";
 import { WatchHub } from "./watch/hub.js";
 
-/** The parts of a replica. Operations and calls use only the core; replica.ts uses the rest. */
+/** The parts of a replica. Operations and calls use only the core. */
 export interface Assembly {
   readonly core: ReplicaCore;
   /** Its timers wait while an entry is half applied. */

@@ -54,7 +54,7 @@ import type { ItemWaits } from "./waits/item-waits.js";
 import type { PendingWaits } from "./waits/pending-waits.js";
 import type { WatchHub } from "./watch/hub.js";
 
-/** The lifecycle state of this node, which replica.ts maintains. */
+/** The lifecycle state of this node, which replica.ts and shutdown.ts maintain. */
 export interface Life {
   phase: "starting" | "running" | "stopping";
   readonly counters: () => Readonly<Record<string, number>>;

@@ -1,7 +1,7 @@
 /**
  * Runs the flush phases once at the end of each event-loop iteration, so that everything that
  * arrived during the iteration is processed as one batch. The phases run in the order given
- * (keep-alives, expiries, proposals, reads, streams, responses; see replica.ts). If `schedule` is
+ * (keep-alives, expiries, proposals, reads, streams, responses; see turns.ts). If `schedule` is
  * not called during an iteration, no phases run.
  */
 import type { EndOfTurn } from "../base/ports.js";

@@ -1,6 +1,6 @@
 /**
  * The duties of the serving leader, which times leases, advances cluster time, answers keep-alives,
- * expires leases, makes runs of jobs due and switches to the newest log entry format. replica.ts
+ * expires leases, makes runs of jobs due and switches to the newest log entry format. turns.ts
  * drives these duties.
  */
 
