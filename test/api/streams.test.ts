@@ -272,3 +272,27 @@ test("a node that stops ends its streams and answers no more", async () => {
   await ended;
   await expect(own.ask("GET", "/version")).rejects.toThrow();
 });
+
+test("large events that are slow to encode are sent in order over several iterations", async () => {
+  node.coordinator.scripts["watch.start"] = call => call.succeed({ revision: 8 });
+  const reader = await read("/v1/watch?key=a");
+  const { connection } = lastCall();
+  const encoded = new Set<number>();
+  for (const revision of [9, 10, 11, 12]) {
+    const change = {
+      ...CHANGE,
+      value: "v".repeat(revision === 12 ? 1 : 300_000),
+      get version() {
+        if (!encoded.has(revision)) laterMs += 15;
+        encoded.add(revision);
+        return 1;
+      },
+    };
+    connection.push({ event: "watch", id: 1, revision, changes: [change] });
+  }
+  expect([[...encoded], connection.held]).toEqual([[9], true]);
+  await expect.poll(() => reader.text).toContain("id: 12\n");
+  expect(reader.text.match(/(?<=^id: )\d+/gm)).toEqual(["8", "9", "10", "11", "12"]);
+  expect(connection.held).toBe(false);
+  reader.close();
+});

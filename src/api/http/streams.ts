@@ -6,7 +6,12 @@
  */
 
 import type { FastifyReply, FastifyRequest } from "fastify";
-import { OPERATION_KINDS, type OperationName, type PushedEvent } from "holdfast-protocol";
+import {
+  OPERATION_KINDS,
+  type OperationName,
+  type PushedEvent,
+  type WatchedChange,
+} from "holdfast-protocol";
 import { AssertionError } from "../../base/assert.js";
 import type { Cancel } from "../../base/ports.js";
 import { Ring } from "../../base/ring.js";
@@ -88,6 +93,21 @@ function resumed(params: Params, request: FastifyRequest): Params {
   return { ...params, from: Number(last) + 1 };
 }
 
+/**
+ * JSON needs up to six bytes for each byte of a value, so one event can take a third of an
+ * iteration. All streams therefore encode the events above this size within one time budget.
+ */
+const LARGE_VALUES_BYTES = 256 * 1024;
+
+function isLarge(event: PushedEvent): boolean {
+  let bytes = event.event === "observe" ? (event.leader?.value?.length ?? 0) : 0;
+  if (event.event === "watch") for (const change of event.changes) bytes += valueBytesOf(change);
+  return bytes > LARGE_VALUES_BYTES;
+}
+
+const valueBytesOf = (change: WatchedChange): number =>
+  ("value" in change ? (change.value?.length ?? 0) : 0) + (change.prev?.value?.length ?? 0);
+
 class EventStream {
   readonly #context: ApiContext;
   readonly #name: StreamName;
@@ -99,8 +119,9 @@ class EventStream {
   readonly #beganMs: number;
   #begun = false;
   #closed = false;
-  /** Events that arrived while the stream was paused. They are not encoded yet. */
+  /** Events that wait for the client or for a time slice. They are not encoded yet. */
   readonly #waiting = new Ring<PushedEvent>();
+  #awaitsSlice = false;
   #cancelKeepAlive: Cancel = () => {};
 
   constructor(context: ApiContext, name: StreamName, params: Params, reply: FastifyReply) {
@@ -224,8 +245,21 @@ class EventStream {
   }
 
   #onEvent(event: PushedEvent): void {
-    if (this.#backlog.held) this.#waiting.push(event);
-    else this.#emit(event);
+    if (this.#backlog.held || this.#waiting.length > 0) this.#waiting.push(event);
+    else if (isLarge(event)) {
+      this.#waiting.push(event);
+      this.#continueInSlice();
+    } else this.#emit(event);
+  }
+
+  #continueInSlice(): void {
+    if (this.#awaitsSlice) return;
+    this.#awaitsSlice = true;
+    this.#context.slices.run(() => {
+      this.#awaitsSlice = false;
+      this.#resumed();
+    });
+    if (this.#awaitsSlice) this.#connection.holdStreams();
   }
 
   #resumed(): void {
@@ -237,6 +271,9 @@ class EventStream {
         return;
       }
       this.#emit(event);
+      if (this.#waiting.length === 0 || !this.#context.slices.isSpent) continue;
+      this.#continueInSlice();
+      return;
     }
   }
 
