@@ -58,6 +58,7 @@ export class Player {
     told: step => this.#expectTold(step),
     untold: step => this.#expectNothing(step),
     hold: ({ hold }) => void this.#cluster.held.add(String(hold)),
+    unavailable: ({ unavailable }) => void this.#cluster.unavailable.add(String(unavailable)),
     serve: ({ serve }) => this.#cluster.serve(String(serve)),
     together: ({ together }) =>
       this.#cluster.connection?.together(() => {

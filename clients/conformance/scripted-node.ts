@@ -113,6 +113,8 @@ export class ScriptedCluster {
   readonly cancelled = new Set<number>();
   /** Operations whose requests wait for the scenario. */
   readonly held = new Set<string>();
+  /** The operations that the nodes reject with `UNAVAILABLE`. */
+  readonly unavailable = new Set<string>();
   /** The reason why each lease ended. A lease without a reason is still being expired. */
   readonly endedLeases = new Map<string, unknown>();
   readonly refusedTokens = new Set<string>();
@@ -168,6 +170,7 @@ export class ScriptedCluster {
     if (this.refusedTokens.has(String(connection.hello.token ?? "")))
       connection.send({ id, error: wireError("NOT_AUTHENTICATED") });
     else if (stored !== undefined) connection.send({ id, ok: stored });
+    else if (this.unavailable.has(op)) connection.send({ id, error: wireError("UNAVAILABLE") });
     else if (this.held.has(op)) this.pending.push(request);
     else this.answer(request);
   }
@@ -186,6 +189,7 @@ export class ScriptedCluster {
   /** Stops holding back an operation, and answers the requests that no step has taken. */
   serve(op: string): void {
     this.held.delete(op);
+    this.unavailable.delete(op);
     for (const request of this.pending)
       if (request.op === op && !request.isTaken) this.answer(request);
   }

@@ -69,6 +69,7 @@ type call struct {
 	doubt       bool // an earlier attempt may have taken effect
 	renumbered  bool // that attempt had another id, so the cluster cannot recognize it
 	abandoned   bool // the caller has received an error, but the request continues
+	alone       bool // a ready node rejects the call, so other writes do not wait for it
 	attempts    int
 	lastFailure *Error
 	bytes       int // the share of the outbox's bytes in flight
@@ -131,6 +132,9 @@ type callTable struct {
 	// retried. Otherwise the cluster could reject it, recover, and apply a later write first.
 	stalled bool
 	probe   *call
+	// Until readyUntil, UNAVAILABLE concerns only the rejected call, because the node has reported
+	// that it is ready. The client does not ask for that report again before askAt.
+	readyUntil, askAt instant
 }
 
 func (t *callTable) nextID() int64 {

@@ -149,6 +149,11 @@ func (c *Client) nodeCannotServe(k *call, err *Error) {
 		return
 	}
 	now := c.clock.now()
+	// The response to a keep-alive resets rejectingSince, but not the series of rejected writes.
+	writesFail := k.demand() == writeDemand && c.patience.rejectedWrite(now)
+	if k.alone && !writesFail {
+		return // The node has a quorum.
+	}
 	if c.link.rejectingSince == 0 || now-c.link.rejectedAt > usualAnswerTime {
 		c.link.rejectingSince = now
 	}
@@ -157,8 +162,6 @@ func (c *Client) nodeCannotServe(k *call, err *Error) {
 	for _, l := range c.leases {
 		wait = min(wait, max(l.ttl/3, minQuorumWait))
 	}
-	// The response to a keep-alive ends the first series of rejections, but not the second.
-	writesFail := k.demand() == writeDemand && c.patience.rejectedWrite(now)
 	if now-c.link.rejectingSince >= wait || writesFail {
 		c.suspect(err.Message)
 	}

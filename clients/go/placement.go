@@ -109,8 +109,8 @@ func (c *Client) mayMove() bool {
 }
 
 type nodeStatus struct {
-	NodeID, Leader string
-	Members        []struct {
+	NodeID, Leader, State string
+	Members               []struct {
 		ID         string
 		ClientURLs []string
 	}

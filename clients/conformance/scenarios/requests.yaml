@@ -189,3 +189,24 @@
     - { request: firstAgain, op: kv.put, again: first }
     - { request: secondAgain, op: kv.put, again: second }
     - { request: thirdAgain, op: kv.put, again: third }
+
+- name: a write that a ready node keeps rejecting does not hold back other writes
+  why: a node rejects newer operations for as long as the cluster is being upgraded
+  client: { ttlMs: 600000, timeoutMs: 600000 }
+  hold: [kv.put, lease.keepalive]
+  steps:
+    # The lease keeps the client on its connection. A new connection, or the response to a
+    # keep-alive, could make the client resend all writes.
+    - { call: lock, do: acquire, lock: l }
+    - { result: lock }
+    - { reject: 503 }
+    - { call: rejected, do: put, key: a, value: "1" }
+    - { request: first, op: kv.put }
+    - { answer: first, error: UNAVAILABLE }
+    - { request: second, op: kv.put, again: first }
+    - { unavailable: kv.put }
+    - { answer: second, error: UNAVAILABLE }
+    - { call: other, do: acquire, lock: m }
+    - { result: other }
+    - { serve: kv.put }
+    - { result: rejected }

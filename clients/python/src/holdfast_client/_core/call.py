@@ -159,6 +159,7 @@ class Call:
         "done",
         "doubt",
         "id",
+        "is_rejected_alone",
         "is_write",
         "last_failure",
         "lease",
@@ -193,6 +194,8 @@ class Call:
         #: reported an unknown outcome.
         self.doubt = False
         self.was_renumbered = False
+        #: True if a ready node rejects this request, so that other writes do not wait for it.
+        self.is_rejected_alone = False
         self.attempts = 0
         self.denied_at = FOREVER
         self.retry_at = 0.0

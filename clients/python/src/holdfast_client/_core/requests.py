@@ -9,7 +9,7 @@ import math
 from typing import Callable
 
 from ..errors import TRANSIENT, HoldfastError, Unavailable, error_from
-from .call import RELEASE, STREAM, Call, State
+from .call import KEEPALIVE, RELEASE, STREAM, Call, State
 from .failures import out_of_time, outcome_unknown, rejected_in_doubt, wait_over
 from .link import Link
 from .open_calls import OpenCalls
@@ -32,6 +32,8 @@ FIRST_STREAM_RETRY_MS = 500
 LONGEST_STREAM_RETRY_MS = 10_000
 #: Retries are rounded up to this interval, so that thousands of streams share a few timers.
 STREAM_STEP_MS = 250
+#: How long a node's report that it is ready counts, and the least time between two requests for it.
+READY_FOR_MS = 1000
 #: These codes mean that no node can currently serve any write.
 _CLUSTER_WIDE = frozenset({"UNAVAILABLE", "NO_QUORUM", "SHUTTING_DOWN"})
 #: A node sends these errors before it looks for a stored response, so they say nothing about an
@@ -78,6 +80,9 @@ class Requests:
         self._stalled_until = 0.0
         #: The write that is sent first to test whether the cluster has recovered.
         self._probe: Call | None = None
+        #: Until this time, `UNAVAILABLE` concerns only the rejected request.
+        self._ready_until = -FOREVER
+        self._ask_at = -FOREVER
         #: True while the node is suspect although it answers keep-alives.
         self._is_stuck = False
         #: Receives the events that concern leases and grants.
@@ -203,6 +208,7 @@ class Requests:
         self._outbox.clear()
         self._stalled = False
         self._probe = None
+        self._ready_until = -FOREVER
         for call in self._calls.numbered():
             call.bytes = 0
             if call.policy.is_queued:
@@ -365,15 +371,36 @@ class Requests:
         call.retry_at = self._platform.now() + pause_ms
         if call is self._probe:
             self._probe = None
-        if call.is_write and error.code in _CLUSTER_WIDE:
-            self._stalled = True
-            self._stalled_until = call.retry_at
+        if call.is_write:
+            self._hold_back_writes(call, error.code)
         self._deadlines.add(call.retry_at)
         is_outage = error.code != "NOT_AUTHENTICATED"
         if error.code == "SHUTTING_DOWN":
             self._link.rotate(error.message)
         elif is_outage and demand_of(call) == WRITE and self._link.patience.rejected_write():
             self._link.doubt(error.message)
+
+    def _hold_back_writes(self, call: Call, code: str) -> None:
+        """Makes later writes wait behind a rejected write, unless only that write is affected.
+
+        A node that is ready may still reject a single operation, for example during an upgrade.
+        """
+        now = self._platform.now()
+        was_alone = call.is_rejected_alone
+        call.is_rejected_alone = code == "UNAVAILABLE" and (was_alone or now < self._ready_until)
+        if call.is_rejected_alone:
+            if not was_alone and self._probe is None:
+                self._served()
+        elif code in _CLUSTER_WIDE:
+            self._stalled = True
+            self._stalled_until = call.retry_at
+            if code == "UNAVAILABLE" and call.attempts > 2 and now >= self._ask_at:
+                self._ask_at = now + self._link.patience.pace(READY_FOR_MS)
+                self.run(Call("cluster.status", {}, self._on_status, KEEPALIVE), READY_FOR_MS)
+
+    def _on_status(self, ok: Fields | None, _error: HoldfastError | None) -> None:
+        if ok is not None and ok.get("state") == "ready":
+            self._ready_until = self._platform.now() + READY_FOR_MS
 
     def _stream_pause_ms(self, attempts: int) -> float:
         longest = min(FIRST_STREAM_RETRY_MS << min(attempts, 10), LONGEST_STREAM_RETRY_MS)
@@ -450,7 +477,8 @@ class Requests:
                 continue
             if call.retry_at > now and (call.denied_at < FOREVER or _is_surplus(call)):
                 continue
-            if self._stalled and call.is_write and not call.policy.overtakes:
+            is_ordered = call.is_write and not (call.policy.overtakes or call.is_rejected_alone)
+            if self._stalled and is_ordered:
                 if self._probe is not None:
                     continue
                 # A lock request may wait for a day, so it cannot show whether the cluster has
@@ -464,7 +492,7 @@ class Requests:
     def _served(self) -> None:
         """Resends the writes that are waiting for a retry.
 
-        Called after the cluster has accepted a write.
+        Called after the cluster has accepted a write, or has rejected only a single write.
         """
         if self._stalled:
             self._stalled = False
