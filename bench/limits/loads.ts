@@ -110,6 +110,7 @@ const TRANSPORT_MATTERS = [
   "kv.get, largest value",
   "kv.range, longest page",
   "kv.txn, most puts",
+  "kv.txn, largest response",
   "watch.start, whole history",
   "lease.keepalive, most leases",
   "lock.acquire, longest line",

@@ -20,7 +20,10 @@ const KNOWN_GROWTH = 2;
  * The longest iterations of the rows that exceed the bound, by the start of the name and transport.
  * docs/reference/limits.md states each of them. Remove an entry when its cause is fixed.
  */
-const KNOWN_MS: Readonly<Record<string, number>> = {};
+const KNOWN_MS: Readonly<Record<string, number>> = {
+  "values: kv.txn, largest response json": 300,
+  "values: kv.txn, largest response http": 220,
+};
 
 /** Returns the CPU time of a fixed amount of allocating, hashing and sorting. */
 function referenceMs(): number {

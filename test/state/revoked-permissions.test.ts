@@ -94,6 +94,23 @@ const LOSSES: readonly (readonly [string, AccessChange, string])[] = [
 ];
 
 describe("a lock whose holder loses", () => {
+  test("its role takes the other locks on its private lease with it in short steps", () => {
+    const world = enforced();
+    const ana = world.user("ana");
+    world.as(ana, acquire("a/0", "1"));
+    for (let n = 1; n <= 50; n++)
+      world.as(ana, { kind: "lock.acquire", name: `a/${n}`, lease: "1", wait: false });
+    world.change({ kind: "user.revoke", user: "ana", role: "r" });
+    world.pass(1);
+    world.nowMs += MINUTE;
+    const { machine, recorder } = world;
+    recorder.pauses = true;
+    machine.apply(machine.appliedIndex + 1, world.entry([]), recorder);
+    expect(recorder.events.length).toBeLessThan(10);
+    while (machine.isPaused) machine.resume();
+    expect(machine.counters().keys).toBe(0);
+  });
+
   test.each(LOSSES)("%s ends a minute later, and the next gets it", (_what, loss, why) => {
     const world = enforced();
     const ana = world.user("ana");

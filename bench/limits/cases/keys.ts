@@ -120,6 +120,9 @@ export const KEY_CASES: Cases<"kv" | "watch"> = {
       compare: [{ ...SORTABLE, target: "version", op: ">", to: 0 }],
       success: [{ put: { key: "written", value: "" } }],
     })),
+    inState("values", "largest response", () => ({
+      success: times(5, () => ({ range: { key: "k/0" } })),
+    })),
     inState(
       "values",
       "most reads of the largest value",
