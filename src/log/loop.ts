@@ -10,6 +10,7 @@ import type { ProposalRefusal, Raft, Ready, SnapshotRequest } from "../raft/inde
 import type { Entry, Message } from "../raft/message/index.js";
 import type { Storage } from "../storage/contract.js";
 import type { ApplyQueue } from "./apply-queue.js";
+import type { Hedge } from "./hedge.js";
 import type { LogLimits } from "./options.js";
 import { PersistQueue } from "./persist-queue.js";
 import type { AppendOutcome, Leadership, LogHost } from "./port/index.js";
@@ -44,6 +45,7 @@ export interface LoopParts {
   readonly applyQueue: ApplyQueue;
   readonly reads: Reads;
   readonly ticker: Ticker;
+  readonly hedge: Hedge;
   readonly host: LogHost;
   readonly endOfTurn: EndOfTurn;
   readonly limits: LogLimits;
@@ -139,6 +141,7 @@ export class Loop {
   stop(): void {
     this.#stopped = true;
     this.#parts.ticker.stop();
+    this.#parts.hedge.stop();
   }
 
   step(message: Message): void {
@@ -210,7 +213,7 @@ export class Loop {
   readonly #pass = (): void => {
     this.#scheduled = false;
     if (this.#stopped) return;
-    const { host, events, reads, ticker } = this.#parts;
+    const { host, events, reads, ticker, hedge } = this.#parts;
     this.#running = true;
     this.#countSkipped();
     const ticks = ticker.collect();
@@ -223,6 +226,7 @@ export class Loop {
       this.#drain();
     } else {
       this.#tick(ticks);
+      hedge.check();
       this.#carryOut();
     }
     if (this.#stopped) return;
@@ -233,6 +237,7 @@ export class Loop {
     if (this.#stopped) return;
     if (this.#scheduled) this.#parts.endOfTurn.schedule(this.#pass, STAGE.log);
     events.flush();
+    hedge.plan();
     this.#planNextTick();
   };
 

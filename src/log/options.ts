@@ -14,6 +14,8 @@ export interface LogLimits {
   readonly peerTiming: PeerTiming;
   /** The duration of one raft tick. */
   readonly tickMs: number;
+  /** How long a commit may take before the leader sends the entry to its spare followers too. */
+  readonly hedgeMs: number;
   /** The maximum size of a payload passed to `append`. */
   readonly entryBytes: number;
   /**
@@ -53,6 +55,7 @@ export const DEFAULT_LOG_LIMITS: LogLimits = {
   peer: PEER_LIMITS,
   peerTiming: PEER_TIMING,
   tickMs: 20,
+  hedgeMs: 2,
   entryBytes: 4 * 1024 * 1024,
   sliceEntries: 256,
   sliceBytes: 1024 * 1024,

@@ -10,6 +10,7 @@ import { ApplyQueue } from "./apply-queue.js";
 import { ClusterNotes } from "./cluster-notes.js";
 import { DiskLag } from "./disk-lag.js";
 import { fromStorage, memberReplaced } from "./failure.js";
+import { Hedge } from "./hedge.js";
 import { HeldLeader } from "./held-leader.js";
 import { LeadershipTransfer } from "./leadership-transfer.js";
 import type { Links, LinksEvents } from "./links.js";
@@ -202,6 +203,7 @@ export class RunningLog {
       applyQueue: this.#applyQueue,
       reads: this.#reads,
       ticker,
+      hedge: new Hedge(this.#raft, clock, limits.hedgeMs, () => this.#loop.wake()),
       host: this.#host,
       endOfTurn,
       limits,

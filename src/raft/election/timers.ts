@@ -27,7 +27,7 @@ export function idleTicks(core: Core): number {
   let untilAction: number;
   if (core.isLeader) {
     if (core.transferee !== null) return 0;
-    if (core.tracker.list.some(each => each.state === "snapshot" || each.mayDelayCommit)) return 0;
+    if (core.tracker.list.some(each => each.state === "snapshot" || each.mayDelay)) return 0;
     const untilQuorumCheck = electionTicksMin - core.electionElapsed;
     untilAction = Math.min(heartbeatTicks - core.heartbeatElapsed, untilQuorumCheck);
   } else {
@@ -76,7 +76,7 @@ export function requestReadIndex(core: Core, leader: NodeId, batch: number): voi
 function tickLeader(core: Core): void {
   for (const progress of core.tracker.list) {
     progress.silentTicks += 1;
-    progress.mayDelayCommit = false;
+    progress.endDelay();
   }
   if (core.electionElapsed >= core.options.electionTicksMin) {
     core.electionElapsed = 0;

@@ -28,7 +28,9 @@ export class Progress {
   /** The highest commit index sent to the follower. */
   sentCommit: LogIndex = logIndex(0);
   /** True from an acknowledgement by a follower without clients until the next tick. */
-  mayDelayCommit = false;
+  mayDelay = false;
+  /** True if `mayDelay` is true and the latest commit did not need this follower. */
+  isSpare = false;
   /** The newest read round that the follower has answered. */
   answeredRound = 0;
   /** True if the follower has responded since the last CheckQuorum. */
@@ -75,11 +77,16 @@ export class Progress {
     this.next = logIndex(lastIndex + 1);
     this.paused = false;
     this.sentCommit = logIndex(0);
-    this.mayDelayCommit = false;
+    this.endDelay();
     this.answeredRound = 0;
     this.heard();
     this.snapshotTicks = 0;
     this.matchAtHeartbeat = logIndex(0);
+  }
+
+  endDelay(): void {
+    this.mayDelay = false;
+    this.isSpare = false;
   }
 
   heard(): void {

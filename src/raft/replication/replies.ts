@@ -4,6 +4,7 @@ import type { Core } from "../core.js";
 import type { AppendReply, HeartbeatReply } from "../message/message.js";
 import { reachedByQuorum } from "../quorum/quorum.js";
 import { settleRounds } from "../reads/read-requests.js";
+import { chooseSpares } from "./delay.js";
 import { nudge } from "./send.js";
 import { sendTimeoutNow } from "./transfer.js";
 
@@ -19,7 +20,8 @@ export function onAppendReply(core: Core, message: AppendReply): void {
     progress.refused(message.index, agreeing);
     return;
   }
-  progress.mayDelayCommit = message.hintIndex === 0;
+  if (message.hintIndex === 0) progress.mayDelay = true;
+  else progress.endDelay();
   const reachesMemory = message.index >= Math.max(core.log.baseIndex, progress.since);
   if (progress.state === "snapshot" && reachesMemory) progress.becomeProbe();
   if (progress.accepted(message.index)) advanceCommit(core);
@@ -34,7 +36,9 @@ export function onAppendReply(core: Core, message: AppendReply): void {
 export function advanceCommit(core: Core): void {
   const reached = reachedByQuorum(core.membership.voters, core.tracker.matchOf);
   if (reached <= core.log.committed || reached > core.log.lastIndex) return;
-  if (core.log.termAt(reached) === core.term) core.log.commitTo(logIndex(reached));
+  if (core.log.termAt(reached) !== core.term) return;
+  core.log.commitTo(logIndex(reached));
+  chooseSpares(core, logIndex(reached));
 }
 
 export function onHeartbeatReply(core: Core, message: HeartbeatReply): void {

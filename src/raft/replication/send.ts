@@ -6,6 +6,7 @@ import { type LogIndex, logIndex } from "../../base/ids.js";
 import type { Core } from "../core.js";
 import type { Entry } from "../message/entry.js";
 import type { Progress } from "../progress/progress.js";
+import { delaysCommit, delaysEntries } from "./delay.js";
 
 /**
  * Sends each follower its missing entries, up to the limit of its flow-control window. A Ready
@@ -35,6 +36,7 @@ function maySend(core: Core, progress: Progress): boolean {
   const { windowEntries, windowBytes } = core.options;
   return (
     progress.next <= core.log.lastIndex &&
+    !delaysEntries(core, progress) &&
     progress.inFlight < windowEntries &&
     core.log.bytesBetween(progress.match, logIndex(progress.next - 1)) < windowBytes
   );
@@ -113,16 +115,6 @@ function owesCommit(core: Core, progress: Progress): boolean {
     !delaysCommit(core, progress)
   );
 }
-
-/**
- * A `commit` message costs a system call and wakes the follower. A follower without clients instead
- * gets the index with the next append, or at the next tick. A new term and a new configuration are
- * never delayed, because the follower itself acts on them.
- */
-const delaysCommit = (core: Core, { mayDelayCommit, sentCommit }: Progress): boolean =>
-  mayDelayCommit &&
-  sentCommit >= core.membership.currentIndex &&
-  core.log.termAt(sentCommit) === core.term;
 
 function sendCommit(core: Core, progress: Progress): void {
   if (!owesCommit(core, progress)) return;
