@@ -100,7 +100,7 @@ export function headline(results: string): string {
   const { median, most } = failover.everyClientMs;
   const blocks = [
     table(["Three nodes, 256 workers, 8 connections", "Holdfast", ...peers.map(title)], rows),
-    "When the leader is killed, all clients can write again after a median of " +
+    "When the leader is killed, eight busy clients can all write again after a median of " +
       `${Math.round(median)} ms (${most} ms in the worst of ${failover.kills} kills).`,
     `${origin([load, failover])} The nodes and the clients shared those cores.`,
   ];

@@ -6,7 +6,7 @@
  * @typedef {object} Suite
  * @property {string} name
  * @property {string} about
- * @property {boolean} [isFast] Whether a plain `npm test` runs it. It may then need only Node.
+ * @property {boolean} [isFast] Whether a plain `npm test` runs it. It may then install nothing.
  * @property {readonly string[]} [files] Its vitest files. A file belongs to the longest prefix.
  * @property {"lint" | "node24" | "pytest" | "go" | "simulator"} [step] What it runs besides those.
  * @property {readonly import("./programs.js").ProgramName[]} [needs]
