@@ -90,8 +90,16 @@ export class JsonCall implements RpcStream<unknown> {
     else this.#whenOver.push(callback);
   }
 
+  /**
+   * Whether a response would reach nobody. The `close` event of an evicted connection may wait for
+   * its turn, and the budget cannot limit the responses that are encoded in the meantime.
+   */
+  get #isUnheard(): boolean {
+    return this.#isOver || this.source.account.isGone;
+  }
+
   answer(response: unknown): void {
-    if (this.#isOver) return;
+    if (this.#isUnheard) return;
     const [encoded] = (response as WithParts)[ENCODED_PARTS] ?? [];
     const body = encoded ?? offHeap(JSON.stringify(this.#responses.toJson(response)));
     void this.#reply.code(200).headers(HEADERS).type(UNARY_TYPE).send(body);
@@ -99,7 +107,7 @@ export class JsonCall implements RpcStream<unknown> {
   }
 
   send(response: unknown): boolean {
-    if (this.#isOver) return true;
+    if (this.#isUnheard) return true;
     this.#begin();
     return this.#write({ result: this.#responses.toJson(response) });
   }
