@@ -263,7 +263,10 @@ export class RunningLog {
   #linksEvents(): LinksEvents {
     return {
       received: message => this.#received(message),
-      requested: (from, request, answer) => this.#host.onRequest(from, request, answer),
+      requested: (from, request, answer) => {
+        this.#raft.peerIsActive(from);
+        this.#host.onRequest(from, request, answer);
+      },
       configurationFor: node => this.#peerSet.configurationFor(node),
       leads: () => this.#raft.role === "leader",
       snapshotOffered: (offer, decide) => this.#snapshots.offered(offer, decide),

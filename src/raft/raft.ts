@@ -359,6 +359,11 @@ export class Raft {
     endDelays(this.core);
   }
 
+  /** Reports that `peer` has sent a request, which suggests that it has clients again. */
+  peerIsActive(peer: NodeId): void {
+    this.core.tracker.find(peer)?.endDelay();
+  }
+
   /** True if there is work for `take` to return. */
   get hasReady(): boolean {
     return isReady(this.core, this.reported);

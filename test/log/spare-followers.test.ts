@@ -1,5 +1,6 @@
 /** A follower that has no clients and is not needed for commits receives its entries in batches. */
 import { describe, expect, test } from "vitest";
+import type { NodeId } from "../../src/base/ids.js";
 import { Cluster, TEST_LIMITS, type TestNode } from "./cluster.js";
 
 const { tickMs, hedgeMs } = TEST_LIMITS;
@@ -99,6 +100,20 @@ describe("a spare follower", () => {
     });
     expect(busy.msUntil(() => seen !== null)).toBeLessThan(COMMIT_MS);
     expect(seen).toContain(busy.last);
+  });
+
+  test("receives the next entry at once after it has forwarded a request", () => {
+    const busy = new Busy();
+    busy.leaveOut();
+    let isAsked = false;
+    busy.leader.host.onAsked = () => {
+      isAsked = true;
+    };
+    const leaderId = busy.spare.running.leadership().leader;
+    busy.spare.running.request(leaderId as NodeId, new Uint8Array([1]), () => {});
+    busy.msUntil(() => isAsked);
+    busy.commit();
+    expect(busy.spare.running.status().lastIndex).toBe(busy.leader.running.status().lastIndex);
   });
 
   test("receives every entry at once when it has a client", () => {

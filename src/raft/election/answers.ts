@@ -49,9 +49,10 @@ function refusedForItsLog(core: Core, rival: NodeId): void {
   // Ask again, because the rival may have rejected this node's pre-vote while the rival still had a
   // leader.
   if (core.role === "pre-candidate") requestPreVote(core, rival);
-  else if (core.failoverTicks > 0) {
-    // The random delay prevents split votes, but this rival cannot win.
-    core.campaignCause = "connection";
+  else if (core.isVoter && (core.failoverTicks > 0 || core.leader !== null)) {
+    // This node has lost its leader too, through a closed connection or through silence. It is only
+    // waiting for its random delay, which prevents split votes, but the rival cannot get its vote.
+    core.campaignCause = core.leader === null ? "connection" : "timeout";
     startPreVote(core);
   }
 }
