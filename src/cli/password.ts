@@ -114,12 +114,14 @@ export async function completeLogin(): Promise<void> {
   for (const name of ["HOLDFAST_USER", "HOLDFAST_PASSWORD"])
     if (env[name] !== undefined) env[name] = withoutLineEnd(env[name]);
   const { HOLDFAST_USER: user } = env;
-  if (!user || env.HOLDFAST_AUTH_TOKEN || env.HOLDFAST_AUTH_TOKEN_FILE) return;
+  if (!user) return;
+  const hasToken = Boolean(env.HOLDFAST_AUTH_TOKEN || env.HOLDFAST_AUTH_TOKEN_FILE);
+  // Split even if a token is used, so that unsetting HOLDFAST_PASSWORD hides it from a child.
   const colon = user.indexOf(":");
   if (colon >= 0) {
     env.HOLDFAST_USER = user.slice(0, colon);
     env.HOLDFAST_PASSWORD = user.slice(colon + 1);
-  } else if (env.HOLDFAST_PASSWORD === undefined && process.stdin.isTTY === true) {
+  } else if (!hasToken && env.HOLDFAST_PASSWORD === undefined && process.stdin.isTTY === true) {
     env.HOLDFAST_PASSWORD = await readHidden(`Password for ${user}: `);
   }
 }
@@ -141,6 +143,13 @@ export function authorizationIn(variables: Variables): string | undefined {
   const { HOLDFAST_PASSWORD: password = "" } = variables;
   const token = variables.HOLDFAST_AUTH_TOKEN || (file && readToken(file));
   if (token) return `Bearer ${token}`;
+  if (file) {
+    // Like the client libraries, do not fall back to the password.
+    process.emitWarning(`the token file ${file} is empty, so the client sends no token`, {
+      code: "HOLDFAST_EMPTY_TOKEN_FILE",
+    });
+    return undefined;
+  }
   return user ? `Basic ${Buffer.from(`${user}:${password}`).toString("base64")}` : undefined;
 }
 

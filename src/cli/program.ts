@@ -134,11 +134,11 @@ function withProofs(command: Command): Command {
       const name = flag === "auth-token" ? "authToken" : flag;
       const given: unknown = command.getOptionValue(name);
       if (typeof given === "string") process.env[variable] = given;
-      // An explicit --user takes precedence over a token in the environment.
-      if (flag === "user" && command.getOptionValueSource(name) === "cli")
-        for (const token of ["HOLDFAST_AUTH_TOKEN", "HOLDFAST_AUTH_TOKEN_FILE"])
-          process.env[token] = "";
     }
+    // An explicit --user takes precedence over a token in the environment.
+    if (command.getOptionValueSource("user") !== "cli") return;
+    process.env.HOLDFAST_AUTH_TOKEN_FILE = "";
+    if (command.getOptionValueSource("authToken") !== "cli") process.env.HOLDFAST_AUTH_TOKEN = "";
   });
 }
 

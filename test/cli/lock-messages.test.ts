@@ -187,6 +187,11 @@ describe("the first line about a lock", () => {
       { rule: semaphore, holders: [holder({ shutForMs: 8_000 }), holder()], holderCount: 2 },
     ],
   ])("%s", (text, more) => expect(headline(info(more))).toBe(text));
+
+  test("reports the quiet period after a restore for a semaphore", () => {
+    const free = { holders: [], holderCount: 0, quietForMs: 8_000 };
+    expect(headline(info({ ...free, rule: semaphore }))).toMatch(/at most 3; .*restore/);
+  });
 });
 
 describe("the description of a lock", () => {

@@ -1,7 +1,8 @@
 /** What a command checks of a login before it connects. */
 import { Readable } from "node:stream";
 import { afterEach, expect, test, vi } from "vitest";
-import { completeLogin, firstLine } from "../../src/cli/password.js";
+import { authorizationIn, completeLogin, firstLine } from "../../src/cli/password.js";
+import { clusterCommand } from "../../src/cli/program.js";
 import { Authority } from "../tls/authority.js";
 
 afterEach(() => vi.unstubAllEnvs());
@@ -19,6 +20,32 @@ test("a password from a file ends before the file's line end", async () => {
   vi.stubEnv("HOLDFAST_PASSWORD", " secret \r\n");
   await completeLogin();
   expect([process.env.HOLDFAST_USER, process.env.HOLDFAST_PASSWORD]).toEqual(["ana", " secret "]);
+});
+
+test.each([
+  [["--user", "ana:secret"], `Basic ${btoa("ana:secret")}`],
+  [["--user", "ana:secret", "--auth-token", "given"], "Bearer given"],
+  [[], "Bearer inherited"],
+])("with a token in the environment, the options %j send %s", async (args, header) => {
+  for (const name of ["USER", "PASSWORD", "AUTH_TOKEN_FILE"]) vi.stubEnv(`HOLDFAST_${name}`, "");
+  vi.stubEnv("HOLDFAST_AUTH_TOKEN", "inherited");
+  await clusterCommand("get", "").action(completeLogin).parseAsync(args, { from: "user" });
+  expect(authorizationIn(process.env)).toBe(header);
+});
+
+test("NAME:PASSWORD is split even if a token is used", async () => {
+  vi.stubEnv("HOLDFAST_AUTH_TOKEN", "hfk_x");
+  vi.stubEnv("HOLDFAST_USER", "ana:secret");
+  vi.stubEnv("HOLDFAST_PASSWORD", "");
+  await completeLogin();
+  expect([process.env.HOLDFAST_USER, process.env.HOLDFAST_PASSWORD]).toEqual(["ana", "secret"]);
+});
+
+test("an empty token file causes a warning, and the password is not sent instead", () => {
+  const warn = vi.spyOn(process, "emitWarning").mockImplementationOnce(() => {});
+  const login = { HOLDFAST_USER: "ana", HOLDFAST_PASSWORD: "secret" };
+  expect(authorizationIn({ ...login, HOLDFAST_AUTH_TOKEN_FILE: "/dev/null" })).toBeUndefined();
+  expect(warn).toHaveBeenCalledOnce();
 });
 
 test("a key that is not that of the certificate is reported at once", async () => {

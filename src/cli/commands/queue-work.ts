@@ -54,8 +54,8 @@ to finish. CMD and its children are killed before another worker can claim the
 item, even if holdfast itself is suspended or killed. If holdfast has to stop
 CMD, the item returns to the queue, even if CMD then exits with 0.
 
-If the cluster is unavailable, holdfast waits for up to --timeout (default 30s),
-or longer while it holds claimed items.`;
+If the cluster is unavailable at the start, holdfast waits for up to --timeout
+(default 30s). Once it has started, it waits through any outage.`;
 
 const TTL_MS = 30_000;
 

@@ -39,9 +39,9 @@ export function headline(info: LockInfo): string {
   const [first] = holders;
   if (first !== undefined && holders.every(isInLockDelay))
     return `${shown} is in lock-delay for ${formatDuration(first.shutForMs ?? 0)}: it has no holder${line}`;
-  if (rule.kind === "semaphore")
-    return `${shown} is held by ${holderCount} of at most ${rule.permits ?? "?"}${line}`;
   const quiet = quietForMs === undefined ? "" : `; ${describeQuiet(quietForMs)}`;
+  if (rule.kind === "semaphore")
+    return `${shown} is held by ${holderCount} of at most ${rule.permits ?? "?"}${line}${quiet}`;
   if (holderCount === 0) return `${shown} is free${line}${quiet}`;
   if (first?.mode === "shared")
     return `${shown} is held by ${plural(holderCount, "reader")}${line}`;

@@ -62,8 +62,11 @@ export async function survey(
     const count = isRead ? failureGrowth(progress, name, facts.failures) : 0;
     jobs.set(name, isRead ? { ...facts, ...(await lastFailure(surveyor, job, count)) } : facts);
   }
-  const isSelected = ({ name }: Found): boolean =>
-    only.some(prefix => name.startsWith(prefix)) && !name.startsWith(NOTIFY_PREFIX);
+  // A finding about the whole cluster is named after the cluster ID, which no prefix refers to.
+  const isSelected = ({ kind, name }: Found): boolean =>
+    kind === "cluster"
+      ? only.includes("")
+      : only.some(prefix => name.startsWith(prefix)) && !name.startsWith(NOTIFY_PREFIX);
   const { findings, total } = diagnosis;
   return {
     findings: findings.flatMap(foundOf).filter(isSelected),

@@ -19,3 +19,14 @@ test("a notifier masks the secrets that an older node has stored", async () => {
   const passwords = JSON.stringify([findings, ...jobs]).match(/(?<=ana:)[^@]+/g);
   expect(passwords).toEqual(["***", "***", "***", "***"]);
 });
+
+test.each([
+  ["", ["state-full"]],
+  ["db", []],
+])("with the prefix %j, the findings about the cluster db41 are %j", async (prefix, codes) => {
+  const finding = { code: "state-full", kind: "cluster", name: "db41", cause: "", advice: "" };
+  const result = { jobs: [], findings: [{ ...finding, severity: "warning" }], total: 1 };
+  const client = { call: async () => result } as unknown as Client;
+  const { findings } = await survey({ client, only: [prefix], calls: {} }, newProgress());
+  expect(findings.map(({ code }) => code)).toEqual(codes);
+});
