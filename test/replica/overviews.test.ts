@@ -106,6 +106,45 @@ it("locks are listed with the longest wait first, in pages, by a part of the nam
   expect(page).toMatchObject({ locks: [{ name: "x/2" }], total: 3, more: true });
 });
 
+it("locks that are ordered by wait are filtered by owner", () => {
+  const s = upgraded();
+  for (const owner of ["a", "b"]) take(s, `of-${owner}`, lease(s.client(), s, owner));
+  const found = s.result(s.client().call("lock.list", { orderBy: "wait", owner: "b" }));
+  expect(found).toMatchObject({ locks: [{ name: "of-b" }], total: 1 });
+});
+
+it("lists of locks and clients with long names are truncated at 4 MiB and can be continued", () => {
+  const s = upgraded(1);
+  const client = s.client();
+  for (let n = 0; n < 11; n++) {
+    const on = lease(client, s, "a");
+    client.call("lock.acquire", { name: "gpu", lease: on, waitMs: -1 });
+    for (let k = 0; k < 99; k++)
+      client.call("lock.acquire", { name: `${n}/${k}`.padEnd(4_000, "x"), lease: on });
+    s.loop.advance(200);
+  }
+  s.loop.advance(1_500);
+  for (const params of [{}, { name: "gpu" }]) {
+    const { clients, more, next: after = "" } = s.result(client.call("client.list", params));
+    const rest = s.result(client.call("client.list", { ...params, after }));
+    expect.soft([clients.length, more, rest.clients.length]).toEqual([10, true, 1]);
+  }
+  const byWait = (params: object) => client.call("lock.list", { orderBy: "wait", ...params });
+  const { locks, more } = s.result(byWait({ skip: 100, limit: 1_000 }));
+  expect.soft([locks.length < 600, more]).toEqual([true, true]);
+  expect(s.code(byWait({ owner: "a" }))).toBe("INVALID_PARAMETER");
+});
+
+it("a list of elections with large values is truncated at 4 MiB", () => {
+  const s = upgraded(1);
+  const value = "v".repeat(1_400_000);
+  for (const name of ["a", "b", "c"])
+    s.result(s.client().call("election.campaign", { name, ttlMs: TTL, value }));
+  s.loop.advance(1_500);
+  const { elections, more } = s.result(s.client().call("election.list", {}));
+  expect([elections.map(({ name }) => name), more]).toEqual([["a", "b"], true]);
+});
+
 it("a released lock is found by its name, and is not in the list", () => {
   const s = upgraded();
   const on = lease(s.client(), s, "a");

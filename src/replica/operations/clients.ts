@@ -2,6 +2,7 @@
 
 import type { ParamsOf, ResultOf } from "holdfast-protocol";
 import {
+  ByteBudget,
   firstHolder,
   type Holding,
   holdingsOf,
@@ -32,6 +33,8 @@ const MAX_TIES = 100;
 const MAX_LOOKED_AT = 10_000;
 const MAX_KEYS = 100_000;
 const STEP = 500;
+/** The approximate size of an entry in a response, without its texts. */
+const ENTRY_BYTES = 64;
 
 interface Found {
   readonly lease: LeaseView;
@@ -90,6 +93,12 @@ class Ties {
   }
 }
 
+function bytesOf({ lease, holds, waits }: Found): number {
+  const texts = [lease.owner ?? "", ...Object.entries(lease.labels ?? {}).flat()];
+  const ties = [...holds, ...waits].reduce((sum, { name }) => sum + ENTRY_BYTES + name.length, 0);
+  return texts.reduce((sum, text) => sum + text.length, ENTRY_BYTES + ties);
+}
+
 function kindOf({ kind, value }: Holding): Tie["kind"] {
   if (kind === "item") return "queue";
   if (kind === "run") return "job";
@@ -142,6 +151,7 @@ function pageOfAll(call: PendingCall<"client.list">, params: Params, ties: Ties)
   const { after = "", limit = DEFAULT_SHOWN, search = "" } = params;
   const wanted = search.toLowerCase();
   const clients: Found[] = [];
+  const budget = new ByteBudget(machine.state.limits.maxRangeBytes);
   let next = after;
   let keys = 0;
   for (let looked = 0; looked < MAX_LOOKED_AT; looked += STEP) {
@@ -149,10 +159,12 @@ function pageOfAll(call: PendingCall<"client.list">, params: Params, ties: Ties)
     for (const { lease, keyCount } of leases) {
       if (clients.length >= limit || keys > MAX_KEYS) return { clients, more: true, next };
       keys += keyCount;
+      const found = (lease.owner ?? "").toLowerCase().includes(wanted) ? ties.of(lease) : null;
+      if (found !== null && found.holds.length + found.waits.length > 0) {
+        if (!budget.take(bytesOf(found))) return { clients, more: true, next };
+        clients.push(found);
+      }
       next = lease.id;
-      if (!(lease.owner ?? "").toLowerCase().includes(wanted)) continue;
-      const found = ties.of(lease);
-      if (found.holds.length + found.waits.length > 0) clients.push(found);
     }
     if (!more) return { clients, more: false };
   }
@@ -172,12 +184,15 @@ function pageOfLock(call: PendingCall<"client.list">, params: Params, ties: Ties
   const from = after === "" ? FIRST : (placeOf(after) ?? places.get(after));
   if (from === undefined) return null;
   const clients: Found[] = [];
+  const budget = new ByteBudget(machine.state.limits.maxRangeBytes);
   let next = "";
   for (const [id, place] of places) {
     const lease = isBehind(place, from) ? machine.state.leases.get(id) : undefined;
     if (lease === undefined) continue;
     if (clients.length === limit) return { clients, more: true, next };
-    clients.push(ties.of(lease));
+    const found = ties.of(lease);
+    if (!budget.take(bytesOf(found))) return { clients, more: true, next };
+    clients.push(found);
     next = textOf(place);
   }
   return { clients, more: false };
@@ -217,13 +232,16 @@ export const listElections: Handler<"election.list"> = (call, params) =>
     const shown = found.slice(0, limit);
     const answer = (): void => {
       const leases = shown.map(name => firstHolder(core.machine.state, name)?.lease ?? "");
-      core.lastKeepAlives.of(leases, lastKeepAlives =>
-        call.succeed({
-          elections: shown.map(name => electionOf(call, name, lastKeepAlives)),
-          more: found.length > limit,
-          ...core.diagnosis.lastKnown(),
-        }),
-      );
+      core.lastKeepAlives.of(leases, lastKeepAlives => {
+        const budget = new ByteBudget(core.machine.state.limits.maxRangeBytes);
+        const elections = shown
+          .map(name => electionOf(call, name, lastKeepAlives))
+          .filter(({ name, owner = "", value = "" }) =>
+            budget.take(ENTRY_BYTES + name.length + owner.length + value.length),
+          );
+        const more = found.length > elections.length;
+        call.succeed({ elections, more, ...core.diagnosis.lastKnown() });
+      });
     };
     withState(call, { consistency: "serializable" }, answer);
   });

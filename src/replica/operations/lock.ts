@@ -10,6 +10,7 @@ import {
   SHORT_PAGE,
 } from "holdfast-protocol";
 import {
+  ByteBudget,
   type Command,
   checkGrant,
   type GrantRef,
@@ -26,6 +27,7 @@ import {
 import { seeing, seeingGrant, seeingList } from "../access/operation-permissions.js";
 import type { Failure } from "../coordinator/index.js";
 import type { ReplicaCore } from "../core.js";
+import { invalid } from "../failure.js";
 import { given } from "../given.js";
 import type { LastKeepAlive } from "../leases/lease-clock.js";
 import { askedOf, endReason, holderOf, saidBy } from "../views.js";
@@ -219,26 +221,47 @@ function waitingOf(core: ReplicaCore, { name, waiterCount }: ListedQueue) {
   return enteredMs == null ? {} : { waitingMs: Math.max(0, core.clusterNowMs() - enteredMs) };
 }
 
+const TOO_MANY_FOR_OWNER = invalid(
+  "owner",
+  "there are too many locks to filter by owner and order by wait; use a longer prefix, or order by name",
+);
+
 /**
  * Lists only the locks that the caller may see, so the order reveals nothing about hidden locks.
  */
 function listByWait(call: PendingCall<"lock.list">, params: ParamsOf<"lock.list">): void {
-  const { prefix = "", search = "", skip = 0, limit = SHORT_PAGE } = params;
+  const { prefix = "", search = "", skip = 0, limit = SHORT_PAGE, owner } = params;
   const wanted = search.toLowerCase();
   withSurvey(call, ({ locks }) => {
-    const { machine } = call.core;
+    const { state } = call.core.machine;
     const sees = seenBy(call);
+    // The survey does not list the holders, and one step can examine only one page of them.
+    const owned = owner === undefined ? null : listLocks(state, prefix, "", Infinity, owner);
+    if (owned?.more === true) {
+      call.fail(TOO_MANY_FOR_OWNER);
+      return;
+    }
+    const names = owned && new Set(owned.queues.map(({ name }) => name));
     const found = locks.filter(
       ({ name, kind }) =>
-        name.startsWith(prefix) && name.toLowerCase().includes(wanted) && sees({ kind, name }),
+        (names?.has(name) ?? name.startsWith(prefix)) &&
+        name.toLowerCase().includes(wanted) &&
+        sees({ kind, name }),
     );
     const shown = found.slice(skip, skip + Math.min(limit, DEFAULT_SHOWN));
-    // Look up each lock by using its name as a prefix. If the lock still exists, it is the first
-    // match.
-    const queues = shown.flatMap(({ name }) =>
-      listLocks(machine.state, name, "", 1).queues.filter(queue => queue.name === name),
-    );
-    const more = found.length > skip + shown.length;
+    const budget = new ByteBudget(state.limits.maxRangeBytes);
+    const queues: ListedQueue[] = [];
+    let more = found.length > skip + shown.length;
+    for (const { name } of shown) {
+      // The name serves as a prefix. If the lock still exists, it is the first match.
+      const page = listLocks(state, name, "", 1, null, budget);
+      const [first] = page.queues;
+      if (first?.name === name) queues.push(first);
+      else if (first === undefined && page.more) {
+        more = true;
+        break;
+      }
+    }
     answerList(call, queues, { more, total: found.length });
   });
 }

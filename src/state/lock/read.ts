@@ -220,12 +220,12 @@ export function listLocks(
   after: string,
   limit: number,
   owner: string | null = null,
+  budget = new ByteBudget(state.limits.maxRangeBytes),
 ): LockQueueList {
   const queues: LockQueueList["queues"][number][] = [];
   let more = false;
   let looked = 0;
   let last = "";
-  const budget = new ByteBudget(state.limits.maxRangeBytes);
   const from = after > prefix || after === prefix ? `${after}\0` : prefix;
   state.lockQueues.scan(
     after === "" ? prefix : from,
