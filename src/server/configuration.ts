@@ -4,6 +4,7 @@
  */
 import { isIP } from "node:net";
 import { parseDuration } from "holdfast-protocol";
+import { SHARED_LIMITS } from "../base/limits.js";
 import { entryOfSkipped } from "../state/index.js";
 import { dialable, isWildcard } from "./addresses.js";
 import { ConfigurationError, isOn, refuse } from "./configuration-error.js";
@@ -233,6 +234,9 @@ function parseInitialCluster(text: string): readonly InitialMember[] {
     if (known === undefined) urls.set(name, [url]);
     else known.push(url);
   }
+  const { maxMembers } = SHARED_LIMITS;
+  if (urls.size > maxMembers)
+    refuse("initial-cluster", `lists ${urls.size} members; list at most ${maxMembers}`);
   const open = urls.size > 1 ? [...urls].find(([, list]) => list.some(isOfWildcard)) : undefined;
   if (open !== undefined) {
     refuse(

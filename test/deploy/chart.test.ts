@@ -68,6 +68,17 @@ describe("the chart", () => {
     expect(() => render(values)).toThrow(message);
   });
 
+  test("lists the steps if an installed cluster is resized to an even number", () => {
+    const copy = mkdtempSync(join(tmpdir(), "holdfast-chart-"));
+    onTestFinished(() => rmSync(copy, { recursive: true }));
+    cpSync(CHART, copy, { recursive: true });
+    // `lookup` finds nothing without a cluster, so the copy assumes three existing volumes.
+    const guards = read("deploy/helm/holdfast/templates/_guards.tpl");
+    const installed = guards.replace("volumes := 0", "volumes := 3");
+    writeFileSync(join(copy, "templates/_guards.tpl"), installed);
+    expect(() => helm("template", "holdfast", copy, "--set=replicas=4")).toThrow("To grow, add");
+  });
+
   test("works as a dependency with a condition, and with lists and maps that are null", () => {
     const parent = mkdtempSync(join(tmpdir(), "holdfast-parent-"));
     onTestFinished(() => rmSync(parent, { recursive: true }));

@@ -124,4 +124,9 @@ describe("configuration", () => {
   ])("%o is refused by the name of its flag", (flags, message) => {
     expect(refusal(flags)).toMatch(message);
   });
+
+  test("--initial-cluster lists at most 31 members", () => {
+    const members = Array.from({ length: 32 }, (_, n) => `n${n}=http://127.0.0.1:${2380 + n}`);
+    expect(refusal({ name: "n0", initialCluster: members.join() })).toMatch(/at most 31$/);
+  });
 });

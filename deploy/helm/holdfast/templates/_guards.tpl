@@ -5,9 +5,6 @@
 {{- if eq (toString $v.enabled) "false" -}}
   {{- fail "enabled=false has no effect here; in the parent's Chart.yaml, add `condition: holdfast.enabled` to this dependency" -}}
 {{- end -}}
-{{- if and (eq (mod (int $v.replicas) 2) 0) (not $v.membershipChange) -}}
-  {{- fail "replicas must be odd, because an even number of members tolerates no more failures than one member fewer" -}}
-{{- end -}}
 {{- if and (include "holdfast.insecure" .) (not $v.networkPolicy.enabled) (not $v.allowUnprotected) -}}
   {{- fail "without the NetworkPolicy, every pod could read and change all data; set tls.client.secret and tls.peer.secret, or allowUnprotected=true" -}}
 {{- end -}}
@@ -33,7 +30,7 @@
 
 {{/*
 Rejects changes that would break the installed cluster, and returns the --initial-cluster-state for
-pods with empty volumes. `lookup` finds nothing under `helm template`, so nothing is checked there.
+pods with empty volumes. `lookup` finds nothing under `helm template`, which then sees a new cluster.
 */}}
 {{- define "holdfast.checkedState" -}}
 {{- $name := include "holdfast.name" . -}}
@@ -56,6 +53,10 @@ pods with empty volumes. `lookup` finds nothing under `helm template`, so nothin
   {{- if and $set (has "off" $modes) (has "require" $modes) -}}
     {{- fail "members with and without peer TLS cannot talk to each other; first upgrade with tls.peer.secret and tls.peer.allowPlaintext=true, wait for the rollout, and then repeat this upgrade with tls.peer.allowPlaintext=false" -}}
   {{- end -}}
+{{- end -}}
+{{- /* This check follows checkSize, whose steps are more useful for an installed cluster. */ -}}
+{{- if and (eq (mod (int .Values.replicas) 2) 0) (not .Values.membershipChange) -}}
+  {{- fail "replicas must be odd, because an even number of members tolerates no more failures than one member fewer" -}}
 {{- end -}}
 {{- if .Values.membershipChange }}existing{{ else }}{{ get $record "state" | default "new" }}{{ end -}}
 {{- end -}}
