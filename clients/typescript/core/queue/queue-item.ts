@@ -114,7 +114,8 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem {
     const message = `the claim on an item in ${queue} is lost: ${cause}; stop the work (claim ${token})`;
     this.#isOverdue = reason === "overdue";
     if (this.#isOverdue) this.#lease.deadlines.forget(this);
-    this.#missed = new LockLostError("expired", { message, details: { queue, token, cause } });
+    const loss = reason === "denied" ? "broken" : "expired";
+    this.#missed = new LockLostError(loss, { message, details: { queue, token, cause } });
     this.#markLost(this.#missed);
   }
 
