@@ -136,6 +136,17 @@ test("keep-alives for a new leader do not wait for those that a frozen leader ha
   expect(next?.outcome?.ok).toBe(true);
 });
 
+test("keep-alives that a frozen leader has not answered are sent to the new leader at once", () => {
+  const { s, send } = withLease(3);
+  s.log(1).heldConfirmations = [];
+  const waiting = [...send(1, 1), ...send(1, 100)];
+  s.loop.advance(100);
+  s.logs.isolate(s.log(1));
+  s.logs.elect(s.log(2));
+  s.loop.advance(50);
+  expect(waiting.map(({ outcome }) => outcome?.ok)).toEqual([true, true]);
+});
+
 test("a client whose undelivered deadline notices exceed the memory budget is evicted", () => {
   const { s, lease } = withLease(1);
   const client = s.client();

@@ -1,8 +1,8 @@
 /**
  * Sends the lease requests that only the leader can serve: renewals and queries for the remaining
  * time. All requests of one event-loop iteration are sent in one call. The requests are idempotent,
- * so a request that gets no reply is retried. A request fails at its time limit, even if the leader
- * or the log may still answer.
+ * so a request is retried if it gets no reply or another leader is elected. A request fails at its
+ * time limit, even if the leader or the log may still answer.
  *
  * The keep-alives of a large, quiet fleet arrive one per iteration, and each call costs a round of
  * heartbeats. A request that is marked as routine therefore waits until `gatherKeepAlivesMs` have
@@ -17,6 +17,7 @@
  * A request that may have lost a renewal to the notices of earlier requests in its call is
  * therefore sent again without those requests.
  */
+import type { Term } from "../../base/ids.js";
 import type { ClientAccount } from "../coordinator/index.js";
 import { Deadlines, type Timed } from "../deadlines.js";
 import type { FlushScheduler } from "../flush-scheduler.js";
@@ -119,6 +120,13 @@ class Group implements Timed {
   }
 }
 
+/** A call that the leader of `term` has not answered yet. */
+interface SentCall {
+  readonly term: Term | null;
+  readonly groups: readonly Group[];
+  readonly bulkLeases: number;
+}
+
 const isBulk = ({ size }: Group): boolean => size > FEW_LEASES;
 
 function noticeBytes(replies: readonly LeaseReply[]): number {
@@ -139,8 +147,9 @@ export class LeaseRpc {
   readonly #deadlines = new Deadlines<Group>();
   #waiting: Group[] = [];
   readonly #bulk = new BulkQueue<Group>(group => this.#reply(group, null));
-  /** The leases of bulk requests that the current leader has received and not answered. */
-  #window = { leases: 0 };
+  readonly #sent = new Set<SentCall>();
+  /** The number of leases of bulk requests in `#sent`. */
+  #sentBulkLeases = 0;
   /** The number of unanswered requests, and the leases of the small requests among them. */
   #pending = 0;
   #fewLeases = 0;
@@ -222,7 +231,7 @@ export class LeaseRpc {
     const due = this.#waiting.filter(group => group.retryAtMs <= nowMs);
     this.#waiting = this.#waiting.filter(group => group.retryAtMs > nowMs);
     for (const group of due) if (isBulk(group)) this.#bulk.push(group);
-    const bulk = this.#bulk.take(Math.min(BULK_PER_TURN, BULK_WINDOW - this.#window.leases));
+    const bulk = this.#bulk.take(Math.min(BULK_PER_TURN, BULK_WINDOW - this.#sentBulkLeases));
     const groups = due.filter(group => !isBulk(group)).concat(bulk);
     if (bulk.length > 0 && !this.#bulk.isEmpty) this.#scheduler.schedule();
     // The remaining bulk requests have waited already, and follow as soon as the window has room.
@@ -269,8 +278,13 @@ export class LeaseRpc {
 
   leadershipChanged(): void {
     this.#retryAtMs = 0;
-    // The previous leader may be frozen, so requests to the new leader must not wait for it.
-    this.#window = { leases: 0 };
+    // The previous leader may be frozen, so no request may wait for its reply.
+    const { leaderTerm } = this.#rpc;
+    for (const call of this.#sent) {
+      if (leaderTerm === null || call.term === leaderTerm) continue;
+      this.#forget(call);
+      for (const group of call.groups) if (!group.answered) this.#enqueue(group);
+    }
     if (this.#hasWaiting) this.#scheduler.schedule();
   }
 
@@ -286,15 +300,22 @@ export class LeaseRpc {
   #send(groups: readonly Group[]): void {
     const leases: string[] = [];
     for (const group of groups) for (const lease of group.leases) leases.push(lease);
-    const window = this.#window;
     const bulkLeases = groups.reduce((sum, group) => sum + (isBulk(group) ? group.size : 0), 0);
-    window.leases += bulkLeases;
+    const call = { term: this.#rpc.leaderTerm, groups, bulkLeases };
+    this.#sent.add(call);
+    this.#sentBulkLeases += bulkLeases;
     const count = leases.length;
     this.#rpc.callLeader(this.#method(), leases, replies => {
-      window.leases -= bulkLeases;
+      if (!this.#sent.has(call)) return;
+      this.#forget(call);
       this.#answered(groups, count, replies);
       if (!this.#bulk.isEmpty) this.#scheduler.schedule();
     });
+  }
+
+  #forget(call: SentCall): void {
+    this.#sent.delete(call);
+    this.#sentBulkLeases -= call.bulkLeases;
   }
 
   #answered(groups: readonly Group[], leases: number, replies: LeaseReplies): void {

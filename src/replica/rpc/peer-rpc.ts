@@ -7,7 +7,7 @@
  * streams (`proposals/forwarding-client.ts`), which show exactly which commands arrived.
  */
 import { Reader, Writer } from "../../base/codec.js";
-import type { NodeId } from "../../base/ids.js";
+import type { NodeId, Term } from "../../base/ids.js";
 import type { Bytes } from "../../base/ports.js";
 import type { ReplicatedLog } from "../../log/port/index.js";
 import type { Gate } from "../pause/gate.js";
@@ -105,6 +105,12 @@ export class PeerRpc {
       else done(reply);
     };
     log.request(node, this.#writer.finish(), replied, method.isUrgent);
+  }
+
+  /** The term of the current leader, or null if no leader is known. */
+  get leaderTerm(): Term | null {
+    const { leader, term } = this.#ports.log.leadership();
+    return leader === null ? null : term;
   }
 
   /**
