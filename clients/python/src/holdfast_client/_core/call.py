@@ -182,7 +182,8 @@ class Call:
 
     def __init__(self, op: str, params: Fields, done: Done, policy: Policy = ORDINARY) -> None:
         self.op = op
-        self.is_write = op not in _READS
+        #: A keep-alive adds nothing to the log, so its success does not show that writes succeed.
+        self.is_write = op not in _READS and op != "lease.keepalive"
         self.params = params
         #: Called once, with the result or the error.
         self.done = done
