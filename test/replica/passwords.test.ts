@@ -141,3 +141,31 @@ it.each([
   // A host is not locked out by its neighbours.
   expect(world.results.at(-1)).toBe("ok");
 });
+
+it.each([
+  [3, 1_000],
+  [4, 200],
+])("after %i typos in a /64, %i of its hosts log in with a single check", (typos, hosts) => {
+  const world = new World();
+  for (let n = 0; n < typos; n++) world.login(`typo ${n}`, "2001:db8::1");
+  world.checkAll();
+  for (let n = 0; n < hosts; n++) world.login("right", `2001:db8::1:${n}`);
+  expect(world.checkAll()).toBe(1);
+  expect(world.results.slice(typos)).toEqual(new Array(hosts).fill("ok"));
+  // The finished checks no longer occupy the queue.
+  for (let n = 0; n < 200; n++) world.login(`guess ${n}`, `10.0.1.${n}`);
+  expect(world.checkAll()).toBe(200);
+});
+
+it("a new password is accepted as soon as a node that missed the change has caught up", () => {
+  const world = new World();
+  world.hasLeader = false;
+  world.login("new");
+  world.checkAll();
+  quickSecrets(new SeededRandom(2)).hashPassword("new", password =>
+    world.access.putUser({ id: 20, name: "ana", password, passwordId: 22, roleIds: [] }),
+  );
+  world.login("new");
+  world.checkAll();
+  expect(world.results).toEqual(["UNAVAILABLE", "ok"]);
+});

@@ -5,10 +5,11 @@
  * memory only, so that later logins are cheap.
  *
  * After a wrong password, the user must wait one second before trying again from the same address.
- * The delay doubles with each failure. Failures from one address never lock the user out at another
- * address. A cached password is accepted during the delay, so that a client with an outdated
- * password does not lock out its neighbours. An address that tries many different passwords loses
- * the use of the cache, which would otherwise confirm a guess without any delay.
+ * The delay doubles with each failure, and is dropped when the password changes. Failures from one
+ * address never lock the user out at another address. A cached password is accepted during the
+ * delay, so that a client with an outdated password does not lock out its neighbours. An address
+ * that has tried several different passwords loses the use of the cache for further passwords,
+ * because the cache would otherwise confirm a guess without any delay.
  *
  * One host can use all addresses of an IPv6 /64, so those addresses lose the cache together. They
  * do not share a delay, because a whole fleet can be in one /64, and a single client with an
@@ -62,6 +63,8 @@ interface Check {
 interface Pause {
   readonly untilMs: number;
   readonly lengthMs: number;
+  /** The stored password that the failed login was compared with. Undefined for an unknown user. */
+  readonly passwordId: number | undefined;
 }
 
 /** The different uncached passwords that an address has recently tried for one user. */
@@ -114,12 +117,14 @@ export class Passwords {
     const user = access().users.get(login.user);
     const isCached =
       user !== undefined && (this.#known.get(this.#digest(user, login)) ?? 0) > nowMs();
-    const isGuessing = this.#recentGuesses(login).size >= MAX_GUESSES;
+    const id = this.#ports.secrets.digest(`${this.#salt} ${login.user}\0${login.password}`);
+    const guesses = this.#recentGuesses(login);
+    // A recorded password has been counted already, so repeating it is not a further guess.
+    const isGuessing = guesses.size >= MAX_GUESSES && !guesses.has(id);
     if (isCached && !isGuessing) {
       done(user);
       return;
     }
-    const id = this.#ports.secrets.digest(`${this.#salt} ${login.user}\0${login.password}`);
     // Unknown users are not recorded, so that made-up names cannot evict a record.
     if (user !== undefined) this.#guessed(login, id);
     // Joining another login's check would confirm a guess as cheaply as the cache does.
@@ -163,6 +168,7 @@ export class Passwords {
 
   #pauseOf({ user, address }: Login): Failure | null {
     const pause = this.#pauses.get(pairOf(user, address));
+    if (pause?.passwordId !== this.#ports.access().users.get(user)?.passwordId) return null;
     const leftMs = Math.ceil((pause?.untilMs ?? 0) - this.#ports.nowMs());
     if (leftMs <= 0) return null;
     return tooMany(`after a wrong password for ${user}, wait for ${leftMs} ms`, leftMs);
@@ -196,14 +202,14 @@ export class Passwords {
     const user = access().users.get(login.user);
     secrets.checkPassword(login.password, user?.password ?? "", fits => {
       const now = access().users.get(login.user);
-      const isSame = now?.passwordId === user?.passwordId;
-      if (fits && isSame && now !== undefined) {
+      const tried = user?.passwordId;
+      if (fits && now !== undefined && now.passwordId === tried) {
+        this.#absorbQueued(check);
         this.#remember(now, check);
         this.#end(check, now);
       } else if (isAgain) {
-        this.#failed(check);
+        this.#failed(check, tried);
       } else {
-        const tried = user?.passwordId;
         // Stop further logins from joining this check. Such a login could use a password that was
         // set after the barrier below, and the check would wrongly reject that password.
         this.#close(check);
@@ -212,11 +218,11 @@ export class Passwords {
             // The password may have been set a moment ago, on another node.
             const isNew = access().users.get(login.user)?.passwordId !== tried;
             if (isNew) this.#run(check, true);
-            else this.#failed(check);
+            else this.#failed(check, tried);
           },
           failure => {
             // A correct password needs no barrier, so this failure also answers a guess.
-            this.#pauseAll(check);
+            this.#pauseAll(check, tried);
             this.#end(check, failure);
           },
         );
@@ -224,25 +230,46 @@ export class Passwords {
     });
   }
 
-  #failed(check: Check): void {
+  /**
+   * Lets the queued checks of the same login share a successful check. This allows no additional
+   * guesses, because each of those checks has taken a place in the queue.
+   */
+  #absorbQueued(check: Check): void {
+    for (const [address, checks] of this.#waiting) {
+      const others = checks.filter(queued => queued.id !== check.id);
+      for (const equal of checks.filter(queued => queued.id === check.id)) {
+        this.#close(equal);
+        for (const asker of equal.askers) check.askers.push(asker);
+        this.#sharing++;
+        this.#count--;
+      }
+      if (others.length === 0) this.#waiting.delete(address);
+      else this.#waiting.set(address, others);
+    }
+  }
+
+  #failed(check: Check, passwordId: number | undefined): void {
     this.wrong++;
-    this.#pauseAll(check);
+    this.#pauseAll(check, passwordId);
     this.#end(check, wrongPassword(check.login.user));
   }
 
-  #pauseAll({ login, askers }: Check): void {
+  #pauseAll({ login, askers }: Check, passwordId: number | undefined): void {
     for (const address of new Set(askers.map(asker => asker.address)))
-      this.#pause(login.user, address);
+      this.#pause(login.user, address, passwordId);
   }
 
-  #pause(user: string, address: string): void {
+  #pause(user: string, address: string, passwordId: number | undefined): void {
     const nowMs = this.#ports.nowMs();
     const pair = pairOf(user, address);
     const before = this.#pauses.get(pair);
-    const isRecent = before !== undefined && before.untilMs + FORGET_AFTER_MS > nowMs;
+    const isRecent =
+      before !== undefined &&
+      before.passwordId === passwordId &&
+      before.untilMs + FORGET_AFTER_MS > nowMs;
     const lengthMs = isRecent ? Math.min(2 * before.lengthMs, LONGEST_PAUSE_MS) : FIRST_PAUSE_MS;
     this.#pauses.delete(pair);
-    putLast(this.#pauses, pair, { untilMs: nowMs + lengthMs, lengthMs }, MAX_PAUSES);
+    putLast(this.#pauses, pair, { untilMs: nowMs + lengthMs, lengthMs, passwordId }, MAX_PAUSES);
   }
 
   #remember(user: User, { login, askers }: Check): void {
