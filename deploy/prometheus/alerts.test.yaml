@@ -15,6 +15,8 @@ tests:
       - { series: 'holdfast_state_state_bytes{job="holdfast",instance="n1"}', values: "1000x40" }
       - { series: 'holdfast_state_max_state_bytes{job="holdfast",instance="n1"}', values: "2000x40" }
       - { series: 'holdfast_disk_free_bytes{job="holdfast",instance="n1"}', values: "9000000000x40" }
+      - { series: 'holdfast_heap_old_used_bytes{job="holdfast",instance="n1"}', values: "5x40" }
+      - { series: 'holdfast_heap_old_limit_bytes{job="holdfast",instance="n1"}', values: "50x40" }
       - { series: 'nodejs_heap_size_used_bytes{job="holdfast",instance="n1"}', values: "10x40" }
       - { series: 'holdfast_heap_limit_bytes{job="holdfast",instance="n1"}', values: "100x40" }
       - { series: 'holdfast_snapshots_failed_total{job="holdfast",instance="n1"}', values: "0x40" }
@@ -48,7 +50,9 @@ tests:
       - { series: 'holdfast_state_state_bytes{job="holdfast-eu",instance="n1"}', values: "1900x40" }
       - { series: 'holdfast_state_max_state_bytes{job="holdfast-eu",instance="n1"}', values: "2000x40" }
       - { series: 'holdfast_disk_free_bytes{job="holdfast-eu",instance="n1"}', values: "104857600x40" }
-      - { series: 'nodejs_heap_size_used_bytes{job="holdfast-eu",instance="n1"}', values: "90x40" }
+      - { series: 'holdfast_heap_old_used_bytes{job="holdfast-eu",instance="n1"}', values: "45x40" }
+      - { series: 'holdfast_heap_old_limit_bytes{job="holdfast-eu",instance="n1"}', values: "50x40" }
+      - { series: 'nodejs_heap_size_used_bytes{job="holdfast-eu",instance="n1"}', values: "50x40" }
       - { series: 'holdfast_heap_limit_bytes{job="holdfast-eu",instance="n1"}', values: "100x40" }
       - { series: 'holdfast_snapshots_failed_total{job="holdfast-eu",instance="n1"}', values: "0 1x40" }
       - { series: 'nodejs_eventloop_lag_p99_seconds{job="holdfast-eu",instance="n1"}', values: "0.5x40" }

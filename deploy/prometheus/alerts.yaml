@@ -81,9 +81,11 @@ groups:
           description: At the limit, requests that add data fail with STATE_FULL.
 
       - alert: HoldfastHeapNearlyFull
+        # The second ratio covers nodes up to 0.4.0, which do not report the old generation.
         expr: >-
-          nodejs_heap_size_used_bytes{job=~"holdfast.*"}
-          / on (job, instance) holdfast_heap_limit_bytes > 0.8
+          (holdfast_heap_old_used_bytes / on (job, instance) holdfast_heap_old_limit_bytes
+          or nodejs_heap_size_used_bytes{job=~"holdfast.*"}
+          / on (job, instance) holdfast_heap_limit_bytes) > 0.8
         for: 5m
         labels: { severity: critical }
         annotations:

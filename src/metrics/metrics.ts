@@ -27,6 +27,8 @@ export interface MetricsSources {
   readonly certificateExpiries?: CertificateExpiries | undefined;
   /** Returns the free space on the data directory's disk, or null if it is unknown. */
   readonly freeDiskBytes?: (() => number | null) | undefined;
+  /** Measures V8's old generation. */
+  readonly oldGeneration?: (() => { usedBytes: number; limitBytes: number }) | undefined;
   /** The time that log writes took to become durable. */
   readonly diskSyncs?: Counted | undefined;
   /** Null if socket threads are disabled. */
@@ -100,6 +102,7 @@ export class Metrics {
 
   #nodeFamilies(status: CoordinatorStatus): Family[] {
     const { threads, handshakes } = this.#sources;
+    const old = this.#sources.oldGeneration?.();
     const gauges: Record<string, number> = {
       term: status.term,
       commitIndex: status.commitIndex,
@@ -113,6 +116,7 @@ export class Metrics {
       peers: status.peers.length,
       peersConnected: status.peers.filter(peer => peer.connected).length,
       heapLimitBytes: getHeapStatistics().heap_size_limit,
+      ...(old && { heapOldUsedBytes: old.usedBytes, heapOldLimitBytes: old.limitBytes }),
       handshakesQueued: handshakes.size,
       handshakesSkippedTotal: handshakes.skipped,
       inputQueued: this.#context.input.size,

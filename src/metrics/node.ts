@@ -18,6 +18,8 @@ const HELP: Readonly<Record<string, string>> = {
   handshakes_skipped_total: "Handshakes that were skipped because the client had disconnected.",
   has_leader: "1 if this node knows the current leader.",
   heap_limit_bytes: "The maximum heap size of the process.",
+  heap_old_limit_bytes: "The maximum size of V8's old generation, which holds the state.",
+  heap_old_used_bytes: "The used part of V8's old generation, including uncollected garbage.",
   input_queued: "Requests and frames that are waiting to be decoded.",
   is_leader: "1 if this node is the leader.",
   item_waits: "Workers that are waiting on this node for a queue item.",

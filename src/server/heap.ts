@@ -1,7 +1,7 @@
 /** Measures this process's heap, and determines how much cluster state fits in it. */
 
 import { constants, type PerformanceEntry, PerformanceObserver } from "node:perf_hooks";
-import { getHeapStatistics, type HeapSpaceInfo } from "node:v8";
+import { getHeapSpaceStatistics, getHeapStatistics, type HeapSpaceInfo } from "node:v8";
 import { HEAP_FOR_ALL_BYTES, type LiveHeap, stateWithin } from "../replica/index.js";
 import { STATE_LIMITS } from "../state/index.js";
 import { CONNECTION_BYTES } from "../transport/memory/budget.js";
@@ -55,6 +55,12 @@ export const oldGenerationBytes = (
   spaces
     .filter(space => !space.space_name.startsWith("new_"))
     .reduce((bytes, space) => bytes + space.space_used_size, 0);
+
+/** Measures the old generation of this process. */
+export const oldGeneration = (): { usedBytes: number; limitBytes: number } => ({
+  usedBytes: oldGenerationBytes(getHeapSpaceStatistics()),
+  limitBytes: heapBytes(),
+});
 
 /** Returns advice to log at startup, or null if the largest possible state fits in the heap. */
 export function heapAdvice(heap: number): string | null {

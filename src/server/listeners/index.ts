@@ -41,6 +41,7 @@ import { socketHandshakes } from "../../transport/socket-handshakes.js";
 import { type SocketThreadOptions, SocketThreads } from "../../transport/sockets/index.js";
 import { shared, withOwnPort } from "../../transport/sockets/shared-port.js";
 import { type ApiTls, type ClientTls, TlsAcceptor } from "../../transport/tls.js";
+import { oldGeneration } from "../heap.js";
 import { hostsIn } from "../tls/certificates.js";
 import {
   backlogFor,
@@ -138,7 +139,7 @@ export async function startApi(options: ApiOptions): Promise<Api> {
   const threads = await socketThreads(options, context, maxConnections);
   // Clients usually share one listener, so a second listener does not make room for more of them.
   const reachable = Math.min(maxConnections, context.limits.maxConnections);
-  const sources = { ...options, latencies, connections, handshakes, threads };
+  const sources = { ...options, latencies, connections, handshakes, threads, oldGeneration };
   const metrics = new Metrics(context, { ...sources, maxConnections: reachable });
   const times = { ...SERVER_TIMES, ...options.times };
   const etcd = new EtcdV3Api(context, inFlight);
