@@ -199,12 +199,16 @@ export function equivalentsOf({ ofEtcd = {} }: Flags): Flags {
   };
 }
 
-/** Maps each Holdfast equivalent to the etcd flags that it replaces. */
+/** Maps each Holdfast equivalent to the etcd flags that it replaces. The last holds the value. */
 const TAKEN_BY: Readonly<Record<string, readonly string[]>> = {
   historyRevisions: ["auto-compaction-mode", "auto-compaction-retention"],
   allowedOrigins: ["cors"],
   allowedHosts: ["host-whitelist"],
 };
+
+/** Returns the etcd flag that provides the translated value of `field`, if there is one. */
+export const translatedFrom = (flags: Flags, field: string): string | undefined =>
+  Object.hasOwn(equivalentsOf(flags), field) ? TAKEN_BY[field]?.at(-1) : undefined;
 
 /** Returns a log message that lists the ignored flags, or null if there are none. */
 export function describeIgnored(flags: Flags): string | null {

@@ -24,6 +24,7 @@ import { settingsOf } from "./settings.js";
 import { failureText } from "./skipped-commands.js";
 import { namesMembers, readSources, type Sources, withOrigin } from "./sources.js";
 import { asError, isJournal, notifyStarted, withPriority } from "./systemd.js";
+import { unusedPeerCrl } from "./tls/settings.js";
 import { dropEmpty } from "./variables.js";
 
 /** Read before `dropEmpty` deletes the variable. */
@@ -161,8 +162,8 @@ async function run(sources: Sources): Promise<void> {
   );
   const variables = sources.fromEtcdVariables.map(etcdVariableOf);
   if (variables.length > 0) logger.info({ variables }, "read settings from ETCD_ variables");
-  const ignored = describeIgnored(flags);
-  if (ignored !== null) logger.warn(ignored);
+  for (const ignored of [describeIgnored(flags), unusedPeerCrl(flags)])
+    if (ignored !== null) logger.warn(ignored);
   if (isNew && hasEmptyVariable && !namesMembers(given)) logger.warn(EMPTY_MEMBER_LIST);
   for (const variable of sources.unknownVariables)
     logger.warn({ variable }, `unknown environment variable ${variable}`);

@@ -203,3 +203,22 @@ test("the check takes files whose members are still to be found, and shows no pa
   expect(checkConfig(fileOf("name: n1\ndiscovery-srv: example.com\n"), false)).toContain("example");
   expect(() => checkConfig(fileOf("discovery: nowhere\n"), false)).toThrow(/is not an http/);
 });
+
+test("the check names the etcd setting that a value was translated from", () => {
+  vi.stubEnv("ETCD_HOST_WHITELIST", "a.example");
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const file = fileOf("name: n1\ncors: https://b.example\n");
+  const { settings } = JSON.parse(checkConfig(file, true));
+  expect(settings).toEqual(
+    expect.arrayContaining([
+      { flag: "allowed-origins", value: "https://b.example", from: "file" },
+      { flag: "allowed-hosts", value: "a.example", from: "ETCD_HOST_WHITELIST" },
+    ]),
+  );
+});
+
+test.each(["", "peer-auto-tls: true\n"])("the check warns of an unused peer CRL with %j", more => {
+  const file = fileOf(`peer-crl-file: peers.crl\n${more}`);
+  expect(checkConfig(file, false)).toContain("ignoring --peer-crl-file");
+  expect(checkConfig(fileOf(`name: n1\n${more}`), false)).not.toContain("ignoring");
+});

@@ -7,13 +7,14 @@ import { withoutDiscovery } from "../discovery/index.js";
 import { shownUrl } from "../discovery/request.js";
 import { type DiscoverySource, discoverySource } from "../discovery/settings.js";
 import { rejectEtcdData } from "../etcd-data.js";
-import { describeIgnored } from "../etcd-flags.js";
+import { describeIgnored, translatedFrom } from "../etcd-flags.js";
 import { etcdVariableOf } from "../etcd-variables.js";
 import { environmentName, FLAG_NAMES, type Flags, fieldOf, serveCommand } from "../flags.js";
 import { rejectLostSettings } from "../lost-settings.js";
 import { settingsOf } from "../settings.js";
 import { readSources, type Sources, withOrigin } from "../sources.js";
 import { readCertificates } from "../tls/certificates.js";
+import { unusedPeerCrl } from "../tls/settings.js";
 
 /** Returns the flags that `serve` would read from environment variables. */
 function flagsOfVariables(): Flags {
@@ -65,7 +66,10 @@ export function checkConfig(file: string, isJson: boolean): string {
   if (source !== null) delete shown["initial-cluster"];
   const settings = Object.entries(shown).map(([flag, value]) => {
     const field = fieldOf(flag);
-    let from = sources.fromEtcdVariables.includes(flag) ? etcdVariableOf(flag) : "default";
+    const translated = translatedFrom(flags, field);
+    let from = translated === undefined ? "default" : "file";
+    const ofEtcd = translated ?? flag;
+    if (sources.fromEtcdVariables.includes(ofEtcd)) from = etcdVariableOf(ofEtcd);
     if (Object.hasOwn(sources.ofFile, field)) from = "file";
     if (Object.hasOwn(ofVariables, field)) from = environmentName(flag);
     return { flag, value, from };
@@ -76,6 +80,6 @@ export function checkConfig(file: string, isJson: boolean): string {
     ({ flag, value, from }) =>
       `${flag.padEnd(width)}  ${value}${from === "file" ? "" : ` (${from})`}`,
   );
-  const ignored = describeIgnored(flags);
-  return [`${file} is valid:`, ...lines, ...(ignored === null ? [] : [ignored])].join("\n");
+  const ignored = [describeIgnored(flags), unusedPeerCrl(flags)].filter(text => text !== null);
+  return [`${file} is valid:`, ...lines, ...ignored].join("\n");
 }

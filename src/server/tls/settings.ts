@@ -127,3 +127,10 @@ export function peerTls(flags: Flags): PeerTlsSettings | null {
     allowedNames,
   };
 }
+
+/** Returns a warning if `--peer-crl-file` has no effect, and null otherwise. */
+export const unusedPeerCrl = (flags: Flags): string | null =>
+  flags.peerCrlFile !== undefined && (peerTls(flags)?.crlFile ?? null) === null
+    ? "ignoring --peer-crl-file, because this node does not verify the certificates of members; " +
+      "set --peer-cert-file, --peer-key-file and --peer-trusted-ca-file"
+    : null;
