@@ -36,6 +36,19 @@ const download = (path: string) => async (world: World) => {
   return node.read();
 };
 
+/** Sends many scrapes at once, each on a connection of its own. */
+async function scrapeFlood(world: World): Promise<Reading> {
+  const { node } = world;
+  const headers = { authorization: `Bearer ${node.token}` };
+  const scrape = async (): Promise<void> => {
+    const response = await fetch(`${node.url}/metrics`, { headers });
+    for await (const _chunk of response.body ?? []);
+  };
+  await node.read();
+  await Promise.all(times(world.scaled(1_000), scrape));
+  return node.read();
+}
+
 const restart = (signal: "SIGTERM" | "SIGKILL") => async (world: World) => {
   await world.node.stop(signal);
   return combined(await world.node.start(), await untilQuiet(world));
@@ -110,6 +123,7 @@ async function longPolls(world: World): Promise<Reading> {
 /** The duties run in this order, after the cases of a state. */
 export const DUTIES: readonly Duty[] = [
   { about: "metrics", run: download("/metrics") },
+  { about: "flood of metrics", run: scrapeFlood, whenReduced: ["small"] },
   { about: "snapshot for a backup", run: download("/v1/backup") },
   { about: "restart from the log, as new leader", run: restart("SIGKILL"), whenReduced: [] },
   {

@@ -7,6 +7,7 @@ import { addProbes, getOn } from "../api/http/service.js";
 import { sendFailure } from "../api/http/unary-calls.js";
 import type { Failure } from "../replica/coordinator/index.js";
 import type { Metrics } from "./metrics.js";
+import { Scrapes, TOO_MANY_SCRAPES } from "./scrapes.js";
 
 const PATHS: readonly string[] = ["/metrics", "/health", "/livez", "/readyz"];
 
@@ -21,14 +22,16 @@ export const ONLY_METRICS: Failure = {
 
 /** Scrapers must authenticate while access control is enabled. */
 export function addMetrics(app: FastifyInstance, context: ApiContext, metrics: Metrics): void {
+  const scrapes = new Scrapes(context, () => metrics.render());
   getOn(app)("/metrics", (request, reply) => {
     identify(context, request, () => {
       const refused = context.coordinator.refusalOf(callerOf(request).caller ?? null);
       if (refused !== null) return sendFailure(context, reply, refused);
-      metrics.render().then(
-        text => void reply.header("content-type", metrics.contentType).send(text),
-        (error: unknown) => void reply.send(error),
-      );
+      const isAccepted = scrapes.add(result => {
+        if (result instanceof Error) void reply.send(result);
+        else void reply.header("content-type", metrics.contentType).send(result);
+      });
+      if (!isAccepted) sendFailure(context, reply, TOO_MANY_SCRAPES);
     });
   });
 }
