@@ -92,6 +92,7 @@ export class LeaderDuties {
       scheduler,
       {
         endOf: lease => leaseEndReason(state(), lease) ?? "forgotten",
+        isEnding: lease => core().machine.isLeaseEnding(lease),
         ttlOf: lease => state().leases.get(lease)?.ttlMs,
         notices: (clusterMs = clusterTime.stampMs()) => new DeadlineNotices(state(), clusterMs),
         inheritance: () =>

@@ -100,6 +100,11 @@ export class StateMachine {
     return this.#state;
   }
 
+  /** Whether the paused entry has begun to end the lease. Some of its locks may be gone already. */
+  isLeaseEnding(lease: string): boolean {
+    return this.#isPaused && this.#state.applying.endingLeases.has(lease);
+  }
+
   #whole(): ReplicatedState {
     assert(!this.#isPaused, "a half-applied state is not read");
     return this.#state;

@@ -70,6 +70,7 @@ test("keep-alives that are confirmed together are answered over several iteratio
   };
   const state = {
     notices: () => ({ renewal: () => TTL_MS }),
+    isEnding: () => false,
     lastBreakIndex: () => 0,
     appliedIndex: () => 0,
   };

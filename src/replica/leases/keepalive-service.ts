@@ -12,7 +12,8 @@
  *
  * A renewal names the holds that will end before the lease does. A break that is in the log but not
  * applied yet is missing from the state, so keep-alives that arrive after a break also wait until
- * that break has been applied. See docs/internals/adr/0007-deadline-of-a-break.md.
+ * that break has been applied. Every command that `IMPOSES_DEADLINE` marks counts as a break here.
+ * See docs/internals/adr/0007-deadline-of-a-break.md.
  *
  * A new leader that is still applying a large command has no lease timers yet. It renews leases by
  * what it has found in the unapplied entries (pause/inherited.ts). Such a renewal changes nothing,
@@ -41,6 +42,8 @@ type Done = (replies: LeaseReplies) => void;
 /** The leader's view of the replicated state. */
 export interface LeaderState {
   endOf(lease: string): EndReason;
+  /** Whether the paused entry has begun to end the lease. */
+  isEnding(lease: string): boolean;
   ttlOf(lease: string): number | undefined;
   /** `clusterMs` defaults to the serving leader's cluster time. */
   notices(clusterMs?: number): DeadlineNotices;
@@ -231,10 +234,12 @@ export class KeepAliveService {
   #promise(lease: string, { withheld }: Inheritance, notices: DeadlineNotices): LeaseReply {
     const ttlMs = this.#state.ttlOf(lease);
     if (ttlMs === undefined) return this.#state.endOf(lease);
+    if (this.#state.isEnding(lease)) return "expired";
     return withheld.get(lease) ?? notices.renewal(lease, ttlMs) ?? "expired";
   }
 
   #extend(lease: string, notices: DeadlineNotices): LeaseReply {
+    if (this.#state.isEnding(lease)) return "expired";
     const ttlMs = this.#clock.extend(lease);
     if (ttlMs === undefined)
       return this.#clock.isExpiring(lease) ? "expired" : this.#state.endOf(lease);

@@ -7,23 +7,19 @@
 import { logIndex, type Term } from "../../base/ids.js";
 import type { Bytes } from "../../base/ports.js";
 import type { ReplicatedLog } from "../../log/port/index.js";
-import { type Command, ENTRY_FORMAT, type EndReason, EntryReader } from "../../state/index.js";
+import {
+  type Command,
+  ENTRY_FORMAT,
+  type EndReason,
+  EntryReader,
+  IMPOSES_DEADLINE,
+} from "../../state/index.js";
 import type { NodeTime } from "../time.js";
 
 /** The time budget for reading entries after one slice. An entry is always read to its end. */
 const READ_MS = 5;
 /** If the entries name more leases than this, the leader renews no lease before it serves. */
 const MAX_WITHHELD = 200_000;
-
-/**
- * The commands that can impose a deadline, which a renewal must report. The deadline is known only
- * after the command has been applied.
- */
-const MUST_BE_APPLIED: ReadonlySet<Command["kind"] | null> = new Set([
-  "lock.break",
-  "job.stop",
-  "access.change",
-] as const);
 
 /** What the entries of earlier terms mean for renewals in `term`. */
 export interface Inheritance {
@@ -120,7 +116,7 @@ function examine(found: Findings, reader: EntryReader, payload: Uint8Array): voi
   while (reader.nextFrame()) {
     const kind = reader.peekKind();
     if (kind === "system.restore") found.blockingIndex = Number.POSITIVE_INFINITY;
-    else if (MUST_BE_APPLIED.has(kind))
+    else if (kind !== null && IMPOSES_DEADLINE[kind])
       found.blockingIndex = Math.max(found.blockingIndex, found.readIndex);
     if (kind !== "lease.expire" && kind !== "lease.revoke" && kind !== "lease.grant") continue;
     reader.read();

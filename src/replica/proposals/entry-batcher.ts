@@ -10,6 +10,8 @@
  * is appended once it contains at least as many commands as the uncommitted entries do, or at the
  * latest when those entries commit. A lone client that sends one command at a time is never
  * delayed. See docs/internals/adr/0002-group-commit.md.
+ *
+ * In this file, a break is any command that can impose a deadline on a holder (`IMPOSES_DEADLINE`).
  */
 import { assert } from "../../base/assert.js";
 import type { LogIndex, Term } from "../../base/ids.js";
@@ -72,7 +74,7 @@ export class EntryBatcher {
   /** The cluster time in the header of the current entry. */
   #stampMs = 0;
   #hasBreak = false;
-  /** The index of this leader's newest entry that contains a `lock.break`, or 0. */
+  /** The index of this leader's newest entry that contains a break, or 0. */
   lastBreakIndex = 0;
   entriesAppended = 0;
   commandsAppended = 0;
@@ -98,7 +100,7 @@ export class EntryBatcher {
   add(term: Term, command: Uint8Array, contributor: BatchSource): boolean {
     // The deadline of a break counts from the time in its entry's header. That time must not
     // precede a keep-alive that was answered without knowledge of the break.
-    const isBreak = this.#builder.isKind(command, "lock.break");
+    const isBreak = this.#builder.imposesDeadline(command);
     // Keep-alives wait for the whole entry of a break, so a command that may be large must not
     // follow the break in that entry.
     if (this.#term !== term) this.#open(term);

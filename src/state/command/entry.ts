@@ -14,9 +14,15 @@ import type { Caller, Command, Origin, RequestIdentity } from "./command.js";
 import { writeCommand } from "./encode.js";
 import type { Decoding } from "./field.js";
 import { Fingerprint } from "./fingerprint.js";
+import { IMPOSES_DEADLINE } from "./imposes-deadline.js";
 import { ENTRY_FORMAT, FIRST_ENTRY_FORMAT, KEEPING_PUT, REQUEST_TAG } from "./number.js";
 import { RepeatedTexts } from "./repeated.js";
 import { COMMAND_CODEC, COMMANDS, type CommandKind } from "./table.js";
+
+/** `IMPOSES_DEADLINE`, indexed by command number. */
+const IMPOSING_NUMBERS: boolean[] = [];
+for (const [kind, { number }] of Object.entries(COMMANDS))
+  IMPOSING_NUMBERS[number] = IMPOSES_DEADLINE[kind as CommandKind];
 
 /** Builds one entry. Call `begin`, then `add` or `encode` for each command, then `finish`. */
 export class EntryBuilder {
@@ -91,13 +97,13 @@ export class EntryBuilder {
     }
   }
 
-  /** Returns whether an encoded command is of this kind, without decoding the command. */
-  isKind(encoded: Uint8Array, kind: Command["kind"]): boolean {
+  /** Looks up an encoded command in `IMPOSES_DEADLINE`, without decoding the command. */
+  imposesDeadline(encoded: Uint8Array): boolean {
     const head = this.#head;
     head.reset(encoded);
     try {
       skipToCommand(head);
-      return head.count("command") === COMMANDS[kind].number;
+      return IMPOSING_NUMBERS[head.count("command")] === true;
     } catch (error) {
       return notReadable(error);
     }

@@ -180,7 +180,9 @@ class LiveEnding implements Ending {
   /** The cascade removes all these keys, so the indexes of the lease are dropped at once. */
   keysOn(lease: string): readonly string[] {
     this.state.timedGrants.deleteAll(lease);
-    return this.state.leaseKeys.takeAll(lease);
+    const keys = this.state.leaseKeys.takeAll(lease);
+    if (keys.length > 0) this.state.applying.endingLeases.add(lease);
+    return keys;
   }
 
   keysFor(clearing: Clearing): KeyMap<KvRecord> | null {
@@ -206,6 +208,7 @@ class LiveEnding implements Ending {
   }
 
   endLease(lease: string, removal: Removal): void {
+    this.state.applying.endingLeases.delete(lease);
     closeLease(this.state, lease, removal);
   }
 

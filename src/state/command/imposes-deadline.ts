@@ -1,0 +1,60 @@
+import type { CommandKind } from "./table.js";
+
+/**
+ * Whether a command can give an existing grant or claim a deadline that its holder did not ask for.
+ * Such a deadline counts from the time of the command's entry, but is known only after the command
+ * has been applied, so a leader must not renew leases in between. The table lists every command, so
+ * that a new command does not compile until it is classified. See
+ * docs/internals/adr/0007-deadline-of-a-break.md.
+ */
+export const IMPOSES_DEADLINE: Readonly<Record<CommandKind, boolean>> = {
+  "kv.put": false,
+  "kv.append": false,
+  "kv.delete": false,
+  "kv.txn": false,
+  "kv.compact": false,
+  "lease.grant": false,
+  "lease.revoke": false,
+  "lease.expire": false,
+  "lock.acquire": false,
+  "lock.cancel": false,
+  "lock.release": false,
+  "lock.configure": false,
+  "lock.annotate": false,
+  "lock.yield": false,
+  "lock.break": true,
+  "lock.handOver": false,
+  "election.proclaim": false,
+  "slot.claim": false,
+  "slot.finish": false,
+  "slot.forget": false,
+  "system.configure": false,
+  "system.restore": false,
+  "queue.push": false,
+  "queue.claim": false,
+  "queue.ack": false,
+  "queue.extend": false,
+  "queue.nack": false,
+  "queue.configure": false,
+  "queue.requeue": false,
+  "queue.purge": false,
+  "sequence.next": false,
+  "sequence.set": false,
+  "sequence.drop": false,
+  "access.change": true,
+  "diagnosis.expect": false,
+  "diagnosis.mute": false,
+  "diagnosis.unmute": false,
+  "job.define": false,
+  "job.claim": false,
+  "job.due": false,
+  "job.pause": false,
+  "job.resume": false,
+  "job.run": false,
+  "job.forget": false,
+  "job.request": false,
+  "job.stop": true,
+  "job.describe": false,
+  "job.attach": false,
+  "job.report": false,
+};
