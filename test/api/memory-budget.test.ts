@@ -1,4 +1,7 @@
 /** Every transport charges the node's memory budget, and gives all of it back. */
+import { once } from "node:events";
+import { connect } from "node:http2";
+import { text } from "node:stream/consumers";
 import { afterEach, describe, expect, test } from "vitest";
 import { NO_MEMORY } from "../../src/api/overload/memory.js";
 import { frame as grpcFrame } from "../../src/etcd/grpc/frames.js";
@@ -118,6 +121,17 @@ describe("a client is told why the node rejects", () => {
     await start({ memoryBytes: () => MIB });
     await received(hog(HOLDING[kind]())).toContain(NO_MEMORY.message);
   });
+});
+
+test("an EventSource that is rejected over HTTP/2 is told to reconnect", async () => {
+  await start({ memoryBytes: () => MIB });
+  const client = connect(node.url).on("error", () => {});
+  const headers = { ":path": "/v1/watch?key=k", accept: "text/event-stream" };
+  const streams = times(100, () => client.request(headers).on("error", () => {}));
+  const responses = streams.map(async stream => (await once(stream, "response"))[0][":status"]);
+  expect(new Set(await Promise.all(responses))).toEqual(new Set([200]));
+  expect(await Promise.any(streams.map(text))).toBe(": OVERLOADED\nretry: 1000\n\n");
+  client.destroy();
 });
 
 const EVICTIONS = 'holdfast_client_memory_refusals_total{kind="eviction"}';

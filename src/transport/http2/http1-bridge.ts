@@ -44,6 +44,12 @@ const UNAVAILABLE = encodeHeaders([
   ["retry-after", "1"],
 ]);
 
+/** An EventSource reconnects after an empty stream, but gives up after any status but 200. */
+const EMPTY_STREAM = encodeHeaders([
+  [":status", "200"],
+  ["content-type", "text/event-stream; charset=utf-8"],
+]);
+
 /** The heap usage of an in-process connection, with its two sockets and two parsers. */
 const INNER_BYTES = 6 * 1024;
 /** The heap usage of a request on the client's side of an in-process connection. */
@@ -158,8 +164,9 @@ export function passToHttp1(
   // The connection and the server's side are charged only later, so reserve room for them.
   const reserved = INNER_BYTES + SERVED_BYTES;
   if (!stream.account.admits(FORWARDED_BYTES + reserved, purpose)) {
-    stream.respond(UNAVAILABLE);
-    stream.write(Buffer.from(bridge.refusal()));
+    const isEventSource = headers[":method"] === "GET" && headers["accept"] === "text/event-stream";
+    stream.respond(isEventSource ? EMPTY_STREAM : UNAVAILABLE);
+    stream.write(Buffer.from(isEventSource ? ": OVERLOADED\nretry: 1000\n\n" : bridge.refusal()));
     stream.end();
     return DISCARD;
   }
