@@ -45,8 +45,8 @@ export const ERRORS = {
   // Locks, elections and leases.
   LOCK_HELD: refusedNow(
     409,
-    "The lock is held, and the request did not ask to wait. If `quietForMs` is set, the " +
-      "cluster was restored from a backup and is not granting locks yet.",
+    "The lock is held or has waiters, and the request did not ask to wait. If `quietForMs` is " +
+      "set, the cluster was restored from a backup and is not granting locks yet.",
     "name, position, holders, quietForMs?",
   ),
   WAIT_TIMEOUT: refusedNow(
@@ -56,8 +56,8 @@ export const ERRORS = {
   ),
   NOT_HELD: refused(
     409,
-    "The lock is not held. The grant has ended, the request is still queued (reason " +
-      "`waiting`), or the request never existed (reason `never`).",
+    "The specified request does not hold the lock. The grant or the wait has ended, the request " +
+      "is still queued (reason `waiting`), or the request never existed (reason `never`).",
     "reason, currentToken?, by?, why?",
   ),
   ALREADY_IN_LINE: refused(
@@ -85,8 +85,8 @@ export const ERRORS = {
   ),
   DEADLOCK: refusedNow(
     409,
-    "Waiting would cause a deadlock, because the lock's holders are directly or indirectly " +
-      "waiting for this actor.",
+    "Waiting would cause a deadlock, because the lock's holders or earlier waiters are " +
+      "directly or indirectly waiting for this actor.",
     "members (each with lease, actor, owner?, key?, waitsFor?)",
   ),
   AMBIGUOUS_GRANT: refused(
@@ -146,9 +146,18 @@ export const ERRORS = {
       "forward, and deleting it requires its exact next number.",
     "name, nextNumber",
   ),
-  NO_SUCH_GRANT: refused(404, "The specified grant never existed.", "name?, token?, key?, reason?"),
+  NO_SUCH_GRANT: refused(
+    404,
+    "The specified grant never existed. The request is unknown, or has not been granted.",
+    "name?, token?, key?, reason?",
+  ),
   CANCELLED: refused(409, "The request was cancelled while it was waiting."),
-  LEASE_ENDED: refused(410, "The lease has expired or was revoked.", "lease?, reason"),
+  LEASE_ENDED: refused(
+    410,
+    "The lease has expired or was revoked, or it was a private lease that ended with its key, " +
+      "lock request or claim. In a transaction, an earlier step may be about to end the lease.",
+    "lease?, reason",
+  ),
   LEASE_EXISTS: refused(409, "A lease with this ID already exists.", "lease"),
   NO_SUCH_LEASE: refused(
     404,
@@ -174,8 +183,8 @@ export const ERRORS = {
   ),
   RESERVED_NAME: refused(
     400,
-    "The key's last segment is a 20-digit number greater than the current revision. Only " +
-      "`kv.append` can create such keys.",
+    "The key's last segment is a 20-digit number greater than the revision that this write " +
+      "would create. Such keys are reserved for `kv.append` and for lock requests.",
     "key",
   ),
   HISTORY_GONE: refused(
@@ -191,8 +200,8 @@ export const ERRORS = {
       "share of jobs is full), on the number of " +
       "leases, jobs, users, roles, permissions, tokens or requests in the wait-for graph " +
       "(`limit`), on the number of `mutes` or `expectations`, or on the work in one log entry " +
-      "(`looks` for deadlock detection, `work` for keys). Deletes, lock releases and lease " +
-      "revocations still succeed.",
+      "(`looks` for deadlock detection, `work` for keys and items). The limit on size does not " +
+      "block deletes, lock releases or lease revocations.",
     "limitBytes?, jobs? or limit? or mutes? or expectations? or looks? or work?",
   ),
   TOO_MANY_KEYS: refused(
@@ -231,10 +240,11 @@ export const ERRORS = {
   // The cluster.
   UNAVAILABLE: refusedNow(
     503,
-    "The node cannot serve the request because there is no leader, or the leader did not " +
-      "respond in time. If `quietForMs` is set, the cluster was restored from a backup and is " +
-      "not granting locks yet.",
-    "leader?, quietForMs?, isStarting?",
+    "The node cannot serve the request now. For example, the node is starting, there is no " +
+      "leader, the leader or the requested `member` did not respond in time, or the operation " +
+      "requires all members to be upgraded. If `quietForMs` is set, the cluster was restored " +
+      "from a backup and is not granting locks yet.",
+    "leader?, member?, quietForMs?, isStarting?",
   ),
   NO_QUORUM: refusedNow(503, "The node is the leader, but has lost contact with a majority."),
   OVERLOADED: refusedNow(503, "The node is overloaded.", "limit?"),
@@ -262,13 +272,15 @@ export const ERRORS = {
   NOT_A_VOTER: refused(409, "Only a voter can become the leader.", "member"),
   NOT_TAKEN_OVER: refusedNow(
     503,
-    "The leadership transfer did not complete within an election timeout.",
+    "No other voter can be reached, or the leadership transfer did not complete within an " +
+      "election timeout or before the leader stopped.",
     "member?",
   ),
   OUTCOME_UNKNOWN: uncertain(
     504,
     false,
-    "The request was forwarded, but its response was lost. It may or may not have taken effect.",
+    "The node could not determine the result of the request, for example because the leader " +
+      "changed or the node is stopping. The request may or may not have taken effect.",
   ),
   INTERNAL: uncertain(
     500,
@@ -291,15 +303,17 @@ export const ERRORS = {
   METHOD_NOT_ALLOWED: refused(405, "The path does not support this method.", "allow"),
   INVALID_REQUEST: refused(
     400,
-    "The request is not valid HTTP, or it uses an unsupported encoding or protocol upgrade.",
+    "The request is not valid HTTP, or the node does not support its form. Examples are an " +
+      "unsupported encoding, `Expect` header or protocol upgrade, a body in a GET request, and a " +
+      "body in too many chunks.",
   ),
-  INVALID_JSON: refused(400, "The request body is not valid JSON."),
+  INVALID_JSON: refused(400, "The request body is not a valid JSON object in UTF-8."),
   INVALID_FRAME: refused(
     400,
     "A frame or one of its messages could not be decoded, so the node closed the connection.",
   ),
-  KEY_TOO_LARGE: refused(413, "The key, prefix or name is too long.", "limitBytes"),
-  VALUE_TOO_LARGE: refused(413, "The value is too large.", "limitBytes"),
+  KEY_TOO_LARGE: refused(413, "The key, prefix or name is too long.", "limitBytes, parameter?"),
+  VALUE_TOO_LARGE: refused(413, "The value is too large.", "limitBytes, parameter?"),
   BODY_TOO_LARGE: refused(413, "The request body is too large.", "limitBytes"),
   FRAME_TOO_LARGE: refused(413, "The frame is too large.", "limitBytes"),
   RESULT_TOO_LARGE: refused(
@@ -328,7 +342,8 @@ export const ERRORS = {
   HEADERS_TOO_LARGE: refused(431, "The request line and headers are too long.", "limitBytes"),
   REQUEST_TIMEOUT: refusedNow(
     400,
-    "The complete request did not arrive in time, so the node closed the connection.",
+    "The complete request, or the `hello` of a WebSocket, did not arrive in time, so the node " +
+      "closed the connection.",
   ),
   FORBIDDEN_ORIGIN: refused(
     403,
@@ -344,7 +359,8 @@ export const ERRORS = {
   PERMISSION_DENIED: refused(
     403,
     "The user does not have permission for this operation.",
-    "user, verb? (the missing permission) or role?, key? or prefix? or rangeEnd? or name? or lease?",
+    "user, verb? (the missing permission) or role?, key? (with rangeEnd? or toEnd? for a range) " +
+      "or prefix? or name? or lease?",
   ),
   TOO_MANY_LOGINS: refusedNow(
     429,

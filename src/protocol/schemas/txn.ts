@@ -207,6 +207,7 @@ export const TXN_OPERATIONS = {
       "NO_SUCH_KEY",
       "ENTRY_PROTECTED",
       "RESERVED_NAME",
+      "RULE_MISMATCH",
       "ONE_ENTRY_PER_LINE",
       "TOO_MANY_KEYS",
       "HISTORY_GONE",
