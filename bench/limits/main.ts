@@ -51,7 +51,7 @@ console.log(
     `${slowness().toFixed(1)} times as long as the reference`,
 );
 console.log(line("", ["one ms", "flood ms", "heap MiB", "RSS MiB"], "via     state: call, case"));
-const counts = { ok: 0, gc: 0, known: 0, FAILED: 0 };
+const counts = { ok: 0, gc: 0, FAILED: 0 };
 for await (const row of new Run(new World(node, percent / 100), options).rows()) {
   counts[row.verdict] += 1;
   console.log(lineOf(row));
@@ -67,6 +67,6 @@ await node.erase();
 console.log(`The run took ${node.totalCpuSeconds().toFixed(0)} s of CPU time.`);
 console.log(
   `${counts.ok} within the bound, ${counts.gc} above it because of garbage collection, ` +
-    `${counts.known} known, ${counts.FAILED} failed`,
+    `${counts.FAILED} failed`,
 );
 process.exitCode = counts.FAILED > 0 || rows.length === 0 ? 1 : 0;

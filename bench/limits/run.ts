@@ -66,12 +66,12 @@ export class Run {
     for (const state of Object.keys(STATES) as StateName[]) {
       for (const load of loads.filter(load => load.state === state)) {
         const name = `${state}: ${load.call}, ${load.about}`;
-        yield* this.#row(name, load.transport, () => this.#load(`${name} ${load.transport}`, load));
+        yield* this.#row(name, load.transport, () => this.#load(load));
       }
       for (const duty of DUTIES.filter(duty => (duty.state ?? state) === state)) {
         const name = `${state}: ${duty.about}`;
         const isLeftOut = this.#world.scale < 1 && duty.whenReduced?.includes(state) === false;
-        if (!isLeftOut) yield* this.#row(name, "duty", () => this.#duty(name, state, duty));
+        if (!isLeftOut) yield* this.#row(name, "duty", () => this.#duty(state, duty));
       }
     }
   }
@@ -118,11 +118,11 @@ export class Run {
     this.#built = state;
   }
 
-  async #load(name: string, load: Load): Promise<Result> {
+  async #load(load: Load): Promise<Result> {
     const { scale } = this.#world;
     const growth = load.options.isCapped ? 1 : growthAt(scale);
-    const one = await this.#lowest(name, growth, () => this.#single(load));
-    const flood = await this.#lowest(name, 1, () => measure(this.#world, load, true));
+    const one = await this.#lowest(growth, () => this.#single(load));
+    const flood = await this.#lowest(1, () => measure(this.#world, load, true));
     const { verdict, explanation } = compare(one, flood) > 0 ? one : flood;
     const note = shown(flood.reading);
     return { verdict, explanation, one: one.reading, flood: flood.reading, note };
@@ -146,26 +146,24 @@ export class Run {
     }
   }
 
-  async #duty(name: string, state: StateName, duty: Duty): Promise<Result> {
+  async #duty(state: StateName, duty: Duty): Promise<Result> {
     if (duty.state === undefined || duty.inState) await this.#build(state);
     else this.#built = null;
-    const { verdict, explanation, reading } = await this.#lowest(name, 1, () =>
-      duty.run(this.#world),
-    );
+    const { verdict, explanation, reading } = await this.#lowest(1, () => duty.run(this.#world));
     return { verdict, explanation, one: reading, flood: null, note: "" };
   }
 
-  async #lowest<R extends Reading>(name: string, growth: number, take: () => Promise<R>) {
+  async #lowest<R extends Reading>(growth: number, take: () => Promise<R>) {
     const { node, scale } = this.#world;
     let lowest: Judged<R> | null = null;
     for (let attempt = 1; ; attempt++) {
       const isProfiled = this.#options.profile || (attempt > 1 && scale === 1);
       const [reading, profile] = isProfiled ? await node.profiled(take) : [await take(), null];
       const explanation = profile === null ? null : explain(profile, reading);
-      const isOver = verdictOf(name, reading.longestMs * growth) === "FAILED";
+      const isOver = verdictOf(reading.longestMs * growth) === "FAILED";
       const factor = isOver ? growth / slowness() : growth;
       const ms = reading.longestMs * factor;
-      const verdict = verdictOf(name, ms, (explanation?.withoutGcMs ?? reading.longestMs) * factor);
+      const verdict = verdictOf(ms, (explanation?.withoutGcMs ?? reading.longestMs) * factor);
       const judged = { reading, ms, verdict, explanation };
       if (lowest === null || compare(judged, lowest) < 0) lowest = judged;
       if (verdict !== "FAILED" || attempt >= this.#options.attempts) return lowest;

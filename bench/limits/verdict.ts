@@ -1,4 +1,4 @@
-/** The bound on one event-loop iteration, and the loads that are known to exceed it. */
+/** The bound on one event-loop iteration. */
 
 /** The bound is 100 ms on a 2 GHz core, which is 75 ms on the machine of `REFERENCE_MS`. */
 const BOUND_MS = 75;
@@ -13,17 +13,6 @@ const EXTRAPOLATION_ERROR = 2;
 const NOISE_MS = 15;
 /** Even garbage collection may not make an iteration longer than limits.md states. */
 const WITH_GC_MS = 300;
-/** A known excess fails once it has grown by this factor. */
-const KNOWN_GROWTH = 2;
-
-/**
- * The longest iterations of the rows that exceed the bound, by the start of the name and transport.
- * docs/reference/limits.md states each of them. Remove an entry when its cause is fixed.
- */
-const KNOWN_MS: Readonly<Record<string, number>> = {
-  "values: kv.txn, largest response json": 300,
-  "values: kv.txn, largest response http": 220,
-};
 
 /** Returns the CPU time of a fixed amount of allocating, hashing and sorting. */
 function referenceMs(): number {
@@ -46,13 +35,12 @@ export const growthAt = (scale: number): number =>
   Math.min(Math.max(1, 1 / scale / EXTRAPOLATION_ERROR), BOUND_MS / NOISE_MS);
 
 /** From best to worst. `gc` means that only garbage collection made a row exceed the bound. */
-export const VERDICTS = ["ok", "gc", "known", "FAILED"] as const;
+export const VERDICTS = ["ok", "gc", "FAILED"] as const;
 export type Verdict = (typeof VERDICTS)[number];
 
 /** `withoutGcMs` is the longest iteration if garbage collection is not counted. */
-export function verdictOf(name: string, ms: number, withoutGcMs = ms): Verdict {
+export function verdictOf(ms: number, withoutGcMs = ms): Verdict {
   if (ms <= BOUND_MS) return "ok";
   if (withoutGcMs <= BOUND_MS && ms <= WITH_GC_MS) return "gc";
-  const [, knownMs = 0] = Object.entries(KNOWN_MS).find(([start]) => name.startsWith(start)) ?? [];
-  return ms <= knownMs * KNOWN_GROWTH ? "known" : "FAILED";
+  return "FAILED";
 }

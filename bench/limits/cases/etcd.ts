@@ -250,6 +250,11 @@ export const V2_CASES: readonly Case<V2Request>[] = [
     path: "large",
     form: `value=${"v".repeat(world.value.length * 2)}`,
   })),
+  inState("small", "PUT of the largest value that JSON escapes", world => ({
+    method: "PUT",
+    path: "escaped",
+    form: `value=${"\u0001".repeat(world.value.length * 2)}`,
+  })),
   inState("small", "PUT at a deep path", world => ({
     method: "PUT",
     path: `${world.unique()}/${"d/".repeat(world.scaled(MAX_DEPTH - 2))}x`,

@@ -11,7 +11,7 @@ import { addVary } from "./cross-origin.js";
 import { encodeBytes, endsInSlash, KEY_ROUTE, keyOf, queryOf } from "./path.js";
 import { etagOf, isNotModified, withPreconditions } from "./preconditions.js";
 import { paramsFrom } from "./query.js";
-import { beginCall, sendJson, type UnaryCalls } from "./unary-calls.js";
+import { beginCall, sendResult, type UnaryCalls } from "./unary-calls.js";
 
 const RAW_TYPE = "application/octet-stream";
 
@@ -152,7 +152,7 @@ class Keyspace {
   }
 
   #send(reply: FastifyReply, status: number, result: object): void {
-    sendJson(reply, status, this.#context.jsonCodec.encode(result));
+    sendResult(this.#context, reply, status, result);
   }
 
   #sendRaw(reply: FastifyReply, record: KeyRecord): void {

@@ -10,7 +10,7 @@ import type { ApiContext } from "../context.js";
 import { operationPath, queryOf } from "./path.js";
 import { paramsFrom } from "./query.js";
 import { type EventStreams, isStream } from "./streams.js";
-import { beginCall, jsonParams, sendJson, type UnaryCalls } from "./unary-calls.js";
+import { beginCall, jsonParams, sendResult, type UnaryCalls } from "./unary-calls.js";
 
 /** Whether the operation has a `GET` route in addition to its `POST` route. */
 export const answersGet = (name: OperationName): boolean => OPERATION_TABLE[name].route === "get";
@@ -30,7 +30,7 @@ export function addOperations(
     if (isStream(name)) streams.open(name, params, request, reply);
     else
       unaryCalls.run(name, params, request, reply, result =>
-        sendJson(reply, "waiting" in result ? 202 : 200, context.jsonCodec.encode(result)),
+        sendResult(context, reply, "waiting" in result ? 202 : 200, result),
       );
   };
   for (const name of OPERATION_NAMES) {

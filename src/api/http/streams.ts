@@ -22,7 +22,7 @@ import type { ApiContext } from "../context.js";
 import { Backlog } from "../overload/backlog.js";
 import { callerOf } from "./identity.js";
 import type { InFlightRequests } from "./in-flight.js";
-import { offHeap } from "./off-heap.js";
+import { jsonBody } from "./json-body.js";
 import { sourceOf } from "./socket.js";
 import { answering, sendFailure, type UnaryCalls } from "./unary-calls.js";
 
@@ -308,17 +308,18 @@ class EventStream {
   #message(event: string | null, id: number | null, data: object): void {
     if (this.#isOver) return;
     const head = `${id === null ? "" : `id: ${id}\n`}${event === null ? "" : `event: ${event}\n`}`;
-    const body = this.#encoded(data);
+    const body = this.#encoded(`${head}data: `, data);
     if (body === null) this.#failed(plainFailure("INTERNAL"));
-    else this.#write(`${head}data: ${body}\n\n`);
+    else this.#write(body);
   }
 
   /**
    * Returns null if encoding fails. The failure closes this stream, but must not crash the node.
    */
-  #encoded(data: object): string | null {
+  #encoded(head: string, data: object): string | Buffer | null {
+    const { jsonCodec } = this.#context;
     try {
-      return JSON.stringify(this.#context.jsonCodec.encode(data));
+      return jsonBody(jsonCodec.encode(data), jsonCodec.encodedBytes, head, "\n\n");
     } catch (error) {
       if (error instanceof AssertionError) throw error;
       this.#context.logger.error({ err: error }, "an event could not be encoded");
@@ -326,9 +327,9 @@ class EventStream {
     }
   }
 
-  #write(text: string): void {
+  #write(text: string | Buffer): void {
     if (this.#isOver) return;
-    this.#reply.raw.write(offHeap(text), () => this.#backlog.drained());
+    this.#reply.raw.write(text, () => this.#backlog.drained());
     this.#backlog.sent();
   }
 }

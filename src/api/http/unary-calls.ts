@@ -25,6 +25,7 @@ import type {
   LeaseStatus,
   Outcome,
 } from "../../replica/coordinator/index.js";
+import { Charge } from "../../transport/memory/account.js";
 import { TextError } from "../calls/byte-strings.js";
 import { plainFailure, RequestError, wireError } from "../calls/failure.js";
 import { hasTooManyValues, parameterBytes, TOO_MANY_PARAMETERS } from "../calls/measure.js";
@@ -32,6 +33,7 @@ import type { Params } from "../calls/validation.js";
 import type { ApiContext } from "../context.js";
 import { callerOf, identify } from "./identity.js";
 import type { InFlightRequests } from "./in-flight.js";
+import { AT_ONCE_BYTES, jsonBody, jsonSteps } from "./json-body.js";
 import { chargeDecoded } from "./memory.js";
 import { offHeap } from "./off-heap.js";
 import { handleRequest, sourceOf } from "./socket.js";
@@ -39,11 +41,46 @@ import { handleRequest, sourceOf } from "./socket.js";
 const JSON_TYPE = "application/json; charset=utf-8";
 const RETRY_AFTER_S = "1";
 
+function sendBody(reply: FastifyReply, status: number, body: string | Buffer): void {
+  void reply.code(status).header("content-type", JSON_TYPE).send(body);
+}
+
 export function sendJson(reply: FastifyReply, status: number, body: object): void {
-  void reply
-    .code(status)
-    .header("content-type", JSON_TYPE)
-    .send(offHeap(JSON.stringify(body)));
+  sendBody(reply, status, offHeap(JSON.stringify(body)));
+}
+
+/**
+ * Sends the result of an operation. A large result that needs escaping may take several event-loop
+ * iterations, and is charged to its connection meanwhile. Node keeps pipelined responses in order.
+ */
+export function sendResult(
+  context: ApiContext,
+  reply: FastifyReply,
+  status: number,
+  result: object,
+): void {
+  const { jsonCodec, slices } = context;
+  const data = jsonCodec.encode(result);
+  const { encodedBytes } = jsonCodec;
+  if (encodedBytes <= AT_ONCE_BYTES) {
+    sendBody(reply, status, jsonBody(data, encodedBytes));
+    return;
+  }
+  const { account } = sourceOf(reply.request.raw);
+  const charge = new Charge(account, "responseBytes");
+  const steps = jsonSteps(data);
+  const step = (): void => {
+    charge.set(0);
+    if (account.isGone || !isAwaited(reply)) return;
+    let next = steps.next();
+    while (next.done !== true && !slices.isSpent) next = steps.next();
+    if (next.done === true) sendBody(reply, status, next.value);
+    else {
+      charge.set(Math.max(encodedBytes, next.value));
+      slices.later(() => answering(context, reply, step));
+    }
+  };
+  slices.now(step);
 }
 
 /** Only browsers' EventSource and similar libraries send this Accept header. */

@@ -68,9 +68,9 @@ export class Backlog {
     return this.#held;
   }
 
-  /** Call this after writing data to the socket. */
-  sent(): void {
-    const bytes = this.#count(1);
+  /** Call this after writing data to the socket, or with 0 if an earlier write has grown. */
+  sent(writes = 1): void {
+    const bytes = this.#count(writes);
     if (this.#held || this.#ended || bytes === 0) return;
     const isCrowded = bytes > CROWDED_LIMIT_BYTES && this.#owner.account.isCrowded();
     if (bytes <= this.#limitBytes && !isCrowded) return;

@@ -19,10 +19,10 @@ import type { ClientSource } from "../../transport/fairness/source.js";
 import { FieldCodec, type Spelling } from "../calls/byte-strings.js";
 import { RequestError } from "../calls/failure.js";
 import type { ApiContext } from "../context.js";
-import { AS_TEXT, offHeap } from "../http/off-heap.js";
 import { rejectOnSocket, webSocketSource } from "../http/socket.js";
 import { NO_MEMORY } from "../overload/memory.js";
 import { decodeFrame, LargeFrame, SLICE_BYTES } from "./frames.js";
+import { JsonFrames } from "./json-frames.js";
 import { type ClientActivity, Liveness } from "./liveness.js";
 import { limitMemory, QUEUED_BYTES } from "./memory.js";
 import { DecodeError, encodeFrame } from "./msgpack.js";
@@ -172,17 +172,32 @@ export class WebSocketEndpoint {
       return;
     }
     const spelling = socket.protocol === "holdfast.v1.msgpack" ? "msgpack" : "json";
-    const { input, limits, logger, clock } = this.#context;
+    const { input, limits, logger, clock, slices } = this.#context;
     const source = webSocketSource(socket, request);
     const stream: Duplex = request.socket;
     const maxBytes = limits.maxFrameBytes;
     takePlainFrames(socket, stream, { isMasked: true, maxBytes, concat: Buffer.concat });
-    const sink = sinkOf(socket, stream, spelling, logger, () => {
+    const sent = (): void => {
       // A paused socket does not receive pongs. While the socket is paused, the client therefore
       // counts as alive as long as it keeps consuming the data that the node sends.
       if (socket.isPaused) client.isAlive = true;
       session.drained();
-    });
+    };
+    const json =
+      spelling === "json"
+        ? new JsonFrames({
+            socket,
+            slices,
+            account: source.account,
+            sent,
+            grew: () => session.grew(),
+            cannotEncode: error => {
+              logger.error({ err: error }, "a frame could not be encoded");
+              socket.terminate();
+            },
+          })
+        : null;
+    const sink = sinkOf(socket, stream, json, logger, sent);
     const session: FrameSession = new FrameSession(this.#sessions[spelling], { ...sink, source });
     const client = this.#liveness.add(socket);
     this.#live.add(session);
@@ -274,28 +289,29 @@ const looksLikeKeepAlive = (frame: Buffer): boolean => frame.includes("lease.kee
 function sinkOf(
   socket: WebSocket,
   stream: Duplex,
-  spelling: Spelling,
+  json: JsonFrames | null,
   logger: ApiContext["logger"],
   sent: () => void,
 ): SessionSink {
-  const send = (messages: readonly ServerMessage[]): void => {
-    if (spelling === "json") socket.send(offHeap(JSON.stringify(messages)), AS_TEXT, sent);
+  const send = (messages: readonly ServerMessage[], bytes: number): void => {
+    if (json !== null) json.send(messages, bytes);
     // Write the whole frame directly to the stream, because `ws` would use separate writes for the
     // header and the payload.
     else if (socket.readyState === socket.OPEN) stream.write(encodeFrame(messages), sent);
   };
   return {
-    send: messages => {
+    send: (messages, bytes) => {
       try {
-        send(messages);
+        send(messages, bytes);
       } catch (error) {
         logger.error({ err: error }, "a frame could not be encoded");
         throw error;
       }
     },
-    bufferedBytes: () => socket.bufferedAmount,
+    bufferedBytes: () => socket.bufferedAmount + (json?.bytes ?? 0),
     close: (code, reason) => {
-      socket.close(code, reason);
+      if (json === null) socket.close(code, reason);
+      else json.closeWith(() => socket.close(code, reason));
       // Skip the closing handshake, because a client that is not reading would never receive the
       // close frame.
       if (reason === "SLOW_READER") socket.terminate();

@@ -91,7 +91,11 @@ export class Outgoing {
    */
   sendLast(message: ServerMessage): void {
     const areDropped = this.#waiting.length > 0 || this.#outBytes > EARLY_FLUSH_BYTES;
-    this.#send(areDropped ? [message] : [...this.#out, message]);
+    this.#send(areDropped ? [message] : [...this.#out, message], this.#outBytes);
+  }
+
+  grew(): void {
+    if (this.#open) this.#backlog.sent(0);
   }
 
   drained(): void {
@@ -111,9 +115,10 @@ export class Outgoing {
     if (!this.#open || this.#owner.account.isEvicted || this.#out.length === 0) return;
     if (!this.#backlog.held) {
       const messages = this.#out;
+      const bytes = this.#outBytes;
       this.#out = [];
       this.#outBytes = 0;
-      this.#send(messages);
+      this.#send(messages, bytes);
     } else if (this.#outBytes > EARLY_FLUSH_BYTES) {
       // Above the backlog limit, reads are rejected. Other messages cannot be dropped, so the
       // backlog can keep growing. To bound it, the connection is closed at twice the limit.
@@ -149,14 +154,14 @@ export class Outgoing {
       this.#waitingBytes -= frame.bytes;
       this.#waitingMessages -= frame.messages.length;
       this.#chargeUnencoded();
-      this.#send(frame.messages);
+      this.#send(frame.messages, frame.bytes);
     }
   }
 
   /** A message that cannot be encoded closes this connection, but must not stop the node. */
-  #send(messages: readonly ServerMessage[]): void {
+  #send(messages: readonly ServerMessage[], bytes: number): void {
     try {
-      this.#sink.send(messages);
+      this.#sink.send(messages, bytes);
     } catch (error) {
       if (error instanceof AssertionError) throw error;
       this.#owner.cannotEncode();

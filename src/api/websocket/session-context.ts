@@ -15,7 +15,7 @@ import type { FairCalls } from "../overload/calls.js";
 /** Receives a session's messages. */
 export interface SessionSink {
   /** Sends the messages in one frame. Throws if they cannot be encoded. */
-  send(messages: readonly ServerMessage[]): void;
+  send(messages: readonly ServerMessage[], approximateBytes: number): void;
   /** Returns the number of bytes that were passed to `send` but are still buffered. */
   bufferedBytes(): number;
   /** Closes the connection after sending pending data. The session's `closed` is called later. */

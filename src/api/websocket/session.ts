@@ -135,6 +135,11 @@ export class FrameSession {
     this.fail(plainFailure("SHUTTING_DOWN"), CLOSE.goingAway);
   }
 
+  /** The endpoint calls this when a frame has grown because more of it has been encoded. */
+  grew(): void {
+    this.#outgoing.grew();
+  }
+
   /** The endpoint calls this after each frame has been sent. */
   drained(): void {
     this.#outgoing.drained();

@@ -9,6 +9,7 @@ import { sendBug, type UnaryCalls } from "../../api/http/unary-calls.js";
 import { AssertionError } from "../../base/assert.js";
 import { backendOf } from "./backend.js";
 import { V2Error, v2ErrorOf } from "./errors.js";
+import { eventLine } from "./event-line.js";
 import { type KeyRequest, keyRequestOf, METHODS, type V2Method } from "./form.js";
 import { listingOf } from "./listing.js";
 import type { V2Event } from "./node.js";
@@ -105,10 +106,11 @@ export class V2Keys {
   }
 
   #send(reply: FastifyReply, status: number, event: V2Event, index: number): void {
-    void reply
-      .code(status)
-      .headers(this.#headers(index))
-      .send(`${JSON.stringify(event)}\n`);
+    const line = eventLine(event);
+    void reply.code(status).headers(this.#headers(index));
+    // Fastify adds the charset only for a string, so the type would depend on the size.
+    if (typeof line !== "string") void reply.type(`${JSON_TYPE}; charset=utf-8`);
+    void reply.send(line);
   }
 
   #fail(reply: FastifyReply, error: V2Error): void {

@@ -17,6 +17,7 @@ import { Backlog } from "../../api/overload/backlog.js";
 import type { Cancel } from "../../base/ports.js";
 import type { Connection, Failure } from "../../replica/coordinator/index.js";
 import { V2Error, v2ErrorOf } from "./errors.js";
+import { eventLine } from "./event-line.js";
 import { type EventOptions, eventsOf, watchedSpans } from "./events.js";
 import type { KeyRequest } from "./form.js";
 import { expirationsOf } from "./read.js";
@@ -202,8 +203,9 @@ export class KeyWait {
       const showsHidden = revision <= (this.#beganAt ?? 0);
       const events = eventsOf(changes, { path, showsHidden, expirationOf });
       if (events.length === 0) continue;
-      const sent = stream ? events : events.slice(0, 1);
-      this.#write(sent.map(event => `${JSON.stringify(event)}\n`).join(""));
+      const lines = (stream ? events : events.slice(0, 1)).map(eventLine);
+      if (lines.every(line => typeof line === "string")) this.#write(lines.join(""));
+      else for (const line of lines) this.#write(line);
       if (stream) continue;
       this.#reply.raw.end();
       this.close();
@@ -212,7 +214,7 @@ export class KeyWait {
     this.#look();
   }
 
-  #write(text: string): void {
+  #write(text: string | Buffer): void {
     this.#reply.raw.write(text, () => this.#backlog.drained());
     this.#backlog.sent();
   }
