@@ -1,8 +1,8 @@
 /**
  * A workload: holders keep locks and items until the cluster takes them away at a deadline, which
- * comes from `maxHoldMs`, from a break without force, or from `maxRunMs`. Some holders are cut off
- * on the way. No holder may still consider itself the holder, or be within its margin, when the
- * cluster ends its grant or claim (truth.ts).
+ * comes from `maxHoldMs`, from a break without force, from `job.stop` or from `maxRunMs`. Some
+ * holders are cut off on the way. No holder may still consider itself the holder, or be within its
+ * margin, when the cluster ends its grant or claim (truth.ts).
  */
 import type { ErrorCode } from "holdfast-protocol";
 import type { Held, Item, Lock } from "../../clients/typescript/core/index.js";
@@ -90,6 +90,48 @@ async function overrun(item: Item<string>, me: SimClient, work: Work): Promise<v
   }
   while (item.remainingMs > 0) await me.sleep(LOOK_MS);
   work.count("item held until its deadline");
+}
+
+/** Stops its own runs, and relies to the full on every renewal that reports no deadline. */
+export const stoppedWorkers: Workload = async (me, work) => {
+  await untilUpgraded(me, work);
+  while (!work.isOver()) {
+    try {
+      await runUntilStopped(me, work);
+    } catch (error) {
+      tolerateLockErrors(error, me, work, EXPECTED);
+    }
+    await me.sleep(100);
+  }
+};
+
+async function runUntilStopped(me: SimClient, work: Work): Promise<void> {
+  const { client, process } = me;
+  const [job, slot] = [`deadline-${me.name}`, work.nextNumber() + 1];
+  const { lease } = await client.call("lease.grant", { ttlMs: TTL_MS });
+  const claim = await client.call("slot.claim", { job, slot, lease });
+  if (!("key" in claim) || typeof claim.key !== "string") return;
+  const { key } = claim;
+  let untilMs = Number.NEGATIVE_INFINITY;
+  const forget = me.believeIn("", key, () => process.monotonicMs() < untilMs);
+  try {
+    const tolerate = (error: unknown) => tolerateLockErrors(error, me, work, EXPECTED);
+    const stopped = client.call("job.stop", { job, slot }).catch(tolerate);
+    for (let renewals = 0; renewals < 10; renewals++) {
+      const sentMs = process.monotonicMs();
+      if ("deadlines" in (await client.call("lease.keepalive", { lease }))) break;
+      // A renewal says nothing about a claim that has ended already.
+      if (me.cluster.truth.locks.holds(key)) untilMs = sentMs + TTL_MS * 0.99;
+      await me.sleep(me.random.below(LOOK_MS));
+    }
+    await stopped;
+    await me.sleep(TTL_MS / 2);
+    await client.call("lease.keepalive", { lease });
+    await me.sleep(TTL_MS * 0.6);
+    work.count("run stopped");
+  } finally {
+    forget();
+  }
 }
 
 /** The guarantee applies only once all members have reported their version. */

@@ -6,7 +6,7 @@
 import { randomStream, type SeededRandom } from "../../src/base/random.js";
 import { attachedOutput } from "./attached-output.js";
 import { chosenLeases } from "./chosen-leases.js";
-import { deadlineHolders, deadlineWorkers } from "./deadline-holders.js";
+import { deadlineHolders, deadlineWorkers, stoppedWorkers } from "./deadline-holders.js";
 import { declarations, timedHolders } from "./declarations.js";
 import type { SlowPart } from "./defaults.js";
 import { directories } from "./directories.js";
@@ -83,7 +83,11 @@ const RARE = {
   suspended: { oneIn: 8, parts: times(2, "suspended", suspendedHolders) },
   deadlines: {
     oneIn: 6,
-    parts: [...times(2, "deadline", deadlineHolders), ...times(1, "overrun", deadlineWorkers)],
+    parts: [
+      ...times(2, "deadline", deadlineHolders),
+      ...times(1, "overrun", deadlineWorkers),
+      ...times(1, "stopped", stoppedWorkers),
+    ],
   },
   jobWorkers: {
     oneIn: 6,

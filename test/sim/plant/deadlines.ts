@@ -53,4 +53,14 @@ export const DEADLINE_BUGS: readonly Bug[] = [
     by,
     overrides: only("deadline"),
   },
+  {
+    name: "keep-alives overtake the stop of a run",
+    file: "dist/state/command/entry.js",
+    find: 'IMPOSING_NUMBERS[head.count("command")] === true',
+    replace: 'head.count("command") === COMMANDS["lock.break"].number',
+    withinSeeds: 10,
+    why: "a renewal promises time beyond the deadline of a stop that is not applied yet",
+    by,
+    overrides: { ...only("stopped"), slow: ["disks"] },
+  },
 ];
