@@ -274,7 +274,7 @@ export class Loop {
   #carryOut(): void {
     const { raft, reads, applyQueue, host, events, limits } = this.#parts;
     this.#reportApplied();
-    raft.hasClients = host.hasClients?.() ?? true;
+    raft.hasClients = !limits.allowsDelays || (host.hasClients?.() ?? true);
     reads.request(raft, raft.leader === this.#parts.self);
     let entriesLeft = limits.sliceEntries;
     for (let round = 0; round < READYS_PER_PASS && !this.#stopped; round++) {
