@@ -16,7 +16,6 @@ export {
   EntryBuilder,
   EntryReader,
 } from "./command/entry.js";
-export { IMPOSES_DEADLINE } from "./command/imposes-deadline.js";
 export { BASE_ENTRY_FORMAT, ENTRY_FORMAT } from "./command/number.js";
 export * from "./command/result.js";
 export { COMMANDS, checkPermission, estimateWork, newerOption } from "./command/table.js";

@@ -49,6 +49,21 @@ describe("a keep-alive", () => {
     expect(renewal).toMatchObject({ deadlines: [{ reason: "denied" }] });
   });
 
+  it("does not wait for the creation of a token, which every login causes", () => {
+    const s = started();
+    const root = { user: "root", password: "secret of root" };
+    const [admin, holder] = [s.client(), s.client(2)];
+    s.result(admin.call("user.add", root));
+    const { lease } = s.result(holder.call("lease.grant", { ttlMs: 5_000 }));
+    s.logs.autoCommit = false;
+    admin.call("token.create", { user: "root" });
+    s.loop.advance(20);
+    expect(s.logs.uncommitted).not.toEqual([]);
+    const renewal = holder.call("lease.keepalive", { lease });
+    s.loop.advance(100);
+    expect(renewal.outcome).toMatchObject({ ok: true });
+  });
+
   it("is answered while a stream of job stops continues", () => {
     const s = started();
     const [admin, holder] = [s.client(3), s.client(2)];

@@ -7,13 +7,7 @@
 import { logIndex, type Term } from "../../base/ids.js";
 import type { Bytes } from "../../base/ports.js";
 import type { ReplicatedLog } from "../../log/port/index.js";
-import {
-  type Command,
-  ENTRY_FORMAT,
-  type EndReason,
-  EntryReader,
-  IMPOSES_DEADLINE,
-} from "../../state/index.js";
+import { type Command, ENTRY_FORMAT, type EndReason, EntryReader } from "../../state/index.js";
 import type { NodeTime } from "../time.js";
 
 /** The time budget for reading entries after one slice. An entry is always read to its end. */
@@ -116,7 +110,7 @@ function examine(found: Findings, reader: EntryReader, payload: Uint8Array): voi
   while (reader.nextFrame()) {
     const kind = reader.peekKind();
     if (kind === "system.restore") found.blockingIndex = Number.POSITIVE_INFINITY;
-    else if (kind !== null && IMPOSES_DEADLINE[kind])
+    else if (reader.imposesDeadline())
       found.blockingIndex = Math.max(found.blockingIndex, found.readIndex);
     if (kind !== "lease.expire" && kind !== "lease.revoke" && kind !== "lease.grant") continue;
     reader.read();

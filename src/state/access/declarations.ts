@@ -90,6 +90,12 @@ const CHANGES = {
 export type AccessChange = Declared<typeof CHANGES>;
 export type TokenCreateChange = Declared<typeof CHANGES, "token.create">;
 
+/** The numbers of the changes that logins cause. These changes take no permission away. */
+export const LOGIN_CHANGES: ReadonlySet<number> = new Set([
+  CHANGES["token.create"].number,
+  CHANGES["token.renew"].number,
+]);
+
 const codec = new Codec(CHANGES);
 const change: Field<AccessChange> = {
   write: (into, one) => codec.write(into, one),

@@ -8,6 +8,7 @@ import { DecodeError, Reader, Writer } from "../../base/codec.js";
 import { SHARED_LIMITS } from "../../base/limits.js";
 import type { Bytes } from "../../base/ports.js";
 import { NOBODY } from "../access/caller.js";
+import { LOGIN_CHANGES } from "../access/declarations.js";
 import { put, readKeeping } from "../kv/put-codec.js";
 import { ENTRY_WORK } from "../work.js";
 import type { Caller, Command, Origin, RequestIdentity } from "./command.js";
@@ -23,6 +24,22 @@ import { COMMAND_CODEC, COMMANDS, type CommandKind } from "./table.js";
 const IMPOSING_NUMBERS: boolean[] = [];
 for (const [kind, { number }] of Object.entries(COMMANDS))
   IMPOSING_NUMBERS[number] = IMPOSES_DEADLINE[kind as CommandKind];
+const ACCESS_CHANGE = COMMANDS["access.change"].number;
+
+/**
+ * Looks up an encoded command in `IMPOSES_DEADLINE`, without decoding the command. Logins are
+ * exempt, because they are frequent and keep-alives must not wait for them.
+ */
+function imposesDeadline(from: Reader): boolean {
+  try {
+    skipToCommand(from);
+    const number = from.count("command");
+    if (number === ACCESS_CHANGE && LOGIN_CHANGES.has(from.u8("change"))) return false;
+    return IMPOSING_NUMBERS[number] === true;
+  } catch (error) {
+    return notReadable(error);
+  }
+}
 
 /** Builds one entry. Call `begin`, then `add` or `encode` for each command, then `finish`. */
 export class EntryBuilder {
@@ -97,16 +114,9 @@ export class EntryBuilder {
     }
   }
 
-  /** Looks up an encoded command in `IMPOSES_DEADLINE`, without decoding the command. */
   imposesDeadline(encoded: Uint8Array): boolean {
-    const head = this.#head;
-    head.reset(encoded);
-    try {
-      skipToCommand(head);
-      return IMPOSING_NUMBERS[head.count("command")] === true;
-    } catch (error) {
-      return notReadable(error);
-    }
+    this.#head.reset(encoded);
+    return imposesDeadline(this.#head);
   }
 
   /** Returns the payload as a separate byte array. */
@@ -256,6 +266,12 @@ export class EntryReader {
    */
   get frame(): Uint8Array {
     return this.#payload.subarray(this.#frameAt, this.#frameEnd);
+  }
+
+  /** Returns whether the current command can impose a deadline on a holder. */
+  imposesDeadline(): boolean {
+    this.#body.reset(this.#payload, this.#frameAt, this.#frameEnd);
+    return imposesDeadline(this.#body);
   }
 
   /** Returns the kind of the current command without decoding it, or null if it is unknown. */

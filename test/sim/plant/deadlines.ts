@@ -56,8 +56,8 @@ export const DEADLINE_BUGS: readonly Bug[] = [
   {
     name: "keep-alives overtake the stop of a run",
     file: "dist/state/command/entry.js",
-    find: 'IMPOSING_NUMBERS[head.count("command")] === true',
-    replace: 'head.count("command") === COMMANDS["lock.break"].number',
+    find: "IMPOSING_NUMBERS[number] === true",
+    replace: 'number === COMMANDS["lock.break"].number',
     withinSeeds: 10,
     why: "a renewal promises time beyond the deadline of a stop that is not applied yet",
     by,
