@@ -91,7 +91,8 @@ export class Outgoing {
    */
   sendLast(message: ServerMessage): void {
     const areDropped = this.#waiting.length > 0 || this.#outBytes > EARLY_FLUSH_BYTES;
-    this.#send(areDropped ? [message] : [...this.#out, message], this.#outBytes);
+    if (areDropped) this.#send([message], 0);
+    else this.#send([...this.#out, message], this.#outBytes);
   }
 
   grew(): void {
