@@ -95,7 +95,7 @@ export const KvRangeParams = record({
   ...keySpan,
   limit: Type.Optional(
     count(
-      "The maximum number of records; default 1000. A response may contain fewer records and set `more`.",
+      "The maximum number of records; default 10000. A response may contain fewer records and set `more`.",
       1,
       LIMITS.rangeRecords,
     ),
