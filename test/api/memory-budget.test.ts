@@ -128,8 +128,12 @@ test("an EventSource that is rejected over HTTP/2 is told to reconnect", async (
   const client = connect(node.url).on("error", () => {});
   const headers = { ":path": "/v1/watch?key=k", accept: "text/event-stream" };
   const streams = times(100, () => client.request(headers).on("error", () => {}));
-  const responses = streams.map(async stream => (await once(stream, "response"))[0][":status"]);
-  expect(new Set(await Promise.all(responses))).toEqual(new Set([200]));
+  // The budget may also reset a stream, after which an EventSource reconnects too.
+  const responses = await Promise.allSettled(streams.map(stream => once(stream, "response")));
+  const statuses = responses.flatMap(one =>
+    one.status === "fulfilled" ? one.value[0][":status"] : [],
+  );
+  expect(new Set(statuses)).toEqual(new Set([200]));
   expect(await Promise.any(streams.map(text))).toBe(": OVERLOADED\nretry: 1000\n\n");
   client.destroy();
 });

@@ -90,8 +90,8 @@ export const RAFT: readonly Bug[] = [
   {
     name: "an older term's entry commits by counting",
     file: "dist/raft/replication/replies.js",
-    find: "if (core.log.termAt(reached) === core.term)",
-    replace: "if (core.log.termAt(reached) !== null)",
+    find: "if (core.log.termAt(reached) !== core.term)",
+    replace: "if (core.log.termAt(reached) === null)",
     withinSeeds: 16,
     why: "figure 8 of the Raft paper: an entry on a majority is overwritten even so",
     overrides: {
