@@ -58,7 +58,8 @@ export const JOB_REQUEST_BUGS: readonly Bug[] = [
     withinSeeds: 10,
     why: "the run that an operator has stopped starts again on another host",
     by: /has finished \(stopped\)/,
-    overrides: CALM,
+    // Few stops meet a run that its worker then releases, so this needs many operators.
+    overrides: { ...CALM, workloads: ["job", "job", ...Array(6).fill("jobOperator")] },
   },
   {
     name: "a request that is cancelled during an attempt keeps its retries",
