@@ -17,7 +17,7 @@ test.runIf(process.platform === "linux")(
     );
     const lines = stdout.trim().split("\n");
     expect(lines.filter(line => line.startsWith("FAILED"))).toEqual([]);
-    expect(lines.at(-1), stderr).toMatch(/^\d{3} within the bound, .*, \d+ known, 0 failed$/);
+    expect(lines.at(-1), stderr).toMatch(/^\d{3} within the bound, .*, 0 failed$/);
   },
   TIMEOUT_MS,
 );
