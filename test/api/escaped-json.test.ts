@@ -23,7 +23,7 @@ function watchStringify(): () => number {
   return () => Math.max(...spy.mock.results.map(result => String(result.value).length));
 }
 
-test("the bytes are the same as those of JSON.stringify", () => {
+test("the encoder produces the same bytes as JSON.stringify", () => {
   const all = String.fromCharCode(...Array.from({ length: 300 }, (_, code) => code));
   const data = Object.freeze({
     7: [`${all}€😀`, null, undefined, { all, absent: undefined }],

@@ -123,7 +123,7 @@ describe("a client is told why the node rejects", () => {
   });
 });
 
-test("an EventSource that is rejected over HTTP/2 is told to reconnect", async () => {
+test("an EventSource that is rejected over HTTP/2 receives a retry delay", async () => {
   await start({ memoryBytes: () => MIB });
   const client = connect(node.url).on("error", () => {});
   const headers = { ":path": "/v1/watch?key=k", accept: "text/event-stream" };
