@@ -6,6 +6,14 @@ import type { LogIndex } from "../base/ids.js";
 import type { Cancel, Clock } from "../base/ports.js";
 import type { Raft } from "../raft/index.js";
 
+/**
+ * A commit is given one more millisecond for this many uncommitted bytes. A busy cluster takes
+ * longer than the basic delay for every commit, and would otherwise never have a spare follower.
+ */
+const BYTES_PER_MS = 1024;
+/** A longer timer would gain nothing, because the next tick sends the entries anyway. */
+const MAX_BUSY_MS = 20;
+
 export class Hedge {
   readonly #raft: Raft;
   readonly #clock: Clock;
@@ -36,7 +44,8 @@ export class Hedge {
   plan(): void {
     if (this.#cancel !== null || !this.#raft.withholdsUncommitted) return;
     this.#awaited = this.#raft.lastIndex;
-    this.#cancel = this.#clock.after(this.#delayMs, this.#onTimer);
+    const busyMs = Math.floor(this.#raft.uncommittedBytes / BYTES_PER_MS);
+    this.#cancel = this.#clock.after(this.#delayMs + Math.min(busyMs, MAX_BUSY_MS), this.#onTimer);
   }
 
   stop(): void {

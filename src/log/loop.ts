@@ -95,6 +95,11 @@ export class Loop {
    * frozen.
    */
   #onDrained: (() => void) | null = null;
+  /**
+   * True while committed entries wait for this follower's write, for at most a tick. Applying them
+   * would delay the acknowledgement that the leader is waiting for.
+   */
+  #acknowledgesFirst = false;
   /** The last index that raft knows to be applied. */
   #reportedApplied: LogIndex;
   #reported: Leadership;
@@ -264,6 +269,7 @@ export class Loop {
   #tick(ticks: number): void {
     if (ticks === 0) return;
     const { raft, reads, events } = this.#parts;
+    this.#acknowledgesFirst = false;
     if (events.mayVote()) for (let count = 0; count < ticks; count++) raft.tick();
     reads.retry();
     this.#persistQueue.ticked(ticks);
@@ -274,7 +280,10 @@ export class Loop {
   #carryOut(): void {
     const { raft, reads, applyQueue, host, events, limits } = this.#parts;
     this.#reportApplied();
-    raft.hasClients = !limits.allowsDelays || (host.hasClients?.() ?? true);
+    const hasClients = !limits.allowsDelays || (host.hasClients?.() ?? true);
+    raft.hasClients = hasClients;
+    // A node that is behind with applying must not fall further behind.
+    const mayApplyLater = !hasClients && raft.role === "follower" && !applyQueue.ready;
     reads.request(raft, raft.leader === this.#parts.self);
     let entriesLeft = limits.sliceEntries;
     for (let round = 0; round < READYS_PER_PASS && !this.#stopped; round++) {
@@ -282,6 +291,11 @@ export class Loop {
       const sentBytes = raft.hasReady ? this.#handle(raft.take()) : 0;
       // Flush first, so that other nodes can continue while this node applies entries.
       events.flush();
+      // A commit usually needs the leader's own write, so only a write that may block is deferred.
+      if (limits.storage.synchronousBytes === 0 && applyQueue.ready) this.#persistQueue.writeLate();
+      this.#acknowledgesFirst ||= mayApplyLater;
+      this.#acknowledgesFirst &&= !hasClients && !this.#persistQueue.idle;
+      if (this.#acknowledgesFirst && !raft.hasReady) return;
       entriesLeft = applyQueue.slice(entriesLeft, limits.sliceBytes);
       this.#reportApplied();
       if (sentBytes >= BYTES_PER_PASS) break;
@@ -349,6 +363,7 @@ export class Loop {
 
   #persisted(term: Term, lastIndex: LogIndex): void {
     if (this.#stopped) return;
+    this.#acknowledgesFirst = false;
     this.#parts.raft.persisted(term, lastIndex);
   }
 

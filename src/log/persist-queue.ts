@@ -92,8 +92,8 @@ export class PersistQueue {
 
   /**
    * Queues a Ready for storage. A write may block the thread, so a leader defers its write until
-   * the responses to earlier requests have been sent. The followers write the same entries in the
-   * meantime.
+   * the responses to earlier requests have been sent, unless the loop calls {@link writeLate}
+   * sooner. The followers write the same entries in the meantime.
    */
   accept(ready: Ready): void {
     const isAwaited = ready.messagesAfterPersist.length > 0 || ready.hardState !== null;

@@ -17,7 +17,10 @@ export interface RaftOptions {
    * inclusive.
    */
   readonly electionTicksMax: number;
-  /** The maximum delay before a pre-vote when the connection to the leader has closed. */
+  /**
+   * The maximum delay before a pre-vote when the connection to the leader has closed. A cluster of
+   * up to three voters needs no delay.
+   */
   readonly failoverTicksMax: number;
   /** The maximum size of the entries in one append message. A single larger entry is sent alone. */
   readonly messageBytes: number;

@@ -16,6 +16,7 @@ class Busy {
   readonly spare: TestNode;
   readonly syncs = new Map<string, number>();
   readonly syncMs = new Map<string, number>();
+  padding = "";
   #entries = 0;
 
   constructor() {
@@ -36,7 +37,7 @@ class Busy {
   }
 
   get last(): string {
-    return `entry ${this.#entries}`;
+    return `entry ${this.#entries}${this.padding}`;
   }
 
   /** Commits one entry, and returns how long that took. */
@@ -67,6 +68,38 @@ describe("a spare follower", () => {
     for (let at = 0; at < 200; at++) expect(busy.commit()).toBeLessThan(SYNC_MS + 3 * NETWORK_MS);
     expect(busy.syncs.get(busy.fast.name)).toBeGreaterThanOrEqual(200);
     expect(busy.syncs.get(busy.spare.name)).toBeLessThan(40);
+  });
+
+  test("stays spare across ticks, and receives one batch at each tick", () => {
+    const busy = new Busy();
+    busy.leaveOut();
+    const ticks = 20;
+    const batchEnds = new Set();
+    for (let ms = 0; ms < ticks * tickMs; ) {
+      ms += busy.commit();
+      batchEnds.add(busy.spare.running.status().lastIndex);
+    }
+    expect(batchEnds.size).toBeGreaterThanOrEqual(ticks);
+    expect(batchEnds.size).toBeLessThanOrEqual(ticks + 1);
+  });
+
+  test("stays spare if large entries take longer to commit than small entries may", () => {
+    const busy = new Busy();
+    busy.leaveOut();
+    busy.padding = " ".repeat(8 * 1024);
+    busy.syncMs.set(busy.fast.name, hedgeMs + 1);
+    busy.syncMs.set(busy.spare.name, hedgeMs + 2);
+    busy.syncs.clear();
+    for (let at = 0; at < 100; at++) busy.commit();
+    expect(busy.syncs.get(busy.spare.name)).toBeLessThan(60);
+  });
+
+  test("steps in within a tick if a disk stalls while large entries are written", () => {
+    const busy = new Busy();
+    busy.leaveOut();
+    busy.padding = " ".repeat(48 * 1024);
+    busy.syncMs.set(busy.fast.name, 10_000);
+    expect(busy.commit()).toBeLessThan(tickMs + COMMIT_MS);
   });
 
   test("has applied every entry one tick after the last commit", () => {
@@ -135,5 +168,35 @@ describe("a spare follower", () => {
     expect(busy.cluster.leader()).toBe(busy.fast);
     busy.cluster.untilAllHave(busy.last);
     expect(busy.spare.host.texts).toEqual(busy.leader.host.texts);
+  });
+});
+
+describe("the order of writing and applying", () => {
+  /** Makes the fast follower receive an entry together with the commit index of the one before. */
+  function receiveWithCommit(busy: Busy): string {
+    busy.leaveOut();
+    const committed = busy.last;
+    const index = busy.leader.append("next")?.index;
+    busy.msUntil(() => busy.fast.running.status().lastIndex === index);
+    return committed;
+  }
+
+  test("a follower without clients applies entries after it has finished its write", () => {
+    const busy = new Busy();
+    const committed = receiveWithCommit(busy);
+    const lagMs = busy.msUntil(() => busy.fast.host.texts.includes(committed));
+    expect(lagMs).toBeCloseTo(SYNC_MS);
+  });
+
+  test("a follower whose disk stalls applies committed entries within a tick", () => {
+    const busy = new Busy();
+    const committed = receiveWithCommit(busy);
+    busy.syncMs.set(busy.fast.name, 10_000);
+    expect(busy.msUntil(() => busy.fast.host.texts.includes(committed))).toBeLessThanOrEqual(
+      tickMs,
+    );
+    for (let at = 0; at < 200; at++) busy.commit();
+    const lagMs = busy.msUntil(() => busy.fast.host.texts.includes(busy.last));
+    expect(lagMs).toBeLessThan(2 * tickMs + COMMIT_MS);
   });
 });

@@ -2,6 +2,7 @@
 import type { NodeId } from "../../base/ids.js";
 import type { Core } from "../core.js";
 import { settleRounds } from "../reads/read-requests.js";
+import { tickDelay } from "../replication/delay.js";
 import { broadcastHeartbeat } from "../replication/heartbeat.js";
 import { startPreVote } from "./campaign.js";
 
@@ -76,7 +77,7 @@ export function requestReadIndex(core: Core, leader: NodeId, batch: number): voi
 function tickLeader(core: Core): void {
   for (const progress of core.tracker.list) {
     progress.silentTicks += 1;
-    progress.endDelay();
+    tickDelay(core, progress);
   }
   if (core.electionElapsed >= core.options.electionTicksMin) {
     core.electionElapsed = 0;
@@ -134,14 +135,17 @@ function tickSnapshots(core: Core): void {
 
 /**
  * Called when an established connection to the leader closes. The node forgets the leader and
- * campaigns after a small random number of ticks. At most one of these early campaigns starts per
- * election timeout.
+ * campaigns, in a cluster of more than three voters after a small random number of ticks. At most
+ * one of these early campaigns starts per election timeout.
  */
 export function leaderLost(core: Core): void {
   core.follow(null);
   if (core.sinceFailover < core.options.electionTicksMin || !core.mayCampaign) return;
   core.sinceFailover = 0;
-  core.failoverTicks = core.random.below(core.options.failoverTicksMax + 1);
+  // Two survivors need no delay, because the ranking of pre-candidates decides between them.
+  const { incoming, outgoing } = core.membership.voters;
+  const maySplit = incoming.length > 3 || outgoing.length > 0;
+  core.failoverTicks = maySplit ? core.random.below(core.options.failoverTicksMax + 1) : 0;
   if (core.failoverTicks > 0) return;
   core.campaignCause = "connection";
   startPreVote(core);

@@ -11,8 +11,9 @@ import type { Progress } from "../progress/progress.js";
 const DELAYED_BYTES = 64 * 1024;
 
 /** A new term and a new configuration are never delayed, because the follower acts on them. */
-export const delaysCommit = (core: Core, { mayDelay, sentCommit }: Progress): boolean =>
+export const delaysCommit = (core: Core, { mayDelay, sentCommit, dueCommit }: Progress): boolean =>
   mayDelay &&
+  sentCommit >= dueCommit &&
   sentCommit >= core.membership.currentIndex &&
   core.log.termAt(sentCommit) === core.term;
 
@@ -20,6 +21,7 @@ export const delaysEntries = (core: Core, progress: Progress): boolean =>
   progress.isSpare &&
   progress.state === "replicate" &&
   progress.next > core.log.baseIndex &&
+  progress.next > progress.dueIndex &&
   core.transferee === null &&
   delaysCommit(core, progress) &&
   core.log.bytesBetween(logIndex(progress.next - 1), core.log.lastIndex) < DELAYED_BYTES;
@@ -42,6 +44,26 @@ export function withholdsUncommitted(core: Core): boolean {
     if (progress.isSpare && progress.next <= lastIndex) return true;
   }
   return false;
+}
+
+/**
+ * A follower acknowledges its batch after one tick and receives the next batch at the following
+ * tick, so its report must last for two ticks.
+ */
+const TRUSTED_TICKS = 2;
+
+/** Records whether a follower's acknowledgement says that it has clients. */
+export function noteClients(progress: Progress, hasClients: boolean): void {
+  if (hasClients) progress.endDelay();
+  else progress.delayTicks = TRUSTED_TICKS;
+}
+
+/** Lets the next Ready send what was delayed until this tick. A spare follower stays spare. */
+export function tickDelay({ log }: Core, progress: Progress): void {
+  progress.dueIndex = log.lastIndex;
+  progress.dueCommit = log.committed;
+  if (progress.delayTicks > 1) progress.delayTicks -= 1;
+  else progress.endDelay();
 }
 
 /** Lets the next Ready send everything that was delayed. */

@@ -4,7 +4,7 @@ import type { Core } from "../core.js";
 import type { AppendReply, HeartbeatReply } from "../message/message.js";
 import { reachedByQuorum } from "../quorum/quorum.js";
 import { settleRounds } from "../reads/read-requests.js";
-import { chooseSpares } from "./delay.js";
+import { chooseSpares, noteClients } from "./delay.js";
 import { nudge } from "./send.js";
 import { sendTimeoutNow } from "./transfer.js";
 
@@ -20,8 +20,7 @@ export function onAppendReply(core: Core, message: AppendReply): void {
     progress.refused(message.index, agreeing);
     return;
   }
-  if (message.hintIndex === 0) progress.mayDelay = true;
-  else progress.endDelay();
+  noteClients(progress, message.hintIndex !== 0);
   const reachesMemory = message.index >= Math.max(core.log.baseIndex, progress.since);
   if (progress.state === "snapshot" && reachesMemory) progress.becomeProbe();
   if (progress.accepted(message.index)) advanceCommit(core);
