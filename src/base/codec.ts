@@ -25,7 +25,8 @@ export class DecodeError extends Error {
 const TWO_32 = 0x1_0000_0000;
 /** The maximum length of a 53-bit varint. */
 const MAX_COUNT_BYTES = 8;
-const SHORT_STRING = 12;
+/** Up to this length, a loop copies a string faster than a native call does. */
+const SHORT_STRING = 32;
 const BLOCK_BYTES = 32 * 1024;
 /** `takeShared` starts a new block when the current block has fewer free bytes than this. */
 const MIN_LEFT_BYTES = 4 * 1024;

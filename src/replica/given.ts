@@ -4,5 +4,8 @@ type Given<T> = { readonly [Name in keyof T]?: Exclude<T[Name], undefined> };
  * Removes undefined fields, so that a field omitted from a request is also omitted from the
  * command.
  */
-export const given = <T extends object>(fields: T): Given<T> =>
-  Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined)) as Given<T>;
+export function given<T extends object>(fields: T): Given<T> {
+  const defined: Partial<T> = {};
+  for (const name in fields) if (fields[name] !== undefined) defined[name] = fields[name];
+  return defined as Given<T>;
+}

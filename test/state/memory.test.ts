@@ -128,3 +128,18 @@ test("texts that are read repeatedly are decoded correctly, similar or not", () 
     }),
   );
 });
+
+test("texts that differ in one byte stay apart when they share a slot of the cache", () => {
+  const texts = new RepeatedTexts(nodeBytes);
+  const wrong = [];
+  for (const length of [29, 32]) {
+    for (let at = 0; at < length; at++) {
+      for (let read = 0; read < 256 * 3; read++) {
+        const piece = Buffer.alloc(length);
+        piece[at] = Math.floor(read / 3);
+        if (texts.latin1Read(piece, 0, length) !== piece.toString("latin1")) wrong.push(piece);
+      }
+    }
+  }
+  expect(wrong).toEqual([]);
+});

@@ -59,7 +59,10 @@ export const durationsRecord = struct({
 export type Durations = Of<typeof durationsRecord>;
 
 export class DurationTable {
+  /** The records in order of name. Change them only through this class. */
   readonly records = new KeyMap<Durations>();
+  /** The same records in a hash table, because every release looks up its lock's record. */
+  readonly #byName = new Map<string, Durations>();
   /** The name at which the search for expired records continues. */
   sweptTo = "";
   #bytes = 0;
@@ -68,17 +71,22 @@ export class DurationTable {
     return this.#bytes;
   }
 
+  get(name: string): Durations | undefined {
+    return this.#byName.get(name);
+  }
+
   set(record: Durations): void {
-    if (!this.records.has(record.name)) this.#bytes += RECORD_BYTES + record.name.length;
+    if (!this.#byName.has(record.name)) this.#bytes += RECORD_BYTES + record.name.length;
+    this.#byName.set(record.name, record);
     this.records.set(record.name, record);
   }
 
   /** Adds a duration that ended at `endMs`. It is ignored if the name is new and does not fit. */
   add(name: string, ms: number, endMs: number): void {
-    const before = this.records.get(name);
+    const before = this.get(name);
     if (before !== undefined) {
       const after = withDuration(before, ms, endMs);
-      if (after !== before) this.records.set(name, after);
+      if (after !== before) this.set(after);
     } else if (this.makeRoom(name, ms, endMs)) {
       this.set(firstOfPeriod(name, ms, endMs));
     }
@@ -92,6 +100,7 @@ export class DurationTable {
     for (const record of visited.slice(0, SWEPT)) {
       if (!isExpired(record, nowMs)) continue;
       this.records.delete(record.name);
+      this.#byName.delete(record.name);
       this.#bytes -= RECORD_BYTES + record.name.length;
     }
     const limit = ms < MINUTE_MS ? MAX_DURATIONS_BYTES / 2 : MAX_DURATIONS_BYTES;
@@ -142,7 +151,7 @@ export function recordHold(state: ReplicatedState, queue: LockQueue, ended: Ende
   const table = state.durations.hold;
   const { name, endedMs } = ended;
   const ms = endedMs - ended.sinceMs;
-  if (ms >= MIN_RECORDED_MS || table.records.has(name)) table.add(name, ms, endedMs);
+  if (ms >= MIN_RECORDED_MS || table.get(name) !== undefined) table.add(name, ms, endedMs);
   else if (queue.shown >= ENOUGH && table.makeRoom(name, ms, endedMs)) {
     const grants = queue.recent().filter(isNormal).reverse();
     for (const one of grants) table.add(name, one.endedMs - one.sinceMs, one.endedMs);
@@ -171,7 +180,7 @@ export interface Usual {
 }
 
 export function usualOf(state: ReadonlyState, kind: DurationKind, name: string): Usual | undefined {
-  const record = state.durations[kind].records.get(name);
+  const record = state.durations[kind].get(name);
   if (record === undefined) return undefined;
   const usualMs = Math.max(record.secondMs, record.earlierMs);
   const longestMs = Math.max(record.longestMs, usualMs);

@@ -48,7 +48,7 @@ export class HeldGrant implements Held, LeasedGrant {
   /** The most recent request to release the lock. */
   #yieldRequest: YieldAsked | null = null;
   #graceEndMs = 0;
-  readonly #yieldListeners = new Set<(yieldRequest: YieldAsked) => void>();
+  #yieldListeners: Set<(yieldRequest: YieldAsked) => void> | null = null;
   /** The progress message to send after the report that is in flight. */
   #progress: string | null = null;
   #isSendingProgress = false;
@@ -103,14 +103,14 @@ export class HeldGrant implements Held, LeasedGrant {
   onYieldAsked(listener: (yieldRequest: YieldAsked) => void): () => void {
     const own = (yieldRequest: YieldAsked): void => notify(listener, yieldRequest);
     const earlier = this.#yieldRequest;
-    this.#yieldListeners.add(own);
+    this.#yieldListeners ??= new Set();
+    const listeners = this.#yieldListeners.add(own);
     if (earlier !== null)
       this.context.platform.schedule(() => {
         // Skip the earlier request if a newer request has been reported in the meantime.
-        if (earlier === this.#yieldRequest && this.#yieldListeners.has(own) && !this.isOver)
-          own(earlier);
+        if (earlier === this.#yieldRequest && listeners.has(own) && !this.isOver) own(earlier);
       });
-    return () => void this.#yieldListeners.delete(own);
+    return () => void listeners.delete(own);
   }
 
   onYieldRequested(request: Fields): void {
@@ -123,7 +123,7 @@ export class HeldGrant implements Held, LeasedGrant {
     this.#yieldRequest = yieldRequest;
     this.#graceEndMs = this.context.platform.monotonicMs() + yieldRequest.graceMs;
     this.#yield?.abort(yieldRequest);
-    for (const listener of [...this.#yieldListeners]) listener(yieldRequest);
+    for (const listener of [...(this.#yieldListeners ?? [])]) listener(yieldRequest);
   }
 
   onYieldPending(request: Fields): void {

@@ -9,12 +9,13 @@ import { Fifo } from "../base/lists.js";
 interface Sent {
   /** A number that grows with each frame. */
   readonly order: number;
-  readonly bytes: number;
+  bytes: number;
 }
 
 export class WaitsInTransfer {
   readonly #sent = new Fifo<Sent>();
   #oldest: Sent | null = null;
+  #newest: Sent | null = null;
   #bytes = 0;
 
   get bytes(): number {
@@ -22,10 +23,14 @@ export class WaitsInTransfer {
   }
 
   add(order: number, bytes: number): void {
-    const sent = { order, bytes };
-    if (this.#oldest === null) this.#oldest = sent;
-    else this.#sent.push(sent);
     this.#bytes += bytes;
+    if (this.#oldest !== null && this.#newest?.order === order) {
+      this.#newest.bytes += bytes;
+      return;
+    }
+    this.#newest = { order, bytes };
+    if (this.#oldest === null) this.#oldest = this.#newest;
+    else this.#sent.push(this.#newest);
   }
 
   /** Records that all frames up to and including `order` have reached the node. */
