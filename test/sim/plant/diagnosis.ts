@@ -22,9 +22,9 @@ export const DIAGNOSIS_BUGS: readonly Bug[] = [
     file: `${STATE}/snapshot.js`,
     find: "mutes.set(muteKey(mute), mute);",
     replace: "",
-    withinSeeds: 15,
+    withinSeeds: 3,
     why: "a restarted node raises the alerts that the other nodes suppress",
-    by: /state differs/,
+    by: /snapshot at .* is not the state it was made of/,
     overrides: {
       ...DECLARING,
       workMs: 10_000,
