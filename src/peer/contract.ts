@@ -160,9 +160,9 @@ export interface PeerHost {
   /** Handles a newly added node's request for its id. The node's token has already been checked. */
   joins(request: JoinRequest): Joined | HandshakeRefusal;
   /**
-   * Receives a message that `from` addressed to this node. While the link is up, appends and commit
-   * indexes arrive in the order sent. Messages of all other types also keep their order among
-   * themselves, but may overtake appends and commit indexes.
+   * Receives a message that `from` addressed to this node. While the link is up, appends, commit
+   * indexes and requests to campaign arrive in the order sent. Messages of all other types also
+   * keep their order among themselves, but may overtake messages of these three types.
    */
   received(from: NodeId, message: Message): void;
   /**

@@ -35,9 +35,11 @@ const SMALL_ANSWER_BYTES = 16 * 1024;
  * True if a message must use the data connection, which keeps appends and commit indexes in order.
  * If an append overtook an earlier append, the follower would reject it because of the gap. If a
  * commit index overtook its entries, the follower would ignore the index and have to wait for the
- * next heartbeat.
+ * next heartbeat. If a request to campaign overtook the last entries, the successor could lose the
+ * election to a longer log.
  */
-const isData = ({ type }: Message): boolean => type === "append" || type === "commit";
+const isData = ({ type }: Message): boolean =>
+  type === "append" || type === "commit" || type === "timeout-now";
 
 export class Link implements DiallerOwner {
   readonly #context: PeerContext;

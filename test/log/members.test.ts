@@ -1,6 +1,8 @@
 /** Membership changes while the cluster runs: the real log over a disk and a network in memory. */
+
 import { beforeEach, describe, expect, test } from "vitest";
 import { type NodeId, nodeId } from "../../src/base/ids.js";
+import { randomStream } from "../../src/base/random.js";
 import type { ChangeOutcome, MemberChange, TransferOutcome } from "../../src/log/port/index.js";
 import { Cluster, TEST_LIMITS, type TestNode } from "./cluster.js";
 
@@ -315,6 +317,26 @@ describe("a removed member", () => {
     leader.kill();
     cluster.append("without it");
     cluster.untilAllHave("without it");
+  });
+
+  test("may be a busy leader, whose successor wins the first election", () => {
+    for (let seed = 1; seed <= 60; seed++) {
+      cluster = new Cluster(["a", "b", "c"], seed);
+      const random = randomStream(seed, "delays");
+      cluster.network.delayBetween = () => 0.1 + random.below(60) / 10;
+      cluster.startAll();
+      cluster.append("before");
+      cluster.untilAllHave("before");
+      const leader = cluster.leader();
+      const { term } = leader.running.leadership();
+      const write = () => {
+        if (leader.append("busy") !== null) cluster.loop.after(0.5, write);
+      };
+      write();
+      expect(change(remove(leader.name)).ok).toBe(true);
+      cluster.until(() => (cluster.serving() ?? leader) !== leader, "another one leads");
+      expect(cluster.leader().running.leadership().term, `seed ${seed}`).toBe(term + 1);
+    }
   });
 
   test("returns under its name, with an empty directory, as another member", () => {

@@ -42,8 +42,8 @@ export function mustStepDown({ isVoter, membership, log, hasCommittedInTerm }: C
 export function stepDown(core: Core): void {
   if (!mustStepDown(core)) return;
   // Do not wait for the successor to acknowledge every entry, because the successor may never catch
-  // up completely while writes keep arriving. The request to campaign is queued after the last
-  // entries, although it can overtake them on the network (src/peer/link.ts).
+  // up completely while writes keep arriving. The request to campaign arrives after the last
+  // entries that were sent (src/peer/link.ts).
   const to = bestSuccessor(core);
   if (to !== null) core.outbox.push({ type: "timeout-now", from: core.id, to, term: core.term });
   core.becomeFollower(core.term, null);
