@@ -294,7 +294,7 @@ export class Loop {
       // A commit usually needs the leader's own write, so only a write that may block is deferred.
       if (limits.storage.synchronousBytes === 0 && applyQueue.ready) this.#persistQueue.writeLate();
       this.#acknowledgesFirst ||= mayApplyLater;
-      this.#acknowledgesFirst &&= !hasClients && !this.#persistQueue.idle;
+      this.#acknowledgesFirst &&= !hasClients && reads.isIdle && !this.#persistQueue.idle;
       if (this.#acknowledgesFirst && !raft.hasReady) return;
       entriesLeft = applyQueue.slice(entriesLeft, limits.sliceBytes);
       this.#reportApplied();

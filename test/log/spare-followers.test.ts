@@ -188,6 +188,27 @@ describe("the order of writing and applying", () => {
     expect(lagMs).toBeCloseTo(SYNC_MS);
   });
 
+  test("a follower whose disk stalls applies committed entries at once for a read", () => {
+    const busy = new Busy();
+    busy.leaveOut();
+    busy.syncMs.set(busy.spare.name, 10_000);
+    let isPassed = false;
+    busy.spare.running.barrier(() => {
+      isPassed = true;
+    });
+    expect(busy.msUntil(() => isPassed)).toBeLessThan(COMMIT_MS);
+  });
+
+  test("a follower with clients applies entries while it is writing", () => {
+    const busy = new Busy();
+    busy.leaveOut();
+    busy.fast.host.isServing = true;
+    const committed = busy.last;
+    const index = busy.leader.append("next")?.index;
+    busy.msUntil(() => busy.fast.running.status().lastIndex === index);
+    expect(busy.msUntil(() => busy.fast.host.texts.includes(committed))).toBe(0);
+  });
+
   test("a follower whose disk stalls applies committed entries within a tick", () => {
     const busy = new Busy();
     const committed = receiveWithCommit(busy);

@@ -7,6 +7,7 @@ import { expect, test } from "vitest";
 import { nodeBytes } from "../../src/server/ports/index.js";
 import { RepeatedTexts } from "../../src/state/command/repeated.js";
 import { Answers, KeptAnswer } from "../../src/state/dedup/answers.js";
+import { DurationTable } from "../../src/state/diagnosis/durations.js";
 import { SequencedKeys, sequencedKey } from "../../src/state/kv/sequence.js";
 import { EndedRequest, EndedRequests } from "../../src/state/lock/ended.js";
 import { NEVER, Timestamp } from "../../src/state/timestamp.js";
@@ -142,4 +143,18 @@ test("texts that differ in one byte stay apart when they share a slot of the cac
     }
   }
   expect(wrong).toEqual([]);
+});
+
+test("a name whose durations have expired starts a new record, as it does after a restore", () => {
+  const laterMs = 10 * 86_400_000;
+  const running = new DurationTable();
+  running.add("old", 9_000, 0);
+  const restored = new DurationTable();
+  for (const table of [running, restored]) {
+    table.add("new", 2_000, laterMs);
+    table.add("old", 3_000, laterMs);
+  }
+  expect(running.get("old")).toEqual(restored.get("old"));
+  expect(running.records.get("old")).toEqual(restored.get("old"));
+  expect(running.bytes).toBe(restored.bytes);
 });
