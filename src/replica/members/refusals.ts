@@ -179,8 +179,8 @@ export function transferFailure(
       return {
         code: "NOT_TAKEN_OVER",
         message:
-          `${name || "no other member"} did not take over leadership within an election timeout; ` +
-          "check that the member is running and try again",
+          `${name || "the chosen member"} did not take over leadership within an election timeout; ` +
+          `check that ${name ? "the member is" : "all members are"} running and try again`,
         ...details,
       };
   }
