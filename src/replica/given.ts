@@ -6,6 +6,7 @@ type Given<T> = { readonly [Name in keyof T]?: Exclude<T[Name], undefined> };
  */
 export function given<T extends object>(fields: T): Given<T> {
   const defined: Partial<T> = {};
-  for (const name in fields) if (fields[name] !== undefined) defined[name] = fields[name];
+  for (const name of Object.keys(fields) as (keyof T)[])
+    if (fields[name] !== undefined) defined[name] = fields[name];
   return defined as Given<T>;
 }
