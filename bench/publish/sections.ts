@@ -51,7 +51,8 @@ function failover(result: Failover): string[] {
 }
 
 function mixed({ seconds, phases }: Mixed): string[] {
-  const ms = ({ p50Ms, p99Ms }: Latencies): string => `${p50Ms.toFixed(1)} / ${p99Ms.toFixed(1)}`;
+  const ms = ({ count, p50Ms, p99Ms }: Latencies): string =>
+    count === 0 ? "no write finished" : `${p50Ms.toFixed(1)} / ${p99Ms.toFixed(1)}`;
   return [
     "Six well-behaved clients hold locks and make small writes, while other clients put as much " +
       `load on the cluster as they can, for ${seconds} s per row. The table shows the ` +

@@ -31,14 +31,11 @@ describe("the published figures", () => {
   });
 
   test("all come from one commit and one machine", () => {
-    const origins = PARTS.flatMap(({ name }) => {
-      // The page says so if a part has no result.
+    const origins = PARTS.map(({ name }) => {
       const run = readResult(RESULTS, name);
-      if (run === null) return [];
-      expect(run.commit, name).toMatch(/^[0-9a-f]{8}$/);
-      return [{ commit: run.commit, ...run.machine, load: null }];
+      expect(run?.commit, name).toMatch(/^[0-9a-f]{8}$/);
+      return { commit: run?.commit, ...run?.machine, load: null };
     });
-    expect(origins).not.toEqual([]);
     expect(origins).toEqual(origins.map(() => origins[0]));
   });
 
@@ -96,6 +93,16 @@ describe("the generator", () => {
     expect(written).toContain("| `get` | 1 | 1 | 2,500/s, 1.00 / 2.00 ms | – | – |");
     expect(written).toContain("| 2026-01-01 | 0123abcd | 0.1 | 60 s | etcd 3.7.4 |");
     expect(written).toContain("`npm run bench -- all failover`");
+  });
+
+  test("does not show a latency of zero if no write has finished", () => {
+    const writes = { count: 3, p50Ms: 1, p99Ms: 2 };
+    const newConnections = { count: 0, p50Ms: 0, p99Ms: 0 };
+    const steady = { writes, newConnections, lost: [], errors: [] };
+    const mixed = { ...run, seconds: 6, phases: [{ beside: "a flood", steady, terms: 0 }] };
+    expect(figures(folderWith({ "mixed.json": mixed }))).toContain(
+      "| a flood | 1.0 / 2.0 | no write finished |",
+    );
   });
 
   test("states the date, the commit and the hardware in the README", () => {
