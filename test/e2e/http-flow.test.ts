@@ -370,7 +370,8 @@ test("a cron job keeps its lock longer than its lease's TTL, returns COMMAND's c
     "-c",
     `echo $$ >${file}; sleep 60`,
   );
-  const pid = await until("the command to run", () => Number(readFileSync(file, "utf8")));
+  // The shell creates the file before it writes to it.
+  const pid = await until("the command to run", () => Number(readFileSync(file, "utf8")) || null);
   const { body } = await curl(`${node.url}/v1/lock/inspect?name=flow/lost`);
   const { lease } = (body.holders as { lease: string }[])[0] as { lease: string };
   await operation("lease/revoke", { lease });
