@@ -21,6 +21,7 @@ import { builtinModules } from "node:module";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { ASCII_OUTPUT } from "./bundle-ascii.js";
+import { msgpackrFastPaths } from "./bundle-msgpackr.js";
 import { makePage } from "./bundle-page.js";
 import { declare } from "./declarations.js";
 
@@ -113,7 +114,7 @@ async function bundle(
     root: ROOT,
     configFile: false,
     logLevel: "warn",
-    plugins: [programPaths, withoutCompilers, ...plugins],
+    plugins: [programPaths, withoutCompilers, msgpackrFastPaths, ...plugins],
     define: { HOLDFAST_COMMIT: JSON.stringify(commit()), ...define },
     resolve: {
       conditions,
