@@ -84,16 +84,18 @@ export class Writer {
     assert(Number.isSafeInteger(value) && value >= 0, "a count must be from 0 to 2^53-1");
     this.#reserve(MAX_COUNT_BYTES);
     const b = this.#buffer;
+    let at = this.#length;
     let rest = value;
     while (rest >= TWO_32) {
-      b[this.#length++] = (rest % 128) | 0x80;
+      b[at++] = (rest % 128) | 0x80;
       rest = Math.floor(rest / 128);
     }
     while (rest >= 0x80) {
-      b[this.#length++] = (rest & 0x7f) | 0x80;
+      b[at++] = (rest & 0x7f) | 0x80;
       rest >>>= 7;
     }
-    b[this.#length++] = rest;
+    b[at] = rest;
+    this.#length = at + 1;
   }
 
   boolean(value: boolean): void {
@@ -105,12 +107,11 @@ export class Writer {
     const length = text.length;
     this.count(length);
     this.#reserve(length);
-    if (length <= SHORT_STRING) {
-      for (let i = 0; i < length; i++) this.#buffer[this.#length + i] = text.charCodeAt(i);
-    } else {
-      this.#bytes.latin1Write(this.#buffer, this.#length, text);
-    }
-    this.#length += length;
+    const b = this.#buffer;
+    const at = this.#length;
+    if (length <= SHORT_STRING) for (let i = 0; i < length; i++) b[at + i] = text.charCodeAt(i);
+    else this.#bytes.latin1Write(b, at, text);
+    this.#length = at + length;
   }
 
   /** Writes the length as a varint, then the bytes. */
@@ -314,20 +315,24 @@ export class Reader {
   }
 
   #longCount(what: string, max: number): number {
+    const from = this.#from;
     const start = this.#offset;
+    const end = Math.min(this.#end, start + MAX_COUNT_BYTES);
     let value = 0;
     let scale = 1;
-    for (let i = 0; i < MAX_COUNT_BYTES; i++) {
-      this.#need(1, what);
-      const byte = this.#from[this.#offset++] as number;
+    for (let at = start; at < end; at++) {
+      const byte = from[at] as number;
       value += (byte & 0x7f) * scale;
       if (byte < 0x80) {
         if (byte === 0) throw new DecodeError(what, start, "a number in more bytes than it needs");
         if (value > max) throw new DecodeError(what, start, `is ${value}, at most ${max} allowed`);
+        this.#offset = at + 1;
         return value;
       }
       scale *= 128;
     }
+    if (end < start + MAX_COUNT_BYTES)
+      throw new DecodeError(what, end, "cut short, 1 bytes missing");
     throw new DecodeError(what, start, "a number of more than 53 bits");
   }
 

@@ -151,18 +151,11 @@ function lengthAt(bytes: Uint8Array, at: number, width: number): number {
 
 /** Unmasks the payload in place. The mask is stored directly before the payload. */
 function unmask(bytes: Uint8Array, payloadAt: number, end: number): void {
-  const a = bytes[payloadAt - 4] as number;
-  const b = bytes[payloadAt - 3] as number;
-  const c = bytes[payloadAt - 2] as number;
-  const d = bytes[payloadAt - 1] as number;
-  let at = payloadAt;
-  for (; at + 3 < end; at += 4) {
-    bytes[at] = (bytes[at] as number) ^ a;
-    bytes[at + 1] = (bytes[at + 1] as number) ^ b;
-    bytes[at + 2] = (bytes[at + 2] as number) ^ c;
-    bytes[at + 3] = (bytes[at + 3] as number) ^ d;
-  }
-  if (at < end) bytes[at] = (bytes[at] as number) ^ a;
-  if (at + 1 < end) bytes[at + 1] = (bytes[at + 1] as number) ^ b;
-  if (at + 2 < end) bytes[at + 2] = (bytes[at + 2] as number) ^ c;
+  const maskAt = payloadAt - MASK_BYTES;
+  const view = new DataView(bytes.buffer, bytes.byteOffset + maskAt, end - maskAt);
+  const { byteLength } = view;
+  const mask = view.getInt32(0, true);
+  let at = MASK_BYTES;
+  for (; at + 4 <= byteLength; at += 4) view.setInt32(at, view.getInt32(at, true) ^ mask, true);
+  for (; at < byteLength; at++) view.setUint8(at, view.getUint8(at) ^ view.getUint8(at % 4));
 }

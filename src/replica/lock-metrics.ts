@@ -56,6 +56,12 @@ class Group implements LockGroupMetrics {
 
   constructor(readonly group: string | null) {}
 
+  /** Always false for the overflow group. */
+  contains(name: string): boolean {
+    const { group } = this;
+    return group !== null && name.startsWith(group) && (name[group.length] ?? "/") === "/";
+  }
+
   ended(heldMs: number, ended: EndReason): void {
     this.held.add(heldMs);
     const reason = endReason(ended);
@@ -67,6 +73,8 @@ export class LockMetrics {
   readonly #byGroup = new Map<string, Group>();
   readonly #others = new Group(null);
   readonly #counts: () => boolean;
+  /** The group of the previous event. A match saves extracting and hashing the first segment. */
+  #last = this.#others;
 
   /** `counts` returns true while this node should collect metrics. */
   constructor(counts: () => boolean) {
@@ -91,6 +99,11 @@ export class LockMetrics {
   }
 
   #groupOf(name: string): Group {
+    if (!this.#last.contains(name)) this.#last = this.#lookUp(name);
+    return this.#last;
+  }
+
+  #lookUp(name: string): Group {
     const slash = name.indexOf("/");
     const first = slash === -1 ? name : name.slice(0, slash);
     const known = this.#byGroup.get(first);

@@ -10,6 +10,7 @@ export { ByteBudget } from "./byte-budget.js";
 export * from "./command/command.js";
 export { encodeCommand } from "./command/encode.js";
 export {
+  type CommandHead,
   type DecodedCommand,
   type DecodedEntry,
   decodeEntry,

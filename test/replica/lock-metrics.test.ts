@@ -39,6 +39,16 @@ describe("lock metrics", () => {
     for (const follower of [2, 3]) expect(talliesOf(s, follower)).toEqual([]);
   });
 
+  it("keep a first segment apart from longer segments that begin with it", () => {
+    const s = new Cluster(1);
+    for (const name of ["job/1", "jobs/1", "job", "jobs", "job/2"]) held(s, 1, name);
+    const counts = talliesOf(s, LEADER).map(({ group, waited }) => [group, countOf(waited)]);
+    expect(counts).toEqual([
+      ["job", 3],
+      ["jobs", 2],
+    ]);
+  });
+
   it("of several names are counted for each", () => {
     const s = new Cluster(1);
     const call = s.client(1).call("lock.acquire", { names: ["a/1", "b/1"], ttlMs: TTL });

@@ -71,11 +71,12 @@ test("the leader gives commands that read many keys entries of their own", () =>
       estimateWork(driver.machine.state, command),
     );
   const builder = new EntryBuilder(bytes);
+  const hasRoomFor = (command: Command) => builder.hasRoomFor(builder.headOf(encoded(command)));
   builder.begin(1, 1);
-  expect(builder.hasRoomFor(encoded(newest))).toBe(true);
+  expect(hasRoomFor(newest)).toBe(true);
   builder.add(encoded(newest));
-  expect(builder.hasRoomFor(encoded(newest))).toBe(false);
-  expect(builder.hasRoomFor(encoded({ kind: "kv.put", key: "k", value: "v" }))).toBe(true);
+  expect(hasRoomFor(newest)).toBe(false);
+  expect(hasRoomFor({ kind: "kv.put", key: "k", value: "v" })).toBe(true);
 });
 
 test("leases that expire together are spread over entries", () => {

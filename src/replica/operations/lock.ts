@@ -43,8 +43,9 @@ export const release = writing<"lock.release">(releaseCommand, result =>
 );
 
 /** Builds the command for a release, with or without a chosen successor. */
-export function releaseCommand({ toKey, ...grant }: ParamsOf<"lock.release">): Command {
-  if (toKey === undefined) return { kind: "lock.release", grant };
+export function releaseCommand(params: ParamsOf<"lock.release">): Command {
+  if (params.toKey === undefined) return { kind: "lock.release", grant: params };
+  const { toKey, ...grant } = params;
   return { kind: "lock.handOver", grant, to: toKey };
 }
 

@@ -17,7 +17,7 @@ import { assert } from "../../base/assert.js";
 import type { LogIndex, Term } from "../../base/ids.js";
 import { Ring } from "../../base/ring.js";
 import type { AppendRefusal, ReplicatedLog } from "../../log/port/index.js";
-import type { EntryBuilder } from "../../state/index.js";
+import type { CommandHead, EntryBuilder } from "../../state/index.js";
 import type { ReplicaLimits } from "../limits.js";
 
 /**
@@ -100,15 +100,16 @@ export class EntryBatcher {
   add(term: Term, command: Uint8Array, contributor: BatchSource): boolean {
     // The deadline of a break counts from the time in its entry's header. That time must not
     // precede a keep-alive that was answered without knowledge of the break.
-    const isBreak = this.#builder.imposesDeadline(command);
+    const head = this.#builder.headOf(command);
+    const isBreak = head.imposesDeadline;
     // Keep-alives wait for the whole entry of a break, so a command that may be large must not
     // follow the break in that entry.
     if (this.#term !== term) this.#open(term);
-    else if (this.#full(command) || (isBreak ? this.#isStampOld() : this.#hasBreak))
+    else if (this.#full(command, head) || (isBreak ? this.#isStampOld() : this.#hasBreak))
       this.#reopen(term);
     if (this.#refusal !== null) return false;
     this.#hasBreak ||= isBreak;
-    this.#builder.add(command);
+    this.#builder.add(command, head);
     this.#commands++;
     const last = this.#contributors.length - 1;
     if (this.#contributors[last] === contributor) {
@@ -211,13 +212,13 @@ export class EntryBatcher {
     return this.#clock.clusterTimeMs() > this.#stampMs;
   }
 
-  #full(more: Uint8Array): boolean {
+  #full(more: Uint8Array, head: CommandHead): boolean {
     if (this.#commands === 0) return false;
     return (
       this.#builder.length >= FULL_BYTES ||
       this.#commands >= this.#limits.maxCommandsPerEntry ||
       this.#builder.length + more.length > this.#limits.maxEntryBytes ||
-      !this.#builder.hasRoomFor(more)
+      !this.#builder.hasRoomFor(head)
     );
   }
 

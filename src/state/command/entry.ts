@@ -26,18 +26,29 @@ for (const [kind, { number }] of Object.entries(COMMANDS))
   IMPOSING_NUMBERS[number] = IMPOSES_DEADLINE[kind as CommandKind];
 const ACCESS_CHANGE = COMMANDS["access.change"].number;
 
-/**
- * Looks up an encoded command in `IMPOSES_DEADLINE`, without decoding the command. Logins are
- * exempt, because they are frequent and keep-alives must not wait for them.
- */
-function imposesDeadline(from: Reader): boolean {
+/** What the leader must know about an encoded command to place it in an entry. */
+export interface CommandHead {
+  /** The work that the encoding node estimated, which is 0 for nearly all commands. */
+  readonly work: number;
+  /**
+   * See `IMPOSES_DEADLINE`. Logins are exempt, because they are frequent and keep-alives must not
+   * wait for them.
+   */
+  readonly imposesDeadline: boolean;
+}
+
+const UNREADABLE: CommandHead = { work: 0, imposesDeadline: false };
+
+/** Reads the head of an encoded command, without decoding the command. */
+function readHead(from: Reader): CommandHead {
   try {
-    skipToCommand(from);
+    const work = skipToCommand(from);
     const number = from.count("command");
-    if (number === ACCESS_CHANGE && LOGIN_CHANGES.has(from.u8("change"))) return false;
-    return IMPOSING_NUMBERS[number] === true;
+    const isLogin = number === ACCESS_CHANGE && LOGIN_CHANGES.has(from.u8("change"));
+    return { work, imposesDeadline: !isLogin && IMPOSING_NUMBERS[number] === true };
   } catch (error) {
-    return notReadable(error);
+    notReadable(error);
+    return UNREADABLE;
   }
 }
 
@@ -63,8 +74,8 @@ export class EntryBuilder {
    * Whether the entry's work budget has room for this command. The first command of an entry always
    * fits.
    */
-  hasRoomFor(encoded: Uint8Array): boolean {
-    return this.#commands === 0 || this.#work + this.#workOf(encoded) <= ENTRY_WORK;
+  hasRoomFor({ work }: CommandHead): boolean {
+    return this.#commands === 0 || this.#work + work <= ENTRY_WORK;
   }
 
   /** Size so far in bytes, header included. */
@@ -86,11 +97,11 @@ export class EntryBuilder {
   }
 
   /** Adds a command as returned by `encodeCommand`. */
-  add(encoded: Uint8Array): void {
+  add(encoded: Uint8Array, { work }: CommandHead = this.headOf(encoded)): void {
     assert(this.#into.length > 0, "begin an entry before adding to it");
     this.#into.array(encoded);
     this.#commands++;
-    this.#work += this.#workOf(encoded);
+    this.#work += work;
   }
 
   encode(command: Command, origin: Origin, request: RequestIdentity | null): void {
@@ -99,24 +110,9 @@ export class EntryBuilder {
     this.add(this.#scratch.view());
   }
 
-  /** Returns the work that the encoding node estimated, which is 0 for nearly all commands. */
-  #workOf(encoded: Uint8Array): number {
-    const head = this.#head;
-    head.reset(encoded);
-    try {
-      head.u32("origin");
-      head.u16("origin");
-      head.count("origin");
-      return head.u8("request") === REQUEST_TAG.work ? head.count("work") : 0;
-    } catch (error) {
-      notReadable(error);
-      return 0;
-    }
-  }
-
-  imposesDeadline(encoded: Uint8Array): boolean {
+  headOf(encoded: Uint8Array): CommandHead {
     this.#head.reset(encoded);
-    return imposesDeadline(this.#head);
+    return readHead(this.#head);
   }
 
   /** Returns the payload as a separate byte array. */
@@ -131,14 +127,18 @@ const KINDS = new Map<number, Command["kind"]>([
   ...Object.entries(COMMANDS).map(([kind, { number }]) => [number, kind as CommandKind] as const),
 ]);
 
-/** Skips the origin and the request identity that precede a command. See `writeCommand`. */
-function skipToCommand(from: Reader): void {
+/**
+ * Skips the origin and the request identity that precede a command, and returns the command's
+ * estimated work. See `writeCommand`.
+ */
+function skipToCommand(from: Reader): number {
   from.u32("origin");
   from.u16("origin");
   from.count("origin");
   let tag = from.u8("request");
+  let work = 0;
   if (tag === REQUEST_TAG.work) {
-    from.count("work");
+    work = from.count("work");
     tag = from.u8("request");
   }
   if (tag === REQUEST_TAG.caller) {
@@ -146,13 +146,14 @@ function skipToCommand(from: Reader): void {
     from.count("credential");
     tag = from.u8("request");
   }
-  if (tag === REQUEST_TAG.none) return;
+  if (tag === REQUEST_TAG.none) return work;
   from.skip("identity", from.remaining);
   if (tag === REQUEST_TAG.client) {
     from.count("request number");
     from.count("low");
   }
   from.skip("identity", from.remaining);
+  return work;
 }
 
 /**
@@ -271,7 +272,7 @@ export class EntryReader {
   /** Returns whether the current command can impose a deadline on a holder. */
   imposesDeadline(): boolean {
     this.#body.reset(this.#payload, this.#frameAt, this.#frameEnd);
-    return imposesDeadline(this.#body);
+    return readHead(this.#body).imposesDeadline;
   }
 
   /** Returns the kind of the current command without decoding it, or null if it is unknown. */

@@ -25,7 +25,7 @@ import {
 } from "../work-queue/declarations.js";
 import type { Caller } from "./command.js";
 import { type Applied, Codec, type Declaration, type Declared, onlyNodes } from "./declare.js";
-import { BASE_ENTRY_FORMAT, KEEPING_PUT } from "./number.js";
+import { BASE_ENTRY_FORMAT, ENTRY_FORMAT, KEEPING_PUT } from "./number.js";
 import type { CommandResult, Refusal } from "./result.js";
 
 export const COMMANDS = {
@@ -116,4 +116,4 @@ export function estimateWork(state: ReadonlyState, command: Command): number {
  * message. Every member can read `BASE_ENTRY_FORMAT`, even before any entry has been applied.
  */
 export const newerOption = (command: Command, format: number): string | null =>
-  COMMAND_CODEC.newer(command, Math.max(format, BASE_ENTRY_FORMAT));
+  format >= ENTRY_FORMAT ? null : COMMAND_CODEC.newer(command, Math.max(format, BASE_ENTRY_FORMAT));

@@ -2,6 +2,7 @@
 import type { Bytes } from "../../base/ports.js";
 
 export const DIGITS = 20;
+const ZERO = 0x30;
 const SLASH = 0x2f;
 
 const BILLION = 1_000_000_000;
@@ -42,12 +43,13 @@ export class SequencedKeys {
     for (let i = 0; i < length; i++) room[i] = prefix.charCodeAt(i);
     room[length] = SLASH;
     const end = length + 1 + DIGITS;
-    let rest = revision;
-    for (let i = end - 1; i > length; i--) {
+    let at = end - 1;
+    for (let rest = revision; rest > 0; at--) {
       const left = Math.floor(rest / 10);
-      room[i] = rest - 10 * left + 0x30;
+      room[at] = rest - 10 * left + ZERO;
       rest = left;
     }
+    for (; at > length; at--) room[at] = ZERO;
     return this.#bytes.latin1Read(room, 0, end);
   }
 }
