@@ -276,6 +276,6 @@ export const V2_CASES: readonly Case<V2Request>[] = [
     "small",
     "DELETE of the most keys",
     () => ({ method: "DELETE", path: "dir?recursive=true" }),
-    directory,
+    { ...directory, isCapped: true },
   ),
 ];

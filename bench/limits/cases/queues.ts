@@ -75,7 +75,9 @@ export const QUEUE_CASES: Cases<"queue" | "sequence"> = {
       ids: times(world.scaled(LIMITS.itemsPerChange), n => n + 1),
     })),
   ],
-  "queue.purge": [inState("items", "most items", () => ({ ...QUEUE, state: "delayed" }))],
+  "queue.purge": [
+    inState("items", "most items", () => ({ ...QUEUE, state: "delayed" }), { isCapped: true }),
+  ],
   "queue.configure": [
     inState("items", "all settings", (_, n) => ({
       ...QUEUE,
