@@ -24,11 +24,7 @@ beforeAll(async () => {
   };
   const diskSyncs = new Durations([1, 10]);
   diskSyncs.add(5);
-  node = await startNode({
-    clock,
-    diskSyncs,
-    times: { headersTimeoutMs: 300, requestTimeoutMs: 600, sweepEveryMs: 50 },
-  });
+  node = await startNode({ clock, diskSyncs });
 });
 afterAll(() => node.stop());
 
@@ -442,16 +438,33 @@ describe("invalid HTTP", () => {
     expect((await node.ask("GET", "/%zz")).json.error.code).toBe("INVALID_REQUEST");
   });
 
-  test("does not keep half-open connections, and others are served meanwhile", async () => {
-    const starts = ["", "GET / HT", "PUT /v1/kv/a HTTP/1.1\r\nhost: localhost\r\n"];
-    const unfinished = "PUT /v1/kv/a HTTP/1.1\r\nhost: localhost\r\ncontent-length: 10\r\n\r\nabc";
-    const all = Array.from({ length: 200 }, (_, at) => unaryCalls(starts[at % 3] ?? ""));
-    all.push(unaryCalls(unfinished));
-    expect((await node.ask("GET", "/version")).status).toBe(200);
-    const answers = await Promise.all(all);
-    expect(answers.filter(text => text !== "").every(text => /REQUEST_TIMEOUT/.test(text))).toBe(
-      true,
+  const STARTS = ["", "GET / HT", "PUT /v1/kv/a HTTP/1.1\r\nhost: localhost\r\n"];
+  const UNFINISHED = "PUT /v1/kv/a HTTP/1.1\r\nhost: localhost\r\ncontent-length: 10\r\n\r\nabc";
+  const HALF_SENT = [...Array.from({ length: 200 }, (_, at) => STARTS[at % 3] ?? ""), UNFINISHED];
+
+  test("does not keep others from being served while it is half sent", async () => {
+    const own = await startNode();
+    const sockets = HALF_SENT.map(() => connect(own.port, "127.0.0.1"));
+    await Promise.all(
+      sockets.map((socket, at) => new Promise(sent => socket.write(HALF_SENT[at] ?? "", sent))),
     );
+    expect((await own.ask("GET", "/version")).status).toBe(200);
+    for (const socket of sockets) socket.destroy();
+    await own.stop();
+  });
+
+  // On a busy machine, such short limits also close connections that are in order. No other
+  // request may therefore use this node, and a connection that it has not read may be reset.
+  test("does not keep a connection open past the time limits", async () => {
+    const times = { headersTimeoutMs: 300, requestTimeoutMs: 600, sweepEveryMs: 50 };
+    const impatient = await startNode({ times });
+    const unlessReset = (error: NodeJS.ErrnoException) =>
+      error.code === "ECONNRESET" ? "" : error.message;
+    const answers = await Promise.all(
+      HALF_SENT.map(bytes => unaryCalls(bytes, impatient.port).catch(unlessReset)),
+    );
+    await impatient.stop();
+    expect(answers.filter(text => text !== "" && !/REQUEST_TIMEOUT/.test(text))).toEqual([]);
   });
 });
 
