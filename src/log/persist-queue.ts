@@ -7,10 +7,13 @@ import { assert } from "../base/assert.js";
 import type { LogIndex, Term } from "../base/ids.js";
 import { Ring } from "../base/ring.js";
 import type { Ready } from "../raft/index.js";
-import type { Entry, HardState, Message } from "../raft/message/index.js";
-import type { AppendRequest, Storage, StorageDone, StorageFailure } from "../storage/contract.js";
+import type { Message } from "../raft/message/index.js";
+import type { Storage, StorageDone, StorageFailure } from "../storage/contract.js";
 
-const NO_ENTRIES: readonly Entry[] = [];
+/** The part of a Ready that changes the log or the hard state. */
+type Change = Pick<Ready, "entries" | "hardState" | "cutFrom">;
+
+const NO_CHANGE: Change = { entries: [], hardState: null, cutFrom: null };
 
 /** A Ready that is waiting to become durable. */
 interface Waiting {
@@ -83,7 +86,7 @@ export class PersistQueue {
   noteCommitted(): void {
     this.writeLate();
     if (this.#commitIndex === this.#notedCommit) return;
-    this.#append({ entries: NO_ENTRIES }, failure => {
+    this.#append(NO_CHANGE, failure => {
       if (failure !== null) return;
       this.#unanswered -= 1;
       this.#events.wake();
@@ -128,26 +131,17 @@ export class PersistQueue {
       persists: ready.mustPersist,
       durable: !writes,
     });
-    if (writes) this.#write(ready.hardState, ready.cutFrom, ready.entries);
+    if (writes) this.#append(ready, this.#onDurable);
     else this.#release();
   }
 
-  #write(hardState: HardState | null, cutFrom: LogIndex | null, entries: readonly Entry[]): void {
-    this.#append(
-      {
-        entries,
-        ...(hardState === null ? {} : { hardState }),
-        ...(cutFrom === null ? {} : { truncateFrom: cutFrom }),
-      },
-      this.#onDurable,
-    );
-  }
-
-  #append(request: AppendRequest, done: StorageDone): void {
+  #append({ entries, hardState, cutFrom }: Change, done: StorageDone): void {
     this.#unanswered += 1;
     this.#quietTicks = 0;
     this.#notedCommit = this.#commitIndex;
-    this.#storage.append({ ...request, committed: this.#commitIndex }, done);
+    const committed = this.#commitIndex;
+    // An object spread would make V8 create a new hidden class for every write.
+    this.#storage.append({ entries, hardState, truncateFrom: cutFrom, committed }, done);
   }
 
   readonly #onDurable = (failure: StorageFailure | null): void => {

@@ -161,9 +161,9 @@ export type OpenResult =
  * The data for one append. All of the data is durable when the append completes without a failure.
  */
 export interface AppendRequest {
-  readonly hardState?: HardState;
+  readonly hardState?: HardState | null;
   /** Drops the entries from this index on, before `entries` are added. */
-  readonly truncateFrom?: LogIndex;
+  readonly truncateFrom?: LogIndex | null;
   /**
    * Contiguous entries. The first index must be at most the log's last index plus one. If the log
    * already contains that index, the new entries replace the log from there on. Payloads must not

@@ -112,7 +112,7 @@ export class EntryBatcher {
     this.#builder.add(command, head);
     this.#commands++;
     const last = this.#contributors.length - 1;
-    if (this.#contributors[last] === contributor) {
+    if (last >= 0 && this.#contributors[last] === contributor) {
       this.#counts[last] = (this.#counts[last] ?? 0) + 1;
     } else {
       this.#contributors.push(contributor);

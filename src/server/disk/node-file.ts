@@ -2,7 +2,7 @@
  * An open file, backed by a file descriptor. POSIX allows short writes, so a write is continued
  * until all bytes are written.
  */
-import * as fs from "node:fs";
+import fs from "node:fs";
 import type { DiskDone, DiskError, DiskFile, DiskResult } from "../../base/disk.js";
 import { DISK_ERROR_CODE } from "../../base/disk.js";
 import { diskError } from "./disk-error.js";

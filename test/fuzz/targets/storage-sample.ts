@@ -53,7 +53,7 @@ class Scribe {
 
   append(request: AppendRequest): void {
     this.world.append(this.storage, request);
-    if (request.hardState !== undefined) this.#hardState = request.hardState;
+    this.#hardState = request.hardState ?? this.#hardState;
     const first = request.truncateFrom ?? request.entries[0]?.index;
     if (first !== undefined) this.#dropFrom(first);
     for (const each of request.entries) this.#log.set(each.index, each);

@@ -7,8 +7,8 @@ export const RAFT: readonly Bug[] = [
   {
     name: "acknowledged before it is synced",
     file: "dist/log/persist-queue.js",
-    find: "}, this.#onDurable);",
-    replace: "}, () => {});\n        this.#onDurable(null);",
+    find: "this.#append(ready, this.#onDurable);",
+    replace: "{ this.#append(ready, () => {}); this.#onDurable(null); }",
     withinSeeds: 10,
     why: "what a majority acknowledged is lost in a power failure",
     overrides: scenario("powerStorm"),

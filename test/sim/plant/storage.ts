@@ -95,8 +95,8 @@ export const STORAGE: readonly Bug[] = [
   {
     name: "what was written counts as committed after a restart",
     file: "dist/log/persist-queue.js",
-    find: "committed: this.#commitIndex }",
-    replace: "committed: this.#storage.lastIndex }",
+    find: "const committed = this.#commitIndex;",
+    replace: "const committed = this.#storage.lastIndex;",
     withinSeeds: 30,
     why: "a restarted node applies entries that no majority has, and that the next leader replaces",
   },
