@@ -32,8 +32,13 @@ const usual = flags.quick
 const rounds = positive("rounds", flags.rounds ?? `${usual.rounds}`);
 const measureMs = positive("measure-ms", flags["measure-ms"] ?? `${usual.measureMs}`);
 const warmUpMs = positive("warm-up-ms", flags["warm-up-ms"] ?? `${usual.warmUpMs}`);
-/** The first workload also warms up the servers, which V8 and the JVM compile while they run. */
-const firstWarmUpMs = flags.quick || flags["warm-up-ms"] !== undefined ? warmUpMs : 3 * warmUpMs;
+/**
+ * The first workload also warms up the servers, which V8 and the JVM compile while they run. A
+ * single worker needs as long, because V8 compiles a driver only after thousands of operations.
+ */
+const longWarmUpMs = flags.quick || flags["warm-up-ms"] !== undefined ? warmUpMs : 3 * warmUpMs;
+/** The rate of a single worker varies the most, because every delay stops all of its work. */
+const singleWorkerRounds = flags.quick || flags.rounds !== undefined ? rounds : 3 * rounds;
 
 async function holdfast(directory: string, shapes: readonly Workload[]): Promise<System> {
   const wanted = shapes.filter(({ by }) => !(flags.alone && by === "etcd-client"));
@@ -85,10 +90,11 @@ async function measure(
     all.push({ name, driver: startDriver(command, work), reports: [] });
   }
   if (all.length === 0) return null;
+  const isSingle = shape.workers === 1;
   try {
     for (const taking of all)
-      await attempt(taking, driver => driver.turn(isFirst ? firstWarmUpMs : warmUpMs));
-    for (let round = 0; round < rounds; round += 1)
+      await attempt(taking, driver => driver.turn(isFirst || isSingle ? longWarmUpMs : warmUpMs));
+    for (let round = 0; round < (isSingle ? singleWorkerRounds : rounds); round += 1)
       for (const taking of round % 2 === 0 ? all : all.toReversed())
         await attempt(taking, async driver => {
           taking.reports.push(await driver.turn(measureMs));
@@ -146,7 +152,7 @@ async function main(): Promise<void> {
       console.log(row(line, columns));
       lines.push(line);
     }
-    const result: Load = { ...about, measureMs, peers: versions, lines };
+    const result: Load = { ...about, singleWorkerRounds, measureMs, peers: versions, lines };
     console.log(`\nwritten to ${writeResult("load.json", result, flags.output)}`);
   } finally {
     await Promise.all([...systems.values()].map(({ cluster }) => cluster.stop()));

@@ -8,9 +8,7 @@ export interface Workload {
   readonly connections: number;
   /** The client that drives Holdfast. The default is the TypeScript client. */
   readonly by?: "etcd-client" | "go-client";
-  /**
-   * Measured only when it is named, since a complete run should not take longer than 10 minutes.
-   */
+  /** Measured only when it is named, so that a complete run stays short. */
   readonly isExtra?: true;
 }
 

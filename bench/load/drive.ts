@@ -87,7 +87,7 @@ export function startDriver(
   };
 }
 
-/** Long enough that no driver is measured while it compiles its own code. */
+/** Long enough that a driver with many workers is not measured while it compiles its own code. */
 export const WARM_UP_MS = 6_000;
 
 /** One turn after a warm-up, by the driver for Holdfast. */

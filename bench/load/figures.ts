@@ -13,6 +13,7 @@ export interface Line {
 }
 
 export interface Load extends Measured {
+  readonly singleWorkerRounds: number;
   readonly measureMs: number;
   readonly lines: readonly Line[];
 }
