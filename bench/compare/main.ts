@@ -29,14 +29,20 @@ async function leaderOf({ endpoints }: Cluster): Promise<number> {
   return (await Promise.all(pages)).findIndex(page => /^holdfast_is_leader 1$/m.test(page));
 }
 
-/** What a driver for Holdfast uses of the processor until its code is compiled. */
+/** The CPU time that a driver for Holdfast uses until its code is compiled. */
 const COMPILED_MS = 1_200;
+const WARM_UP_TURNS = 6;
 
-/** On a busy machine it takes longer. */
-async function warmUp(driver: Driver, ms: number): Promise<void> {
-  await driver.turn(ms);
-  for (let more = 0; more < 4 && (processorMs(driver.pid) ?? COMPILED_MS) < COMPILED_MS; more += 1)
-    await driver.turn(ms / 2);
+/**
+ * The builds take turns, because V8 shrinks the heap of an idle node, which would slow down the
+ * build that warmed up first. On a busy machine, the warm-up takes up to three times as long.
+ */
+async function warmUp(drivers: readonly Driver[], ms: number): Promise<void> {
+  const isCompiled = ({ pid }: Driver): boolean => (processorMs(pid) ?? COMPILED_MS) >= COMPILED_MS;
+  for (let turns = 1; turns <= 3 * WARM_UP_TURNS; turns += 1) {
+    for (const driver of drivers) await driver.turn(Math.ceil(ms / WARM_UP_TURNS));
+    if (turns >= WARM_UP_TURNS && drivers.every(isCompiled)) return;
+  }
 }
 
 async function turn({ cluster }: Side, driver: Driver, ms: number): Promise<Figures> {
@@ -73,7 +79,7 @@ async function measure(
   );
   const found: Figures[][] = sides.map(() => []);
   try {
-    for (const driver of drivers) await warmUp(driver, warmUpMs);
+    await warmUp(drivers, warmUpMs);
     for (let round = 0; round < rounds; round += 1) {
       for (const at of round % 2 === 0 ? [0, 1] : [1, 0]) {
         const [side, driver] = [sides[at] as Side, drivers[at] as Driver];
