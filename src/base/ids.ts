@@ -2,7 +2,7 @@
  * Branded ID types. The brand exists only at compile time, so at run time an ID is a plain number
  * or string. The constructor functions assert that a new or computed value is in range.
  */
-import { assert } from "./assert.js";
+import { AssertionError, assert } from "./assert.js";
 
 declare const brand: unique symbol;
 export type Branded<T, Name extends string> = T & { readonly [brand]: Name };
@@ -22,8 +22,9 @@ export function isCount(value: unknown): value is number {
 }
 
 function count(value: number, what: string): number {
-  assert(isCount(value), `${what} must be an integer from 0 to 2^53-1, is ${value}`);
-  return value;
+  if (isCount(value)) return value;
+  // A call of `assert` would format the message for every valid ID too.
+  throw new AssertionError(`${what} must be an integer from 0 to 2^53-1, is ${value}`);
 }
 
 export const term = (value: number): Term => count(value, "a term") as Term;

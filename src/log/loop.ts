@@ -109,7 +109,7 @@ export class Loop {
     this.#persistQueue = new PersistQueue(parts.storage, parts.raft.committed, {
       persisted: (term, lastIndex) => this.#persisted(term, lastIndex),
       send: message => this.#sendDurable(message),
-      wake: () => this.wake(),
+      completed: () => this.#written(),
       later: () => parts.endOfTurn.schedule(this.#writeLate, STAGE.disk),
     });
     this.#reportedApplied = parts.applyQueue.index;
@@ -368,10 +368,13 @@ export class Loop {
   }
 
   #sendDurable(message: Message): void {
-    if (this.#stopped) return;
-    this.#parts.events.send(message);
-    // Schedule a pass, because only a pass flushes messages.
-    if (!this.#running) this.wake();
+    if (!this.#stopped) this.#parts.events.send(message);
+  }
+
+  /** Acknowledgements do not wait for the next pass, because a commit may be waiting for them. */
+  #written(): void {
+    if (!this.#running && !this.#stopped) this.#parts.events.flush();
+    this.wake();
   }
 }
 

@@ -30,8 +30,8 @@ export interface PersistQueueEvents {
   persisted(term: Term, lastIndex: LogIndex): void;
   /** Sends a message that acknowledges data that is now durable. */
   send(message: Message): void;
-  /** Requests a pass of the loop. */
-  wake(): void;
+  /** Reports that a write has completed, after its messages have been passed to `send`. */
+  completed(): void;
   /** Requests a call of {@link PersistQueue.writeLate} at the end of this event-loop iteration. */
   later(): void;
 }
@@ -89,7 +89,7 @@ export class PersistQueue {
     this.#append(NO_CHANGE, failure => {
       if (failure !== null) return;
       this.#unanswered -= 1;
-      this.#events.wake();
+      this.#events.completed();
     });
   }
 
@@ -170,6 +170,6 @@ export class PersistQueue {
       for (const message of first.messages) this.#events.send(message);
     }
     if (term !== null && lastIndex !== null) this.#events.persisted(term, lastIndex);
-    this.#events.wake();
+    this.#events.completed();
   }
 }

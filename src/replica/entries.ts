@@ -49,6 +49,8 @@ export class Entries {
   committed(index: LogIndex, term: Term, payload: Uint8Array): void {
     assert(!this.#core.gate.isClosed, "the gate opens before the next entry");
     this.applied++;
+    // The log calls `turnEnded` after the entries of an iteration, which flushes the outbox.
+    this.#core.outbox.expectFlush();
     this.#batcher.committed(index);
     this.#batcher.entryOf(term);
     this.#core.proposals.entryOf(term);

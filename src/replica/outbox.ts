@@ -52,6 +52,7 @@ export class Outbox {
   #rest: number | null = null;
   /** The number of flushes since the last one that took far longer than its budget. */
   #sinceSlow = RESTING_FLUSHES;
+  #isFlushExpected = false;
 
   constructor(scheduler: Pick<FlushScheduler, "schedule">, time: Pick<NodeTime, "nowMs">) {
     this.#scheduler = scheduler;
@@ -59,8 +60,16 @@ export class Outbox {
   }
 
   post(item: OutboxItem): void {
-    if (this.#items.length === 0) this.#scheduler.schedule();
+    if (this.#items.length === 0 && !this.#isFlushExpected) this.#scheduler.schedule();
     this.#items.push(item);
+  }
+
+  /**
+   * Announces that `flush` will be called in this event-loop iteration. Until then, new items do
+   * not schedule a flush, which would cost another iteration and find nothing to deliver.
+   */
+  expectFlush(): void {
+    this.#isFlushExpected = true;
   }
 
   /** The number of items that have been posted since the last flush. */
@@ -97,6 +106,7 @@ export class Outbox {
 
   /** Delivers items for a limited time. A node that is stopping passes Infinity. */
   flush(sliceMs = SLICE_MS): void {
+    this.#isFlushExpected = false;
     const wasSlow = this.#items.length > 0 && this.#deliverNew(sliceMs) > sliceMs;
     this.#sinceSlow = wasSlow ? 0 : this.#sinceSlow + 1;
     if (this.#behind.length === 0) return;

@@ -17,7 +17,8 @@ export function settle(state: ReplicatedState, revisionBefore: number): void {
     // The queues are handled in the order in which they changed. The list can grow during the loop.
     // Granting a multi-lock appends its other queues, even if those queues were already handled.
     for (const queue of touched) settleQueue(state, queue);
-    touched.length = 0;
+    // Setting the length would call V8's runtime, and free memory that the next command needs.
+    while (touched.length > 0) touched.pop();
   } while (ownLeasesLeft.length > 0 && format >= 5);
   slideHistory(state, revisionBefore);
 }

@@ -11,7 +11,7 @@ function begin() {
   const queue = new PersistQueue(storage as never, 0 as never, {
     persisted: () => {},
     send: message => order.push(`send ${message}`),
-    wake: () => {},
+    completed: () => {},
     later: () => order.push("later"),
   });
   const accept = (entries: number, commitIndex: number, messages: string[] = []) =>

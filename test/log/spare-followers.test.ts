@@ -1,5 +1,5 @@
 /** A follower that has no clients and is not needed for commits receives its entries in batches. */
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import type { NodeId } from "../../src/base/ids.js";
 import { Cluster, TEST_LIMITS, type TestNode } from "./cluster.js";
 
@@ -186,6 +186,18 @@ describe("the order of writing and applying", () => {
     const committed = receiveWithCommit(busy);
     const lagMs = busy.msUntil(() => busy.fast.host.texts.includes(committed));
     expect(lagMs).toBeCloseTo(SYNC_MS);
+  });
+
+  test("a follower acknowledges its write without waiting for the end of the iteration", () => {
+    const busy = new Busy();
+    receiveWithCommit(busy);
+    const { loop } = busy.cluster;
+    loop.settle();
+    const { lastIndex, commitIndex } = busy.leader.running.status();
+    expect(commitIndex).toBeLessThan(lastIndex);
+    vi.spyOn(loop, "schedule").mockImplementation(() => {});
+    loop.advance(COMMIT_MS);
+    expect(busy.leader.running.status().commitIndex).toBe(lastIndex);
   });
 
   test("a follower whose disk stalls applies committed entries at once for a read", () => {

@@ -1,4 +1,4 @@
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { Outbox, type Recipient } from "../../src/replica/outbox.js";
 import { Client, Cluster } from "./cluster.js";
 
@@ -84,6 +84,29 @@ describe("the outbox", () => {
     for (const text of numbers(100)) post(busy, text);
     const all = [...flush(), ...flush(Number.POSITIVE_INFINITY)];
     expect(all).toEqual([...numbers(100), "busy caught up"]);
+  });
+});
+
+describe("the response to a write", () => {
+  it("costs no event-loop iteration after the one that applies the entry", () => {
+    const s = new Cluster(1);
+    const client = s.client();
+    s.result(client.call("kv.put", { key: "k", value: "first" }));
+    s.loop.settle();
+    const put = client.call("kv.put", { key: "k", value: "second" });
+    const schedule = vi.spyOn(s.loop, "schedule");
+    s.result(put);
+    expect(schedule).not.toHaveBeenCalled();
+  });
+
+  it("does not keep the next response waiting for the log", () => {
+    const s = new Cluster(1);
+    const client = s.client();
+    s.result(client.call("kv.put", { key: "k", value: "v" }));
+    s.loop.settle();
+    const invalid = client.call("kv.delete", {});
+    s.loop.turn();
+    expect(invalid.outcome?.ok).toBe(false);
   });
 });
 

@@ -54,6 +54,22 @@ describe("proposals", () => {
     expect(s.result(call).created).toBe(true);
   });
 
+  it("a command that a full log has rejected is retried as soon as an earlier command is applied", () => {
+    const s = new Cluster();
+    const client = s.client();
+    s.logs.autoCommit = false;
+    client.call("kv.put", put("first"));
+    s.loop.settle();
+    s.log(1).refuseAppends = true;
+    client.call("kv.put", put("second"));
+    s.loop.settle();
+    s.log(1).refuseAppends = false;
+    expect(s.log(1).appends).toHaveLength(1);
+    s.logs.commit();
+    s.loop.settle();
+    expect(s.log(1).appends).toHaveLength(2);
+  });
+
   it("commands wait for a leader, and commit in the order of the calls", () => {
     const s = new Cluster(3);
     s.logs.depose();

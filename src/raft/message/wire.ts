@@ -1,7 +1,8 @@
 /**
  * Reads and writes fixed-width, little-endian fields for the codecs in this folder. For any input,
  * a read either returns a value or throws {@link DecodeError}. Unlike the Writer in base, this
- * writer knows the size of a message in advance, so it allocates only once.
+ * writer knows the size of a message in advance, so it allocates only once. Neither class uses a
+ * DataView, which would make V8 move each small array out of the heap.
  */
 import { assert } from "../../base/assert.js";
 import { DecodeError } from "../../base/codec.js";
@@ -14,17 +15,14 @@ export const COUNT_BYTES = 8;
 /** Writes into an array whose size the caller has computed beforehand. */
 export class WireWriter {
   readonly bytes: Uint8Array;
-  private readonly view: DataView;
   private offset = 0;
 
   constructor(lengthBytes: number) {
     this.bytes = new Uint8Array(lengthBytes);
-    this.view = new DataView(this.bytes.buffer);
   }
 
   u8(value: number): void {
-    this.view.setUint8(this.offset, value);
-    this.offset += 1;
+    this.bytes[this.offset++] = value;
   }
 
   flag(value: boolean): void {
@@ -32,21 +30,24 @@ export class WireWriter {
   }
 
   u16(value: number): void {
-    this.view.setUint16(this.offset, value, true);
-    this.offset += 2;
+    this.u8(value);
+    this.u8(value >>> 8);
   }
 
   u32(value: number): void {
-    this.view.setUint32(this.offset, value, true);
+    const { bytes, offset } = this;
+    bytes[offset] = value;
+    bytes[offset + 1] = value >>> 8;
+    bytes[offset + 2] = value >>> 16;
+    bytes[offset + 3] = value >>> 24;
     this.offset += 4;
   }
 
   /** Writes an integer from 0 to 2^53-1 in 8 bytes. */
   count(value: number): void {
     const high = Math.floor(value / TWO_32);
-    this.view.setUint32(this.offset, value - high * TWO_32, true);
-    this.view.setUint32(this.offset + 4, high, true);
-    this.offset += COUNT_BYTES;
+    this.u32(value - high * TWO_32);
+    this.u32(high);
   }
 
   /** Writes the length of the text, followed by its UTF-16 code units. */
@@ -66,12 +67,9 @@ export class WireWriter {
 export const textBytes = (value: string): number => 2 + 2 * value.length;
 
 export class WireReader {
-  private readonly view: DataView;
   private offset = 0;
 
-  constructor(private readonly bytes: Uint8Array) {
-    this.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  }
+  constructor(private readonly bytes: Uint8Array) {}
 
   get remainingBytes(): number {
     return this.bytes.length - this.offset;
@@ -89,8 +87,16 @@ export class WireReader {
     return at;
   }
 
+  private u16At(at: number): number {
+    return (this.bytes[at] as number) | ((this.bytes[at + 1] as number) << 8);
+  }
+
+  private u32At(at: number): number {
+    return this.u16At(at) + this.u16At(at + 2) * 0x1_0000;
+  }
+
   u8(): number {
-    return this.view.getUint8(this.take(1));
+    return this.bytes[this.take(1)] as number;
   }
 
   flag(): boolean {
@@ -100,18 +106,18 @@ export class WireReader {
   }
 
   u16(): number {
-    return this.view.getUint16(this.take(2), true);
+    return this.u16At(this.take(2));
   }
 
   u32(): number {
-    return this.view.getUint32(this.take(4), true);
+    return this.u32At(this.take(4));
   }
 
   count(): number {
     const at = this.take(COUNT_BYTES);
-    const high = this.view.getUint32(at + 4, true);
+    const high = this.u32At(at + 4);
     if (high > MAX_HIGH) this.fail("an integer is past 2^53-1");
-    return high * TWO_32 + this.view.getUint32(at, true);
+    return high * TWO_32 + this.u32At(at);
   }
 
   text(): string {
@@ -119,7 +125,7 @@ export class WireReader {
     const at = this.take(2 * length);
     let value = "";
     for (let i = 0; i < length; i++) {
-      value += String.fromCharCode(this.view.getUint16(at + 2 * i, true));
+      value += String.fromCharCode(this.u16At(at + 2 * i));
     }
     return value;
   }

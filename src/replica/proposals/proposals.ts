@@ -187,6 +187,8 @@ export class Proposals implements BatchSource, ForwardingOutcome {
     const proposal = this.#table.get(number);
     // A duplicate, or a command that has already failed with an unknown outcome.
     if (proposal === undefined || proposal.stage === STAGE.settled) return;
+    // Later commands may be waiting for room in the log, or for the commands of an earlier term.
+    if (this.#waiting > 0) this.#scheduler.schedule();
     // The command was proposed again after a snapshot. `REQUEST_EXPIRED` for this second copy says
     // nothing about the first copy, which may have taken effect.
     if (proposal.mayBeApplied && isWithoutAnswer(result)) {

@@ -4,6 +4,7 @@
  */
 import { Buffer, isUtf8 } from "node:buffer";
 import { randomInt } from "node:crypto";
+import { performance } from "node:perf_hooks";
 import { crc32 } from "node:zlib";
 import { assert } from "../../base/assert.js";
 import {
