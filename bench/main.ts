@@ -76,6 +76,16 @@ async function attempt(taking: Taking, work: (driver: Driver) => Promise<unknown
   }
 }
 
+/**
+ * The systems take turns during a long warm-up. Otherwise the first system would be idle for most
+ * of a minute before its first round, and V8 shrinks the heap of an idle process.
+ */
+async function warmUp(all: readonly Taking[], ms: number): Promise<void> {
+  for (let leftMs = ms; leftMs > 0; leftMs -= WARM_UP_MS)
+    for (const taking of all)
+      await attempt(taking, driver => driver.turn(Math.min(leftMs, WARM_UP_MS)));
+}
+
 /** Null if no system does it. */
 async function measure(
   shape: Workload,
@@ -92,8 +102,7 @@ async function measure(
   if (all.length === 0) return null;
   const isSingle = shape.workers === 1;
   try {
-    for (const taking of all)
-      await attempt(taking, driver => driver.turn(isFirst || isSingle ? longWarmUpMs : warmUpMs));
+    await warmUp(all, isFirst || isSingle ? longWarmUpMs : warmUpMs);
     for (let round = 0; round < (isSingle ? singleWorkerRounds : rounds); round += 1)
       for (const taking of round % 2 === 0 ? all : all.toReversed())
         await attempt(taking, async driver => {
