@@ -3,8 +3,8 @@
  *
  *     node test/compat/make.js PROGRAM NAME
  *
- * PROGRAM is the built `dist/server/main.js` of that release. A node writes some of everything
- * that it had answered. `opens.test.ts` opens each of them with the present program.
+ * PROGRAM is the built `dist/server/main.js` of that release. A node writes some of everything,
+ * and its responses are saved too. `opens.test.ts` opens each directory with the current program.
  */
 import { execFileSync, spawn } from "node:child_process";
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
@@ -146,17 +146,26 @@ await wait("election/campaign", { name: "scheduler", lease: other.lease, value: 
 async function defineJob(job) {
   const schedule = { cron: "0 3 29 2 *", tz: "Europe/Berlin", retries: 0, overlap: "allow" };
   await write("job/define", { job, ...schedule, maxRunMs: 86_400_000, by: "worker@web1" });
+  await done("job/describe", { job, description: "sends the digest", source: "crontab:7" });
+  await done("job/report", { job, ...schedule, lease: session.lease, fingerprint: "f1" });
   let slot = 0;
+  let failed = 0;
   for (const outcome of ["done", "failed", null]) {
     ({ slot } = await write("job/run", { job }));
     const { key } = await write("job/claim", { job, lease: session.lease, waitMs: 5_000 });
+    await done("job/attach", { key, command: "send-digest", output: `Grüße: ${outcome}\n` });
     if (outcome !== null) await write("slot/finish", { key, outcome, note: "a note" });
+    if (outcome === "failed") failed = slot;
   }
+  await write("job/stop", { job, by: "ana", why: "it hangs", graceMs: 3_600_000 });
+  await write("job/request", { job, slot: failed, by: "ana" });
   await write("job/pause", { job, by: "ana", why: "a migration" });
   await write("diagnosis/expect", { kind: "lock", name: `${job}/lock`, holdMs: 7_200_000 });
   await write("diagnosis/mute", { kind: "job", name: job, forMs: 3_600_000, why: "known" });
   return [
     ["job/get", { job, runs: 0 }, ["job", "definition", "changedBy", "changedAtMs", "paused"]],
+    ["job/get", { job, runs: 1 }, ["description", "source", "requests"]],
+    ["job/output", { job, slot: failed }],
     ["job/runs", { job, before: slot + 1 }],
     ["lock/inspect", { name: `${job}/lock` }],
   ];

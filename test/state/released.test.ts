@@ -3,11 +3,12 @@
  * During an upgrade both programs apply the same log, so the current one must reach the same state.
  */
 import { createHash } from "node:crypto";
-import { readFileSync } from "node:fs";
-import { gunzipSync } from "node:zlib";
+import { readFileSync, writeFileSync } from "node:fs";
+import { gunzipSync, gzipSync } from "node:zlib";
 import { expect, test } from "vitest";
 import { Driver } from "./driver.js";
 import { FOREST_LIMITS, forest } from "./random/forest.js";
+import { type RecordedLog, recordLogs } from "./random/record.js";
 
 const recorded = new URL("./testdata/released-entries.base64", import.meta.url);
 
@@ -34,15 +35,24 @@ test("entries of the first release lead to the state that it recorded", () => {
   expect(driver.machine.entryFormat).toBe(2);
 });
 
-// Release 0.4.0 recorded these logs and hashes with `RandomRun`, for the seeds from 1 to 20.
-test("random logs in format 5 lead to the states that release 0.4.0 recorded", () => {
-  const file = readFileSync(new URL("./testdata/format-5-entries.json.gz", import.meta.url));
-  const logs = JSON.parse(gunzipSync(file).toString()) as { limits: object; lines: string[] }[];
-  expect(logs).toHaveLength(20);
+const logsOf = (release: string) =>
+  new URL(`../compat/releases/${release}.entries.gz`, import.meta.url);
+
+const { RECORD_RELEASE } = process.env;
+// The flag keeps newer code from overwriting the logs of a release.
+if (RECORD_RELEASE !== undefined)
+  writeFileSync(logsOf(RECORD_RELEASE), gzipSync(JSON.stringify(recordLogs())), { flag: "wx" });
+
+test.each([
+  [5, "0.4.0", 20],
+  [6, "0.5.0", 40],
+])("random logs in format %i lead to the states that %s recorded", (format, release, count) => {
+  const logs = JSON.parse(gunzipSync(readFileSync(logsOf(release))).toString()) as RecordedLog[];
+  expect(logs).toHaveLength(count);
   for (const { limits, lines } of logs) {
     const driver = new Driver(limits);
     replay(driver, lines);
-    expect(driver.machine.entryFormat).toBe(5);
+    expect(driver.machine.entryFormat).toBe(format);
   }
 });
 

@@ -36,6 +36,7 @@ const TIGHT: Partial<StateLimits> = {
 };
 
 export class RandomRun {
+  readonly limits: Partial<StateLimits>;
   readonly #dice: Dice;
   readonly #live: Driver;
   readonly #twin: Driver;
@@ -57,11 +58,11 @@ export class RandomRun {
   ) {
     const dice = new Dice(seed);
     this.#dice = dice;
-    const limits = dice.in(3)
+    this.limits = dice.in(3)
       ? { ...TIGHT, ...dice.maybe(2, () => ({ maxStateBytes: 6_000 })) }
       : { maxStateBytes: STATE_LIMITS.maxStateBytes };
-    this.#live = new Driver(limits);
-    this.#twin = new Driver(limits);
+    this.#live = new Driver(this.limits);
+    this.#twin = new Driver(this.limits);
     this.#twin.recorder.pauses = true;
     this.#hasGroups = dice.in(2);
     this.#hasUsers = !dice.in(3);
@@ -74,7 +75,8 @@ export class RandomRun {
     return this.#live.machine;
   }
 
-  entry(): void {
+  /** Applies a random entry, and returns its bytes. */
+  entry(): Uint8Array {
     const dice = this.#dice;
     const first = this.#hasUsers ? FIRST_CHANGES[this.#entries++] : undefined;
     const command = (): Command =>
@@ -93,6 +95,7 @@ export class RandomRun {
     this.#note(steps, events ?? []);
     this.#check(events ?? []);
     if (dice.in(10)) this.#restart();
+    return payload;
   }
 
   #step(command: Command): Step {
