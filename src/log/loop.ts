@@ -10,7 +10,6 @@ import type { ProposalRefusal, Raft, Ready, SnapshotRequest } from "../raft/inde
 import type { Entry, Message } from "../raft/message/index.js";
 import type { Storage } from "../storage/contract.js";
 import type { ApplyQueue } from "./apply-queue.js";
-import type { Hedge } from "./hedge.js";
 import type { LogLimits } from "./options.js";
 import { PersistQueue } from "./persist-queue.js";
 import type { AppendOutcome, Leadership, LogHost } from "./port/index.js";
@@ -45,7 +44,6 @@ export interface LoopParts {
   readonly applyQueue: ApplyQueue;
   readonly reads: Reads;
   readonly ticker: Ticker;
-  readonly hedge: Hedge;
   readonly host: LogHost;
   readonly endOfTurn: EndOfTurn;
   readonly limits: LogLimits;
@@ -95,11 +93,6 @@ export class Loop {
    * frozen.
    */
   #onDrained: (() => void) | null = null;
-  /**
-   * True while committed entries wait for this follower's write, for at most a tick. Applying them
-   * would delay the acknowledgement that the leader is waiting for.
-   */
-  #acknowledgesFirst = false;
   /** The last index that raft knows to be applied. */
   #reportedApplied: LogIndex;
   #reported: Leadership;
@@ -146,7 +139,6 @@ export class Loop {
   stop(): void {
     this.#stopped = true;
     this.#parts.ticker.stop();
-    this.#parts.hedge.stop();
   }
 
   step(message: Message): void {
@@ -218,7 +210,7 @@ export class Loop {
   readonly #pass = (): void => {
     this.#scheduled = false;
     if (this.#stopped) return;
-    const { host, events, reads, ticker, hedge } = this.#parts;
+    const { host, events, reads, ticker } = this.#parts;
     this.#running = true;
     this.#countSkipped();
     const ticks = ticker.collect();
@@ -231,7 +223,6 @@ export class Loop {
       this.#drain();
     } else {
       this.#tick(ticks);
-      hedge.check();
       this.#carryOut();
     }
     if (this.#stopped) return;
@@ -242,7 +233,6 @@ export class Loop {
     if (this.#stopped) return;
     if (this.#scheduled) this.#parts.endOfTurn.schedule(this.#pass, STAGE.log);
     events.flush();
-    hedge.plan();
     this.#planNextTick();
   };
 
@@ -269,7 +259,6 @@ export class Loop {
   #tick(ticks: number): void {
     if (ticks === 0) return;
     const { raft, reads, events } = this.#parts;
-    this.#acknowledgesFirst = false;
     if (events.mayVote()) for (let count = 0; count < ticks; count++) raft.tick();
     reads.retry();
     this.#persistQueue.ticked(ticks);
@@ -278,12 +267,8 @@ export class Loop {
 
   /** Processes raft's output. Schedules another pass if there is too much output for this pass. */
   #carryOut(): void {
-    const { raft, reads, applyQueue, host, events, limits } = this.#parts;
+    const { raft, reads, applyQueue, events, limits } = this.#parts;
     this.#reportApplied();
-    const hasClients = !limits.allowsDelays || (host.hasClients?.() ?? true);
-    raft.hasClients = hasClients;
-    // A node that is behind with applying must not fall further behind.
-    const mayApplyLater = !hasClients && raft.role === "follower" && !applyQueue.ready;
     reads.request(raft, raft.leader === this.#parts.self);
     let entriesLeft = limits.sliceEntries;
     for (let round = 0; round < READYS_PER_PASS && !this.#stopped; round++) {
@@ -293,9 +278,6 @@ export class Loop {
       events.flush();
       // A commit usually needs the leader's own write, so only a write that may block is deferred.
       if (limits.storage.synchronousBytes === 0 && applyQueue.ready) this.#persistQueue.writeLate();
-      this.#acknowledgesFirst ||= mayApplyLater;
-      this.#acknowledgesFirst &&= !hasClients && reads.isIdle && !this.#persistQueue.idle;
-      if (this.#acknowledgesFirst && !raft.hasReady) return;
       entriesLeft = applyQueue.slice(entriesLeft, limits.sliceBytes);
       this.#reportApplied();
       if (sentBytes >= BYTES_PER_PASS) break;
@@ -363,7 +345,6 @@ export class Loop {
 
   #persisted(term: Term, lastIndex: LogIndex): void {
     if (this.#stopped) return;
-    this.#acknowledgesFirst = false;
     this.#parts.raft.persisted(term, lastIndex);
   }
 

@@ -14,10 +14,6 @@ export interface LogLimits {
   readonly peerTiming: PeerTiming;
   /** The duration of one raft tick. */
   readonly tickMs: number;
-  /** Whether the leader may delay messages to this node while the node has no clients. */
-  readonly allowsDelays: boolean;
-  /** How long a commit may take before the leader sends the entry to its spare followers too. */
-  readonly hedgeMs: number;
   /** The maximum size of a payload passed to `append`. */
   readonly entryBytes: number;
   /**
@@ -57,8 +53,6 @@ export const DEFAULT_LOG_LIMITS: LogLimits = {
   peer: PEER_LIMITS,
   peerTiming: PEER_TIMING,
   tickMs: 20,
-  allowsDelays: true,
-  hedgeMs: 2,
   entryBytes: 4 * 1024 * 1024,
   sliceEntries: 256,
   sliceBytes: 1024 * 1024,

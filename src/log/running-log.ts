@@ -10,7 +10,6 @@ import { ApplyQueue } from "./apply-queue.js";
 import { ClusterNotes } from "./cluster-notes.js";
 import { DiskLag } from "./disk-lag.js";
 import { fromStorage, memberReplaced } from "./failure.js";
-import { Hedge } from "./hedge.js";
 import { HeldLeader } from "./held-leader.js";
 import { LeadershipTransfer } from "./leadership-transfer.js";
 import type { Links, LinksEvents } from "./links.js";
@@ -203,7 +202,6 @@ export class RunningLog {
       applyQueue: this.#applyQueue,
       reads: this.#reads,
       ticker,
-      hedge: new Hedge(this.#raft, clock, limits.hedgeMs, () => this.#loop.wake()),
       host: this.#host,
       endOfTurn,
       limits,
@@ -263,10 +261,7 @@ export class RunningLog {
   #linksEvents(): LinksEvents {
     return {
       received: message => this.#received(message),
-      requested: (from, request, answer) => {
-        this.#raft.peerIsActive(from);
-        this.#host.onRequest(from, request, answer);
-      },
+      requested: (from, request, answer) => this.#host.onRequest(from, request, answer),
       configurationFor: node => this.#peerSet.configurationFor(node),
       leads: () => this.#raft.role === "leader",
       snapshotOffered: (offer, decide) => this.#snapshots.offered(offer, decide),

@@ -99,8 +99,6 @@ export class Core {
    * this node follows a leader again.
    */
   hasYieldedPreVote = false;
-  /** False if no client is affected by how soon this node learns of a commit. */
-  hasClients = true;
   /** The cause of the last campaign, for log messages. */
   campaignCause: CampaignCause = "timeout";
   /** Ticks since the last fast failover attempt. One attempt is allowed per election timeout. */

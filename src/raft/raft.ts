@@ -23,7 +23,6 @@ import type { Message } from "./message/message.js";
 import { checkOptions } from "./options.js";
 import { onRead, onReadReply } from "./reads/read-requests.js";
 import type { Leadership, Ready } from "./ready.js";
-import { endDelays, withholdsUncommitted } from "./replication/delay.js";
 import { onAppend, onSnapshot } from "./replication/follow.js";
 import { commitAsLeader, onHeartbeat } from "./replication/heartbeat.js";
 import { advanceCommit, onAppendReply, onHeartbeatReply } from "./replication/replies.js";
@@ -309,7 +308,6 @@ export class Raft {
     const progress = core.tracker.find(peer);
     if (progress === undefined || peer === core.id) return;
     progress.reachable = false;
-    endDelays(core);
     // Proposals are rejected during a leadership transfer, so cancel a transfer whose successor is
     // unreachable. If the successor campaigns anyway, it is treated like any other candidate.
     if (core.transferee === peer) core.transferee = null;
@@ -339,29 +337,6 @@ export class Raft {
       progress.becomeProbe();
       progress.paused = true;
     }
-  }
-
-  /**
-   * Reports whether clients depend on how soon this node learns of a commit. While they do not, its
-   * acknowledgements allow the leader to delay messages to it by up to one tick.
-   */
-  set hasClients(value: boolean) {
-    this.core.hasClients = value;
-  }
-
-  /** True if this leader has not sent an uncommitted entry to a spare follower. */
-  get withholdsUncommitted(): boolean {
-    return withholdsUncommitted(this.core);
-  }
-
-  /** Sends the delayed messages before the next tick, because a commit is taking too long. */
-  endDelays(): void {
-    endDelays(this.core);
-  }
-
-  /** Reports that `peer` has sent a request, which suggests that it has clients again. */
-  peerIsActive(peer: NodeId): void {
-    this.core.tracker.find(peer)?.endDelay();
   }
 
   /** True if there is work for `take` to return. */

@@ -11,7 +11,6 @@ import { claimableItems, EntryBuilder, StateMachine } from "../state/index.js";
 import { Audit } from "./access/audit.js";
 import { Identification } from "./access/identification.js";
 import { Rechecks } from "./access/rechecks.js";
-import { ClientPresence } from "./client-presence.js";
 import { TrustedClock } from "./clock/trusted-clock.js";
 import { type Life, ReplicaCore } from "./core.js";
 import { Diagnosis } from "./diagnosis/diagnosis.js";
@@ -114,7 +113,6 @@ export function assemble(options: ReplicaOptions, life: Life): Assembly {
     remaining: new LeaseRpc(() => REMAINING, toLeader),
     lastKeepAlives: new LastKeepAlives({ ...forLeases, leases: leader.leaseClock }),
     subscriptions: new LeaseSubscriptions(time),
-    presence: new ClientPresence(),
     fleet: new FleetLoad(limits.reconnectMs),
     members: new MembershipService(log, bytes, self, rpc),
     rpc,

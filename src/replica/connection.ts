@@ -123,7 +123,6 @@ export class ClientConnection implements Connection, Listener, Recipient {
     this.#onEvent = onEvent;
     this.#onClose = onClose;
     this.#numbers = numbers;
-    if (this.takesEvents) core.presence.begin();
   }
 
   /**
@@ -221,7 +220,6 @@ export class ClientConnection implements Connection, Listener, Recipient {
     done: (outcome: Outcome<Name>) => void,
   ): Call {
     this.#open++;
-    if (!this.closed) this.#core.presence.begin();
     const limit = this.#core.limits.maxCallsPerConnection;
     const isFull = this.takesEvents && this.#open > limit;
     const failure = isFull ? tooMany("calls in progress", limit) : null;
@@ -363,8 +361,6 @@ export class ClientConnection implements Connection, Listener, Recipient {
 
   #close(abandon: boolean): void {
     this.closed = true;
-    // The open calls of a closed connection may never finish.
-    this.#core.presence.end(this.#open + (this.takesEvents ? 1 : 0));
     for (const lease of this.#leases) this.#core.subscriptions.detach(lease, this);
     this.#leases.clear();
     this.renewed(null);
@@ -395,7 +391,6 @@ export class ClientConnection implements Connection, Listener, Recipient {
   /** Called when a call has received its response. */
   finished(): void {
     this.#open--;
-    if (!this.closed) this.#core.presence.end(1);
   }
 
   push(event: PushedEvent): void {

@@ -26,7 +26,6 @@ import { UNKNOWN } from "./access/caller.js";
 import type { Identification } from "./access/identification.js";
 import type { Rechecks } from "./access/rechecks.js";
 import { Activity } from "./activity/activity.js";
-import type { ClientPresence } from "./client-presence.js";
 import type { TrustedClock } from "./clock/trusted-clock.js";
 import type { Caller, Failure } from "./coordinator/index.js";
 import type { Diagnosis } from "./diagnosis/diagnosis.js";
@@ -81,7 +80,6 @@ class IndependentParts {
   readonly lastKeepAlives!: LastKeepAlives;
   readonly subscriptions!: LeaseSubscriptions;
   readonly fleet!: FleetLoad;
-  readonly presence!: ClientPresence;
   readonly members!: MembershipService;
   readonly rpc!: PeerRpc;
   readonly secrets!: Secrets;

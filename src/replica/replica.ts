@@ -3,7 +3,6 @@
  * assembly.ts creates.
  */
 import type { LogIndex, NodeId, Term } from "../base/ids.js";
-import type { Clock } from "../base/ports.js";
 import type { Leadership, LogFailure, LogHost, SnapshotSource } from "../log/port/index.js";
 import { assemble } from "./assembly.js";
 import type { Life, ReplicaCore } from "./core.js";
@@ -29,7 +28,6 @@ import { PostponedGrants } from "./waits/postponed-grants.js";
 
 class Running implements Replica, LogHost {
   readonly coordinator: NodeCoordinator;
-  readonly #clock: Clock;
   readonly #life: Life;
   readonly #core: ReplicaCore;
   readonly #scheduler: FlushScheduler;
@@ -48,7 +46,6 @@ class Running implements Replica, LogHost {
     this.#life = { phase: "starting", counters: () => this.#counters() };
     const assembly = assemble(options, this.#life);
     const { core, clock, scheduler, rpc, batcher, forwardingServer, leader } = assembly;
-    this.#clock = clock;
     this.#core = core;
     this.#scheduler = scheduler;
     this.#rpc = rpc;
@@ -181,10 +178,6 @@ class Running implements Replica, LogHost {
 
   isBusy(): boolean {
     return this.#entries.budget.isSpent;
-  }
-
-  hasClients(): boolean {
-    return this.#core.presence.hasClients(this.#clock.monotonicMs());
   }
 
   turnEnded(): void {

@@ -27,8 +27,6 @@ const PEER_PORT = 2380;
 
 const LOG_LIMITS: LogLimits = {
   ...DEFAULT_LOG_LIMITS,
-  // A delay ends at the next tick, which never comes unless the test advances the clock.
-  allowsDelays: false,
   // Segments are small, because they are kept in memory and zero-filled before use.
   storage: { ...DEFAULT_LOG_LIMITS.storage, segmentBytes: 512 * 1024, synchronousBytes: 0 },
 };

@@ -51,7 +51,6 @@ class ListHost implements LogHost {
   turns = 0;
   /** The host's next deadline. A deadline in the past keeps the log awake. */
   dueMs = Number.POSITIVE_INFINITY;
-  isServing = true;
   onWanted: (() => void) | null = null;
   onAsked: ((question: string, answer: (bytes: Uint8Array) => void) => void) | null = null;
   onCommitted: ((entry: Applied) => void) | null = null;
@@ -89,10 +88,6 @@ class ListHost implements LogHost {
 
   turnEnded(): void {
     this.turns += 1;
-  }
-
-  hasClients(): boolean {
-    return this.isServing;
   }
 
   idleUntilMs(): number {

@@ -209,7 +209,6 @@ export class Chaos {
   }
 
   private turn(node: TestNode): void {
-    node.raft.hasClients = node.raft.lastIndex % 3 === 0;
     if (!this.isLazy || this.healing) node.take();
     else if (this.random.below(5) < 2) node.take(this.random.below(3) === 0);
   }

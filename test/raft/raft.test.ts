@@ -90,7 +90,7 @@ describe("the commit index", () => {
     ]);
   });
 
-  test("is delayed for a follower without clients, unless it commits a term or a configuration", () => {
+  test("is sent at once to a follower of version 0.5.0 that allows delays", () => {
     const raft = lead();
     const commitsAfterAcknowledgement = (): number => {
       const ready = raft.take();
@@ -100,9 +100,6 @@ describe("the commit index", () => {
     };
     expect(commitsAfterAcknowledgement()).toBe(1);
     raft.propose([bytesOf("x")]);
-    expect(commitsAfterAcknowledgement()).toBe(0);
-    expect(raft.idleTicks).toBe(0);
-    raft.proposeConfiguration(three);
     expect(commitsAfterAcknowledgement()).toBe(1);
   });
 });

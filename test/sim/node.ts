@@ -408,7 +408,6 @@ export class SimNode {
       },
       mayApply: index => !process.isAlive || host.mayApply?.(index) !== false,
       isBusy: () => host.isBusy?.() === true,
-      hasClients: () => host.hasClients?.() ?? true,
       idleUntilMs: () => host.idleUntilMs?.() ?? 0,
       turnEnded: () => {
         if (process.isAlive) host.turnEnded();

@@ -97,11 +97,6 @@ export interface LogHost {
    */
   isBusy?(): boolean;
   /**
-   * Returns false if no client depends on how soon entries are applied. A follower may then learn
-   * of a commit up to one tick later.
-   */
-  hasClients?(): boolean;
-  /**
    * Called when all entries for this event-loop iteration have been passed to the host. The host
    * can now send its responses.
    */

@@ -2,7 +2,7 @@
 import type { NodeId, Term } from "../../base/ids.js";
 import type { Core } from "../core.js";
 import type { PreVote, PreVoteReply, TimeoutNow, Vote, VoteReply } from "../message/message.js";
-import { countPreVotes, countVotes, requestPreVote, startPreVote, startVote } from "./campaign.js";
+import { countPreVotes, countVotes, requestPreVote, startVote } from "./campaign.js";
 
 export function onPreVote(core: Core, message: PreVote): void {
   const { from, lastIndex, lastTerm } = message;
@@ -49,12 +49,6 @@ function refusedForItsLog(core: Core, rival: NodeId): void {
   // Ask again, because the rival may have rejected this node's pre-vote while the rival still had a
   // leader.
   if (core.role === "pre-candidate") requestPreVote(core, rival);
-  else if (core.isVoter && (core.failoverTicks > 0 || core.leader !== null)) {
-    // This node has lost its leader too, through a closed connection or through silence. It is only
-    // waiting for its random delay, which prevents split votes, but the rival cannot get its vote.
-    core.campaignCause = core.leader === null ? "connection" : "timeout";
-    startPreVote(core);
-  }
 }
 
 /**

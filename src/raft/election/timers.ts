@@ -2,7 +2,6 @@
 import type { NodeId } from "../../base/ids.js";
 import type { Core } from "../core.js";
 import { settleRounds } from "../reads/read-requests.js";
-import { tickDelay } from "../replication/delay.js";
 import { broadcastHeartbeat } from "../replication/heartbeat.js";
 import { startPreVote } from "./campaign.js";
 
@@ -28,7 +27,7 @@ export function idleTicks(core: Core): number {
   let untilAction: number;
   if (core.isLeader) {
     if (core.transferee !== null) return 0;
-    if (core.tracker.list.some(each => each.state === "snapshot" || each.mayDelay)) return 0;
+    if (core.tracker.list.some(({ state }) => state === "snapshot")) return 0;
     const untilQuorumCheck = electionTicksMin - core.electionElapsed;
     untilAction = Math.min(heartbeatTicks - core.heartbeatElapsed, untilQuorumCheck);
   } else {
@@ -75,10 +74,7 @@ export function requestReadIndex(core: Core, leader: NodeId, batch: number): voi
 }
 
 function tickLeader(core: Core): void {
-  for (const progress of core.tracker.list) {
-    progress.silentTicks += 1;
-    tickDelay(core, progress);
-  }
+  for (const progress of core.tracker.list) progress.silentTicks += 1;
   if (core.electionElapsed >= core.options.electionTicksMin) {
     core.electionElapsed = 0;
     if (!checkQuorum(core)) return;

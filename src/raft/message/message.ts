@@ -78,8 +78,8 @@ export interface AppendReply {
    * If the append was rejected, the highest index up to which the logs may match. `hintTerm` is the
    * term at that index.
    *
-   * If the append was accepted, 0 means that the follower has no clients, so the leader may delay
-   * its `commit` message. Older leaders ignore the field, and older followers repeat `index`.
+   * If the append was accepted, the leader ignores this field, and the follower must repeat `index`.
+   * In version 0.5.0, a follower sends 0 to allow its leader to delay messages to it.
    */
   readonly hintIndex: LogIndex;
   readonly hintTerm: Term;
@@ -116,7 +116,7 @@ export interface HeartbeatReply {
 
 /**
  * Carries only the commit index. The leader sends this message in the event-loop iteration in which
- * the index advanced, or at the next tick if the follower has no clients. There is no reply.
+ * the index advanced, and expects no reply.
  */
 export interface Commit {
   readonly type: "commit";

@@ -27,14 +27,6 @@ export class Progress {
   paused = false;
   /** The highest commit index sent to the follower. */
   sentCommit: LogIndex = logIndex(0);
-  /** The ticks for which the follower's last report that it has no clients is still trusted. */
-  delayTicks = 0;
-  /** True if `mayDelay` is true and the latest commit did not need this follower. */
-  isSpare = false;
-  /** The leader's last index at the latest tick. Entries up to this index are no longer delayed. */
-  dueIndex: LogIndex = logIndex(0);
-  /** The leader's commit index at the latest tick, which is no longer delayed either. */
-  dueCommit: LogIndex = logIndex(0);
   /** The newest read round that the follower has answered. */
   answeredRound = 0;
   /** True if the follower has responded since the last CheckQuorum. */
@@ -81,22 +73,10 @@ export class Progress {
     this.next = logIndex(lastIndex + 1);
     this.paused = false;
     this.sentCommit = logIndex(0);
-    this.endDelay();
-    this.dueIndex = logIndex(0);
-    this.dueCommit = logIndex(0);
     this.answeredRound = 0;
     this.heard();
     this.snapshotTicks = 0;
     this.matchAtHeartbeat = logIndex(0);
-  }
-
-  get mayDelay(): boolean {
-    return this.delayTicks > 0;
-  }
-
-  endDelay(): void {
-    this.delayTicks = 0;
-    this.isSpare = false;
   }
 
   heard(): void {

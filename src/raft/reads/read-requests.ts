@@ -37,8 +37,6 @@ export function settleRounds(core: Core): void {
  */
 export function onRead(core: Core, message: Read): void {
   if (core.isLeader) {
-    // The follower has a client now, and needs all committed entries to answer it.
-    core.tracker.find(message.from)?.endDelay();
     core.rounds.add({ kind: "forwarded", context: message.batch, from: message.from });
   } else {
     core.replyRead(message.from, message.batch, null);

@@ -97,7 +97,7 @@ export function accepts(core: Core, to: NodeId, index: LogIndex): AppendReply {
     term: core.term,
     index,
     rejected: false,
-    hintIndex: core.hasClients ? index : logIndex(0),
+    hintIndex: index,
     hintTerm: core.log.lastTerm,
   };
 }

@@ -4,7 +4,6 @@ import type { Core } from "../core.js";
 import type { AppendReply, HeartbeatReply } from "../message/message.js";
 import { reachedByQuorum } from "../quorum/quorum.js";
 import { settleRounds } from "../reads/read-requests.js";
-import { chooseSpares, noteClients } from "./delay.js";
 import { nudge } from "./send.js";
 import { sendTimeoutNow } from "./transfer.js";
 
@@ -20,7 +19,6 @@ export function onAppendReply(core: Core, message: AppendReply): void {
     progress.refused(message.index, agreeing);
     return;
   }
-  noteClients(progress, message.hintIndex !== 0);
   const reachesMemory = message.index >= Math.max(core.log.baseIndex, progress.since);
   if (progress.state === "snapshot" && reachesMemory) progress.becomeProbe();
   if (progress.accepted(message.index)) advanceCommit(core);
@@ -37,7 +35,6 @@ export function advanceCommit(core: Core): void {
   if (reached <= core.log.committed || reached > core.log.lastIndex) return;
   if (core.log.termAt(reached) !== core.term) return;
   core.log.commitTo(logIndex(reached));
-  chooseSpares(core, logIndex(reached));
 }
 
 export function onHeartbeatReply(core: Core, message: HeartbeatReply): void {

@@ -6,7 +6,6 @@ import { type LogIndex, logIndex } from "../../base/ids.js";
 import type { Core } from "../core.js";
 import type { Entry } from "../message/entry.js";
 import type { Progress } from "../progress/progress.js";
-import { delaysCommit, delaysEntries } from "./delay.js";
 
 /**
  * Sends each follower its missing entries, up to the limit of its flow-control window. A Ready
@@ -36,7 +35,6 @@ function maySend(core: Core, progress: Progress): boolean {
   const { windowEntries, windowBytes } = core.options;
   return (
     progress.next <= core.log.lastIndex &&
-    !delaysEntries(core, progress) &&
     progress.inFlight < windowEntries &&
     core.log.bytesBetween(progress.match, logIndex(progress.next - 1)) < windowBytes
   );
@@ -111,8 +109,7 @@ function owesCommit(core: Core, progress: Progress): boolean {
     progress.state === "replicate" &&
     progress.sentCommit < committed &&
     committed < progress.next &&
-    progress.reachable &&
-    !delaysCommit(core, progress)
+    progress.reachable
   );
 }
 

@@ -138,7 +138,6 @@ export class FleetNode {
       restore: (source, done) => host.restore(source, done),
       mayApply: index => host.mayApply?.(index) !== false,
       isBusy: () => host.isBusy?.() === true,
-      hasClients: () => host.hasClients?.() ?? true,
       idleUntilMs: () => host.idleUntilMs?.() ?? 0,
       turnEnded: () => host.turnEnded(),
       onRequest: (from, question, answer) => host.onRequest(from, question, answer),
