@@ -67,4 +67,4 @@ export type {
   TxnStepResult,
 } from "./txn.js";
 export { buildVersion } from "./version.js";
-export { ordinal, plural } from "./words.js";
+export { ordinal, plural, shellWord } from "./words.js";

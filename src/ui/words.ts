@@ -1,5 +1,5 @@
 /** Formats durations, counts and names. */
-import { formatDuration } from "holdfast-protocol";
+import { formatDuration, shellWord } from "holdfast-protocol";
 
 /**
  * Formats a duration that is updated continuously. Milliseconds are not shown, because they would
@@ -72,7 +72,7 @@ export function commandText(...words: readonly Text[]): string | null {
   for (const word of words) {
     // biome-ignore lint/suspicious/noControlCharactersInRegex: terminals act on these.
     if (typeof word !== "string" || /^-|[\u0000-\u001f\u007f]/.test(word)) return null;
-    typed.push(/^[\w./:@%+=,-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
+    typed.push(shellWord(word));
   }
   return `holdfast ${typed.join(" ")}`;
 }

@@ -1,5 +1,6 @@
+import { shellWord } from "holdfast-protocol";
 import { describe, expect, test } from "vitest";
-import { asTyped, startLine } from "../../src/cli/commands/start-line.js";
+import { startLine } from "../../src/cli/commands/start-line.js";
 import { serveCommand } from "../../src/server/flags.js";
 
 const member = (name: string, ...peerUrls: string[]) =>
@@ -11,7 +12,7 @@ describe("the command that starts a new member", () => {
 
   test("has flags that a node knows, and every member with each of its peer URLs", () => {
     const words = startLine([far, near], far, ["http://10.0.0.2:2379"]);
-    expect(asTyped(words)).toBe(
+    expect(words.join(" ")).toBe(
       "holdfast serve --name n2 --initial-cluster-state existing --initial-cluster " +
         "n1=http://127.0.0.1:2380,n2=http://10.0.0.2:2380,n2=http://10.1.0.2:2380 " +
         "--listen-peer-urls http://10.0.0.2:2380,http://10.1.0.2:2380 " +
@@ -30,7 +31,7 @@ describe("the command that starts a new member", () => {
     const six = member("n6", "http://[::1]:2380");
     expect(startLine([six], six, []).at(-1)).toBe("http://[::1]:2379");
     const open = member("n7", "http://[fd00::7]:2380");
-    expect(asTyped(startLine([open], open, []))).toMatch(
+    expect(startLine([open], open, []).map(shellWord).join(" ")).toMatch(
       /--listen-client-urls 'http:\/\/\[fd00::7\]:2379' --insecure$/,
     );
   });

@@ -8,12 +8,13 @@ import {
   HoldfastError,
   type MembersChanged,
 } from "holdfast-client";
+import { shellWord } from "holdfast-protocol";
 import { type CommonOptions, type Context, DEFAULT_TIMEOUT_MS, withContext } from "../context.js";
 import { statusFrom } from "../member-status.js";
 import { EXIT } from "../output/exit-codes.js";
 import { printable, table } from "../output/table.js";
 import { action, clusterCommand, durationMs, familyCommand } from "../program.js";
-import { asTyped, startLine } from "./start-line.js";
+import { startLine } from "./start-line.js";
 
 export type ClusterMember = ClusterMembers["members"][number];
 
@@ -205,7 +206,7 @@ async function addMember(context: Context, name: string, options: AddOptions): P
   if (json && promote !== true) printJson({ ...added, start });
   else {
     write(`added ${name} as a learner with the id ${added.member}`);
-    write(`Start it with an empty data directory:\n  ${asTyped(start)}`);
+    write(`Start it with an empty data directory:\n  ${start.map(shellWord).join(" ")}`);
     write(
       "Add --data-dir, and the same --initial-cluster-token and TLS flags that the other " +
         "members use.",

@@ -33,7 +33,3 @@ export function startLine(
     ...(isOpen ? ["--insecure"] : []),
   ];
 }
-
-/** Joins the arguments into a command line that is quoted for a shell. */
-export const asTyped = (words: readonly string[]): string =>
-  words.map(word => (/^[\w.,:/=@%+-]+$/.test(word) ? word : `'${word}'`)).join(" ");

@@ -2,6 +2,7 @@
 import { existsSync, realpathSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { isSea } from "node:sea";
+import { shellWord } from "holdfast-protocol";
 
 /** A user of the single executable may have no npx, and may not have put the file on the PATH. */
 export function ownCommand(): string {
@@ -13,5 +14,5 @@ export function ownCommand(): string {
     .map(directory => join(directory, "holdfast"))
     .find(path => existsSync(path));
   if (onPath !== undefined && realpathSync(onPath) === execPath) return "holdfast";
-  return /^[\w./-]+$/.test(execPath) ? execPath : `'${execPath.replaceAll("'", "'\\''")}'`;
+  return shellWord(execPath);
 }

@@ -2,7 +2,7 @@
 import { constants } from "node:os";
 import { stripVTControlCharacters } from "node:util";
 import type { Client, Held } from "holdfast-client";
-import { LIMITS } from "holdfast-protocol";
+import { LIMITS, shellWord } from "holdfast-protocol";
 import { type End, KILLED } from "../held/child.js";
 import type { Process } from "../held/runner.js";
 import { problemInMessage } from "../held/script-check.js";
@@ -15,14 +15,10 @@ import { usefulPart } from "./note.js";
 /** Leaves room in the note for the exit code. */
 const MAX_ERROR_BYTES = LIMITS.remarkBytes - 64;
 const CUT = " [...]";
-const PLAIN_WORD = /^[\w./:@%+=,-]+$/;
 
 /** Whether a shell reports with this exit code that it could not start a program. */
 export const isStartFailure = (code: number): boolean =>
   code === HELD_EXIT.notFound || code === HELD_EXIT.notExecutable;
-
-export const shellWord = (word: string): string =>
-  PLAIN_WORD.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 
 /** Returns text such as "CMD's exit code was 7". */
 export function summaryOf({ code, killed }: End): string {

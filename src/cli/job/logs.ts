@@ -1,12 +1,11 @@
 /** `job logs NAME` shows the command and the output of one run. */
 import { type Command, Option } from "commander";
 import { type Client, HoldfastError } from "holdfast-client";
-import { formatDuration, LIMITS, type WireResultOf } from "holdfast-protocol";
+import { formatDuration, LIMITS, shellWord, type WireResultOf } from "holdfast-protocol";
 import { type CommonOptions, type Context, withContext } from "../context.js";
 import { EXIT } from "../output/exit-codes.js";
 import { printable } from "../output/table.js";
 import { action, clusterCommand } from "../program.js";
-import { shellWord } from "./attempt-record.js";
 import { plainText } from "./capture.js";
 import { LEFT_TO_CRON } from "./once-record.js";
 import {

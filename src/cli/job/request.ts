@@ -2,7 +2,7 @@
 import { createInterface } from "node:readline";
 import { type Command, Option } from "commander";
 import { HoldfastError } from "holdfast-client";
-import { LIMITS, plural, type WireResultOf } from "holdfast-protocol";
+import { LIMITS, plural, shellWord, type WireResultOf } from "holdfast-protocol";
 import {
   type CommonOptions,
   type Context,
@@ -14,7 +14,6 @@ import { defaultAsker } from "../held/owner.js";
 import { EXIT } from "../output/exit-codes.js";
 import { printable, table } from "../output/table.js";
 import { action, clusterCommand } from "../program.js";
-import { shellWord } from "./attempt-record.js";
 import { explainOldNode, report, statusOf } from "./control.js";
 import { scheduledTime } from "./scheduled-time.js";
 import { type Job, zoneOf } from "./tables.js";

@@ -1,12 +1,11 @@
 /** `job stop` stops a job's runs in progress, or cancels its requested times. */
 import { type Command, Option } from "commander";
-import { formatDuration, plural } from "holdfast-protocol";
+import { formatDuration, plural, shellWord } from "holdfast-protocol";
 import type { CommonOptions } from "../context.js";
 import { defaultAsker } from "../held/owner.js";
 import { EXIT } from "../output/exit-codes.js";
 import { printable } from "../output/table.js";
 import { graceMs } from "../program.js";
-import { shellWord } from "./attempt-record.js";
 import { type Act, jobSubcommand, report, statusOf } from "./control.js";
 import { scheduledTime } from "./scheduled-time.js";
 import { zoneOf } from "./tables.js";

@@ -1,6 +1,6 @@
 /** Adds the work that is still undone to the event that ends a job's problem. */
 import { type CallOptions, type Client, HoldfastError } from "holdfast-client";
-import { shellWord } from "../job/attempt-record.js";
+import { shellWord } from "holdfast-protocol";
 import { argumentFor } from "../job/times.js";
 import type { Event } from "./events.js";
 

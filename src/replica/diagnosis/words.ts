@@ -1,5 +1,5 @@
 /** Formats the counts, names and shell commands in findings. */
-import { formatDuration } from "holdfast-protocol";
+import { formatDuration, shellWord } from "holdfast-protocol";
 import type { Bytes } from "../../base/ports.js";
 
 /** Returns `1 item has been waiting` or `2 items have been waiting`. */
@@ -35,8 +35,6 @@ export function shownNote(bytes: Bytes, note: string): string {
   return `${shownText(bytes, note)} ${shownText(bytes, note.slice(from))}`;
 }
 
-const PLAIN_WORD = /^[A-Za-z0-9_./:@%+=,][A-Za-z0-9_./:@%+=,-]*$/;
-
 // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is looked for
 const CONTROL = /[\u0000-\u001f\u007f]/;
 
@@ -54,10 +52,7 @@ export function commandText(bytes: Bytes, words: readonly string[]): string | nu
   if (words.some((word, at) => word.startsWith("-") && (at <= nameAt || !OPTION.test(word))))
     return null;
   if (words.some(word => CONTROL.test(word) || bytes.utf8Decode(word) === null)) return null;
-  const quoted = words.map(word =>
-    PLAIN_WORD.test(word) || OPTION.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`,
-  );
-  return ["holdfast", ...quoted].join(" ");
+  return ["holdfast", ...words.map(shellWord)].join(" ");
 }
 
 /** Names a holder by its owner or, if it has no owner, by its lease. */
