@@ -13,7 +13,6 @@ import type { EmbeddedLogOptions } from "./options.js";
 import type {
   AppendOutcome,
   ChangeOutcome,
-  CommittedEntry,
   Leadership,
   LogFailure,
   LogHost,
@@ -118,10 +117,6 @@ class EmbeddedLog implements ReplicatedLog {
 
   leadership(): Leadership {
     return this.#active?.leadership() ?? NO_LEADER;
-  }
-
-  committedEntry(index: LogIndex): CommittedEntry | null {
-    return this.#active?.committedEntry(index) ?? null;
   }
 
   request(

@@ -269,7 +269,7 @@ export class Loop {
   #carryOut(): void {
     const { raft, reads, applyQueue, events, limits } = this.#parts;
     this.#reportApplied();
-    reads.request(raft, raft.leader === this.#parts.self);
+    reads.request(raft, this.leadership().serving);
     let entriesLeft = limits.sliceEntries;
     for (let round = 0; round < READYS_PER_PASS && !this.#stopped; round++) {
       if (!raft.hasReady && !applyQueue.ready) return;
@@ -315,8 +315,8 @@ export class Loop {
     if (ready.leadership !== null) reads.retry();
     if (ready.reads.length > 0) reads.onReads(ready.reads, applyQueue.index);
     if (ready.confirmations.length > 0) {
-      const { raft, self } = this.#parts;
-      reads.onConfirmations(ready.confirmations, raft.leader === self ? raft.term : null);
+      const { serving, term } = this.leadership();
+      reads.onConfirmations(ready.confirmations, serving ? term : null);
     }
     return sentBytes;
   }

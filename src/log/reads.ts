@@ -78,7 +78,7 @@ export class Reads {
   /**
    * Passes the collected calls to raft, as one request of each kind. Call this before `raft.take`.
    */
-  request(raft: ReadPort, leads: boolean): void {
+  request(raft: ReadPort, serving: boolean): void {
     if (this.#gatheringBarriers.length > 0) {
       const context = ++this.#context;
       this.#asked.set(context, this.#gatheringBarriers);
@@ -86,7 +86,7 @@ export class Reads {
       raft.readIndex(context);
     }
     if (this.#gatheringConfirmations.length === 0) return;
-    if (!leads) {
+    if (!serving) {
       this.refuse();
       return;
     }
@@ -147,13 +147,13 @@ export class Reads {
     }
   }
 
-  onConfirmations(confirmations: readonly ReadState[], leadsIn: Term | null): void {
+  onConfirmations(confirmations: readonly ReadState[], servingIn: Term | null): void {
     if (this.#closed) return;
     for (const state of confirmations) {
       const callbacks = this.#confirming.get(state.context);
       assert(callbacks !== undefined, "a confirmation is answered once, and only if requested");
       this.#confirming.delete(state.context);
-      const term = state.confirmed && leadsIn === state.term ? state.term : null;
+      const term = state.confirmed && servingIn === state.term ? state.term : null;
       for (const done of callbacks) done(term);
     }
   }

@@ -4,7 +4,7 @@
  */
 import type { LogIndex, NodeId, Term } from "../base/ids.js";
 import { Raft } from "../raft/index.js";
-import { ENTRY_KIND, type Heartbeat, MEMBER_ROLE, type Message } from "../raft/message/index.js";
+import { type Heartbeat, MEMBER_ROLE, type Message } from "../raft/message/index.js";
 import type { StorageFailure } from "../storage/contract.js";
 import { ApplyQueue } from "./apply-queue.js";
 import { ClusterNotes } from "./cluster-notes.js";
@@ -23,7 +23,6 @@ import { PeerSet } from "./peer-set.js";
 import type {
   AppendOutcome,
   ChangeOutcome,
-  CommittedEntry,
   Leadership,
   LogFailure,
   LogHost,
@@ -319,13 +318,6 @@ export class RunningLog {
 
   leadership(): Leadership {
     return this.#loop.leadership();
-  }
-
-  committedEntry(index: LogIndex): CommittedEntry | null {
-    const queue = this.#applyQueue;
-    if (queue.restoring || index <= queue.index || index > this.#raft.committed) return null;
-    const { term, kind, payload } = this.#raft.entryAt(index);
-    return { term, payload: kind === ENTRY_KIND.configuration ? new Uint8Array(0) : payload };
   }
 
   request(

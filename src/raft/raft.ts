@@ -18,7 +18,7 @@ import { idleTicks, leaderLost, tick } from "./election/timers.js";
 import { admitted, type ChangeRefusal, isChanging } from "./membership/admission.js";
 import { isSameMembership, type MembershipChange } from "./membership/change.js";
 import { encodeConfiguration } from "./message/configuration.js";
-import { type Configuration, ENTRY_KIND, type Entry } from "./message/entry.js";
+import { type Configuration, ENTRY_KIND } from "./message/entry.js";
 import type { Message } from "./message/message.js";
 import { checkOptions } from "./options.js";
 import { onRead, onReadReply } from "./reads/read-requests.js";
@@ -426,11 +426,6 @@ export class Raft {
   /** The commit index. All entries up to this index are final. */
   get committed(): LogIndex {
     return this.core.log.committed;
-  }
-
-  /** The entry at `index`, which must be in the log and must not have been reported as applied. */
-  entryAt(index: LogIndex): Entry {
-    return this.core.log.at(index);
   }
 
   get lastIndex(): LogIndex {

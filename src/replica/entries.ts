@@ -27,8 +27,6 @@ export class Entries {
   readonly #applier: Applier;
   readonly budget: ApplyBudget;
   applied = 0;
-  /** The payload of the paused entry. */
-  #paused: Uint8Array | null = null;
 
   constructor(
     { core, batcher, leader }: Assembly,
@@ -77,7 +75,6 @@ export class Entries {
     if (!machine.isPaused) this.#core.justGranted = "";
     else if (!gate.isClosed) {
       gate.close();
-      this.#paused = payload;
       this.#leader.leaseClock.pause();
     }
     // The entry may still crash the node and then be skipped, so no client may learn of it yet.
@@ -101,13 +98,12 @@ export class Entries {
   sliceEnded(): void {
     const { machine, keepAlives, outbox, gate, time } = this.#core;
     if (machine.isPaused) {
-      assert(this.#paused !== null, "a paused entry has a payload");
-      this.#leader.sliceEnded(this.#paused);
+      // The pass that began this entry may have applied a break that keep-alives are waiting for.
+      this.#leader.keepAlives.applied();
       keepAlives.tick(time.nowMs());
       outbox.flush();
       return;
     }
-    this.#paused = null;
     this.#leader.leaseClock.resume();
     outbox.release();
     gate.open();

@@ -5,7 +5,7 @@
  */
 
 import type { NodeId, Term } from "../base/ids.js";
-import type { Bytes, Clock } from "../base/ports.js";
+import type { Clock } from "../base/ports.js";
 import type { Leadership, ReplicatedLog } from "../log/port/index.js";
 import { leaseEndReason, nextDeadlineMs, type ReadonlyState } from "../state/index.js";
 import type { TrustedClock } from "./clock/trusted-clock.js";
@@ -24,7 +24,6 @@ import {
   REMAINING,
 } from "./leases/methods.js";
 import type { ReplicaLimits } from "./limits.js";
-import { InheritedEntries } from "./pause/inherited.js";
 import type { EntryBatcher } from "./proposals/entry-batcher.js";
 import type { EntryFormat } from "./proposals/entry-format.js";
 import type { PeerRpc } from "./rpc/peer-rpc.js";
@@ -47,7 +46,6 @@ export interface LeaderDutiesParts {
   readonly log: ReplicatedLog;
   /** The log without the gate, for keep-alives. */
   readonly ungatedLog: ReplicatedLog;
-  readonly bytes: Bytes;
   readonly clock: Clock;
   readonly time: NodeTime;
   readonly clusterTime: ClusterTime;
@@ -69,7 +67,6 @@ export class LeaderDuties {
   readonly jobs: JobScheduler;
   readonly #parts: LeaderDutiesParts;
   readonly #firstEntry: FirstEntry;
-  readonly #inherited: InheritedEntries;
   #servingTerm: Term | null = null;
   #leaseDue = false;
   /** The batcher's count of commands, and the cluster time at which the count last changed. */
@@ -80,7 +77,6 @@ export class LeaderDuties {
     this.#parts = parts;
     this.#firstEntry = new FirstEntry(parts.wall, parts.time, parts.warn);
     const { batcher, clusterTime, core, limits, rpc, scheduler, time } = parts;
-    this.#inherited = new InheritedEntries(parts.log, time, parts.bytes);
     const isPostponed = (lease: string): boolean => core().machine.isExpiryPostponed(lease);
     this.leaseClock = new LeaseClock(time, limits, proposeExpiry(core), isPostponed);
     const state = (): ReadonlyState => core().machine.possiblyHalfApplied;
@@ -93,12 +89,7 @@ export class LeaderDuties {
       {
         endOf: lease => leaseEndReason(state(), lease) ?? "forgotten",
         isEnding: lease => core().machine.isLeaseEnding(lease),
-        ttlOf: lease => state().leases.get(lease)?.ttlMs,
-        notices: (clusterMs = clusterTime.stampMs()) => new DeadlineNotices(state(), clusterMs),
-        inheritance: () =>
-          this.#isAboutToServe
-            ? this.#inherited.of(parts.log.leadership().term, core().machine.finishedIndex)
-            : null,
+        notices: () => new DeadlineNotices(state(), clusterTime.stampMs()),
         lastBreakIndex: () => batcher.lastBreakIndex,
         appliedIndex: () => core().machine.finishedIndex,
       },
@@ -118,30 +109,11 @@ export class LeaderDuties {
     return this.#servingTerm;
   }
 
-  /** Whether this node has been elected, but a paused entry keeps it from serving. */
-  get #isAboutToServe(): boolean {
-    const { log, self, core } = this.#parts;
-    const { leader, serving } = log.leadership();
-    const { machine, life } = core();
-    const mayRenew = machine.isPaused && life.phase === "running" && !machine.awaitsJump;
-    return mayRenew && !serving && leader === self();
-  }
-
-  /** Called after each slice of a paused entry, with the payload of that entry. */
-  sliceEnded(payload: Uint8Array): void {
-    const { log, core } = this.#parts;
-    if (this.#isAboutToServe)
-      this.#inherited.readMore(log.leadership().term, core().machine, payload);
-    // The pass that began this entry may have applied a break that keep-alives are waiting for.
-    this.keepAlives.applied();
-  }
-
   /** Returns true if this node has just become the serving leader. */
   leadershipChanged(now: Leadership): boolean {
     const { serving, term } = now;
     const { clusterTime, core, wall } = this.#parts;
     wall.leadershipChanged(now);
-    this.#inherited.forget();
     if (this.#servingTerm !== null && (!serving || term !== this.#servingTerm)) {
       this.#servingTerm = null;
       clusterTime.end();

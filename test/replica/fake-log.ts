@@ -7,7 +7,6 @@ import { logIndex, type NodeId, nodeId, type Term, term } from "../../src/base/i
 import type {
   AppendOutcome,
   ChangeOutcome,
-  CommittedEntry,
   Leadership,
   LogFailure,
   LogHost,
@@ -235,7 +234,7 @@ export class FakeLog implements ReplicatedLog {
   confirmLeadership(done: (confirmedIn: Term | null) => void): void {
     this.confirmations++;
     const confirm = (): void => {
-      const leads = this.#cluster.leader === this && !this.isolated;
+      const leads = this.#cluster.leader === this && !this.isolated && this.#now.serving;
       done(leads ? this.#now.term : null);
     };
     if (this.heldConfirmations === null) this.#cluster.loop.after(1, confirm);
@@ -244,12 +243,6 @@ export class FakeLog implements ReplicatedLog {
 
   leadership(): Leadership {
     return this.#now;
-  }
-
-  committedEntry(index: number): CommittedEntry | null {
-    const entry = index > this.handed ? this.#cluster.committed[index - 1] : undefined;
-    if (entry === undefined || this.isolated) return null;
-    return { term: term(entry.term), payload: entry.payload };
   }
 
   request(node: NodeId, question: Uint8Array, done: (answer: Uint8Array | null) => void): void {

@@ -23,12 +23,8 @@ export function observed(log: ReplicatedLog, observer: Observer): ReplicatedLog 
     start: (host, started) => log.start(observer.host(host), started),
     append: (payload, onlyInTerm) => log.append(payload, onlyInTerm),
     barrier: done => log.barrier(done),
-    confirmLeadership: done => {
-      if (!log.leadership().serving) observer.cluster.truth.count("rounds before serving");
-      log.confirmLeadership(done);
-    },
+    confirmLeadership: done => log.confirmLeadership(done),
     leadership: () => log.leadership(),
-    committedEntry: index => log.committedEntry(index),
     resumeApplying: () => log.resumeApplying?.(),
     request: (node, question, done) => log.request(node, question, done),
     beginSnapshot: index => {

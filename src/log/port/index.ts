@@ -20,11 +20,6 @@ export interface Leadership {
   readonly serving: boolean;
 }
 
-export interface CommittedEntry {
-  readonly term: Term;
-  readonly payload: Uint8Array;
-}
-
 /** Why an append was rejected. A rejected append has no effect, now or later. */
 export type AppendRefusal =
   | "not-leader" // this node is not the leader, or not in the requested term
@@ -261,17 +256,12 @@ export interface ReplicatedLog {
    */
   barrier(done: (confirmed: boolean) => void): void;
   /**
-   * On the leader, calls `done(term)` after a quorum has answered a heartbeat round that *began
-   * after this call* in `term`. The leader need not be serving yet. Calls `done(null)` if this node
-   * is not the leader, or loses leadership first.
+   * On the serving leader, calls `done(term)` after a quorum has answered a heartbeat round that
+   * *began after this call* in `term`. Calls `done(null)` if this node is not the leader, or loses
+   * leadership first.
    */
   confirmLeadership(done: (confirmedIn: Term | null) => void): void;
   leadership(): Leadership;
-  /**
-   * Returns an entry that is committed but has not been passed to the host yet, as `committed` will
-   * pass it. Returns null for any other index, and while a snapshot is being restored.
-   */
-  committedEntry(index: LogIndex): CommittedEntry | null;
   /**
    * Offers the host the entry that `mayApply` declined, so that the host can now accept it. Also
    * wakes a sleeping log, which then calls `idleUntilMs` again.

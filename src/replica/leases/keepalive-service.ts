@@ -14,18 +14,12 @@
  * applied yet is missing from the state, so keep-alives that arrive after a break also wait until
  * that break has been applied. Every command that `IMPOSES_DEADLINE` marks counts as a break here.
  * See docs/internals/adr/0007-deadline-of-a-break.md.
- *
- * A new leader that is still applying a large command has no lease timers yet. It renews leases by
- * what it has found in the unapplied entries (pause/inherited.ts). Such a renewal changes nothing,
- * because every lease gets its full TTL when the leader begins to serve.
  */
-import type { Term } from "../../base/ids.js";
 import { Ring } from "../../base/ring.js";
 import type { ReplicatedLog } from "../../log/port/index.js";
 import type { EndReason } from "../../state/index.js";
 import type { FlushScheduler } from "../flush-scheduler.js";
 import type { ReplicaLimits } from "../limits.js";
-import type { Inheritance } from "../pause/inherited.js";
 import type { NodeTime } from "../time.js";
 import type { DeadlineNotices } from "./deadline-notices.js";
 import type { Heard, LeaseClock } from "./lease-clock.js";
@@ -44,11 +38,7 @@ export interface LeaderState {
   endOf(lease: string): EndReason;
   /** Whether the paused entry has begun to end the lease. */
   isEnding(lease: string): boolean;
-  ttlOf(lease: string): number | undefined;
-  /** `clusterMs` defaults to the serving leader's cluster time. */
-  notices(clusterMs?: number): DeadlineNotices;
-  /** Returns null unless this node may renew leases although it is not serving yet. */
-  inheritance(): Inheritance | null;
+  notices(): DeadlineNotices;
   /** The index of the newest entry that this leader has appended with a break in it, or 0. */
   lastBreakIndex(): number;
   appliedIndex(): number;
@@ -58,8 +48,6 @@ interface Round {
   readonly leases: readonly string[];
   readonly done: Done;
   readonly heard: readonly Heard[];
-  /** Null if the keep-alives arrived at a serving leader. */
-  readonly inheritance: Inheritance | null;
 }
 
 /**
@@ -113,14 +101,11 @@ export class KeepAliveService {
   }
 
   keepAlive(leases: readonly string[], done: Done): void {
-    const { serving } = this.#log.leadership();
-    const inheritance = serving ? null : this.#state.inheritance();
-    if (!serving && inheritance === null) {
+    if (!this.#log.leadership().serving) {
       done(null);
       return;
     }
-    const heard = serving ? this.#clock.holdExpiry(leases) : [];
-    this.#arrived.push({ leases, done, heard, inheritance });
+    this.#arrived.push({ leases, done, heard: this.#clock.holdExpiry(leases) });
     this.#scheduler.schedule();
   }
 
@@ -147,18 +132,11 @@ export class KeepAliveService {
     const confirmation = { rounds, deadlineMs, breakIndex: this.#state.lastBreakIndex() };
     this.#underWay.add(confirmation);
     this.#log.confirmLeadership(term => {
-      const isConfirmed = this.#confirms(term, rounds);
+      const now = this.#log.leadership();
+      const isConfirmed = term !== null && now.serving && now.term === term;
       if (isConfirmed && this.#isBehindBreak(confirmation)) this.#behindBreak.add(confirmation);
       else this.#confirmed(confirmation, isConfirmed);
     });
-  }
-
-  #confirms(term: Term | null, rounds: readonly Round[]): boolean {
-    const now = this.#log.leadership();
-    if (now.term !== term) return false;
-    return rounds.every(({ inheritance }) =>
-      inheritance === null ? now.serving : inheritance.term === term,
-    );
   }
 
   /** Called after entries have been applied. */
@@ -225,17 +203,8 @@ export class KeepAliveService {
   #answer(round: Round): void {
     this.#clock.releaseExpiry(round.heard);
     this.extended += round.leases.length;
-    const { leases, inheritance } = round;
-    const notices = this.#state.notices(inheritance?.clusterMs);
-    if (inheritance === null) round.done(leases.map(lease => this.#extend(lease, notices)));
-    else round.done(leases.map(lease => this.#promise(lease, inheritance, notices)));
-  }
-
-  #promise(lease: string, { withheld }: Inheritance, notices: DeadlineNotices): LeaseReply {
-    const ttlMs = this.#state.ttlOf(lease);
-    if (ttlMs === undefined) return this.#state.endOf(lease);
-    if (this.#state.isEnding(lease)) return "expired";
-    return withheld.get(lease) ?? notices.renewal(lease, ttlMs) ?? "expired";
+    const notices = this.#state.notices();
+    round.done(round.leases.map(lease => this.#extend(lease, notices)));
   }
 
   #extend(lease: string, notices: DeadlineNotices): LeaseReply {

@@ -40,7 +40,6 @@ export const gatedLog = (log: ReplicatedLog, gate: Gate): ReplicatedLog => ({
   barrier: done => log.barrier(gate.guard(done)),
   confirmLeadership: done => log.confirmLeadership(gate.guard(done)),
   leadership: () => log.leadership(),
-  committedEntry: index => log.committedEntry(index),
   resumeApplying: () => log.resumeApplying?.(),
   request(node, request, done, isUrgent) {
     const guarded = gate.guard(done);

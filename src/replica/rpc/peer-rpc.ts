@@ -113,14 +113,11 @@ export class PeerRpc {
     return leader === null ? null : term;
   }
 
-  /**
-   * True if a leader is known. If this node is the leader, it must also be serving, or be in a
-   * paused entry, during which it may renew leases before it serves.
-   */
+  /** True if a leader is known. If this node is the leader, it must also be serving. */
   get hasServingLeader(): boolean {
-    const { log, self, gate } = this.#ports;
+    const { log, self } = this.#ports;
     const { leader, serving } = log.leadership();
-    return leader !== null && (serving || leader !== self() || gate?.isClosed === true);
+    return leader !== null && (serving || leader !== self());
   }
 
   /**

@@ -122,11 +122,6 @@ export class EntryBuilder {
   }
 }
 
-const KINDS = new Map<number, Command["kind"]>([
-  [KEEPING_PUT, "kv.put"],
-  ...Object.entries(COMMANDS).map(([kind, { number }]) => [number, kind as CommandKind] as const),
-]);
-
 /**
  * Skips the origin and the request identity that precede a command, and returns the command's
  * estimated work. See `writeCommand`.
@@ -267,24 +262,6 @@ export class EntryReader {
    */
   get frame(): Uint8Array {
     return this.#payload.subarray(this.#frameAt, this.#frameEnd);
-  }
-
-  /** Returns whether the current command can impose a deadline on a holder. */
-  imposesDeadline(): boolean {
-    this.#body.reset(this.#payload, this.#frameAt, this.#frameEnd);
-    return readHead(this.#body).imposesDeadline;
-  }
-
-  /** Returns the kind of the current command without decoding it, or null if it is unknown. */
-  peekKind(): Command["kind"] | null {
-    this.#body.reset(this.#payload, this.#frameAt, this.#frameEnd);
-    try {
-      skipToCommand(this.#body);
-      return KINDS.get(this.#body.count("command")) ?? null;
-    } catch (error) {
-      notReadable(error);
-      return null;
-    }
   }
 
   read(): void {

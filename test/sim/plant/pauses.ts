@@ -1,5 +1,5 @@
 /** Mistakes around an entry that a large command has paused. */
-import { type Bug, scenario } from "./bug.js";
+import type { Bug } from "./bug.js";
 
 export const PAUSES: readonly Bug[] = [
   {
@@ -18,21 +18,5 @@ export const PAUSES: readonly Bug[] = [
     replace: "",
     withinSeeds: 10,
     why: "the waiters behind an expired holder wait for the next command",
-  },
-  {
-    name: "pause: a new leader ignores the expiries that it has not applied",
-    file: "dist/replica/leases/keepalive-service.js",
-    find: "withheld.get(lease) ?? ",
-    replace: "",
-    withinSeeds: 10,
-    why: "a lease is renewed although its expiry is committed",
-    by: /was renewed until|was to last to/,
-    overrides: {
-      ...scenario("pausedFailover"),
-      workloads: ["late", "late", "late", "late", "late", "late", "locker", "bulk", "leaser"],
-      settings: { watchSliceEvents: 1 },
-      slow: [],
-      operator: false,
-    },
   },
 ];
