@@ -21,7 +21,6 @@ import { builtinModules } from "node:module";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { ASCII_OUTPUT } from "./bundle-ascii.js";
-import { msgpackrFastPaths } from "./bundle-msgpackr.js";
 import { makePage } from "./bundle-page.js";
 import { declare } from "./declarations.js";
 
@@ -114,7 +113,7 @@ async function bundle(
     root: ROOT,
     configFile: false,
     logLevel: "warn",
-    plugins: [programPaths, withoutCompilers, msgpackrFastPaths, ...plugins],
+    plugins: [programPaths, withoutCompilers, ...plugins],
     define: { HOLDFAST_COMMIT: JSON.stringify(commit()), ...define },
     resolve: {
       conditions,
