@@ -126,9 +126,12 @@ export const NOT_READING = {
     ),
 } satisfies Record<string, () => Buffer>;
 
-/** 16 KiB of headers that take about 64 KiB of heap, without the empty line that ends them. */
+/**
+ * 16 KiB of headers that take about 64 KiB of heap, without the empty line that ends them. Node 24
+ * rejects more than 1,000 headers before the budget does.
+ */
 export const incompleteHeaders = (): Buffer =>
-  join("GET /version HTTP/1.1\r\n", "abc:def\r\n".repeat(1_900));
+  join("GET /version HTTP/1.1\r\n", "abcdef:ghijklm\r\n".repeat(999));
 
 /** These requests pile up if the coordinator does not answer `lease.list`. */
 export const pipelined = (): Buffer =>

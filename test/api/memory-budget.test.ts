@@ -128,13 +128,15 @@ test("an EventSource that is rejected over HTTP/2 receives a retry delay", async
   const client = connect(node.url).on("error", () => {});
   const headers = { ":path": "/v1/watch?key=k", accept: "text/event-stream" };
   const streams = times(100, () => client.request(headers).on("error", () => {}));
+  // Node 24 reports a premature close if reading begins after an HTTP/2 stream has closed.
+  const firstBody = Promise.any(streams.map(text));
   // The budget may also reset a stream, after which an EventSource reconnects too.
   const responses = await Promise.allSettled(streams.map(stream => once(stream, "response")));
   const statuses = responses.flatMap(one =>
     one.status === "fulfilled" ? one.value[0][":status"] : [],
   );
   expect(new Set(statuses)).toEqual(new Set([200]));
-  expect(await Promise.any(streams.map(text))).toBe(": OVERLOADED\nretry: 1000\n\n");
+  expect(await firstBody).toBe(": OVERLOADED\nretry: 1000\n\n");
   client.destroy();
 });
 
@@ -261,17 +263,21 @@ test("an open connection is not charged for the requests that have been answered
   await used().toBe(2 * CONNECTION_BYTES);
 });
 
-test("a client that holds little makes room by evicting the address that holds the most", async () => {
-  await start();
-  const holding = post("/v1/kv/put", "Content-Length: 50000\r\n");
-  const greedy = times(60, () => hog(holding, { localAddress: "127.0.0.2" }));
-  await expect
-    .poll(() => greedy.some(one => one.received.includes("OVERLOADED")), QUICKLY)
-    .toBe(true);
-  const body = JSON.stringify({ key: "k", value: "v".repeat(1_000_000) });
-  await received(hog(posted("/v1/kv/put", body))).toContain("200 OK");
-  expect(await metric(EVICTIONS)).toBeGreaterThan(0);
-});
+// Only Linux has the address 127.0.0.2 by default.
+test.runIf(process.platform === "linux")(
+  "a client that holds little makes room by evicting the address that holds the most",
+  async () => {
+    await start();
+    const holding = post("/v1/kv/put", "Content-Length: 50000\r\n");
+    const greedy = times(60, () => hog(holding, { localAddress: "127.0.0.2" }));
+    await expect
+      .poll(() => greedy.some(one => one.received.includes("OVERLOADED")), QUICKLY)
+      .toBe(true);
+    const body = JSON.stringify({ key: "k", value: "v".repeat(1_000_000) });
+    await received(hog(posted("/v1/kv/put", body))).toContain("200 OK");
+    expect(await metric(EVICTIONS)).toBeGreaterThan(0);
+  },
+);
 
 test("a connection that the budget has no room for is closed", async () => {
   await start({ memoryBytes: () => 8 * CONNECTION_BYTES });

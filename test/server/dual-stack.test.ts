@@ -59,11 +59,15 @@ test.each([
   expect((await fetch(`http://127.0.0.1:${ports[0]}/livez`)).status).toBe(200);
 });
 
-test("0.0.0.0 leaves IPv6 to another listener with the same port", async () => {
-  const requested = interceptWildcards(true);
-  const ports = await startOnWildcards(port => `http://[::ffff:127.0.0.2]:${port}`);
-  expect(ports.map(port => requested.get(port))).toEqual(["0.0.0.0", "::", "::"]);
-});
+// Only Linux has the address 127.0.0.2 by default.
+test.runIf(process.platform === "linux")(
+  "0.0.0.0 leaves IPv6 to another listener with the same port",
+  async () => {
+    const requested = interceptWildcards(true);
+    const ports = await startOnWildcards(port => `http://[::ffff:127.0.0.2]:${port}`);
+    expect(ports.map(port => requested.get(port))).toEqual(["0.0.0.0", "::", "::"]);
+  },
+);
 
 test("the audit log shows an IPv4 client of such a listener by its IPv4 address", async () => {
   interceptWildcards(true);

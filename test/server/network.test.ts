@@ -75,10 +75,14 @@ describe("dialling a peer by its name", () => {
     });
   });
 
-  test("a refusal by several addresses of one name has the message of each", async () => {
-    const both: Addresses = [...LOOPBACK, { address: "127.0.0.2", family: 4 }];
-    const names = new HostNames((_, found) => void setImmediate(found, null, both));
-    const error = await connect(names, CLOSED_PORT, 5_000);
-    expect(error?.message).toMatch(/ECONNREFUSED 127\.0\.0\.1:1, .*ECONNREFUSED 127\.0\.0\.2:1/);
-  });
+  // Only Linux has the address 127.0.0.2 by default.
+  test.runIf(process.platform === "linux")(
+    "a refusal by several addresses of one name has the message of each",
+    async () => {
+      const both: Addresses = [...LOOPBACK, { address: "127.0.0.2", family: 4 }];
+      const names = new HostNames((_, found) => void setImmediate(found, null, both));
+      const error = await connect(names, CLOSED_PORT, 5_000);
+      expect(error?.message).toMatch(/ECONNREFUSED 127\.0\.0\.1:1, .*ECONNREFUSED 127\.0\.0\.2:1/);
+    },
+  );
 });
