@@ -2,6 +2,7 @@
 import type { Socket } from "node:net";
 import type { Clock, EndOfTurn } from "../base/ports.js";
 import { Handshakes } from "./fairness/handshakes.js";
+import { hasSentEverything } from "./internals/socket.js";
 import { remoteAddressOf } from "./remote-address.js";
 
 /**
@@ -12,10 +13,6 @@ const afterTicks = (next: () => void): void => process.nextTick(queueMicrotask, 
 
 export const socketHandshakes = (clock: Clock, endOfTurn: EndOfTurn): Handshakes =>
   new Handshakes({ clock, endOfTurn, afterHandshake: afterTicks });
-
-/** `readableEnded` becomes true only after the buffered bytes have been read. */
-const hasSentEverything = (socket: Socket): boolean =>
-  (socket as Socket & { _readableState?: { ended?: boolean } })._readableState?.ended === true;
 
 /**
  * Queues `run` as the socket's handshake. The socket must have buffered only the bytes that open a

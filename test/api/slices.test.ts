@@ -7,11 +7,11 @@ import { sourceOf } from "../../src/api/http/socket.js";
 import { API_LIMITS } from "../../src/api/limits.js";
 import { Backlog } from "../../src/api/overload/backlog.js";
 import { nodeEndOfTurn } from "../../src/server/ports/index.js";
-import { parseInSlices } from "../../src/transport/fairness/pipelining.js";
 import { Slices } from "../../src/transport/fairness/slices.js";
 import { ClientSource } from "../../src/transport/fairness/source.js";
 import { Http2Connection } from "../../src/transport/http2/connection.js";
 import { DISCARD } from "../../src/transport/http2/stream.js";
+import { parseInSlices } from "../../src/transport/internals/pipelining.js";
 import { Account } from "../../src/transport/memory/account.js";
 import { NO_SETTINGS, PREFACE, request } from "../http2/frames.js";
 

@@ -6,6 +6,7 @@
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import type { Failure } from "../../replica/coordinator/index.js";
+import { cut, NATIVE_STRINGS, watchHeaders } from "../../transport/internals/http-parser.js";
 import { type Account, Charge, PIECE_BYTES } from "../../transport/memory/account.js";
 import { RequestError } from "../calls/failure.js";
 import type { ApiContext } from "../context.js";
@@ -133,35 +134,7 @@ function countPieces(request: IncomingMessage, account: Account, charge: Request
   };
 }
 
-/** The internals of Node's HTTP parser, which offers no other way to see incomplete headers. */
-interface Parser {
-  readonly constructor: { readonly kOnHeaders: number };
-  readonly socket: (Socket & { readonly server?: unknown }) | null;
-  readonly _headers: readonly string[];
-  onIncoming: (() => number) | null;
-  [callback: number]: OnHeaders;
-}
-
-type OnHeaders = (this: Parser, headers: readonly string[], url: string) => void;
-
-const parserOf = (socket: Socket): Parser | null =>
-  (socket as { readonly parser?: Parser | null }).parser ?? null;
-
-/** The result of `onIncoming` that makes the parser ignore the rest of its input. */
-const STOP_PARSING = (): number => 2;
-
-/** Closes a connection. Node would otherwise still parse the thousands of requests it has read. */
-function cut(socket: Socket): void {
-  const parser = parserOf(socket);
-  if (parser !== null) parser.onIncoming = STOP_PARSING;
-  socket.destroy();
-}
-
-/** Node's parser keeps fewer names and values than this in native memory, and not in the heap. */
-const NATIVE_STRINGS = 60;
 const headerCharges = new WeakMap<Socket, Charge>();
-/** Parsers are reused for other connections, and keep their callbacks. */
-const countingParsers = new WeakSet<Parser>();
 
 function chargeHead(socket: Socket, bytes: number): void {
   const charge = headerCharges.get(socket) ?? new Charge(sourceOf({ socket }).account);
@@ -174,17 +147,7 @@ function chargeHead(socket: Socket, bytes: number): void {
  * upgrade requests. Thousands of short headers take several times as much heap as they take bytes.
  */
 export function chargeHeaders(server: Server): void {
-  server.on("connection", (socket: Socket) => {
-    const parser = parserOf(socket);
-    if (parser === null || countingParsers.has(parser)) return;
-    countingParsers.add(parser);
-    const { kOnHeaders } = parser.constructor;
-    const collect = parser[kOnHeaders] as OnHeaders;
-    parser[kOnHeaders] = function (headers, url) {
-      collect.call(this, headers, url);
-      if (this.socket?.server) chargeHead(this.socket, bytesOfStrings(this._headers));
-    };
-  });
+  watchHeaders(server, (socket, strings) => chargeHead(socket, bytesOfStrings(strings)));
   server.prependListener("upgrade", (request: IncomingMessage, socket: Socket) => {
     const bytes = headBytesOf(request);
     if (bytes > USUAL_HEAD_BYTES) chargeHead(socket, bytes);

@@ -15,6 +15,7 @@ import Fastify, {
 import { LIMITS, OPERATION_NAMES } from "holdfast-protocol";
 import { AssertionError } from "../../base/assert.js";
 import type { Failure } from "../../replica/coordinator/index.js";
+import { closeWhenReceived, isUpgrade } from "../../transport/internals/socket.js";
 import { plainFailure, RequestError } from "../calls/failure.js";
 import { unknownOperation } from "../calls/validation.js";
 import type { ApiContext } from "../context.js";
@@ -23,13 +24,7 @@ import { originIn, preflight, sharedWith } from "./cross-origin.js";
 import type { InFlightRequests } from "./in-flight.js";
 import { chargeHeaders, chargeRequest, memoryRefusal } from "./memory.js";
 import { KEY_ROUTE, operationPath, pathOf, routedUrl } from "./path.js";
-import {
-  closeWhenReceived,
-  handleRequest,
-  rejectOnResponse,
-  rejectOnSocket,
-  wasRejected,
-} from "./socket.js";
+import { handleRequest, rejectOnResponse, rejectOnSocket, wasRejected } from "./socket.js";
 import { sendBug, sendFailure } from "./unary-calls.js";
 import { UPGRADE_OPTIONS } from "./upgrades.js";
 import { isVisit, showWebUi } from "./web-ui.js";
@@ -275,10 +270,6 @@ const bodyless = (method: string): Failure => ({
   code: "INVALID_REQUEST",
   message: `unexpected body: a ${method} takes its parameters from the query`,
 });
-
-/** Whether this is an upgrade request. Node sets `upgrade`, but its type declarations omit it. */
-const isUpgrade = (request: IncomingMessage): boolean =>
-  (request as IncomingMessage & { readonly upgrade?: boolean }).upgrade === true;
 
 /** Returns the CORS headers that let a page from an allowed origin read the response. */
 const sharing = (callers: Callers, origin: string | undefined): Readonly<Record<string, string>> =>

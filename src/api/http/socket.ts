@@ -11,8 +11,8 @@ import type { WebSocket } from "ws";
 import type { Failure } from "../../replica/coordinator/index.js";
 import type { FairInput } from "../../transport/fairness/input.js";
 import { ClientSource } from "../../transport/fairness/source.js";
+import { PausableSocket } from "../../transport/internals/socket.js";
 import type { Account } from "../../transport/memory/account.js";
-import { PausableSocket } from "../../transport/pausing.js";
 import { remoteAddressOf } from "../../transport/remote-address.js";
 import { certificateName } from "../../transport/tls.js";
 import { wireError } from "../calls/failure.js";
@@ -127,23 +127,4 @@ export function rejectOnResponse(
   const body = errorBody(context, failure);
   const headers = { ...errorHeaders(body), ...more };
   response.writeHead(ERRORS[failure.code].httpStatus, headers).end(body);
-}
-
-/**
- * Call this when a request is answered before its body has fully arrived. If Node then tries to
- * close the connection, the close is delayed until the client has sent the rest of the body or the
- * request's time limit expires.
- *
- * The delay is needed because a client that is uploading, say, 20 MB reads the 413 response only
- * after the upload. Closing earlier would reset the connection and discard that response.
- */
-export function closeWhenReceived(request: IncomingMessage): void {
-  const { socket } = request;
-  socket.destroySoon = () => {
-    // Remove the override, so that the prototype's method applies again.
-    Reflect.deleteProperty(socket, "destroySoon");
-    if (request.complete) return socket.destroySoon();
-    request.once("end", () => socket.destroy());
-    socket.end();
-  };
 }

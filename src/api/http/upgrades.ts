@@ -8,6 +8,7 @@
 import { createServer, type IncomingMessage, type Server } from "node:http";
 import type { Socket } from "node:net";
 import type { FairInput } from "../../transport/fairness/input.js";
+import { flowWhenRead } from "../../transport/internals/socket.js";
 import type { InFlightRequests } from "./in-flight.js";
 import { pathOf } from "./path.js";
 import { sourceOf } from "./socket.js";
@@ -75,12 +76,7 @@ function afterEarlierRequests(
     inFlight.whenIdle(request, () => {
       source.pause("input", false);
       source.pause("upgrade", false);
-      // Restore the state in which Node normally hands over a socket: data starts to flow as soon
-      // as a reader is attached.
-      Object.assign(request.socket, { readableFlowing: null });
-      // If the native parser was paused, the stream still has a pending read. An empty push
-      // completes that read.
-      request.socket.push("");
+      flowWhenRead(request.socket);
       takeOver();
     }),
   );

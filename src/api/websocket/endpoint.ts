@@ -16,6 +16,7 @@ import {
 import type { WebSocket } from "ws";
 import type { Failure } from "../../replica/coordinator/index.js";
 import type { ClientSource } from "../../transport/fairness/source.js";
+import { limitMemory, QUEUED_BYTES } from "../../transport/internals/ws-receiver.js";
 import { FieldCodec, type Spelling } from "../calls/byte-strings.js";
 import { RequestError } from "../calls/failure.js";
 import type { ApiContext } from "../context.js";
@@ -24,7 +25,6 @@ import { NO_MEMORY } from "../overload/memory.js";
 import { decodeFrame, LargeFrame, SLICE_BYTES } from "./frames.js";
 import { JsonFrames } from "./json-frames.js";
 import { type ClientActivity, Liveness } from "./liveness.js";
-import { limitMemory, QUEUED_BYTES } from "./memory.js";
 import { DecodeError, encodeFrame } from "./msgpack.js";
 import { CLOSE, FrameSession, type SessionContext, type SessionSink } from "./session.js";
 

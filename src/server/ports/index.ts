@@ -18,15 +18,9 @@ import {
   type TurnStage,
 } from "../../base/ports.js";
 import { TurnEnd } from "../../base/turn-end.js";
+import { latin1Slice, latin1Write } from "../../transport/internals/latin1.js";
 
 export { nodeSecrets } from "./secrets.js";
-
-// These methods have existed since Node 0.x and are widely used, but Node's types omit them.
-interface Latin1Routines {
-  latin1Slice(this: Uint8Array, start: number, end: number): string;
-  latin1Write(this: Uint8Array, text: string, offset: number): number;
-}
-const { latin1Slice, latin1Write } = Buffer.prototype as unknown as Latin1Routines;
 
 /** Buffer's own latin1 routines work on any Uint8Array, so nothing is wrapped or copied. */
 export const nodeBytes: Bytes = {

@@ -1,8 +1,8 @@
 /** Charges the incomplete and queued frames of a WebSocket to the connection's account. */
+import type { EventEmitter } from "node:events";
 import type { Duplex } from "node:stream";
-import type { WebSocket } from "ws";
 import type { Clock } from "../../base/ports.js";
-import { type Account, Charge, PIECE_BYTES } from "../../transport/memory/account.js";
+import { type Account, Charge, PIECE_BYTES } from "../memory/account.js";
 
 /** The overhead of a message that is queued for fair scheduling. */
 export const QUEUED_BYTES = 2 * PIECE_BYTES;
@@ -20,7 +20,7 @@ interface Receiver {
 }
 
 export interface SocketMemory {
-  readonly socket: WebSocket;
+  readonly socket: EventEmitter;
   readonly stream: Duplex;
   readonly account: Account;
   readonly clock: Clock;

@@ -3,9 +3,10 @@
  * the bytes of a read at once, and 64 KiB can hold more than 2,000 requests. The connections with
  * such requests also take turns to close, because Node aborts each unanswered request.
  */
-import type { Socket } from "node:net";
-import type { Slices } from "./slices.js";
-import type { ClientSource } from "./source.js";
+
+import type { Slices } from "../fairness/slices.js";
+import type { ClientSource } from "../fairness/source.js";
+import type { ParsedSocket } from "./http-parser.js";
 
 /** Parsing this many bytes of the shortest requests takes a few milliseconds. */
 const PIECE_BYTES = 4 * 1024;
@@ -24,9 +25,6 @@ function isPipelined(chunk: Buffer): boolean {
 }
 
 const ignore = (): void => {};
-
-/** Node removes `parser` when it hands the socket over after an upgrade. */
-type ParsedSocket = Socket & { readonly parser?: object | null };
 
 /** The limit on stack frames that `closeWithoutStacks` has replaced, or null. */
 let stackFrames: number | null = null;
