@@ -3,25 +3,56 @@
  * change of such a piece must change the bug, too.
  */
 import { readFileSync } from "node:fs";
+import { parseAst } from "vite";
 import { afterAll, expect, test } from "vitest";
 import { BUGS } from "../sim/plant/index.js";
-import { injected } from "../sim/tool/injection.js";
+import { type Change, injected } from "../sim/tool/injection.js";
 
-test("each injected bug matches its text exactly once", () => {
-  const lost = BUGS.flatMap(bug => {
-    const source = readFileSync(new URL(`../../${bug.file}`, import.meta.url), "utf8");
-    try {
-      injected(source, new Map([[0, bug]]));
-      return [];
-    } catch (error) {
-      return [`${bug.name}: ${String((error as Error).message)}`];
+/** Returns the variables and private members that a module uses, but declares nowhere. */
+function undeclared(source: string): string[] {
+  const [used, declared] = [new Set<string>(), new Set<string>()];
+  const visit = (node: unknown, names: Set<string>): void => {
+    if (typeof node !== "object" || node === null) return;
+    const { type, name, computed } = node as { type?: string; name: string; computed?: boolean };
+    if (type === "Identifier") names.add(name);
+    for (const [role, child] of Object.entries(node)) {
+      if (child?.type === "PrivateIdentifier")
+        (role === "key" ? declared : used).add(`#${child.name}`);
+      else if (["id", "param", "params", "local"].includes(role)) visit(child, declared);
+      else if (computed || !["key", "property"].includes(role)) visit(child, names);
     }
-  });
-  expect(lost).toEqual([]);
+  };
+  visit(parseAst(source), used);
+  return [...used].filter(name => !declared.has(name) && !(name in globalThis));
+}
+
+/** Returns the reasons why a change does not fit its file. */
+function misfits(change: Change): string[] {
+  try {
+    const source = readFileSync(new URL(`../../${change.file}`, import.meta.url), "utf8");
+    const known = undeclared(injected(source, new Map()));
+    return undeclared(injected(source, new Map([[0, change]])))
+      .filter(name => !known.includes(name))
+      .map(name => `${name} is not declared`);
+  } catch (error) {
+    return [(error as Error).message];
+  }
+}
+
+test("each injected bug matches its text exactly once, and uses only names that exist", () => {
+  expect(BUGS.flatMap(bug => misfits(bug).map(why => `${bug.name}: ${why}`))).toEqual([]);
 });
 
 const FILE = "clients/typescript/dist/core/session/lease.js";
 const FIND = "return aheadMs - this.#wallAheadMs >";
+
+test.each(["return renamed >", "return this.#renamed >", "return ( >"])(
+  "%s does not fit",
+  replace => {
+    expect(misfits({ file: FILE, find: FIND, replace: FIND })).toEqual([]);
+    expect(misfits({ file: FILE, find: FIND, replace })).toHaveLength(1);
+  },
+);
 
 // The simulator's processes inherit them, and vitest's make them load sources instead of built files.
 const ownArguments = process.execArgv;

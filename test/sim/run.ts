@@ -110,7 +110,6 @@ class Run {
   readonly #overrides: Overrides;
   readonly #slow: readonly SlowPart[];
   #report: Report | null = null;
-  #isPlain = false;
   #over = false;
   #number = 0;
 
@@ -160,8 +159,7 @@ class Run {
     const { cluster } = this;
     for (const node of cluster.nodes) node.start();
     const { clients, workMs, faultsAfterMs } = this.#overrides;
-    const { parts, isPlain } = clientsOf(cluster.seed, this.#random, this.#slow, this.#overrides);
-    this.#isPlain = isPlain;
+    const parts = clientsOf(cluster.seed, this.#random, this.#slow, this.#overrides);
     parts.forEach(([name, workload], at) => {
       if (clients !== undefined && !clients.includes(at)) return;
       this.#slots.push({ name: `${name}${at}`, workload, life: 0, current: null });
@@ -395,7 +393,6 @@ class Run {
       counts: { ...this.#counts, ...cluster.truth.counts },
       sometimes: takeHits(),
       violation,
-      isPlain: this.#isPlain,
     };
   }
 }

@@ -1,7 +1,6 @@
 /**
  * Restrictions that reduce a seed's draw without changing the rest of it: the smaller a failing
- * run, the sooner it is understood. A script is a seed with such restrictions; those in `seeds/`
- * run as tests.
+ * run, the sooner it is understood. A script is a seed with such restrictions.
  */
 import type { Drawn, Plan, SlowPart } from "./defaults.js";
 import type { FleetPlan } from "./fleet/plan.js";

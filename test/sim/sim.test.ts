@@ -1,4 +1,4 @@
-/** The simulator's smoke test. `npm run sim:ci` runs many more seeds, and the saved scripts. */
+/** The simulator's smoke test. `npm run sim:ci` runs many more seeds. */
 import { expect, test } from "vitest";
 import { runSeed } from "./run.js";
 

@@ -18,8 +18,6 @@ export interface Verdict {
   readonly counts: Readonly<Record<string, number>>;
   readonly sometimes: Readonly<Record<string, number>>;
   readonly violation: Broken | null;
-  /** It was neither slow, nor did it have workloads that only half of the seeds have. */
-  readonly isPlain?: boolean;
 }
 
 /** Returns the CPU time of this process, so that a busy machine makes no run look slow. */

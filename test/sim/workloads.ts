@@ -126,19 +126,13 @@ function turnsOf(seed: number, wanted: boolean | undefined): Part[] {
   return (wanted ?? join) ? TURNS.filter(() => random.below(2) === 0) : [];
 }
 
-export interface Clients {
-  readonly parts: readonly Part[];
-  /** It has nothing that only half of the seeds have. */
-  readonly isPlain: boolean;
-}
-
 /** What the clients of a run do. `random` is the run's own stream. */
 export function clientsOf(
   seed: number,
   random: SeededRandom,
   slow: readonly SlowPart[],
   { workloads, turns }: Overrides,
-): Clients {
+): readonly Part[] {
   const mix = MIX.filter(() => random.below(4) > 0);
   const drawnTurns = turnsOf(seed, turns);
   const rare = RARE_KINDS.filter(kind => runs(seed, kind));
@@ -148,10 +142,7 @@ export function clientsOf(
     ...rare.flatMap(kind => RARE[kind].parts),
     ...slow.flatMap(part => HEAVY[part]),
   ];
-  return {
-    parts: workloads === undefined ? drawn : workloads.map(partNamed),
-    isPlain: drawnTurns.length === 0 && slow.length === 0,
-  };
+  return workloads === undefined ? drawn : workloads.map(partNamed);
 }
 
 export const hasUsers = (seed: number, { workloads }: Overrides): boolean =>

@@ -5,7 +5,7 @@ import type { Change } from "../tool/injection.js";
 
 export interface Bug extends Change {
   readonly name: string;
-  /** `sim:plant` must find it within this many seeds from 1 on. CI allows more seeds. */
+  /** The number of seeds that usually suffices to find it. `sim:plant` allows more. */
   readonly withinSeeds: number;
   /** What it breaks, and how that shows. */
   readonly why: string;

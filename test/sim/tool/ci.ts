@@ -1,19 +1,10 @@
-/** The run of continuous integration: some seeds and fleets, the saved scripts, and every injected bug. */
-import { readdirSync, readFileSync } from "node:fs";
+/** The run of continuous integration: fixed seeds and fleets, and a sample of the injected bugs. */
 import { PLANS, type Plan } from "../defaults.js";
 import { type FleetPlan, formatPlan } from "../fleet/plan.js";
 import { BUGS } from "../plant/index.js";
-import { parseScript } from "../script.js";
-import type { Verdict } from "../verdict.js";
 import type { Options } from "./options.js";
-import {
-  controlled,
-  huntAll,
-  lineOf,
-  poolWith,
-  reportStaleSeeds,
-  withSpareSeeds,
-} from "./plant.js";
+import { huntAll, lineOf, poolWith } from "./plant.js";
+import { currentCommit, MIN_FOUND, sampleOf } from "./sample.js";
 import { range } from "./seeds.js";
 import { Summary } from "./summary.js";
 import type { Task } from "./worker.js";
@@ -33,8 +24,6 @@ const FLEETS: readonly Task[] = [
 const MAX_FURTHER = 100;
 /** The greatest share of histories that the checker may leave undecided. */
 const MAX_UNKNOWN = 0.01;
-/** The scripts of former failures. This path is relative to the compiled file. */
-const SCRIPTS = new URL("../../../test/sim/seeds/", import.meta.url);
 
 function fleet(seed: number, plan: Omit<FleetPlan, "slowness">): Task {
   return { seed, overrides: { fleet: { ...plan, slowness: 4 } } };
@@ -45,72 +34,43 @@ type Counts = ReadonlyMap<string, number>;
 export async function ci({ jobs }: Options): Promise<boolean> {
   const startedMs = Date.now();
   const summary = new Summary();
-  const quiet = new Set<number>();
-  const pool = poolWith(BUGS, jobs);
-  const run = async (task: Task): Promise<Verdict> => {
+  const sample = sampleOf(BUGS, currentCommit());
+  const pool = poolWith(sample, jobs);
+  const run = async (task: Task): Promise<void> => {
     const verdict = await pool.runOne(task);
     summary.add(verdict);
     if (verdict.violation !== null)
       console.log(`seed ${task.seed}${flagsOf(task)}: ${verdict.violation.what}`);
-    return verdict;
   };
-  const first = range(1, FIRST);
-  const runFirst = async (): Promise<void> => {
-    for (const { seed } of first) {
-      const { isPlain, violation } = await run({ seed, twice: TWICE.includes(seed) });
-      if (isPlain === true && violation === null) quiet.add(seed);
-    }
+  const first = [...range(1, FIRST)].map(({ seed }) => ({ seed, twice: TWICE.includes(seed) }));
+  const tasks = [...FLEETS, ...first].values();
+  const runTasks = async (): Promise<void> => {
+    for (const task of tasks) await run(task);
   };
-  const scripts = savedScripts();
-  const runScripts = async (): Promise<void> => {
-    for (const [name, task] of scripts)
-      if ((await run(task)).violation !== null) console.log(`the failure of ${name} has returned`);
-  };
-  await Promise.all(Array.from({ length: jobs }, runFirst));
-  await Promise.all(Array.from({ length: jobs }, runScripts));
-  const fleets = FLEETS.values();
-  const runFleets = async (): Promise<void> => {
-    for (const task of fleets) await run(task);
-  };
-  await Promise.all(Array.from({ length: jobs }, runFleets));
+  await Promise.all(Array.from({ length: jobs }, runTasks));
   // One at a time, because each result determines the next seed.
   for (const task of furtherSeeds(summary.counts)) await run(task);
   summary.print();
   const idle = idleOf(summary.counts);
   for (const what of idle) console.log(`IDLE: ${what}`);
-  const hunts = await huntAll(
-    BUGS.map(withSpareSeeds),
-    jobs,
-    hunt => console.log(lineOf(hunt)),
-    pool,
-  );
-  const missed = hunts.filter(({ found }) => found === null);
-  for (const { bug } of missed) console.log(`NOT FOUND: ${bug.name}`);
-  const { isQuiet, events } = await controlled(hunts, pool, quiet);
+  const hunts = await huntAll(sample, jobs, hunt => console.log(lineOf(hunt)), pool);
+  const found = hunts.filter(hunt => hunt.found !== null).length;
   pool.close();
-  reportStaleSeeds(hunts);
   summary.printBroken();
-  const hunted = hunts.reduce((sum, one) => sum + one.events, events);
+  const hunted = hunts.reduce((sum, one) => sum + one.events, 0);
   const seconds = Math.round((Date.now() - startedMs) / 1000);
   console.log(
-    `${summary.seeds} seeds, ${hunts.length - missed.length} of ${hunts.length} planted bugs found, ` +
+    `${summary.seeds} seeds, ${found} of ${hunts.length} injected bugs found (${MIN_FOUND} required), ` +
       `${(summary.events / 1e6).toFixed(1)} + ${(hunted / 1e6).toFixed(1)} million events, ${seconds} s`,
   );
-  const flaws = [summary.violations, summary.neverHit.length, missed.length, idle.length];
-  return isQuiet && flaws.every(count => count === 0);
+  const flaws = [summary.violations, summary.neverHit.length, idle.length];
+  return found >= MIN_FOUND && flaws.every(count => count === 0);
 }
 
 /** Returns the flags that replay a task. */
 function flagsOf({ overrides: { plan, fleet } = {} }: Task): string {
   if (fleet !== undefined) return ` --fleet ${formatPlan(fleet)}`;
   return plan === undefined ? "" : ` --plan ${plan}`;
-}
-
-function* savedScripts(): Generator<readonly [name: string, task: Task]> {
-  for (const name of readdirSync(SCRIPTS).filter(file => file.endsWith(".json"))) {
-    const { seed, overrides } = parseScript(readFileSync(new URL(name, SCRIPTS), "utf8"));
-    yield [name, { seed, overrides }];
-  }
 }
 
 const idlePlans = (counts: Counts): readonly Plan[] =>

@@ -14,7 +14,7 @@ export const HELP = `The simulator: a whole cluster in one thread, under faults 
   npm run sim:ci                        what continuous integration runs
 
   --seeds N      how many seeds                                   (100)
-                 plant: the maximum for each bug                  (as it says)
+                 plant: the maximum for each bug                  (at least 40)
   --from S       the first of them                                (1)
   --jobs J       worker processes                                 (one a core)
   --plan P       the adversary's plan: none or one of these       (as drawn)

@@ -2,9 +2,6 @@
  * Injects each bug in turn and runs seeds until one finds it; and runs the same seeds for as long
  * without a bug, which must find nothing.
  */
-import { readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import type { Bug } from "../plant/bug.js";
 import { BUGS } from "../plant/index.js";
 import type { Overrides } from "../script.js";
@@ -12,7 +9,6 @@ import type { Options } from "./options.js";
 import { Pool } from "./pool.js";
 import type { Task } from "./worker.js";
 
-const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
 interface Found {
   readonly seed: number;
   readonly kind: string;
@@ -38,24 +34,22 @@ const HANG_MS = 60_000;
 /** By name or message: the client wraps some errors, which keeps only the message. */
 const CODE_ERRORS =
   /\b(Reference|Type|Syntax)Error\b|\bis not (defined|iterable|a function)\b|Cannot read properties/;
-const FOUND_BEFORE = "test/sim/plant/found-by.json";
-const FOUND_NOW = "dist/sim/found-by.json";
-/** The limits of `withSpareSeeds`. */
+/** The limits of `allowedSeeds`. */
 const SPARE_FACTOR = 3;
 const MIN_SEEDS = 40;
 
 export async function plant(options: Options): Promise<boolean> {
   const { names, jobs, seeds } = options;
   const named = BUGS.filter(bug => names.length === 0 || names.some(one => bug.name.includes(one)));
-  const limit = seeds ?? Number.POSITIVE_INFINITY;
-  const bugs = named.map(bug => ({ ...bug, withinSeeds: Math.min(limit, bug.withinSeeds) }));
+  const bugs = named.map(bug => ({ ...bug, withinSeeds: seeds ?? allowedSeeds(bug) }));
   if (bugs.length === 0) throw new Error("no injected bug has such a name");
   const pool = poolWith(bugs, jobs);
   const hunts = await huntAll(bugs, jobs, hunt => console.log(lineOf(hunt)), pool);
-  const { isQuiet } = await controlled(hunts, pool);
+  const isQuiet = await controlled(hunts, pool);
   pool.close();
-  if (process.env.REWRITE === "1") remember(hunts, join(ROOT, FOUND_BEFORE));
-  return isQuiet && hunts.every(({ found }) => found !== null);
+  const missed = hunts.filter(({ found }) => found === null);
+  for (const { bug } of missed) console.log(`NOT FOUND: ${bug.name}`);
+  return isQuiet && missed.length === 0;
 }
 
 /** Workers in which each run has one of `bugs`, or none: each takes a while to become fast. */
@@ -86,42 +80,11 @@ export async function huntAll(
   return hunts;
 }
 
-/** The seeds in which to look for a bug: first the seed that found it before, then the others. */
-export function seedsFor({ withinSeeds }: Pick<Bug, "withinSeeds">, before = 1): readonly number[] {
-  const others = Array.from({ length: withinSeeds }, (_, at) => at + 1);
-  return [before, ...others.filter(seed => seed !== before)];
-}
-
 /**
  * Allows a bug more seeds than it usually needs. A change to the product's timing reshuffles the
  * runs, and among a hundred bugs one is then likely to exceed its usual number by chance.
  */
-export const withSpareSeeds = (bug: Bug): Bug => ({
-  ...bug,
-  withinSeeds: Math.max(MIN_SEEDS, SPARE_FACTOR * bug.withinSeeds),
-});
-
-/** By the bugs' names. It only saves time: a seed that no longer finds its bug is no failure. */
-const foundBefore = (): Readonly<Record<string, number>> =>
-  JSON.parse(readFileSync(join(ROOT, FOUND_BEFORE), "utf8"));
-
-function remember(hunts: readonly Hunt[], file: string): void {
-  const seeds = { ...foundBefore() } as Record<string, number>;
-  for (const { bug, found } of hunts) if (found !== null) seeds[bug.name] = found.seed;
-  writeFileSync(file, `${JSON.stringify(seeds, null, 2)}\n`);
-}
-
-/** Saves the seeds that found bugs, and says how to adopt them if they would shorten the search. */
-export function reportStaleSeeds(hunts: readonly Hunt[]): void {
-  const before = foundBefore();
-  const stale = hunts.filter(({ bug, found }) => found && found.seed !== (before[bug.name] ?? 1));
-  if (stale.length === 0) return;
-  remember(hunts, join(ROOT, FOUND_NOW));
-  console.log(
-    `the recorded seeds of ${stale.length} bugs no longer find them, which slows this run; ` +
-      `to record the new seeds, run: cp ${FOUND_NOW} ${FOUND_BEFORE}`,
-  );
-}
+const allowedSeeds = (bug: Bug): number => Math.max(MIN_SEEDS, SPARE_FACTOR * bug.withinSeeds);
 
 /**
  * Whether this violation shows only that the injected text no longer fits its file, for example
@@ -134,7 +97,7 @@ async function hunt(bug: Bug, change: number, pool: Pool): Promise<Hunt> {
   let events = 0;
   let refused: string | null = null;
   const overrides = { ...PLAINLY, ...bug.overrides };
-  for (const seed of seedsFor(bug, foundBefore()[bug.name])) {
+  for (let seed = 1; seed <= bug.withinSeeds; seed += 1) {
     const verdict = await pool.runOne({ seed, overrides, change });
     const { violation, events: ran, simulatedMs: atMs } = verdict;
     events += ran;
@@ -160,29 +123,17 @@ export function controlsOf(hunts: readonly Pick<Hunt, "bug" | "found">[]): reado
   return [...tasks.values()];
 }
 
-/**
- * Runs the seeds that found bugs, with the same restrictions but without any bug. `quiet` are seeds
- * that ran without restrictions and found nothing, and in which `PLAINLY` would change nothing.
- */
-export async function controlled(
-  hunts: readonly Hunt[],
-  pool: Pool,
-  quiet: ReadonlySet<number> = new Set(),
-): Promise<{ readonly isQuiet: boolean; readonly events: number }> {
+/** Whether the seeds that found bugs pass with the same restrictions, but without any bug. */
+async function controlled(hunts: readonly Hunt[], pool: Pool): Promise<boolean> {
   const tasks = controlsOf(hunts);
-  const isPlain = ({ overrides }: Task): boolean =>
-    JSON.stringify(overrides) === JSON.stringify(PLAINLY);
-  const left = tasks.filter(task => !isPlain(task) || !quiet.has(task.seed));
   const broken: string[] = [];
-  let events = 0;
-  await pool.run(left, ({ seed, violation, events: ran }) => {
-    events += ran;
+  await pool.run(tasks, ({ seed, violation }) => {
     if (violation !== null) broken.push(`${seed} (${violation.kind})`);
     return true;
   });
   const what = broken.length === 0 ? "nothing is found" : `broken: seeds ${broken.join(", ")}`;
   console.log(`control, the same ${tasks.length} runs without any bug: ${what}`);
-  return { isQuiet: broken.length === 0, events };
+  return broken.length === 0;
 }
 
 export function lineOf({ bug, found, refused, events }: Hunt): string {

@@ -1,13 +1,15 @@
 import { describe, expect, test, vi } from "vitest";
 import { neverHit, RARE, SEEDS_FOR_ALL } from "../coverage.js";
 import { PLANS } from "../defaults.js";
+import { BUGS } from "../plant/index.js";
 import { formatScript, type Overrides, parseScript } from "../script.js";
 import { kindOf } from "../verdict.js";
 import { furtherSeeds } from "./ci.js";
 import { injected } from "./injection.js";
 import { lineOf } from "./one.js";
 import { parseOptions } from "./options.js";
-import { controlsOf, isCodeError, seedsFor } from "./plant.js";
+import { controlsOf, isCodeError } from "./plant.js";
+import { sampleOf } from "./sample.js";
 import { shrink } from "./shrink.js";
 
 describe("a reduced failure", () => {
@@ -100,9 +102,12 @@ test("a control lasts longer than each of its bugs, and as a whole where that ti
   expect(more).toEqual([]);
 });
 
-test("the search for a bug starts with its recorded seed, even if that is beyond its limit", () => {
-  expect(seedsFor({ withinSeeds: 3 }, 2)).toEqual([2, 1, 3]);
-  expect(seedsFor({ withinSeeds: 3 }, 9)).toEqual([9, 1, 2, 3]);
+test("the commit determines a small sample of the bugs, and every bug gets its turn", () => {
+  const sample = sampleOf(BUGS, "a");
+  expect(sampleOf(BUGS, "a")).toEqual(sample);
+  expect(sample.reduce((seeds, bug) => seeds + bug.withinSeeds, 0)).toBeLessThan(50);
+  const drawn = Array.from({ length: 300 }, (_, commit) => sampleOf(BUGS, `${commit}`)).flat();
+  expect(new Set(drawn.map(({ name }) => name)).size).toBe(BUGS.length);
 });
 
 test("CI runs further seeds until every plan and fault has struck, and gives up eventually", () => {
