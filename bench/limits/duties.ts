@@ -1,6 +1,5 @@
 /** The work that a state causes without a request: snapshots, restarts, a new leader, expiries. */
-import { combined } from "./node.js";
-import type { Reading } from "./probe.js";
+import { combined, type Reading } from "./node.js";
 import { LOCKS_PER_LEASE, type StateName } from "./states.js";
 import { overWebSocket } from "./transports.js";
 import { HOUR_MS, leaseId, times, type World } from "./world.js";
@@ -25,6 +24,10 @@ const untilQuiet = (world: World): Promise<Reading> =>
     ({ busyMs }, idlePolls) =>
       idlePolls >= world.scaled(QUIET_POLLS) || busyMs > world.scaled(MAX_BUSY_MS),
   );
+
+/** Whether any lease exists besides the holder's. */
+const hasOtherLeases = async (world: World): Promise<boolean> =>
+  (await world.call("lease.list", { limit: 2 })).leases.length > 1;
 
 const download = (path: string) => async (world: World) => {
   const { node } = world;
@@ -65,8 +68,7 @@ const expiry =
     await node.start();
     await create(world, 1_000 + world.scaled(20_000));
     let reading = await restart("SIGTERM")(world);
-    while ((await world.call("lease.list", { limit: 1 })).leases.length > 0)
-      reading = combined(reading, await untilQuiet(world));
+    while (await hasOtherLeases(world)) reading = combined(reading, await untilQuiet(world));
     return combined(reading, await untilQuiet(world));
   };
 
@@ -81,8 +83,7 @@ async function timeLimit(world: World): Promise<Reading> {
   await world.each("lock.acquire", world.scaled(LOCKS_PER_LEASE), n => ({ name: `${n}`, lease }));
   await node.read();
   let reading = await untilQuiet(world);
-  while ((await world.call("lease.list", { limit: 1 })).leases.length > 0)
-    reading = combined(reading, await untilQuiet(world));
+  while (await hasOtherLeases(world)) reading = combined(reading, await untilQuiet(world));
   return reading;
 }
 

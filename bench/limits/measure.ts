@@ -1,8 +1,7 @@
 /** Measures one load on a node: first a single request, and then as many as the limits allow. */
 import { LIMITS } from "holdfast-protocol";
 import type { Load } from "./loads.js";
-import { combined } from "./node.js";
-import type { Reading } from "./probe.js";
+import { combined, type Reading } from "./node.js";
 import type { World } from "./world.js";
 
 /** A flood has at most the size of the data that a node queues for one connection. */
@@ -46,10 +45,12 @@ export async function measure(world: World, load: Load, isFlood: boolean): Promi
         idlePolls >= patience ||
         (isFlood && busyMs > world.scaled(FLOOD_MS)),
     );
+    // The unanswered requests stay open, so that they compete with this keep-alive.
+    const renewed = await node.readAfterKeepAlive();
     const seen = new Map(outcomes);
     sending.close();
     const after = await node.watch((_, idlePolls) => idlePolls >= SETTLED_POLLS);
-    return { ...combined(during, after), outcomes: seen };
+    return { ...[during, renewed, after].reduce(combined), outcomes: seen };
   } finally {
     sending.close();
   }

@@ -2,19 +2,30 @@
 import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { cpSync, existsSync, lstatSync, mkdirSync, readFileSync, rmSync } from "node:fs";
-import type { Profiler } from "node:inspector";
 import { connect, type Socket } from "node:net";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { PROGRAM } from "../load/cluster.js";
 import { answers, freePorts, startProcess, until } from "../processes.js";
-import type { Reading } from "./probe.js";
+import { Holder } from "./holder.js";
+import type { ProbeReading } from "./probe.js";
+
+export interface Reading extends ProbeReading {
+  /** The longest time for which the holder waited for a renewal. */
+  readonly keepAliveMs: number;
+}
 
 export const HEAP_MIB = 256;
-export const NOTHING: Reading = { long: [], longestMs: 0, busyMs: 0, heapMib: 0, residentMib: 0 };
+export const NOTHING: Reading = {
+  keepAliveMs: 0,
+  longestMs: 0,
+  busyMs: 0,
+  heapMib: 0,
+  residentMib: 0,
+};
 
 export const combined = (a: Reading, b: Reading): Reading => ({
-  long: [...a.long, ...b.long],
+  keepAliveMs: Math.max(a.keepAliveMs, b.keepAliveMs),
   longestMs: Math.max(a.longestMs, b.longestMs),
   busyMs: a.busyMs + b.busyMs,
   heapMib: Math.max(a.heapMib, b.heapMib),
@@ -43,7 +54,7 @@ export class ProbedNode {
   #process: ChildProcess | null = null;
   #probe: Socket | null = null;
   #exited: Promise<unknown> = Promise.resolve();
-  #isProfiling = false;
+  #holder: Holder | null = null;
   /** The token of the local administrator, which changes at each start. */
   token = "";
 
@@ -68,6 +79,7 @@ export class ProbedNode {
 
   /** Starts the node, and returns the reading from when it listens until it is ready. */
   async start(): Promise<Reading> {
+    const isNew = !existsSync(join(this.#folder, "data"));
     const probe = new URL("probe.js", import.meta.url);
     probe.searchParams.set("folder", this.#folder);
     const options = [`--max-old-space-size=${HEAP_MIB}`, `--import=${probe}`];
@@ -79,9 +91,11 @@ export class ProbedNode {
     // Loading the program is one long iteration, during which the node has no clients yet.
     await this.#until("the listener", () => answers(`${this.url}/version`));
     this.#probe = connect(join(this.#folder, `${child.pid}.probe`)).on("error", () => {});
-    await this.read(this.#isProfiling ? "+" : "?");
+    await this.read();
     await this.#until("readiness", () => answers(`${this.url}/readyz`));
     this.token = readFileSync(join(this.#folder, "data/admin-token"), "utf8").trim();
+    this.#holder = new Holder(this.url, this.token);
+    await this.#holder.start(isNew);
     return this.read();
   }
 
@@ -107,7 +121,7 @@ export class ProbedNode {
   }
 
   /** Returns what the probe has measured since the previous reading. */
-  read(command: "?" | "+" | "-" = "?"): Promise<Reading> {
+  read(): Promise<Reading> {
     const probe = this.#probe;
     return new Promise((resolve, reject) => {
       const closed = (): void => void this.#exited.then(() => reject(this.#exit()));
@@ -116,23 +130,17 @@ export class ProbedNode {
       if (probe.destroyed) return closed();
       probe.once("close", closed).once("data", (data: Buffer) => {
         probe.off("close", closed);
-        resolve(JSON.parse(data.toString()) as Reading);
+        const keepAliveMs = this.#holder?.takeLongestMs() ?? 0;
+        resolve({ ...(JSON.parse(data.toString()) as ProbeReading), keepAliveMs });
       });
-      probe.write(command);
+      probe.write("?");
     });
   }
 
-  /** Profiles the node during `run`. After a restart, the profile covers only the new process. */
-  async profiled<Result>(run: () => Promise<Result>): Promise<[Result, Profiler.Profile]> {
-    this.#isProfiling = true;
-    try {
-      if (this.isRunning) await this.read("+");
-      const result = await run();
-      await this.read("-");
-      return [result, JSON.parse(readFileSync(join(this.#folder, "profile"), "utf8"))];
-    } finally {
-      this.#isProfiling = false;
-    }
+  /** Like `read`, but first waits for a keep-alive of the holder. */
+  async readAfterKeepAlive(): Promise<Reading> {
+    await this.#holder?.renew();
+    return this.read();
   }
 
   /** Collects readings until `isDone` returns true. `idlePolls` counts consecutive idle polls. */
@@ -157,6 +165,8 @@ export class ProbedNode {
 
   /** With SIGTERM, the node writes a snapshot before it exits. */
   async stop(signal: "SIGTERM" | "SIGKILL"): Promise<void> {
+    await this.#holder?.stop();
+    this.#holder = null;
     this.#process?.kill(signal);
     await this.#exited;
   }

@@ -1,25 +1,15 @@
 /**
  * Runs inside a node, which loads it with `--import`. It measures each event-loop iteration in CPU
  * time of the main thread, so that other processes on the machine do not change the result. Each
- * byte sent to the socket of the probe returns one reading and starts the next. The byte `+` also
- * starts V8's profiler, and `-` stops the profiler and writes the profile to a file.
+ * byte sent to the socket of the probe returns one reading and starts the next.
  */
-import { openSync, readSync, writeFileSync } from "node:fs";
-import { Session } from "node:inspector";
+import { openSync, readSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { getHeapStatistics } from "node:v8";
 import { isMainThread } from "node:worker_threads";
 
-/** An iteration's CPU time, and its start and end on the profiler's clock. */
-export interface LongIteration {
-  readonly ms: number;
-  readonly fromUs: number;
-  readonly toUs: number;
-}
-
-export interface Reading {
-  readonly long: readonly LongIteration[];
+export interface ProbeReading {
   /** The CPU time of the longest iteration, and of all iterations together. */
   readonly longestMs: number;
   readonly busyMs: number;
@@ -32,25 +22,7 @@ const MIB = 1024 * 1024;
 /** Memory is sampled after this much CPU time, because a sample costs more than a short iteration. */
 const SAMPLE_EVERY_MS = 5;
 
-/** Iterations above this CPU time are listed. It must be lower than the bound. */
-const LONG_MS = 50;
-
-const nowUs = (): number => Number(process.hrtime.bigint() / 1_000n);
-
-function startProfiler(): Session {
-  const session = new Session();
-  session.connect();
-  session.post("Profiler.enable");
-  session.post("Profiler.start");
-  return session;
-}
-
-function stopProfiler(session: Session, path: string): void {
-  session.post("Profiler.stop", (_, { profile }) => writeFileSync(path, JSON.stringify(profile)));
-  session.disconnect();
-}
-
-function measure(socketPath: string, profilePath: string): void {
+function measure(socketPath: string): void {
   const file = openSync("/proc/thread-self/schedstat", "r");
   const text = Buffer.alloc(64);
   const threadMs = (): number => {
@@ -58,17 +30,9 @@ function measure(socketPath: string, profilePath: string): void {
     process.cpuUsage();
     return Number.parseInt(text.toString("latin1", 0, readSync(file, text, 0, 64, 0)), 10) / 1e6;
   };
-  const empty = () => ({
-    long: [] as LongIteration[],
-    longestMs: 0,
-    busyMs: 0,
-    heapMib: 0,
-    residentMib: 0,
-  });
+  const empty = () => ({ longestMs: 0, busyMs: 0, heapMib: 0, residentMib: 0 });
   let reading = empty();
   let lastMs = threadMs();
-  let lastUs = nowUs();
-  let profiler: Session | null = null;
   let sampledMs = 0;
   const sample = (): void => {
     sampledMs = lastMs;
@@ -80,9 +44,6 @@ function measure(socketPath: string, profilePath: string): void {
     const nowMs = threadMs();
     reading.longestMs = Math.max(reading.longestMs, nowMs - lastMs);
     reading.busyMs += nowMs - lastMs;
-    const toUs = nowUs();
-    if (nowMs - lastMs > LONG_MS) reading.long.push({ ms: nowMs - lastMs, fromUs: lastUs, toUs });
-    lastUs = toUs;
     lastMs = nowMs;
     if (nowMs - sampledMs > SAMPLE_EVERY_MS) sample();
     setImmediate(iterated).unref();
@@ -90,11 +51,7 @@ function measure(socketPath: string, profilePath: string): void {
   setImmediate(iterated).unref();
   createServer(socket => {
     socket.unref().on("error", () => {});
-    socket.on("data", data => {
-      const command = data.toString();
-      if (command === "+") profiler = startProfiler();
-      if (command === "-" && profiler !== null) stopProfiler(profiler, profilePath);
-      if (command !== "?") lastMs = threadMs();
+    socket.on("data", () => {
       sample();
       socket.write(JSON.stringify(reading));
       reading = empty();
@@ -105,5 +62,4 @@ function measure(socketPath: string, profilePath: string): void {
 }
 
 const folder = new URL(import.meta.url).searchParams.get("folder");
-if (isMainThread && folder !== null)
-  measure(join(folder, `${process.pid}.probe`), join(folder, "profile"));
+if (isMainThread && folder !== null) measure(join(folder, `${process.pid}.probe`));

@@ -2,19 +2,15 @@
 import { DUTIES, type Duty } from "./duties.js";
 import { allLoads, type Load } from "./loads.js";
 import { type Measurement, measure } from "./measure.js";
-import { NOTHING, NodeExited } from "./node.js";
-import type { Reading } from "./probe.js";
-import { type Explanation, explain } from "./profile.js";
+import { combined, NOTHING, NodeExited, type Reading } from "./node.js";
 import { STATES, type StateName } from "./states.js";
-import { growthAt, slowness, VERDICTS, type Verdict, verdictOf } from "./verdict.js";
+import { violationOf } from "./verdict.js";
 import type { World } from "./world.js";
 
 export interface Row {
   readonly name: string;
   readonly transport: string;
-  readonly verdict: Verdict;
-  /** What the profiler found in a row that exceeds the bound. */
-  readonly explanation?: Explanation | null;
+  readonly verdict: "ok" | "FAILED";
   /** The reading of a single request or of a duty, and the reading of a flood. */
   readonly one: Reading;
   readonly flood: Reading | null;
@@ -27,29 +23,13 @@ export interface Row {
 export interface RunOptions {
   /** Selects rows by their name and transport. */
   readonly only: RegExp;
-  /** A measurement that exceeds the bound is made up to this many times, and the lowest counts. */
-  readonly attempts: number;
   readonly everyTransport: boolean;
-  /** Profiles every measurement. Otherwise only the repeated ones at full scale are profiled. */
-  readonly profile: boolean;
 }
 
 const TIMED_OUT = ["WAIT_TIMEOUT", "HTTP 409"];
 
 const shown = ({ outcomes }: Measurement): string =>
   [...outcomes].map(([outcome, count]) => `${count} ${outcome}`).join(", ");
-
-interface Judged<R extends Reading = Reading> {
-  readonly reading: R;
-  /** The longest iteration, extrapolated to the full scale and corrected for a slow machine. */
-  readonly ms: number;
-  readonly verdict: Verdict;
-  readonly explanation: Explanation | null;
-}
-
-/** Orders measurements from best to worst. */
-const compare = (a: Judged, b: Judged): number =>
-  VERDICTS.indexOf(a.verdict) - VERDICTS.indexOf(b.verdict) || a.ms - b.ms;
 
 export class Run {
   readonly #world: World;
@@ -97,7 +77,7 @@ export class Run {
         );
         this.#built = null;
         // On a loaded machine, a call of the preparation may time out.
-        if (cause instanceof NodeExited || attempt >= Math.min(2, this.#options.attempts))
+        if (cause instanceof NodeExited || attempt > 1)
           return { verdict: "FAILED", one: NOTHING, flood: null, note: cause.message };
       }
     }
@@ -119,13 +99,9 @@ export class Run {
   }
 
   async #load(load: Load): Promise<Result> {
-    const { scale } = this.#world;
-    const growth = load.options.isCapped ? 1 : growthAt(scale);
-    const one = await this.#lowest(growth, () => this.#single(load));
-    const flood = await this.#lowest(1, () => measure(this.#world, load, true));
-    const { verdict, explanation } = compare(one, flood) > 0 ? one : flood;
-    const note = shown(flood.reading);
-    return { verdict, explanation, one: one.reading, flood: flood.reading, note };
+    const one = await this.#single(load);
+    const flood = await measure(this.#world, load, true);
+    return this.#judged(one, flood, shown(flood));
   }
 
   /** Measures one request. If an earlier flood has used up what it needs, the state is rebuilt. */
@@ -149,25 +125,16 @@ export class Run {
   async #duty(state: StateName, duty: Duty): Promise<Result> {
     if (duty.state === undefined || duty.inState) await this.#build(state);
     else this.#built = null;
-    const { verdict, explanation, reading } = await this.#lowest(1, () => duty.run(this.#world));
-    return { verdict, explanation, one: reading, flood: null, note: "" };
+    const during = await duty.run(this.#world);
+    return this.#judged(combined(during, await this.#world.node.readAfterKeepAlive()), null, "");
   }
 
-  async #lowest<R extends Reading>(growth: number, take: () => Promise<R>) {
-    const { node, scale } = this.#world;
-    let lowest: Judged<R> | null = null;
-    for (let attempt = 1; ; attempt++) {
-      const isProfiled = this.#options.profile || (attempt > 1 && scale === 1);
-      const [reading, profile] = isProfiled ? await node.profiled(take) : [await take(), null];
-      const explanation = profile === null ? null : explain(profile, reading);
-      const isOver = verdictOf(reading.longestMs * growth) === "FAILED";
-      const factor = isOver ? growth / slowness() : growth;
-      const ms = reading.longestMs * factor;
-      const verdict = verdictOf(ms, (explanation?.withoutGcMs ?? reading.longestMs) * factor);
-      const judged = { reading, ms, verdict, explanation };
-      if (lowest === null || compare(judged, lowest) < 0) lowest = judged;
-      if (verdict !== "FAILED" || attempt >= this.#options.attempts) return lowest;
-    }
+  #judged(one: Reading, flood: Reading | null, note: string): Result {
+    const violation = violationOf(combined(one, flood ?? NOTHING));
+    if (violation === null) return { verdict: "ok", one, flood, note };
+    // The holder's lease may have expired, which would fail all later rows.
+    this.#built = null;
+    return { verdict: "FAILED", one, flood, note: violation };
   }
 }
 

@@ -27,11 +27,6 @@ export interface Options {
    * larger flood would only make the run longer.
    */
   readonly hashes?: true;
-  /**
-   * The work of one iteration is capped by a time slice, or by a limit that a reduced run already
-   * reaches. Its time is therefore not extrapolated.
-   */
-  readonly isCapped?: true;
 }
 
 export const inState = <const Request>(

@@ -35,7 +35,7 @@ const ALL = { key: bytes("k/"), range_end: bytes("k0") };
 const BY_VALUE = { ...ALL, sort_order: 1, sort_target: 4 };
 const MAY_FAIL = { mayFail: true } as const;
 /** A range is encoded in pages, or is rejected if its result does not fit in the heap. */
-const PAGED = { isCapped: true, mayFail: true } as const;
+const PAGED = { mayFail: true } as const;
 const NAME = { name: bytes(LONG_NAME) };
 const leader = (world: World) => ({
   ...NAME,
@@ -113,15 +113,9 @@ export const V3_CASES: Readonly<Record<string, readonly Case<EtcdRequest>[]>> = 
   LeaseRevoke: [v3("LeaseRequest", "leases", "unknown lease", () => ({ ID: 2 ** 30 }), MAY_FAIL)],
   LeaseKeepAlive: [v3("LeaseRequest", "timed locks", "most locks", () => ({ ID: FIRST_LEASE }))],
   LeaseTimeToLive: [
-    v3(
-      "LeaseTimeToLiveRequest",
-      "long keys",
-      "most keys",
-      () => ({ ID: FIRST_LEASE, keys: true }),
-      { isCapped: true },
-    ),
+    v3("LeaseTimeToLiveRequest", "long keys", "most keys", () => ({ ID: FIRST_LEASE, keys: true })),
   ],
-  LeaseLeases: empty("leases", { isCapped: true }),
+  LeaseLeases: empty("leases"),
   Lock: [
     v3("LockRequest", "lines", "longest line", () => ({ name: bytes("line") }), { waits: true }),
   ],
@@ -160,12 +154,9 @@ export const V3_CASES: Readonly<Record<string, readonly Case<EtcdRequest>[]>> = 
   Status: empty("leases"),
   Alarm: [v3("AlarmRequest", "small", "no alarm", () => ({}))],
   Defragment: empty("small"),
-  Hash: empty("keys", { isCapped: true }),
+  Hash: empty("keys"),
   HashKV: [
-    v3("HashKVRequest", "keys", "oldest revision", w => ({ revision: w.number(0) }), {
-      ...findOldest,
-      isCapped: true,
-    }),
+    v3("HashKVRequest", "keys", "oldest revision", w => ({ revision: w.number(0) }), findOldest),
   ],
   Snapshot: empty("small", MAY_FAIL),
   MoveLeader: [
@@ -270,12 +261,12 @@ export const V2_CASES: readonly Case<V2Request>[] = [
     "small",
     "GET of the most keys",
     () => ({ method: "GET", path: "dir?recursive=true&sorted=true" }),
-    { ...directory, isCapped: true },
+    directory,
   ),
   inState(
     "small",
     "DELETE of the most keys",
     () => ({ method: "DELETE", path: "dir?recursive=true" }),
-    { ...directory, isCapped: true },
+    directory,
   ),
 ];

@@ -67,10 +67,9 @@ export const KEY_CASES: Cases<"kv" | "watch"> = {
     inState("keys", "all keys at once", () => ({ ...ALL, whole: true }), { mayFail: true }),
     inState("keys", "oldest revision", w => ({ ...ALL, ...page(w), revision: w.number(0) }), {
       ...findOldest,
-      isCapped: true,
       mayFail: true,
     }),
-    inState("long keys", "sorted by value", sorted, { isCapped: true }),
+    inState("long keys", "sorted by value", sorted),
     inState("values", "short page of the largest values", () => ({ ...ALL, limit: 2 })),
   ],
   "kv.delete": [
@@ -108,7 +107,7 @@ export const KEY_CASES: Cases<"kv" | "watch"> = {
       world => ({
         success: times(STEPS, () => ({ range: { ...sorted(world), limit: 1 } })),
       }),
-      { mayFail: true, isCapped: true },
+      { mayFail: true },
     ),
     inState("keys", "sorted range and a write", world => ({
       success: [
@@ -145,14 +144,11 @@ export const KEY_CASES: Cases<"kv" | "watch"> = {
       () => ({
         success: times(STEPS, () => ({ range: { prefix: "p/", limit: 1 } })),
       }),
-      { asUser: true, isCapped: true },
+      { asUser: true },
     ),
   ],
   "watch.start": [
     inState("keys", "whole history", w => ({ ...ALL, from: w.number(0), prev: true }), findOldest),
-    inState("values", "whole history", w => ({ ...ALL, from: w.number(0) }), {
-      ...findOldest,
-      isCapped: true,
-    }),
+    inState("values", "whole history", w => ({ ...ALL, from: w.number(0) }), findOldest),
   ],
 };

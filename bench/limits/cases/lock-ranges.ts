@@ -21,8 +21,6 @@ const preparing = (create: (world: World) => Promise<unknown>): Options => ({
     await create(world);
   },
   oneTransport: true,
-  // These commands are applied in slices.
-  isCapped: true,
 });
 
 const acquireAll = (world: World) =>

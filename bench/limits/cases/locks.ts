@@ -67,10 +67,8 @@ export const LOCK_CASES: Cases<"lease" | "lock" | "election"> = {
   "lease.keepalive": [
     inState("leases", "most leases", world => leases(world, n => n)),
     inState("leases", "most unknown leases", world => leases(world, n => 2 ** 30 + n)),
-    inState("timed locks", "one lease", () => ({ lease: leaseId(0) }), { isCapped: true }),
-    inState("timed locks", "all leases, repeated", world => leases(world, n => n % TIMED_LEASES), {
-      isCapped: true,
-    }),
+    inState("timed locks", "one lease", () => ({ lease: leaseId(0) })),
+    inState("timed locks", "all leases, repeated", world => leases(world, n => n % TIMED_LEASES)),
     inState("users", "most locks of a user who lost a role", () => ({ lease: leaseId(0) }), {
       async prepare(world) {
         await world.call("user.grant", { user: "u0", role: "r99" });
@@ -81,10 +79,12 @@ export const LOCK_CASES: Cases<"lease" | "lock" | "election"> = {
     }),
   ],
   "lease.revoke": [
-    inState("empty", "directory of locks", world => ({ lease: leaseId(world.number(0)) }), {
-      ...locksInDirectory,
-      isCapped: true,
-    }),
+    inState(
+      "empty",
+      "directory of locks",
+      world => ({ lease: leaseId(world.number(0)) }),
+      locksInDirectory,
+    ),
     inState("leases", "one lease each", (world, n) => ({ lease: leaseId(world.number(0) + n) }), {
       async prepare(world) {
         const { leases } = await world.call("lease.list", {
@@ -102,9 +102,7 @@ export const LOCK_CASES: Cases<"lease" | "lock" | "election"> = {
       oneTransport: true,
     }),
   ],
-  "lease.get": [
-    inState("long keys", "most keys", () => ({ lease: leaseId(0) }), { isCapped: true }),
-  ],
+  "lease.get": [inState("long keys", "most keys", () => ({ lease: leaseId(0) }))],
   "lease.list": [inState("leases", "longest page", world => page(world))],
 
   "lock.acquire": [
@@ -149,10 +147,12 @@ export const LOCK_CASES: Cases<"lease" | "lock" | "election"> = {
   "lock.release": [
     inState("lines", "to the farthest successor", handOver, findSuccessor),
     inState("small", "to the most readers", w => holder(`gate${w.number(1)}`, w), gate),
-    inState("empty", "most locks on its private lease", world => holder("d/owner", world), {
-      ...locksOnPrivateLease,
-      isCapped: true,
-    }),
+    inState(
+      "empty",
+      "most locks on its private lease",
+      world => holder("d/owner", world),
+      locksOnPrivateLease,
+    ),
   ],
   "lock.check": [
     inState(
@@ -168,7 +168,7 @@ export const LOCK_CASES: Cases<"lease" | "lock" | "election"> = {
   ],
   "lock.list": [
     inState("locks", "longest page", world => page(world)),
-    inState("locks", "owner that matches nothing", () => ({ owner: TEXT }), { isCapped: true }),
+    inState("locks", "owner that matches nothing", () => ({ owner: TEXT })),
     inState("locks", "search that matches nothing", () => ({ search: "nx", limit: 1 })),
     inState("locks", "last page by wait", w => ({
       orderBy: "wait",

@@ -13,17 +13,16 @@ const peerUrls = [
   ...times(LIMITS.peerUrls - 1, n => `http://127.0.0.1:1/${padded(n, 250)}`),
   "invalid",
 ];
-const CAPPED = { isCapped: true } as const;
 const MAY_FAIL = { mayFail: true } as const;
 
 export const NODE_CASES: Cases<"diagnosis" | "client" | "live" | "activity" | "cluster"> = {
   "diagnosis.list": [
-    inState("locks", "most locks", () => ({ limit: 1_000 }), CAPPED),
-    inState("names", "most queues", () => ({ limit: 1_000 }), CAPPED),
-    inState("jobs", "most jobs", () => ({ limit: 1_000 }), CAPPED),
+    inState("locks", "most locks", () => ({ limit: 1_000 })),
+    inState("names", "most queues", () => ({ limit: 1_000 })),
+    inState("jobs", "most jobs", () => ({ limit: 1_000 })),
   ],
   "diagnosis.explain": [
-    inState("locks", "most similar names", () => ({ name: SIMILAR }), CAPPED),
+    inState("locks", "most similar names", () => ({ name: SIMILAR })),
     inState("lines", "longest line", () => ({ name: "line" })),
     inState("lines", "most holders", () => ({ name: "shared" })),
     inState("items", "most items", () => ({ name: "q" })),
@@ -41,19 +40,14 @@ export const NODE_CASES: Cases<"diagnosis" | "client" | "live" | "activity" | "c
   ],
   "diagnosis.unmute": [inState("small", "longest name", () => MUTED)],
   "client.list": [
-    inState("leases", "search that matches nothing", () => ({ search: "nx", limit: 1 }), CAPPED),
+    inState("leases", "search that matches nothing", () => ({ search: "nx", limit: 1 })),
     inState("timed locks", "most locks", () => ({ limit: 100 })),
     inState("lines", "longest line", world => ({ name: "line", ...page(world, 1_000) })),
   ],
   "live.next": [
-    inState(
-      "locks",
-      "most reads of the longest page",
-      world => ({
-        reads: times(16, () => ({ operation: "lock.list", params: page(world) }) as const),
-      }),
-      CAPPED,
-    ),
+    inState("locks", "most reads of the longest page", world => ({
+      reads: times(16, () => ({ operation: "lock.list", params: page(world) }) as const),
+    })),
   ],
   "activity.lock": [inState("lines", "longest line", () => ({ name: "line" }))],
   "activity.queue": [inState("items", "most items", () => ({ name: "q" }))],

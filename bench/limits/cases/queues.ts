@@ -75,9 +75,7 @@ export const QUEUE_CASES: Cases<"queue" | "sequence"> = {
       ids: times(world.scaled(LIMITS.itemsPerChange), n => n + 1),
     })),
   ],
-  "queue.purge": [
-    inState("items", "most items", () => ({ ...QUEUE, state: "delayed" }), { isCapped: true }),
-  ],
+  "queue.purge": [inState("items", "most items", () => ({ ...QUEUE, state: "delayed" }))],
   "queue.configure": [
     inState("items", "all settings", (_, n) => ({
       ...QUEUE,
