@@ -7,7 +7,6 @@ import { availableParallelism } from "node:os";
 import { join, relative, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { defineConfig, type Plugin } from "vitest/config";
-import { BaseSequencer, type TestSpecification } from "vitest/node";
 import { TEST_ENVIRONMENT } from "./scripts/test-environment.js";
 
 const ROOT = fileURLToPath(new URL(".", import.meta.url));
@@ -60,15 +59,6 @@ const builtThreads: Plugin = {
       : null,
 };
 
-/** Without durations from an earlier run, vitest starts a short file last, however long it runs. */
-class LongestFirst extends BaseSequencer {
-  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const isLong = ({ moduleId }: TestSpecification) => moduleId.endsWith("/e2e/limits.test.ts");
-    const sorted = await super.sort(files);
-    return [...sorted.filter(isLong), ...sorted.filter(file => !isLong(file))];
-  }
-}
-
 const shared = {
   environment: "node",
   env: TEST_ENVIRONMENT,
@@ -88,7 +78,6 @@ export default defineConfig({
   root: ROOT,
   plugins: [ownModules, builtThreads],
   test: {
-    sequence: { sequencer: LongestFirst },
     projects: [
       {
         extends: true,

@@ -3,7 +3,7 @@
 import { pathOf, setUp } from "./test/programs.js";
 import { describeSuites, select, suiteOf, testFiles } from "./test/selection.js";
 import * as steps from "./test/steps.js";
-import { ON_NODE_24, SUITES } from "./test/suites.js";
+import { ON_NODE_20, SUITES } from "./test/suites.js";
 import { Tally } from "./test/tally.js";
 
 /** @typedef {import("./test/suites.js").Suite} Suite */
@@ -12,7 +12,8 @@ const USAGE = `Usage:
   npm test                        the fast suites
   npm test -- NAME…               the named suites
   npm test -- --changed [COMMIT]  the fast suites, and those whose paths differ from COMMIT (HEAD)
-  npm test -- --all               all suites`;
+  npm test -- --all               all suites that CI runs
+  npm test -- --release           those, and the long suites of the release check`;
 
 /** The share of their cases that random tests run in a fast run (see test/effort.ts). */
 const FAST_EFFORT = "0.2";
@@ -65,14 +66,22 @@ async function runSuites() {
   ]);
   const ready = (await settingUp).filter(suite => !suite.isFast);
   await steps.vitest(tally, "tests with processes", filesOf(ready), { env, isShown: true });
-  // Each of these steps mostly waits, so they run side by side.
+  const onNode20 = testFiles().filter(file => ON_NODE_20.some(start => file.startsWith(start)));
+  // The tests of the clients mostly wait, so these steps run side by side.
   await Promise.all([
     hasStep(ready, "pytest") && steps.pytest(tally),
     hasStep(ready, "go") && steps.go(tally),
-    hasStep(ready, "node24") &&
-      steps.vitest(tally, "Node 24", ON_NODE_24, { env, node: pathOf("node24") }),
+    hasStep(ready, "node20") &&
+      steps.vitest(tally, "Node 20", onNode20, {
+        env: { TEST_EFFORT: FAST_EFFORT },
+        node: pathOf("node20"),
+      }),
     simulating,
   ]);
+  // The simulator uses every core, and `limits` needs an idle machine.
+  if (hasStep(ready, "seeds")) await steps.seeds(tally);
+  if (hasStep(ready, "bugs")) await steps.bugs(tally);
+  if (hasStep(ready, "limits")) await steps.limits(tally);
 }
 
 await runSuites();

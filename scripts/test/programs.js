@@ -59,6 +59,10 @@ const fromGo = (name, version, args) => ({
 /** @type {(advice: string) => Program["install"]} */
 const byHand = advice => () => Promise.reject(new Error(advice));
 
+const isNode20 = (/** @type {string} */ path) =>
+  spawnSync(path, ["--version"], { encoding: "utf8" }).stdout?.startsWith("v20.");
+
+const NODE = `node-${process.platform}-${process.arch}`;
 const BUN = `@oven/bun-${process.platform}-${process.arch.replace("arm64", "aarch64")}`;
 const CHROMIUM = ["chromium", "chromium-browser", "google-chrome-stable", "google-chrome"];
 
@@ -104,9 +108,16 @@ const PROGRAMS = /** @satisfies {Record<string, Program>} */ ({
     find: () => firstOf(...belowEach("/usr/lib", "faketime/libfaketimeMT.so.1")),
     install: () => installWithApt("faketime"),
   },
+  node20: {
+    find: () => [...onPath("node"), join(CACHE, "node20/bin/node")].find(isNode20),
+    install: () => installWithConda("node20", "nodejs=20"),
+  },
+  // The container image gets the newest release. conda-forge's build is several releases behind,
+  // and cannot be embedded in the single executable.
   node24: {
-    find: () => firstOf(join(CACHE, "node24/bin/node")),
-    install: () => installWithConda("node24", "nodejs=24"),
+    find: () => firstOf(join(CACHE, "node-24/node_modules", NODE, "bin/node")),
+    install: () => installWithNpm("node-24", `${NODE}@24`),
+    isStale: () => true,
   },
   openssl: fromDebian("openssl", "openssl"),
   postgres: {

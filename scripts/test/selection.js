@@ -53,9 +53,14 @@ export function select(args, changed = changedSince) {
   const { values, positionals } = parseArgs({
     args: [...args],
     allowPositionals: true,
-    options: { all: { type: "boolean" }, changed: { type: "boolean" } },
+    options: {
+      all: { type: "boolean" },
+      release: { type: "boolean" },
+      changed: { type: "boolean" },
+    },
   });
-  if (values.all) return { suites: SUITES, isThorough: true };
+  if (values.release) return { suites: SUITES, isThorough: true };
+  if (values.all) return { suites: SUITES.filter(suite => !suite.isForRelease), isThorough: true };
   if (values.changed) {
     if (positionals.length > 1) throw new Error("--changed takes at most one commit");
     const paths = changed(positionals[0] ?? "HEAD");

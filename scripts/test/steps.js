@@ -1,4 +1,5 @@
 // The steps of a test run. Each step adds its results to the tally, and prints how long it took.
+import { randomInt } from "node:crypto";
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, delimiter, dirname, join, relative } from "node:path";
@@ -13,6 +14,8 @@ import { countGo, countJunit, countVitest } from "./reports.js";
 /** @typedef {Awaited<ReturnType<typeof run>>} Result */
 
 const SLOWEST_SHOWN = 10;
+/** The simulator checks its rare paths from this number of seeds on. */
+const FRESH_SEEDS = 300;
 
 /**
  * Steps run side by side, so each prints its output in one piece, unless `isShown` is set.
@@ -74,6 +77,25 @@ export const lint = tally =>
 /** @param {Tally} tally */
 export const simulator = tally =>
   check(tally, "simulator", [process.execPath, "dist/sim/main.js", "ci"], { isBackground: true });
+
+/** @type {(tally: Tally, title: string, ...args: string[]) => Promise<boolean>} */
+const longCheck = (tally, title, ...args) =>
+  check(tally, title, [process.execPath, ...args], { isShown: true });
+
+/** @param {Tally} tally */
+export function seeds(tally) {
+  const flags = [`--seeds=${FRESH_SEEDS}`, `--from=${randomInt(1_000, 1_000_000_000)}`];
+  return longCheck(tally, `npm run sim -- ${flags.join(" ")}`, "dist/sim/main.js", ...flags);
+}
+
+/** @param {Tally} tally */
+export const bugs = tally => longCheck(tally, "injected bugs", "dist/sim/main.js", "plant");
+
+/** @param {Tally} tally */
+export async function limits(tally) {
+  if (process.platform === "linux") await longCheck(tally, "limits", "dist/bench/limits/main.js");
+  else tally.skip("suite limits", "it reads CPU times from Linux's /proc");
+}
 
 /**
  * Runs test files on the Node at `node`, which the processes that the tests start then use too.

@@ -7,8 +7,10 @@
  * @property {string} name
  * @property {string} about
  * @property {boolean} [isFast] Whether a plain `npm test` runs it. It may then install nothing.
+ * @property {boolean} [isForRelease] Whether it runs only by name or with `--release`.
  * @property {readonly string[]} [files] Its vitest files. A file belongs to the longest prefix.
- * @property {"lint" | "node24" | "pytest" | "go" | "simulator"} [step] What it runs besides those.
+ * @property {"lint" | "node20" | "pytest" | "go" | "simulator" | "seeds" | "bugs" | "limits"} [step]
+ *   What it runs besides those.
  * @property {readonly import("./programs.js").ProgramName[]} [needs]
  * @property {readonly string[]} covers A change to these paths, or to its files, selects the suite.
  */
@@ -67,12 +69,6 @@ export const SUITES = [
     covers: [...REPLICATED, ...src("transport", "api", "server"), ...e2e("harness/")],
   },
   {
-    name: "limits",
-    about: "the most expensive input of every operation, at a twentieth of the limits",
-    files: e2e("limits."),
-    covers: [...src("protocol", "state", "replica", "transport", "api", "etcd"), "bench/limits/"],
-  },
-  {
     name: "upgrade",
     about: "rolling upgrades from the last release",
     files: ["test/compat/"],
@@ -81,7 +77,7 @@ export const SUITES = [
   },
   {
     name: "simulator",
-    about: "the simulator's seeds, and all injected bugs",
+    about: "the simulator's seeds, and a sample of the injected bugs",
     files: e2e("injected-bugs."),
     step: "simulator",
     covers: [...REPLICATED, "clients/typescript/core/", "test/sim/", "test/checker/core/"],
@@ -158,18 +154,43 @@ export const SUITES = [
     covers: ["scripts/", "package.json", "package-lock.json", "clients/typescript/package.json"],
   },
   {
-    name: "node24",
-    about: "the heap, TLS, sockets and signals on the Node of the container image",
-    step: "node24",
-    needs: ["node24"],
-    covers: src("server", "transport"),
+    name: "node20",
+    about: "the tests that depend on the runtime, on the oldest supported Node",
+    step: "node20",
+    needs: ["node20"],
+    covers: src("server", "transport", "api"),
+  },
+  {
+    name: "seeds",
+    about: "300 fresh seeds of the simulator (release check)",
+    isForRelease: true,
+    step: "seeds",
+    covers: [],
+  },
+  {
+    name: "bugs",
+    about: "the hunt for every injected bug (release check)",
+    isForRelease: true,
+    step: "bugs",
+    covers: [],
+  },
+  {
+    name: "limits",
+    about: "the most expensive input of every operation (release check)",
+    isForRelease: true,
+    step: "limits",
+    covers: [],
   },
 ];
 
-/** The files that the `node24` suite runs a second time. */
-export const ON_NODE_24 = ["small-heap", "etcd-unit", "bad-input", "orderly-stop", "tls"].map(
-  name => `test/e2e/${name}.test.ts`,
-);
+/** The files that the `node20` suite runs again: sockets, files, processes, the heap and `Intl`. */
+export const ON_NODE_20 = [
+  ...["api", "http2", "tls", "server", "cli", "client", "cron", "zoneinfo"].map(
+    name => `test/${name}/`,
+  ),
+  ...["test/storage/disk.", "test/compat/opens."],
+  ...e2e("tutorial.", "once.", "small-heap.", "bad-input.", "orderly-stop."),
+];
 
 /**
  * The only tests that may be skipped in CI.

@@ -1,5 +1,5 @@
 import { readFileSync, statSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { MODULES, PROJECTS } from "./module-boundaries.js";
 import { filesLike, PATHS, ROOT, read, readJson } from "./repository.js";
@@ -22,6 +22,13 @@ describe("the tree", () => {
       /^(src|clients)\/.*(\.js|\.js\.map|\.d\.ts\.map)$/.test(path),
     );
     expect(output).toEqual([]);
+  });
+
+  test("uses private parts of Node and ws only in src/transport/internals", () => {
+    const use =
+      /[\w)?]\._[a-z]\w*[^.\w]|readonly _[a-z]|\.parser\b|socket\.(emit|resume|destroySoon) =/;
+    const users = PATHS.filter(path => /^src\/.*\.ts$/.test(path) && use.test(read(path)));
+    expect(new Set(users.map(dirname))).toEqual(new Set(["src/transport/internals"]));
   });
 
   test("names every file after its content", () => {
@@ -116,7 +123,7 @@ describe("the commands", () => {
   test("of .ci/run are those of the README", () => {
     const script = readFileSync(join(ROOT, ".ci/run"), "utf8");
     expect(script).toMatch(/^npm ci$/m);
-    expect(script).toMatch(/^exec npm test -- --all$/m);
+    expect(script).toMatch(/^exec npm test -- --all "\$@"$/m);
     expect(statSync(join(ROOT, ".ci/run")).mode & 0o111).toBe(0o111);
   });
 });

@@ -2,7 +2,7 @@
 import { describe, expect, test } from "vitest";
 import { countGo, countJunit, countVitest } from "../../scripts/test/reports.js";
 import { select, suiteOf, testFiles } from "../../scripts/test/selection.js";
-import { SUITES } from "../../scripts/test/suites.js";
+import { ON_NODE_20, SUITES } from "../../scripts/test/suites.js";
 import { Tally } from "../../scripts/test/tally.js";
 import { PATHS, read } from "./repository.js";
 
@@ -14,6 +14,7 @@ const selected = (args: string[], changed: string[] = []) =>
 describe("the table of suites", () => {
   test("names only paths that exist", () => {
     const starts = SUITES.flatMap(({ files = [], covers }) => [...files, ...covers]);
+    starts.push(...ON_NODE_20);
     expect(starts.filter(start => !PATHS.some(path => path.startsWith(start)))).toEqual([]);
   });
 
@@ -43,7 +44,12 @@ describe("npm test", () => {
     expect([selected([]), select([]).isThorough]).toEqual([FAST, false]);
     expect(selected(["go", "cli"])).toEqual(["cli", "go"]);
     expect(select(["unit"]).isThorough).toBe(true);
-    expect(select(["--all"])).toEqual({ suites: SUITES, isThorough: true });
+  });
+
+  test("leaves only the long suites to the release check, which runs every suite", () => {
+    expect(select(["--all", "--release"])).toEqual({ suites: SUITES, isThorough: true });
+    expect([...selected(["--all"]), "seeds", "bugs", "limits"]).toEqual(selected(["--release"]));
+    expect(select(["--all"]).isThorough).toBe(true);
   });
 
   test.each([
