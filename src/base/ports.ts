@@ -25,6 +25,8 @@ export interface Clock {
    * iteration.
    */
   after(delayMs: number, callback: () => void): Cancel;
+  /** Returns true to end the slice of a `TimeBudget` early. Only simulated clocks implement it. */
+  endsSlice?(): boolean;
 }
 
 /**

@@ -4,13 +4,13 @@
  * a rendering has begun waits for the next rendering, so that its figures are never older than the
  * request.
  */
+
 import type { ApiContext } from "../api/context.js";
+import { TimeBudget } from "../base/time-budget.js";
 import type { Failure } from "../replica/coordinator/index.js";
 
 /** A scrape keeps waiting after its connection has closed, so connection limits do not suffice. */
 const MAX_WAITING = 1_000;
-/** The time budget for sending responses in one event-loop iteration. */
-const SLICE_MS = 5;
 
 export const TOO_MANY_SCRAPES: Failure = {
   code: "OVERLOADED",
@@ -55,12 +55,13 @@ export class Scrapes {
   }
 
   #answer(scrapes: Respond[], result: Buffer | Error): void {
-    const endMs = this.#clock.monotonicMs() + SLICE_MS;
-    do {
+    const wake = (): void => void this.#clock.after(0, () => this.#answer(scrapes, result));
+    const budget = new TimeBudget(this.#clock, "scrapes", wake);
+    while (scrapes.length > 0) {
+      if (!budget.take()) return;
       scrapes.shift()?.(result);
       this.#waiting--;
-    } while (scrapes.length > 0 && this.#clock.monotonicMs() < endMs);
-    if (scrapes.length > 0) this.#clock.after(0, () => this.#answer(scrapes, result));
-    else if (this.#waiting > 0) this.#renderSoon();
+    }
+    if (this.#waiting > 0) this.#renderSoon();
   }
 }

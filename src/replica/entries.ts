@@ -2,12 +2,13 @@
  * Applies committed entries to the state machine. If a large command pauses its entry, this class
  * closes the gate, serves keep-alives between the slices, and opens the gate afterwards.
  */
+
 import { assert } from "../base/assert.js";
 import type { LogIndex, Term } from "../base/ids.js";
+import type { TimeBudget } from "../base/time-budget.js";
 import type { LogFailure } from "../log/port/index.js";
-import { CommandFailure, type StateStop } from "../state/index.js";
+import { CommandFailure, ENTRY_WORK, type StateStop } from "../state/index.js";
 import { Applier } from "./applier.js";
-import { ApplyBudget } from "./apply-budget.js";
 import type { Assembly } from "./assembly.js";
 import type { ReplicaCore } from "./core.js";
 import type { LeaderDuties } from "./leader-duties.js";
@@ -25,7 +26,9 @@ export class Entries {
   readonly #fatal: (failure: LogFailure) => void;
   readonly #timer: SliceTimer;
   readonly #applier: Applier;
-  readonly budget: ApplyBudget;
+  readonly #budget: TimeBudget;
+  /** The work done by the entries applied in this iteration. See `src/state/work.ts`. */
+  #work = 0;
   applied = 0;
 
   constructor(
@@ -41,7 +44,17 @@ export class Entries {
     this.#fatal = fatal;
     this.#timer = new SliceTimer(core.time, core.limits);
     this.#applier = new Applier(core, leader, grants, this.#timer);
-    this.budget = new ApplyBudget(core.time, core.limits.applyMs);
+    this.#budget = core.time.budget("entries");
+  }
+
+  /** Whether further entries must wait for the log's next pass. */
+  get isBusy(): boolean {
+    return this.#work >= ENTRY_WORK || this.#budget.isSpent;
+  }
+
+  turnEnded(): void {
+    this.#work = 0;
+    this.#budget.renew();
   }
 
   committed(index: LogIndex, term: Term, payload: Uint8Array): void {
@@ -52,11 +65,11 @@ export class Entries {
     this.#batcher.committed(index);
     this.#batcher.entryOf(term);
     this.#core.proposals.entryOf(term);
-    this.budget.begin();
+    this.#budget.start();
     this.#skipped.applying(index);
     const stop = this.#slice(index, payload);
     if (stop !== null) this.#fatal(stopped(stop));
-    if (payload.length > 0) this.budget.spend(this.#core.machine.workOfEntry);
+    if (payload.length > 0) this.#work += this.#core.machine.workOfEntry;
   }
 
   resume(): void {

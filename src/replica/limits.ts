@@ -22,11 +22,7 @@ export const REPLICA_LIMITS = {
   crowdedKeepAlivesPerSecond: 100,
   /** The CPU time of one client's reconnect, from which the capacity for failovers is estimated. */
   reconnectMs: RECONNECT_MS.plain as number,
-  /** The time budget for applying committed entries in one event-loop iteration. */
-  applyMs: 5,
-  /** A large command pauses after this time. An ordinary entry rarely takes as long. */
-  commandSliceMs: 20,
-  /** A command also pauses after this many steps. This limit is for tests in virtual time. */
+  /** A large command pauses after this many steps. This limit is for tests in virtual time. */
   commandSliceSteps: Number.POSITIVE_INFINITY,
   /** The number of waits that learn of their grant in one event-loop iteration. */
   grantsPerTurn: 500,

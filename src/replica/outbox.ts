@@ -9,17 +9,11 @@
  * first, so a keep-alive's response never waits for the backlog of another connection. The items of
  * one recipient are always delivered in the order in which they were posted.
  */
+
 import { Ring } from "../base/ring.js";
+import type { TimeBudget } from "../base/time-budget.js";
 import type { FlushScheduler } from "./flush-scheduler.js";
 import type { NodeTime } from "./time.js";
-
-/** The time budget of one flush for new items, and the separate budget for backlogs. */
-const SLICE_MS = 8;
-/**
- * One item can take far longer than the budget. The backlogs then wait for this many flushes, which
- * is one event-loop iteration, so that an iteration does not contain several such items.
- */
-const RESTING_FLUSHES = 2;
 
 export interface Recipient {
   /** The undelivered items, or null if there are none. Only the outbox sets this field. */
@@ -42,21 +36,19 @@ export interface OutboxItem {
 
 export class Outbox {
   readonly #scheduler: Pick<FlushScheduler, "schedule">;
-  readonly #time: Pick<NodeTime, "nowMs">;
+  readonly #newBudget: TimeBudget;
+  readonly #backlogBudget: TimeBudget;
   #items: OutboxItem[] = [];
   /** The items that a half-applied entry has posted. */
   #withheld: OutboxItem[][] = [];
   /** The recipients that have a backlog, in the order of their turns. */
   readonly #behind = new Ring<Recipient>();
-  /** The flushes that the backlogs still wait. At 0, they are served whatever else happens. */
-  #rest: number | null = null;
-  /** The number of flushes since the last one that took far longer than its budget. */
-  #sinceSlow = RESTING_FLUSHES;
   #isFlushExpected = false;
 
-  constructor(scheduler: Pick<FlushScheduler, "schedule">, time: Pick<NodeTime, "nowMs">) {
+  constructor(scheduler: Pick<FlushScheduler, "schedule">, time: Pick<NodeTime, "budget">) {
     this.#scheduler = scheduler;
-    this.#time = time;
+    this.#newBudget = time.budget("responses", () => scheduler.schedule());
+    this.#backlogBudget = time.budget("backlogs", () => scheduler.schedule());
   }
 
   post(item: OutboxItem): void {
@@ -65,8 +57,8 @@ export class Outbox {
   }
 
   /**
-   * Announces that `flush` will be called in this event-loop iteration. Until then, new items do
-   * not schedule a flush, which would cost another iteration and find nothing to deliver.
+   * Announces that `flushNew` will be called in this event-loop iteration. Until then, new items
+   * do not schedule a flush, which would cost another iteration and find nothing to deliver.
    */
   expectFlush(): void {
     this.#isFlushExpected = true;
@@ -88,55 +80,34 @@ export class Outbox {
     this.#scheduler.schedule();
   }
 
-  /** Whether a slow delivery has just happened or is about to, so that slow work should wait. */
-  get isBusy(): boolean {
-    return this.#rest !== null || this.#sinceSlow < RESTING_FLUSHES;
+  /** Delivers one slice of new items and one slice of the backlogs. */
+  flush(): void {
+    this.flushNew();
+    this.#backlogBudget.renew();
+    this.#backlogBudget.drain(this.#behind, this.#deliverNext);
   }
 
-  /** Delays the new items by an iteration, because producing them has already taken long. */
-  postponeNew(): void {
-    const items = this.#items;
-    this.#items = [];
-    for (const item of items) {
-      if (item.recipient === undefined) this.#items.push(item);
-      else this.#setAside(item.recipient, item);
-    }
-    if (this.#behind.length > 0) this.#rest ??= RESTING_FLUSHES;
+  /** Delivers the backlogs completely, for a node that is stopping. */
+  flushAll(): void {
+    do this.flush();
+    while (this.#behind.length > 0);
   }
 
-  /** Delivers items for a limited time. A node that is stopping passes Infinity. */
-  flush(sliceMs = SLICE_MS): void {
+  flushNew(): void {
     this.#isFlushExpected = false;
-    const wasSlow = this.#items.length > 0 && this.#deliverNew(sliceMs) > sliceMs;
-    this.#sinceSlow = wasSlow ? 0 : this.#sinceSlow + 1;
-    if (this.#behind.length === 0) return;
-    if (wasSlow) this.#rest ??= RESTING_FLUSHES;
-    if (this.#rest !== null && this.#rest > 0 && Number.isFinite(sliceMs)) this.#rest--;
-    else if (this.#deliverBacklogs(sliceMs) > sliceMs) {
-      this.#rest = RESTING_FLUSHES;
-      this.#sinceSlow = 0;
-    } else this.#rest = null;
-    if (this.#behind.length > 0) this.#scheduler.schedule();
-    else this.#rest = null;
-  }
-
-  /** Returns the time by which the deliveries exceeded the budget. */
-  #deliverNew(sliceMs: number): number {
     const items = this.#items;
+    if (items.length === 0) return;
     this.#items = [];
-    let endMs = this.#time.nowMs() + sliceMs;
-    let isSpent = false;
+    const budget = this.#newBudget;
+    budget.renew();
     for (const item of items) {
       const { recipient } = item;
-      if (recipient === undefined || (recipient.backlog === null && !isSpent)) {
+      if (recipient === undefined) item.deliver();
+      else if (recipient.backlog === null && budget.take()) {
         item.deliver();
-        endMs -= item.laterMs ?? 0;
-        isSpent ||= this.#time.nowMs() >= endMs;
-        continue;
-      }
-      this.#setAside(recipient, item);
+        budget.charge(item.laterMs ?? 0);
+      } else this.#setAside(recipient, item);
     }
-    return isSpent ? this.#time.nowMs() - endMs : 0;
   }
 
   #setAside(recipient: Recipient, item: OutboxItem): void {
@@ -147,20 +118,13 @@ export class Outbox {
     recipient.backlog.push(item);
   }
 
-  /** Returns the time by which the deliveries exceeded the budget. */
-  #deliverBacklogs(sliceMs: number): number {
-    let endMs = this.#time.nowMs() + sliceMs;
-    for (let next = this.#behind.shift(); next !== undefined; next = this.#behind.shift()) {
-      const item = next.backlog?.shift();
-      item?.deliver();
-      endMs -= item?.laterMs ?? 0;
-      if (next.backlog?.length === 0) {
-        next.backlog = null;
-        next.caughtUp();
-      } else this.#behind.push(next);
-      const excessMs = this.#time.nowMs() - endMs;
-      if (excessMs >= 0) return excessMs;
-    }
-    return 0;
-  }
+  readonly #deliverNext = (recipient: Recipient): void => {
+    const item = recipient.backlog?.shift();
+    item?.deliver();
+    this.#backlogBudget.charge(item?.laterMs ?? 0);
+    if (recipient.backlog?.length === 0) {
+      recipient.backlog = null;
+      recipient.caughtUp();
+    } else this.#behind.push(recipient);
+  };
 }

@@ -15,22 +15,18 @@
  *     iterations 3 to 5: nothing else arrives    0.1 ms
  *     iteration 6: range 2                        25 ms
  */
+
 import { formatNodeId } from "../base/ids.js";
 import { Ring } from "../base/ring.js";
+import type { TimeBudget } from "../base/time-budget.js";
 import type { ReplicatedLog } from "../log/port/index.js";
 import type { Failure } from "./coordinator/index.js";
 import { Deadlines, type Timed } from "./deadlines.js";
 import { overloaded, shuttingDown, tooSlow, unavailable } from "./failure.js";
 import type { FlushScheduler } from "./flush-scheduler.js";
 import type { ReplicaLimits } from "./limits.js";
-import type { Outbox } from "./outbox.js";
 import type { NodeTime } from "./time.js";
 
-/**
- * The time budget for each kind of read (quick or long) in an event-loop iteration. At least one
- * read always runs.
- */
-const SLICE_MS = 10;
 /** After a long read, any other calls get priority for this multiple of the read's duration. */
 const OTHERS_SHARE = 3;
 /**
@@ -39,8 +35,6 @@ const OTHERS_SHARE = 3;
  * connection's request only in a later iteration.
  */
 const QUIET_ITERATIONS = 3;
-/** Long reads give way to the encoding of large responses for at most this many iterations. */
-const MAX_YIELDS = 4;
 
 /** A pending read. Exactly one of the two methods is called, exactly once. */
 export interface ReadTask {
@@ -93,14 +87,11 @@ export class Reads {
   /** The number of unanswered long reads, and the average duration of recent long reads. */
   #longPending = 0;
   #longMs = 0;
-  /**
-   * When this iteration's budget for quick reads runs out, or null if no quick read has run yet.
-   */
-  #sliceEndMs: number | null = null;
+  readonly #quickBudget: TimeBudget;
+  readonly #longBudget: TimeBudget;
   /** Until this time, any other calls take priority over long reads. */
   #restUntilMs = 0;
   #quietIterations = 0;
-  #yields = 0;
   #pending = 0;
   #retryAtMs = 0;
   #stopping = false;
@@ -119,6 +110,8 @@ export class Reads {
     this.#time = time;
     this.#scheduler = scheduler;
     this.#awaitsJump = awaitsJump;
+    this.#quickBudget = time.budget("quickReads", () => scheduler.schedule());
+    this.#longBudget = time.budget("longReads");
   }
 
   /** Queues a linearizable read. A rejected task fails later, never inside this call. */
@@ -139,10 +132,10 @@ export class Reads {
   }
 
   flush(): void {
-    this.#sliceEndMs = null;
+    this.#quickBudget.renew();
     const nowMs = this.#time.nowMs();
     this.#failDue(nowMs);
-    this.#runQuick();
+    this.#quickBudget.drain(this.#quick, this.#run);
     if (this.#waiting.length === 0 || nowMs < this.#retryAtMs) return;
     const waiting = this.#waiting;
     this.#waiting = [];
@@ -154,24 +147,18 @@ export class Reads {
     });
   }
 
-  /**
-   * Runs after everything else in this event-loop iteration. Encoding a large response takes about
-   * as long as reading it, so the two are kept in different iterations.
-   */
-  flushLong(outbox: Pick<Outbox, "isBusy" | "postponeNew">): void {
+  /** Runs after everything else in this event-loop iteration. */
+  flushLong(): void {
     if (this.#long.length === 0) return;
     const nowMs = this.#time.nowMs();
     const isQuiet = this.#quietIterations >= QUIET_ITERATIONS;
     this.#quietIterations++;
-    const isDue = this.#quick.length === 0 && (isQuiet || nowMs >= this.#restUntilMs);
-    if (isDue && outbox.isBusy && this.#yields < MAX_YIELDS) this.#yields++;
-    else if (isDue) {
-      this.#yields = 0;
+    if (this.#quick.length === 0 && (isQuiet || nowMs >= this.#restUntilMs)) {
       const before = this.served;
-      this.#run(this.#long, nowMs + SLICE_MS);
+      this.#longBudget.renew();
+      this.#longBudget.drain(this.#long, this.#run);
       const endMs = this.#time.nowMs();
       if (this.served > before) this.#measure((endMs - nowMs) / (this.served - before));
-      if (endMs - nowMs > 2 * SLICE_MS) outbox.postponeNew();
       this.#restUntilMs = endMs + OTHERS_SHARE * (endMs - nowMs);
       this.#quietIterations = 0;
     }
@@ -220,29 +207,15 @@ export class Reads {
       else this.#quick.push(read);
     }
     if (this.#long.length > 0) this.#scheduler.schedule();
-    if (isFirst) this.#runQuick();
+    if (isFirst) this.#quickBudget.drain(this.#quick, this.#run);
   }
 
-  /** Runs quick reads until the time slice ends. The remaining reads run in the next iteration. */
-  #runQuick(): void {
-    if (this.#quick.length === 0) return;
-    if (this.#sliceEndMs === null) {
-      this.#sliceEndMs = this.#time.nowMs() + SLICE_MS;
-      this.#scheduler.schedule();
-    }
-    if (this.#time.nowMs() < this.#sliceEndMs) this.#run(this.#quick, this.#sliceEndMs);
-  }
-
-  /** Runs at least one read, and continues with further reads until `endMs`. */
-  #run(queue: Ring<PendingRead>, endMs: number): void {
-    for (let read = queue.shift(); read !== undefined; read = queue.shift()) {
-      const task = this.#take(read);
-      if (task === null) continue;
-      this.served++;
-      task.run();
-      if (this.#time.nowMs() >= endMs) return;
-    }
-  }
+  readonly #run = (read: PendingRead): void => {
+    const task = this.#take(read);
+    if (task === null) return;
+    this.served++;
+    task.run();
+  };
 
   #take(read: PendingRead): ReadTask | null {
     const task = read.take();

@@ -177,7 +177,7 @@ class Running implements Replica, LogHost {
   }
 
   isBusy(): boolean {
-    return this.#entries.budget.isSpent;
+    return this.#entries.isBusy;
   }
 
   turnEnded(): void {

@@ -91,7 +91,7 @@ export class Shutdown {
     this.#core.log.stop(() => {
       this.#isOver = true;
       this.#endCalls();
-      this.#core.outbox.flush(Number.POSITIVE_INFINITY);
+      this.#core.outbox.flushAll();
       done();
     });
   }

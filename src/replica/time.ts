@@ -3,7 +3,7 @@
  * into entries, and an estimate of the current cluster time for display.
  */
 import type { Clock } from "../base/ports.js";
-import { TimeSlice } from "./time-slice.js";
+import { type ShareName, TimeBudget } from "../base/time-budget.js";
 
 export class NodeTime {
   readonly #clock: Clock;
@@ -21,9 +21,8 @@ export class NodeTime {
     return Math.max(0, Math.floor(this.#clock.wallMs()));
   }
 
-  /** Starts a time limit for a loop. The first `minSteps` steps are always allowed. */
-  slice(durationMs: number, minSteps?: number): TimeSlice {
-    return new TimeSlice(this.#clock, durationMs, minSteps);
+  budget(share: ShareName, wake?: () => void): TimeBudget {
+    return new TimeBudget(this.#clock, share, wake);
   }
 }
 

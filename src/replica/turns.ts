@@ -93,14 +93,14 @@ export class Turns {
     const sinceMs = this.#clock.monotonicMs() - this.#tickedMs;
     const isDue = sinceMs >= this.#core.limits.tickMs * EARLIEST_TICK;
     if (isDue && !this.#shutdown.isOver) this.#tick();
-    this.#entries.budget.renew();
+    this.#entries.turnEnded();
     this.#grants.turnEnded();
     // Before answering the callers, append any batch that was held back until earlier entries were
     // committed.
     this.#batcher.flushHeld();
     this.#leader.keepAlives.applied();
     this.#core.watches.flush();
-    this.#core.outbox.flush();
+    this.#core.outbox.flushNew();
   }
 
   idleUntilMs(): number {
@@ -130,7 +130,7 @@ export class Turns {
       () => this.#core.watches.catchUp(),
       () => this.#core.outbox.flush(),
       // Long reads run last, so that no response waits for them.
-      () => this.#core.reads.flushLong(this.#core.outbox),
+      () => this.#core.reads.flushLong(),
     ];
     this.#scheduler.define([
       () => {

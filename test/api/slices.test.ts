@@ -118,7 +118,7 @@ test("connections with pipelined requests close in separate iterations, without 
   }
 });
 
-test("connections whose backlogs drain together resume in separate iterations", () => {
+test("connections whose backlogs drain together resume in separate slices", () => {
   const { time, iterate, ...ports } = loop();
   let [buffered, resumed] = [2 * API_LIMITS.maxWatchBacklogBytes, 0];
   const owner = {
@@ -140,5 +140,5 @@ test("connections whose backlogs drain together resume in separate iterations", 
     iterate();
     return resumed;
   });
-  expect(counts).toEqual([1, 2, 3, 3]);
+  expect(counts).toEqual([2, 3, 3, 3]);
 });

@@ -1,12 +1,15 @@
 import { describe, expect, it, vi } from "vitest";
 import { Outbox, type Recipient } from "../../src/replica/outbox.js";
+import { NodeTime } from "../../src/replica/time.js";
 import { Client, Cluster } from "./cluster.js";
 
 /** An outbox in which each delivery takes one millisecond. */
 function setUp() {
   let nowMs = 0;
   const delivered: string[] = [];
-  const outbox = new Outbox({ schedule() {} }, { nowMs: () => nowMs });
+  const time = new NodeTime({ monotonicMs: () => nowMs, wallMs: () => 0, after: () => () => {} });
+  const schedule = vi.fn();
+  const outbox = new Outbox({ schedule }, time);
   const recipient = (name: string): Recipient => ({
     backlog: null,
     caughtUp: () => delivered.push(`${name} caught up`),
@@ -20,11 +23,12 @@ function setUp() {
         delivered.push(text);
       },
     });
-  const flush = (sliceMs?: number): string[] => {
-    outbox.flush(sliceMs);
+  const flush = (method: "flush" | "flushNew" | "flushAll" = "flush"): string[] => {
+    schedule.mockClear();
+    outbox[method]();
     return delivered.splice(0);
   };
-  return { recipient, post, flush };
+  return { recipient, post, flush, schedule };
 }
 
 const numbers = (length: number): string[] => Array.from({ length }, (_, n) => `${n}`);
@@ -51,24 +55,17 @@ describe("the outbox", () => {
     expect(flush()[0]).toBe("renewed");
   });
 
-  it("leaves an iteration between two very slow deliveries, and starves no backlog", () => {
-    const { recipient, post, flush } = setUp();
+  it("starves no backlog, and schedules flushes until the backlog is delivered", () => {
+    const { recipient, post, flush, schedule } = setUp();
     const busy = recipient("busy");
     for (const text of numbers(3)) post(busy, text, 30);
-    expect(numbers(6).map(() => flush())).toEqual([
-      ["0"],
-      [],
-      ["1"],
-      [],
-      [],
-      ["2", "busy caught up"],
-    ]);
-    for (const text of numbers(2)) post(busy, text, 30);
-    const delivered = numbers(3).flatMap(() => {
-      post(recipient("new"), "slow", 30);
-      return flush();
-    });
-    expect(delivered).toContain("1");
+    expect(flush("flushNew")).toEqual(["0"]);
+    expect(schedule).toHaveBeenCalled();
+    post(recipient("new"), "slow", 30);
+    expect(flush()).toEqual(["slow", "1"]);
+    expect(schedule).toHaveBeenCalled();
+    expect(flush()).toEqual(["2", "busy caught up"]);
+    expect(schedule).not.toHaveBeenCalled();
   });
 
   it("counts the time that a recipient needs after the delivery", () => {
@@ -82,7 +79,7 @@ describe("the outbox", () => {
     const { recipient, post, flush } = setUp();
     const busy = recipient("busy");
     for (const text of numbers(100)) post(busy, text);
-    const all = [...flush(), ...flush(Number.POSITIVE_INFINITY)];
+    const all = [...flush(), ...flush("flushAll")];
     expect(all).toEqual([...numbers(100), "busy caught up"]);
   });
 });

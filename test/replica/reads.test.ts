@@ -3,7 +3,6 @@ import { expect, test } from "vitest";
 import type { Failure } from "../../src/replica/coordinator/index.js";
 import { FlushScheduler } from "../../src/replica/flush-scheduler.js";
 import { REPLICA_LIMITS } from "../../src/replica/limits.js";
-import { Outbox, type Recipient } from "../../src/replica/outbox.js";
 import { Reads } from "../../src/replica/reads.js";
 import { NodeTime } from "../../src/replica/time.js";
 import { VirtualEventLoop } from "../../src/testing/virtual-loop.js";
@@ -27,10 +26,7 @@ function desk() {
     confirm = done;
   };
   const reads = new Reads(log, REPLICA_LIMITS, new NodeTime(clock), turn, () => false);
-  const outbox = new Outbox(turn, new NodeTime(clock));
-  // As in the replica, the outbox is flushed twice in an iteration.
-  const flush = () => outbox.flush();
-  turn.define([() => reads.flush(), flush, () => reads.flushLong(outbox), flush]);
+  turn.define([() => reads.flush(), () => reads.flushLong()]);
   const ran: number[] = [];
   const failed: Failure[] = [];
   const task = (i: number, tookMs = 4, isLong = false) => ({
@@ -43,28 +39,8 @@ function desk() {
   });
   const own = (i: number) => reads.readOwn(task(i));
   const ownLong = (i: number) => reads.readOwn(task(i, 25, true));
-  const recipient: Recipient = { backlog: null, caughtUp() {} };
-  /** A long read whose response takes as long to encode, which is recorded as `-i`. */
-  const ownLarge = (i: number) =>
-    reads.readOwn({
-      ...task(i, 25, true),
-      run() {
-        task(i, 25).run();
-        outbox.post({ recipient, deliver: task(-i, 25).run });
-      },
-    });
-  return { loop, reads, ran, failed, confirm: () => confirm?.(true), task, own, ownLong, ownLarge };
+  return { loop, reads, ran, failed, confirm: () => confirm?.(true), task, own, ownLong };
 }
-
-test("no iteration both runs a long read and encodes a large response", () => {
-  const { loop, ran, ownLarge } = desk();
-  for (const i of [1, 2, 3]) ownLarge(i);
-  const iterations = Array.from({ length: 30 }, () => {
-    loop.turn();
-    return ran.splice(0);
-  });
-  expect(iterations.filter(work => work.length > 0)).toEqual([[1], [-1], [2], [-2], [3], [-3]]);
-});
 
 /** A hundred reads of 4 ms each, requested in one turn. */
 function scene() {

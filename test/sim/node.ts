@@ -208,6 +208,8 @@ export class SimNode {
     this.#wasUnknown = this.#joins && membership.members.every(({ name }) => name !== this.name);
     const run = `${this.name}/${this.#life}`;
     const random = randomStream(cluster.seed, `process/${run}`);
+    const slices = randomStream(cluster.seed, `${run}/slices`);
+    const earlyPercent = [0, 5, 50][slices.below(3)] as number;
     const process = new Process({
       loop: cluster.loop,
       name: this.name,
@@ -215,6 +217,7 @@ export class SimNode {
       driftPpm: drawDrift(random),
       wallAheadMs: this.wallAheadMs,
       slowness: cluster.drawn.slowness,
+      endsSlice: () => slices.below(100) < earlyPercent,
       onLongEvent: () => cluster.truth.fail(`${this.name} computes for too long in one event`),
       onRun: () => {},
     });

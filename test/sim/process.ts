@@ -21,6 +21,8 @@ export interface ProcessOptions {
   readonly slowness?: number;
   /** One event computes for longer than a usual machine may: everything else waits. */
   readonly onLongEvent?: () => void;
+  /** Decides whether a time slice ends early. By default, no slice does. */
+  readonly endsSlice?: () => boolean;
   /** Called before anything runs in it. */
   readonly onRun: () => void;
 }
@@ -48,6 +50,7 @@ const rateOf = (driftPpm: number): number => 1 + driftPpm / 1_000_000;
 
 export class Process implements Clock, EndOfTurn {
   readonly name: string;
+  readonly endsSlice: () => boolean;
   readonly #loop: VirtualEventLoop;
   /** Its monotonic clock at `#sinceMs` of true time; from there it runs at `#rate`. */
   #shownMs: number;
@@ -79,6 +82,7 @@ export class Process implements Clock, EndOfTurn {
   constructor(options: ProcessOptions) {
     this.#loop = options.loop;
     this.name = options.name;
+    this.endsSlice = options.endsSlice ?? (() => false);
     this.#shownMs = options.originMs;
     this.#rate = rateOf(options.driftPpm);
     this.#wallAheadMs = options.wallAheadMs ?? 0;

@@ -3,8 +3,10 @@
  * second old, and adds the members' reports. If nobody asks, it takes one survey a minute for the
  * history, provided that there is something to examine.
  */
+
 import { formatNodeId, type NodeId } from "../../base/ids.js";
 import type { Bytes } from "../../base/ports.js";
+import type { TimeBudget } from "../../base/time-budget.js";
 import type { ReplicatedLog } from "../../log/port/index.js";
 import type { StateMachine } from "../../state/index.js";
 import type { TrustedClock } from "../clock/trusted-clock.js";
@@ -37,11 +39,8 @@ const SAMPLE_EVERY_MS = 60_000;
 const REST = 50;
 /** How long the other members have to respond. */
 const ANSWERS_WITHIN_MS = 300;
-/**
- * The maximum number of survey steps per event-loop iteration, and the time budget for the steps.
- */
+/** The maximum number of survey steps in one read. */
 const MAX_STEPS = 20;
-const SLICE_MS = 3;
 
 interface DiagnosisCore {
   readonly machine: StateMachine;
@@ -92,7 +91,7 @@ export class Diagnosis {
   /** How long the last survey stays fresh, and the time spent so far on the next survey. */
   #freshMs = FRESH_MS;
   #spentMs = 0;
-  #sliceEndMs = 0;
+  readonly #budget: TimeBudget;
   #nextSampleMs: number;
   #waiting: Done[] = [];
   #answers: Answers | null = null;
@@ -101,6 +100,7 @@ export class Diagnosis {
 
   constructor(core: DiagnosisCore, rpc: PeerRpc, health: ReadHealth = () => ({})) {
     this.#core = core;
+    this.#budget = core.time.budget("survey");
     this.#rpc = rpc;
     this.#health = health;
     this.#members = new MemberWatch(core.log, core.wall);
@@ -264,7 +264,7 @@ export class Diagnosis {
       machine: () => this.#core.machine,
       moment,
       silent: answers.silent,
-      mustYield: () => this.#isSliceOver(),
+      mustYield: () => this.#budget.isSpent,
       observations: this.#last?.observations,
       waiting: [...answers.reports.values()].flatMap(({ workers }) => workers),
     });
@@ -294,8 +294,8 @@ export class Diagnosis {
     const { reads, time } = this.#core;
     const run = (): void => {
       const beginMs = time.nowMs();
-      this.#sliceEndMs = beginMs + SLICE_MS;
-      for (let made = 0; made < MAX_STEPS && !this.#isSliceOver(); made++) {
+      this.#budget.renew();
+      for (let made = 0; made < MAX_STEPS && this.#budget.take(); made++) {
         const next = steps.next();
         if (next.done !== true) continue;
         const { reportedMs } = answers;
@@ -310,10 +310,6 @@ export class Diagnosis {
       this.#continue(steps, answers, moment);
     };
     reads.readOwn({ isLong: true, run, fail: () => this.#finish(null) });
-  }
-
-  #isSliceOver(): boolean {
-    return this.#core.time.nowMs() > this.#sliceEndMs;
   }
 
   #finish(diagnosed: Diagnosed | null): void {

@@ -2,7 +2,7 @@
 import { type Job, liveWorkers } from "../../state/index.js";
 import type { JobMetrics, MeasuredJob } from "../coordinator/index.js";
 import { type Finding, needsPerson } from "../diagnosis/finding.js";
-import { describingSlice, type StatusCore } from "./status.js";
+import { MIN_DESCRIBED, type StatusCore } from "./status.js";
 import { timetableOf } from "./timetable.js";
 
 /** The number of jobs that get their own series. The first jobs in name order are chosen. */
@@ -14,11 +14,11 @@ const MAX_MEASURED_FINDINGS = 500;
 export function jobMetrics(core: StatusCore, findings: readonly Finding[]): JobMetrics {
   const { defined } = core.machine.state.jobs;
   const jobs: MeasuredJob[] = [];
-  const slice = describingSlice(core);
+  const slice = core.time.budget("jobStatus");
   defined.scan("", null, (_name, job) => {
     // A scrape cannot be continued. It omits the next runs for which no time is left, and later
     // scrapes get further, because the schedules that were evaluated are cached.
-    const nextRunMs = slice.take() ? nextRunOf(core, job) : null;
+    const nextRunMs = slice.take() || jobs.length < MIN_DESCRIBED ? nextRunOf(core, job) : null;
     return jobs.push(measured(core, job, nextRunMs)) < MAX_MEASURED_JOBS;
   });
   // Several runs of a job can have the same finding, but a series must be unique.

@@ -3,9 +3,11 @@
  * from the replicated state alone, so a new leader continues exactly where the old one stopped.
  * Proposing the same times twice is harmless, because `job.due` names the job's version.
  */
+
 import { DeadlineHeap } from "../../base/deadline-heap.js";
 import type { Term } from "../../base/ids.js";
 import type { Clock } from "../../base/ports.js";
+import type { TimeBudget } from "../../base/time-budget.js";
 import {
   blockingLeases,
   isDormant,
@@ -16,17 +18,13 @@ import {
 } from "../../state/index.js";
 import { OF_CLUSTER } from "../access/caller.js";
 import type { ReplicaCore } from "../core.js";
-import type { TimeSlice } from "../time-slice.js";
 import { nextDueMs, passedTimes, timetableOf } from "./timetable.js";
 
 const JOBS_PER_COMMAND = 250;
-/** The time that one event-loop iteration may spend on computing deadlines. */
-const DEADLINES_SLICE_MS = 10;
 /**
  * Runs that are due together should enter the log together. Otherwise the later runs wait behind
- * the outcomes of the earlier ones. The time suffices for this many jobs with ordinary schedules.
+ * the outcomes of the earlier ones.
  */
-const DUE_SLICE_MS = 30;
 const DUE_PER_TURN = 5_000;
 /** The scheduler wakes at least this often, because its timer does not follow the wall clock. */
 const MAX_SLEEP_MS = 1_000;
@@ -118,9 +116,9 @@ export class JobScheduler {
     }
     this.#transferIfWrong();
     let isRefused = false;
-    const slice = this.#ports.core().time.slice(DUE_SLICE_MS);
+    const slice = this.#ports.core().time.budget("dueRuns");
     for (let count = 0; count < DUE_PER_TURN && !isRefused; count += JOBS_PER_COMMAND) {
-      if (this.#deadlines.nextDeadline() > nowMs || slice.isOver) break;
+      if (this.#deadlines.nextDeadline() > nowMs || slice.isSpent) break;
       const due = this.#takeDue(nowMs, slice);
       isRefused = due.length > 0 && !this.#propose(due, nowMs, term);
     }
@@ -148,7 +146,7 @@ export class JobScheduler {
   #computeDeadlines(): void {
     const { machine, time } = this.#ports.core();
     const { jobs } = machine.state;
-    const slice = time.slice(DEADLINES_SLICE_MS);
+    const slice = time.budget("jobDeadlines");
     const from = this.#unscanned;
     this.#unscanned = null;
     if (from !== null)
@@ -177,7 +175,7 @@ export class JobScheduler {
     return Math.min(dueMs, nextRunDeadlineMs(state, job));
   }
 
-  #takeDue(nowMs: number, slice: TimeSlice): DueJob[] {
+  #takeDue(nowMs: number, slice: TimeBudget): DueJob[] {
     const { jobs } = this.#ports.core().machine.state;
     const due: DueJob[] = [];
     for (let count = 0; count < JOBS_PER_COMMAND && slice.take(); count++) {

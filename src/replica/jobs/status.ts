@@ -11,7 +11,6 @@ import {
 import type { TrustedClock } from "../clock/trusted-clock.js";
 import { given } from "../given.js";
 import type { NodeTime } from "../time.js";
-import type { TimeSlice } from "../time-slice.js";
 import { shownDefinition } from "./definition.js";
 import { calendarOf, timetableOf } from "./timetable.js";
 import { shownWorkers } from "./workers.js";
@@ -26,11 +25,8 @@ export interface StatusCore {
   clusterNowMs(): number;
 }
 
-/**
- * Starts the time limit of a request that describes many jobs. The limit is normally reached only
- * if the node has to load many time zones at once.
- */
-export const describingSlice = ({ time }: StatusCore): TimeSlice => time.slice(40, 20);
+/** A request describes at least this many jobs, even if its time budget is spent. */
+export const MIN_DESCRIBED = 20;
 
 /** The state stores an absent value as "" or 0, and responses omit it. */
 const some = <T extends string | number>(value: T): T | undefined => value || undefined;

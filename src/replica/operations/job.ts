@@ -16,7 +16,7 @@ import { given } from "../given.js";
 import { claimRun } from "../jobs/claim.js";
 import { storedDefinition } from "../jobs/definition.js";
 import { reportDeclaration } from "../jobs/reports.js";
-import { describingSlice, jobRuns, jobStatus } from "../jobs/status.js";
+import { jobRuns, jobStatus, MIN_DESCRIBED } from "../jobs/status.js";
 import { reading, writing } from "./call.js";
 import { pageFor } from "./diagnosis.js";
 import { JOB_OUTPUT_OPERATIONS } from "./job-output.js";
@@ -59,9 +59,9 @@ const list = reading<"job.list">((call, params) => {
   });
   const budget = new ByteBudget(state.limits.maxRangeBytes);
   const jobs: ResultOf<"job.list">["jobs"][number][] = [];
-  const slice = describingSlice(core);
+  const slice = core.time.budget("jobStatus");
   for (const { name } of items) {
-    if (!slice.take()) break;
+    if (!slice.take() && jobs.length >= MIN_DESCRIBED) break;
     const status = jobStatus(core, name, runs);
     if (!budget.take(JSON.stringify(status).length)) break;
     jobs.push(status);

@@ -3,22 +3,21 @@
  * the pause looks as if the thread had been busy with the entry. Only keep-alives go around the
  * gate. See docs/internals/adr/0016-large-commands-are-applied-in-slices.md.
  */
+
 import { Ring } from "../../base/ring.js";
+import type { TimeBudget } from "../../base/time-budget.js";
 import type { NodeTime } from "../time.js";
 
-/** The time budget of one event-loop iteration for the clients' input that was held back. */
-const SLICE_MS = 10;
-
 export class Gate {
-  readonly #time: Pick<NodeTime, "slice">;
+  readonly #budget: TimeBudget;
   readonly #wake: () => void;
   readonly #events = new Ring<() => void>();
   readonly #fromClients = new Set<() => void>();
   #isClosed = false;
 
   /** `wake` must cause a call of `flush`. */
-  constructor(time: Pick<NodeTime, "slice">, wake: () => void) {
-    this.#time = time;
+  constructor(time: Pick<NodeTime, "budget">, wake: () => void) {
+    this.#budget = time.budget("heldInput", wake);
     this.#wake = wake;
   }
 
@@ -71,12 +70,11 @@ export class Gate {
   /** Handles some of the clients' input. The gate must be open. */
   flush(): void {
     if (this.#fromClients.size === 0) return;
-    const slice = this.#time.slice(SLICE_MS);
+    this.#budget.renew();
     for (const input of this.#fromClients) {
-      if (!slice.take()) break;
+      if (!this.#budget.take()) break;
       this.#fromClients.delete(input);
       input();
     }
-    if (this.#fromClients.size > 0) this.#wake();
   }
 }

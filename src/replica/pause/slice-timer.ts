@@ -1,4 +1,5 @@
 /** Decides when a large command pauses. */
+import type { TimeBudget } from "../../base/time-budget.js";
 import type { ReplicaLimits } from "../limits.js";
 import type { NodeTime } from "../time.js";
 
@@ -6,14 +7,13 @@ import type { NodeTime } from "../time.js";
 const STEPS_PER_READING = 16;
 
 export class SliceTimer {
-  readonly #time: NodeTime;
+  readonly #budget: TimeBudget;
   readonly #limits: ReplicaLimits;
   #mayPause = false;
   #steps = 0;
-  #endMs: number | null = null;
 
   constructor(time: NodeTime, limits: ReplicaLimits) {
-    this.#time = time;
+    this.#budget = time.budget("command");
     this.#limits = limits;
   }
 
@@ -21,16 +21,13 @@ export class SliceTimer {
   begin(mayPause: boolean): void {
     this.#mayPause = mayPause;
     this.#steps = 0;
-    this.#endMs = null;
+    this.#budget.renew();
   }
 
   /** Counts a step, and returns whether the slice is over. */
   step(): boolean {
     if (!this.#mayPause) return false;
     if (++this.#steps >= this.#limits.commandSliceSteps) return true;
-    if (this.#steps % STEPS_PER_READING !== 0) return false;
-    const nowMs = this.#time.nowMs();
-    this.#endMs ??= nowMs + this.#limits.commandSliceMs;
-    return nowMs >= this.#endMs;
+    return this.#steps % STEPS_PER_READING === 0 && !this.#budget.take();
   }
 }

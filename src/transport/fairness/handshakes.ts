@@ -5,12 +5,11 @@
  *
  * This class has no sockets, so the simulator runs it unchanged.
  */
+
 import type { Clock, EndOfTurn } from "../../base/ports.js";
 import { Ring } from "../../base/ring.js";
+import { TimeBudget } from "../../base/time-budget.js";
 import { FairQueue } from "./queue.js";
-
-/** The time budget for queued handshakes in one iteration. At least one handshake always runs. */
-const ITERATION_MS = 10;
 
 export interface Handshake {
   readonly address: string;
@@ -83,10 +82,9 @@ export class Handshakes {
 
   #iterate(): void {
     const { clock, afterHandshake } = this.#options;
-    let untilMs: number | null = null;
+    const budget = new TimeBudget(clock, "handshakes");
     const next = (): void => {
-      untilMs ??= clock.monotonicMs() + ITERATION_MS;
-      while (clock.monotonicMs() < untilMs) {
+      while (budget.take()) {
         const handshake = this.#continued.shift() ?? this.#waiting.take();
         if (handshake === undefined) break;
         this.#serve(handshake);

@@ -7,24 +7,17 @@
  * Keep-alives also have a lane of their own, because a busy node must renew leases before it does
  * anything else for its clients. The input of one connection is never reordered.
  */
+
 import type { Clock, EndOfTurn } from "../../base/ports.js";
+import { TimeBudget } from "../../base/time-budget.js";
 import { FairQueue } from "./queue.js";
 import type { ClientSource, Source } from "./source.js";
 
-/** The time budget for all clients in one event-loop iteration. Further input is queued. */
-const ITERATION_MS = 5;
 /**
  * The budget for one connection in one iteration: a time limit and a number of requests or frames.
  */
 const SHARE_MS = 3;
 const SHARE = 32;
-/**
- * The further time budget for keep-alives in one iteration. It exists so that Raft still runs when
- * thousands of keep-alives arrive at once, or when other requests pose as keep-alives. It
- * must exceed the sum of the other budgets and the cost of accepting connections. Otherwise the
- * keep-alives of a large fleet fall behind while that fleet reconnects.
- */
-const KEEP_ALIVES_MS = 50;
 /** Enough for a hello with a token and a keep-alive for several leases. */
 const SMALL_BYTES = 1024;
 /** The number of small messages that a keep-alive takes with it. */
@@ -53,13 +46,16 @@ export class FairInput {
   readonly #nextIteration = (): void => this.#iterate();
   /** How much of its budget each connection has used in this iteration. */
   #shares = new Map<object, Share>();
-  #tookMs = 0;
-  #keepAlivesTookMs = 0;
+  readonly #budget: TimeBudget;
+  /** Limited too, so that Raft still runs when other requests pose as keep-alives. */
+  readonly #keepAliveBudget: TimeBudget;
   #isScheduled = false;
 
   constructor({ clock, endOfTurn }: { clock: Clock; endOfTurn: EndOfTurn }) {
     this.#clock = clock;
     this.#endOfTurn = endOfTurn;
+    this.#budget = new TimeBudget(clock, "input");
+    this.#keepAliveBudget = new TimeBudget(clock, "keepAlives");
   }
 
   /** Calls `run` immediately, or queues it behind the connection's earlier input. */
@@ -89,7 +85,7 @@ export class FairInput {
       !isSpent(this.#shares.get(source.connection));
     if (isQuiet && isKeepAlive()) {
       this.#queue.push(source, work);
-      const mayRun = this.#keepAlives.size === 0 && this.#keepAlivesTookMs < KEEP_ALIVES_MS;
+      const mayRun = this.#keepAlives.size === 0 && !this.#keepAliveBudget.isSpent;
       if (mayRun) this.#runThrough(work);
       else this.#keepAlives.push(source, work);
     } else if (isQuiet && ahead < MAX_MESSAGES_AHEAD) this.#queue.push(source, work);
@@ -121,10 +117,10 @@ export class FairInput {
   #runIfAllowed(work: Work): boolean {
     this.#schedule();
     const { source } = work;
-    if (this.#tookMs >= ITERATION_MS || this.#queue.has(source)) return false;
+    if (this.#budget.isSpent || this.#queue.has(source)) return false;
     const share = this.#shares.get(source.connection);
     if (isSpent(share)) return false;
-    this.#tookMs += this.#run(work, share);
+    this.#budget.charge(this.#run(work, share));
     return true;
   }
 
@@ -163,7 +159,7 @@ export class FairInput {
     while (!keepAlive.hasRun) {
       const work = this.#queue.takeOf(keepAlive.source);
       if (work === undefined) return;
-      this.#keepAlivesTookMs += this.#runQueued(work);
+      this.#keepAliveBudget.charge(this.#runQueued(work));
     }
   }
 
@@ -177,21 +173,21 @@ export class FairInput {
   #iterate(): void {
     this.#isScheduled = false;
     this.#shares = new Map();
-    while (this.#keepAlivesTookMs < KEEP_ALIVES_MS) {
+    while (!this.#keepAliveBudget.isSpent) {
       const keepAlive = this.#keepAlives.take();
       if (keepAlive === undefined) break;
       this.#runThrough(keepAlive);
     }
-    this.#tookMs = 0;
-    while (this.#tookMs < ITERATION_MS) {
+    this.#budget.renew();
+    while (!this.#budget.isSpent) {
       const work = this.#queue.take();
       if (work === undefined) break;
-      this.#tookMs += this.#runQueued(work);
+      this.#budget.charge(this.#runQueued(work));
     }
     // Reset the time budgets again. If the queued input had used them up, new input would have to
     // be queued too, instead of being served immediately.
-    this.#tookMs = 0;
-    this.#keepAlivesTookMs = 0;
+    this.#budget.renew();
+    this.#keepAliveBudget.renew();
     if (this.#queue.size + this.#keepAlives.size > 0) this.#schedule();
   }
 }

@@ -3,32 +3,26 @@
  * their bytes, and encoding the output that waited for a slow client. Node calls back for every
  * ready socket in one iteration, so without a shared budget the cost would grow with their number.
  */
+
 import type { Clock, EndOfTurn } from "../../base/ports.js";
 import { Ring } from "../../base/ring.js";
-
-/** The budget of one event-loop iteration. The work that exceeds it still runs to its end. */
-const SLICE_MS = 10;
+import { TimeBudget } from "../../base/time-budget.js";
 
 export class Slices {
-  readonly #clock: Clock;
+  readonly #budget: TimeBudget;
   readonly #endOfTurn: EndOfTurn;
   readonly #waiting = new Ring<() => void>();
   readonly #nextIteration = (): void => this.#iterate();
-  #tookMs = 0;
-  /** When the work that is currently running began, or null if no work is running. */
-  #beganMs: number | null = null;
   #isScheduled = false;
-  #hasRested = false;
 
   constructor({ clock, endOfTurn }: { clock: Clock; endOfTurn: EndOfTurn }) {
-    this.#clock = clock;
+    this.#budget = new TimeBudget(clock, "sockets", () => this.#schedule());
     this.#endOfTurn = endOfTurn;
   }
 
   /** Whether the budget is used up. Running work that can stop should continue with `later`. */
   get isSpent(): boolean {
-    const runningMs = this.#beganMs === null ? 0 : this.#clock.monotonicMs() - this.#beganMs;
-    return this.#tookMs + runningMs >= SLICE_MS;
+    return this.#budget.isSpent;
   }
 
   /** Runs `work` immediately if the budget allows it, and otherwise in a later iteration. */
@@ -39,18 +33,12 @@ export class Slices {
 
   /** Runs `work` even if the budget is used up, and counts its time. */
   now(work: () => void): void {
-    if (this.#beganMs !== null) {
-      work();
-      return;
-    }
     this.#schedule();
-    const beganMs = this.#clock.monotonicMs();
-    this.#beganMs = beganMs;
+    const isOutermost = this.#budget.start();
     try {
       work();
     } finally {
-      this.#beganMs = null;
-      this.#tookMs += this.#clock.monotonicMs() - beganMs;
+      if (isOutermost) this.#budget.stop();
     }
   }
 
@@ -66,20 +54,11 @@ export class Slices {
     this.#endOfTurn.schedule(this.#nextIteration);
   }
 
-  /**
-   * After an iteration that has used twice its budget, the waiting work starts one iteration later.
-   * The excess is then forgiven, so that new input cannot starve the waiting work.
-   */
+  /** The waiting work and new input get separate slices, so that neither starves the other. */
   #iterate(): void {
     this.#isScheduled = false;
-    const isResting = this.#tookMs >= 2 * SLICE_MS && !this.#hasRested;
-    this.#hasRested = isResting;
-    this.#tookMs = 0;
-    if (!isResting && this.#waiting.length > 0) {
-      while (!this.isSpent && this.#waiting.length > 0)
-        this.now(this.#waiting.shift() as () => void);
-      this.#tookMs = 0;
-    }
-    if (this.#waiting.length > 0) this.#schedule();
+    this.#budget.renew();
+    this.#budget.drain(this.#waiting, work => this.now(work));
+    this.#budget.renew();
   }
 }

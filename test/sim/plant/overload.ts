@@ -51,7 +51,7 @@ export const OVERLOAD: readonly Bug[] = [
   {
     name: "overload: handshakes are limited by count",
     file: "dist/transport/fairness/handshakes.js",
-    find: "while (clock.monotonicMs() < untilMs)",
+    find: "while (budget.take())",
     replace: "for (let count = 0; count < 32; count++)",
     withinSeeds: 3,
     why: "elections and heartbeat rounds advance by one step in each long iteration",
