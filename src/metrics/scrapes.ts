@@ -4,7 +4,6 @@
  * a rendering has begun waits for the next rendering, so that its figures are never older than the
  * request.
  */
-
 import type { ApiContext } from "../api/context.js";
 import { TimeBudget } from "../base/time-budget.js";
 import type { Failure } from "../replica/coordinator/index.js";

@@ -5,16 +5,19 @@
  */
 import { Writer } from "../base/codec.js";
 import type { NodeId, Term } from "../base/ids.js";
-import type { Clock } from "../base/ports.js";
-import type { ReplicatedLog } from "../log/port/index.js";
+import type { LogFailure, ReplicatedLog } from "../log/port/index.js";
 import { claimableItems, EntryBuilder, StateMachine } from "../state/index.js";
 import { Audit } from "./access/audit.js";
 import { Identification } from "./access/identification.js";
 import { Rechecks } from "./access/rechecks.js";
 import { TrustedClock } from "./clock/trusted-clock.js";
 import { type Life, ReplicaCore } from "./core.js";
+import { countersOf } from "./counters.js";
 import { Diagnosis } from "./diagnosis/diagnosis.js";
+import { Entries } from "./entries.js";
+import { NEVER_MEASURED } from "./fitting-state.js";
 import { FlushScheduler } from "./flush-scheduler.js";
+import { HealthChecks } from "./health-checks.js";
 import { RunWaits } from "./jobs/run-waits.js";
 import { LeaderDuties } from "./leader-duties.js";
 import { FleetLoad } from "./leases/fleet-load.js";
@@ -25,6 +28,7 @@ import { keepAliveMethod, type LeaseMethod, REMAINING } from "./leases/methods.j
 import { REPLICA_LIMITS, type ReplicaLimits } from "./limits.js";
 import { STATUS } from "./members/member-status.js";
 import { MembershipService } from "./members/membership-service.js";
+import { NodeCoordinator } from "./node-coordinator.js";
 import { statusView } from "./operations/cluster.js";
 import type { ReplicaOptions } from "./options.js";
 import { Outbox } from "./outbox.js";
@@ -38,28 +42,68 @@ import { Proposals } from "./proposals/proposals.js";
 import { Reads } from "./reads.js";
 import { PeerRpc } from "./rpc/peer-rpc.js";
 import { RPC } from "./rpc/wire.js";
+import { Shutdown } from "./shutdown.js";
+import { recordsInMemory } from "./skipping/records.js";
+import { SkippedCommands } from "./skipping/skipped-commands.js";
+import { Snapshots } from "./snapshots.js";
+import { StateLimits } from "./state-limits.js";
 import { statusOf } from "./status.js";
 import { ClusterTime, NodeTime } from "./time.js";
+import { type TurnParts, Turns } from "./turns.js";
 import { ItemWaits } from "./waits/item-waits.js";
 import { PendingWaits } from "./waits/pending-waits.js";
+import { PostponedGrants } from "./waits/postponed-grants.js";
 import { WatchHub } from "./watch/hub.js";
 
 /** The parts of a replica. Operations and calls use only the core. */
-export interface Assembly {
-  readonly core: ReplicaCore;
-  /** Its timers wait while an entry is half applied. */
-  readonly clock: Clock;
+export interface Assembly extends TurnParts {
+  readonly coordinator: NodeCoordinator;
   readonly scheduler: FlushScheduler;
-  readonly rpc: PeerRpc;
-  readonly batcher: EntryBatcher;
   readonly forwardingServer: ForwardingServer;
-  readonly leader: LeaderDuties;
+  readonly skipped: SkippedCommands;
+  readonly turns: Turns;
 }
 
-export function assemble(options: ReplicaOptions, life: Life): Assembly {
+export function assemble(options: ReplicaOptions): Assembly {
+  const { liveHeap = () => NEVER_MEASURED, onFatal } = options;
+  const scheduler: FlushScheduler = new FlushScheduler(options.endOfTurn, () => turns.flush());
+  const life: Life = {
+    phase: "starting",
+    counters: () =>
+      countersOf({ ...parts, connections: coordinator.connections, entries: entries.applied }),
+  };
+  const { core, clock, batcher, forwardingServer, leader } = assembleCore(options, life, scheduler);
+  const { log, rpc, limits, time } = core;
+  const health = new HealthChecks(core);
+  const coordinator = new NodeCoordinator(core, health);
+  const machine = (): StateMachine => core.machine;
+  const isCrowded = (): boolean => stateLimits.isCrowded;
+  const fatal = (failure: LogFailure): void => shutdown.fatal(failure);
+  const snapshots = new Snapshots(log, limits, machine, isCrowded, () => time.nowMs());
+  const grants = new PostponedGrants(core, leader.leaseClock, () => scheduler.schedule());
+  const skipped = new SkippedCommands({
+    log,
+    rpc,
+    clock,
+    machine,
+    requested: options.skipCommands ?? [],
+    records: options.skipRecords ?? recordsInMemory(),
+    warn: options.onWarning ?? (() => {}),
+    fatal,
+  });
+  core.machine.skip(skipped.ids);
+  const stateLimits = new StateLimits(core, liveHeap, snapshots);
+  const parts = { core, clock, batcher, leader, health, snapshots, grants, skipped, stateLimits };
+  const entries = new Entries({ ...parts, fatal });
+  const shutdown = new Shutdown({ ...parts, onFatal });
+  const turns = new Turns({ ...parts, entries, shutdown });
+  return { ...parts, entries, shutdown, turns, coordinator, scheduler, forwardingServer };
+}
+
+function assembleCore(options: ReplicaOptions, life: Life, scheduler: FlushScheduler) {
   const { log: ungatedLog, random, bytes, machine = new StateMachine(bytes) } = options;
   const limits = { ...REPLICA_LIMITS, ...options.limits };
-  const { time, scheduler, gate, log, clock, self, rpc } = gatedPorts(options, limits);
+  const { time, gate, log, clock, self, rpc } = gatedPorts(options, limits, scheduler);
   const clusterTime = new ClusterTime(time);
   const warn = options.onWarning ?? (() => {});
   const compared = (): void => leader.jobs.wake();
@@ -130,18 +174,17 @@ export function assemble(options: ReplicaOptions, life: Life): Assembly {
     diagnosis: core => new Diagnosis(core, rpc, options.health),
   });
   rpc.serve(STATUS, (_request, respond) => respond(statusView(core, statusOf(core))));
-  return { core, clock, scheduler, rpc, batcher, forwardingServer, leader };
+  return { core, clock, batcher, forwardingServer, leader };
 }
 
-function gatedPorts(options: ReplicaOptions, limits: ReplicaLimits) {
+function gatedPorts(options: ReplicaOptions, limits: ReplicaLimits, scheduler: FlushScheduler) {
   const time = new NodeTime(options.clock);
-  const scheduler = new FlushScheduler(options.endOfTurn);
   const gate = new Gate(time, () => scheduler.schedule());
   const log = gatedLog(options.log, gate);
   const self = ownIdOf(log);
   const room = new WaitingRoom(limits);
   const rpc = new PeerRpc({ log: options.log, bytes: options.bytes, self, gate, room });
-  return { time, scheduler, gate, log, clock: gatedClock(options.clock, gate), self, rpc };
+  return { time, gate, log, clock: gatedClock(options.clock, gate), self, rpc };
 }
 
 const localLeases = (log: ReplicatedLog, core: () => ReplicaCore): LocalLeases => ({

@@ -9,7 +9,6 @@
  * first, so a keep-alive's response never waits for the backlog of another connection. The items of
  * one recipient are always delivered in the order in which they were posted.
  */
-
 import { Ring } from "../base/ring.js";
 import type { TimeBudget } from "../base/time-budget.js";
 import type { FlushScheduler } from "./flush-scheduler.js";

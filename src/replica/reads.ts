@@ -15,7 +15,6 @@
  *     iterations 3 to 5: nothing else arrives    0.1 ms
  *     iteration 6: range 2                        25 ms
  */
-
 import { formatNodeId } from "../base/ids.js";
 import { Ring } from "../base/ring.js";
 import type { TimeBudget } from "../base/time-budget.js";

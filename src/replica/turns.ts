@@ -3,10 +3,8 @@
  * iteration, at the end of the log's pass, and in ticks.
  */
 import type { Clock } from "../base/ports.js";
-import type { Assembly } from "./assembly.js";
 import type { ReplicaCore } from "./core.js";
 import type { Entries } from "./entries.js";
-import type { FlushScheduler } from "./flush-scheduler.js";
 import type { HealthChecks } from "./health-checks.js";
 import type { LeaderDuties } from "./leader-duties.js";
 import { nextDueMs } from "./next-due.js";
@@ -30,8 +28,12 @@ const SNAPSHOT_TICKS = 10;
  */
 const USERS_PER_TICK = 100;
 
-/** The parts that replica.ts creates in addition to the assembly. */
-interface Parts {
+export interface TurnParts {
+  readonly core: ReplicaCore;
+  /** Its timers wait while an entry is half applied. */
+  readonly clock: Clock;
+  readonly batcher: EntryBatcher;
+  readonly leader: LeaderDuties;
   readonly entries: Entries;
   readonly grants: PostponedGrants;
   readonly health: HealthChecks;
@@ -41,17 +43,7 @@ interface Parts {
 }
 
 export class Turns {
-  readonly #core: ReplicaCore;
-  readonly #clock: Clock;
-  readonly #scheduler: FlushScheduler;
-  readonly #batcher: EntryBatcher;
-  readonly #leader: LeaderDuties;
-  readonly #entries: Entries;
-  readonly #grants: PostponedGrants;
-  readonly #health: HealthChecks;
-  readonly #snapshots: Snapshots;
-  readonly #stateLimits: StateLimits;
-  readonly #shutdown: Shutdown;
+  readonly #parts: TurnParts;
   #ticks = 0;
   /** The time of the last tick, or Infinity until the replica has started. */
   #tickedMs = Number.POSITIVE_INFINITY;
@@ -60,84 +52,71 @@ export class Turns {
   /** True if the log may be sleeping, because it has called `idleUntilMs` since its last pass. */
   #isAsleep = false;
 
-  constructor(assembly: Assembly, parts: Parts) {
-    this.#core = assembly.core;
-    this.#clock = assembly.clock;
-    this.#scheduler = assembly.scheduler;
-    this.#batcher = assembly.batcher;
-    this.#leader = assembly.leader;
-    this.#entries = parts.entries;
-    this.#grants = parts.grants;
-    this.#health = parts.health;
-    this.#snapshots = parts.snapshots;
-    this.#stateLimits = parts.stateLimits;
-    this.#shutdown = parts.shutdown;
-    this.#defineTurn();
+  constructor(parts: TurnParts) {
+    this.#parts = parts;
   }
 
   startTicks(): void {
-    this.#tickedMs = this.#clock.monotonicMs();
-    this.#tickLater(this.#core.limits.tickMs);
+    this.#tickedMs = this.#parts.clock.monotonicMs();
+    this.#tickLater(this.#parts.core.limits.tickMs);
   }
 
   turnEnded(): void {
-    const { gate } = this.#core;
+    const { core, health, entries, clock, shutdown, grants, batcher, leader } = this.#parts;
+    const { gate } = core;
     if (gate.isClosed) {
-      this.#health.paused();
-      this.#entries.sliceEnded();
+      health.paused();
+      entries.sliceEnded();
     }
     if (gate.isClosed) return;
     // Run the replica's tick together with the log's tick, so that an idle node wakes up only once
     // per tick interval.
     this.#isAsleep = false;
-    const sinceMs = this.#clock.monotonicMs() - this.#tickedMs;
-    const isDue = sinceMs >= this.#core.limits.tickMs * EARLIEST_TICK;
-    if (isDue && !this.#shutdown.isOver) this.#tick();
-    this.#entries.turnEnded();
-    this.#grants.turnEnded();
+    const sinceMs = clock.monotonicMs() - this.#tickedMs;
+    const isDue = sinceMs >= core.limits.tickMs * EARLIEST_TICK;
+    if (isDue && !shutdown.isOver) this.#tick();
+    entries.turnEnded();
+    grants.turnEnded();
     // Before answering the callers, append any batch that was held back until earlier entries were
     // committed.
-    this.#batcher.flushHeld();
-    this.#leader.keepAlives.applied();
-    this.#core.watches.flush();
-    this.#core.outbox.flushNew();
+    batcher.flushHeld();
+    leader.keepAlives.applied();
+    core.watches.flush();
+    core.outbox.flushNew();
   }
 
   idleUntilMs(): number {
-    if (this.#wasActive || this.#core.life.phase !== "running" || this.#core.gate.isClosed)
-      return 0;
+    const { core, leader } = this.#parts;
+    if (this.#wasActive || core.life.phase !== "running" || core.gate.isClosed) return 0;
     this.#isAsleep = true;
-    return nextDueMs(this.#core, this.#leader);
+    return nextDueMs(core, leader);
   }
 
-  #defineTurn(): void {
-    const phases = [
-      () => this.#becameActive(),
-      () => this.#core.gate.flush(),
-      // Process keep-alives first, so that a lease renewed in this iteration does not expire.
-      () => this.#core.keepAlives.flush(),
-      () => this.#grants.flush(),
-      () => this.#core.remaining.flush(),
-      () => this.#leader.expire(),
-      () => this.#leader.jobs.flush(),
-      () => this.#core.itemWaits.flush(),
-      () => this.#core.runWaits.flush(),
-      () => this.#core.proposals.flush(this.#core.time.nowMs()),
-      () => this.#batcher.flush(),
-      () => this.#leader.keepAlives.flush(),
-      () => this.#core.reads.flush(),
-      () => this.#core.rechecks.flush(),
-      () => this.#core.watches.catchUp(),
-      () => this.#core.outbox.flush(),
-      // Long reads run last, so that no response waits for them.
-      () => this.#core.reads.flushLong(),
-    ];
-    this.#scheduler.define([
-      () => {
-        if (this.#core.gate.isClosed) this.#entries.flushKeepAlives();
-        else for (const phase of phases) phase();
-      },
-    ]);
+  flush(): void {
+    const { core, entries, grants, leader, batcher } = this.#parts;
+    if (core.gate.isClosed) {
+      entries.flushKeepAlives();
+      return;
+    }
+    this.#becameActive();
+    core.gate.flush();
+    // Process keep-alives first, so that a lease renewed in this iteration does not expire.
+    core.keepAlives.flush();
+    grants.flush();
+    core.remaining.flush();
+    leader.expire();
+    leader.jobs.flush();
+    core.itemWaits.flush();
+    core.runWaits.flush();
+    core.proposals.flush(core.time.nowMs());
+    batcher.flush();
+    leader.keepAlives.flush();
+    core.reads.flush();
+    core.rechecks.flush();
+    core.watches.catchUp();
+    core.outbox.flush();
+    // Long reads run last, so that no response waits for them.
+    core.reads.flushLong();
   }
 
   /** Wakes a sleeping log, because the new work may have a deadline before the end of the sleep. */
@@ -145,7 +124,7 @@ export class Turns {
     this.#wasActive = true;
     if (!this.#isAsleep) return;
     this.#isAsleep = false;
-    this.#core.log.resumeApplying?.();
+    this.#parts.core.log.resumeApplying?.();
   }
 
   /**
@@ -153,41 +132,43 @@ export class Turns {
    * replica through {@link turnEnded}.
    */
   #tickLater(delayMs: number): void {
-    this.#clock.after(delayMs, () => {
-      if (this.#shutdown.isOver) return;
+    const { clock, shutdown, core } = this.#parts;
+    clock.after(delayMs, () => {
+      if (shutdown.isOver) return;
       if (this.#isAsleep) {
         this.#tickLater(MAX_SLEEP_MS);
         return;
       }
-      const { tickMs } = this.#core.limits;
-      const isLogSilent = this.#clock.monotonicMs() - this.#tickedMs >= tickMs;
+      const { tickMs } = core.limits;
+      const isLogSilent = clock.monotonicMs() - this.#tickedMs >= tickMs;
       if (isLogSilent) this.#tick();
       this.#tickLater(isLogSilent ? tickMs : tickMs * TICKS_OF_SILENCE);
     });
   }
 
   #tick(): void {
-    this.#tickedMs = this.#clock.monotonicMs();
+    const { clock, core, leader, stateLimits, snapshots } = this.#parts;
+    this.#tickedMs = clock.monotonicMs();
     this.#wasActive = false;
-    const nowMs = this.#core.time.nowMs();
-    this.#leader.tickLeases();
-    this.#core.proposals.tick(nowMs);
-    this.#core.keepAlives.tick(nowMs);
-    this.#core.remaining.tick(nowMs);
-    this.#leader.keepAlives.tick();
-    this.#core.reads.tick(nowMs);
-    this.#core.waits.tick(nowMs);
-    this.#core.itemWaits.tick(nowMs);
-    this.#core.runWaits.tick(nowMs);
-    this.#core.watches.tick(nowMs);
-    const { identification } = this.#core;
-    this.#core.rechecks.eachUsed(USERS_PER_TICK, caller => identification.uses(caller));
-    this.#core.diagnosis.tick(nowMs);
-    this.#core.longPolls.tick(nowMs);
-    this.#core.memberNotices.tick();
-    this.#leader.tick();
-    this.#stateLimits.tick(this.#leader.servingTerm, nowMs);
+    const nowMs = core.time.nowMs();
+    leader.tickLeases();
+    core.proposals.tick(nowMs);
+    core.keepAlives.tick(nowMs);
+    core.remaining.tick(nowMs);
+    leader.keepAlives.tick();
+    core.reads.tick(nowMs);
+    core.waits.tick(nowMs);
+    core.itemWaits.tick(nowMs);
+    core.runWaits.tick(nowMs);
+    core.watches.tick(nowMs);
+    const { identification } = core;
+    core.rechecks.eachUsed(USERS_PER_TICK, caller => identification.uses(caller));
+    core.diagnosis.tick(nowMs);
+    core.longPolls.tick(nowMs);
+    core.memberNotices.tick();
+    leader.tick();
+    stateLimits.tick(leader.servingTerm, nowMs);
     this.#ticks++;
-    if (this.#ticks % SNAPSHOT_TICKS === 0) this.#snapshots.look(nowMs);
+    if (this.#ticks % SNAPSHOT_TICKS === 0) snapshots.look(nowMs);
   }
 }

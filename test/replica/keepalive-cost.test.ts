@@ -48,7 +48,7 @@ test("a keep-alive reports every near time limit, and none of a released lock", 
 
 test("keep-alives that are confirmed together are answered over several iterations", () => {
   const loop = new VirtualEventLoop();
-  const scheduler = new FlushScheduler(loop);
+  const scheduler: FlushScheduler = new FlushScheduler(loop, () => service.flush());
   let nowMs = 0;
   let confirm = (_term: number): void => {};
   const held = { leases: 0 };
@@ -78,7 +78,6 @@ test("keep-alives that are confirmed together are answered over several iteratio
   const service = new KeepAliveService(
     ...([log, leaseClock, time, REPLICA_LIMITS, scheduler, state] as unknown as Parts),
   );
-  scheduler.define([() => service.flush()]);
   const replies: unknown[] = [];
   for (let n = 0; n < 10; n++) service.keepAlive(["1"], reply => replies.push(reply));
   loop.turn();

@@ -12,7 +12,10 @@ import { FakeCluster } from "./fake-log.js";
 /** A node's reads, on a clock that advances with each of them. */
 function desk() {
   const loop = new VirtualEventLoop();
-  const turn = new FlushScheduler(loop);
+  const turn = new FlushScheduler(loop, () => {
+    reads.flush();
+    reads.flushLong();
+  });
   let spentMs = 0;
   const clock = {
     monotonicMs: () => loop.monotonicMs() + spentMs,
@@ -26,7 +29,6 @@ function desk() {
     confirm = done;
   };
   const reads = new Reads(log, REPLICA_LIMITS, new NodeTime(clock), turn, () => false);
-  turn.define([() => reads.flush(), () => reads.flushLong()]);
   const ran: number[] = [];
   const failed: Failure[] = [];
   const task = (i: number, tookMs = 4, isLong = false) => ({

@@ -3,7 +3,6 @@
  * second old, and adds the members' reports. If nobody asks, it takes one survey a minute for the
  * history, provided that there is something to examine.
  */
-
 import { formatNodeId, type NodeId } from "../../base/ids.js";
 import type { Bytes } from "../../base/ports.js";
 import type { TimeBudget } from "../../base/time-budget.js";

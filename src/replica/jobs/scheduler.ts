@@ -3,7 +3,6 @@
  * from the replicated state alone, so a new leader continues exactly where the old one stopped.
  * Proposing the same times twice is harmless, because `job.due` names the job's version.
  */
-
 import { DeadlineHeap } from "../../base/deadline-heap.js";
 import type { Term } from "../../base/ids.js";
 import type { Clock } from "../../base/ports.js";

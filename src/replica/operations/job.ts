@@ -1,5 +1,4 @@
 /** Operations on jobs whose schedule is stored in the cluster. */
-
 import type { ParamsOf, ResultOf } from "holdfast-protocol";
 import {
   ByteBudget,

@@ -3,7 +3,6 @@
  * the pause looks as if the thread had been busy with the entry. Only keep-alives go around the
  * gate. See docs/internals/adr/0016-large-commands-are-applied-in-slices.md.
  */
-
 import { Ring } from "../../base/ring.js";
 import type { TimeBudget } from "../../base/time-budget.js";
 import type { NodeTime } from "../time.js";

@@ -5,7 +5,6 @@
  *
  * This class has no sockets, so the simulator runs it unchanged.
  */
-
 import type { Clock, EndOfTurn } from "../../base/ports.js";
 import { Ring } from "../../base/ring.js";
 import { TimeBudget } from "../../base/time-budget.js";

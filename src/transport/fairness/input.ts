@@ -7,7 +7,6 @@
  * Keep-alives also have a lane of their own, because a busy node must renew leases before it does
  * anything else for its clients. The input of one connection is never reordered.
  */
-
 import type { Clock, EndOfTurn } from "../../base/ports.js";
 import { TimeBudget } from "../../base/time-budget.js";
 import { FairQueue } from "./queue.js";

@@ -3,7 +3,6 @@
  * their bytes, and encoding the output that waited for a slow client. Node calls back for every
  * ready socket in one iteration, so without a shared budget the cost would grow with their number.
  */
-
 import type { Clock, EndOfTurn } from "../../base/ports.js";
 import { Ring } from "../../base/ring.js";
 import { TimeBudget } from "../../base/time-budget.js";

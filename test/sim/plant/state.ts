@@ -138,8 +138,8 @@ export const STATE: readonly Bug[] = [
   {
     name: "a node that begins with a snapshot does not skip commands",
     file: "dist/replica/replica.js",
-    find: "machine.skip(this.#skipped.ids);\n            this.#core.machine = machine;",
-    replace: "this.#core.machine = machine;",
+    find: "machine.skip(skipped.ids);\n            core.machine = machine;",
+    replace: "core.machine = machine;",
     withinSeeds: 10,
     why: "the command that operators have it skip ends it again at each start",
     overrides: POISONED,
@@ -147,7 +147,7 @@ export const STATE: readonly Bug[] = [
   {
     name: "a member does not record the command that crashes it",
     file: "dist/replica/entries.js",
-    find: "this.#skipped.failed(error.id);",
+    find: "this.#parts.skipped.failed(error.id);",
     replace: ";",
     withinSeeds: 10,
     why: "no majority ever reports the crash, so the command is never skipped",
