@@ -25,6 +25,7 @@ import { LastKeepAlives } from "./leases/last-keepalives.js";
 import { LeaseRpc, type LocalLeases } from "./leases/lease-rpc.js";
 import { LeaseSubscriptions } from "./leases/lease-subscriptions.js";
 import { keepAliveMethod, type LeaseMethod, REMAINING } from "./leases/methods.js";
+import { UnappliedBreaks } from "./leases/unapplied-breaks.js";
 import { REPLICA_LIMITS, type ReplicaLimits } from "./limits.js";
 import { STATUS } from "./members/member-status.js";
 import { MembershipService } from "./members/membership-service.js";
@@ -121,9 +122,10 @@ function assembleCore(options: ReplicaOptions, life: Life, scheduler: FlushSched
     wallMs: () => wall.nowMs(),
     format: (term: Term) => entryFormat.of(term),
   };
-  const batcher = new EntryBatcher(log, new EntryBuilder(bytes), stamp, limits);
+  const breaks = new UnappliedBreaks(clusterTime);
+  const batcher = new EntryBatcher(log, new EntryBuilder(bytes), stamp, limits, breaks);
   const boot = random.below(2 ** 48);
-  const shared = { batcher, bytes, limits, scheduler, self };
+  const shared = { batcher, breaks, bytes, limits, scheduler, self };
   const awaitsJump = (): boolean => core.machine.awaitsJump;
   const proposals = new Proposals({ ...shared, log, boot, awaitsJump });
   const forwardingServer = new ForwardingServer({ ...shared, log, life });

@@ -109,7 +109,7 @@ export class Entries {
     const { core, leader } = this.#parts;
     const { machine, keepAlives, outbox, gate, time } = core;
     if (machine.isPaused) {
-      // The pass that began this entry may have applied a break that keep-alives are waiting for.
+      // No tick runs during a pause, so this call ends the keep-alives' wait for a break.
       leader.keepAlives.applied();
       keepAlives.tick(time.nowMs());
       outbox.flushNew();
@@ -122,10 +122,9 @@ export class Entries {
 
   /** The flush phases while the gate is closed. */
   flushKeepAlives(): void {
-    const { core, batcher, leader } = this.#parts;
+    const { core, leader } = this.#parts;
     core.keepAlives.flush();
-    // A renewal must not overtake a break whose deadline has already been fixed.
-    if (!batcher.holdsBreak) leader.keepAlives.flush();
+    leader.keepAlives.flush();
     core.outbox.flush();
   }
 }

@@ -23,6 +23,7 @@ import {
   KEEP_ALIVE_WITH_DEADLINES,
   REMAINING,
 } from "./leases/methods.js";
+import type { UnappliedBreaks } from "./leases/unapplied-breaks.js";
 import type { ReplicaLimits } from "./limits.js";
 import type { EntryBatcher } from "./proposals/entry-batcher.js";
 import type { EntryFormat } from "./proposals/entry-format.js";
@@ -53,6 +54,7 @@ export interface LeaderDutiesParts {
   readonly limits: ReplicaLimits;
   readonly scheduler: FlushScheduler;
   readonly batcher: EntryBatcher;
+  readonly breaks: UnappliedBreaks;
   readonly entryFormat: EntryFormat;
   readonly rpc: PeerRpc;
   readonly self: () => NodeId;
@@ -76,7 +78,7 @@ export class LeaderDuties {
   constructor(parts: LeaderDutiesParts) {
     this.#parts = parts;
     this.#firstEntry = new FirstEntry(parts.wall, parts.time, parts.warn);
-    const { batcher, clusterTime, core, limits, rpc, scheduler, time } = parts;
+    const { breaks, clusterTime, core, limits, rpc, scheduler, time } = parts;
     const isPostponed = (lease: string): boolean => core().machine.isExpiryPostponed(lease);
     this.leaseClock = new LeaseClock(time, limits, proposeExpiry(core), isPostponed);
     const state = (): ReadonlyState => core().machine.possiblyHalfApplied;
@@ -90,7 +92,7 @@ export class LeaderDuties {
         endOf: lease => leaseEndReason(state(), lease) ?? "forgotten",
         isEnding: lease => core().machine.isLeaseEnding(lease),
         notices: () => new DeadlineNotices(state(), clusterTime.stampMs()),
-        lastBreakIndex: () => batcher.lastBreakIndex,
+        breaks,
         appliedIndex: () => core().machine.finishedIndex,
       },
     );
@@ -119,7 +121,7 @@ export class LeaderDuties {
       clusterTime.end();
       this.leaseClock.end();
       this.keepAlives.end();
-      this.#parts.batcher.forgetBreaks();
+      this.#parts.breaks.end();
       this.jobs.end();
     }
     if (!serving || this.#servingTerm !== null) return false;

@@ -28,7 +28,8 @@ export class NodeTime {
 
 /**
  * Cluster time is the last applied timestamp. A serving leader adds the monotonic time that has
- * passed since it began to serve. Cluster time never goes backwards.
+ * passed since it began to serve, except while `stopAt` holds the time. Cluster time never goes
+ * backwards, and never makes up for a stop.
  */
 export class ClusterTime {
   readonly #time: NodeTime;
@@ -38,6 +39,7 @@ export class ClusterTime {
   #base: number | null = null;
   #baseAtMs = 0;
   #stampedMs = 0;
+  #stopMs = Number.POSITIVE_INFINITY;
 
   constructor(time: NodeTime) {
     this.#time = time;
@@ -60,11 +62,26 @@ export class ClusterTime {
     this.#base = null;
   }
 
+  /** Keeps the time from passing `stopMs`, which must not be before the latest timestamp. */
+  stopAt(stopMs: number): void {
+    // The reading discards the time for which the clock has stood at the previous limit.
+    if (stopMs > this.#stopMs) this.#readMs();
+    this.#stopMs = stopMs;
+  }
+
+  #readMs(): number {
+    if (this.#base === null) return 0;
+    const nowMs = this.#time.nowMs();
+    this.#base = Math.min(this.#base + nowMs - this.#baseAtMs, this.#stopMs);
+    this.#baseAtMs = nowMs;
+    return this.#base;
+  }
+
   /**
    * Returns the timestamp for an entry's header. Call this method only between `begin` and `end`.
    */
   stampMs(): number {
-    const ms = this.#base === null ? 0 : this.#base + this.#time.nowMs() - this.#baseAtMs;
+    const ms = this.#readMs();
     this.#stampedMs = Math.max(this.#stampedMs, this.#appliedMs, ms);
     return this.#stampedMs;
   }

@@ -4,6 +4,7 @@
 import { describe, expect, test } from "vitest";
 import { logIndex, term } from "../../src/base/ids.js";
 import type { AppendOutcome } from "../../src/log/port/index.js";
+import { UnappliedBreaks } from "../../src/replica/leases/unapplied-breaks.js";
 import { REPLICA_LIMITS } from "../../src/replica/limits.js";
 import { EntryBatcher } from "../../src/replica/proposals/entry-batcher.js";
 import { nodeBytes } from "../../src/server/ports/index.js";
@@ -26,7 +27,8 @@ function world() {
   const log = new CountingLog();
   const told: number[] = [];
   const clock = { clusterTimeMs: () => 0, wallMs: () => 0, format: () => ENTRY_FORMAT };
-  const batcher = new EntryBatcher(log, new EntryBuilder(nodeBytes), clock, REPLICA_LIMITS);
+  const breaks = new UnappliedBreaks({ stopAt: () => {} });
+  const batcher = new EntryBatcher(log, new EntryBuilder(nodeBytes), clock, REPLICA_LIMITS, breaks);
   const contributor = { appended: (count: number) => void told.push(count) };
   const turn = (commands: number, command = COMMAND) => {
     for (let n = 0; n < commands; n += 1) batcher.add(TERM, command, contributor);

@@ -91,16 +91,16 @@ describe("A keep-alive", () => {
     expect(deadlinesOf(s, holder, lease)).toEqual([broken]);
   });
 
-  it("waits for a break that is in the log but not committed", () => {
+  it("waits briefly for a break that is in the log but not committed", () => {
     const { s, holder, lease, key } = holding();
     s.logs.autoCommit = false;
     s.client(3).call("lock.break", { key });
-    s.loop.advance(1_000);
+    s.loop.advance(10);
     const renewal = holder.call("lease.keepalive", { lease });
-    s.loop.advance(1_000);
+    s.loop.advance(50);
     expect(renewal.outcome).toBeNull();
     s.logs.commit();
-    expect(s.result(renewal)).toMatchObject({ deadlines: [{ key, inMs: about(TTL - 2_000) }] });
+    expect(s.result(renewal)).toMatchObject({ deadlines: [{ key, inMs: about(TTL - 50) }] });
   });
 
   it("does not wait for other uncommitted commands", () => {

@@ -1,4 +1,4 @@
-/** A renewal must not overtake a command that imposes a deadline on the holder. */
+/** A renewal reports the deadline of an earlier command that commits without delay. */
 import { describe, expect, it } from "vitest";
 import { Cluster } from "./cluster.js";
 
@@ -16,7 +16,7 @@ function renewalBehind(s: Cluster, holder: Client, lease: string, impose: () => 
   impose();
   s.loop.advance(20);
   const renewal = holder.call("lease.keepalive", { lease });
-  s.loop.advance(200);
+  s.loop.advance(50);
   s.logs.autoCommit = true;
   s.logs.commit();
   return s.result(renewal);
@@ -60,7 +60,7 @@ describe("a keep-alive", () => {
     s.loop.advance(20);
     expect(s.logs.uncommitted).not.toEqual([]);
     const renewal = holder.call("lease.keepalive", { lease });
-    s.loop.advance(100);
+    s.loop.advance(20);
     expect(renewal.outcome).toMatchObject({ ok: true });
   });
 

@@ -71,7 +71,7 @@ test("keep-alives that are confirmed together are answered over several iteratio
   const state = {
     notices: () => ({ renewal: () => TTL_MS }),
     isEnding: () => false,
-    lastBreakIndex: () => 0,
+    breaks: { mark: 0, areApplied: () => true },
     appliedIndex: () => 0,
   };
   const time = { nowMs: () => nowMs };

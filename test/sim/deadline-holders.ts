@@ -92,7 +92,7 @@ async function overrun(item: Item<string>, me: SimClient, work: Work): Promise<v
   work.count("item held until its deadline");
 }
 
-/** Stops its own runs, and relies to the full on every renewal that reports no deadline. */
+/** Stops or breaks its own runs, and relies fully on every renewal that reports no deadline. */
 export const stoppedWorkers: Workload = async (me, work) => {
   await untilUpgraded(me, work);
   while (!work.isOver()) {
@@ -116,7 +116,10 @@ async function runUntilStopped(me: SimClient, work: Work): Promise<void> {
   const forget = me.believeIn("", key, () => process.monotonicMs() < untilMs);
   try {
     const tolerate = (error: unknown) => tolerateLockErrors(error, me, work, EXPECTED);
-    const stopped = client.call("job.stop", { job, slot }).catch(tolerate);
+    const stopped =
+      me.random.below(2) === 0
+        ? client.call("job.stop", { job, slot }).catch(tolerate)
+        : client.call("lock.break", { key }).catch(tolerate);
     for (let renewals = 0; renewals < 10; renewals++) {
       const sentMs = process.monotonicMs();
       if ("deadlines" in (await client.call("lease.keepalive", { lease }))) break;
@@ -124,10 +127,10 @@ async function runUntilStopped(me: SimClient, work: Work): Promise<void> {
       if (me.cluster.truth.locks.holds(key)) untilMs = sentMs + TTL_MS * 0.99;
       await me.sleep(me.random.below(LOOK_MS));
     }
-    await stopped;
     await me.sleep(TTL_MS / 2);
     await client.call("lease.keepalive", { lease });
     await me.sleep(TTL_MS * 0.6);
+    await stopped;
     work.count("run stopped");
   } finally {
     forget();

@@ -11,9 +11,8 @@
  * against its own state (lease-rpc.ts). Nodes that run 0.3.0 also perform this verification.
  *
  * A renewal names the holds that will end before the lease does. A break that is in the log but not
- * applied yet is missing from the state, so keep-alives that arrive after a break also wait until
- * that break has been applied. Every command that `IMPOSES_DEADLINE` marks counts as a break here.
- * See docs/internals/adr/0007-deadline-of-a-break.md.
+ * applied yet is missing from the state, so keep-alives that arrive after a break wait briefly
+ * before their heartbeat round (unapplied-breaks.ts).
  */
 import { Ring } from "../../base/ring.js";
 import type { ReplicatedLog } from "../../log/port/index.js";
@@ -24,6 +23,7 @@ import type { NodeTime } from "../time.js";
 import type { DeadlineNotices } from "./deadline-notices.js";
 import type { Heard, LeaseClock } from "./lease-clock.js";
 import type { LeaseReplies, LeaseReply } from "./methods.js";
+import { BREAK_WAIT_MS, type UnappliedBreaks } from "./unapplied-breaks.js";
 
 /**
  * The time budget for answering confirmed keep-alives at once. A slow round of heartbeats can
@@ -39,8 +39,7 @@ export interface LeaderState {
   /** Whether the paused entry has begun to end the lease. */
   isEnding(lease: string): boolean;
   notices(): DeadlineNotices;
-  /** The index of the newest entry that this leader has appended with a break in it, or 0. */
-  lastBreakIndex(): number;
+  readonly breaks: UnappliedBreaks;
   appliedIndex(): number;
 }
 
@@ -48,6 +47,9 @@ interface Round {
   readonly leases: readonly string[];
   readonly done: Done;
   readonly heard: readonly Heard[];
+  readonly arrivedMs: number;
+  /** Identifies the breaks that preceded the keep-alives. */
+  readonly breakMark: number;
 }
 
 /**
@@ -58,8 +60,6 @@ interface Confirmation {
   readonly rounds: readonly Round[];
   /** Measured on the lease clock, which hardly advances while this node is paused. */
   readonly deadlineMs: number;
-  /** The keep-alives are answered only after this entry has been applied. */
-  readonly breakIndex: number;
 }
 
 export class KeepAliveService {
@@ -69,14 +69,12 @@ export class KeepAliveService {
   readonly #limits: ReplicaLimits;
   readonly #scheduler: FlushScheduler;
   readonly #state: LeaderState;
-  /** The keep-alives that arrived in this event-loop iteration. */
+  /** The keep-alives for which no confirmation has been requested yet, in order of arrival. */
   #arrived: Round[] = [];
   /**
    * The confirmations that are still pending in the log, in the order in which they were requested.
    */
   readonly #underWay = new Set<Confirmation>();
-  /** The confirmations that have succeeded, but still wait for a break to be applied. */
-  readonly #behindBreak = new Set<Confirmation>();
   /** The confirmed keep-alives that have not been answered yet. Their leases cannot expire. */
   readonly #answerable = new Ring<Round>();
   /** The time spent on answers since the last flush. */
@@ -105,7 +103,13 @@ export class KeepAliveService {
       done(null);
       return;
     }
-    this.#arrived.push({ leases, done, heard: this.#clock.holdExpiry(leases) });
+    this.#arrived.push({
+      leases,
+      done,
+      heard: this.#clock.holdExpiry(leases),
+      arrivedMs: this.#time.nowMs(),
+      breakMark: this.#state.breaks.mark,
+    });
     this.#scheduler.schedule();
   }
 
@@ -119,38 +123,46 @@ export class KeepAliveService {
 
   /**
    * Runs at the end of an event-loop iteration. Requests one leadership confirmation for all
-   * keep-alives of that iteration. The iteration's breaks must already have been appended.
+   * keep-alives that are not waiting for a break.
    */
   flush(): void {
     this.#answeredMs = 0;
     this.#answerSome();
-    if (this.#arrived.length === 0) return;
-    const rounds = this.#arrived;
-    this.#arrived = [];
+    if (!this.#isFirstReady) return;
+    const waitingFrom = this.#arrived.findIndex(round => this.#waitsForBreak(round));
+    const rounds = this.#arrived.splice(0, waitingFrom < 0 ? this.#arrived.length : waitingFrom);
     this.confirmations++;
     const deadlineMs = this.#clock.nowMs + this.#limits.keepAliveTimeoutMs;
-    const confirmation = { rounds, deadlineMs, breakIndex: this.#state.lastBreakIndex() };
+    const confirmation = { rounds, deadlineMs };
     this.#underWay.add(confirmation);
     this.#log.confirmLeadership(term => {
       const now = this.#log.leadership();
-      const isConfirmed = term !== null && now.serving && now.term === term;
-      if (isConfirmed && this.#isBehindBreak(confirmation)) this.#behindBreak.add(confirmation);
-      else this.#confirmed(confirmation, isConfirmed);
+      this.#confirmed(confirmation, term !== null && now.serving && now.term === term);
     });
   }
 
-  /** Called after entries have been applied. */
+  /** Called after each pass of the log, which may have applied entries. */
   applied(): void {
-    for (const confirmation of this.#behindBreak)
-      if (!this.#isBehindBreak(confirmation)) this.#confirmed(confirmation, true);
+    this.#state.breaks.applied(this.#state.appliedIndex());
+    if (this.#isFirstReady) this.#scheduler.schedule();
   }
 
-  #isBehindBreak(confirmation: Confirmation): boolean {
-    return confirmation.breakIndex > this.#state.appliedIndex() && this.#underWay.has(confirmation);
+  get #isFirstReady(): boolean {
+    const first = this.#arrived[0];
+    return first !== undefined && !this.#waitsForBreak(first);
+  }
+
+  /**
+   * The wait precedes the heartbeat round, so that the round also proves that no other leader has
+   * restarted the cluster time during the wait.
+   */
+  #waitsForBreak({ arrivedMs, breakMark }: Round): boolean {
+    if (this.#state.breaks.areApplied(breakMark)) return false;
+    return this.#time.nowMs() - arrivedMs <= BREAK_WAIT_MS;
   }
 
   get isIdle(): boolean {
-    return this.#underWay.size + this.#answerable.length === 0;
+    return this.#arrived.length + this.#underWay.size + this.#answerable.length === 0;
   }
 
   /**
@@ -158,6 +170,8 @@ export class KeepAliveService {
    * have already given up.
    */
   tick(): void {
+    // The wait for a break must end even if the log makes no pass.
+    this.applied();
     for (const confirmation of this.#underWay) {
       if (confirmation.deadlineMs > this.#clock.nowMs) break;
       this.#confirmed(confirmation, false);
@@ -166,7 +180,6 @@ export class KeepAliveService {
 
   #confirmed(confirmation: Confirmation, isConfirmed: boolean): void {
     if (!this.#underWay.delete(confirmation)) return;
-    this.#behindBreak.delete(confirmation);
     for (const round of confirmation.rounds) {
       if (isConfirmed) this.#answerable.push(round);
       else this.#drop(round);

@@ -11,13 +11,14 @@
  * latest when those entries commit. A lone client that sends one command at a time is never
  * delayed. See docs/internals/adr/0002-group-commit.md.
  *
- * In this file, a break is any command that can impose a deadline on a holder (`IMPOSES_DEADLINE`).
+ * In this file, a break is any command that can impose a deadline on a holder (`imposesDeadline`).
  */
 import { assert } from "../../base/assert.js";
 import type { LogIndex, Term } from "../../base/ids.js";
 import { Ring } from "../../base/ring.js";
 import type { AppendRefusal, ReplicatedLog } from "../../log/port/index.js";
 import type { CommandHead, EntryBuilder } from "../../state/index.js";
+import type { BreakEntry, UnappliedBreaks } from "../leases/unapplied-breaks.js";
 import type { ReplicaLimits } from "../limits.js";
 
 /**
@@ -62,6 +63,7 @@ export class EntryBatcher {
   readonly #builder: EntryBuilder;
   readonly #clock: EntryClock;
   readonly #limits: ReplicaLimits;
+  readonly #breaks: UnappliedBreaks;
   readonly #contributors: BatchSource[] = [];
   readonly #counts: number[] = [];
   #term: Term | null = null;
@@ -73,9 +75,8 @@ export class EntryBatcher {
   #commandsUnderWay = 0;
   /** The cluster time in the header of the current entry. */
   #stampMs = 0;
-  #hasBreak = false;
-  /** The index of this leader's newest entry that contains a break, or 0. */
-  lastBreakIndex = 0;
+  /** Null unless the current entry contains a break. */
+  #breakEntry: BreakEntry | null = null;
   entriesAppended = 0;
   commandsAppended = 0;
 
@@ -84,11 +85,13 @@ export class EntryBatcher {
     builder: EntryBuilder,
     clock: EntryClock,
     limits: ReplicaLimits,
+    breaks: UnappliedBreaks,
   ) {
     this.#log = log;
     this.#builder = builder;
     this.#clock = clock;
     this.#limits = limits;
+    this.#breaks = breaks;
   }
 
   /**
@@ -102,13 +105,10 @@ export class EntryBatcher {
     // precede a keep-alive that was answered without knowledge of the break.
     const head = this.#builder.headOf(command);
     const isBreak = head.imposesDeadline;
-    // Keep-alives wait for the whole entry of a break, so a command that may be large must not
-    // follow the break in that entry.
     if (this.#term !== term) this.#open(term);
-    else if (this.#full(command, head) || (isBreak ? this.#isStampOld() : this.#hasBreak))
-      this.#reopen(term);
+    else if (this.#full(command, head) || (isBreak && this.#isStampOld())) this.#reopen(term);
     if (this.#refusal !== null) return false;
-    this.#hasBreak ||= isBreak;
+    if (isBreak) this.#breakEntry ??= this.#breaks.add(this.#stampMs);
     this.#builder.add(command, head);
     this.#commands++;
     const last = this.#contributors.length - 1;
@@ -165,11 +165,6 @@ export class EntryBatcher {
     this.#commandsUnderWay = 0;
   }
 
-  /** Called when this node stops serving, because its uncommitted entries may be replaced. */
-  forgetBreaks(): void {
-    this.lastBreakIndex = 0;
-  }
-
   /**
    * Appends an entry that contains only the time, so that deadlines in cluster time can pass. Does
    * nothing if other entries are in flight, because those entries also contain the time.
@@ -181,13 +176,10 @@ export class EntryBatcher {
     this.#refusal = null;
   }
 
-  /** Whether a break has been added to an entry that is not appended yet. */
-  get holdsBreak(): boolean {
-    return this.#hasBreak;
-  }
-
   #waitsForCompany(): boolean {
-    return this.#commands > 0 && this.#commands < this.#commandsUnderWay && !this.#hasBreak;
+    return (
+      this.#commands > 0 && this.#commands < this.#commandsUnderWay && this.#breakEntry === null
+    );
   }
 
   /** Appends the current entry immediately, without waiting for the end of the iteration. */
@@ -234,13 +226,13 @@ export class EntryBatcher {
       const commands = isSmall ? this.#commands : 0;
       this.#underWay.push({ index: outcome.index, commands });
       this.#commandsUnderWay += commands;
-      if (this.#hasBreak) this.lastBreakIndex = outcome.index;
     } else {
       this.#refusal = refusal;
     }
     this.#term = null;
     this.#commands = 0;
-    this.#hasBreak = false;
+    if (this.#breakEntry !== null) this.#breakEntry.index = outcome.ok ? outcome.index : 0;
+    this.#breakEntry = null;
     this.#notify(refusal);
   }
 

@@ -10,6 +10,7 @@ import {
   command,
   type Declaration,
   type Declared,
+  imposingNumbers,
   type Rules,
 } from "../command/declare.js";
 import { byteString, count, type Field, oneOf, struct } from "../command/field.js";
@@ -25,10 +26,19 @@ import type { Permissions } from "./permissions.js";
 export const ACCESS_MODES = ["off", "report", "on"] as const;
 export type AccessMode = (typeof ACCESS_MODES)[number];
 
-const admin = (_change: unknown, permissions: Permissions): Refusal | null => permissions.admin();
+type ChangeRules<T> = Pick<Rules<T>, "imposesDeadline" | "permission">;
+
+const admin: ChangeRules<unknown> = {
+  imposesDeadline: false,
+  permission: (_change, permissions) => permissions.admin(),
+};
+/** The rules of the changes that can take a permission from a holder. See `losersOf`. */
+const revoking: ChangeRules<unknown> = { ...admin, imposesDeadline: true };
 /** Users may change their own password, and create and revoke their own tokens. */
-const self = ({ user }: { readonly user: string }, permissions: Permissions): Refusal | null =>
-  permissions.self(user);
+const self: ChangeRules<{ readonly user: string }> = {
+  imposesDeadline: false,
+  permission: ({ user }, permissions) => permissions.self(user),
+};
 
 /** `password` is a hash in a form that the nodes can verify, or "" for no password. */
 const password = struct({ user: byteString, password: byteString });
@@ -39,23 +49,23 @@ const subcommand = <T>(
   number: number,
   since: number,
   fields: Field<T>,
-  permission: Rules<NoInfer<T>>["permission"],
-): Declaration<T> => command(number, since, fields, { dedupReserve: true, permission });
+  rules: ChangeRules<NoInfer<T>>,
+): Declaration<T> => command(number, since, fields, { dedupReserve: true, ...rules });
 
 const CHANGES = {
-  "auth.configure": subcommand(0, 3, struct({ mode: oneOf(ACCESS_MODES) }), admin),
+  "auth.configure": subcommand(0, 3, struct({ mode: oneOf(ACCESS_MODES) }), revoking),
   "user.add": subcommand(1, 3, password, admin),
   "user.password": subcommand(2, 3, password, self),
-  "user.remove": subcommand(3, 3, struct({ user: byteString }), admin),
+  "user.remove": subcommand(3, 3, struct({ user: byteString }), revoking),
   "user.grant": subcommand(4, 3, roleOfUser, admin),
-  "user.revoke": subcommand(5, 3, roleOfUser, admin),
+  "user.revoke": subcommand(5, 3, roleOfUser, revoking),
   "role.add": subcommand(6, 3, struct({ role: byteString }), admin),
-  "role.remove": subcommand(7, 3, struct({ role: byteString }), admin),
+  "role.remove": subcommand(7, 3, struct({ role: byteString }), revoking),
   /**
    * Sets the verbs that the role allows on this range. `verbs` is a mask of `VERB_BIT` values. A
    * mask of 0 removes all verbs.
    */
-  "role.permit": subcommand(8, 3, struct({ role: byteString, span, verbs: count }), admin),
+  "role.permit": subcommand(8, 3, struct({ role: byteString, span, verbs: count }), revoking),
   /**
    * Creates a token, or restarts the TTL of an existing token. Before format 4, sessions were
    * renewed this way.
@@ -77,9 +87,10 @@ const CHANGES = {
     }),
     self,
   ),
-  "token.revoke": subcommand(10, 3, struct({ id: count }), ({ id }, permissions) =>
-    permissions.token(id),
-  ),
+  "token.revoke": subcommand(10, 3, struct({ id: count }), {
+    imposesDeadline: false,
+    permission: ({ id }, permissions) => permissions.token(id),
+  }),
   /**
    * Restarts the TTL of a live token. Only nodes propose this change, to renew sessions that are in
    * use.
@@ -90,11 +101,7 @@ const CHANGES = {
 export type AccessChange = Declared<typeof CHANGES>;
 export type TokenCreateChange = Declared<typeof CHANGES, "token.create">;
 
-/** The numbers of the changes that logins cause. These changes take no permission away. */
-export const LOGIN_CHANGES: ReadonlySet<number> = new Set([
-  CHANGES["token.create"].number,
-  CHANGES["token.renew"].number,
-]);
+export const IMPOSING_CHANGES: ReadonlySet<number> = imposingNumbers(CHANGES);
 
 const codec = new Codec(CHANGES);
 const change: Field<AccessChange> = {
@@ -125,6 +132,7 @@ function changeWork(one: AccessChange, { access }: ReadonlyState): number {
 export const ACCESS = {
   "access.change": command(64, 3, struct({ change }), {
     dedupReserve: true,
+    imposesDeadline: true,
     permission: ({ change }, permissions) => changePermission(change, permissions),
     work: ({ change }, state) => changeWork(change, state),
   }),

@@ -16,6 +16,12 @@ export interface Rules<T> {
    */
   readonly dedupReserve: boolean;
   /**
+   * Whether the command can give an existing grant or claim a deadline that its holder did not ask
+   * for. Until the leader has applied such a command, renewals cannot report the deadline. See
+   * docs/internals/adr/0007-deadline-of-a-break.md.
+   */
+  readonly imposesDeadline: boolean;
+  /**
    * Returns a refusal if the caller lacks permission. The check runs when the command is applied,
    * not when it is proposed. If the permission was revoked earlier in the log, every node therefore
    * rejects the command.
@@ -51,6 +57,10 @@ export type Declarations = Readonly<Record<string, AnyDeclaration>>;
 export type Declared<Table extends Declarations, Kind extends keyof Table = keyof Table> = {
   [K in Kind]: { readonly kind: K } & Of<Table[K]["fields"]>;
 }[Kind];
+
+/** Returns the numbers of the table's commands that can impose a deadline. */
+export const imposingNumbers = (table: Declarations): ReadonlySet<number> =>
+  new Set(Object.values(table).flatMap(one => (one.imposesDeadline ? [one.number] : [])));
 
 /** The functions that apply the commands of a table. */
 export type Applied<Table extends Declarations> = {

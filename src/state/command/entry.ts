@@ -8,32 +8,26 @@ import { DecodeError, Reader, Writer } from "../../base/codec.js";
 import { SHARED_LIMITS } from "../../base/limits.js";
 import type { Bytes } from "../../base/ports.js";
 import { NOBODY } from "../access/caller.js";
-import { LOGIN_CHANGES } from "../access/declarations.js";
+import { IMPOSING_CHANGES } from "../access/declarations.js";
 import { put, readKeeping } from "../kv/put-codec.js";
 import { ENTRY_WORK } from "../work.js";
 import type { Caller, Command, Origin, RequestIdentity } from "./command.js";
+import { imposingNumbers } from "./declare.js";
 import { writeCommand } from "./encode.js";
 import type { Decoding } from "./field.js";
 import { Fingerprint } from "./fingerprint.js";
-import { IMPOSES_DEADLINE } from "./imposes-deadline.js";
 import { ENTRY_FORMAT, FIRST_ENTRY_FORMAT, KEEPING_PUT, REQUEST_TAG } from "./number.js";
 import { RepeatedTexts } from "./repeated.js";
-import { COMMAND_CODEC, COMMANDS, type CommandKind } from "./table.js";
+import { COMMAND_CODEC, COMMANDS } from "./table.js";
 
-/** `IMPOSES_DEADLINE`, indexed by command number. */
-const IMPOSING_NUMBERS: boolean[] = [];
-for (const [kind, { number }] of Object.entries(COMMANDS))
-  IMPOSING_NUMBERS[number] = IMPOSES_DEADLINE[kind as CommandKind];
+const IMPOSING_COMMANDS = imposingNumbers(COMMANDS);
 const ACCESS_CHANGE = COMMANDS["access.change"].number;
 
 /** What the leader must know about an encoded command to place it in an entry. */
 export interface CommandHead {
   /** The work that the encoding node estimated, which is 0 for nearly all commands. */
   readonly work: number;
-  /**
-   * See `IMPOSES_DEADLINE`. Logins are exempt, because they are frequent and keep-alives must not
-   * wait for them.
-   */
+  /** See `Rules.imposesDeadline`. Each change to access control has a declaration of its own. */
   readonly imposesDeadline: boolean;
 }
 
@@ -44,8 +38,11 @@ function readHead(from: Reader): CommandHead {
   try {
     const work = skipToCommand(from);
     const number = from.count("command");
-    const isLogin = number === ACCESS_CHANGE && LOGIN_CHANGES.has(from.u8("change"));
-    return { work, imposesDeadline: !isLogin && IMPOSING_NUMBERS[number] === true };
+    const imposesDeadline =
+      number === ACCESS_CHANGE
+        ? IMPOSING_CHANGES.has(from.u8("change"))
+        : IMPOSING_COMMANDS.has(number);
+    return { work, imposesDeadline };
   } catch (error) {
     notReadable(error);
     return UNREADABLE;

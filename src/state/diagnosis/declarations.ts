@@ -18,7 +18,7 @@ const onSubject = (
     ? permissions.admin()
     : permissions.name(NEED.configure, name);
 
-const rules = { dedupReserve: false, permission: onSubject };
+const rules = { dedupReserve: false, imposesDeadline: false, permission: onSubject };
 /** An empty `code` stands for all findings about the name. */
 const muted = { subject: oneOf(SUBJECT_KINDS), name: byteString, code: byteString };
 

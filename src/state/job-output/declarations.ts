@@ -13,7 +13,11 @@ export const JOB_OUTPUT = {
     93,
     6,
     struct({ job: byteString, description: byteString, source: byteString, isPrivate: yesOrNo }),
-    { dedupReserve: true, permission: ({ job }, permissions) => permissions.name(NEED.lock, job) },
+    {
+      dedupReserve: true,
+      imposesDeadline: false,
+      permission: ({ job }, permissions) => permissions.name(NEED.lock, job),
+    },
   ),
   /** Stores the output of an attempt whose claim is still held. */
   "job.attach": command(
@@ -26,7 +30,7 @@ export const JOB_OUTPUT = {
       note: byteString,
       isTruncated: yesOrNo,
     }),
-    { dedupReserve: true, permission: onGrant(NEED.write) },
+    { dedupReserve: true, imposesDeadline: false, permission: onGrant(NEED.write) },
   ),
 };
 

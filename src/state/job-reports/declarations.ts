@@ -16,6 +16,7 @@ export const JOB_REPORT = {
     struct({ job: byteString, lease: byteString, fingerprint: byteString, definition }),
     {
       dedupReserve: false,
+      imposesDeadline: false,
       permission: ({ job, lease }, permissions) =>
         permissions.name(NEED.lock, job) ?? permissions.lease(lease),
     },

@@ -39,7 +39,7 @@ import { applyJobStop, stopWork } from "./stop.js";
 /** Every worker declares its job, so whoever may work on a job may also control it. */
 const mayWork = ({ job }: { readonly job: string }, permissions: Permissions): Refusal | null =>
   permissions.name(NEED.lock, job);
-const CONTROL = { dedupReserve: true, permission: mayWork };
+const CONTROL = { dedupReserve: true, imposesDeadline: false, permission: mayWork };
 
 export const JOB = {
   /** The proposing node has validated the schedule and normalized its spelling. */
@@ -66,6 +66,7 @@ export const JOB = {
     }),
     {
       dedupReserve: true,
+      imposesDeadline: false,
       permission: (claim, permissions) =>
         mayWork(claim, permissions) ?? permissions.lease(existingLease(claim.lease)),
     },
@@ -97,7 +98,12 @@ export const JOB = {
       /** For each of the jobs, its first scheduled time after `throughMs`, or 0 if there is none. */
       nextMs: trailingSince(6, list(count, 1)),
     }),
-    { dedupReserve: true, permission: onlyNodes, work: ({ jobs }) => jobs.length * DUE_WORK },
+    {
+      dedupReserve: true,
+      imposesDeadline: false,
+      permission: onlyNodes,
+      work: ({ jobs }) => jobs.length * DUE_WORK,
+    },
   ),
   "job.pause": command(
     73,
@@ -115,6 +121,7 @@ export const JOB = {
   "job.run": command(75, 5, struct({ job: byteString }), CONTROL),
   "job.forget": command(76, 5, struct({ job: byteString }), {
     dedupReserve: true,
+    imposesDeadline: false,
     permission: ({ job }, permissions) => permissions.name(NEED.write, job),
     work: ({ job }, state) => forgetWork(state, job),
   }),
@@ -139,6 +146,7 @@ export const JOB = {
     {
       permission: mayWork,
       dedupReserve: false,
+      imposesDeadline: false,
       work: ({ times }) => (1 + times.length) * REQUEST_WORK,
     },
   ),
@@ -157,6 +165,7 @@ export const JOB = {
     }),
     {
       dedupReserve: true,
+      imposesDeadline: true,
       // Stopping a run breaks another client's claim.
       permission: ({ job, requested }, permissions) =>
         permissions.name(requested === true ? NEED.lock : NEED.break, job),

@@ -33,7 +33,11 @@ import { applyTxn } from "./txn.js";
 import { txn } from "./txn-codec.js";
 
 export const KV = {
-  "kv.put": command(1, 2, put, { dedupReserve: false, permission: putPermission }),
+  "kv.put": command(1, 2, put, {
+    dedupReserve: false,
+    imposesDeadline: false,
+    permission: putPermission,
+  }),
   /**
    * Creates the key `<prefix>/<revision in 20 digits>`. With a lease, the key is a request for the
    * lock named `prefix`.
@@ -44,6 +48,7 @@ export const KV = {
     struct({ prefix: byteString, value: byteString, lease: byteStringOrNone, heldBy: guardOrNone }),
     {
       dedupReserve: false,
+      imposesDeadline: false,
       permission: ({ prefix, lease, heldBy }, permissions) =>
         appendPermission(prefix, lease, permissions) ?? guardPermission(heldBy, permissions),
     },
@@ -68,12 +73,14 @@ export const KV = {
     }),
     {
       dedupReserve: false,
+      imposesDeadline: false,
       permission: deletePermission,
       work: ({ span }, state) => deleteWork(state, span),
     },
   ),
   "kv.txn": command(4, 2, txn, {
     dedupReserve: false,
+    imposesDeadline: false,
     permission: txnPermission,
     work: (txn, state) => txnWork(state, txn),
   }),
@@ -83,6 +90,7 @@ export const KV = {
    */
   "kv.compact": command(5, 3, struct({ revision: count }), {
     dedupReserve: false,
+    imposesDeadline: false,
     permission: (_command, permissions) => permissions.span(NEED.write, { from: "", to: null }),
     work: ({ revision }, state) => changesBefore(state, revision) * WORK.record,
   }),

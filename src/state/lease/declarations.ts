@@ -16,10 +16,11 @@ export const LEASE = {
     8,
     2,
     struct({ ttlMs: count, owner: byteStringOrNone, labels, lease: volatile(byteString) }),
-    { dedupReserve: true, permission: anyUser },
+    { dedupReserve: true, imposesDeadline: false, permission: anyUser },
   ),
   "lease.revoke": command(9, 2, struct({ lease: byteString }), {
     dedupReserve: true,
+    imposesDeadline: false,
     permission: ({ lease }, permissions) => permissions.lease(lease),
     work: ({ lease }, state) => (1 + countEndingWithLease(state, lease)) * WORK.endedKey,
   }),
@@ -31,6 +32,7 @@ export const LEASE = {
    */
   "lease.expire": command(10, 2, struct({ asOfIndex: count, leases: list(byteString, 2) }), {
     dedupReserve: true,
+    imposesDeadline: false,
     permission: onlyNodes,
     work: ({ leases }) => leases.length * 2 * WORK.endedKey,
   }),

@@ -29,6 +29,7 @@ import { applyBreak, applyYield } from "./yield-and-break.js";
 export const LOCK = {
   "lock.acquire": command(16, 2, acquire, {
     dedupReserve: true,
+    imposesDeadline: false,
     permission: ({ name, names = [name], lease }, permissions) =>
       firstRefusal(names, one => permissions.name(NEED.lock, one)) ??
       permissions.lease(existingLease(lease)),
@@ -40,11 +41,13 @@ export const LOCK = {
    */
   "lock.cancel": command(17, 2, struct({ key: byteString }), {
     dedupReserve: true,
+    imposesDeadline: false,
     permission: onlyNodes,
     work: ({ key }, state) => endWork(state, state.kv.get(state.movedKey(key))),
   }),
   "lock.release": command(18, 2, struct({ grant }), {
     dedupReserve: true,
+    imposesDeadline: false,
     permission: onGrant(NEED.break),
     work: grantWork,
   }),
@@ -59,11 +62,12 @@ export const LOCK = {
       lockDelayMs: flagged(2, count),
       maxHoldMs: flagged(4, count),
     }),
-    { dedupReserve: true, permission: onName(NEED.configure) },
+    { dedupReserve: true, imposesDeadline: false, permission: onName(NEED.configure) },
   ),
   /** Stores a holder's progress report, which is only informational. */
   "lock.annotate": command(20, 2, struct({ grant, progress: byteString }), {
     dedupReserve: true,
+    imposesDeadline: false,
     permission: onGrant(NEED.write),
   }),
   /**
@@ -83,6 +87,7 @@ export const LOCK = {
     }),
     {
       dedupReserve: true,
+      imposesDeadline: false,
       permission: ({ grant }, permissions) =>
         "key" in grant || "token" in grant
           ? permissions.grant(NEED.break, grant)
@@ -108,7 +113,7 @@ export const LOCK = {
       why: byteStringOrNone,
       afterMs: volatile(flagged(1, count, ms => ms > 0)),
     }),
-    { dedupReserve: true, permission: onGrant(NEED.break), work: grantWork },
+    { dedupReserve: true, imposesDeadline: true, permission: onGrant(NEED.break), work: grantWork },
   ),
   /**
    * Releases a lock to a chosen waiter, ahead of all other waiters. `to` is the key of that
@@ -116,11 +121,13 @@ export const LOCK = {
    */
   "lock.handOver": command(23, 2, struct({ grant, to: byteString }), {
     dedupReserve: true,
+    imposesDeadline: false,
     permission: onGrant(NEED.break),
     work: handOverWork,
   }),
   "election.proclaim": command(24, 2, struct({ grant: grantOrLease, value: byteString }), {
     dedupReserve: true,
+    imposesDeadline: false,
     permission: ({ grant }, permissions) =>
       "lease" in grant
         ? (permissions.name(NEED.see, grant.name) ?? permissions.lease(grant.lease))

@@ -57,6 +57,7 @@ export const SLOT = {
     }),
     {
       dedupReserve: true,
+      imposesDeadline: false,
       permission: ({ job, lease }, permissions) =>
         permissions.name(NEED.lock, job) ?? permissions.lease(existingLease(lease)),
     },
@@ -73,11 +74,17 @@ export const SLOT = {
       outcome: oneOf(["done", "failed", "unused"], { unused: 3 }),
       note: byteStringOrNone,
     }),
-    { dedupReserve: true, permission: onGrant(NEED.write), work: grantWork },
+    {
+      dedupReserve: true,
+      imposesDeadline: false,
+      permission: onGrant(NEED.write),
+      work: grantWork,
+    },
   ),
   /** Discards a job and the records of its closed runs. Those runs can then be claimed again. */
   "slot.forget": command(30, 3, struct({ job: byteString }), {
     dedupReserve: true,
+    imposesDeadline: false,
     permission: ({ job }, permissions) => permissions.name(NEED.write, job),
     work: ({ job }, state) => forgetWork(state, job),
   }),

@@ -17,7 +17,7 @@ export const SYSTEM = {
       historyRevisions: flagged(2, count),
       historyBytes: flagged(4, count),
     }),
-    { dedupReserve: true, permission: onlyNodes },
+    { dedupReserve: true, imposesDeadline: false, permission: onlyNodes },
   ),
   /**
    * Declares that the state is a copy that may lack the cluster's latest changes (see
@@ -45,7 +45,7 @@ export const SYSTEM = {
        */
       coversLeases: option(2),
     }),
-    { dedupReserve: true, permission: onlyNodes },
+    { dedupReserve: true, imposesDeadline: false, permission: onlyNodes },
   ),
 };
 

@@ -69,6 +69,7 @@ export const QUEUE = {
   /** Pushes items atomically: either all items are added or no item is added. */
   "queue.push": command(40, 3, struct({ name: byteString, items: pushedItems }), {
     dedupReserve: false,
+    imposesDeadline: false,
     permission: onName(NEED.append),
     work: ({ items }) => items.length * WORK.change,
   }),
@@ -90,6 +91,7 @@ export const QUEUE = {
     }),
     {
       dedupReserve: false,
+      imposesDeadline: false,
       permission: ({ name, lease }, permissions) =>
         permissions.name(NEED.work, name) ?? permissions.lease(existingLease(lease)),
       work: ({ name, limit }, state) =>
@@ -103,6 +105,7 @@ export const QUEUE = {
     struct({ ...claimed, puts: list(struct({ key: byteString, value: byteString }), 2) }),
     {
       dedupReserve: false,
+      imposesDeadline: false,
       permission: ({ name, token, puts }, permissions) =>
         permissions.claim({ queue: name, token }) ??
         firstRefusal(puts, ({ key }) => permissions.put(key, "")),
@@ -112,6 +115,7 @@ export const QUEUE = {
   /** Restarts the `maxRunMs` timer of a claim. */
   "queue.extend": command(43, 3, struct(claimed), {
     dedupReserve: false,
+    imposesDeadline: false,
     permission: ({ name, token }, permissions) => permissions.claim({ queue: name, token }),
   }),
   /**
@@ -130,12 +134,14 @@ export const QUEUE = {
     }),
     {
       dedupReserve: false,
+      imposesDeadline: false,
       permission: ({ name, token }, permissions) => permissions.claim({ queue: name, token }),
     },
   ),
   /** Omitted settings are unchanged. */
   "queue.configure": command(45, 3, queueSettings, {
     dedupReserve: false,
+    imposesDeadline: false,
     permission: onName(NEED.configure),
   }),
   /**
@@ -144,6 +150,7 @@ export const QUEUE = {
    */
   "queue.requeue": command(46, 3, struct({ name: byteString, ids }), {
     dedupReserve: false,
+    imposesDeadline: false,
     permission: onName(NEED.write),
     work: itemWork,
   }),
@@ -154,6 +161,7 @@ export const QUEUE = {
    */
   "queue.purge": command(47, 3, purge, {
     dedupReserve: false,
+    imposesDeadline: false,
     permission: onName(NEED.write),
     work: itemWork,
   }),
@@ -163,16 +171,19 @@ export const QUEUE = {
    */
   "sequence.next": command(48, 3, struct({ name: byteString, count, item: claimOrNone }), {
     dedupReserve: false,
+    imposesDeadline: false,
     permission: sequencePermission,
   }),
   /** Moves a sequence forward, so that `next` is the next number it issues. */
   "sequence.set": command(49, 3, struct({ name: byteString, next: count }), {
     dedupReserve: false,
+    imposesDeadline: false,
     permission: onName(NEED.write),
   }),
   /** Deletes a sequence, provided that `next` is the next number it would issue. */
   "sequence.drop": command(50, 3, struct({ name: byteString, next: count }), {
     dedupReserve: false,
+    imposesDeadline: false,
     permission: onName(NEED.write),
   }),
 };

@@ -56,11 +56,21 @@ export const DEADLINE_BUGS: readonly Bug[] = [
   {
     name: "keep-alives overtake the stop of a run",
     file: "dist/state/command/entry.js",
-    find: "IMPOSING_NUMBERS[number] === true",
+    find: "IMPOSING_COMMANDS.has(number)",
     replace: 'number === COMMANDS["lock.break"].number',
     withinSeeds: 10,
     why: "a renewal promises time beyond the deadline of a stop that is not applied yet",
     by,
     overrides: { ...only("stopped"), slow: ["disks"] },
+  },
+  {
+    name: "cluster time keeps running behind an unapplied break",
+    file: "dist/replica/leases/unapplied-breaks.js",
+    find: "this.#clusterTime.stopAt(oldestMs + BREAK_WAIT_MS);",
+    replace: "",
+    withinSeeds: 10,
+    why: "the grace period passes while slow disks keep the deadline out of the renewals",
+    by,
+    overrides: { ...only("stopped"), blind: true, faults: ["slowDisk"], slow: ["disks"] },
   },
 ];
