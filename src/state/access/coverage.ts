@@ -3,7 +3,8 @@
  * intersect the requested range. The ranges of 100 roles can alternate 100,000 times, so the result
  * of a long merge is remembered. If a user with many roles is checked often, all ranges of those
  * roles are merged once, and a change to a role repeats only the merge of the changed range.
- * Remembered results affect only the cost of a check.
+ * Remembered results affect only the cost of a check. Without them, one transaction with 128 such
+ * ranges would block every node for seconds and cause an election.
  */
 import type { Range, Role } from "./role.js";
 
