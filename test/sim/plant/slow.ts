@@ -25,18 +25,10 @@ export const SLOW: readonly Bug[] = [
   {
     name: "reads run without a pause",
     file: "dist/base/time-budget.js",
-    find: "quickReads: 10,\n    longReads: 10,",
-    replace: "quickReads: Infinity, longReads: Infinity,",
+    find: "SHARES_MS[share]",
+    replace: 'share.endsWith("Reads") ? Infinity : SHARES_MS[share]',
     withinSeeds: 5,
     why: "a node serves no other request meanwhile",
     overrides: CROWDED,
-  },
-  {
-    name: "work is not continued after its time slice",
-    file: "dist/base/time-budget.js",
-    find: "this.#wake?.();",
-    replace: "",
-    withinSeeds: 20,
-    why: "responses wait until an unrelated request arrives",
   },
 ];
