@@ -1,6 +1,6 @@
 /**
  * Limits the time that one kind of work takes in an event-loop iteration, because a node sends no
- * heartbeat and reads no keep-alive until the iteration ends. Each kind of work keeps its own queue.
+ * heartbeat and reads no keep-alive until the iteration ends. Each kind of work has its own queue.
  */
 import type { Clock } from "./ports.js";
 import type { Ring } from "./ring.js";

@@ -3,6 +3,7 @@ import { afterEach, expect, test, vi } from "vitest";
 import { FlushScheduler } from "../../src/replica/flush-scheduler.js";
 import { KeepAliveService } from "../../src/replica/leases/keepalive-service.js";
 import { REPLICA_LIMITS } from "../../src/replica/limits.js";
+import { NodeTime } from "../../src/replica/time.js";
 import { KeyMap } from "../../src/state/kv/key-map.js";
 import { VirtualEventLoop } from "../../src/testing/virtual-loop.js";
 import { Cluster } from "./cluster.js";
@@ -74,7 +75,7 @@ test("keep-alives that are confirmed together are answered over several iteratio
     breaks: { mark: 0, areApplied: () => true },
     appliedIndex: () => 0,
   };
-  const time = { nowMs: () => nowMs };
+  const time = new NodeTime({ monotonicMs: () => nowMs, wallMs: () => 0, after: () => () => {} });
   const service = new KeepAliveService(
     ...([log, leaseClock, time, REPLICA_LIMITS, scheduler, state] as unknown as Parts),
   );

@@ -78,7 +78,7 @@ export interface AppendReply {
    * If the append was rejected, the highest index up to which the logs may match. `hintTerm` is the
    * term at that index.
    *
-   * If the append was accepted, the leader ignores this field, and the follower must repeat `index`.
+   * If the append was accepted, the leader ignores the field and the follower must repeat `index`.
    * In version 0.5.0, a follower sends 0 to allow its leader to delay messages to it.
    */
   readonly hintIndex: LogIndex;

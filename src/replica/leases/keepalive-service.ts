@@ -15,6 +15,7 @@
  * before their heartbeat round (unapplied-breaks.ts).
  */
 import { Ring } from "../../base/ring.js";
+import type { TimeBudget } from "../../base/time-budget.js";
 import type { ReplicatedLog } from "../../log/port/index.js";
 import type { EndReason } from "../../state/index.js";
 import type { FlushScheduler } from "../flush-scheduler.js";
@@ -24,12 +25,6 @@ import type { DeadlineNotices } from "./deadline-notices.js";
 import type { Heard, LeaseClock } from "./lease-clock.js";
 import type { LeaseReplies, LeaseReply } from "./methods.js";
 import { BREAK_WAIT_MS, type UnappliedBreaks } from "./unapplied-breaks.js";
-
-/**
- * The time budget for answering confirmed keep-alives at once. A slow round of heartbeats can
- * confirm a million renewals together.
- */
-const SLICE_MS = 10;
 
 type Done = (replies: LeaseReplies) => void;
 
@@ -66,6 +61,7 @@ export class KeepAliveService {
   readonly #log: ReplicatedLog;
   readonly #clock: LeaseClock;
   readonly #time: NodeTime;
+  readonly #budget: TimeBudget;
   readonly #limits: ReplicaLimits;
   readonly #scheduler: FlushScheduler;
   readonly #state: LeaderState;
@@ -77,8 +73,6 @@ export class KeepAliveService {
   readonly #underWay = new Set<Confirmation>();
   /** The confirmed keep-alives that have not been answered yet. Their leases cannot expire. */
   readonly #answerable = new Ring<Round>();
-  /** The time spent on answers since the last flush. */
-  #answeredMs = 0;
   confirmations = 0;
   extended = 0;
 
@@ -93,6 +87,7 @@ export class KeepAliveService {
     this.#log = log;
     this.#clock = clock;
     this.#time = time;
+    this.#budget = time.budget("renewals", () => scheduler.schedule());
     this.#limits = limits;
     this.#scheduler = scheduler;
     this.#state = state;
@@ -126,7 +121,7 @@ export class KeepAliveService {
    * keep-alives that are not waiting for a break.
    */
   flush(): void {
-    this.#answeredMs = 0;
+    this.#budget.renew();
     this.#answerSome();
     if (!this.#isFirstReady) return;
     const waitingFrom = this.#arrived.findIndex(round => this.#waitsForBreak(round));
@@ -193,14 +188,7 @@ export class KeepAliveService {
   }
 
   #answerSome(): void {
-    while (this.#answeredMs < SLICE_MS) {
-      const round = this.#answerable.shift();
-      if (round === undefined) return;
-      const beganMs = this.#time.nowMs();
-      this.#answer(round);
-      this.#answeredMs += this.#time.nowMs() - beganMs;
-    }
-    if (this.#answerable.length > 0) this.#scheduler.schedule();
+    this.#budget.drain(this.#answerable, round => this.#answer(round));
   }
 
   /** Called when this node loses leadership and can no longer know what happens to the leases. */
