@@ -96,6 +96,19 @@ test("a receiver that is down, busy or slow gets the same message at growing int
   ]);
 });
 
+test("a delivered message resets the delay between retries", async () => {
+  const { rig, operator } = await begin();
+  const failed = { failure: { reason: "status 500" } };
+  const replies = [failed, failed, {}, failed];
+  rig.reply = () => replies.shift() ?? {};
+  for (const [at, job] of ["first", "second"].entries()) {
+    await rig.runOnce(operator, job, "failed");
+    await rig.advance(10 * MINUTE, () => rig.received.length > at);
+  }
+  const [, , , failedMs = 0, retriedMs = 0] = rig.attemptsMs;
+  expect(Math.floor((retriedMs - failedMs) / 5_000) * 5).toBe(5);
+});
+
 test("a sender that is stopped during a delivery records it and hands over", async () => {
   const { rig, operator } = await begin(1, 2);
   const [first, second] = rig.notifiers;
