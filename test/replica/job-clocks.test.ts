@@ -1,5 +1,5 @@
 /** Jobs across leader changes, outages, restores and wrong clocks. */
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { restoreEntry } from "../../src/server/offline/restore-entry.js";
 import { JobWorld } from "./job-world.js";
 
@@ -61,10 +61,44 @@ test("a leader that only one member contradicts makes nothing due early", () => 
   expect(s.records()).toEqual(["10 missed", "20 due"]);
 });
 
-test("a jump that is not believed makes no run late", () => {
-  const s = new JobWorld({ lateMs: 5_000 }, 1);
-  s.wallAheadMs[0] = YEAR_MS;
-  expect(s.worker("a").claim().slot).toBe(s.zeroMs + 10_000);
+describe("while a single node doubts a jump of its clock", () => {
+  const JUMP_MS = 8 * 3_600_000;
+
+  test("no run starts that is too late by the new time", () => {
+    const s = new JobWorld({ lateMs: 5_000 }, 1);
+    s.at(11);
+    s.wallAheadMs[0] = JUMP_MS;
+    const wait = s.worker("a").wait({ request: { client: "0123456789abcdef", number: 1, low: 1 } });
+    s.at(21);
+    expect(s.records()).toEqual(["10-20 missed"]);
+    s.wallAheadMs[0] = 0;
+    expect(s.result(wait).slot).toBe(s.zeroMs + 30_000);
+  });
+
+  test("a claim with lateMs must be in time by the new time too", () => {
+    const s = new JobWorld({}, 1);
+    s.at(11);
+    s.wallAheadMs[0] = JUMP_MS;
+    expect(s.code(s.claimAt(10, { lateMs: 5_000 }))).toBe("SLOT_LATE");
+    expect(s.code(s.claimAt(10 + JUMP_MS / 1_000, { lateMs: 5_000 }))).toBe("ok");
+  });
+
+  test.each([
+    [{}, JUMP_MS],
+    [{ lateMs: 2 * JUMP_MS }, JUMP_MS],
+    [{ lateMs: 5_000 }, -JUMP_MS],
+  ])("a run with %o starts after a jump of %i ms", (settings, jumpMs) => {
+    const s = new JobWorld(settings, 1);
+    s.wallAheadMs[0] = jumpMs;
+    expect(s.worker("a").claim().slot).toBe(s.zeroMs + 10_000);
+  });
+
+  test("a manual run starts", () => {
+    const s = new JobWorld({ lateMs: 5_000 }, 1);
+    s.wallAheadMs[0] = JUMP_MS;
+    const { slot } = s.do("job.run");
+    expect(s.worker("a").claim().slot).toBe(slot);
+  });
 });
 
 test("a job whose times are recorded far ahead is reported", () => {

@@ -116,14 +116,68 @@ describe("a requested time", () => {
     expect(s.records().slice(0, 3)).toEqual(["10 missed", "20 done b:done", "30-40 missed"]);
   });
 
-  test("is dropped once it is older than the records", () => {
-    const { s, a, time, request } = afterMissedTimes({}, 1, { slotsPerJob: 1 });
-    s.result(request(20));
+  test("runs, with its retries, after its record has been dropped", () => {
+    const { s, a, time, request } = afterMissedTimes({ retries: 1 }, 1, { slotsPerJob: 1 });
+    s.do("job.request", { slots: [time(20), time(30)] });
     s.at(61);
-    a.finish(a.claim());
-    expect(a.claim().slot).toBe(time(70));
-    expect(s.do("job.get").requests).toBeUndefined();
-    expect(s.code(request(20))).toBe("SLOT_CLOSED");
+    const slots = (["done", "failed", "done", "done", "done"] as const).map(outcome => {
+      const run = a.claim();
+      a.finish(run, outcome);
+      return run.slot;
+    });
+    expect(slots).toEqual([60, 20, 20, 30, 70].map(time));
+    expect(s.records().slice(0, 2)).toEqual(["20 done a:failed a:done", "30 done a:done"]);
+    expect([s.code(request(20)), s.code(request(40))]).toEqual(["SLOT_CLOSED", "SLOT_CLOSED"]);
+  });
+
+  test("is not cancelled by a stop of the run in progress", () => {
+    const { s, a, time } = afterMissedTimes();
+    s.do("job.request", { fromMs: 0 });
+    const run = a.claim();
+    expect(s.do("job.stop")).toMatchObject({ stopping: [time(10)], cancelled: 0 });
+    a.finish(run, "failed");
+    expect(a.claim().slot).toBe(time(20));
+  });
+});
+
+describe("a backfill", () => {
+  /** Performs runs of these durations, and returns the records of the times that did not run. */
+  function lostTimes(settings: object, durationsMs: readonly number[]): string[] {
+    const { s, a } = afterMissedTimes(settings);
+    s.at(58);
+    s.do("job.request", { fromMs: 0 });
+    for (const ms of durationsMs) {
+      const run = a.claim();
+      s.loop.advance(ms);
+      a.finish(run);
+    }
+    return s.records().filter(record => /skipped|missed/.test(record));
+  }
+
+  test.each([
+    [{}, 7_500],
+    [{}, 9_000],
+    [{ lateMs: 2_000 }, 7_500],
+    [{ lateMs: 2_000, overlap: "wait" }, 7_500],
+  ])("costs no scheduled run with %o and runs of %i ms", (settings, ms) => {
+    expect(lostTimes(settings, Array(45).fill(ms))).toEqual([]);
+  });
+
+  test("does not save a time that a long run would have blocked anyway", () => {
+    expect(lostTimes({}, [5_000, 11_000, 1, 1, 1, 1])).toEqual(["70 skipped"]);
+  });
+
+  test("no longer makes runs wait once the job has caught up", () => {
+    const { s, a, request } = afterMissedTimes();
+    s.result(request(20));
+    for (const end of [65, 71, 72]) {
+      const run = a.claim();
+      s.at(end);
+      a.finish(run);
+    }
+    a.claim();
+    s.at(91);
+    expect(s.records().slice(-3)).toEqual(["70 done a:done", "80 running a:running", "90 skipped"]);
   });
 });
 

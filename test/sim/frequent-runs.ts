@@ -33,6 +33,7 @@ export const frequentRuns: Workload = async (me, work) => {
     const second = Math.floor(nowMs / 1_000) * 1_000;
     await attempt(run(me, work, TIMED, AHEAD_MS + pick(me, [step, step, step, second])));
     if (me.random.below(10) === 0) await attempt(runDue(me));
+    if (me.random.below(40) === 0) await attempt(peak(me));
     await me.sleep(me.random.below(3 * STEP_MS));
   }
 };
@@ -43,6 +44,14 @@ async function run(me: SimClient, work: Work, job: string, slot: number): Promis
   if (claim === null) return;
   await (me.random.below(4) === 0 ? claim.release() : claim.done());
   work.count("frequent run");
+}
+
+/** Fills most of a small state for a moment. */
+async function peak({ client, cluster }: SimClient): Promise<void> {
+  const { maxStateBytes } = cluster.drawn;
+  if (maxStateBytes > 100_000) return;
+  const value = "x".repeat(0.7 * maxStateBytes);
+  await client.call("kv.put", { key: "frequent/peak", value, ttlMs: 1_000 });
 }
 
 /** The claim has a lease of its own, so the run closes when that lease expires. */

@@ -6,6 +6,7 @@
  * time that passes during a run is skipped even if the leader reports it after that run.
  * A finished run is claimed again only on request, and never if it is done. A stopped run has
  * finished. job-requests-model.ts checks the order of requests.
+ * No time is skipped when it passes during a requested run, or during a run that a request delayed.
  */
 import type {
   Change,
@@ -41,6 +42,7 @@ interface Claim {
   readonly job: string;
   readonly slot: number;
   readonly isReclaimed: boolean;
+  readonly heldMs: number;
 }
 
 interface ModelJob {
@@ -63,10 +65,20 @@ interface ModelJob {
   knowsNextTime: boolean;
   /** The wall time at which a holder last reported an outcome while `overlap` was `skip`. */
   finishedMs: number;
-  /** The wall time at which a requested run last stopped making other runs wait. */
+  /** The wall time at which a requested or delayed run last stopped making other runs wait. */
   repeatedMs: number;
+  /** The scheduled times that were waiting for a worker after the previous command. */
+  waiting: number[];
   /** The wall time of the last event that started a run or may have prevented a start. */
   changedMs: number;
+}
+
+function isLate(
+  { definition: { lateMs }, runs, repeatedMs }: ModelJob,
+  slot: number,
+  atMs: number,
+): boolean {
+  return !runs.has(slot) && lateMs > 0 && atMs > Math.max(slot, repeatedMs) + lateMs;
 }
 
 export class JobModel {
@@ -75,6 +87,8 @@ export class JobModel {
   readonly #jobs = new Map<string, ModelJob>();
   /** Claims that the current command has deleted. Its result tells whether they had an outcome. */
   #ended: Claim[] = [];
+  /** The key of the claim that the current command has created, or "". */
+  #claimedKey = "";
   readonly #changed = new Set<string>();
   #wallMs = 0;
   /** The latest time that a leader has reported in `job.due`. */
@@ -108,7 +122,8 @@ export class JobModel {
       job.claims.delete(key);
       job.inherited.delete(key);
       if (job.definition.overlap !== "allow") job.changedMs = this.#machine.wallTimeMs;
-      this.#ended.push({ ...claim, isReclaimed: claim.onAbandon === "reclaim" });
+      const heldMs = this.#machine.state.clusterTimeMs - (prev?.request?.grantedMs ?? 0);
+      this.#ended.push({ ...claim, heldMs, isReclaimed: claim.onAbandon === "reclaim" });
     } else if (prev === null) {
       this.#settle(null);
       const problem = job.requests.isRequested(claim.slot)
@@ -120,15 +135,16 @@ export class JobModel {
       if (run !== undefined)
         sometimes(run.failed > 0 ? "a run was retried" : "a run was taken over");
       job.claims.set(key, claim.slot);
+      this.#claimedKey = key;
       job.changedMs = this.#machine.wallTimeMs;
     }
   }
 
   /** Returns what is wrong with a claim on a requested time, or null. */
   #requestBegan({ job: name, slot }: Pick<Claim, "job" | "slot">, job: ModelJob): string | null {
-    const { jobs, slots } = this.#machine.state;
+    const { jobs, slots, entryFormat } = this.#machine.state;
     const stored = jobs.get(name) ?? this.#fail(`${name} has lost its definition`);
-    const floor = slots.job(name)?.floor ?? 0;
+    const floor = entryFormat < 7 ? (slots.job(name)?.floor ?? 0) : 0;
     const problem = job.requests.obstacleTo(slot, [...job.claims.values()], stored, floor);
     const run = job.runs.get(slot);
     if (slot !== job.requests.current && run !== undefined && run.outcome !== "done")
@@ -148,8 +164,6 @@ export class JobModel {
   }
 
   #obstacleTo(job: ModelJob, slot: number): string | null {
-    const { lateMs } = job.definition;
-    const run = job.runs.get(slot);
     const isManual = slot % 1_000 !== 0;
     const conflict = this.#conflict(job, slot);
     if (conflict !== null) return conflict;
@@ -159,9 +173,7 @@ export class JobModel {
       if (job.isPaused) return "of a paused job";
       if (slot > this.#reportedMs) return "before its time";
     }
-    const startMs = Math.max(slot, job.repeatedMs);
-    const isLate = run === undefined && lateMs > 0 && this.#machine.wallTimeMs > startMs + lateMs;
-    return isLate ? "that is too late to start" : null;
+    return isLate(job, slot, this.#machine.wallTimeMs) ? "that is too late to start" : null;
   }
 
   /** Describes a time after the claimed run that has passed, but has no record yet. */
@@ -195,6 +207,9 @@ export class JobModel {
         this.#fail(`${name} ${lastMs} is due, although a run was in progress at that time`);
       return;
     }
+    for (const [key, slot] of job.definition.overlap === "allow" ? [] : job.claims)
+      if (slot === job.requests.current || this.#isDelayed(job, slot))
+        this.#fail(`${name} ${lastMs} is skipped for ${key}, and so because of a request`);
     for (const [key, lease] of job.inherited)
       if (!renewedLeases.has(lease))
         this.#fail(
@@ -202,9 +217,36 @@ export class JobModel {
         );
   }
 
+  #isDelayed({ definition, repeatedMs }: ModelJob, slot: number): boolean {
+    const { entryFormat, wallTimeMs } = this.#machine;
+    if (entryFormat < 7 || definition.overlap === "allow") return false;
+    return slot < repeatedMs && repeatedMs <= wallTimeMs;
+  }
+
+  /** A delayed run blocks the times that it would have blocked after a punctual start. */
+  #unblocked(job: ModelJob, slot: number, outcome: string, heldMs: number): void {
+    const { entryFormat, wallTimeMs } = this.#machine;
+    const isDelayed = this.#isDelayed(job, slot);
+    const endMs = isDelayed ? Math.min(slot + heldMs, wallTimeMs) : wallTimeMs;
+    const isFinished = outcome === "done" || outcome === "failed";
+    if (isFinished && entryFormat >= 6 && (isDelayed || job.definition.overlap === "skip"))
+      job.finishedMs = endMs;
+    if (isDelayed && !(isFinished && job.waiting.some(ms => ms < endMs)))
+      job.repeatedMs = wallTimeMs;
+  }
+
+  /** Checks a granted claim by the time that its node's clock showed. */
+  #claimedInDoubt(name: string, key: string, doubtedMs: number): void {
+    const job = this.#jobs.get(name);
+    const slot = job?.claims.get(key);
+    if (job === undefined || slot === undefined || job.requests.isRequested(slot)) return;
+    if (slot % 1_000 === 0 && isLate(job, slot, this.#machine.wallTimeMs + doubtedMs))
+      this.#fail(`${key} claims a run that is too late by a doubted clock`);
+  }
+
   /** Counts the attempts that have ended. A claim that ended without an outcome is abandoned. */
   #settle(result: CommandResult | null): void {
-    for (const { job: name, slot, isReclaimed } of this.#ended) {
+    for (const { job: name, slot, isReclaimed, heldMs } of this.#ended) {
       const isReported =
         result?.kind === "slotFinished" && result.job === name && result.slot === slot;
       const job = this.#jobs.get(name);
@@ -218,14 +260,7 @@ export class JobModel {
       const isCancelled = isRequested && job.requests.isCancelled;
       if (isCancelled) job.requests.current = null;
       if (outcome === "unused") continue;
-      if (
-        !isRequested &&
-        outcome !== "stopped" &&
-        outcome !== "abandoned" &&
-        job.definition.overlap === "skip" &&
-        this.#machine.entryFormat >= 6
-      )
-        job.finishedMs = this.#machine.wallTimeMs;
+      if (!isRequested) this.#unblocked(job, slot, outcome, heldMs);
       const run = job.runs.get(slot) ?? { failed: 0, abandoned: 0, outcome: null };
       job.runs.set(slot, run);
       const { retries, onAbandon } = job.definition;
@@ -241,6 +276,13 @@ export class JobModel {
 
   answered(command: Command | null, result: CommandResult, again: boolean): void {
     if (this.#ended.length > 0) this.#settle(again ? null : result);
+    if (command?.kind === "job.claim" && command.doubtedMs !== undefined)
+      this.#claimedInDoubt(command.job, this.#claimedKey, command.doubtedMs);
+    this.#claimedKey = "";
+    for (const [name, job] of this.#jobs)
+      job.waiting = (this.#machine.state.jobs.get(name)?.open ?? [])
+        .filter(({ slot, claimedBy }) => claimedBy === "nobody" && slot % 1_000 === 0)
+        .map(({ slot }) => slot);
     const nowMs = this.#machine.wallTimeMs;
     if (result.kind === "refused") {
       if (/_FULL$|REQUEST_EXPIRED/.test(result.code)) this.#limitedMs = nowMs;
@@ -294,7 +336,7 @@ export class JobModel {
         ...{ manualSlots: new Set(), runs: new Map(), claims: new Map(), inherited: new Map() },
         knowsNextTime: false,
         requests: new JobRequestsModel(this.#fail),
-        ...{ finishedMs: 0, repeatedMs: 0, pausedUntilMs: 0 },
+        ...{ finishedMs: 0, repeatedMs: 0, pausedUntilMs: 0, waiting: [] },
       };
       this.#resumed(name, nowMs);
       this.#jobs.set(name, job);
@@ -328,6 +370,7 @@ export class JobModel {
       const job = this.#jobs.get(name);
       if (job === undefined || !name.startsWith(JOB_PREFIX)) continue;
       const stored = state.jobs.get(name) ?? this.#fail(`${name} has lost its definition`);
+      job.requests.compare(stored, state.entryFormat);
       const problem = wrongRecord(state, stored, {
         ...job,
         wasAttempted: slot => job.runs.has(slot),

@@ -20,7 +20,7 @@ const pastSecond = (me: SimClient, within: number): number =>
 const ACTIONS: Record<string, (me: SimClient, job: string) => Promise<unknown>> = {
   "request a time": (me, job) => me.client.call("job.request", { job, slot: pastSecond(me, 6) }),
   "request a range": (me, job) =>
-    me.client.call("job.request", { job, fromMs: pastSecond(me, 10) }),
+    me.client.call("job.request", { job, fromMs: pastSecond(me, 30) }),
   async "request a preview"(me, job) {
     const { times } = await me.client.call("job.preview", { job, fromMs: pastSecond(me, 10) });
     await me.sleep(me.random.below(300));

@@ -10,7 +10,6 @@ type Result<Kind> = Extract<CommandResult, { readonly kind: Kind }>;
 
 export class JobRequestsModel {
   readonly #fail: (what: string) => never;
-  /** May include times below the job's floor, which the cluster drops only at the next claim. */
   readonly #pending = new Set<number>();
   /** The slots of the claims that are being stopped. */
   readonly #stopping = new Set<number>();
@@ -34,6 +33,17 @@ export class JobRequestsModel {
     if (added.length !== result.added || added.some(({ slot }) => !named.has(slot)))
       this.#fail(`${stored.name} has requests that nobody made, or that were cancelled`);
     for (const { slot } of added) this.#pending.add(slot);
+  }
+
+  /** Checks that no request has vanished. Before format 7, a request is dropped with its record. */
+  compare({ name, requests, repeat }: Job, format: number): void {
+    const stored = new Set([repeat?.slot, ...requests.map(({ slot }) => slot)]);
+    for (const slot of [this.current, ...this.#pending]) {
+      if (slot === null || stored.has(slot)) continue;
+      if (format >= 7) this.#fail(`${name} has lost the request for ${slot}`);
+      this.#pending.delete(slot);
+      if (slot === this.current) this.current = null;
+    }
   }
 
   /** Returns why the requested time must not be claimed now, or null. */

@@ -2,6 +2,7 @@
  * Checks the budget for the records of runs, by comparing the tables before and after each entry.
  * A record disappears only if the floor passes it, oldest first, and never while its run is open.
  * A job keeps its latest 16 runs while the state has room, and the history stays near its budget.
+ * Other data cannot reduce the history below an eighth of the state.
  * That no dropped run is claimed again is checked by runs-of-jobs.ts and job-model.ts.
  */
 import type { Command, ReadonlyState, StateMachine } from "../../src/state/index.js";
@@ -40,6 +41,9 @@ export class RunHistory {
   readonly #fail: (what: string) => never;
   #before = new Map<string, Records>();
   #wasTight = false;
+  /** Runs whose time has passed in this entry give way only at the start of the next entry. */
+  #hasTimePassed = false;
+  #hasDropped = false;
 
   constructor(machine: StateMachine, fail: (what: string) => never) {
     this.#machine = machine;
@@ -48,6 +52,7 @@ export class RunHistory {
 
   answered(command: Command | null): void {
     if (command?.kind === "job.forget") this.#before.delete(command.job);
+    if (command?.kind === "job.due") this.#hasTimePassed = true;
   }
 
   entryOver(): void {
@@ -61,6 +66,10 @@ export class RunHistory {
     const after = recordsByJob(state);
     for (const [job, records] of this.#before)
       this.#compare(job, records, after.get(job), isTight || this.#wasTight);
+    const isSmall = state.runLedger.bytes < maxStateBytes / 8 - SLACK_BYTES;
+    if (this.#hasDropped && isSmall && overShare < -SLACK_BYTES && state.entryFormat >= 7)
+      this.#fail("a run was dropped, although the history is within its guaranteed share");
+    this.#hasDropped = false;
     for (const [job, { times }] of after) {
       // Runs that ended below the floor, or whose time is still to come, are kept in addition.
       const { floor = 0 } = state.slots.job(job) ?? {};
@@ -68,11 +77,17 @@ export class RunHistory {
       const closed = [...times.keys()].filter(
         slot => slot >= floor && slot <= throughMs && state.slots.find(job, slot) !== undefined,
       ).length;
-      if (closed > KEPT_RUNS && overShare > SLACK_BYTES && state.entryFormat >= 6)
+      if (
+        closed > KEPT_RUNS &&
+        overShare > SLACK_BYTES &&
+        state.entryFormat >= 6 &&
+        !this.#hasTimePassed
+      )
         this.#fail(`${job} keeps ${closed} runs, although the history exceeds its budget`);
     }
     this.#before = after;
     this.#wasTight = isTight;
+    this.#hasTimePassed = false;
   }
 
   #compare(job: string, before: Records, after: Records | undefined, isTight: boolean): void {
@@ -84,6 +99,7 @@ export class RunHistory {
     for (const [slot, lastSlot] of before.times) {
       if (after?.times.has(slot)) continue;
       sometimes("a run gave way to the budget");
+      this.#hasDropped = true;
       if (lastSlot >= floor) this.#fail(`${job} ${slot} was dropped, but is not below the floor`);
       const later = [...(after?.times.keys() ?? [])].filter(one => one > lastSlot).length;
       if (later < KEPT_RUNS && !isTight)

@@ -79,7 +79,10 @@ test("output gives way before the records of runs, and never causes STATE_FULL",
   s.apply();
   expect([s.kept("j"), s.machine.state.slots.job("j")?.closed]).toEqual(["c", 3]);
   expect(s.put("more", 0.28 * LIMIT)).toBe("put");
-  expect(s.attach(s.claim("j").key, "no room")).toEqual({ kind: "jobStored", stored: false });
+  expect(s.attach(s.claim("j").key, "x".repeat(16_000))).toEqual({
+    kind: "jobStored",
+    stored: false,
+  });
   const copy = restored(s.machine, 1_000);
   expect(copy.hash()).toBe(s.machine.hash());
   for (const token of tokens)
@@ -90,15 +93,16 @@ test("older runs give way to a small share of output when the history is full", 
   const s = new World();
   const { state } = s.machine;
   const closed = (): number => state.slots.job("j")?.closed ?? 0;
-  s.put("k", 0.7 * LIMIT);
-  for (let run = 0; run < 100; run++) s.run("j", "done", "x");
+  s.put("k", 0.6 * LIMIT);
+  for (let run = 0; run < 300; run++) s.run("j", "done", "x");
   const before = closed();
-  expect(before).toBeLessThan(100);
+  expect(before).toBeLessThan(300);
   s.run("j", "failed", "f".repeat(8_000));
   s.apply();
   expect(s.kept("j")).toBe("xf");
   expect(closed()).toBeLessThan(before - 10);
-  s.put("more", 0.1 * LIMIT);
+  s.put("more", 0.25 * LIMIT);
   s.apply();
-  expect([s.kept("j"), closed()]).toEqual(["xf", 16]);
+  expect(s.machine.counters().stateBytes).toBeGreaterThan(0.95 * LIMIT);
+  expect(s.kept("j")).toBe("xf");
 });

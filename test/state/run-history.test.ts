@@ -3,6 +3,7 @@ import { describe, expect, test } from "vitest";
 import {
   type Command,
   type CommandResult,
+  ENTRY_FORMAT,
   listJobRuns,
   nextDeadlineMs,
 } from "../../src/state/index.js";
@@ -25,7 +26,7 @@ class World extends Driver {
   /** If set, this machine applies the same entries. */
   twin: Driver | null = null;
 
-  constructor(maxStateBytes = LIMIT, format = 6) {
+  constructor(maxStateBytes = LIMIT, format: number = ENTRY_FORMAT) {
     super({ maxStateBytes, historyRevisions: 1, endedEntriesKept: 1 });
     this.format = format;
     this.do({ kind: "lease.grant", lease: LEASE, ttlMs: 60_000 });
@@ -78,6 +79,20 @@ class World extends Driver {
     return this.do({ kind: "job.claim", job, lease: LEASE, leaves: false, asksAgain: false });
   }
 
+  request(job: string, slot: number): void {
+    const times = [{ slot, previousMs: 0, nextMs: 0 }];
+    const fields = {
+      job,
+      times,
+      schedule: DEFINITION,
+      fromMs: slot,
+      toMs: slot,
+      unrecordedMs: 0,
+      by: "",
+    };
+    expect(this.do({ kind: "job.request", form: "slot", ...fields })).toMatchObject({ added: 1 });
+  }
+
   lock(name = "lock"): string {
     return codeOf(this.do({ kind: "lock.acquire", name, lease: LEASE, wait: false }));
   }
@@ -121,8 +136,19 @@ describe("when the history exceeds its budget", () => {
     expect(s.lock()).toBe("ok");
   });
 
-  test("the history gives way to other data, except for the latest 16 runs", () => {
+  test("other data displaces only the history beyond an eighth of the state", () => {
     const s = new World();
+    s.run("a", 1, 200);
+    let keys = 0;
+    while (s.do({ kind: "kv.put", key: `k${keys}`, value: "x".repeat(5_000) }).kind === "put")
+      keys++;
+    s.apply();
+    expect([keys, s.slots("a")]).toEqual([16, range(150, 200)]);
+    expect(s.machine.counters().maxRunHistoryBytes).toBe(LIMIT / 8);
+  });
+
+  test("in format 6, other data displaces all but the latest 16 runs", () => {
+    const s = new World(LIMIT, 6);
     s.run("a", 1, 200);
     for (let n = 0; n < 9; n++)
       expect(codeOf(s.do({ kind: "kv.put", key: `k${n}`, value: "x".repeat(10_000) }))).toBe("ok");
@@ -182,8 +208,8 @@ describe("when the history exceeds its budget", () => {
   });
 
   test("runs that were claimed in the future neither suppress nor displace earlier runs", () => {
-    const s = new World();
-    s.do({ kind: "kv.put", key: "k", value: "x".repeat(0.76 * LIMIT) });
+    const s = new World(30_000);
+    s.do({ kind: "kv.put", key: "k", value: "x".repeat(15_000) });
     s.define("job");
     s.run("job", 100_001, 100_020);
     const seconds = range(1, 20).map(second => second * 1_000);
@@ -194,6 +220,7 @@ describe("when the history exceeds its budget", () => {
     expect(s.slots("job")).toEqual([...seconds.slice(-16), ...range(100_001, 100_020)]);
     // Once their time has passed, they give way like other runs.
     s.due("job", 100_020);
+    s.do({ kind: "kv.put", key: "k", value: "x".repeat(18_000) });
     s.apply();
     expect(s.slots("job")).toEqual(range(100_005, 100_020));
   });
@@ -231,6 +258,48 @@ describe("when the history exceeds its budget", () => {
     s.do({ kind: "system.configure", maxStateBytes: LIMIT });
     expect(s.machine.counters().runHistoryBytes).toBe(0);
     expect(codeOf(s.claim("a", Number.MAX_SAFE_INTEGER))).toBe("SLOT_CLOSED");
+  });
+});
+
+describe("a request whose record is dropped", () => {
+  function requested(format?: number): World {
+    const s = new World(LIMIT, format);
+    s.nowMs += 10_000;
+    s.define("job");
+    s.end(s.claim("job", 1_000), "abandoned");
+    s.request("job", 1_000);
+    return s;
+  }
+
+  function dropRecord(s: World): void {
+    s.run("job", 1_001, 1_400);
+    expect(s.slots("job")).not.toContain(1_000);
+  }
+
+  test.each([
+    [6, false],
+    [7, true],
+  ])("in format %i still runs: %s", (format, runs) => {
+    const s = requested(format);
+    dropRecord(s);
+    expect(s.work("job").kind === "granted").toBe(runs);
+  });
+
+  test("does not repeat a time that has since run on schedule", () => {
+    const s = requested();
+    s.due("job", 1_000);
+    s.end(s.work("job"));
+    dropRecord(s);
+    expect(s.work("job").kind).not.toBe("granted");
+  });
+
+  test("can be stopped between its attempts", () => {
+    const s = requested();
+    s.end(s.work("job"), "abandoned");
+    dropRecord(s);
+    const stop = s.do({ kind: "job.stop", job: "job", by: "", why: "" });
+    expect(stop).toMatchObject({ stopped: [1_000] });
+    expect(s.work("job").kind).not.toBe("granted");
   });
 });
 

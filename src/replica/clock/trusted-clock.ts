@@ -76,6 +76,7 @@ interface Comparison {
 
 interface Verdict extends Choice {
   readonly comparison: Comparison;
+  readonly doubtedMs: number;
 }
 
 export const skewText = (byMs: number): string =>
@@ -125,6 +126,12 @@ export class TrustedClock {
     const comparison = this.#verdict?.comparison;
     if (comparison === undefined || this.#ledTerm === null) return null;
     return comparison.term === this.#ledTerm && !this.#hasStepped(comparison) ? nowMs : null;
+  }
+
+  /** Returns the size of a single voter's forward jump that is not believed yet, or 0. */
+  doubtedMs(): number {
+    this.tick();
+    return this.#verdict?.doubtedMs ?? 0;
   }
 
   view(): ClockView {
@@ -259,7 +266,9 @@ export class TrustedClock {
       const isAnswered = votes.length >= Math.min(2, majority);
       if (!isConfirmed && !(isLast && isAnswered)) return;
       const choice = chooseOffset(ballot);
-      this.#verdict = { ...(majority === 1 ? this.#believed(choice) : choice), comparison };
+      const believed = majority === 1 ? this.#believed(choice) : choice;
+      const doubtedMs = Math.max(0, Math.round(choice.offsetMs - believed.offsetMs));
+      this.#verdict = { ...believed, comparison, doubtedMs };
       if (this.#verdict.hasMajority) this.#agreedMs = this.#verdict.offsetMs;
       this.#ports.compared();
     }

@@ -194,7 +194,7 @@ function wrongClock(moment: Moment, cluster: ClusterView, member: MemberView): F
   if (aheadMs === undefined) return null;
   const isAlone = !hasMajority && reserveOf(cluster).voters === 1;
   const follows = isAlone
-    ? "The clock has jumped, and a single node accepts such a jump only after ten minutes."
+    ? "The clock has jumped, and a single node accepts such a jump only after ten minutes. Until then, a run is missed if it is too late by either time."
     : hasMajority
       ? "Jobs and timed items follow the majority's clocks."
       : "No majority agrees on the time, so jobs and timed items may be late.";

@@ -2,6 +2,7 @@
 
 import type { ResultOf } from "holdfast-protocol";
 import { attemptOf, type CommandResult, grantDeadline, NEED } from "../../state/index.js";
+import { clockDoubt } from "../clock/doubt.js";
 import type { Failure } from "../coordinator/index.js";
 import type { ReplicaCore } from "../core.js";
 import { given } from "../given.js";
@@ -22,6 +23,7 @@ export const claimRun: Handler<"job.claim"> = (call, { job, owner, labels }) =>
       asksAgain,
       leaves: isCancelled,
       ...given({ owner, labels }),
+      ...clockDoubt(call.core),
     }),
     workOf: result => runOf(call.core, job, result),
     answerNone: () =>

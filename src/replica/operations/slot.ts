@@ -14,6 +14,7 @@ import {
   type SlotRun,
 } from "../../state/index.js";
 import { seeingList } from "../access/operation-permissions.js";
+import { clockDoubt } from "../clock/doubt.js";
 import type { ClientConnection } from "../connection.js";
 import type { Caller, Failure } from "../coordinator/index.js";
 import { given } from "../given.js";
@@ -73,6 +74,7 @@ class Claim implements Proposer {
         kind: "slot.claim",
         onAbandon: "reclaim",
         ...fields,
+        ...clockDoubt(core),
         lease: lease ?? { id: core.drawLease(), ttlMs },
       },
       identity,

@@ -40,7 +40,11 @@ export interface Field<T> {
    * Encodes a part of the value that differs between retries. That part is written after all
    * fields, so that the fingerprint can exclude it.
    */
-  readonly last?: { write(into: Writer, value: T): void; read(from: Reader, value: T): void };
+  readonly last?: {
+    write(into: Writer, value: T): void;
+    /** Returns the complete value. */
+    read(from: Reader, value: T, name: string, decoding: Decoding): T;
+  };
   /**
    * Whether the value may differ between retries. Such fields must come last in a command, so that
    * the fingerprint can exclude them.
@@ -233,12 +237,27 @@ export const lease = (bit: number): Field<string | PrivateLease> => ({
     },
     read: (from, value) => {
       if (typeof value !== "string") (value as { id: string }).id = readString(from, "lease");
+      return value;
     },
   },
 });
 
 /** Marks a field whose value may differ between retries of a request. */
 export const volatile = <T>(field: Field<T>): Field<T> => ({ ...field, isVolatile: true });
+
+/** Like `trailingSince`, for a volatile field that follows the id of a private lease. */
+export function volatileSince<T>(first: number, field: Field<T>): Field<T | undefined> {
+  const trailing = trailingSince(first, field);
+  return {
+    ...trailing,
+    write: () => {},
+    read: () => undefined,
+    last: {
+      write: trailing.write,
+      read: (from, _value, name, decoding) => trailing.read(from, name, decoding, 0),
+    },
+  };
+}
 
 /** Returns a function that reads and validates the flag bits of these fields. */
 function flagsReader(fields: readonly AnyField[]): (from: Reader, format: number) => number {
@@ -282,7 +301,10 @@ export function struct<const F extends Fields>(fields: F): Field<RecordOf<F>> {
         if (value !== undefined) values[name] = value;
       }
       if (withLast.length > 0 && decoding.end < 0) decoding.end = from.offset;
-      for (const [name, { last }] of withLast) last?.read(from, values[name]);
+      for (const [name, { last }] of withLast) {
+        const value = last?.read(from, values[name], name, decoding);
+        if (value !== undefined) values[name] = value;
+      }
       return values as RecordOf<F>;
     },
     newer: (record, format) => {

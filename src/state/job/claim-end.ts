@@ -2,6 +2,7 @@
 import type { SlotClaim } from "../kv/record.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import type { ClosedSlot } from "../slot/slots.js";
+import { delayedClaimEnded } from "./catch-up.js";
 import { isHeldByPause, RESTORED } from "./due.js";
 import {
   type Attempt,
@@ -14,7 +15,7 @@ import {
 } from "./job.js";
 import { repeatEnded, repeatGivenBack, withoutRepeat } from "./repeat.js";
 import { withoutDoubt } from "./restore.js";
-import { closeRun, counted, giveUp, room, save, withoutRun, withRun } from "./runs.js";
+import { closeRun, counted, giveUp, isDelayed, room, save, withoutRun, withRun } from "./runs.js";
 import { gapAround } from "./standing.js";
 
 /** A run is not taken over again after this many lost attempts, because it may crash its hosts. */
@@ -30,12 +31,12 @@ export function claimEnded(state: ReplicatedState, claim: SlotClaim, ended: Ende
   const stored = state.jobs.get(claim.job);
   const found = stored && withoutDoubt(stored, ended);
   const run = found?.open.find(({ slot }) => slot === claim.slot);
-  const { outcome, isStopped = false } = ended;
+  const { outcome } = ended;
   if (run !== undefined && found?.repeat?.slot === run.slot) {
     save(state, requestedClaimEnded(state, found, found.repeat, run, claim, ended));
     return;
   }
-  const job = found && run && !isStopped ? withEndOfBlock(state, found, outcome) : found;
+  const job = found && run ? withEndOfBlock(state, found, run, ended) : found;
   if (outcome === "unused") {
     if (job !== undefined && run !== undefined) save(state, givenBack(state, job, run));
     return;
@@ -76,8 +77,10 @@ function requestedClaimEnded(
 }
 
 /** Only an outcome proves that the holder was alive until the end of its claim. */
-function withEndOfBlock(state: ReplicatedState, job: Job, outcome: EndedClaim["outcome"]): Job {
-  const isFinished = outcome === "done" || outcome === "failed";
+function withEndOfBlock(state: ReplicatedState, job: Job, run: OpenRun, ended: EndedClaim): Job {
+  if (isDelayed(state, job, run)) return delayedClaimEnded(state, job, ended);
+  const { outcome, isStopped = false } = ended;
+  const isFinished = !isStopped && (outcome === "done" || outcome === "failed");
   return state.applying.format >= 6 && isFinished && room(job) === 0
     ? advanced(job, { unblockedWallMs: state.wallTimeMs })
     : job;

@@ -6,7 +6,7 @@ import { enterClaim } from "../slot/enter-claim.js";
 import { isRepeating, isWaiting, type Job } from "./job.js";
 import { withoutRepeat } from "./repeat.js";
 import { REQUEST_WORK } from "./requests.js";
-import { isNameInUse, room, save, withRun } from "./runs.js";
+import { floorOf, isNameInUse, room, save, withRun } from "./runs.js";
 import { isRepeatable, standingOf } from "./standing.js";
 
 /** One claim drops at most this many requests that can no longer run. The next claim continues. */
@@ -48,7 +48,7 @@ export function claimRequested(
 function withNextRepeat(state: ReplicatedState, found: Job): Job {
   if (found.repeat !== null && canRun(state, found, found.repeat.slot)) return found;
   const job = withoutRepeat(found);
-  const floor = state.slots.job(job.name)?.floor ?? 0;
+  const floor = state.applying.format < 7 ? floorOf(state, job) : 0;
   const waiting = job.requests.filter(({ slot }) => slot >= floor);
   for (const [at, time] of waiting.slice(0, MAX_DROPPED).entries()) {
     state.applying.spend(REQUEST_WORK);
@@ -59,6 +59,13 @@ function withNextRepeat(state: ReplicatedState, found: Job): Job {
   return { ...job, requests: waiting.slice(MAX_DROPPED) };
 }
 
-const canRun = (state: ReplicatedState, job: Job, slot: number): boolean =>
-  isRepeatable(standingOf(state, job, slot, Number.POSITIVE_INFINITY), true) &&
-  !isNameInUse(state, job.name, slot);
+/**
+ * Since format 7, a request outlives the record of its time. Any other claim on the time removes
+ * the request, so the request itself proves that the time is not done.
+ */
+function canRun(state: ReplicatedState, job: Job, slot: number): boolean {
+  if (isNameInUse(state, job.name, slot)) return false;
+  const standing = standingOf(state, job, slot, Number.POSITIVE_INFINITY);
+  const hasLostRecord = standing.kind === "forgotten" || standing.kind === "unknown";
+  return hasLostRecord ? state.applying.format >= 7 : isRepeatable(standing, true);
+}

@@ -7,7 +7,7 @@ import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
 import { checkClaimant, enterClaim } from "../slot/enter-claim.js";
 import { claimRequested, isRequestClaimable } from "./claim-requested.js";
 import { isHeldByPause } from "./due.js";
-import { advanced, isWaiting, type Job, type JobWorker, type OpenRun } from "./job.js";
+import { advanced, isManual, isWaiting, type Job, type JobWorker, type OpenRun } from "./job.js";
 import { jobBytes } from "./jobs.js";
 import { withoutRequests } from "./repeat.js";
 import {
@@ -47,15 +47,18 @@ export function applyJobClaim(
     if (job !== found) state.jobs.set(job);
     return NO_RUN;
   }
-  const obstacle = obstacleTo(state, job, run);
+  const obstacle = obstacleTo(state, job, run, command.doubtedMs ?? 0);
   if (obstacle !== null) {
     save(state, giveUp(state, job, run.slot, obstacle));
     return NO_RUN;
   }
   const claim: SlotClaim = { job: job.name, slot: run.slot, onAbandon: job.definition.onAbandon };
   const result = enterClaim(state, command, claim);
-  if (result.kind === "granted")
-    save(state, withRun(job, { slot: run.slot, claimedBy: "worker", retryAtMs: 0 }));
+  if (result.kind !== "granted") return result;
+  // A time that a host claimed early can be requested before it becomes due.
+  const isRequested = state.applying.format >= 7 && job.requests.some(one => one.slot === run.slot);
+  const rest = isRequested ? withoutRequests(job, slot => slot === run.slot) : job;
+  save(state, withRun(rest, { slot: run.slot, claimedBy: "worker", retryAtMs: 0 }));
   return result;
 }
 
@@ -79,9 +82,12 @@ function obstacleTo(
   state: ReplicatedState,
   job: Job,
   run: OpenRun,
+  doubtedMs: number,
 ): { reason: "missed" | "skipped"; note?: string } | null {
+  // A manual run has its time from the cluster's clock, however far behind that clock is.
+  const latestMs = state.wallTimeMs + (isManual(run.slot) ? 0 : doubtedMs);
   // After an outage, a worker's claim can arrive before the leader has given up a late run.
-  if (state.wallTimeMs > startsByMs(state, job, run)) return { reason: "missed" };
+  if (latestMs > startsByMs(state, job, run)) return { reason: "missed" };
   const isInUse = isNameInUse(state, job.name, run.slot);
   return isInUse ? { reason: "skipped", note: "a lock with the name of this run is in use" } : null;
 }

@@ -17,6 +17,7 @@ import {
   struct,
   trailingSince,
   volatile,
+  volatileSince,
   yesOrNo,
 } from "../command/field.js";
 import { labels } from "../command/parts.js";
@@ -63,6 +64,8 @@ export const JOB = {
       asksAgain: volatile(yesOrNo),
       /** Claims nothing, and removes the lease from the job's workers. */
       leaves: volatile(yesOrNo),
+      /** How far the true time may be ahead of the entry's time. It counts towards `lateMs`. */
+      doubtedMs: volatileSince(7, count),
     }),
     {
       dedupReserve: true,

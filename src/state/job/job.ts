@@ -158,7 +158,7 @@ export const job = struct({
   /** Who made the latest request, and when. */
   requestedBy: byteString,
   requestedWallMs: count,
-  /** When a requested run last stopped keeping other runs from starting, or 0. */
+  /** When a requested or delayed run last stopped keeping other runs from starting, or 0. */
   repeatEndedMs: count,
   /** The times that a lost cluster may have run since its backup, in order. See `restore.ts`. */
   doubtfulSlots: list(count, 1),

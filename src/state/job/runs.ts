@@ -46,18 +46,28 @@ export function claimableRuns(state: ReadonlyState, job: Job): OpenRun[] {
 const isOvertaken = (state: ReadonlyState, job: Job, run: OpenRun): boolean =>
   !job.isPaused && run.slot < job.nextMs && job.nextMs <= state.wallTimeMs;
 
-/** Whether scheduled runs are waiting for a requested run, which is no reason to give them up. */
-const waitsForRepeat = (job: Job): boolean =>
-  job.definition.overlap !== "allow" && isRepeating(job);
+/** An end in the future was recorded by a wrong clock. */
+const delayEndedMs = (state: ReadonlyState, job: Job): number =>
+  job.repeatEndedMs <= state.wallTimeMs ? job.repeatEndedMs : 0;
+
+/** Whether a worker started this run late because of a requested run or another delayed run. */
+export const isDelayed = (state: ReadonlyState, job: Job, run: OpenRun): boolean =>
+  run.slot < delayEndedMs(state, job) &&
+  run.claimedBy === "worker" &&
+  job.definition.overlap !== "allow" &&
+  state.entryFormat >= 7;
+
+/** Whether scheduled runs are waiting because of a request, which is no reason to give them up. */
+const waitsForRepeat = (state: ReadonlyState, job: Job): boolean =>
+  job.definition.overlap !== "allow" &&
+  (isRepeating(job) || job.open.some(run => isDelayed(state, job, run)));
 
 /** Returns the time after which the run may no longer start. Only a first attempt can be late. */
 export function startsByMs(state: ReadonlyState, job: Job, run: OpenRun): number {
   const { lateMs } = job.definition;
   const isLimited = lateMs > 0 && state.jobs.attempts.of(job.name, run.slot).length === 0;
-  if (!isLimited || waitsForRepeat(job)) return Number.POSITIVE_INFINITY;
-  // An end in the future was recorded by a wrong clock.
-  const freeMs = job.repeatEndedMs <= state.wallTimeMs ? job.repeatEndedMs : 0;
-  return Math.max(run.slot, freeMs) + lateMs;
+  if (!isLimited || waitsForRepeat(state, job)) return Number.POSITIVE_INFINITY;
+  return Math.max(run.slot, delayEndedMs(state, job)) + lateMs;
 }
 
 const otherRuns = (job: Job, slot: number): OpenRun[] => job.open.filter(run => run.slot !== slot);
@@ -181,7 +191,8 @@ export function makeDue(state: ReplicatedState, job: Job, slot: number, isBlocke
   if (slot < floorOf(state, job) || hasRecord(state, job, slot)) return job;
   if (isClaimInProgress(state, job.name, slot))
     return withRun(job, { slot, claimedBy: "other", retryAtMs: 0 });
-  if ((isBlocked || room(job) === 0) && job.definition.overlap !== "wait" && !waitsForRepeat(job))
+  const isBusy = isBlocked || room(job) === 0;
+  if (isBusy && job.definition.overlap !== "wait" && !waitsForRepeat(state, job))
     return giveUp(state, job, slot, { reason: "skipped" });
   return withRun(job, { slot, claimedBy: "nobody", retryAtMs: 0 });
 }

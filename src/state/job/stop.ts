@@ -13,7 +13,7 @@ import { blamedNote } from "../slot/notes.js";
 import type { ClosedSlot } from "../slot/slots.js";
 import { WORK } from "../work.js";
 import { isRepeating, isWaiting, type Job } from "./job.js";
-import { withoutRequests } from "./repeat.js";
+import { withoutRepeat, withoutRequests } from "./repeat.js";
 import { closeRun, giveUp, MAX_OVERLAPPING, save } from "./runs.js";
 
 const LAST_SLOT = Number.MAX_SAFE_INTEGER;
@@ -99,6 +99,10 @@ function stopWaiting(
   if (last !== undefined && isMeant(last.slot, true)) {
     stopped.push(last.slot);
     job = closeRun(state, { ...job, repeat: null }, asStopped(state, last, command));
+  } else if (hasBegun && isMeant(repeat.slot, true) && state.applying.format >= 7) {
+    // The history has dropped the record of the last attempt.
+    stopped.push(repeat.slot);
+    job = withoutRepeat(job);
   }
   const next = withoutRequests(job, one => requested || one === slot);
   const count = ({ requests, repeat }: Job): number => requests.length + Number(repeat !== null);

@@ -1,6 +1,6 @@
 /**
  * Decides how much of the state jobs and their past runs may use. The values in this file affect
- * the results of commands, so they are part of log entry format 6.
+ * the results of commands, so they are part of the log entry format.
  */
 import { type Refusal, refuse } from "../command/result.js";
 import { totalBytes } from "../kv/check.js";
@@ -13,6 +13,8 @@ import { keptRuns, reserveFor } from "./reserve.js";
 const JOBS_SHARE = 1 / 2;
 /** Older runs also give way to other data, so that the state stays below this size. */
 const ROOMY = 3 / 4;
+/** Since format 7, other data cannot displace this much history, because a peak may be brief. */
+const GUARANTEED_RECORDS = 1 / 8;
 /** Above this size, jobs that exceed their share lose even their latest runs. */
 const TIGHT = 9 / 10;
 /** Above this size, jobs that exceed their share cannot repeat a run. */
@@ -37,13 +39,19 @@ const above = (state: ReadonlyState, fraction: number): number =>
 const freeBytes = (state: ReadonlyState): number =>
   -Math.max(overShare(state), above(state, ROOMY));
 
-/** The guarantee ends when the state is tight, so that output cannot add to a full state. */
-const guaranteedOutputBytes = (state: ReadonlyState): number =>
-  Math.max(0, Math.min(part(state, GUARANTEED_OUTPUT), -above(state, TIGHT)));
+function guaranteedOutputBytes(state: ReadonlyState): number {
+  const bytes = part(state, GUARANTEED_OUTPUT);
+  return state.entryFormat < 7 ? Math.max(0, Math.min(bytes, -above(state, TIGHT))) : bytes;
+}
 
 /** Returns by how many bytes the history is too large. A negative number is the free space. */
-export const excessBytes = (state: ReadonlyState): number =>
-  Math.min(state.outputs.bytes, guaranteedOutputBytes(state)) - freeBytes(state);
+export function excessBytes(state: ReadonlyState): number {
+  const outputBytes = Math.min(state.outputs.bytes, guaranteedOutputBytes(state));
+  const excess = outputBytes - freeBytes(state);
+  if (state.entryFormat < 7) return excess;
+  const borrowedBytes = state.runLedger.bytes - part(state, GUARANTEED_RECORDS);
+  return Math.max(outputBytes + overShare(state), Math.min(excess, borrowedBytes));
+}
 
 /**
  * Like `excessBytes`, for the latest runs of each job. They fit into the share unless their notes

@@ -15,6 +15,7 @@ import {
   oneOf,
   option,
   struct,
+  volatileSince,
 } from "../command/field.js";
 import { grant, labels } from "../command/parts.js";
 import type { ResultTable } from "../command/result.js";
@@ -54,6 +55,8 @@ export const SLOT = {
       owner: byteStringOrNone,
       labels,
       lease: lease(1),
+      /** How far the true time may be ahead of the entry's time. It counts towards `lateMs`. */
+      doubtedMs: volatileSince(7, count),
     }),
     {
       dedupReserve: true,

@@ -45,7 +45,7 @@ function checkClaim(state: ReplicatedState, command: CommandOf<"slot.claim">): R
 /** Checks that the run may be claimed now. Lateness is measured only on the wall clock. */
 function checkOpen(
   state: ReplicatedState,
-  { job, slot, lateMs, retry = false }: CommandOf<"slot.claim">,
+  { job, slot, lateMs, retry = false, doubtedMs = 0 }: CommandOf<"slot.claim">,
 ): Refusal | null {
   const floor = state.slots.job(job)?.floor ?? 0;
   // The floor cannot rise above the highest slot, so at that value it includes the slot.
@@ -60,8 +60,9 @@ function checkOpen(
   if ((state.lockQueues.get(queue)?.size ?? 0) > 0) {
     return refuse("SLOT_TAKEN", { job, slot, holders: holderViews(state, queue) });
   }
-  if (lateMs === undefined || state.wallTimeMs - slot <= lateMs) return null;
-  return refuse("SLOT_LATE", { job, slot, lateMs: state.wallTimeMs - slot });
+  const ageMs = Math.min(state.wallTimeMs + doubtedMs, Number.MAX_SAFE_INTEGER) - slot;
+  if (lateMs === undefined || ageMs <= lateMs) return null;
+  return refuse("SLOT_LATE", { job, slot, lateMs: ageMs });
 }
 
 export function applySlotFinish(

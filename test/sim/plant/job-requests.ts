@@ -11,6 +11,26 @@ const STATE = "dist/state/job";
 
 export const JOB_REQUEST_BUGS: readonly Bug[] = [
   {
+    name: "a time is skipped for a run that a backfill has delayed",
+    file: `${STATE}/runs.js`,
+    find: " || job.open.some(run => isDelayed(state, job, run))",
+    replace: "",
+    withinSeeds: 20,
+    why: "a backfill creates new holes",
+    by: /because of a request/,
+    overrides: CALM,
+  },
+  {
+    name: "the requests of a backfill are dropped with their records",
+    file: `${STATE}/claim-requested.js`,
+    find: "state.applying.format >= 7",
+    replace: "false",
+    withinSeeds: 20,
+    why: "accepted work never runs",
+    by: /has lost the request|is older|is not over/,
+    overrides: { ...CALM, workMs: 40_000, single: true, settings: { maxStateBytes: 24_000 } },
+  },
+  {
     name: "a request repeats a time that is done",
     file: `${STATE}/standing.js`,
     find: 'closed?.outcome === "done"',

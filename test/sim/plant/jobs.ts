@@ -113,6 +113,16 @@ export const JOB_BUGS: readonly Bug[] = [
     by: /was in progress at that time/,
     overrides: { ...FAULTY, plan: "leaderHunt", blind: false },
   },
+  {
+    name: "a doubted jump of the clock does not count towards lateness",
+    file: `${STATE}/claims.js`,
+    find: "command.doubtedMs ?? 0",
+    replace: "0",
+    withinSeeds: 20,
+    why: "after a suspension, a single node starts runs hours late",
+    by: /by a doubted clock/,
+    overrides: { ...FAULTY, single: true, plan: "none", faults: ["wallJump"] },
+  },
   ...JOB_REQUEST_BUGS,
   ...RUN_HISTORY_BUGS,
 ];

@@ -39,6 +39,16 @@ export const RUN_HISTORY_BUGS: readonly Bug[] = [
     overrides: { ...SMALL, settings: { maxStateBytes: 18_000 } },
   },
   {
+    name: "a peak of other data displaces a small history",
+    file: `${HISTORY}/budget.js`,
+    find: "Math.min(excess, borrowedBytes)",
+    replace: "excess",
+    withinSeeds: 10,
+    why: "a brief peak erases the records that an operator needs for a backfill",
+    by: /guaranteed share/,
+    overrides: { ...SMALL, settings: { maxStateBytes: 100_000 } },
+  },
+  {
     name: "the history never gives way",
     file: `${HISTORY}/trim.js`,
     find: "state.applying.format < 6",

@@ -76,6 +76,7 @@ export function jobCommands(of: Subjects): Recipes<Kind> {
         lease: of.anyLease(),
         asksAgain: dice.in(2),
         leaves: dice.in(8),
+        ...dice.maybe(8, () => ({ doubtedMs: 7_200_000 })),
         ...of.shown(),
       }),
     ],

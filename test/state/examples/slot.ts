@@ -18,6 +18,7 @@ export function slotCommands(of: Subjects): Recipes<Kind> {
         ...dice.maybe(5, () => ({ retry: true })),
         ...dice.maybe(5, () => ({ asJob: true })),
         ...dice.maybe(8, () => ({ lateMs: 60_000 })),
+        ...dice.maybe(8, () => ({ doubtedMs: 7_200_000 })),
         ...of.shown(),
       }),
     ],

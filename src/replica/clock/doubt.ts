@@ -1,0 +1,8 @@
+/** Tells the state about a doubted jump of the clock, so that no run starts too late. */
+import type { ReplicaCore } from "../core.js";
+
+/** Returns the fields to add to a claim on a run. */
+export function clockDoubt({ machine, wall }: ReplicaCore): { doubtedMs?: number } {
+  const doubtedMs = wall.doubtedMs();
+  return doubtedMs === 0 || machine.entryFormat < 7 ? {} : { doubtedMs };
+}

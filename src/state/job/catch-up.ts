@@ -1,0 +1,25 @@
+/**
+ * Lets a job catch up after a requested run. The scheduled run that waited for the request starts
+ * late, so it can delay the next run in turn. See `isDelayed` in `runs.ts`.
+ */
+import type { ReplicatedState } from "../replicated-state.js";
+import type { EndedClaim } from "./claim-end.js";
+import { isManual, isWaiting, type Job, type OpenRun } from "./job.js";
+import { giveUpWaiting } from "./runs.js";
+
+/**
+ * Passes the delay on to the next run, unless a punctual start would have blocked that run too.
+ * Otherwise `overlap` and `late` would never again apply to a job whose runs exceed its interval.
+ */
+export function delayedClaimEnded(state: ReplicatedState, found: Job, ended: EndedClaim): Job {
+  const { slot, heldMs, outcome, isStopped = false } = ended;
+  if (outcome === "unused") return found;
+  const repeatEndedMs = state.wallTimeMs;
+  if (outcome === "abandoned" || isStopped) return { ...found, repeatEndedMs };
+  const job = { ...found, unblockedWallMs: Math.min(slot + heldMs, state.wallTimeMs) };
+  const isBlocked = (run: OpenRun): boolean =>
+    isWaiting(run) && !isManual(run.slot) && run.slot < job.unblockedWallMs;
+  if (!job.open.some(isBlocked)) return { ...job, repeatEndedMs };
+  if (job.definition.overlap === "wait") return job;
+  return giveUpWaiting(state, job, { reason: "skipped" }, isBlocked);
+}
