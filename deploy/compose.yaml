@@ -8,8 +8,11 @@
 name: holdfast
 
 x-node: &node
-  image: holdfast
+  # Without `image`, each service gets its own tag. Parallel builds of a shared tag can fail with
+  # "image already exists". The three images share their layers.
   build: { context: .., dockerfile: deploy/Dockerfile }
+  # Never run a public image that happens to have the same name.
+  pull_policy: build
   restart: unless-stopped
   stop_grace_period: 30s
   read_only: true

@@ -73,6 +73,16 @@ test("the Compose file runs three nodes that find each other by their services' 
   expect(ports).toEqual([2379, 22379, 32379].map(port => `127.0.0.1:${port}:2379`));
 });
 
+test("the Compose services share no image tag, and never pull an image", () => {
+  const [file] = documents<{ services: Record<string, object> }>("deploy/compose.yaml");
+  const services = Object.values(file?.services ?? {});
+  expect(services).toHaveLength(3);
+  for (const service of services) {
+    expect(service).not.toHaveProperty("image");
+    expect(service).toMatchObject({ build: { context: ".." }, pull_policy: "build" });
+  }
+});
+
 describe("in Kubernetes", () => {
   const plain = filesLike(/^deploy\/kubernetes\/(?!kustomization)/).flatMap(({ text }) =>
     manifestsIn(text),
