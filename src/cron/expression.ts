@@ -132,10 +132,16 @@ export function cronWarnings(text: string): string[] {
       `in the day of week ${quoted(weekday)}, 1 means Monday, as in cron and Spring, but Quartz ` +
         'counts from Sunday; write names such as "mon-fri"',
     );
-  if (cron.eitherDay && cron.text !== words.join(" "))
+  const mayBeFromSpring = words.length === 6 || cron.text !== words.join(" ");
+  if (mayBeFromSpring && cron.eitherDay)
     warnings.push(
       "as in cron, a date needs to match only the day of month or the day of week, whereas " +
         "Spring requires both",
+    );
+  if (mayBeFromSpring && /\*\/(?!0*1\b)/.test(weekday))
+    warnings.push(
+      `in the day of week ${quoted(weekday)}, the step counts from Sunday, as in cron, but ` +
+        'Spring counts from Monday; write names such as "mon,wed,fri"',
     );
   return warnings;
 }

@@ -67,12 +67,16 @@ test.each([
   ["0 0 0/48 * * *", /"0\/48" is larger than the hour field/],
   ["0 0 12 ? * 2-6", /Quartz counts from Sunday/],
   ["0 0 1/2 * mon", /Spring requires both/],
+  ["0 0 9 1-7 * MON", /Spring requires both/],
+  ["0 0 0 * * */2", /Spring counts from Monday/],
+  ["0 0 0 ? * fri,*/3", /Spring counts from Monday/],
 ])("%j causes a warning", (text, warning) => {
   expect(cronWarnings(text)).toEqual([expect.stringMatching(warning)]);
 });
 
 test("expressions that mean what they say cause no warning", () => {
   const texts = ["*/60 */24 */31 */12 */7", "0 0 12 ? * mon-fri", "0 3 1 * 1", "@daily"];
+  texts.push("0 0 0 * * */1", "0 0 0 * * 1-5/2", "0 0 0 */2 * mon");
   expect(texts.flatMap(cronWarnings)).toEqual([]);
 });
 
