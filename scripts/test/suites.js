@@ -89,7 +89,7 @@ export const SUITES = [
       ...["example-", "guide-fencing.", "guide-go.", "guide-jobs."],
       ...["snippets.", "testing-kit."],
     ),
-    needs: ["python", "postgres", "go"],
+    needs: ["python", "postgres", "redis", "go"],
     covers: ["examples/", "docs/guides/", "docs/concepts/", "clients/typescript/", "src/testing/"],
   },
   {

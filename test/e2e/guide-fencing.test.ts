@@ -7,8 +7,10 @@ import { existsSync, readFileSync } from "node:fs";
 import type { Server } from "node:http";
 import { join } from "node:path";
 import { type Client, connect } from "holdfast-client";
+import type { Redis } from "ioredis";
 import type { Sql, TransactionSql } from "postgres";
-import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from "vitest";
+import { realRedis } from "../redlock/redis.js";
 import { Cluster } from "./harness/cluster.js";
 import { blocksOf, PageFiles } from "./harness/page-files.js";
 import { freePorts } from "./harness/ports.js";
@@ -36,10 +38,29 @@ afterAll(async () => {
 
 test("every file on the page is run here", () => {
   const programs = ["deposit.ts", "transfer.ts", "client.ts", "state.ts", "permits.ts"];
-  const modules = ["account.ts", "fenced.ts", "server.ts", "fenced-write.sh"];
+  const modules = ["account.ts", "fenced.ts", "redis-value.ts", "server.ts", "fenced-write.sh"];
   expect([...files.names].sort()).toEqual([...programs, ...modules].sort());
   expect(blocksOf(PAGE, "ts")).toHaveLength(programs.length + modules.length - 1);
 });
+
+test.each([2, 1_798_420_000_000_033, Number.MAX_SAFE_INTEGER - 100])(
+  "in Redis, each of 100 holders from token %d locks out its predecessor",
+  async first => {
+    const { read, write } = (await import(files.url("redis-value.ts"))) as {
+      read(redis: Redis, key: string, token: number): Promise<string | null>;
+      write(redis: Redis, key: string, token: number, value: string): Promise<void>;
+    };
+    const server = await realRedis();
+    onTestFinished(() => server.stop());
+    const redis = server.client();
+    for (let token = first; token < first + 100; token++) {
+      expect(await read(redis, "a", token)).toBe(token === first ? null : `by ${token - 1}`);
+      await expect(read(redis, "a", token - 1)).rejects.toThrow(`later token ${token}`);
+      await write(redis, "a", token, `by ${token}`);
+      await expect(write(redis, "a", token - 1, "late")).rejects.toThrow(`later token ${token}`);
+    }
+  },
+);
 
 describe("in PostgreSQL", () => {
   interface Account {

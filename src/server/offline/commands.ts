@@ -114,8 +114,10 @@ function restoreCommand(): Command {
         return [
           `restored ${dataDir} as member ${name} of the new cluster ${clusterId}`,
           members.length === 1
-            ? "it is the only member; start it with holdfast serve and the same flags"
+            ? "it is the only member; start it with holdfast serve and the same name and data directory"
             : `restore the same file for each of ${members.join(", ")}, then start them all`,
+          "a backup contains no TLS settings, so give every node its usual URLs and TLS flags",
+          "fencing tokens will have 16 digits; resources must store them as 64-bit integers or as text",
           quietMs === 0
             ? "locks are granted as soon as the cluster has started"
             : `locks are granted ${quietMs / 1_000} s after the start, once the old cluster's ` +
