@@ -177,7 +177,8 @@ function refuseOpenListening(
   refuse(
     flag,
     `${exposed.url} would be open to anyone who can reach it. ${how}, listen on 127.0.0.1, ` +
-      "or add --insecure if the network is trusted",
+      "or add --insecure if the network is trusted. That flag applies to both the client port " +
+      "and the peer port",
   );
 }
 

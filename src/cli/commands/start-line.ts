@@ -7,11 +7,15 @@ type Member = ClusterMembers["members"][number];
 const hostOf = (url: string): string => new URL(url).hostname;
 const isLoopback = (url: string): boolean =>
   /^(?:localhost|127\.[0-9.]+|\[::1\])$/.test(hostOf(url));
+const isSecure = (url: string): boolean => url.startsWith("https:");
 
 /**
- * Returns the start command as an argument list. If `clientUrls` is empty, the command uses the
- * default client port on the member's peer host. The data directory and the cluster token are
- * omitted, because only the operator knows them.
+ * Returns the start command as an argument list. The data directory, the cluster token and the
+ * certificates are omitted, because only the operator knows them.
+ *
+ * The new member must be no easier to reach than the others. If `clientUrls` is empty, the command
+ * therefore follows their client URLs, and it includes `--insecure` only if those URLs show that the
+ * cluster already serves other machines without TLS.
  */
 export function startLine(
   members: readonly Member[],
@@ -19,9 +23,14 @@ export function startLine(
   clientUrls: readonly string[],
 ): readonly string[] {
   const cluster = members.flatMap(one => one.peerUrls.map(url => `${one.name}=${url}`)).sort();
+  const existing = members.flatMap(one => one.clientUrls);
+  const usesTls = [...existing, ...clientUrls].some(isSecure);
+  const isLocal = existing.every(isLoopback);
+  const [peerUrl = ""] = peerUrls;
+  const host = isLocal && !isLoopback(peerUrl) ? "127.0.0.1" : hostOf(peerUrl);
   const clients =
-    clientUrls.length > 0 ? clientUrls : [`http://${hostOf(peerUrls[0] ?? "")}:${CLIENT_PORT}`];
-  const isOpen = ![...peerUrls, ...clients].every(isLoopback);
+    clientUrls.length > 0 ? clientUrls : [`${usesTls ? "https" : "http"}://${host}:${CLIENT_PORT}`];
+  const isOpen = !usesTls && !isLocal && ![...peerUrls, ...clients].every(isLoopback);
   return [
     "holdfast",
     "serve",
