@@ -1,6 +1,7 @@
 package example;
 
 import io.etcd.jetcd.Client;
+import java.time.Duration;
 
 final class Cluster {
   private static final String LOCAL =
@@ -14,6 +15,11 @@ final class Cluster {
     return Client.builder()
         .endpoints(endpoints.split(","))
         .loadBalancerPolicy("round_robin")
+        // Leave a node that has stopped responding before a lease of 30 s expires.
+        .keepaliveTime(Duration.ofSeconds(10))
+        .keepaliveTimeout(Duration.ofSeconds(5))
+        // Without this, calls block for as long as the cluster is down.
+        .waitForReady(false)
         .build();
   }
 }

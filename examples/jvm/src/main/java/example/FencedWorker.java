@@ -6,6 +6,9 @@ import io.etcd.jetcd.ByteSequence;
 import io.etcd.jetcd.Client;
 import io.etcd.jetcd.KV;
 import io.etcd.jetcd.Lease;
+import io.etcd.jetcd.common.exception.ErrorCode;
+import io.etcd.jetcd.common.exception.EtcdException;
+import io.etcd.jetcd.lease.LeaseKeepAliveResponse;
 import io.etcd.jetcd.op.Cmp;
 import io.etcd.jetcd.op.CmpTarget;
 import io.etcd.jetcd.op.Op;
@@ -27,8 +30,18 @@ public final class FencedWorker {
   private static void work(Client client) throws Exception {
     KV kv = client.getKVClient();
     Lease leases = client.getLeaseClient();
-    long lease = retry(() -> leases.grant(15)).getID();
-    try (var renewal = leases.keepAlive(lease, Observers.observer(response -> {}))) {
+    Thread worker = Thread.currentThread();
+    var onLoss = Observers.<LeaseKeepAliveResponse>builder()
+        .onCompleted(worker::interrupt) // No renewal was confirmed in time.
+        .onError(error -> {
+          // The lease has expired or was revoked. After other errors, jetcd reconnects.
+          if (error instanceof EtcdException e && e.getErrorCode() == ErrorCode.NOT_FOUND) {
+            worker.interrupt();
+          }
+        })
+        .build();
+    long lease = retry(() -> leases.grant(30)).getID();
+    try (var renewal = leases.keepAlive(lease, onLoss)) {
       ByteSequence key = retry(() -> client.getLockClient().lock(bytes("jobs/42"), lease)).getKey();
       var entry = retry(() -> kv.get(key)).getKvs().stream().findFirst();
       long token = entry.orElseThrow(FencedWorker::lost).getCreateRevision();
@@ -39,9 +52,11 @@ public final class FencedWorker {
         System.out.println("step " + step + " with token " + token);
         Thread.sleep(1_000);
       }
+    } catch (InterruptedException interrupted) {
+      throw lost();
     } finally {
       // Revoking the lease releases the lock. If that fails, the lease expires on its own.
-      leases.revoke(lease).exceptionally(error -> null).get();
+      leases.revoke(lease).exceptionally(error -> null).join();
     }
   }
 
