@@ -2,6 +2,7 @@ import { formatDuration, parseDuration } from "holdfast-protocol";
 import { describe, expect, test } from "vitest";
 import { provenDeadlines } from "../../src/cli/held/watchdog-protocol.js";
 import { bytesField, printableJson, withBytes } from "../../src/cli/output/json.js";
+import { nameArgument } from "../../src/cli/output/name-argument.js";
 import { printable, table } from "../../src/cli/output/table.js";
 import { columnsOf, hasColours, wrap } from "../../src/cli/output/terminal.js";
 
@@ -129,4 +130,23 @@ describe("JSON", () => {
 test("text that turns its direction around does not do so in the terminal", () => {
   expect(printable("web1\u202e1bew\u2066")).toBe("web1?1bew?");
   expect(printable("قفل/42")).toBe("قفل/42");
+});
+
+test.each([
+  "holdfast job stop report --requested",
+  "holdfast job run 'it'\\''s a report of the night' --at 2027-03-27T03:00",
+  "holdfast job resume 'nightly report'",
+  "holdfast break a --force --token 7 --reason 'it hangs'",
+  "holdfast role grant ROLE read,write notify/ --prefix",
+])("wrapping never splits the command %s", command => {
+  const text = `holdfast: the job's runs will still start; run ${command}. Then check the job's log.`;
+  for (let columns = 40; columns <= 100; columns++) {
+    expect(wrap(text, columns)).toContain(command);
+    expect(wrap(text, columns).replaceAll("\n", " ")).toBe(text);
+  }
+});
+
+test("a suggested command shows a placeholder for a name that cannot be copied", () => {
+  const names = ["a b", "--force", "a\nb"];
+  expect(names.map(name => nameArgument(name))).toEqual(["'a b'", "NAME", "NAME"]);
 });

@@ -102,6 +102,25 @@ describe("the commands in the pages", () => {
   });
 });
 
+describe("the commands in messages, help texts and the web UI", () => {
+  const shown = filesLike(/^(src\/.*\.(tsx?|html)|deploy\/helm\/.*)$/).flatMap(({ path, text }) => {
+    const code = text.replace(/^\s*(\/?\*|\/\/).*/gm, "").replace(/["`] \+\s+["`]/g, "");
+    return [...code.matchAll(/\bholdfast (?=((?:\$\{[^}]*\}|[^\n"`,;.()<\\])+))/g)]
+      .map(([, line = ""]) => ({ path, line, words: wordsOf(line.replace(/\$\{.*?\}/g, "X")) }))
+      .filter(({ words: [first = ""] }) => childOf(HOLDFAST, first) !== undefined);
+  });
+
+  test("exist and accept the flags that are shown with them", () => {
+    expect(shown.length).toBeGreaterThan(120);
+    expect(shown.filter(({ words }) => unknownIn(words).length > 0)).toEqual([]);
+  });
+
+  test("quote the names that they act on", () => {
+    const unquoted = /^(?!backup )(?:[a-z-]+ ){1,2}\$\{(?!nameArgument\()/;
+    expect(shown.filter(({ line }) => unquoted.test(line))).toEqual([]);
+  });
+});
+
 describe("the reference of the command line", () => {
   const namesOf = (commands: readonly Known[]): string[] => commands.map(({ name }) => name).sort();
 

@@ -41,7 +41,8 @@ export const ACCESS_CONTROL_OFF: Failure = {
   message:
     "authentication is off, so this port serves only local clients; run `holdfast auth enable` " +
     "on the node's machine through a loopback address. If the node does not listen on loopback, " +
-    "add a URL such as http://127.0.0.1:12379 to --listen-client-urls",
+    "or its certificate does not cover loopback, temporarily add http://127.0.0.1:12379 to " +
+    "--listen-client-urls, and pass that URL in --endpoints",
   details: { reason: "off" },
 };
 

@@ -6,6 +6,7 @@ import { type CommonOptions, type Context, withContext } from "../context.js";
 import { defaultAsker } from "../held/owner.js";
 import { EXIT } from "../output/exit-codes.js";
 import { holderName, isInLockDelay } from "../output/holders.js";
+import { nameArgument } from "../output/name-argument.js";
 import { printable } from "../output/table.js";
 import { action, clusterCommand, graceMs, wholeNumber } from "../program.js";
 import { describeEnd } from "./who.js";
@@ -87,7 +88,7 @@ function explainYieldError(error: unknown, name: string): unknown {
   const line = printable(name);
   const message =
     `${code}: --to: ${printable(String(details.key))} is not waiting for ${line}; ` +
-    `holdfast who ${line} --json shows the keys of waiting requests`;
+    `holdfast who ${nameArgument(name)} --json shows the keys of waiting requests`;
   return new HoldfastError({ code, message, details, cause: error });
 }
 
@@ -221,7 +222,9 @@ function describe({ grant, holder, past }: Broken): string {
 async function adviseOfJob({ client, say }: Context, job: string, fact: string): Promise<void> {
   if ((await client.call("job.get", { job, runs: 0 }).catch(() => null)) === null) return;
   const name = printable(job);
-  say(`${name} ${fact}; to stop its run without a retry, use holdfast job stop ${name}`);
+  say(
+    `${name} ${fact}; to stop its run without a retry, use holdfast job stop ${nameArgument(job)}`,
+  );
 }
 
 async function breakGrant(context: Context, name: string, options: BreakOptions): Promise<number> {

@@ -12,6 +12,7 @@ import { shellWord } from "holdfast-protocol";
 import { type CommonOptions, type Context, DEFAULT_TIMEOUT_MS, withContext } from "../context.js";
 import { statusFrom } from "../member-status.js";
 import { EXIT } from "../output/exit-codes.js";
+import { nameArgument } from "../output/name-argument.js";
 import { printable, table } from "../output/table.js";
 import { action, clusterCommand, durationMs, familyCommand } from "../program.js";
 import { startLine } from "./start-line.js";
@@ -209,12 +210,14 @@ async function addMember(context: Context, name: string, options: AddOptions): P
     write(`Start it with an empty data directory:\n  ${start.map(shellWord).join(" ")}`);
     write(
       "Add --data-dir, and the same --initial-cluster-token and TLS flags that the other " +
-        "members use.",
+        "members use, including --trusted-ca-file. Use --insecure only if they do.",
     );
   }
   if (promote !== true) {
     if (!json)
-      print(`Once it is running, make it a voter: holdfast member promote ${name} --wait 10m`);
+      print(
+        `Once it is running, make it a voter: holdfast member promote ${nameArgument(name)} --wait 10m`,
+      );
     return EXIT.done;
   }
   const changed = await becomesVoter(context, added.member, options);

@@ -29,6 +29,7 @@ import { recorded } from "../job/once-record.js";
 import { cronOption } from "../job/options.js";
 import { HELD_EXIT } from "../output/exit-codes.js";
 import { describeQuiet, holderName } from "../output/holders.js";
+import { nameArgument } from "../output/name-argument.js";
 import { tickText, willBeMissed } from "../output/ticks.js";
 import { action, durationMs, timeoutMs } from "../program.js";
 import {
@@ -171,7 +172,7 @@ async function whyAhead(client: Client, job: string, { every }: EveryOptions): P
   if (tick === null || slot <= Date.now() + every) return "";
   return (
     `; ${owner} has already run the future time ${tick}; correct that host's clock, then run ` +
-    `holdfast job forget ${job}`
+    `holdfast job forget ${nameArgument(job)}`
   );
 }
 

@@ -20,6 +20,7 @@ import {
 import { runForItem } from "../held/run-item.js";
 import { prepareToRun } from "../held/runner.js";
 import { EXIT } from "../output/exit-codes.js";
+import { nameArgument } from "../output/name-argument.js";
 import { printable } from "../output/table.js";
 import {
   action,
@@ -75,7 +76,7 @@ async function warnOfPause(client: Client, name: string, announce: Announce): Pr
   const found = await client.call("queue.inspect", { name }).catch(() => null);
   if (found?.settings.paused !== true) return;
   const shown = printable(name);
-  const resume = `holdfast queue configure ${shown} --resume`;
+  const resume = `holdfast queue configure ${nameArgument(name)} --resume`;
   announce(
     "waiting",
     `${shown} is paused, so no items can be claimed; to resume it, run ${resume}`,

@@ -12,6 +12,7 @@ import {
 import { workerCount } from "../job/control.js";
 import { rowsOfRun } from "../job/tables.js";
 import { EXIT } from "../output/exit-codes.js";
+import { nameArgument } from "../output/name-argument.js";
 import { printable, table, textOf } from "../output/table.js";
 import { tickText } from "../output/ticks.js";
 import { allPages } from "../pages.js";
@@ -63,9 +64,8 @@ export async function describeLastRun(client: Client, job: string): Promise<stri
     const took = duration === "" ? "" : ` after ${duration}`;
     const why = note === "" ? "" : `: ${note}`;
     const by = host === "" ? "" : ` by ${host}`;
-    const shown = printable(job);
     return `\n\nThe last run of this job, ${tick}${by}: ${outcome}${took}${why}
-(holdfast job show ${shown} lists more)`;
+(holdfast job show ${nameArgument(job)} lists more)`;
   } catch (error) {
     if (error instanceof HoldfastError) return "";
     throw error;
@@ -113,7 +113,7 @@ async function forget(context: Context, job: string, { force }: RunsOptions): Pr
   if (force !== true && ((await workerCount(client, job)) ?? 0) > 0)
     throw misuseError(
       `${printable(job)} still has workers, and its records and warnings would be lost; stop the ` +
-        `workers first and run holdfast job forget ${printable(job)}, or use --force`,
+        `workers first and run holdfast job forget ${nameArgument(job)}, or use --force`,
     );
   const { forgotten } = await client.call("slot.forget", { job });
   if (json) printJson({ forgotten });

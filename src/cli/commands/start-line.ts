@@ -14,8 +14,8 @@ const isSecure = (url: string): boolean => url.startsWith("https:");
  * certificates are omitted, because only the operator knows them.
  *
  * The new member must be no easier to reach than the others. If `clientUrls` is empty, the command
- * therefore follows their client URLs, and it includes `--insecure` only if those URLs show that the
- * cluster already serves other machines without TLS.
+ * therefore follows their client URLs, and it includes `--insecure` only if those URLs show that
+ * the cluster already serves other machines without TLS.
  */
 export function startLine(
   members: readonly Member[],

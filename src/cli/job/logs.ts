@@ -1,9 +1,10 @@
 /** `job logs NAME` shows the command and the output of one run. */
 import { type Command, Option } from "commander";
 import { type Client, HoldfastError } from "holdfast-client";
-import { formatDuration, LIMITS, shellWord, type WireResultOf } from "holdfast-protocol";
+import { formatDuration, LIMITS, type WireResultOf } from "holdfast-protocol";
 import { type CommonOptions, type Context, withContext } from "../context.js";
 import { EXIT } from "../output/exit-codes.js";
+import { nameArgument } from "../output/name-argument.js";
 import { printable } from "../output/table.js";
 import { action, clusterCommand } from "../program.js";
 import { plainText } from "./capture.js";
@@ -105,7 +106,7 @@ async function slotAt(client: Client, job: string, at: WrittenTime, zone: string
 function adviseOfFailure({ say }: Context, job: string, { run, kept }: Logs, zone: string): void {
   const failure = kept.findLast(({ state }) => state === "failed" || state === "abandoned");
   if (failure === undefined || failure.slot === run?.slot) return;
-  const command = `holdfast job logs ${shellWord(job)} --at ${argumentFor(failure.slot, zone)}`;
+  const command = `holdfast job logs ${nameArgument(job)} --at ${argumentFor(failure.slot, zone)}`;
   say(printable(`to see the last failure, run ${command}`));
 }
 

@@ -1,5 +1,6 @@
 /** Tells the operator, once a worker has started, when its job will run. */
 import type { JobInfo } from "holdfast-client";
+import { nameArgument } from "../output/name-argument.js";
 import type { JobHost } from "./host.js";
 import { whyClusterDiffers } from "./host-zone.js";
 import { describePause } from "./tables.js";
@@ -40,7 +41,7 @@ export function announceReady(host: JobHost, job: string, info: JobInfo | null):
   const message =
     paused === undefined
       ? `waiting for runs${next}${name}`
-      : `paused ${describePause(paused, zone)}; to resume it, run holdfast job resume ${job}`;
+      : `paused ${describePause(paused, zone)}; to resume it, run holdfast job resume ${nameArgument(job)}`;
   host.announcerOf(job)("ready", message, { nextRunAtMs, paused });
   compareTimes(host, job, info);
 }

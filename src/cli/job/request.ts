@@ -2,7 +2,7 @@
 import { createInterface } from "node:readline";
 import { type Command, Option } from "commander";
 import { HoldfastError } from "holdfast-client";
-import { LIMITS, plural, shellWord, type WireResultOf } from "holdfast-protocol";
+import { LIMITS, plural, type WireResultOf } from "holdfast-protocol";
 import {
   type CommonOptions,
   type Context,
@@ -12,6 +12,7 @@ import {
 } from "../context.js";
 import { defaultAsker } from "../held/owner.js";
 import { EXIT } from "../output/exit-codes.js";
+import { nameArgument } from "../output/name-argument.js";
 import { printable, table } from "../output/table.js";
 import { action, clusterCommand } from "../program.js";
 import { explainOldNode, report, statusOf } from "./control.js";
@@ -58,7 +59,7 @@ async function runNow(context: Context, job: string): Promise<number> {
   if (["failed", "abandoned", "missed"].includes(state) && status?.definition?.external !== true)
     context.say(
       `this is a new run for the current time; to repeat the ${state} run, use ` +
-        `holdfast job run ${shellWord(printable(job))} --at ${argumentFor(lastSlot, zone)}`,
+        `holdfast job run ${nameArgument(job)} --at ${argumentFor(lastSlot, zone)}`,
     );
   return EXIT.done;
 }

@@ -2,6 +2,7 @@
 import type { Client } from "holdfast-client";
 import { CronError, cronTimetable, everyTimetable } from "../../cron/index.js";
 import { misuseError } from "../context.js";
+import { nameArgument } from "../output/name-argument.js";
 import { printable } from "../output/table.js";
 import { followZoneDir } from "./host-zone.js";
 import { type Job, type Run, zoneOf } from "./tables.js";
@@ -46,5 +47,7 @@ export async function scheduledTime(
   const chosen = chooseTime(at, zone, times);
   if (chosen !== null || !isDate(at)) return chosen ?? span.fromMs;
   const name = printable(job);
-  throw misuseError(`${name} has no run on ${at.text}; holdfast job show ${name} lists its runs`);
+  throw misuseError(
+    `${name} has no run on ${at.text}; holdfast job show ${nameArgument(job)} lists its runs`,
+  );
 }

@@ -1,9 +1,10 @@
 /** `job stop` stops a job's runs in progress, or cancels its requested times. */
 import { type Command, Option } from "commander";
-import { formatDuration, plural, shellWord } from "holdfast-protocol";
+import { formatDuration, plural } from "holdfast-protocol";
 import type { CommonOptions } from "../context.js";
 import { defaultAsker } from "../held/owner.js";
 import { EXIT } from "../output/exit-codes.js";
+import { nameArgument } from "../output/name-argument.js";
 import { printable } from "../output/table.js";
 import { graceMs } from "../program.js";
 import { type Act, jobSubcommand, report, statusOf } from "./control.js";
@@ -46,7 +47,7 @@ const stop: Act<StopOptions> = async (context, job, { at, requested, reason, gra
     ...(cancelled === 0 ? [] : [`cancelled ${plural(cancelled, "requested run")}`]),
   ];
   report(context, job, result, ...texts);
-  const name = shellWord(printable(job));
+  const name = printable(job);
   if (texts.length === 0) {
     const run = slot === undefined ? "run" : `run for ${timeOf(slot)}`;
     say(`${name} has no ${requested === true ? "requested run waiting" : `${run} in progress`}`);
@@ -54,12 +55,12 @@ const stop: Act<StopOptions> = async (context, job, { at, requested, reason, gra
   const { pending = 0, current } = status?.requests ?? {};
   if (requested === true && current !== undefined)
     say(
-      `the run for ${timeOf(current)} continues without retries; to stop it, run holdfast job stop ${name}`,
+      `the run for ${timeOf(current)} continues without retries; to stop it, run holdfast job stop ${nameArgument(job)}`,
     );
   else if (requested !== true && slot === undefined && pending > 0)
     say(
       `${plural(pending, "requested run")} will still start; to cancel the requests, run ` +
-        `holdfast job stop ${name} --requested`,
+        `holdfast job stop ${nameArgument(job)} --requested`,
     );
   return texts.length > 0 ? EXIT.done : EXIT.negative;
 };

@@ -3,6 +3,7 @@ import { existsSync } from "node:fs";
 import { Option } from "commander";
 import { complain, say, withContext } from "../context.js";
 import { EXIT } from "../output/exit-codes.js";
+import { nameArgument } from "../output/name-argument.js";
 import { printable } from "../output/table.js";
 import { action, clusterCommand, ttlMs } from "../program.js";
 import { explainFailedCondition, type GuardOptions, guardFrom, withGuards } from "./guards.js";
@@ -29,7 +30,7 @@ function hintAtFile(key: string, text: string): void {
   const file = text.slice(1);
   if (!text.startsWith("@") || !existsSync(file)) return;
   say(`storing the literal text ${printable(text)}; to store the contents of the file, run:`);
-  say(`  holdfast put ${printable(key)} --file ${printable(file)}`);
+  say(`  holdfast put ${nameArgument(key, "KEY")} --file ${nameArgument(file, "FILE")}`);
 }
 
 async function valueFrom(text: string | undefined, file?: string): Promise<string | Uint8Array> {

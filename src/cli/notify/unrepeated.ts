@@ -1,7 +1,7 @@
 /** Adds the work that is still undone to the event that ends a job's problem. */
 import { type CallOptions, type Client, HoldfastError } from "holdfast-client";
-import { shellWord } from "holdfast-protocol";
 import { argumentFor } from "../job/times.js";
+import { nameArgument } from "../output/name-argument.js";
 import type { Event } from "./events.js";
 
 /** Times from long before the problem are left out, because the operator has decided on them. */
@@ -45,7 +45,7 @@ async function lookUp(
   const { definition } = await client.call("job.get", { job }, calls);
   const time = argumentFor(first.slot, definition?.tz ?? "UTC");
   const isOne = unrepeated === 1 && !more;
-  const command = `holdfast job run ${shellWord(job)} ${isOne ? "--at" : "--from"} ${time}`;
+  const command = `holdfast job run ${nameArgument(job)} ${isOne ? "--at" : "--from"} ${time}`;
   const advice = isOne
     ? `1 scheduled time has not been repeated. If the work is still needed, repeat it with ${command}.`
     : `${more ? "More than " : ""}${unrepeated} scheduled times have not been repeated. If the work is still needed, repeat them with ${command}.`;

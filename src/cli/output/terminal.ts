@@ -28,13 +28,23 @@ export function wrap(text: string, columns: number, indent = ""): string {
     .join("\n");
 }
 
+const ARGUMENT = String.raw` (?:'[^']*'|\\'|[^ '\\])+`;
+/**
+ * Matches a word, or a whole command within a sentence. If a command were copied with a line break,
+ * the shell would run its first part, such as `job stop NAME` without `--requested`.
+ */
+const UNBROKEN = new RegExp(
+  `(?<=^| )(?:\\(?holdfast(?:(?:${ARGUMENT}){1,5}?(?: --[^ ]+(?:(?! --)${ARGUMENT})?)+|(?:${ARGUMENT}){1,3}))?[^ ]*`,
+  "g",
+);
+
 function wrapLine(text: string, columns: number, indent: string): string {
   // Piped output is not wrapped. In a terminal, the width is capped because long lines are hard to
   // read.
   const width = Number.isFinite(columns) ? Math.min(columns, WIDEST) : columns;
   const lines: string[] = [];
   let line = "";
-  for (const word of text.split(" ")) {
+  for (const word of text.match(UNBROKEN) ?? []) {
     const longer = line === "" ? indent + word : `${line} ${word}`;
     if (longer.length <= width || line === "") line = longer;
     else {

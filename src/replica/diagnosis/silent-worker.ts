@@ -29,7 +29,7 @@ export function silentWorker(
     sinceMs: silentMs,
     waitingCount: items,
     advice:
-      "Wait for the lease to expire, or revoke it once you are sure that the worker has exited.",
+      "Wait for the lease to expire, or revoke it once you are sure that the worker has exited. With access control, only root can revoke another user's lease.",
     ...command(moment, "lease", "revoke", lastKeepAlive.lease),
   };
 }

@@ -1,6 +1,8 @@
 /**
  * Discovery over etcd's v3 API, as in etcd 3.6 and later. Uses the JSON gateway.
  */
+
+import { shellWord } from "holdfast-protocol";
 import { ConfigurationError } from "../configuration-error.js";
 import type { Registration, Registry } from "./registry.js";
 import { ask, shownUrl } from "./request.js";
@@ -30,9 +32,10 @@ export class V3Registry implements Registry {
     const [found] = await this.#range({ key: base64(key) });
     const size = Number(textOf(found?.value));
     if (found !== undefined && Number.isInteger(size) && size > 0) return size;
+    const endpoints = this.#endpoints.map(({ origin }) => origin).join();
     throw new ConfigurationError(
       `--discovery-token: ${this.name} does not specify the cluster size. For three members, ` +
-        `run etcdctl put ${key} 3`,
+        `run etcdctl put ${shellWord(key)} 3 --endpoints ${shellWord(endpoints)}`,
     );
   }
 

@@ -91,7 +91,7 @@ pods with empty volumes. `lookup` finds nothing under `helm template`, which the
 {{- $wanted := int $v.replicas -}}
 {{- $kubectl := printf "kubectl --namespace %s" .root.Release.Namespace -}}
 {{- $member := printf "%s exec %s-0 -- holdfast member" $kubectl $name -}}
-{{- $intro := printf "the cluster has %d members, and changing replicas alone would not change its membership. To keep the size, set replicas=%d." .size .size -}}
+{{- $intro := printf "the cluster has %d members, and changing replicas alone would not change its membership. To keep the size, set replicas=%d. With access control, add --stdin --tty to `kubectl exec` and --user root to `holdfast member`." .size .size -}}
 {{- if gt $wanted .size -}}
   {{- $pod := printf "%s-%d" $name .size -}}
   {{- if gt (int .volumes) .size -}}
