@@ -1,7 +1,7 @@
 // Preloaded into the Node processes that tests start (see `test-environment.js`). The tests start
 // more than a thousand processes, and most of them exit within seconds. On Node 20 these processes
 // would spend a third of their CPU time in V8's compilers. This file changes only when V8 compiles
-// code, not which code runs. Later versions of Node run the programs exactly as they are shipped.
+// code, not which code runs. Later versions of Node need only their own compile cache.
 const fs = require("node:fs");
 const Module = require("node:module");
 const { basename, dirname, join } = require("node:path");
@@ -68,4 +68,8 @@ if (process.version.startsWith("v20.")) {
     // A changed flag invalidates every code cache, including Node's own, so it is set last.
     setFlagsFromString(OPTIMIZE_LATE);
   }, STARTED_MS).unref();
+} else if (Module.flushCompileCache !== undefined) {
+  Module.enableCompileCache(CACHE);
+  // Node writes the cache at exit, but the tests kill most of their processes.
+  setTimeout(Module.flushCompileCache, STARTED_MS).unref();
 }

@@ -24,10 +24,15 @@ const OPERATIONS = 10;
  * Nothing is collected meanwhile, so that the heap grows by all that is allocated; and no code is
  * optimized, since that leaves some of it out, sooner or later.
  */
-const NODE_FLAGS = ["--min-semi-space-size=256", "--max-semi-space-size=256", "--no-opt"];
+const NODE_FLAGS = [
+  "--min-semi-space-size=256",
+  "--max-semi-space-size=256",
+  "--no-opt",
+  "--no-maglev",
+];
 
 /** The values are recorded with this release of Node. */
-const isRecordedNode = process.version.startsWith("v20.");
+const isRecordedNode = process.version.startsWith("v24.");
 const MARGINS: Readonly<Record<string, Margin>> = {
   "log entries": EXACT,
   "writing system calls": EXACT,
