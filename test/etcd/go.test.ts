@@ -121,3 +121,28 @@ describe("etcd's Go client", () => {
       expect(report[done]).toBeGreaterThan(20);
   });
 });
+
+test("the Lock service has one holder at a time under timeouts, retries and partitions", async () => {
+  const cluster = await Cluster.start(3, [], { proxied: true });
+  const work = new Work("retries", cluster.endpoints.map(url => new URL(url).host).join(","));
+  const counts = async () => JSON.parse(await work.ask());
+  const grants = async (more: number): Promise<void> => {
+    const goal = (await counts()).Grants + more;
+    await until(`${goal} grants`, async () => (await counts()).Grants >= goal, PATIENCE_MS);
+  };
+  try {
+    await work.begun();
+    for (let round = 0; round < 5; round++) {
+      cluster.net.around(cluster.nodes[round % 3]!);
+      await grants(300);
+      cluster.net.heal();
+      await grants(700);
+    }
+    const total = await counts();
+    expect(total).toEqual({ ...total, Overlaps: 0 });
+    expect(total.Timeouts).toBeGreaterThan(500);
+  } finally {
+    work.kill();
+    await cluster.close();
+  }
+});

@@ -88,3 +88,58 @@ describe("waiting for a queued request", () => {
     expect(s.code(s.client().call("lock.wait", { key: "never" }))).toBe("NO_SUCH_GRANT");
   });
 });
+
+describe("a grant that lock.wait has returned", () => {
+  const isHeld = (s: Cluster, key: string): boolean =>
+    s.code(s.client(1).call("lock.check", { key })) === "ok";
+
+  /** Aborts the call on a node that is cut off, waits on another node, and lets the first return. */
+  function survivesAbort(s: Cluster, holder: string, aborted: Client): boolean {
+    s.loop.advance(1_000);
+    const { key } = s.result(s.client(1).call("lock.inspect", { name: NAME })).waiters[0]!;
+    s.logs.isolate(s.log(2));
+    aborted.connection.close(true);
+    const retry = s.caller(1).call("lock.wait", { key });
+    s.result(s.client(1).call("kv.delete", { key: holder }));
+    s.result(retry);
+    s.logs.rejoin(s.log(2));
+    s.loop.advance(10_000);
+    return isHeld(s, key);
+  }
+
+  it("is not released by an aborted lock.wait", () => {
+    const s = new Cluster(3);
+    const [holder, aborted] = [enqueue(s, s.client(1)), s.caller(2)];
+    aborted.call("lock.wait", { key: enqueue(s, s.client(2)).key });
+    expect(survivesAbort(s, holder.key, aborted)).toBe(true);
+  });
+
+  it.each([{ name: NAME }, { names: ["jobs/41", NAME] }])(
+    "is not released by the aborted lock.acquire that created its request: %j",
+    names => {
+      const s = new Cluster(3);
+      const [holder, aborted] = [enqueue(s, s.client(1)), s.caller(2)];
+      aborted.call("lock.acquire", { ...names, ttlMs: 60_000, waitMs: -1 });
+      expect(survivesAbort(s, holder.key, aborted)).toBe(true);
+    },
+  );
+
+  it("is not released by a later call whose response is lost", () => {
+    const s = new Cluster(1);
+    const [{ key }, caller] = [enqueue(s, s.client()), s.caller()];
+    s.results(s.client().call("lock.wait", { key }), caller.call("lock.wait", { key }));
+    caller.connection.close(true);
+    s.loop.advance(100);
+    expect(isHeld(s, key)).toBe(true);
+  });
+
+  it("is not released for minRemainingMs", () => {
+    const s = new Cluster(1);
+    const { key } = enqueue(s, s.client());
+    s.loop.advance(10_000);
+    const wait = (minRemainingMs: number) => s.caller().call("lock.wait", { key, minRemainingMs });
+    expect(s.result(wait(55_000)).remainingMs).toBeGreaterThan(55_000);
+    expect(s.code(wait(61_000))).toBe("INVALID_PARAMETER");
+    expect(isHeld(s, key)).toBe(true);
+  });
+});

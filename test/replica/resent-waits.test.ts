@@ -190,27 +190,6 @@ it("claims of two users with the same Idempotency-Key both keep waiting", () => 
   expect(s.results(...claims)).toMatchObject(items.map(item => ({ items: [item] })));
 });
 
-it("lock.wait with minRemainingMs does not renew another user's lease", () => {
-  const s = new World("HTTP");
-  s.do("role.add", { role: "locker" });
-  s.do("role.grant", { role: "locker", prefix: NAME, verbs: ["lock"] });
-  const [, holder = "", other = ""] = ["root", "ana", "bob"].map(user => {
-    s.do("user.add", { user });
-    s.do("user.grant", { user, role: user === "root" ? "root" : "locker" });
-    return String(s.do("token.create", { user }).token);
-  });
-  s.do("auth.configure", { mode: "on" });
-  const ana = s.known({ token: holder });
-  const { lease } = s.result(ana.call("lease.grant", { ttlMs: TTL_MS }));
-  const { key } = s.result(ana.call("lock.acquire", { name: NAME, lease })) as { key: string };
-  s.loop.advance(10_000);
-  const params = { key, minRemainingMs: TTL_MS - 2_000 };
-  expect(s.code(s.known({ token: other }).call("lock.wait", params, IDENTITIES.HTTP))).not.toBe(
-    "ok",
-  );
-  expect(s.result(ana.call("lease.get", { lease })).remainingMs).toBeLessThan(TTL_MS - 2_000);
-});
-
 it("a lock whose lease cannot be renewed for minRemainingMs stays held, and a retry receives it", () => {
   const s = new World("HTTP");
   s.loop.advance(10_000);

@@ -16,6 +16,7 @@ import { grantDeadline } from "../../src/state/index.js";
 import { ADMIN_TOKEN, CALL_PORT, type PlainCall, WEBSOCKET_PORT } from "./client-endpoints.js";
 import type { SimCluster } from "./cluster.js";
 import type { Recipient } from "./deliveries.js";
+import { ETCD_PORT, type EtcdCall, type EtcdReply } from "./etcd-endpoint.js";
 import { FrameWire, networkOf } from "./framing.js";
 import { drawDrift, type Process } from "./process.js";
 import { type Believer, Violation } from "./truth.js";
@@ -242,10 +243,23 @@ export class SimClient {
 
   /** One call as over HTTP; null: the connection broke, or there was no response in time. */
   plainCall(node: string, call: PlainCall, withinMs: number): Promise<Outcome | null> {
+    return this.#exchange({ host: node, port: CALL_PORT }, call, withinMs);
+  }
+
+  /** Like `plainCall`, for etcd's Lock and Election services. */
+  etcdCall(node: string, call: EtcdCall, withinMs: number): Promise<EtcdReply | null> {
+    return this.#exchange({ host: node, port: ETCD_PORT }, call, withinMs);
+  }
+
+  #exchange<Reply>(
+    to: { host: string; port: number },
+    call: object,
+    withinMs: number,
+  ): Promise<Reply | null> {
     return new Promise(resolve => {
       let wire: FrameWire | null = null;
       let over = false;
-      const finish = (outcome: Outcome | null): void => {
+      const finish = (outcome: Reply | null): void => {
         if (over) return;
         over = true;
         cancelTimer();
@@ -255,11 +269,10 @@ export class SimClient {
         resolve(outcome);
       };
       const cancelTimer = this.process.after(withinMs, () => finish(null));
-      const to = { host: node, port: CALL_PORT };
       const cancelDial = this.#network.connect(to, 2_000, (_error, connection) => {
         if (connection === null) return finish(null);
         wire = new FrameWire(connection, {
-          frame: bytes => finish(JSON.parse(Buffer.from(bytes).toString()) as Outcome),
+          frame: bytes => finish(JSON.parse(Buffer.from(bytes).toString()) as Reply),
           drained: () => {},
           closed: () => finish(null),
         });

@@ -193,11 +193,13 @@ export class SimCluster {
   /** A process of a client. */
   process(name: string, originMs: number, driftPpm: number): Process {
     const { loop } = this;
-    const onRun = (): void => {
-      this.#dirty = true;
-    };
-    return new Process({ loop, name, originMs, driftPpm, onRun });
+    return new Process({ loop, name, originMs, driftPpm, onRun: this.runPromises });
   }
+
+  /** Lets promises continue before the next event. */
+  readonly runPromises = (): void => {
+    this.#dirty = true;
+  };
 
   leadership(name: string, { term, leader, serving }: Leadership): void {
     this.note(`${name} sees term ${term} leader ${String(leader)}${serving ? " and serves" : ""}`);

@@ -22,6 +22,7 @@ import {
 import type { SimCluster } from "./cluster.js";
 import { applyMs } from "./computing.js";
 import { sometimes } from "./coverage.js";
+import { ETCD_PORT, etcdEndpoint } from "./etcd-endpoint.js";
 import { networkOf, type Taps } from "./framing.js";
 import { FaultyConnection } from "./message-faults.js";
 import { NodeCoverage } from "./node-coverage.js";
@@ -451,6 +452,7 @@ export class SimNode {
       network.listen({ host: this.name, port }, accepted, () => {});
     open(WEBSOCKET_PORT, connection => this.#accept(connection, process, replica));
     open(CALL_PORT, connection => serveCall(connection, replica, this.#cluster.hasUsers));
+    open(ETCD_PORT, etcdEndpoint(replica.coordinator, process, this.#cluster.runPromises));
   }
 
   #accept(connection: Connection, process: Process, { coordinator }: Replica): void {

@@ -12,6 +12,7 @@ import type { SlowPart } from "./defaults.js";
 import { directories } from "./directories.js";
 import { elections, observers } from "./elections.js";
 import { etcdLocks } from "./etcd-locks.js";
+import { etcdRetries } from "./etcd-retries.js";
 import { hauls, searches } from "./expensive-requests.js";
 import { foreignReleases } from "./foreign-releases.js";
 import { frequentRuns } from "./frequent-runs.js";
@@ -72,6 +73,7 @@ const TURNS: readonly Part[] = [
 const RARE = {
   /** Beside native requests for the same locks. */
   etcd: { oneIn: 4, parts: times(2, "etcd", etcdLocks) },
+  etcdRetries: { oneIn: 6, parts: times(3, "retrier", etcdRetries) },
   workers: { oneIn: 8, parts: times(3, "worker", workers) },
   idleWorkers: { oneIn: 16, parts: times(2, "idle", idleWorkers) },
   paced: { oneIn: 16, parts: times(2, "paced", pacedWorkers) },

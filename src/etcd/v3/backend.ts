@@ -38,7 +38,10 @@ const CONNECTIONS = 16;
 const contextOf = (caller: Caller | null): CallContext => (caller === null ? {} : { caller });
 
 /** No client receives this error. It is shared, because thousands of calls may end together. */
-const ABANDONED = new RpcError(STATUS.cancelled, "context canceled");
+export const ABANDONED = new RpcError(STATUS.cancelled, "context canceled");
+
+/** The pause before a failed clean-up is retried. */
+const RETRY_MS = 1_000;
 
 type Reject = (error: Error) => void;
 
@@ -124,6 +127,36 @@ export class Backend {
     });
   }
 
+  /** Like `askOn`, but a failure is returned as it is. */
+  outcomeOn<Name extends OperationName>(
+    { caller }: Pick<RpcCall, "caller">,
+    connection: Connection,
+    name: Name,
+    params: ParamsOf<Name>,
+  ): Promise<Outcome<Name>> {
+    return new Promise(resolve => {
+      connection.call(name, params, contextOf(caller), this.#observing(name, resolve));
+    });
+  }
+
+  /**
+   * Deletes a key for a call that is over, with the caller's permissions. No client is left to
+   * retry, so the delete is retried here until it is decided. `tried` is called after each attempt.
+   */
+  cleanUp(call: RpcCall, params: ParamsOf<"kv.delete">, tried: () => void): void {
+    const connection = this.#connectionOf(call.source);
+    const context = contextOf(call.caller);
+    const attempt = (): void => {
+      connection.call("kv.delete", params, context, outcome => {
+        tried();
+        const status = outcome.ok ? null : errorOf(outcome.failure).code;
+        if (status === STATUS.unavailable || status === STATUS.resourceExhausted)
+          this.context.clock.after(RETRY_MS, attempt);
+      });
+    };
+    attempt();
+  }
+
   close(): void {
     for (const connection of this.#connections) connection.close(false);
   }
@@ -154,13 +187,22 @@ export class Backend {
     reject: Reject,
     reads?: Set<Reject>,
   ): (outcome: Outcome<Name>) => void {
+    return this.#observing(name, outcome => {
+      reads?.delete(reject);
+      if (outcome.ok) resolve(outcome.result);
+      else reject(errorOfCall(outcome.failure));
+    });
+  }
+
+  #observing<Name extends OperationName>(
+    name: Name,
+    done: (outcome: Outcome<Name>) => void,
+  ): (outcome: Outcome<Name>) => void {
     const { clock, observe } = this.context;
     const beganMs = clock.monotonicMs();
     return outcome => {
-      reads?.delete(reject);
       observe(name, clock.monotonicMs() - beganMs, outcome.ok);
-      if (outcome.ok) resolve(outcome.result);
-      else reject(errorOfCall(outcome.failure));
+      done(outcome);
     };
   }
 

@@ -6,7 +6,7 @@ import { RpcError, STATUS } from "../grpc/status.js";
 import type { Backend } from "./backend.js";
 import type { Message, Reply } from "./messages.js";
 import { leaderOf, Observer } from "./observer.js";
-import { enter, withoutCode, write } from "./queue.js";
+import { enter, leave, withoutCode, write } from "./queue.js";
 import { streaming, unary, waiting } from "./service.js";
 import { byteString, bytesOf, hexOf, int64, keyValueOf, revisionOf } from "./values.js";
 
@@ -76,11 +76,7 @@ export const electionService = (backend: Backend): ReadonlyMap<string, Method> =
       "Resign",
       unary("ResignRequest", "JustHeader", async ({ leader }, call) => {
         const { key, revision: created } = placeOf(leader);
-        const { revision } = await backend.ask(call, "kv.txn", {
-          compare: [{ key, target: "createRevision", op: "=", to: created }],
-          success: [{ delete: { key } }],
-        });
-        return { header: backend.header(revision) };
+        return { header: backend.header(await leave(backend, call, key, created)) };
       }),
     ],
   ]);

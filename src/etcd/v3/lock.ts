@@ -1,10 +1,21 @@
 /** `v3lockpb.Lock`. */
-import type { Method } from "../grpc/method.js";
+import type { Method, RpcCall } from "../grpc/method.js";
 import { RpcError, STATUS } from "../grpc/status.js";
 import type { Backend } from "./backend.js";
-import { enter, withoutCode } from "./queue.js";
+import { enter, leave, withoutCode } from "./queue.js";
 import { unary, waiting } from "./service.js";
 import { byteString, bytesOf } from "./values.js";
+
+async function unlock(backend: Backend, call: RpcCall, key: string): Promise<number> {
+  try {
+    return await leave(backend, call, key);
+  } catch (error) {
+    const isDenied = error instanceof RpcError && error.code === STATUS.permissionDenied;
+    if (!isDenied || call.isOver) throw error;
+    // As in etcd, a user who may write a key without reading it can unlock the key.
+    return (await backend.ask(call, "kv.delete", { key })).revision;
+  }
+}
 
 export const lockService = (backend: Backend): ReadonlyMap<string, Method> =>
   new Map<string, Method>([
@@ -23,8 +34,7 @@ export const lockService = (backend: Backend): ReadonlyMap<string, Method> =>
       "Unlock",
       unary("UnlockRequest", "JustHeader", async ({ key }, call) => {
         if (key.length === 0) throw new RpcError(STATUS.unknown, "etcdserver: key is not provided");
-        const { revision } = await backend.ask(call, "kv.delete", { key: byteString(key) });
-        return { header: backend.header(revision) };
+        return { header: backend.header(await unlock(backend, call, byteString(key))) };
       }),
     ],
   ]);

@@ -1,13 +1,22 @@
 /**
- * Joins the queue of a lock or an election in the same way as etcd's Go client: a transaction
- * creates the key `<name>/<lease in hex>`. The node treats such a key as a lock request, and
- * reports when the request is granted.
+ * Joins and leaves the queue of a lock or an election in the same way as etcd's Go client: a
+ * transaction creates the key `<name>/<lease in hex>`. The node treats such a key as a lock
+ * request, and reports when the request is granted.
+ *
+ * All calls with one name and lease share that key. A client that times out retries on any node,
+ * and the commands of its calls can reach the log in any order. These rules keep an abandoned call
+ * from ending a grant that another call has returned:
+ *
+ * - Only the call that created the key deletes it, and only if the key was never written again.
+ * - Every other call makes sure that the key has been written again before it returns the grant.
+ * - Any call may cancel the request while it is still waiting. The other calls then start over.
  */
+import type { ResultOf } from "holdfast-protocol";
 import { isLeaseId } from "../../base/ids.js";
 import type { RpcCall } from "../grpc/method.js";
 import { RpcError, STATUS } from "../grpc/status.js";
-import type { Backend } from "./backend.js";
-import { ERRORS } from "./errors.js";
+import { ABANDONED, type Backend } from "./backend.js";
+import { ERRORS, errorOf } from "./errors.js";
 import type { Int64 } from "./messages.js";
 import { byteString, hexOf } from "./values.js";
 
@@ -40,11 +49,7 @@ export function withoutCode(error: unknown): unknown {
   return isOfCaller ? new RpcError(STATUS.unknown, error.message) : error;
 }
 
-/**
- * Resolves when the lock request is granted. If the caller disconnects first, the request is
- * removed from the queue. If the lock was granted just as the caller disconnected, the lock is
- * released.
- */
+/** Resolves when the lock request is granted. */
 export async function enter(
   backend: Backend,
   call: RpcCall,
@@ -55,21 +60,27 @@ export async function enter(
   if (name.length === 0) throw new RpcError(STATUS.unknown, "holdfast: the lock name is missing");
   const lease = await leaseFor(backend, call, id);
   const key = `${byteString(name)}/${lease}`;
-  const { succeeded, revision, results } = await backend.ask(call, "kv.txn", {
-    compare: [{ key, target: "createRevision", op: "=", to: 0 }],
-    success: [{ put: { key, value, lease } }],
-    failure: [{ range: { key, limit: 1 } }],
-  });
-  const [found] = results;
-  const records = found !== undefined && "range" in found ? found.range.records : [];
-  const created = succeeded ? revision : (records[0]?.createRevision ?? 0);
-  await granted(backend, call, key);
-  const isSame = succeeded || records[0]?.value === value;
-  const now = isSame
-    ? revision
-    : await write(backend, call, { key, revision: created, lease }, value);
-  return { key, revision: created, lease, now };
+  while (!call.isOver) {
+    const { revision: now, results } = await backend.ask(call, "kv.txn", {
+      compare: [{ key, target: "createRevision", op: "=", to: 0 }],
+      success: [{ put: { key, value, lease } }],
+      failure: [{ range: { key, limit: 1 } }],
+    });
+    const found = recordIn(results);
+    const request = { key, lease, revision: found?.createRevision ?? now };
+    // A call that is already over must not prevent the creator from deleting the key.
+    if (found !== undefined && call.isOver) break;
+    if (found?.version === 1 && !(await touch(backend, call, request))) continue;
+    if (!(await granted(backend, call, request, found === undefined))) continue;
+    const isSame = found === undefined || found.value === value;
+    return { ...request, now: isSame ? now : await write(backend, call, request, value) };
+  }
+  throw ABANDONED;
 }
+
+/** Returns the record that a transaction's only step has read. */
+const recordIn = ([step]: ResultOf<"kv.txn">["results"]) =>
+  step !== undefined && "range" in step ? step.range.records[0] : undefined;
 
 async function leaseFor(backend: Backend, call: RpcCall, id: Int64): Promise<string> {
   const hex = hexOf(id);
@@ -78,30 +89,86 @@ async function leaseFor(backend: Backend, call: RpcCall, id: Int64): Promise<str
   return hex;
 }
 
-async function granted(backend: Backend, call: RpcCall, key: string): Promise<void> {
+type Request = Pick<Grant, "key" | "revision" | "lease">;
+
+/** Writes the key without changing its value. Returns false if the request has ended. */
+async function touch(backend: Backend, call: RpcCall, request: Request): Promise<boolean> {
+  const { key, revision, lease } = request;
+  const { succeeded } = await backend.ask(call, "kv.txn", {
+    compare: [{ key, target: "createRevision", op: "=", to: revision }],
+    success: [{ put: { key, lease, keepValue: true } }],
+  });
+  return succeeded;
+}
+
+/** Returns false if another call has cancelled the request. */
+async function granted(
+  backend: Backend,
+  call: RpcCall,
+  { key, revision }: Request,
+  isCreator: boolean,
+): Promise<boolean> {
   const connection = backend.context.coordinator.connect(null);
-  let isGranted = false;
-  const wait = backend.askOn(call, connection, "lock.wait", { key, waitMs: -1 });
+  let isSettled = false;
+  const wait = backend.outcomeOn(call, connection, "lock.wait", { key, waitMs: -1 });
   // Register this callback only after the wait has started. If the caller has already disconnected,
   // the callback runs immediately and closes the connection. Closing the connection before the wait
   // has started would leave the lock request in the queue.
-  call.whenOver(() => connection.close(!isGranted));
-  try {
-    await wait;
-    isGranted = !call.isOver;
-  } catch (error) {
-    const isGone = error instanceof RpcError && error.code === STATUS.failedPrecondition;
-    throw isGone ? new RpcError(STATUS.unknown, "mutex: session is expired") : error;
+  call.whenOver(() => {
+    // An abandoned wait cancels a waiting request, but never releases a lock.
+    const cancel = (): void => connection.close(true);
+    if (isSettled || !isCreator) cancel();
+    else backend.cleanUp(call, { key, prevRevision: revision }, cancel);
+  });
+  const outcome = await wait;
+  if (outcome.ok) {
+    isSettled = true;
+    // Another token means that the key was deleted and created again before the wait began.
+    return outcome.result.token === revision;
   }
+  const error = errorOf(outcome.failure);
+  if (error.code !== STATUS.failedPrecondition) throw error;
+  isSettled = true;
+  if (outcome.failure.code === "CANCELLED") return false;
+  throw new RpcError(STATUS.unknown, "mutex: session is expired");
 }
 
-type Leader = Pick<Grant, "key" | "revision" | "lease">;
+/**
+ * Deletes the key, if it was created at `created` or if no revision is given. Returns the revision
+ * of the response.
+ *
+ * A node that is cut off may submit the delete after the client has timed out, released the lock
+ * elsewhere and acquired it again. The delete therefore applies only to a version of the key that
+ * this node saw during the call. The node's own state usually supplies that version.
+ */
+export async function leave(
+  backend: Backend,
+  call: RpcCall,
+  key: string,
+  created?: number,
+): Promise<number> {
+  let [seen] = (await backend.ask(call, "kv.range", { key, consistency: "serializable" })).records;
+  while (!call.isOver) {
+    const { revision, results } = await backend.ask(call, "kv.txn", {
+      compare: [
+        { key, target: "modRevision", op: "=", to: seen?.modRevision ?? 0 },
+        { key, target: "createRevision", op: "=", to: created ?? seen?.createRevision ?? 0 },
+      ],
+      success: [{ delete: { key } }],
+      failure: [{ range: { key, keysOnly: true } }],
+    });
+    seen = recordIn(results);
+    if (seen === undefined || (created !== undefined && seen.createRevision !== created))
+      return revision;
+  }
+  throw ABANDONED;
+}
 
 /** Returns the revision of the write. */
 export async function write(
   backend: Backend,
   call: RpcCall,
-  { key, revision: created, lease }: Leader,
+  { key, revision: created, lease }: Request,
   value: string,
 ): Promise<number> {
   const { succeeded, revision } = await backend.ask(call, "kv.txn", {

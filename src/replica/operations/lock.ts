@@ -297,8 +297,10 @@ function transitionOf(past: PastEntry, nowMs: number) {
 
 export const LOCK_OPERATIONS: Operations<"lock"> = {
   "lock.acquire": inLog(acquire),
+  // A wait that times out cancels the request, so another user's request also needs `break`.
   "lock.wait": needing(
-    ({ key }, permissions) => permissions.grant(NEED.lock, { key }),
+    ({ key }, permissions) =>
+      permissions.grant(NEED.lock, { key }) ?? permissions.grant(NEED.break, { key }),
     awaitRequest,
   ),
   "lock.release": inLog(release),

@@ -3,6 +3,7 @@
 import { ordinal } from "holdfast-protocol";
 import { type EndReason, type Grant, type LockRequestView, lockNameOf } from "../../state/index.js";
 import type { Failure } from "../coordinator/index.js";
+import { invalid } from "../failure.js";
 import { leaseEnded } from "../operations/lease.js";
 import { endReason, heldText, holderOf } from "../views.js";
 
@@ -74,6 +75,13 @@ export function requestEnded(name: string, ended: EndReason, wasGranted: boolean
 export const tooLittleLeft = ({ name, lease }: Grant, remainingMs: number): string =>
   `${name} was granted, but lease ${lease} has only ${remainingMs} ms left, ` +
   "less than minRemainingMs";
+
+/** The failure of a `lock.wait` whose `minRemainingMs` no renewal can satisfy. */
+export const cannotRenew = (grant: Grant, remainingMs: number): Failure =>
+  invalid(
+    "minRemainingMs",
+    `${tooLittleLeft(grant, remainingMs)}; the lock is still held, so release it or wait again with a lower value`,
+  );
 
 /** The failure for a grant whose lease had too little time left and could not be renewed. */
 export const notRenewed = ({ name, lease }: Grant): Failure => ({

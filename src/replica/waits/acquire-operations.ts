@@ -3,7 +3,6 @@
  * that is already in the log, and starts by reading its status.
  */
 import { checkGrant, lockNameOf, requestPosition, requestStatus } from "../../state/index.js";
-import type { ReplicaCore } from "../core.js";
 import { identityOf } from "../identity.js";
 import { type Handler, linearizable } from "../operations/call.js";
 import type { Proposer } from "../proposals/proposal.js";
@@ -21,7 +20,7 @@ export const campaign: Handler<"election.campaign"> = startAcquire;
 
 export const awaitRequest: Handler<"lock.wait"> = (call, { key, ...params }) =>
   new Acquire(call, { waitMs: -1, ...params, name: lockNameOf(key) }).start(one =>
-    find(call.core, key, one),
+    find(call, key, one),
   );
 
 function propose(call: AcquireCall, params: AcquireParams, proposer: Proposer): void {
@@ -35,7 +34,8 @@ function propose(call: AcquireCall, params: AcquireParams, proposer: Proposer): 
  * Reads the status of a lock request. If this node already knows the request, for example because
  * the request was made on this node a moment ago, no read barrier is needed.
  */
-function find(core: ReplicaCore, key: string, proposer: Proposer): void {
+function find(call: AcquireCall, key: string, proposer: Proposer): void {
+  const { core } = call;
   const { machine } = core;
   if (requestPosition(machine.state, key) !== undefined) {
     proposer.applied(requestStatus(machine.state, key));
@@ -45,7 +45,11 @@ function find(core: ReplicaCore, key: string, proposer: Proposer): void {
     // A snapshot may have replaced the state machine during the read barrier.
     const { machine } = core;
     const standing = checkGrant(machine.state, { key });
-    if (!standing.held && standing.reason === "never") {
+    // The call was admitted before this node knew the request and its owner.
+    const denied = call.denied();
+    if (denied !== null) {
+      proposer.failed(denied);
+    } else if (!standing.held && standing.reason === "never") {
       proposer.applied({ kind: "refused", code: "NO_SUCH_GRANT", details: { key } });
     } else {
       proposer.applied(requestStatus(machine.state, key));

@@ -25,16 +25,16 @@
  *
  * `granted`: the call determines the remaining time of the lease, and the grant's deadline.
  * - If enough time remains, the call responds and the phase becomes `answered`.
- * - If less than `minRemainingMs` remains, the call releases the lock and then fails. A request
- *   with an identity renews the lease instead, because another copy may have delivered the grant.
+ * - If less than `minRemainingMs` remains, the call releases the lock and then fails. If another
+ *   copy may have delivered the grant, the call renews the lease instead.
  * - If the caller disconnects, the call releases the lock and finishes.
  *
  * `answered`: the response may still be on its way to the caller.
  * - If the caller disconnects, the call releases the lock and finishes.
  *
  * A caller "disconnects" if it leaves without receiving the response, as with an aborted HTTP
- * request. The lock is not released on a disconnect if the request can be retried and the retry
- * would receive the same grant.
+ * request. The lock is released on a disconnect only if the call is the only copy of its request.
+ * A request with an identity can have other copies, and so can every `lock.wait`.
  *
  * The `answered` phase exists only on a connection without events, where the way in which the
  * connection is closed shows whether the response was sent. On other connections, the call finishes
@@ -67,6 +67,7 @@ import type { Proposer } from "../proposals/proposal.js";
 import { grantedOf, holderOf } from "../views.js";
 import { type AcquireParams, acquireCommand, firstName } from "./acquire-command.js";
 import {
+  cannotRenew,
   notRenewed,
   queuedLeaseEnded,
   requestEnded,
@@ -74,6 +75,7 @@ import {
   waitCancelled,
   waitTimedOut,
 } from "./acquire-failures.js";
+import { adopt, mayBeGivenBack } from "./adoption.js";
 import { DeadlineTiming } from "./deadline-timing.js";
 import type { Waiter } from "./pending-waits.js";
 import { waitFailure } from "./wait-failure.js";
@@ -81,7 +83,7 @@ import { waitFailure } from "./wait-failure.js";
 /** `lock.acquire` and `election.campaign` have the same results, so they share this type. */
 export type AcquireCall = Pick<
   PendingCall<"lock.acquire">,
-  "core" | "connection" | "caller" | "context" | "fail" | "refuse" | "succeed"
+  "core" | "connection" | "caller" | "context" | "denied" | "fail" | "refuse" | "succeed"
 > & { readonly operation: OperationName; onCancel: (() => void) | null };
 
 type CancelReason = "timeout" | "cancelled" | "disconnected";
@@ -135,6 +137,16 @@ export class Acquire implements Proposer, Waiter, ConnectionResource {
     return this.#params.position === true && this.#call.connection.takesEvents;
   }
 
+  get isOnlyCopy(): boolean {
+    const { request, idempotencyKey } = this.#call.context;
+    return !this.#onlyWaits && request === undefined && idempotencyKey === undefined;
+  }
+
+  /** True if another call created the request, possibly a call of another user. */
+  get #onlyWaits(): boolean {
+    return this.#call.operation === "lock.wait";
+  }
+
   /** `begin` must start the work that eventually calls `applied` or `failed`. */
   start(begin: (acquire: this) => void): void {
     const { core, connection } = this.#call;
@@ -150,7 +162,7 @@ export class Acquire implements Proposer, Waiter, ConnectionResource {
 
   applied(result: CommandResult): void {
     // The result of `lock.wait` comes from a read rather than from an entry.
-    if (this.#call.operation !== "lock.wait") this.#timing.applied();
+    if (!this.#onlyWaits) this.#timing.applied();
     switch (result.kind) {
       case "granted":
         this.granted(result.grant);
@@ -179,12 +191,16 @@ export class Acquire implements Proposer, Waiter, ConnectionResource {
     if (connection.closed) {
       this.#finish();
       const isUnwanted = before.at === "proposed" && before.cancel === "disconnected";
-      if (isUnwanted) core.waits.release(grant.key);
+      if (isUnwanted && this.isOnlyCopy) core.waits.release(grant.key);
       return;
     }
     this.#phase = { at: "granted", grant };
     this.#call.onCancel = null;
-    connection.attach(grant.lease);
+    if (!this.#onlyWaits || this.#mayUse(grant.lease)) connection.attach(grant.lease);
+    if (this.#onlyWaits && mayBeGivenBack(core, grant)) {
+      this.#adopt(grant);
+      return;
+    }
     if (this.#timing.isStale(grantDeadline(core.machine.state, grant.key))) {
       this.#holdYields(grant);
       this.#timing.refresh(() => this.#askRemaining(grant));
@@ -196,6 +212,16 @@ export class Acquire implements Proposer, Waiter, ConnectionResource {
       : core.subscriptions.remainingMs(grant.lease, grant.ttlMs, nowMs);
     if (known !== null && known >= this.#enoughMs) this.#answer(grant, known);
     else this.#askRemaining(grant);
+  }
+
+  #adopt(grant: Grant): void {
+    const { core, caller } = this.#call;
+    this.#holdYields(grant);
+    const applied = (result: CommandResult): void => {
+      const status = requestStatus(core.machine.state, grant.key);
+      this.applied(status.kind === "granted" && result.kind === "refused" ? result : status);
+    };
+    adopt(core, grant, { caller, applied, failed: failure => this.#fail(failure) });
   }
 
   get #enoughMs(): number {
@@ -242,10 +268,18 @@ export class Acquire implements Proposer, Waiter, ConnectionResource {
   }
 
   /**
-   * Does nothing, because the state machine ends the requests of a user who loses the permission.
-   * See src/state/access/end-revocations.ts.
+   * The state machine ends the own requests of a user who loses the permission
+   * (src/state/access/end-revocations.ts), so only a wait for another user's request fails here.
    */
-  recheck(): void {}
+  recheck(): void {
+    const phase = this.#phase;
+    if (!this.#onlyWaits || phase.at !== "queued") return;
+    const isOwn = this.#call.core.machine.state.leases.get(phase.lease)?.user === this.caller.user;
+    const denied = isOwn ? null : this.#call.denied();
+    if (denied === null) return;
+    this.#leaveQueued(phase.key);
+    this.#fail(denied);
+  }
 
   moved(key: string): void {
     if ("key" in this.#phase) this.#phase = { ...this.#phase, key };
@@ -279,16 +313,13 @@ export class Acquire implements Proposer, Waiter, ConnectionResource {
 
   connectionClosed(abandon: boolean): void {
     const phase = this.#phase;
-    const { idempotencyKey, request } = this.#call.context;
-    const isUnwanted = abandon && idempotencyKey === undefined;
+    const isUnwanted = abandon && this.#call.context.idempotencyKey === undefined;
     switch (phase.at) {
       case "granted":
       case "answered":
         this.#phase = DONE;
         this.#sendYields();
-        // Keep the grant if the request has an identity, because a retry of the request may have
-        // received the grant over another connection.
-        if (isUnwanted && request === undefined) this.#call.core.waits.release(phase.grant.key);
+        if (abandon && this.isOnlyCopy) this.#call.core.waits.release(phase.grant.key);
         break;
       case "queued":
       case "cancelling":
@@ -344,6 +375,8 @@ export class Acquire implements Proposer, Waiter, ConnectionResource {
 
   /** Cancels the request because the caller has given up or the wait has timed out. */
   #cancel(why: CancelReason): void {
+    // The cancellation is proposed as the cluster, and a revocation may not have been checked yet.
+    this.recheck();
     const phase = this.#phase;
     const { waits } = this.#call.core;
     if (phase.at === "proposed") {
@@ -395,21 +428,23 @@ export class Acquire implements Proposer, Waiter, ConnectionResource {
       const status = requestStatus(this.#call.core.machine.state, grant.key);
       if (status.kind === "entryEnded") this.ended(status.reason, true);
       else if (remainingMs >= this.#enoughMs) this.#answer(grant, remainingMs);
-      else if (this.#mustRenew(grant)) this.#renew(grant);
-      else this.#releaseUnused(grant, remainingMs);
+      else this.#lacksTime(grant, remainingMs);
     };
     askTimeLeft(this.#call.core, grant.lease, onRemaining);
   }
 
-  /**
-   * Whether a lease with too little time left is renewed. If the whole TTL is too short, no copy of
-   * the request can have delivered the grant. `lock.wait` may name another user's request, whose
-   * lease the caller must not renew.
-   */
-  #mustRenew({ lease, ttlMs }: Grant): boolean {
-    const { core, context } = this.#call;
-    const hasIdentity = context.request !== undefined || context.idempotencyKey !== undefined;
-    if (!hasIdentity || ttlMs < this.#enoughMs) return false;
+  #lacksTime(grant: Grant, remainingMs: number): void {
+    // If the whole TTL is too short, no copy of an acquire can have delivered the grant.
+    const isHopeless = grant.ttlMs < this.#enoughMs;
+    if (this.isOnlyCopy || (isHopeless && !this.#onlyWaits))
+      this.#releaseUnused(grant, remainingMs);
+    else if (!isHopeless && this.#mayUse(grant.lease)) this.#renew(grant);
+    else this.#fail(this.#onlyWaits ? cannotRenew(grant, remainingMs) : notRenewed(grant));
+  }
+
+  /** Whether the caller may renew the lease and receive its events. */
+  #mayUse(lease: string): boolean {
+    const { core } = this.#call;
     if (core.machine.access.mode !== "on") return true;
     const permissions = permissionsOf(core.machine.state, this.caller);
     return !("kind" in permissions) && permissions.lease(lease) === null;

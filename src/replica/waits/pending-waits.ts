@@ -10,8 +10,8 @@
  * - If the request is granted or ends, the calls are notified and the wait is removed.
  * - If a call cancels, `lock.cancel` is proposed and the phase becomes `cancelling`.
  * - If the last call leaves, the wait is removed. The request stays queued until its lease ends.
- * - If the last call's client disconnects, `isUnwanted` is set, `lock.cancel` is proposed and the
- *   phase becomes `cancelling`.
+ * - If the last call's client disconnects, `lock.cancel` is proposed and the phase becomes
+ *   `cancelling`. `isUnwanted` is set if that call was the request's only copy.
  *
  * `cancelling`: `lock.cancel` has been proposed.
  * - If the request is cancelled, the calls are notified and the wait is removed.
@@ -72,6 +72,8 @@ export interface WaitsCore {
 export interface Waiter extends Rechecked {
   readonly waiterId: number;
   readonly wantsPosition: boolean;
+  /** True if this call created the request, and no retry of the call can receive the grant. */
+  readonly isOnlyCopy: boolean;
   granted(grant: Grant): void;
   /** Called when the cancellation that this node proposed has been applied. */
   cancelled(position: number, holders: readonly LockRequestView[]): void;
@@ -198,7 +200,7 @@ export class PendingWaits {
     if (wait === undefined) return;
     this.#stepOut(wait, waiter);
     if (wait.waiters.length > 0) return;
-    wait.isUnwanted = true;
+    wait.isUnwanted = waiter.isOnlyCopy;
     if (wait.phase !== "cancelling") this.#proposeCancel(wait);
   }
 
@@ -213,7 +215,10 @@ export class PendingWaits {
     connection: Listener | null = null,
     done: (failure: Failure | null) => void = failure => this.#releaseAgain(key, failure),
   ): void {
-    const release = { kind: "lock.release", grant: { key } } as const;
+    const release: Command =
+      this.#core.machine.entryFormat < 7
+        ? { kind: "lock.release", grant: { key } }
+        : { kind: "lock.giveBack", key };
     const caller = OF_CLUSTER;
     const proposer = { connection, caller, applied: () => done(null), failed: done };
     const refused = this.#core.propose(release, null, proposer, true);

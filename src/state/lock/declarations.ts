@@ -22,7 +22,13 @@ import { applyAcquire } from "./acquire.js";
 import { acquire } from "./acquire-codec.js";
 import { applyLockConfigure } from "./configure-lock.js";
 import { acquireWork, grantWork, handOverWork } from "./estimate-work.js";
-import { applyAnnotate, applyCancel, applyProclaim, applyRelease } from "./lock-commands.js";
+import {
+  applyAnnotate,
+  applyCancel,
+  applyGiveBack,
+  applyProclaim,
+  applyRelease,
+} from "./lock-commands.js";
 import { grantView, lockRequestView, ruleView } from "./views.js";
 import { applyBreak, applyYield } from "./yield-and-break.js";
 
@@ -50,6 +56,16 @@ export const LOCK = {
     imposesDeadline: false,
     permission: onGrant(NEED.break),
     work: grantWork,
+  }),
+  /**
+   * Releases a grant that its own call never returned. A grant whose key has been written again is
+   * kept, because a client has then learned of the grant in another way.
+   */
+  "lock.giveBack": command(25, 7, struct({ key: byteString }), {
+    dedupReserve: true,
+    imposesDeadline: false,
+    permission: onlyNodes,
+    work: ({ key }, state) => grantWork({ grant: { key } }, state),
   }),
   /** Changes a lock's settings. Omitted settings are kept, and 0 removes a setting. */
   "lock.configure": command(
@@ -179,6 +195,7 @@ export const APPLY_LOCK: Applied<typeof LOCK> = {
   "lock.acquire": applyAcquire,
   "lock.cancel": applyCancel,
   "lock.release": applyRelease,
+  "lock.giveBack": applyGiveBack,
   "lock.configure": applyLockConfigure,
   "lock.annotate": applyAnnotate,
   "lock.yield": applyYield,

@@ -1,7 +1,7 @@
 /**
  * Applies the commands that act on a client's own requests: `lock.cancel`, `lock.release`,
- * `lock.handOver`, `lock.annotate` and `election.proclaim`. `admit.ts` grants the next waiter when
- * the command finishes.
+ * `lock.giveBack`, `lock.handOver`, `lock.annotate` and `election.proclaim`. `admit.ts` grants the
+ * next waiter when the command finishes.
  */
 import { assert } from "../../base/assert.js";
 import type { CommandOf, GrantRef } from "../command/command.js";
@@ -79,6 +79,16 @@ export function applyRelease(
     return refuse("NO_SUCH_GRANT", { ...named(grant), reason });
   }
   return { kind: "released", released: false, ended: { reason } };
+}
+
+export function applyGiveBack(
+  state: ReplicatedState,
+  { key }: CommandOf<"lock.giveBack">,
+): CommandResult | InSteps {
+  const record = findRequest(state, { key });
+  if (record !== undefined && requestsOf(state, record).some(({ version }) => version > 1))
+    return { kind: "released", released: false };
+  return applyRelease(state, { kind: "lock.release", grant: { key } });
 }
 
 /**

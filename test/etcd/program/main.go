@@ -4,6 +4,7 @@
 //	program notes ENDPOINT     puts, reads, deletes and watches keys, and prints what it sees
 //	program recipes ENDPOINTS  uses sessions, locks, elections and transactions until its input
 //	                           ends, and prints what went wrong
+//	program retries ENDPOINTS  calls the Lock service with short timeouts, and counts overlaps
 //
 // PROGRAM_USER, as NAME:PASSWORD, is whom it logs in as.
 package main
@@ -39,9 +40,9 @@ func fail(err error) {
 }
 
 func main() {
-	programs := map[string]func(string){"notes": notes, "recipes": recipes, "steady": steady}
+	programs := map[string]func(string){"notes": notes, "recipes": recipes, "retries": retries, "steady": steady}
 	if len(os.Args) != 3 || programs[os.Args[1]] == nil {
-		fail(fmt.Errorf("usage: program notes|recipes|steady ENDPOINTS"))
+		fail(fmt.Errorf("usage: program notes|recipes|retries|steady ENDPOINTS"))
 	}
 	programs[os.Args[1]](os.Args[2])
 }

@@ -9,7 +9,29 @@ const HALF_OPEN = {
   workMs: 12_000,
 } as const;
 
+const RETRIERS = { calm: true, workloads: ["retrier", "retrier", "retrier"] } as const;
+
 export const COPIES: readonly Bug[] = [
+  {
+    name: "an abandoned wait releases the grant of another call",
+    file: "dist/replica/waits/acquire.js",
+    find: "if (abandon && this.isOnlyCopy)",
+    replace: "if (abandon)",
+    withinSeeds: 5,
+    why: "a client of etcd's Lock service keeps working while the next client gets the lock",
+    by: /believes it holds/,
+    overrides: RETRIERS,
+  },
+  {
+    name: "a cancelled call of etcd's Lock service deletes a key that its retry uses",
+    file: "dist/etcd/v3/backend.js",
+    find: 'connection.call("kv.delete", params,',
+    replace: 'connection.call("kv.delete", { key: params.key },',
+    withinSeeds: 20,
+    why: "the retry's client keeps working while the next client gets the lock",
+    by: /believes it holds/,
+    overrides: RETRIERS,
+  },
   {
     name: "a dead copy of a resent claim takes the run",
     file: "dist/replica/applier.js",

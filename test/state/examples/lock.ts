@@ -49,6 +49,7 @@ export function lockCommands(of: Subjects, hasGroups: boolean): Recipes<Kind> {
   return {
     "lock.acquire": [16, () => dice.one(acquire, acquire, hasGroups ? several : acquire, permit)()],
     "lock.cancel": [3, () => ({ kind: "lock.cancel", key: of.request() })],
+    "lock.giveBack": [2, () => ({ kind: "lock.giveBack", key: of.request() })],
     "lock.release": [5, () => ({ kind: "lock.release", grant: of.grant() })],
     "lock.handOver": [3, () => ({ kind: "lock.handOver", grant: of.grant(), to: of.request() })],
     "election.proclaim": [
@@ -101,6 +102,7 @@ export const lockPermissions = ({ ana, bo }: Grants): PermissionCases<Kind> => (
     [{ kind: "lock.acquire", name: "l", lease: "b1", wait: true }, ADMIN],
   ],
   "lock.cancel": [[{ kind: "lock.cancel", key: bo.key }, ANYBODY]],
+  "lock.giveBack": [[{ kind: "lock.giveBack", key: bo.key }, ANYBODY]],
   "lock.release": [
     [{ kind: "lock.release", grant: ana }, ANYBODY],
     [{ kind: "lock.release", grant: bo }, "break write"],

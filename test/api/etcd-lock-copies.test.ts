@@ -1,0 +1,156 @@
+/** Calls of etcd's Lock and Election services that share a lease, and therefore a key. */
+import { describe, expect, test } from "vitest";
+import { Cluster } from "../replica/cluster.js";
+import { type EtcdCall, type EtcdReply, EtcdServices } from "../sim/etcd-endpoint.js";
+
+const NAME = "report";
+const [OTHER, OWN] = ["1", "2"];
+
+class World extends Cluster {
+  readonly #services = this.replicas.map(one => new EtcdServices(one.coordinator, this.loop));
+
+  constructor() {
+    super(3);
+    this.loop.advance(1_000);
+    for (const lease of [OTHER, OWN])
+      this.result(this.client().call("lease.grant", { lease, ttlMs: 600_000 }));
+  }
+
+  async pass(ms = 50) {
+    for (let step = 0; step < 25; step++) {
+      await new Promise(resolve => setImmediate(resolve));
+      this.loop.advance(ms / 25);
+    }
+  }
+
+  async send(node: number, call: EtcdCall) {
+    const sent = { reply: null as EtcdReply | null, cancel: () => {} };
+    sent.cancel = this.#services[node - 1]!.call(call, reply => {
+      sent.reply = reply;
+    });
+    await this.pass();
+    return sent;
+  }
+
+  async heal(node: number) {
+    this.logs.rejoin(this.log(node));
+    await this.pass(10_000);
+  }
+
+  /** The leases of the holder and the waiters, in order. */
+  get queue() {
+    const { holders, waiters } = this.result(this.client().call("lock.inspect", { name: NAME }));
+    return [...holders, ...waiters].map(({ lease }) => lease);
+  }
+}
+
+describe.each(["Lock", "Campaign"] as const)("%s", method => {
+  const enter = (lease: string): EtcdCall => ({ method, request: { name: btoa(NAME), lease } });
+  const leave = ({ reply }: { reply: EtcdReply | null }): EtcdCall =>
+    method === "Lock"
+      ? { method: "Unlock", request: { key: reply?.key } }
+      : { method: "Resign", request: { leader: reply?.leader } };
+  const GRANT = method === "Lock" ? "key" : "leader";
+
+  /** A call waits at node 2, and times out after that node has been cut off. */
+  async function timedOut() {
+    const s = new World();
+    const holder = await s.send(1, enter(OTHER));
+    const first = await s.send(2, enter(OWN));
+    s.logs.isolate(s.log(2));
+    first.cancel();
+    await s.pass(20_000);
+    return { s, holder };
+  }
+
+  test("a node that returns does not release the grant of a retry", async () => {
+    const { s, holder } = await timedOut();
+    const retry = await s.send(1, enter(OWN));
+    await s.send(1, leave(holder));
+    expect(retry.reply).toHaveProperty(GRANT);
+    await s.heal(2);
+    expect(s.queue).toEqual([OWN]);
+  });
+
+  test("a node that returns does not fail a retry that is still waiting", async () => {
+    const { s, holder } = await timedOut();
+    const retry = await s.send(1, enter(OWN));
+    await s.heal(2);
+    await s.send(1, leave(holder));
+    expect(retry.reply).toHaveProperty(GRANT);
+    expect(s.queue).toEqual([OWN]);
+  });
+
+  test("a node that returns releases a grant that no call has received", async () => {
+    const { s, holder } = await timedOut();
+    await s.send(1, leave(holder));
+    expect(s.queue).toEqual([OWN]);
+    await s.heal(2);
+    expect(s.queue).toEqual([]);
+  });
+
+  test("a cancelled call that reaches the log after its retry leaves the grant alone", async () => {
+    const s = new World();
+    s.logs.isolate(s.log(2));
+    (await s.send(2, enter(OWN))).cancel();
+    expect((await s.send(1, enter(OWN))).reply).toHaveProperty(GRANT);
+    await s.heal(2);
+    expect(s.queue).toEqual([OWN]);
+  });
+
+  test("a cancelled release does not end the next grant of the lease", async () => {
+    const s = new World();
+    const held = await s.send(1, enter(OWN));
+    s.logs.isolate(s.log(2));
+    (await s.send(2, leave(held))).cancel();
+    if (method === "Lock") await s.send(1, leave(held));
+    expect((await s.send(1, enter(OWN))).reply).toHaveProperty(GRANT);
+    await s.heal(2);
+    expect(s.queue).toEqual([OWN]);
+  });
+
+  test("a node that has not yet applied a grant can release it", async () => {
+    const s = new World();
+    s.logs.isolate(s.log(2));
+    const release = await s.send(2, leave(await s.send(1, enter(OWN))));
+    await s.heal(2);
+    expect(release.reply).toHaveProperty("header");
+    expect(s.queue).toEqual([]);
+  });
+
+  describe.each([
+    ["one node", 2],
+    ["two nodes", 3],
+  ])("two simultaneous calls on %s", (_, node) => {
+    async function both() {
+      const s = new World();
+      const holder = await s.send(1, enter(OTHER));
+      return { s, holder, calls: [await s.send(2, enter(OWN)), await s.send(node, enter(OWN))] };
+    }
+
+    test.each([0, 1])("if call %i is cancelled, the other call gets the lock", async at => {
+      const { s, holder, calls } = await both();
+      calls[at]!.cancel();
+      await s.pass();
+      await s.send(1, leave(holder));
+      expect(calls[1 - at]!.reply).toHaveProperty(GRANT);
+      expect(s.queue).toEqual([OWN]);
+    });
+
+    test.each([0, 1])("if both are cancelled, call %i first, no request is left", async at => {
+      const { s, calls } = await both();
+      for (const call of [calls[at]!, calls[1 - at]!]) {
+        call.cancel();
+        await s.pass();
+      }
+      expect(s.queue).toEqual([OTHER]);
+    });
+
+    test("both fail if their key is deleted", async () => {
+      const { s, calls } = await both();
+      s.result(s.client().call("kv.delete", { key: `${NAME}/${OWN}` }));
+      await s.pass();
+      for (const { reply } of calls) expect(reply).toEqual({ error: "mutex: session is expired" });
+    });
+  });
+});

@@ -1,0 +1,102 @@
+package main
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"strings"
+	"sync"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
+)
+
+// holds records which locks the workers of this process consider held.
+type holds struct {
+	mutex                      sync.Mutex
+	holders                    map[string]int
+	Grants, Timeouts, Overlaps int
+}
+
+func (h *holds) update(change func()) {
+	h.mutex.Lock()
+	defer h.mutex.Unlock()
+	change()
+}
+
+// retries calls the Lock service with short timeouts, and retries with the same lease on any node.
+// It answers each line of its input with its counts.
+func retries(endpoints string) {
+	var nodes []v3lockpb.LockClient
+	for _, endpoint := range strings.Split(endpoints, ",") {
+		nodes = append(nodes, v3lockpb.NewLockClient(connect(endpoint).ActiveConnection()))
+	}
+	client := connect(endpoints)
+	counts := &holds{holders: map[string]int{}}
+	for worker := range 48 {
+		go func() {
+			for {
+				lockWithOneLease(client, nodes, fmt.Sprint("retried-", worker/3), counts)
+			}
+		}()
+	}
+	fmt.Println("working")
+	for input := bufio.NewScanner(os.Stdin); input.Scan(); {
+		counts.update(func() { _ = json.NewEncoder(os.Stdout).Encode(counts) })
+	}
+}
+
+func within(timeout time.Duration, call func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+	return call(ctx)
+}
+
+// lockWithOneLease takes the lock repeatedly. It returns when an Unlock has failed, because that
+// request may still arrive and release the next grant of the same lease.
+func lockWithOneLease(client *clientv3.Client, nodes []v3lockpb.LockClient, name string, counts *holds) {
+	var lease *clientv3.LeaseGrantResponse
+	if within(time.Second, func(ctx context.Context) (err error) {
+		lease, err = client.Grant(ctx, 3600)
+		return err
+	}) != nil {
+		return
+	}
+	for {
+		node := nodes[rand.N(len(nodes))]
+		var grant *v3lockpb.LockResponse
+		if within(rand.N(200*time.Millisecond), func(ctx context.Context) (err error) {
+			grant, err = node.Lock(ctx, &v3lockpb.LockRequest{Name: []byte(name), Lease: int64(lease.ID)})
+			return err
+		}) != nil {
+			counts.update(func() { counts.Timeouts++ })
+			continue
+		}
+		counts.update(func() {
+			counts.Grants++
+			counts.Overlaps += min(counts.holders[name], 1)
+			counts.holders[name]++
+		})
+		time.Sleep(rand.N(50 * time.Millisecond)) // the work under the lock
+		counts.update(func() { counts.holders[name]-- })
+		if within(time.Second, func(ctx context.Context) error {
+			_, err := node.Unlock(ctx, &v3lockpb.UnlockRequest{Key: grant.Key})
+			return err
+		}) != nil {
+			break
+		}
+	}
+	for {
+		err := within(time.Second, func(ctx context.Context) error {
+			_, err := client.Revoke(ctx, lease.ID)
+			return err
+		})
+		if err == nil || strings.Contains(err.Error(), "lease not found") {
+			return
+		}
+	}
+}

@@ -1,0 +1,99 @@
+/** Serves the real Lock and Election services of etcd's API, with one call per connection. */
+import type { ApiContext } from "../../src/api/context.js";
+import { FairCalls } from "../../src/api/overload/calls.js";
+import type { Connection } from "../../src/base/network.js";
+import type { Clock } from "../../src/base/ports.js";
+import type { Method, RpcCall } from "../../src/etcd/grpc/method.js";
+import { RpcError } from "../../src/etcd/grpc/status.js";
+import { Backend } from "../../src/etcd/v3/backend.js";
+import { electionService } from "../../src/etcd/v3/election.js";
+import { lockService } from "../../src/etcd/v3/lock.js";
+import { localAdminAt } from "../../src/replica/access/caller.js";
+import type { Caller, Coordinator } from "../../src/replica/coordinator/index.js";
+import { ClientSource } from "../../src/transport/fairness/source.js";
+import { FrameWire } from "./framing.js";
+
+export const ETCD_PORT = 8081;
+
+/** Requests and responses have the form of etcd's JSON gateway. */
+export interface EtcdCall {
+  readonly method: "Lock" | "Unlock" | "Campaign" | "Resign";
+  readonly request: object;
+}
+
+export interface EtcdReply {
+  readonly error?: string;
+  readonly key?: string;
+  readonly leader?: { readonly key: string; readonly rev: string };
+}
+
+export class EtcdServices {
+  readonly #methods: ReadonlyMap<string, Method>;
+
+  /** `onPromise` is called whenever a promise of the services may have become ready to continue. */
+  constructor(coordinator: Coordinator, clock: Clock, onPromise: () => void = () => {}) {
+    const calls = new FairCalls({ clock, coordinator });
+    const context: Partial<ApiContext> = { coordinator, clock, calls, observe: onPromise };
+    const backend = new Backend(context as ApiContext);
+    this.#methods = new Map([...lockService(backend), ...electionService(backend)]);
+  }
+
+  /** Returns a function that cancels the call, as a timeout or a disconnect does. */
+  call(
+    { method: name, request }: EtcdCall,
+    done: (reply: EtcdReply) => void,
+    caller: Caller = localAdminAt(""),
+  ): () => void {
+    const method = this.#methods.get(name);
+    if (method?.kind !== "unary") throw new Error(`${name} is not a unary method`);
+    const callbacks: (() => void)[] = [];
+    const call = {
+      metadata: {},
+      source: new ClientSource({ address: "", connection: {} }),
+      caller,
+      isOver: false as boolean,
+      whenOver: (callback): void => void (call.isOver ? callback() : callbacks.push(callback)),
+    } satisfies RpcCall;
+    const finish = (reply?: EtcdReply): void => {
+      if (call.isOver) return;
+      call.isOver = true;
+      if (reply !== undefined) done(reply);
+      for (const callback of callbacks) callback();
+    };
+    method.handle(method.request.fromJson(request), call).then(
+      response => finish(method.response.toJson(response)),
+      (error: unknown) => {
+        if (!(error instanceof RpcError)) throw error;
+        finish({ error: error.message });
+      },
+    );
+    return () => finish();
+  }
+}
+
+export function etcdEndpoint(
+  coordinator: Coordinator,
+  clock: Clock,
+  onPromise: () => void,
+): (connection: Connection) => void {
+  // Most runs have no client for these services.
+  let services: EtcdServices | null = null;
+  return connection => {
+    let cancel = (): void => {};
+    const wire: FrameWire = new FrameWire(connection, {
+      frame: bytes => {
+        services ??= new EtcdServices(coordinator, clock, onPromise);
+        cancel = services.call(JSON.parse(Buffer.from(bytes).toString()) as EtcdCall, reply => {
+          wire.send(Buffer.from(JSON.stringify(reply)));
+          wire.close();
+        });
+        onPromise();
+      },
+      drained: () => {},
+      closed: () => {
+        cancel();
+        onPromise();
+      },
+    });
+  };
+}
