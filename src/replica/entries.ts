@@ -14,7 +14,6 @@ import { SliceTimer } from "./pause/slice-timer.js";
 import type { EntryBatcher } from "./proposals/entry-batcher.js";
 import { stopped } from "./restoring.js";
 import type { SkippedCommands } from "./skipping/skipped-commands.js";
-import type { PostponedGrants } from "./waits/postponed-grants.js";
 
 interface EntryParts {
   readonly core: ReplicaCore;
@@ -22,7 +21,6 @@ interface EntryParts {
   readonly leader: LeaderDuties;
   readonly skipped: SkippedCommands;
   readonly fatal: (failure: LogFailure) => void;
-  readonly grants: PostponedGrants;
 }
 
 export class Entries {
@@ -35,10 +33,10 @@ export class Entries {
   applied = 0;
 
   constructor(parts: EntryParts) {
-    const { core, leader, grants } = parts;
+    const { core, leader } = parts;
     this.#parts = parts;
     this.#timer = new SliceTimer(core.time, core.limits);
-    this.#applier = new Applier(core, leader, grants, this.#timer);
+    this.#applier = new Applier(core, leader, this.#timer);
     this.#budget = core.time.budget("entries");
   }
 

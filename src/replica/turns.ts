@@ -12,7 +12,6 @@ import type { EntryBatcher } from "./proposals/entry-batcher.js";
 import type { Shutdown } from "./shutdown.js";
 import type { Snapshots } from "./snapshots.js";
 import type { StateLimits } from "./state-limits.js";
-import type { PostponedGrants } from "./waits/postponed-grants.js";
 
 /** A tick may run once this fraction of the tick interval has passed since the previous tick. */
 const EARLIEST_TICK = 0.8;
@@ -35,7 +34,6 @@ export interface TurnParts {
   readonly batcher: EntryBatcher;
   readonly leader: LeaderDuties;
   readonly entries: Entries;
-  readonly grants: PostponedGrants;
   readonly health: HealthChecks;
   readonly snapshots: Snapshots;
   readonly stateLimits: StateLimits;
@@ -62,7 +60,7 @@ export class Turns {
   }
 
   turnEnded(): void {
-    const { core, health, entries, clock, shutdown, grants, batcher, leader } = this.#parts;
+    const { core, health, entries, clock, shutdown, batcher, leader } = this.#parts;
     const { gate } = core;
     if (gate.isClosed) {
       health.paused();
@@ -76,7 +74,6 @@ export class Turns {
     const isDue = sinceMs >= core.limits.tickMs * EARLIEST_TICK;
     if (isDue && !shutdown.isOver) this.#tick();
     entries.turnEnded();
-    grants.turnEnded();
     // Before answering the callers, append any batch that was held back until earlier entries were
     // committed.
     batcher.flushHeld();
@@ -93,7 +90,7 @@ export class Turns {
   }
 
   flush(): void {
-    const { core, entries, grants, leader, batcher } = this.#parts;
+    const { core, entries, leader, batcher } = this.#parts;
     if (core.gate.isClosed) {
       entries.flushKeepAlives();
       return;
@@ -102,7 +99,6 @@ export class Turns {
     core.gate.flush();
     // Process keep-alives first, so that a lease renewed in this iteration does not expire.
     core.keepAlives.flush();
-    grants.flush();
     core.remaining.flush();
     leader.expire();
     leader.jobs.flush();
