@@ -66,16 +66,20 @@ func lockWithOneLease(client *clientv3.Client, nodes []v3lockpb.LockClient, name
 	}) != nil {
 		return
 	}
+	// The limit adapts to the machine, so that about half of the calls time out.
+	limit := 200 * time.Millisecond
 	for {
 		node := nodes[rand.N(len(nodes))]
 		var grant *v3lockpb.LockResponse
-		if within(rand.N(200*time.Millisecond), func(ctx context.Context) (err error) {
+		if within(rand.N(limit), func(ctx context.Context) (err error) {
 			grant, err = node.Lock(ctx, &v3lockpb.LockRequest{Name: []byte(name), Lease: int64(lease.ID)})
 			return err
 		}) != nil {
 			counts.update(func() { counts.Timeouts++ })
+			limit = min(limit*5/4, 2*time.Second)
 			continue
 		}
+		limit = max(limit*4/5, 10*time.Millisecond)
 		counts.update(func() {
 			counts.Grants++
 			counts.Overlaps += min(counts.holders[name], 1)
