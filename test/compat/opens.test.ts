@@ -33,6 +33,7 @@ const releases = readdirSync(RELEASES)
 const PASSING = new Set([
   "message",
   "endsInMs",
+  "graceMs",
   "remainingMs",
   "heldMs",
   "sinceMs",
@@ -201,7 +202,8 @@ test.each(BACKUPS)("the backup %s is restored with everything in it", async name
     );
     expect(reads.length).toBeGreaterThan(8);
     for (const { path, body, answer = {} } of reads) {
-      const { revision: _, ...then } = answer;
+      // A restore cancels requests, because those times may have run after the backup.
+      const { revision: _, requests: _cancelled, ...then } = answer;
       const now = await node!.post(`/v1/${path}`, body);
       expect({ path, ...(likeThen(now.body, then) as object) }).toEqual({
         path,

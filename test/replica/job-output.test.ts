@@ -2,9 +2,7 @@
 import type { ParamsOf } from "holdfast-protocol";
 import { expect, test } from "vitest";
 import { shownNote } from "../../src/replica/diagnosis/words.js";
-import { RPC } from "../../src/replica/rpc/wire.js";
 import { nodeBytes } from "../../src/server/ports/index.js";
-import { Cluster } from "./cluster.js";
 import { JobWorld } from "./job-world.js";
 
 const job = "report";
@@ -123,13 +121,6 @@ test("reading output needs the permission read, although any worker sees the des
   s.result(admin.call("user.add", { user: "root", password: "secret of root" }));
   s.result(admin.call("auth.configure", { mode: "on" }));
   expect(codes.map(code => code())).toEqual(["PERMISSION_DENIED", "PERMISSION_DENIED", "ok"]);
-});
-
-test("during an upgrade, output is declined without an error that clients would retry", () => {
-  const s = new Cluster(3);
-  s.logs.askFate = (_from, _to, question) => (question[1] === RPC.entryFormat ? "lose" : "deliver");
-  const { key } = s.result(s.client().call("slot.claim", { job, slot: 1, ttlMs: 60_000 }));
-  expect(s.result(s.client().call("job.attach", { key, output: "x" }))).toEqual({ stored: false });
 });
 
 test("a finding keeps the beginning and the end of a long note", () => {

@@ -1,8 +1,6 @@
 /** Requests and ranges must neither lose work nor repeat work that is finished or unwanted. */
 import { describe, expect, test } from "vitest";
-import { RPC } from "../../src/replica/rpc/wire.js";
 import { restoreEntry } from "../../src/server/offline/restore-entry.js";
-import { Cluster } from "./cluster.js";
 import { JobWorld } from "./job-world.js";
 
 const job = "report";
@@ -72,23 +70,6 @@ describe("after a restore", () => {
     s.at(55);
     expect(s.records()).toEqual(["10-20 paused", "30-50 missed"]);
   });
-});
-
-test("a job from format 5 keeps its missed times repeatable when a setting changes", () => {
-  const s = new Cluster(3);
-  let isOld = true;
-  s.logs.askFate = (_from, to, question) =>
-    isOld && question[1] === RPC.entryFormat && to.id === 3 ? "lose" : "deliver";
-  const settings = { job, everyMs: 10_000, lateMs: 1_000 };
-  const times = () => s.result(s.client().call("job.preview", { job, fromMs: 0 })).times;
-  s.loop.advance(1_000);
-  s.result(s.client().call("job.define", settings));
-  isOld = false;
-  s.loop.advance(35_000);
-  const before = times();
-  expect(before.length).toBeGreaterThan(1);
-  s.result(s.client().call("job.define", { ...settings, retries: 2 }));
-  expect(times()).toEqual(before);
 });
 
 test.each(["failed", "unused", "dies"] as const)(

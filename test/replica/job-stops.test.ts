@@ -1,9 +1,8 @@
 /** Stopping the runs of a job, and pauses that end automatically. */
 import { describe, expect, test } from "vitest";
-import { Cluster } from "./cluster.js";
 import { JobWorld } from "./job-world.js";
 
-const job = "report";
+const _job = "report";
 const SAID = { by: "ana", why: "wrong input" };
 
 function running(limits = {}) {
@@ -103,17 +102,4 @@ describe("a pause with a duration", () => {
     s.loop.advance(3_000);
     expect(s.records()).toEqual(["10-20 paused", "30 missed", "40 due"]);
   });
-});
-
-test("a cluster that still writes the older format says so, unless it is a new single node", () => {
-  const messageOf = (nodes: number): string => {
-    const s = new Cluster(nodes);
-    const asked = s.client().call("job.stop", { job });
-    expect(s.code(asked)).toBe("UNAVAILABLE");
-    return asked.outcome?.ok === false ? asked.outcome.failure.message : "";
-  };
-  expect(messageOf(3)).toContain(
-    "job.stop requires all members of the cluster to run this version",
-  );
-  expect(messageOf(1)).not.toContain("other nodes");
 });

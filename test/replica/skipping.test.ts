@@ -9,6 +9,7 @@ import type { SkipReport } from "../../src/replica/skipping/reports.js";
 import { SkippedCommands } from "../../src/replica/skipping/skipped-commands.js";
 import { compare } from "../../src/replica/skipping/verdicts.js";
 import { nodeBytes } from "../../src/server/ports/index.js";
+import { BASE_ENTRY_FORMAT } from "../../src/state/index.js";
 import { VirtualEventLoop } from "../../src/testing/virtual-loop.js";
 
 const POISON = "7.1.5f3a9c01";
@@ -30,8 +31,8 @@ class Member {
   readonly records = recordsInMemory();
   readonly warnings: string[] = [];
   role = "voter";
-  /** The newest entry format that its release reads. The default is that of 0.4.0. */
-  newestFormat = 5;
+  /** The newest entry format that its release reads. The default is that of the last release. */
+  newestFormat = BASE_ENTRY_FORMAT;
   appliedIndex = 0;
   skipped: string[] = [];
   isUp = false;
@@ -146,7 +147,7 @@ class Members {
   term = 1;
   leader: Member | null = null;
 
-  constructor(readonly entryFormat = 5) {}
+  constructor(readonly entryFormat = BASE_ENTRY_FORMAT) {}
 
   /** The command crashes these members. */
   crash(...members: readonly Member[]): void {
@@ -325,7 +326,7 @@ describe("a member that missed the decision", () => {
 });
 
 describe("a member whose state has an old entry format", () => {
-  it.each([2, 3, 4])("serves in format %i if the other members are recent", format => {
+  it.each([2, 3, 4, 5])("serves in format %i if the other members are recent", format => {
     const s = new Members(format);
     for (const member of s.all) member.start(ABSENT);
     expect(s.run(s.all[0])).toEqual(["applied", "applied", "applied"]);

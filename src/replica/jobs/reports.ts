@@ -1,8 +1,8 @@
 /** Serves `job.report`. */
-import { type Handler, writing } from "../operations/call.js";
+import { writing } from "../operations/call.js";
 import { storedDefinition } from "./definition.js";
 
-const store = writing<"job.report">(
+export const reportDeclaration = writing<"job.report">(
   params => {
     const definition = storedDefinition(params);
     if ("code" in definition) return definition;
@@ -11,7 +11,3 @@ const store = writing<"job.report">(
   },
   result => (result.kind === "jobChanged" ? { stored: result.changed } : null),
 );
-
-/** During an upgrade the report is dropped, because clients would keep retrying an error. */
-export const reportDeclaration: Handler<"job.report"> = (call, params) =>
-  call.core.machine.entryFormat < 6 ? call.succeed({ stored: false }) : store(call, params);

@@ -1,20 +1,9 @@
 /** Operations on the descriptions of jobs and the output of their attempts. */
-import { maskSecrets, type ResultOf } from "holdfast-protocol";
+import { maskSecrets } from "holdfast-protocol";
 import { type CommandResult, NEED, refuse } from "../../state/index.js";
 import { jobOutput } from "../jobs/output.js";
-import { type Handler, reading, writing } from "./call.js";
+import { reading, writing } from "./call.js";
 import { inLog, needing } from "./operation.js";
-
-/**
- * Unlike other new operations, these writes do not fail with `UNAVAILABLE` during an upgrade. A
- * client would retry such a failure, and meanwhile hold back the `slot.finish` that follows.
- */
-const unlessUpgrading =
-  <Name extends "job.describe" | "job.attach">(write: Handler<Name>): Handler<Name> =>
-  (call, params) => {
-    if (call.core.machine.entryFormat >= 6) write(call, params);
-    else call.succeed({ stored: false } as ResultOf<Name>);
-  };
 
 const stored = (result: CommandResult): { stored: boolean } | null =>
   result.kind === "jobStored" ? { stored: result.stored } : null;
@@ -47,8 +36,8 @@ const output = reading<"job.output">(({ core }, params) => {
 });
 
 export const JOB_OUTPUT_OPERATIONS = {
-  "job.describe": inLog(unlessUpgrading(describe)),
-  "job.attach": inLog(unlessUpgrading(attach)),
+  "job.describe": inLog(describe),
+  "job.attach": inLog(attach),
   "job.output": needing<"job.output">(
     ({ job }, permissions) => permissions.name(NEED.read, job),
     output,

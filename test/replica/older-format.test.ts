@@ -1,0 +1,45 @@
+/** A cluster that does not write the newest entry format yet. */
+import { afterEach, expect, test, vi } from "vitest";
+import { ReplicaCore } from "../../src/replica/core.js";
+import { EntryFormat } from "../../src/replica/proposals/entry-format.js";
+import { Cluster } from "./cluster.js";
+
+afterEach(() => void vi.restoreAllMocks());
+
+const job = "report";
+
+test("a cluster that still writes the older format says so, unless it is a new single node", () => {
+  const messageOf = (nodes: number): string => {
+    const s = new Cluster(nodes);
+    // No operation needs the newest format, so the call's command is replaced with one that does.
+    vi.spyOn(ReplicaCore.prototype, "propose").mockImplementationOnce(function (
+      this: ReplicaCore,
+      _command,
+      ...rest
+    ) {
+      return this.propose({ kind: "lock.giveBack", key: "a/1" }, ...rest);
+    });
+    const asked = s.client().call("job.stop", { job });
+    expect(s.code(asked)).toBe("UNAVAILABLE");
+    return asked.outcome?.ok === false ? asked.outcome.failure.message : "";
+  };
+  expect(messageOf(3)).toContain(
+    "lock.giveBack requires all members of the cluster to run this version",
+  );
+  expect(messageOf(1)).not.toContain("other nodes");
+});
+
+test("a job from format 5 keeps its missed times repeatable when a setting changes", () => {
+  const format = vi.spyOn(EntryFormat.prototype, "of").mockReturnValue(5);
+  const s = new Cluster(3);
+  const settings = { job, everyMs: 10_000, lateMs: 1_000 };
+  const times = () => s.result(s.client().call("job.preview", { job, fromMs: 0 })).times;
+  s.loop.advance(1_000);
+  s.result(s.client().call("job.define", settings));
+  format.mockRestore();
+  s.loop.advance(35_000);
+  const before = times();
+  expect(before.length).toBeGreaterThan(1);
+  s.result(s.client().call("job.define", { ...settings, retries: 2 }));
+  expect(times()).toEqual(before);
+});
