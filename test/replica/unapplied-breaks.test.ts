@@ -1,5 +1,6 @@
 /** Keep-alives while a command that imposes a deadline is in the log, but not applied. */
 import { describe, expect, it } from "vitest";
+import { ClusterTime, type NodeTime } from "../../src/replica/time.js";
 import { Cluster } from "./cluster.js";
 
 /** Equal to the grace period of a revoked permission, so that no deadline has time to spare. */
@@ -129,6 +130,17 @@ describe("a keep-alive", () => {
 });
 
 describe("cluster time", () => {
+  it("does not make up for a stop during which it was never read", () => {
+    let nowMs = 0;
+    const time = new ClusterTime({ nowMs: () => nowMs } as NodeTime);
+    time.begin();
+    time.stopAt(100);
+    nowMs += 5_000;
+    time.stopAt(Number.POSITIVE_INFINITY);
+    nowMs += 7;
+    expect(time.stampMs()).toBe(107);
+  });
+
   const DISTURBANCES: Record<string, (w: World) => void> = {
     "a stream of breaks that commit normally": ({ s, bob }) => {
       for (let n = 0; n < 100; n++) {
