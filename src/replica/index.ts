@@ -1,7 +1,7 @@
 /** The public interface of the replica. See `coordinator/index.ts` for what the replica does. */
 export type { NodeHealth, ReadHealth } from "./diagnosis/node-report.js";
 export type { ZoneOffsets, ZoneReport } from "./diagnosis/zone-report.js";
-export { HEAP_FOR_ALL_BYTES, type LiveHeap, stateWithin } from "./fitting-state.js";
+export { HEAP_FOR_ALL_BYTES, type LiveHeap, stateWithin } from "./leader/fitting-state.js";
 export { RECONNECT_MS } from "./leases/fleet-load.js";
 export type { ReplicaLimits } from "./limits.js";
 export type { Replica, ReplicaOptions } from "./options.js";

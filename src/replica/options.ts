@@ -5,7 +5,7 @@ import type { StateMachine } from "../state/index.js";
 import type { AuditSink } from "./access/audit.js";
 import type { Coordinator } from "./coordinator/index.js";
 import type { ReadHealth } from "./diagnosis/node-report.js";
-import type { LiveHeap } from "./fitting-state.js";
+import type { LiveHeap } from "./leader/fitting-state.js";
 import type { ReplicaLimits } from "./limits.js";
 import type { SkipRecords } from "./skipping/records.js";
 

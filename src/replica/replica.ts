@@ -5,9 +5,9 @@
 import type { LogIndex, NodeId, Term } from "../base/ids.js";
 import type { Leadership, LogFailure, LogHost, SnapshotSource } from "../log/port/index.js";
 import { type Assembly, assemble } from "./assembly.js";
-import type { NodeCoordinator } from "./node-coordinator.js";
+import type { NodeCoordinator } from "./calls/node-coordinator.js";
 import type { Replica, ReplicaOptions } from "./options.js";
-import { readSnapshot } from "./restoring.js";
+import { readSnapshot } from "./snapshots/restoring.js";
 
 class Running implements Replica, LogHost {
   readonly #parts: Assembly;

@@ -1,11 +1,11 @@
 /** Stops a replica, either gracefully or after a fatal failure. */
 import type { Clock } from "../base/ports.js";
 import type { LogFailure } from "../log/port/index.js";
+import { shuttingDown } from "./calls/failure.js";
 import type { ReplicaCore } from "./core.js";
-import { shuttingDown } from "./failure.js";
-import type { LeaderDuties } from "./leader-duties.js";
+import type { LeaderDuties } from "./leader/leader-duties.js";
 import type { SkippedCommands } from "./skipping/skipped-commands.js";
-import type { Snapshots } from "./snapshots.js";
+import type { Snapshots } from "./snapshots/snapshots.js";
 
 interface ShutdownParts {
   readonly core: ReplicaCore;

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
+import { NodeTime } from "../../src/replica/clock/time.js";
 import { Gate } from "../../src/replica/pause/gate.js";
-import { NodeTime } from "../../src/replica/time.js";
 import { VirtualEventLoop } from "../../src/testing/virtual-loop.js";
 
 test("held input that needs several slices is handled in order without any further input", () => {

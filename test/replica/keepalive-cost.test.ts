@@ -1,9 +1,9 @@
 /** The work of keep-alives for leases with many time-limited locks. */
 import { afterEach, expect, test, vi } from "vitest";
-import { FlushScheduler } from "../../src/replica/flush-scheduler.js";
+import { NodeTime } from "../../src/replica/clock/time.js";
 import { KeepAliveService } from "../../src/replica/leases/keepalive-service.js";
 import { REPLICA_LIMITS } from "../../src/replica/limits.js";
-import { NodeTime } from "../../src/replica/time.js";
+import { FlushScheduler } from "../../src/replica/turns/flush-scheduler.js";
 import { KeyMap } from "../../src/state/kv/key-map.js";
 import { VirtualEventLoop } from "../../src/testing/virtual-loop.js";
 import { Cluster } from "./cluster.js";

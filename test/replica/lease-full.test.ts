@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { failureOf } from "../../src/replica/refusals.js";
+import { failureOf } from "../../src/replica/calls/refusals.js";
 import { refuse } from "../../src/state/command/result.js";
 import { STATE_LIMITS } from "../../src/state/index.js";
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import type { LockGroupMetrics } from "../../src/replica/coordinator/index.js";
-import { LockMetrics } from "../../src/replica/lock-metrics.js";
+import { LockMetrics } from "../../src/replica/monitoring/lock-metrics.js";
 import { Cluster } from "./cluster.js";
 
 const LEADER = 1;

@@ -1,8 +1,8 @@
 /** A leader that takes over half a million leases serves at once, and ends none too early. */
 import { expect, test } from "vitest";
+import type { NodeTime } from "../../src/replica/clock/time.js";
 import { LeaseClock } from "../../src/replica/leases/lease-clock.js";
 import { REPLICA_LIMITS } from "../../src/replica/limits.js";
-import type { NodeTime } from "../../src/replica/time.js";
 
 const TTL_MS = 2_000;
 const COUNT = 100_000;

@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from "vitest";
-import { Outbox, type Recipient } from "../../src/replica/outbox.js";
-import { NodeTime } from "../../src/replica/time.js";
+import { Outbox, type Recipient } from "../../src/replica/calls/outbox.js";
+import { NodeTime } from "../../src/replica/clock/time.js";
 import { Client, Cluster } from "./cluster.js";
 
 /** An outbox in which each delivery takes one millisecond. */

@@ -2,7 +2,7 @@
 import { expect, it } from "vitest";
 import { SeededRandom } from "../../src/base/random.js";
 import { Passwords } from "../../src/replica/access/passwords.js";
-import { isFailure } from "../../src/replica/failure.js";
+import { isFailure } from "../../src/replica/calls/failure.js";
 import { Access } from "../../src/state/access/access.js";
 import { quickSecrets } from "../../src/testing/secrets.js";
 

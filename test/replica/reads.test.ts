@@ -1,10 +1,10 @@
 /** Long reads: the node's other work runs between their slices. */
 import { expect, test } from "vitest";
+import { NodeTime } from "../../src/replica/clock/time.js";
 import type { Failure } from "../../src/replica/coordinator/index.js";
-import { FlushScheduler } from "../../src/replica/flush-scheduler.js";
 import { REPLICA_LIMITS } from "../../src/replica/limits.js";
-import { Reads } from "../../src/replica/reads.js";
-import { NodeTime } from "../../src/replica/time.js";
+import { Reads } from "../../src/replica/reads/reads.js";
+import { FlushScheduler } from "../../src/replica/turns/flush-scheduler.js";
 import { VirtualEventLoop } from "../../src/testing/virtual-loop.js";
 import { Cluster } from "./cluster.js";
 import { FakeCluster } from "./fake-log.js";

@@ -2,7 +2,7 @@
 import { describe, expect, test } from "vitest";
 import type { ReplicatedLog, SnapshotSink } from "../../src/log/port/index.js";
 import { REPLICA_LIMITS } from "../../src/replica/limits.js";
-import { Snapshots } from "../../src/replica/snapshots.js";
+import { Snapshots } from "../../src/replica/snapshots/snapshots.js";
 import type { StateMachine } from "../../src/state/index.js";
 
 test("one that the disk has no space for is tried again after a minute, not at once", () => {

@@ -1,5 +1,5 @@
 import { describe, expect, it, test, vi } from "vitest";
-import { stateWithin } from "../../src/replica/fitting-state.js";
+import { stateWithin } from "../../src/replica/leader/fitting-state.js";
 import { nodeBytes } from "../../src/server/ports/index.js";
 import { decodeEntry, StateMachine } from "../../src/state/index.js";
 import { Cluster } from "./cluster.js";

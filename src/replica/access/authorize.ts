@@ -13,9 +13,9 @@ import {
   permissionsOf,
   type Refusal,
 } from "../../state/index.js";
+import { failureOf } from "../calls/refusals.js";
 import type { Caller, Failure } from "../coordinator/index.js";
 import type { ReplicaCore } from "../core.js";
-import { failureOf } from "../refusals.js";
 import { leasesOf, type PermissionCheck } from "./operation-permissions.js";
 
 /** The parts of a call that authorization needs. */

@@ -14,11 +14,11 @@ import {
   type StateMachine,
   type User,
 } from "../../state/index.js";
+import { isFailure, unavailable } from "../calls/failure.js";
+import type { NodeTime } from "../clock/time.js";
 import type { Caller, Failure, Proof } from "../coordinator/index.js";
-import { isFailure, unavailable } from "../failure.js";
 import type { Proposer } from "../proposals/proposal.js";
-import type { Reads } from "../reads.js";
-import type { NodeTime } from "../time.js";
+import type { Reads } from "../reads/reads.js";
 import { localAdminAt, nobodyAt, OF_CLUSTER } from "./caller.js";
 import { Passwords } from "./passwords.js";
 import { Sessions } from "./sessions.js";

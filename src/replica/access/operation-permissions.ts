@@ -11,7 +11,7 @@ import {
   type Refusal,
   type StateMachine,
 } from "../../state/index.js";
-import { isFailure } from "../failure.js";
+import { isFailure } from "../calls/failure.js";
 import { type SpanFields, spanOf } from "../operations/spans.js";
 
 export type PermissionCheck<Name extends OperationName> = (

@@ -4,8 +4,8 @@
  * expire. The tokens are kept in memory only.
  */
 import type { Access, User } from "../../state/index.js";
+import { isFailure } from "../calls/failure.js";
 import type { Failure } from "../coordinator/index.js";
-import { isFailure } from "../failure.js";
 
 const MAX_SESSIONS = 10_000;
 

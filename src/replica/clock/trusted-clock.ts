@@ -16,7 +16,7 @@ import type { Leadership, ReplicatedLog } from "../../log/port/index.js";
 import type { Method } from "../rpc/method.js";
 import type { PeerRpc } from "../rpc/peer-rpc.js";
 import { RPC } from "../rpc/wire.js";
-import type { NodeTime } from "../time.js";
+import type { NodeTime } from "./time.js";
 import {
   aheadMs,
   type Ballot,

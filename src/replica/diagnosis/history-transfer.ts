@@ -5,10 +5,10 @@
 import type { Reader, Writer } from "../../base/codec.js";
 import type { NodeId } from "../../base/ids.js";
 import type { ReplicatedLog } from "../../log/port/index.js";
+import type { NodeTime } from "../clock/time.js";
 import type { Method } from "../rpc/method.js";
 import type { PeerRpc } from "../rpc/peer-rpc.js";
 import { RPC } from "../rpc/wire.js";
-import type { NodeTime } from "../time.js";
 import { FINDING_CODES, SEVERITIES } from "./finding.js";
 import type { FindingHistory, HistoryCopy, PastFinding } from "./history.js";
 

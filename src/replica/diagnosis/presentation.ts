@@ -1,6 +1,6 @@
 /** Adds to findings and names what a reader needs beside them. This happens when they are read. */
 import type { ReadonlyState } from "../../state/index.js";
-import { given } from "../given.js";
+import { given } from "../calls/given.js";
 import type { Finding } from "./finding.js";
 import type { PastFinding } from "./history.js";
 

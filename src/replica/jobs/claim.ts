@@ -2,12 +2,12 @@
 
 import type { ResultOf } from "holdfast-protocol";
 import { attemptOf, type CommandResult, grantDeadline, NEED } from "../../state/index.js";
+import { given } from "../calls/given.js";
+import { endReason, grantedOf } from "../calls/views.js";
 import { clockDoubt } from "../clock/doubt.js";
 import type { Failure } from "../coordinator/index.js";
 import type { ReplicaCore } from "../core.js";
-import { given } from "../given.js";
 import { type Handler, unexpectedResult } from "../operations/call.js";
-import { endReason, grantedOf } from "../views.js";
 import { type ClaimedWork, WaitingClaim } from "../waits/waiting-claim.js";
 
 export const claimRun: Handler<"job.claim"> = (call, { job, owner, labels }) =>

@@ -2,8 +2,8 @@
 import type { ParamsOf, ResultOf } from "holdfast-protocol";
 import { CronError, checkZone, parseCron } from "../../cron/index.js";
 import type { JobDefinition } from "../../state/index.js";
+import { given } from "../calls/given.js";
 import type { Failure } from "../coordinator/index.js";
-import { given } from "../given.js";
 
 /** Spellings are normalized, so that two hosts that mean the same schedule do not disagree. */
 export function storedDefinition(params: ParamsOf<"job.define">): JobDefinition | Failure {

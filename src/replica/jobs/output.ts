@@ -1,7 +1,7 @@
 /** Describes one run of a job with the commands and output of its attempts. */
 import type { ParamsOf, ResultOf } from "holdfast-protocol";
 import { lastEndedSlot, type Output, outputOf, type ReadonlyState } from "../../state/index.js";
-import { given } from "../given.js";
+import { given } from "../calls/given.js";
 import { describedAs, jobRuns, type StatusCore } from "./status.js";
 
 type Result = ResultOf<"job.output">;

@@ -2,7 +2,7 @@
 import { DeadlineHeap } from "../../base/deadline-heap.js";
 import type { ReplicatedLog } from "../../log/port/index.js";
 import { claimableRunCount } from "../../state/index.js";
-import type { NodeTime } from "../time.js";
+import type { NodeTime } from "../clock/time.js";
 import { type ItemWaiter, ItemWaits, type ItemWaitsCore } from "../waits/item-waits.js";
 import { RunPlan } from "./run-plan.js";
 

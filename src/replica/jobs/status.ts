@@ -8,9 +8,9 @@ import {
   muteOf,
   type ReadonlyState,
 } from "../../state/index.js";
+import { given } from "../calls/given.js";
+import type { NodeTime } from "../clock/time.js";
 import type { TrustedClock } from "../clock/trusted-clock.js";
-import { given } from "../given.js";
-import type { NodeTime } from "../time.js";
 import { shownDefinition } from "./definition.js";
 import { calendarOf, timetableOf } from "./timetable.js";
 import { shownWorkers } from "./workers.js";

@@ -6,7 +6,7 @@ import {
   type ReadonlyState,
   reportedWorkers,
 } from "../../state/index.js";
-import { given } from "../given.js";
+import { given } from "../calls/given.js";
 import { shownDefinition } from "./definition.js";
 
 /** The fingerprints stay hidden, because a short secret could be guessed from its hash. */

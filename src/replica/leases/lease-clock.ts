@@ -9,8 +9,8 @@ import { DeadlineHeap } from "../../base/deadline-heap.js";
 import type { Term } from "../../base/ids.js";
 import { ShardedMap } from "../../base/sharded-map.js";
 import type { LeaseView, ReadonlyState } from "../../state/index.js";
+import type { NodeTime } from "../clock/time.js";
 import type { ReplicaLimits } from "../limits.js";
-import type { NodeTime } from "../time.js";
 import { FASTEST, type Pace, PacedClocks, paceOf } from "./paces.js";
 
 /**

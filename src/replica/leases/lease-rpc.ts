@@ -14,13 +14,13 @@
  * `BulkQueue`, where they are dropped together with their client. Small requests never wait there.
  */
 import type { Term } from "../../base/ids.js";
+import type { NodeTime } from "../clock/time.js";
 import type { ClientAccount } from "../coordinator/index.js";
-import { Deadlines, type Timed } from "../deadlines.js";
-import type { FlushScheduler } from "../flush-scheduler.js";
 import type { ReplicaLimits } from "../limits.js";
 import type { Gate } from "../pause/gate.js";
+import { Deadlines, type Timed } from "../reads/deadlines.js";
 import type { PeerRpc } from "../rpc/peer-rpc.js";
-import type { NodeTime } from "../time.js";
+import type { FlushScheduler } from "../turns/flush-scheduler.js";
 import { BulkQueue } from "./bulk-queue.js";
 import {
   type DeadlineNotice,

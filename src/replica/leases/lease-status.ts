@@ -4,11 +4,11 @@
  */
 
 import { leaseEndReason } from "../../state/index.js";
+import { endReason } from "../calls/views.js";
 import type { LeaseStatus } from "../coordinator/index.js";
 import type { ReplicaCore } from "../core.js";
 import { linearizable } from "../operations/call.js";
 import { withRemaining } from "../operations/lease.js";
-import { endReason } from "../views.js";
 
 /** Reports the statuses in the given order, or null if no leader answered in time. */
 export function reportLeaseStatus(

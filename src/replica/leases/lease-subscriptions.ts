@@ -14,8 +14,8 @@ import {
   type StateMachine,
   type YieldAsk,
 } from "../../state/index.js";
-import type { NodeTime } from "../time.js";
-import { endReason } from "../views.js";
+import { endReason } from "../calls/views.js";
+import type { NodeTime } from "../clock/time.js";
 import { type Loss, lostClaims, lostGrants, newYields } from "./skipped.js";
 
 const saidOf = ({ by, why }: Blame) => ({

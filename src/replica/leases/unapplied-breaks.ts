@@ -11,7 +11,7 @@
  * See docs/internals/adr/0007-deadline-of-a-break.md.
  */
 import { Ring } from "../../base/ring.js";
-import type { ClusterTime } from "../time.js";
+import type { ClusterTime } from "../clock/time.js";
 
 /** Longer than a normal commit, so that cluster time rarely stops, but far shorter than any TTL. */
 export const BREAK_WAIT_MS = 100;

@@ -8,8 +8,8 @@ import { formatNodeId, type NodeId } from "../../base/ids.js";
 import { SHARED_LIMITS } from "../../base/limits.js";
 import type { Bytes } from "../../base/ports.js";
 import type { LogMember, MemberChange, ReplicatedLog } from "../../log/port/index.js";
+import { outcomeUnknown, overloaded, unavailable } from "../calls/failure.js";
 import type { Failure } from "../coordinator/index.js";
-import { outcomeUnknown, overloaded, unavailable } from "../failure.js";
 import type { PeerRpc } from "../rpc/peer-rpc.js";
 import { MEMBERS } from "./codec.js";
 import {

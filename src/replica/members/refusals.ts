@@ -11,8 +11,8 @@ import type {
   MemberChange,
   TransferOutcome,
 } from "../../log/port/index.js";
+import { noQuorum, outcomeUnknown } from "../calls/failure.js";
 import type { Failure } from "../coordinator/index.js";
-import { noQuorum, outcomeUnknown } from "../failure.js";
 import { shownName } from "./request.js";
 
 /** The members at the time of the request, and which of those members are reachable now. */

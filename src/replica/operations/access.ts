@@ -17,10 +17,10 @@ import {
 import { OF_CLUSTER } from "../access/caller.js";
 import { admin, anyUser } from "../access/operation-permissions.js";
 import type { Opened } from "../access/sessions.js";
+import { invalid, isFailure } from "../calls/failure.js";
+import { failureOf } from "../calls/refusals.js";
 import type { Caller, Failure } from "../coordinator/index.js";
-import { invalid, isFailure } from "../failure.js";
 import type { Proposer } from "../proposals/proposal.js";
-import { failureOf } from "../refusals.js";
 import { type Handler, type PendingCall, reading, unexpectedResult } from "./call.js";
 import { inLog, needing, type Operations } from "./operation.js";
 import { spanOf } from "./spans.js";

@@ -14,16 +14,16 @@ import type { Command, CommandResult, Refusal } from "../../state/index.js";
 import { denialOfCall } from "../access/authorize.js";
 import { UNKNOWN } from "../access/caller.js";
 import type { PermissionCheck } from "../access/operation-permissions.js";
-import type { CallRequest, ClientConnection } from "../connection.js";
+import type { CallRequest, ClientConnection } from "../calls/connection.js";
+import { encodingMs } from "../calls/encoding-time.js";
+import { isFailure } from "../calls/failure.js";
+import { identityOf } from "../calls/identity.js";
+import type { OutboxItem, Recipient } from "../calls/outbox.js";
+import { failureOf } from "../calls/refusals.js";
 import type { Call, CallContext, Caller, Failure, Outcome } from "../coordinator/index.js";
 import type { ReplicaCore } from "../core.js";
-import { encodingMs } from "../encoding-time.js";
-import { isFailure } from "../failure.js";
-import { identityOf } from "../identity.js";
-import type { OutboxItem, Recipient } from "../outbox.js";
 import type { Proposer } from "../proposals/proposal.js";
-import type { ReadTask } from "../reads.js";
-import { failureOf } from "../refusals.js";
+import type { ReadTask } from "../reads/reads.js";
 
 /** A response that takes less time than this to encode counts as small. */
 const SMALL_MS = 0.05;

@@ -13,10 +13,10 @@ import {
   type QueuePosition,
 } from "../../state/index.js";
 import { anyUser } from "../access/operation-permissions.js";
+import { invalid } from "../calls/failure.js";
+import { lifeOf } from "../calls/views.js";
 import type { Sees } from "../diagnosis/finding.js";
-import { invalid } from "../failure.js";
 import type { LastKeepAlive } from "../leases/lease-clock.js";
-import { lifeOf } from "../views.js";
 import { type Handler, type PendingCall, withState } from "./call.js";
 import { seenBy, withSurvey } from "./diagnosis.js";
 import { needing, type Operations } from "./operation.js";

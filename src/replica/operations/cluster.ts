@@ -6,13 +6,13 @@
 import type { ParamsOf } from "holdfast-protocol";
 import { formatNodeId } from "../../base/ids.js";
 import { admin, anyUser } from "../access/operation-permissions.js";
+import { invalid, shuttingDown } from "../calls/failure.js";
 import type { CoordinatorStatus, Failure } from "../coordinator/index.js";
 import type { ReplicaCore } from "../core.js";
-import { invalid, shuttingDown } from "../failure.js";
 import { askMember, type StatusView } from "../members/member-status.js";
 import { noSuchMember } from "../members/refusals.js";
 import { type Addition, type MemberReply, type MemberRequest, viewOf } from "../members/request.js";
-import { statusOf } from "../status.js";
+import { statusOf } from "../monitoring/status.js";
 import type { Handler, PendingCall } from "./call.js";
 import { needing, type Operations } from "./operation.js";
 

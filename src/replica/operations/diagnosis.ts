@@ -9,6 +9,7 @@ import {
   type Refusal,
 } from "../../state/index.js";
 import { anyUser, seeing } from "../access/operation-permissions.js";
+import { overloaded } from "../calls/failure.js";
 import { deadlockFinding } from "../diagnosis/deadlocks.js";
 import type { Diagnosed } from "../diagnosis/diagnosis.js";
 import { explain } from "../diagnosis/explain.js";
@@ -16,7 +17,6 @@ import { byUrgency, type Finding, type Sees } from "../diagnosis/finding.js";
 import { reserveOf } from "../diagnosis/member-findings.js";
 import { findNames } from "../diagnosis/names.js";
 import { descriptionOf, presented, presentedPast } from "../diagnosis/presentation.js";
-import { overloaded } from "../failure.js";
 import { type Handler, isRefusal, type PendingCall, withState, writing } from "./call.js";
 import { inLog, needing, type Operations } from "./operation.js";
 import { type Page, type Place, visiblePage } from "./visible-page.js";

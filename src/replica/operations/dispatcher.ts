@@ -3,9 +3,9 @@
 import { OPERATION_TABLE, type OperationName } from "holdfast-protocol";
 import { denialOfCall } from "../access/authorize.js";
 import { isCheckedOnlyOnce, leasesOf } from "../access/operation-permissions.js";
-import type { Dispatcher } from "../connection.js";
+import type { Dispatcher } from "../calls/connection.js";
+import { starting } from "../calls/failure.js";
 import type { ReplicaCore } from "../core.js";
-import { starting } from "../failure.js";
 import { reportLeaseStatus } from "../leases/lease-status.js";
 import { bytesOfParams, WaitingRoom } from "../pause/room.js";
 import { linearizable, PendingCall } from "./call.js";

@@ -4,7 +4,7 @@
  */
 import { firstHolder } from "../../state/index.js";
 import { anyUser, seeing } from "../access/operation-permissions.js";
-import { leaderOf } from "../views.js";
+import { leaderOf } from "../calls/views.js";
 import { campaign } from "../waits/acquire-operations.js";
 import { startObserving } from "../watch/observer.js";
 import { reading, writing } from "./call.js";

@@ -9,11 +9,11 @@ import {
   refuse,
   scheduleOf,
 } from "../../state/index.js";
+import { given } from "../calls/given.js";
+import { identityOf } from "../calls/identity.js";
 import type { Failure } from "../coordinator/index.js";
 import type { ReplicaCore } from "../core.js";
 import { timeText } from "../diagnosis/runs.js";
-import { given } from "../given.js";
-import { identityOf } from "../identity.js";
 import { RepeatableTimes } from "../jobs/repeatable.js";
 import type { Proposer } from "../proposals/proposal.js";
 import { type Handler, linearizable, reading, unexpectedResult, writing } from "./call.js";

@@ -10,8 +10,8 @@ import {
   refuse,
 } from "../../state/index.js";
 import { seeingList } from "../access/operation-permissions.js";
+import { given } from "../calls/given.js";
 import type { Failure } from "../coordinator/index.js";
-import { given } from "../given.js";
 import { claimRun } from "../jobs/claim.js";
 import { storedDefinition } from "../jobs/definition.js";
 import { reportDeclaration } from "../jobs/reports.js";

@@ -15,9 +15,9 @@ import {
   type StateMachine,
 } from "../../state/index.js";
 import { readingRange } from "../access/operation-permissions.js";
+import { invalid } from "../calls/failure.js";
+import { recordOf } from "../calls/views.js";
 import type { Failure } from "../coordinator/index.js";
-import { invalid } from "../failure.js";
-import { recordOf } from "../views.js";
 import { startWatching } from "../watch/watcher.js";
 import { isFailure, isRefusal, reading, writing } from "./call.js";
 import { inLog, needing, type Operations } from "./operation.js";

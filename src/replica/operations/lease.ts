@@ -14,16 +14,16 @@ import {
   listLeases,
 } from "../../state/index.js";
 import { admin, eachLease, leasesOf } from "../access/operation-permissions.js";
+import { overloaded, unavailable } from "../calls/failure.js";
+import { given } from "../calls/given.js";
+import { identityOf } from "../calls/identity.js";
+import { endReason } from "../calls/views.js";
 import type { Caller, ClientAccount, Failure } from "../coordinator/index.js";
 import type { ReplicaCore } from "../core.js";
-import { overloaded, unavailable } from "../failure.js";
-import { given } from "../given.js";
-import { identityOf } from "../identity.js";
 import { sizeOf } from "../leases/deadline-notices.js";
 import type { LeaseDeadlines, LeaseOutcomes, LeaseWaiter } from "../leases/lease-rpc.js";
 import type { DeadlineNotice, LeaseOutcome } from "../leases/methods.js";
 import type { Proposer } from "../proposals/proposal.js";
-import { endReason } from "../views.js";
 import {
   type Handler,
   linearizable,

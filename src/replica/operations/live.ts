@@ -12,10 +12,10 @@
 
 import { isOfNode, type OperationName, type ParamsOf, type ResultOf } from "holdfast-protocol";
 import { anyUser } from "../access/operation-permissions.js";
-import type { ConnectionResource } from "../connection-resources.js";
+import type { ConnectionResource } from "../calls/connection-resources.js";
+import { overloaded } from "../calls/failure.js";
 import type { Outcome } from "../coordinator/index.js";
 import { resultVersion } from "../diagnosis/result-version.js";
-import { overloaded } from "../failure.js";
 import type { Handler, PendingCall } from "./call.js";
 import { needing, type Operations } from "./operation.js";
 

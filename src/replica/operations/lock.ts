@@ -25,12 +25,12 @@ import {
   type ReleasedResult,
 } from "../../state/index.js";
 import { seeing, seeingGrant, seeingList } from "../access/operation-permissions.js";
+import { invalid } from "../calls/failure.js";
+import { given } from "../calls/given.js";
+import { askedOf, endReason, holderOf, saidBy } from "../calls/views.js";
 import type { Failure } from "../coordinator/index.js";
 import type { ReplicaCore } from "../core.js";
-import { invalid } from "../failure.js";
-import { given } from "../given.js";
 import type { LastKeepAlive } from "../leases/lease-clock.js";
-import { askedOf, endReason, holderOf, saidBy } from "../views.js";
 import { acquire, awaitRequest } from "../waits/acquire-operations.js";
 import { breakGrant } from "../waits/break.js";
 import { type Handler, linearizable, type PendingCall, withState, writing } from "./call.js";

@@ -21,15 +21,15 @@ import {
   type WorkQueueView,
 } from "../../state/index.js";
 import { seeing, seeingAll, seeingList } from "../access/operation-permissions.js";
+import { overloaded, unavailable } from "../calls/failure.js";
+import { given } from "../calls/given.js";
+import { identityOf } from "../calls/identity.js";
+import { saidBy } from "../calls/views.js";
 import type { Caller, Failure, MeasuredQueue } from "../coordinator/index.js";
 import type { ReplicaCore } from "../core.js";
 import type { Workers } from "../diagnosis/survey.js";
-import { overloaded, unavailable } from "../failure.js";
-import { given } from "../given.js";
-import { identityOf } from "../identity.js";
 import type { LeaseOutcomes, LeaseWaiter } from "../leases/lease-rpc.js";
 import type { Proposer } from "../proposals/proposal.js";
-import { saidBy } from "../views.js";
 import { claimItems } from "../waits/claim.js";
 import { DeadlineTiming } from "../waits/deadline-timing.js";
 import {

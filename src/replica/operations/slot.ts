@@ -14,15 +14,15 @@ import {
   type SlotRun,
 } from "../../state/index.js";
 import { seeingList } from "../access/operation-permissions.js";
+import type { ClientConnection } from "../calls/connection.js";
+import { given } from "../calls/given.js";
+import { identityOf } from "../calls/identity.js";
+import { restoredText } from "../calls/refusals.js";
+import { endReason, grantedOf } from "../calls/views.js";
 import { clockDoubt } from "../clock/doubt.js";
-import type { ClientConnection } from "../connection.js";
 import type { Caller, Failure } from "../coordinator/index.js";
-import { given } from "../given.js";
-import { identityOf } from "../identity.js";
 import { failureNote } from "../jobs/failure-note.js";
 import type { Proposer } from "../proposals/proposal.js";
-import { restoredText } from "../refusals.js";
-import { endReason, grantedOf } from "../views.js";
 import { DeadlineTiming } from "../waits/deadline-timing.js";
 import { type Handler, type PendingCall, reading, unexpectedResult, writing } from "./call.js";
 import { pageFor } from "./diagnosis.js";

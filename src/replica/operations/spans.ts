@@ -1,8 +1,8 @@
 /** Converts `key`, `key` with `rangeEnd` or `toEnd`, or `prefix` into the state's spans. */
 import { prefixEnd } from "../../base/byte-string.js";
 import type { KeySpan } from "../../state/index.js";
+import { invalid } from "../calls/failure.js";
 import type { Failure } from "../coordinator/index.js";
-import { invalid } from "../failure.js";
 
 export interface SpanFields {
   readonly key?: string;

@@ -27,9 +27,9 @@ import {
   type TxnStepResult,
 } from "../../state/index.js";
 import { denialOfCommand } from "../access/authorize.js";
+import { invalid } from "../calls/failure.js";
 import type { Failure } from "../coordinator/index.js";
 import type { ReplicaCore } from "../core.js";
-import { invalid } from "../failure.js";
 import { type Handler, isFailure, isRefusal, reading, writing } from "./call.js";
 import { deleteResult, isLongRange, keep, putResult, queryOf, rangeResult } from "./kv.js";
 import { drawOf, pushOf, pushResult } from "./queue.js";

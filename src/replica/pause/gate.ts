@@ -5,7 +5,7 @@
  */
 import { Ring } from "../../base/ring.js";
 import type { TimeBudget } from "../../base/time-budget.js";
-import type { NodeTime } from "../time.js";
+import type { NodeTime } from "../clock/time.js";
 
 export class Gate {
   readonly #budget: TimeBudget;

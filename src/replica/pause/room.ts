@@ -2,8 +2,9 @@
  * Limits the input that waits at the gate. The limits of a connection are not enough, because its
  * writes keep waiting after the connection has closed.
  */
+
+import { overloaded } from "../calls/failure.js";
 import type { Failure } from "../coordinator/index.js";
-import { overloaded } from "../failure.js";
 import type { ReplicaLimits } from "../limits.js";
 
 type Limits = Pick<ReplicaLimits, "maxPendingProposals" | "maxPendingProposalBytes">;

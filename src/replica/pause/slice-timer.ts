@@ -1,7 +1,7 @@
 /** Decides when a large command pauses. */
 import type { TimeBudget } from "../../base/time-budget.js";
+import type { NodeTime } from "../clock/time.js";
 import type { ReplicaLimits } from "../limits.js";
-import type { NodeTime } from "../time.js";
 
 /** The clock is read once in this many steps, so small commands never read it. */
 const STEPS_PER_READING = 16;

@@ -11,9 +11,9 @@ import { Reader, Writer } from "../../base/codec.js";
 import type { NodeId, Term } from "../../base/ids.js";
 import type { Bytes } from "../../base/ports.js";
 import type { AppendRefusal, Leadership, ReplicatedLog } from "../../log/port/index.js";
-import type { FlushScheduler } from "../flush-scheduler.js";
 import type { ReplicaLimits } from "../limits.js";
 import { decodeOrNull, RPC } from "../rpc/wire.js";
+import type { FlushScheduler } from "../turns/flush-scheduler.js";
 import type { BatchSource, EntryBatcher } from "./entry-batcher.js";
 import { readStreamHead, TAKEN, writeTaken } from "./streams.js";
 

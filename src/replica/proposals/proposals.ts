@@ -18,11 +18,17 @@ import { formatNodeId, type NodeId, type Term } from "../../base/ids.js";
 import type { Bytes } from "../../base/ports.js";
 import type { AppendRefusal, Leadership, ReplicatedLog } from "../../log/port/index.js";
 import type { CommandResult } from "../../state/index.js";
+import {
+  noQuorum,
+  outcomeUnknown,
+  overloaded,
+  shuttingDown,
+  unavailable,
+} from "../calls/failure.js";
 import type { Failure } from "../coordinator/index.js";
-import { noQuorum, outcomeUnknown, overloaded, shuttingDown, unavailable } from "../failure.js";
-import type { FlushScheduler } from "../flush-scheduler.js";
 import type { Listener } from "../leases/lease-subscriptions.js";
 import type { ReplicaLimits } from "../limits.js";
+import type { FlushScheduler } from "../turns/flush-scheduler.js";
 import type { BatchSource, EntryBatcher } from "./entry-batcher.js";
 import { ForwardingClient, type ForwardingOutcome } from "./forwarding-client.js";
 import { Proposal, ProposalTable, type Proposer, STAGE } from "./proposal.js";

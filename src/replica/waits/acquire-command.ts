@@ -1,10 +1,10 @@
 /** Validates the parameters of an acquire and converts them to a command. */
 import type { ParamsOf } from "holdfast-protocol";
 import type { AcquireCommand } from "../../state/index.js";
+import { invalid } from "../calls/failure.js";
+import { given } from "../calls/given.js";
 import type { Failure } from "../coordinator/index.js";
 import type { ReplicaCore } from "../core.js";
-import { invalid } from "../failure.js";
-import { given } from "../given.js";
 
 export type AcquireParams = ParamsOf<"lock.acquire"> &
   Partial<Pick<ParamsOf<"election.campaign">, "value">>;

@@ -2,10 +2,10 @@
 
 import { ordinal } from "holdfast-protocol";
 import { type EndReason, type Grant, type LockRequestView, lockNameOf } from "../../state/index.js";
+import { invalid } from "../calls/failure.js";
+import { endReason, heldText, holderOf } from "../calls/views.js";
 import type { Failure } from "../coordinator/index.js";
-import { invalid } from "../failure.js";
 import { leaseEnded } from "../operations/lease.js";
-import { endReason, heldText, holderOf } from "../views.js";
 
 /** `clusterMs` is this node's estimate of the current cluster time. */
 export function waitTimedOut(

@@ -3,7 +3,7 @@
  * that is already in the log, and starts by reading its status.
  */
 import { checkGrant, lockNameOf, requestPosition, requestStatus } from "../../state/index.js";
-import { identityOf } from "../identity.js";
+import { identityOf } from "../calls/identity.js";
 import { type Handler, linearizable } from "../operations/call.js";
 import type { Proposer } from "../proposals/proposal.js";
 import { Acquire, type AcquireCall } from "./acquire.js";

@@ -56,15 +56,15 @@ import {
   requestStatus,
   type WaitingResult,
 } from "../../state/index.js";
-import type { ConnectionResource } from "../connection-resources.js";
+import type { ConnectionResource } from "../calls/connection-resources.js";
+import { outcomeUnknown } from "../calls/failure.js";
+import { grantedOf, holderOf } from "../calls/views.js";
 import type { Caller, Failure } from "../coordinator/index.js";
-import { outcomeUnknown } from "../failure.js";
 import type { LeaseOutcomes } from "../leases/lease-rpc.js";
 import type { Unanswered } from "../leases/lease-subscriptions.js";
 import { type PendingCall, unexpectedResult } from "../operations/call.js";
 import { askTimeLeft } from "../operations/lease.js";
 import type { Proposer } from "../proposals/proposal.js";
-import { grantedOf, holderOf } from "../views.js";
 import { type AcquireParams, acquireCommand, firstName } from "./acquire-command.js";
 import {
   cannotRenew,

@@ -13,11 +13,12 @@ import {
   type GrantRef,
 } from "../../state/index.js";
 import type { Rechecked } from "../access/rechecks.js";
-import type { ConnectionResource } from "../connection-resources.js";
+import type { ConnectionResource } from "../calls/connection-resources.js";
+import { overloaded } from "../calls/failure.js";
+import { given } from "../calls/given.js";
+import { identityOf } from "../calls/identity.js";
+import { endReason } from "../calls/views.js";
 import type { Caller, Failure } from "../coordinator/index.js";
-import { overloaded } from "../failure.js";
-import { given } from "../given.js";
-import { identityOf } from "../identity.js";
 import {
   type Handler,
   linearizable,
@@ -25,7 +26,6 @@ import {
   unexpectedResult,
 } from "../operations/call.js";
 import type { Proposer } from "../proposals/proposal.js";
-import { endReason } from "../views.js";
 import type { GrantEndWaiter } from "./grant-end-waiters.js";
 
 /**

@@ -10,8 +10,8 @@ import {
   type QueueItem,
   viewRate,
 } from "../../state/index.js";
+import { given } from "../calls/given.js";
 import type { ReplicaCore } from "../core.js";
-import { given } from "../given.js";
 import { type Handler, unexpectedResult } from "../operations/call.js";
 import { type ClaimedWork, WaitingClaim } from "./waiting-claim.js";
 

@@ -12,11 +12,11 @@
  */
 import type { ResultOf } from "holdfast-protocol";
 import type { HoldDeadline } from "../../state/index.js";
-import type { ClientConnection, ClientStamp } from "../connection.js";
+import type { ClientConnection, ClientStamp } from "../calls/connection.js";
+import { saidBy } from "../calls/views.js";
 import type { ReplicaCore } from "../core.js";
 import { CLUSTER_TIME, knowsDeadlines } from "../leases/methods.js";
 import { linearizable } from "../operations/call.js";
-import { saidBy } from "../views.js";
 
 export type DeadlineField = Pick<ResultOf<"queue.extend">, "deadline">;
 

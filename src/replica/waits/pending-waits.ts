@@ -46,12 +46,12 @@ import {
 } from "../../state/index.js";
 import { OF_CLUSTER } from "../access/caller.js";
 import type { Rechecked, Rechecks } from "../access/rechecks.js";
+import type { NodeTime } from "../clock/time.js";
 import type { Failure } from "../coordinator/index.js";
 import type { LeaseRpc, LeaseWaiter } from "../leases/lease-rpc.js";
 import type { Listener } from "../leases/lease-subscriptions.js";
 import type { ReplicaLimits } from "../limits.js";
 import type { Proposer } from "../proposals/proposal.js";
-import type { NodeTime } from "../time.js";
 import { Positions } from "./positions.js";
 
 /** The parts of the replica's core that this module uses. */

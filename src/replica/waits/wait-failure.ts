@@ -1,6 +1,7 @@
 /** Checks whether this node can accept a call that needs a lease and may have to wait. */
+
+import { overloaded } from "../calls/failure.js";
 import type { Failure } from "../coordinator/index.js";
-import { overloaded } from "../failure.js";
 import type { PendingCall } from "../operations/call.js";
 
 /** `waiting` is the number of calls that are already waiting on this node. */

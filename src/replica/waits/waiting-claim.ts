@@ -39,10 +39,10 @@ import {
   requestIdOf,
 } from "../../state/index.js";
 import { OF_CLUSTER } from "../access/caller.js";
-import type { ClientConnection } from "../connection.js";
-import type { ConnectionResource } from "../connection-resources.js";
+import type { ClientConnection } from "../calls/connection.js";
+import type { ConnectionResource } from "../calls/connection-resources.js";
+import { identityOf } from "../calls/identity.js";
 import type { Caller, Failure } from "../coordinator/index.js";
-import { identityOf } from "../identity.js";
 import type { PendingCall } from "../operations/call.js";
 import { withTimeLeft } from "../operations/lease.js";
 import type { Proposer } from "../proposals/proposal.js";

@@ -18,11 +18,11 @@ import {
   type StateMachine,
 } from "../../state/index.js";
 import type { Rechecks } from "../access/rechecks.js";
+import { failureOf } from "../calls/refusals.js";
+import type { NodeTime } from "../clock/time.js";
 import type { Failure } from "../coordinator/index.js";
 import type { ReplicaLimits } from "../limits.js";
 import { boundsOf } from "../operations/spans.js";
-import { failureOf } from "../refusals.js";
-import type { NodeTime } from "../time.js";
 import { FanOut } from "./fan-out.js";
 import type { WatchStream } from "./watch-stream.js";
 

@@ -17,10 +17,10 @@ import {
   type LockRequest,
   requestStatus,
 } from "../../state/index.js";
-import type { ClientConnection } from "../connection.js";
+import type { ClientConnection } from "../calls/connection.js";
+import { leaderOf } from "../calls/views.js";
 import type { ReplicaCore } from "../core.js";
 import type { Handler } from "../operations/call.js";
-import { leaderOf } from "../views.js";
 import { startStream } from "./start.js";
 import { WatchStream } from "./watch-stream.js";
 

@@ -7,7 +7,7 @@ import type { EndEvent, PushedEvent } from "holdfast-protocol";
 import type { Change, HistoryCursor, KeySpan } from "../../state/index.js";
 import { UNKNOWN } from "../access/caller.js";
 import type { Rechecked } from "../access/rechecks.js";
-import type { ConnectionResource } from "../connection-resources.js";
+import type { ConnectionResource } from "../calls/connection-resources.js";
 import type { Caller, Failure } from "../coordinator/index.js";
 
 /** The parts of the connection that a stream uses. */

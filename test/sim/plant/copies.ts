@@ -34,7 +34,7 @@ export const COPIES: readonly Bug[] = [
   },
   {
     name: "a dead copy of a resent claim takes the run",
-    file: "dist/replica/applier.js",
+    file: "dist/replica/apply/applier.js",
     find: "this.#core.runWaits.executed(claim);",
     replace: ";",
     withinSeeds: 30,
@@ -44,7 +44,7 @@ export const COPIES: readonly Bug[] = [
   },
   {
     name: "a dead copy of a resent claim takes the item",
-    file: "dist/replica/applier.js",
+    file: "dist/replica/apply/applier.js",
     find: "this.#core.itemWaits.executed(claim);",
     replace: ";",
     withinSeeds: 15,

@@ -64,7 +64,7 @@ export const JOB_BUGS: readonly Bug[] = [
   },
   {
     name: "waiting workers are not notified of a due run",
-    file: "dist/replica/applier.js",
+    file: "dist/replica/apply/applier.js",
     find: "this.#core.runWaits.jobChanged(job);",
     replace: "",
     withinSeeds: 5,

@@ -131,7 +131,7 @@ export const REPLICA: readonly Bug[] = [
   },
   {
     name: "cluster time goes back",
-    file: "dist/replica/time.js",
+    file: "dist/replica/clock/time.js",
     find: "this.#stampedMs = Math.max(this.#stampedMs, this.#appliedMs, ms);",
     replace: "this.#stampedMs = Math.max(0, ms - 200);",
     withinSeeds: 10,
@@ -139,7 +139,7 @@ export const REPLICA: readonly Bug[] = [
   },
   {
     name: "cluster time runs ahead",
-    file: "dist/replica/time.js",
+    file: "dist/replica/clock/time.js",
     find: "this.#base = this.#appliedMs;",
     replace: "this.#base = this.#appliedMs + 5_000;",
     withinSeeds: 10,

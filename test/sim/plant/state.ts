@@ -146,7 +146,7 @@ export const STATE: readonly Bug[] = [
   },
   {
     name: "a member does not record the command that crashes it",
-    file: "dist/replica/entries.js",
+    file: "dist/replica/apply/entries.js",
     find: "this.#parts.skipped.failed(error.id);",
     replace: ";",
     withinSeeds: 10,

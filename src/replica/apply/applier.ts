@@ -1,0 +1,134 @@
+/**
+ * Distributes the output of `apply`. Results go to this process's proposals, and changes go to
+ * watch streams. New and ended grants go to lease timers, connections and waits. This code runs in
+ * the middle of applying an entry, so it must not call anything outside this module. Callbacks to
+ * other modules are queued in the outbox, which runs them at the end of the event-loop iteration.
+ */
+import type {
+  Change,
+  ClaimEnd,
+  CommandResult,
+  EndReason,
+  ExecutedClaim,
+  Grant,
+  ItemOutcome,
+  LeaseView,
+  MachineOutput,
+  Move,
+  RequestEnd,
+  YieldAsk,
+} from "../../state/index.js";
+import type { ReplicaCore } from "../core.js";
+import type { JobScheduler } from "../jobs/scheduler.js";
+import type { LeaseClock } from "../leases/lease-clock.js";
+import type { SliceTimer } from "../pause/slice-timer.js";
+
+export class Applier implements MachineOutput {
+  readonly #core: ReplicaCore;
+  readonly #leaseClock: LeaseClock;
+  readonly #jobs: JobScheduler;
+  readonly #timer: SliceTimer;
+
+  constructor(
+    core: ReplicaCore,
+    leader: { readonly leaseClock: LeaseClock; readonly jobs: JobScheduler },
+    timer: SliceTimer,
+  ) {
+    this.#jobs = leader.jobs;
+    this.#core = core;
+    this.#leaseClock = leader.leaseClock;
+    this.#timer = timer;
+  }
+
+  shouldPause(): boolean {
+    return this.#timer.step();
+  }
+
+  answer(originBoot: number, originNumber: number, result: CommandResult): void {
+    const { boot, proposals, subscriptions } = this.#core;
+    const isOurs = originBoot === boot;
+    if (subscriptions.hasReleased) {
+      subscriptions.releasedBy(isOurs ? proposals.connectionOf(originNumber) : null);
+    }
+    if (isOurs) proposals.applied(originNumber, result);
+    this.#core.justGranted = "";
+  }
+
+  wrote(change: Change): void {
+    this.#core.watches.wrote(change);
+  }
+
+  leaseGranted(lease: LeaseView): void {
+    this.#core.justGranted = lease.id;
+    this.#leaseClock.granted(lease);
+  }
+
+  leaseEnded(lease: LeaseView, reason: EndReason): void {
+    this.#leaseClock.ended(lease.id);
+    // A job lists its workers by lease, so a worker must wait again with a new lease.
+    this.#core.runWaits.leaseEnded(lease.id);
+    this.#core.subscriptions.leaseEnded(lease, reason);
+  }
+
+  granted(grant: Grant): void {
+    this.#core.justGranted = grant.lease;
+    const lease = this.#core.machine.state.leases.get(grant.lease);
+    // The TTL of a private lease restarts when the lock is granted.
+    if (lease?.belongsTo === grant.key) this.#leaseClock.restarted(lease);
+    this.#core.waits.requestGranted(grant);
+    if (grant.parts !== undefined) this.#core.watches.granted(grant.key);
+    this.#core.lockMetrics.granted(grant);
+  }
+
+  grantEnded(end: RequestEnd): void {
+    const { audit, log } = this.#core;
+    // Only the leader logs the denial, so that the denial appears in exactly one audit log.
+    if (end.isDenied === true && log.leadership().serving) audit.denied(end);
+    this.#core.subscriptions.grantEnded(end);
+    this.#core.grantEnds.ended(end.key, end.reason);
+    this.#core.lockMetrics.ended(end);
+    this.#core.activity.grantEnded(end);
+  }
+
+  waitEnded(end: RequestEnd): void {
+    this.#core.waits.requestEnded(end);
+  }
+
+  waitersChanged(name: string, before: number, after: number): void {
+    this.#core.activity.waitersChanged(name, before, after);
+  }
+
+  backlogChanged(queue: string, before: number, after: number, outcome: ItemOutcome): void {
+    this.#core.activity.backlogChanged(queue, before, after, outcome);
+  }
+
+  yieldAsked(ask: YieldAsk): void {
+    this.#core.subscriptions.yieldAsked(ask);
+  }
+
+  moved(move: Move): void {
+    this.#core.waits.moved(move);
+  }
+
+  permissionsRevoked(from: readonly number[] | null): void {
+    this.#core.rechecks.permissionsRevoked(from);
+  }
+
+  itemsClaimable(queue: string): void {
+    this.#core.itemWaits.changed(queue);
+  }
+
+  jobChanged(job: string): void {
+    this.#core.runWaits.jobChanged(job);
+    this.#jobs.changed(job);
+  }
+
+  claimExecuted(claim: ExecutedClaim): void {
+    if (claim.kind === "job.claim") this.#core.runWaits.executed(claim);
+    else this.#core.itemWaits.executed(claim);
+  }
+
+  claimEnded(end: ClaimEnd): void {
+    this.#core.subscriptions.claimEnded(end);
+  }
+}

@@ -1,0 +1,132 @@
+/** The coordinator of a replica, through which the API layers open connections and read status. */
+import type { PushedEvent } from "holdfast-protocol";
+import { denialOfCaller } from "../access/authorize.js";
+import { UNKNOWN } from "../access/caller.js";
+import type {
+  Caller,
+  Connection,
+  ConnectOptions,
+  Coordinator,
+  CoordinatorStatus,
+  Failure,
+  KeyRange,
+  KeyspaceCopy,
+  LockGroupMetrics,
+  Position,
+  Proof,
+  StateCopy,
+} from "../coordinator/index.js";
+import type { ReplicaCore } from "../core.js";
+import { jobMetrics } from "../jobs/metrics.js";
+import type { HealthChecks } from "../monitoring/health-checks.js";
+import { Probe } from "../monitoring/probe.js";
+import { statusOf } from "../monitoring/status.js";
+import { dispatcher } from "../operations/dispatcher.js";
+import { keysIn } from "../operations/kv.js";
+import { queueMetrics } from "../operations/queue.js";
+import { copyKeyspace } from "../snapshots/keyspace-copy.js";
+import { CopyState } from "../snapshots/state-copy.js";
+import { ClientConnection, type Dispatcher } from "./connection.js";
+import { starting } from "./failure.js";
+import { RequestNumbers } from "./request-numbers.js";
+
+export class NodeCoordinator implements Coordinator {
+  readonly #core: ReplicaCore;
+  readonly #dispatcher: Dispatcher;
+  readonly #health: HealthChecks;
+  #connections = 0;
+
+  constructor(core: ReplicaCore, health: HealthChecks) {
+    this.#core = core;
+    this.#dispatcher = dispatcher(core);
+    this.#health = health;
+  }
+
+  get connections(): number {
+    return this.#connections;
+  }
+
+  connect(
+    onEvent: ((event: PushedEvent) => void) | null,
+    { numbersRequests = false }: ConnectOptions = {},
+  ): Connection {
+    this.#connections++;
+    const onClose = () => {
+      this.#connections--;
+    };
+    const numbers = numbersRequests ? new RequestNumbers(this.#core.random) : null;
+    return new ClientConnection(this.#core, this.#dispatcher, onEvent, onClose, numbers);
+  }
+
+  identify(proof: Proof | null, address: string, done: (caller: Caller) => void): void {
+    this.#core.identification.identify(proof, address, done);
+  }
+
+  isOutdated(caller: Caller): boolean {
+    return this.#core.identification.isOutdated(caller);
+  }
+
+  get enforcesPermissions(): boolean {
+    return this.#core.machine.access.mode === "on";
+  }
+
+  refusalOf(caller: Caller | null, isForAdmins = false): Failure | null {
+    return denialOfCaller(this.#core, caller ?? UNKNOWN, isForAdmins);
+  }
+
+  status(): CoordinatorStatus {
+    return statusOf(this.#core);
+  }
+
+  position(): Position {
+    const { term, leader } = this.#core.log.leadership();
+    return { revision: this.#core.machine.finishedRevision, term, hasLeader: leader !== null };
+  }
+
+  keysIn(range: KeyRange): number {
+    return keysIn(this.#core.machine, range);
+  }
+
+  whenReadable(read: () => void): void {
+    this.#core.gate.run(read);
+  }
+
+  lockMetrics(): readonly LockGroupMetrics[] {
+    return this.#core.lockMetrics.all();
+  }
+
+  findings() {
+    return this.#core.starting ? [] : this.#core.diagnosis.counts();
+  }
+
+  queueMetrics() {
+    return queueMetrics(this.#core);
+  }
+
+  jobMetrics() {
+    const { diagnosis } = this.#core;
+    const findings = this.#core.starting ? [] : (diagnosis.last?.findings ?? []);
+    return jobMetrics(this.#core, diagnosis.withMutes(findings));
+  }
+
+  probe(done: (confirmed: boolean) => void): void {
+    const probe = new Probe(this.#core.outbox, done);
+    if (this.#core.starting) probe.fail(starting());
+    else this.#core.reads.read(probe);
+  }
+
+  checkHealth(done: (isHealthy: boolean) => void): void {
+    this.#health.check(done);
+  }
+
+  copyState(isLocal: boolean, done: (copy: StateCopy | Failure) => void): void {
+    const task = new CopyState(this.#core, done);
+    if (this.#core.starting) task.fail(starting());
+    else if (isLocal) this.#core.gate.run(() => this.#core.reads.readOwn(task));
+    else this.#core.reads.read(task);
+  }
+
+  copyKeyspace(revision: number | null, done: (copy: KeyspaceCopy | Failure) => void): void {
+    copyKeyspace(this.#core, revision, done);
+  }
+}
