@@ -167,6 +167,23 @@ describe("a backfill", () => {
     expect(lostTimes({}, [5_000, 11_000, 1, 1, 1, 1])).toEqual(["70 skipped"]);
   });
 
+  test.each(["is stopped", "dies"])("starts no late run after a hung run that %s", end => {
+    const { s, a, time, request } = afterMissedTimes({ lateMs: 2_000 });
+    s.result(request(20));
+    const requested = a.claim();
+    s.at(61);
+    a.finish(requested);
+    const hung = a.claim();
+    s.at(97);
+    if (end === "dies") a.die();
+    else {
+      s.do("job.stop");
+      a.finish(hung, "failed");
+    }
+    expect(s.worker("b").claim().slot).not.toBe(time(90));
+    expect(s.records()).toContainEqual(expect.stringMatching(/90 skipped/));
+  });
+
   test("no longer makes runs wait once the job has caught up", () => {
     const { s, a, request } = afterMissedTimes();
     s.result(request(20));

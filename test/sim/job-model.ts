@@ -231,8 +231,7 @@ export class JobModel {
     const isFinished = outcome === "done" || outcome === "failed";
     if (isFinished && entryFormat >= 6 && (isDelayed || job.definition.overlap === "skip"))
       job.finishedMs = endMs;
-    if (isDelayed && !(isFinished && job.waiting.some(ms => ms < endMs)))
-      job.repeatedMs = wallTimeMs;
+    if (isDelayed && !job.waiting.some(ms => ms < endMs)) job.repeatedMs = wallTimeMs;
   }
 
   /** Checks a granted claim by the time that its node's clock showed. */

@@ -14,12 +14,13 @@ import { giveUpWaiting } from "./runs.js";
 export function delayedClaimEnded(state: ReplicatedState, found: Job, ended: EndedClaim): Job {
   const { slot, heldMs, outcome, isStopped = false } = ended;
   if (outcome === "unused") return found;
-  const repeatEndedMs = state.wallTimeMs;
-  if (outcome === "abandoned" || isStopped) return { ...found, repeatEndedMs };
-  const job = { ...found, unblockedWallMs: Math.min(slot + heldMs, state.wallTimeMs) };
+  const punctualEndMs = Math.min(slot + heldMs, state.wallTimeMs);
+  // Only an outcome proves that the holder was alive until the end of its claim.
+  const job =
+    outcome === "abandoned" || isStopped ? found : { ...found, unblockedWallMs: punctualEndMs };
   const isBlocked = (run: OpenRun): boolean =>
-    isWaiting(run) && !isManual(run.slot) && run.slot < job.unblockedWallMs;
-  if (!job.open.some(isBlocked)) return { ...job, repeatEndedMs };
+    isWaiting(run) && !isManual(run.slot) && run.slot < punctualEndMs;
+  if (!job.open.some(isBlocked)) return { ...job, repeatEndedMs: state.wallTimeMs };
   if (job.definition.overlap === "wait") return job;
   return giveUpWaiting(state, job, { reason: "skipped" }, isBlocked);
 }
