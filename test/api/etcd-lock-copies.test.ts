@@ -98,12 +98,50 @@ describe.each(["Lock", "Campaign"] as const)("%s", method => {
     expect(s.queue).toEqual([OWN]);
   });
 
+  test("a cancelled release does not end a grant that a later call has returned again", async () => {
+    const s = new World();
+    await s.send(1, enter(OWN));
+    const held = await s.send(1, enter(OWN));
+    s.logs.isolate(s.log(2));
+    (await s.send(2, leave(held))).cancel();
+    expect((await s.send(1, enter(OWN))).reply).toHaveProperty(GRANT);
+    await s.heal(2);
+    expect(s.queue).toEqual([OWN]);
+  });
+
+  test("a call whose key was replaced protects the new key from its creator", async () => {
+    const s = new World();
+    const holder = await s.send(1, enter(OTHER));
+    s.log(2).lagging = true;
+    const slow = await s.send(2, enter(OWN));
+    expect(s.result(s.client().call("kv.delete", { key: `${NAME}/${OWN}` })).deleted).toBe(1);
+    const creator = await s.send(3, enter(OWN));
+    s.logs.isolate(s.log(3));
+    creator.cancel();
+    await s.send(1, leave(holder));
+    s.log(2).lagging = false;
+    await s.heal(2);
+    expect(slow.reply).toHaveProperty(GRANT);
+    await s.heal(3);
+    expect(s.queue).toEqual([OWN]);
+  });
+
+  test("a call fails if a plain key has taken the place of a cancelled request", async () => {
+    const s = new World();
+    const key = `${NAME}/${OWN}`;
+    await s.send(1, enter(OTHER));
+    for (const call of [await s.send(1, enter(OWN)), await s.send(1, enter(OWN))]) call.cancel();
+    await s.pass();
+    s.result(s.client().call("kv.put", { key, value: "" }));
+    expect((await s.send(1, enter(OWN))).reply).toHaveProperty("error");
+  });
+
   test("a cancelled release does not end the next grant of the lease", async () => {
     const s = new World();
     const held = await s.send(1, enter(OWN));
     s.logs.isolate(s.log(2));
     (await s.send(2, leave(held))).cancel();
-    if (method === "Lock") await s.send(1, leave(held));
+    await s.send(1, leave(held));
     expect((await s.send(1, enter(OWN))).reply).toHaveProperty(GRANT);
     await s.heal(2);
     expect(s.queue).toEqual([OWN]);

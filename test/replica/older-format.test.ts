@@ -1,8 +1,9 @@
 /** A cluster that does not write the newest entry format yet. */
-import { afterEach, expect, test, vi } from "vitest";
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { ReplicaCore } from "../../src/replica/core.js";
 import { EntryFormat } from "../../src/replica/proposals/entry-format.js";
 import { Cluster } from "./cluster.js";
+import { JobWorld } from "./job-world.js";
 
 afterEach(() => void vi.restoreAllMocks());
 
@@ -42,4 +43,35 @@ test("a job from format 5 keeps its missed times repeatable when a setting chang
   expect(before.length).toBeGreaterThan(1);
   s.result(s.client().call("job.define", { ...settings, retries: 2 }));
   expect(times()).toEqual(before);
+});
+
+describe("while the log has format 6", () => {
+  beforeEach(() => void vi.spyOn(EntryFormat.prototype, "of").mockReturnValue(6));
+
+  test("an aborted acquire releases its lock", () => {
+    const s = new Cluster(3);
+    const [aborted, request] = [s.caller(), { name: "a", ttlMs: 60_000 }];
+    s.result(aborted.call("lock.acquire", request));
+    aborted.connection.close(true);
+    s.loop.advance(100);
+    expect(s.code(s.caller().call("lock.acquire", request))).toBe("ok");
+  });
+
+  test("a node that doubts its clock serves claims", () => {
+    const s = new JobWorld({}, 1);
+    s.wallAheadMs[0] = 8 * 3_600_000;
+    s.at(11);
+    expect(s.worker("a").claim().slot).toBe(s.zeroMs + 10_000);
+  });
+
+  test("a request is dropped with its record, as on the members that run 0.5.0", () => {
+    const s = new JobWorld({}, 1, { slotsPerJob: 1 });
+    const a = s.worker("a");
+    s.at(51);
+    a.finish(a.claim());
+    s.do("job.request", { slot: s.zeroMs + 20_000 });
+    s.at(61);
+    a.finish(a.claim());
+    expect(a.claim().slot).toBe(s.zeroMs + 70_000);
+  });
 });

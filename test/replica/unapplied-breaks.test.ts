@@ -1,6 +1,6 @@
 /** Keep-alives while a command that imposes a deadline is in the log, but not applied. */
 import { describe, expect, it } from "vitest";
-import { ClusterTime, type NodeTime } from "../../src/replica/time.js";
+import { ClusterTime, type NodeTime } from "../../src/replica/clock/time.js";
 import { Cluster } from "./cluster.js";
 
 /** Equal to the grace period of a revoked permission, so that no deadline has time to spare. */

@@ -8,7 +8,7 @@
  * from ending a grant that another call has returned:
  *
  * - Only the call that created the key deletes it, and only if the key was never written again.
- * - Every other call makes sure that the key has been written again before it returns the grant.
+ * - Every other call writes the key again before it returns the grant.
  * - Any call may cancel the request while it is still waiting. The other calls then start over.
  */
 import type { ResultOf } from "holdfast-protocol";
@@ -49,6 +49,8 @@ export function withoutCode(error: unknown): unknown {
   return isOfCaller ? new RpcError(STATUS.unknown, error.message) : error;
 }
 
+const sessionExpired = (): RpcError => new RpcError(STATUS.unknown, "mutex: session is expired");
+
 /** Resolves when the lock request is granted. */
 export async function enter(
   backend: Backend,
@@ -60,6 +62,7 @@ export async function enter(
   if (name.length === 0) throw new RpcError(STATUS.unknown, "holdfast: the lock name is missing");
   const lease = await leaseFor(backend, call, id);
   const key = `${byteString(name)}/${lease}`;
+  let tried = 0;
   while (!call.isOver) {
     const { revision: now, results } = await backend.ask(call, "kv.txn", {
       compare: [{ key, target: "createRevision", op: "=", to: 0 }],
@@ -70,7 +73,10 @@ export async function enter(
     const request = { key, lease, revision: found?.createRevision ?? now };
     // A call that is already over must not prevent the creator from deleting the key.
     if (found !== undefined && call.isOver) break;
-    if (found?.version === 1 && !(await touch(backend, call, request))) continue;
+    // A key that outlives the end of its request is a plain key, and will never be granted.
+    if (request.revision === tried) throw sessionExpired();
+    tried = request.revision;
+    if (found !== undefined && !(await touch(backend, call, request))) continue;
     if (!(await granted(backend, call, request, found === undefined))) continue;
     const isSame = found === undefined || found.value === value;
     return { ...request, now: isSame ? now : await write(backend, call, request, value) };
@@ -130,7 +136,7 @@ async function granted(
   if (error.code !== STATUS.failedPrecondition) throw error;
   isSettled = true;
   if (outcome.failure.code === "CANCELLED") return false;
-  throw new RpcError(STATUS.unknown, "mutex: session is expired");
+  throw sessionExpired();
 }
 
 /**

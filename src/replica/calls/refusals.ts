@@ -20,7 +20,7 @@ const MESSAGES: { readonly [Code in StateErrorCode]: (details: Details) => strin
       : `${restoredText(Number(d.quietForMs))}; set waitMs to wait for the lock, or retry later`,
   NOT_HELD: d => `the lock is not held (${shown(d, "reason")}); acquire it again`,
   ALREADY_IN_LINE: d =>
-    `this lease and actor already hold or are waiting for this lock as ${shown(d, "key")}; locks are not reentrant`,
+    `this lease and actor already hold or are waiting for this lock as ${shown(d, "key")}; locks are not reentrant; to continue an aborted request, call lock.wait with that key`,
   NO_UPGRADE: d =>
     `this lease and actor already hold or are waiting for this lock in ${shown(d, "mode")} mode as ` +
     `${shown(d, "key")}; the mode cannot be changed, so release that request first`,
