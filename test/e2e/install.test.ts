@@ -117,6 +117,8 @@ describe("holdfast, installed alone,", () => {
     ["bun", []],
     ["deno", ["run", "--no-prompt", "--allow-net", "--allow-env"]],
   ] as const)("has a client for %s", async ([name, flags]) => {
+    // Without endpoints, the client would connect to whatever runs on the default ports.
+    expect(endpoints, "the cluster of the previous test").not.toBe("");
     const runtime = pathOf(name);
     const code = `import { connect, WaitTimeoutError } from "holdfast/client";
       const hf = connect();
