@@ -66,23 +66,32 @@ test("a steady stream of smaller requests does not starve a large request", () =
   expect(sizes).toContain(10_000);
 });
 
-test("a keep-alive for one lease goes ahead of requests whose notices fill the reply", () => {
-  const s = new Cluster(1);
+test.each([1, 2])("another client's notices do not prevent a renewal on node %i", node => {
+  const s = new Cluster(node);
   s.loop.advance(3_000);
   const client = s.client();
-  const { lease } = s.result(client.call("lease.grant", { ttlMs: 15_000 }));
-  for (let n = 0; n < 100; n++) {
-    const { key } = s.result(client.call("lock.acquire", { name: `${n}`, lease })) as {
-      key: string;
-    };
-    client.call("lock.break", { key, why: "x".repeat(200) });
-  }
-  s.loop.advance(100);
-  for (let n = 0; n < 900; n++)
-    s.client().call("lease.keepalive", { leases: Array(10).fill(lease) });
-  const sentMs = s.loop.monotonicMs();
-  expect(s.code(client.call("lease.keepalive", { lease }))).toBe("ok");
-  expect(s.loop.monotonicMs() - sentMs).toBeLessThan(10);
+  const withBreaks = (prefix: string, count: number) => {
+    const { lease } = s.result(client.call("lease.grant", { ttlMs: 60_000 }));
+    const names = Array.from({ length: count }, (_, n) => `${prefix}/${n}`);
+    for (const name of names) {
+      const { key } = s.result(client.call("lock.acquire", { name, lease })) as { key: string };
+      s.client().call("lock.break", { key, why: "x".repeat(200) });
+    }
+    s.loop.advance(100);
+    return lease;
+  };
+  const [noisy, healthy] = [withBreaks("noisy", 40), withBreaks("healthy", 41)];
+  const send = (lease: string, size: number) =>
+    s
+      .client(node)
+      .call("lease.keepalive", { leases: Array(size).fill(lease) }, { account: new Account() });
+  // The notices of each request fit in a reply, but those of two requests do not.
+  const calls = [send(noisy, 200), send(noisy, 200), send(healthy, 201)];
+  const renewed = s
+    .results(...calls)
+    .map(result => ("leases" in result ? result.leases : []))
+    .map(leases => leases.filter(one => one.ttlMs === 60_000 && one.deadlines?.length).length);
+  expect(renewed).toEqual([200, 200, 201]);
 });
 
 test("a slow leader is sent only a part of a flood, and the rest is dropped with its client", () => {

@@ -12,6 +12,10 @@
  * A request that has been sent stays in memory even if its client is evicted. Only a limited number
  * of leases from bulk requests are therefore sent at a time. The other bulk requests wait in
  * `BulkQueue`, where they are dropped together with their client. Small requests never wait there.
+ *
+ * The leader limits the deadline notices of a whole call, and does not know where one request ends.
+ * A request that may have lost a renewal to the notices of earlier requests in its call is
+ * therefore sent again without those requests.
  */
 import type { Term } from "../../base/ids.js";
 import type { NodeTime } from "../clock/time.js";
@@ -22,11 +26,13 @@ import { Deadlines, type Timed } from "../reads/deadlines.js";
 import type { PeerRpc } from "../rpc/peer-rpc.js";
 import type { FlushScheduler } from "../turns/flush-scheduler.js";
 import { BulkQueue } from "./bulk-queue.js";
+import { sizeOf } from "./deadline-notices.js";
 import {
   type DeadlineNotice,
   type LeaseMethod,
   type LeaseOutcome,
   type LeaseReplies,
+  type LeaseReply,
   outcomeOf,
 } from "./methods.js";
 
@@ -36,6 +42,11 @@ const FEW_LEASES = 10;
 const BULK_WINDOW = 30_000;
 /** The number of those leases that are sent in one event-loop iteration. */
 const BULK_PER_TURN = 5_000;
+/**
+ * Other requests' notices up to this size are no reason to send a request again. The size is above
+ * what time limits add to a reply, so that an ordinary expiry causes no second call.
+ */
+const OTHERS_NOTICE_BYTES = 256 * 1024;
 
 /** This node's own view of the leases. */
 export interface LocalLeases {
@@ -117,6 +128,13 @@ interface SentCall {
 }
 
 const isBulk = ({ size }: Group): boolean => size > FEW_LEASES;
+
+function noticeBytes(replies: readonly LeaseReply[]): number {
+  let bytes = 0;
+  for (const reply of replies)
+    if (typeof reply === "object") for (const notice of reply.deadlines) bytes += sizeOf(notice);
+  return bytes;
+}
 
 export class LeaseRpc {
   readonly #method: () => LeaseMethod;
@@ -214,9 +232,7 @@ export class LeaseRpc {
     this.#waiting = this.#waiting.filter(group => group.retryAtMs > nowMs);
     for (const group of due) if (isBulk(group)) this.#bulk.push(group);
     const bulk = this.#bulk.take(Math.min(BULK_PER_TURN, BULK_WINDOW - this.#sentBulkLeases));
-    // The deadline notices of a call share one limit, so the smallest requests go first.
-    const few = due.filter(group => !isBulk(group)).sort((a, b) => a.size - b.size);
-    const groups = few.concat(bulk);
+    const groups = due.filter(group => !isBulk(group)).concat(bulk);
     if (bulk.length > 0 && !this.#bulk.isEmpty) this.#scheduler.schedule();
     // The remaining bulk requests have waited already, and follow as soon as the window has room.
     if (groups.length > 0 && this.#bulk.isEmpty)
@@ -309,11 +325,19 @@ export class LeaseRpc {
       return;
     }
     const unconfirmed: Unconfirmed[] = [];
+    const displaced: Group[] = [];
     let from = 0;
+    let earlierBytes = 0;
     for (const group of groups) {
       const full = replies.slice(from, from + group.size);
       from += group.size;
+      const isDisplaced = earlierBytes > OTHERS_NOTICE_BYTES && full.includes("expired");
+      earlierBytes += noticeBytes(full);
       if (group.answered) continue;
+      if (isDisplaced) {
+        displaced.push(group);
+        continue;
+      }
       const own = full.map(outcomeOf);
       group.deadlines = full.map(one => (typeof one === "object" ? one.deadlines : undefined));
       const outcomes = own.every(isTime) ? own : this.#besideUndecided(group, own);
@@ -321,6 +345,18 @@ export class LeaseRpc {
       else unconfirmed.push({ group, replies: own });
     }
     if (unconfirmed.length > 0) this.#verify(unconfirmed);
+    if (displaced.length > 0) this.#sendDisplaced(displaced);
+  }
+
+  /**
+   * Sends the groups in one call, so that no more replies are in flight than before. The first
+   * group of a call is never displaced, so each call makes progress.
+   */
+  #sendDisplaced(displaced: readonly Group[]): void {
+    for (const group of displaced) if (group.account?.isGone) this.#reply(group, null);
+    const groups = displaced.filter(group => !group.answered).sort((a, b) => a.size - b.size);
+    if (!this.#rpc.hasServingLeader) for (const group of groups) this.#enqueue(group);
+    else if (groups.length > 0) this.#send(groups);
   }
 
   /**
