@@ -74,7 +74,7 @@ export class World {
     op: Name,
     count: number,
     params: (n: number) => ParamsOf<Name>,
-    { token = this.node.token, waits = false, batch = PER_CONNECTION }: Options = {},
+    { token = this.node.token, waits = false, connections, batch = PER_CONNECTION }: Options = {},
   ): Promise<ResultOf<Name>[]> {
     const results: ResultOf<Name>[] = [];
     let size = Math.ceil(batch / 8);
@@ -103,7 +103,8 @@ export class World {
         () => settle(new Error(`${op}: the node closed the connection`)),
       );
       const error = await settled;
-      sending.close();
+      if (connections === undefined) sending.close();
+      else connections.push(sending);
       if (error !== undefined) throw error;
       from += calls;
       const tookMs = performance.now() - beganMs;
@@ -144,6 +145,8 @@ export class World {
 }
 
 interface Options {
+  /** Receives the connections, which then stay open so that the node must answer their waits. */
+  readonly connections?: { close(): void }[];
   readonly token?: string | undefined;
   readonly waits?: boolean;
   readonly batch?: number;

@@ -53,6 +53,7 @@ import { FlushScheduler } from "./turns/flush-scheduler.js";
 import { type TurnParts, Turns } from "./turns/turns.js";
 import { ItemWaits } from "./waits/item-waits.js";
 import { PendingWaits } from "./waits/pending-waits.js";
+import { PostponedGrants } from "./waits/postponed-grants.js";
 import { WatchHub } from "./watch/hub.js";
 
 /** The parts of a replica. Operations and calls use only the core. */
@@ -80,6 +81,7 @@ export function assemble(options: ReplicaOptions): Assembly {
   const isCrowded = (): boolean => stateLimits.isCrowded;
   const fatal = (failure: LogFailure): void => shutdown.fatal(failure);
   const snapshots = new Snapshots(log, limits, machine, isCrowded, () => time.nowMs());
+  const grants = new PostponedGrants(core, leader.leaseClock, () => scheduler.schedule());
   const skipped = new SkippedCommands({
     log,
     rpc,
@@ -92,7 +94,7 @@ export function assemble(options: ReplicaOptions): Assembly {
   });
   core.machine.skip(skipped.ids);
   const stateLimits = new StateLimits(core, liveHeap, snapshots);
-  const parts = { core, clock, batcher, leader, health, snapshots, skipped, stateLimits };
+  const parts = { core, clock, batcher, leader, health, snapshots, grants, skipped, stateLimits };
   const entries = new Entries({ ...parts, fatal });
   const shutdown = new Shutdown({ ...parts, onFatal });
   const turns = new Turns({ ...parts, entries, shutdown });

@@ -24,6 +24,8 @@ export const REPLICA_LIMITS = {
   reconnectMs: RECONNECT_MS.plain as number,
   /** A large command pauses after this many steps. This limit is for tests in virtual time. */
   commandSliceSteps: Number.POSITIVE_INFINITY,
+  /** The number of waits that learn of their grant in one event-loop iteration. */
+  grantsPerTurn: 500,
   /** The time between two ticks. */
   tickMs: 20,
   /**

@@ -7,6 +7,7 @@
  * keep them.
  */
 import type { CommandResult, EndReason } from "./command/result.js";
+import type { ActiveRequest } from "./kv/record.js";
 import type { Blame } from "./lock/ended.js";
 import type { Grant } from "./lock/views.js";
 import type { Change } from "./watch/change.js";
@@ -109,6 +110,11 @@ export interface MachineOutput {
   leaseEnded(lease: LeaseView, reason: EndReason): void;
   /** A request was granted, either immediately or after waiting. */
   granted(grant: Grant): void;
+  /**
+   * Called before a waiting request for a single lock is reported as granted. If it returns true,
+   * `granted` is not called, and the receiver must handle the grant later.
+   */
+  postponesGrant?(record: ActiveRequest): boolean;
   /** A grant has ended, for whatever reason. */
   grantEnded(end: RequestEnd): void;
   /** A request left its queue without having been granted. */

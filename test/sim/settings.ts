@@ -146,6 +146,8 @@ export function nodeLimitsOf(drawn: Drawn): NodeLimits {
       // With the small slices, live streams also fall behind in the middle of a revision.
       watchPendingBytes: 200 * watchSliceEvents,
       watchProgressMs,
+      // One grant in each iteration postpones the others. A draw of its own would change all seeds.
+      ...(watchSliceEvents < PLAIN.watchSliceEvents ? { grantsPerTurn: 1 } : {}),
       // Even a small delete, or the end of a lease with one key, then pauses its entry.
       ...(watchSliceEvents === 1 ? { commandSliceSteps: 2 } : {}),
     },

@@ -46,14 +46,20 @@ const handOver = (world: World) => ({
   toKey: requestKey("line", world.number(1)),
 });
 
+const readers: { close(): void }[] = [];
+
 /** Creates the lock `gate`, whose holder keeps about as many readers waiting as the state has room for. */
 const gate = {
   async prepare(world: World): Promise<void> {
+    for (const connection of readers.splice(0)) connection.close();
     await world.call("kv.delete", { prefix: "gate" });
     const request = { name: `gate${world.unique()}`, ttlMs: HOUR_MS, waitMs: -1 };
     const { token } = (await world.call("lock.acquire", request)) as { readonly token: number };
     const reader = () => ({ ...request, mode: "shared" }) as const;
-    await world.each("lock.acquire", world.scaled(50_000), reader, { waits: true });
+    await world.each("lock.acquire", world.scaled(50_000), reader, {
+      waits: true,
+      connections: readers,
+    });
     world.numbers = [token, Number(request.name.slice("gate".length))];
   },
   oneTransport: true,

@@ -5,6 +5,7 @@
  * other modules are queued in the outbox, which runs them at the end of the event-loop iteration.
  */
 import type {
+  ActiveRequest,
   Change,
   ClaimEnd,
   CommandResult,
@@ -22,18 +23,22 @@ import type { ReplicaCore } from "../core.js";
 import type { JobScheduler } from "../jobs/scheduler.js";
 import type { LeaseClock } from "../leases/lease-clock.js";
 import type { SliceTimer } from "../pause/slice-timer.js";
+import type { PostponedGrants } from "../waits/postponed-grants.js";
 
 export class Applier implements MachineOutput {
   readonly #core: ReplicaCore;
   readonly #leaseClock: LeaseClock;
   readonly #jobs: JobScheduler;
+  readonly #postponed: PostponedGrants;
   readonly #timer: SliceTimer;
 
   constructor(
     core: ReplicaCore,
     leader: { readonly leaseClock: LeaseClock; readonly jobs: JobScheduler },
+    postponed: PostponedGrants,
     timer: SliceTimer,
   ) {
+    this.#postponed = postponed;
     this.#jobs = leader.jobs;
     this.#core = core;
     this.#leaseClock = leader.leaseClock;
@@ -80,8 +85,13 @@ export class Applier implements MachineOutput {
     this.#core.lockMetrics.granted(grant);
   }
 
+  postponesGrant(record: ActiveRequest): boolean {
+    return this.#postponed.postpone(record);
+  }
+
   grantEnded(end: RequestEnd): void {
-    const { audit, log } = this.#core;
+    const { audit, log, waits } = this.#core;
+    if (!this.#postponed.isEmpty) waits.grantEnded(end);
     // Only the leader logs the denial, so that the denial appears in exactly one audit log.
     if (end.isDenied === true && log.leadership().serving) audit.denied(end);
     this.#core.subscriptions.grantEnded(end);
@@ -103,6 +113,8 @@ export class Applier implements MachineOutput {
   }
 
   yieldAsked(ask: YieldAsk): void {
+    // The event reaches only the connections that know of the grant.
+    if (!this.#postponed.isEmpty) this.#core.waits.catchUp(ask.key);
     this.#core.subscriptions.yieldAsked(ask);
   }
 

@@ -13,6 +13,7 @@ import { SliceTimer } from "../pause/slice-timer.js";
 import type { EntryBatcher } from "../proposals/entry-batcher.js";
 import type { SkippedCommands } from "../skipping/skipped-commands.js";
 import { stopped } from "../snapshots/restoring.js";
+import type { PostponedGrants } from "../waits/postponed-grants.js";
 import { Applier } from "./applier.js";
 
 interface EntryParts {
@@ -21,6 +22,7 @@ interface EntryParts {
   readonly leader: LeaderDuties;
   readonly skipped: SkippedCommands;
   readonly fatal: (failure: LogFailure) => void;
+  readonly grants: PostponedGrants;
 }
 
 export class Entries {
@@ -33,10 +35,10 @@ export class Entries {
   applied = 0;
 
   constructor(parts: EntryParts) {
-    const { core, leader } = parts;
+    const { core, leader, grants } = parts;
     this.#parts = parts;
     this.#timer = new SliceTimer(core.time, core.limits);
-    this.#applier = new Applier(core, leader, this.#timer);
+    this.#applier = new Applier(core, leader, grants, this.#timer);
     this.#budget = core.time.budget("entries");
   }
 

@@ -46,6 +46,8 @@ class LeaseTimer implements Heard {
    * time at which this leader began to serve.
    */
   isAliveKnown: boolean;
+  /** The log index of the postponed grant for which the timer has been restarted. */
+  grantIndex = 0;
 
   constructor(ttlMs: number, deadlineMs: number, aliveAtMs: number, isAliveKnown: boolean) {
     this.ttlMs = ttlMs;
@@ -110,6 +112,11 @@ export class LeaseClock {
   /** The monotonic time after which the clocks stand still. */
   #stopsAtMs = Number.POSITIVE_INFINITY;
   expiriesProposed = 0;
+  /**
+   * Returns the log index of a grant for which the lease's timer may not have been restarted yet,
+   * or 0. No timer may be used without this check, which `#timerOf` performs.
+   */
+  postponedGrantIndex: (id: string) => number = () => 0;
 
   /** `isPostponed` returns true for a lease that must not expire yet. */
   constructor(
@@ -168,12 +175,25 @@ export class LeaseClock {
    */
   #timerOf(id: string): LeaseTimer | undefined {
     const timer = this.#timers.get(id);
-    if (timer !== undefined) return timer;
+    if (timer !== undefined) return this.#current(id, timer);
     if (this.#unbegun === null) return undefined;
     const lease = this.#unbegun.leases.get(id);
     if (lease === undefined) return undefined;
     this.#begin(lease, this.nowMs, false);
     return this.#timers.get(id);
+  }
+
+  #current(id: string, timer: LeaseTimer): LeaseTimer {
+    const index = this.postponedGrantIndex(id);
+    if (index <= timer.grantIndex) return timer;
+    timer.grantIndex = index;
+    this.#restart(id, timer);
+    return timer;
+  }
+
+  /** Restarts the TTL for a postponed grant, unless an earlier use of the timer has done so. */
+  catchUp(id: string): void {
+    this.#timerOf(id);
   }
 
   end(): void {
@@ -261,7 +281,8 @@ export class LeaseClock {
    * caller can spread the iteration over several steps.
    */
   *lastKeepAlives(): Generator<readonly [id: string, sign: LastKeepAlive], void, undefined> {
-    for (const [id, timer] of this.#timers) yield [id, this.#lastKeepAliveOf(timer)];
+    for (const [id, timer] of this.#timers)
+      yield [id, this.#lastKeepAliveOf(this.#current(id, timer))];
   }
 
   #lastKeepAliveOf(timer: LeaseTimer): LastKeepAlive {

@@ -11,6 +11,7 @@ import type { HealthChecks } from "../monitoring/health-checks.js";
 import type { EntryBatcher } from "../proposals/entry-batcher.js";
 import type { Shutdown } from "../shutdown.js";
 import type { Snapshots } from "../snapshots/snapshots.js";
+import type { PostponedGrants } from "../waits/postponed-grants.js";
 import { nextDueMs } from "./next-due.js";
 
 /** A tick may run once this fraction of the tick interval has passed since the previous tick. */
@@ -34,6 +35,7 @@ export interface TurnParts {
   readonly batcher: EntryBatcher;
   readonly leader: LeaderDuties;
   readonly entries: Entries;
+  readonly grants: PostponedGrants;
   readonly health: HealthChecks;
   readonly snapshots: Snapshots;
   readonly stateLimits: StateLimits;
@@ -60,7 +62,7 @@ export class Turns {
   }
 
   turnEnded(): void {
-    const { core, health, entries, clock, shutdown, batcher, leader } = this.#parts;
+    const { core, health, entries, clock, shutdown, grants, batcher, leader } = this.#parts;
     const { gate } = core;
     if (gate.isClosed) {
       health.paused();
@@ -74,6 +76,7 @@ export class Turns {
     const isDue = sinceMs >= core.limits.tickMs * EARLIEST_TICK;
     if (isDue && !shutdown.isOver) this.#tick();
     entries.turnEnded();
+    grants.turnEnded();
     // Before answering the callers, append any batch that was held back until earlier entries were
     // committed.
     batcher.flushHeld();
@@ -90,7 +93,7 @@ export class Turns {
   }
 
   flush(): void {
-    const { core, entries, leader, batcher } = this.#parts;
+    const { core, entries, grants, leader, batcher } = this.#parts;
     if (core.gate.isClosed) {
       entries.flushKeepAlives();
       return;
@@ -99,6 +102,7 @@ export class Turns {
     core.gate.flush();
     // Process keep-alives first, so that a lease renewed in this iteration does not expire.
     core.keepAlives.flush();
+    grants.flush();
     core.remaining.flush();
     leader.expire();
     leader.jobs.flush();

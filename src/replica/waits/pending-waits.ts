@@ -27,6 +27,9 @@
  * A wait with a private lease is removed instead of entering `cancelFailed`, unless `isUnwanted` is
  * set. After the removal, nothing keeps the lease alive, so the request ends when the lease
  * expires.
+ *
+ * A wait whose grant is postponed (postponed-grants.ts) behaves as on a node that has not applied
+ * the grant yet, until its turn comes or another event concerns its request.
  */
 import { assert } from "../../base/assert.js";
 import { DeadlineHeap } from "../../base/deadline-heap.js";
@@ -227,6 +230,18 @@ export class PendingWaits {
     if (wait !== undefined) this.#grant(wait, grant);
   }
 
+  /** A postponed grant that has ended is never returned. Its calls fail instead. */
+  grantEnded({ key, reason }: RequestEnd): void {
+    const wait = this.#byKey.get(key);
+    if (wait !== undefined) this.#end(wait, reason, true);
+  }
+
+  /** Notifies the calls that wait for this key, if its request has been granted. */
+  catchUp(key: string): void {
+    const wait = this.#byKey.get(key);
+    if (wait !== undefined) this.#recheck(wait);
+  }
+
   #grant(wait: PendingWait, grant: Grant): void {
     this.granted++;
     this.#remove(wait);
@@ -320,6 +335,12 @@ export class PendingWaits {
   }
 
   #proposeCancel(wait: PendingWait): void {
+    // The grant may be postponed. An unwanted lock must then be released at once, or the caller's
+    // next request for the lock would precede the release in the log.
+    if (this.#core.machine.state.kv.get(wait.key)?.request?.granted === true) {
+      this.#recheck(wait);
+      return;
+    }
     wait.phase = "cancelling";
     const cancel = { kind: "lock.cancel", key: wait.key } as const;
     const proposer = {

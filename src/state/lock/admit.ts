@@ -261,7 +261,8 @@ function recordIn(state: ReadonlyState, key: string): EntryRecord {
 }
 
 function reportGrant(state: ReplicatedState, holding: EntryRecord): void {
-  state.applying.out.granted(grantOf(state, holding, holding.request));
+  const { out } = state.applying;
+  if (out.postponesGrant?.(holding) !== true) out.granted(grantOf(state, holding, holding.request));
 }
 
 /** The grant of a request, as callers see it. */

@@ -20,6 +20,15 @@ export const LOCKS: readonly Bug[] = [
     overrides: only("reader"),
   },
   {
+    name: "a postponed grant is never reported",
+    file: "dist/replica/waits/postponed-grants.js",
+    find: "waits.catchUp(record.key);",
+    replace: "",
+    withinSeeds: 10,
+    why: "a reader holds the lock while its call is still waiting",
+    overrides: { ...only("reader"), calm: true },
+  },
+  {
     name: "shared grants have different tokens",
     file: "dist/state/lock/admit.js",
     find: "const fence = queue === undefined ? 0 : runFence(state, queue);",
