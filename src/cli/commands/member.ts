@@ -203,6 +203,8 @@ async function addMember(context: Context, name: string, options: AddOptions): P
     promote === true ? addAsVoter(context, member) : context.client.cluster.add(member),
   );
   const start = startLine(added.members, member, clientUrls);
+  if (clientUrls.length > 0 && !start.includes(clientUrls.join(",")))
+    say("the other members serve clients only over TLS, so the start command uses https://");
   const write = json ? say : print;
   if (json && promote !== true) printJson({ ...added, start });
   else {

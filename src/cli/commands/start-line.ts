@@ -15,7 +15,8 @@ const isSecure = (url: string): boolean => url.startsWith("https:");
  *
  * The new member must be no easier to reach than the others. If `clientUrls` is empty, the command
  * therefore follows their client URLs, and it includes `--insecure` only if those URLs show that
- * the cluster already serves other machines without TLS.
+ * the cluster already serves other machines without TLS. If the cluster serves only TLS, so does
+ * the new member, whatever the scheme of `clientUrls`.
  */
 export function startLine(
   members: readonly Member[],
@@ -28,8 +29,10 @@ export function startLine(
   const isLocal = existing.every(isLoopback);
   const [peerUrl = ""] = peerUrls;
   const host = isLocal && !isLoopback(peerUrl) ? "127.0.0.1" : hostOf(peerUrl);
+  const hasOnlyTls = existing.length > 0 && existing.every(isSecure);
+  const given = hasOnlyTls ? clientUrls.map(url => url.replace(/^http:/i, "https:")) : clientUrls;
   const clients =
-    clientUrls.length > 0 ? clientUrls : [`${usesTls ? "https" : "http"}://${host}:${CLIENT_PORT}`];
+    given.length > 0 ? given : [`${usesTls ? "https" : "http"}://${host}:${CLIENT_PORT}`];
   const isOpen = !usesTls && !isLocal && ![...peerUrls, ...clients].every(isLoopback);
   return [
     "holdfast",

@@ -83,7 +83,7 @@ const MESSAGES: { readonly [Code in StateErrorCode]: (details: Details) => strin
     d.mutes !== undefined
       ? `there are already ${d.mutes} mutes, which is the limit; remove some with holdfast unmute`
       : d.expectations !== undefined
-        ? `there are already ${d.expectations} declarations, which is the limit; remove some with holdfast expect --clear`
+        ? `there are already ${d.expectations} declarations, which is the limit; remove some with holdfast expect KIND NAME --clear`
         : d.work !== undefined
           ? "the cluster is processing too much other work to run this request; retry it"
           : d.looks !== undefined

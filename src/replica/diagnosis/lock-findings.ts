@@ -203,7 +203,7 @@ export function missingHolder(
     ...since,
     waitingCount: waiterCount,
     advice:
-      "Start the service that holds the lock. If the service was retired, use holdfast expect --clear.",
+      "Start the service that holds the lock. If the service was retired, use holdfast expect lock NAME --clear.",
     ...command(moment, "who", name),
   };
 }
