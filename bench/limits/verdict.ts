@@ -6,12 +6,13 @@ import { DEFAULT_LOG_LIMITS } from "#src/log/options.js";
 import { PATIENCE_MS } from "./holder.js";
 import type { Reading } from "./node.js";
 
-/** A follower may campaign once its leader has been silent for this long. */
-const ELECTION_TIMEOUT_MS = DEFAULT_LOG_LIMITS.raft.electionTicksMin * DEFAULT_LOG_LIMITS.tickMs;
+const { raft, tickMs } = DEFAULT_LOG_LIMITS;
+/** A follower may campaign after an iteration this long, if a heartbeat was due when it began. */
+const MAX_SILENCE_MS = (raft.electionTicksMin - raft.heartbeatTicks) * tickMs;
 
 /** Returns how a reading violates the bound, or null if it does not. */
 export function violationOf({ longestMs, keepAliveMs }: Reading): string | null {
   if (keepAliveMs >= PATIENCE_MS) return "a holder with the default TTL loses its lock";
-  if (longestMs >= ELECTION_TIMEOUT_MS) return "no heartbeat for an election timeout";
+  if (longestMs >= MAX_SILENCE_MS) return "no heartbeat for an election timeout";
   return null;
 }
