@@ -56,7 +56,9 @@ const gate = {
     const request = { name: `gate${world.unique()}`, ttlMs: HOUR_MS, waitMs: -1 };
     const { token } = (await world.call("lock.acquire", request)) as { readonly token: number };
     const reader = () => ({ ...request, mode: "shared" }) as const;
-    await world.each("lock.acquire", world.scaled(50_000), reader, {
+    await world.each("lock.acquire", world.scaled(42_000), reader, { waits: true });
+    // The memory budget for clients limits how many readers can stay connected.
+    await world.each("lock.acquire", world.scaled(8_000), reader, {
       waits: true,
       connections: readers,
     });
