@@ -122,19 +122,28 @@ async function runUntilStopped(me: SimClient, work: Work): Promise<void> {
         : client.call("lock.break", { key }).catch(tolerate);
     for (let renewals = 0; renewals < 10; renewals++) {
       const sentMs = process.monotonicMs();
-      if ("deadlines" in (await client.call("lease.keepalive", { lease }))) break;
+      if ("deadlines" in (await renew(me, lease))) break;
       // A renewal says nothing about a claim that has ended already.
       if (me.cluster.truth.locks.holds(key)) untilMs = sentMs + TTL_MS * 0.99;
       await me.sleep(me.random.below(LOOK_MS));
     }
     await me.sleep(TTL_MS / 2);
-    await client.call("lease.keepalive", { lease });
+    await renew(me, lease);
     await me.sleep(TTL_MS * 0.6);
     await stopped;
     work.count("run stopped");
   } finally {
     forget();
   }
+}
+
+/** Reports the renewal to the model, which would otherwise expect an earlier expiry. */
+async function renew({ client, cluster }: SimClient, lease: string): Promise<object> {
+  const { leases } = cluster.truth;
+  const sentMs = cluster.nowMs;
+  const renewed = await client.call("lease.keepalive", { lease });
+  leases.provenUntil(lease, leases.grantsOf(lease), sentMs + TTL_MS * 0.99);
+  return renewed;
 }
 
 /** The guarantee applies only once all members have reported their version. */

@@ -277,7 +277,11 @@ export class Truth implements MachineOutput, Conditions {
   leaseEnded(lease: LeaseView, reason: EndReason): void {
     this.#audit.leaseEnded();
     this.items.leaseEnded(lease.id);
-    this.leases.ended(lease, reason);
+    // A lock below a directory ends with the directory's lease, whatever its own TTL.
+    const { command } = this.#audit;
+    const isNamed = command?.kind === "lease.expire" && command.leases.includes(lease.id);
+    const isBelowDirectory = /^(?:grove|tree\/d)\//.test(lease.belongsTo ?? "");
+    this.leases.ended(lease, isBelowDirectory && !isNamed ? "deleted" : reason);
     if (reason === "expired") this.count("expired");
     this.onNote(`lease ${lease.id} ended (${reason})`);
   }
