@@ -25,7 +25,7 @@ import { Violation } from "./truth.js";
 import { type Broken, brokenBy, cpuMsSince, type Verdict } from "./verdict.js";
 import { WallClocks } from "./wall-clocks.js";
 import type { Work, Workload } from "./work.js";
-import { clientsOf, hasUsers } from "./workloads.js";
+import { clientsOf, fillsHistory, hasUsers } from "./workloads.js";
 
 /** One cluster in this many begins with a single node, unless a plan is set, which needs three. */
 const SINGLE_ONE_IN = 16;
@@ -120,7 +120,8 @@ class Run {
     const calmOneIn = isSlow ? SLOW_CALM_ONE_IN : CALM_ONE_IN;
     const isCalm = overrides.calm ?? randomStream(seed, "calm").below(calmOneIn) === 0;
     const drawn = { ...(isCalm ? ROOMY : {}), ...slowSettings(seed, this.#slow) };
-    const settings = { ...drawn, ...overrides.settings };
+    const small = fillsHistory(seed, overrides) ? { maxStateBytes: 24_000 } : {};
+    const settings = { ...drawn, ...small, ...overrides.settings };
     const isSingle = beginsAlone(seed, overrides, isSlow);
     this.cluster = new SimCluster(seed, settings, isSingle ? 1 : undefined);
     if (untilMs !== undefined) this.cluster.endsAtMs = untilMs;

@@ -128,13 +128,22 @@ function turnsOf(seed: number, wanted: boolean | undefined): Part[] {
   return (wanted ?? join) ? TURNS.filter(() => random.below(2) === 0) : [];
 }
 
+/**
+ * Whether the run has only frequent runs, in a small state. Other workloads would fill that state
+ * before the history exceeds its budget.
+ */
+export const fillsHistory = (seed: number, { workloads, turns }: Overrides): boolean =>
+  workloads === undefined && turns === undefined && randomStream(seed, "history").below(25) === 0;
+
 /** What the clients of a run do. `random` is the run's own stream. */
 export function clientsOf(
   seed: number,
   random: SeededRandom,
   slow: readonly SlowPart[],
-  { workloads, turns }: Overrides,
+  overrides: Overrides,
 ): readonly Part[] {
+  const { turns } = overrides;
+  const workloads = fillsHistory(seed, overrides) ? ["frequent", "frequent"] : overrides.workloads;
   const mix = MIX.filter(() => random.below(4) > 0);
   const drawnTurns = turnsOf(seed, turns);
   const rare = RARE_KINDS.filter(kind => runs(seed, kind));
