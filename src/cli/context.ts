@@ -73,6 +73,7 @@ export const printJson = (value: unknown): void => print(JSON.stringify(printabl
 function makeClient(options: CommonOptions, manner: Manner): Client {
   const { ttlMs, marginMs, owner } = manner;
   return connect(options.endpoints, {
+    quiet: true,
     timeoutMs: manner.callWithinMs ?? options.timeout ?? DEFAULT_TIMEOUT_MS,
     ...(ttlMs === undefined ? {} : { ttlMs }),
     ...(marginMs === undefined ? {} : { marginMs }),

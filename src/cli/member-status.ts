@@ -60,7 +60,7 @@ export async function statusFrom(
   { endpoints, timeoutMs }: AskedMember,
 ): Promise<ClusterStatus> {
   if (!mayConnect(url, endpoints)) return throughNode(client, id, timeoutMs);
-  const own = connect(url, { timeoutMs, discover: false });
+  const own = connect(url, { timeoutMs, discover: false, quiet: true });
   try {
     return await own.cluster.status();
   } finally {

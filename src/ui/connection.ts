@@ -95,13 +95,13 @@ const nodeForSecrets = (): string => (mayDial(current, OWN, true) ? current : OW
 /** Creates a separate client, which the caller must close. Its calls are attributed to `owner`. */
 export function connectAs(owner: string): Client {
   const options = { ...(owner === "" ? {} : { owner }), ...credentials };
-  return connectOver(platformFor(current), current, options);
+  return connectOver(platformFor(current), current, { ...options, quiet: true });
 }
 
 /** Creates a separate client for a login or a logout, which the caller must close. */
 export function connectWith(as: Credentials | null): Client {
   const node = nodeForSecrets();
-  return connectOver(platformFor(node), node, { ...as });
+  return connectOver(platformFor(node), node, { ...as, quiet: true });
 }
 
 function replace(node: string): void {

@@ -6,6 +6,7 @@ import {
   type WireResultOf,
 } from "holdfast-protocol";
 import { checkOptions, checkText, invalid } from "./arguments.js";
+import { bound } from "./base/scope.js";
 import { ClusterImpl } from "./cluster/cluster.js";
 import type { Cluster, Leases } from "./cluster/cluster-types.js";
 import { LeasesImpl } from "./cluster/leases.js";
@@ -33,6 +34,7 @@ import type { Kv, Registry } from "./kv/kv-types.js";
 import { RegistryImpl } from "./kv/registry.js";
 import { infoOf } from "./lock/lock.js";
 import type { Election, Lock, LockOptions, LockSummary } from "./lock/lock-types.js";
+import { ClientLog, withLogger } from "./log.js";
 import { type Platform, randomId } from "./platform.js";
 import { type Page, pageOf } from "./protocol/parse.js";
 import { QueueImpl, SequenceImpl } from "./queue/queue.js";
@@ -60,6 +62,8 @@ const CONNECT_OPTIONS = new Set([
   "owner",
   "labels",
   "discover",
+  "logger",
+  "quiet",
 ]);
 const SESSION_OPTIONS = new Set(["ttlMs", "marginMs"]);
 
@@ -74,7 +78,13 @@ export function connectOver(
 ): Client {
   const { endpoints, options = {} } = connectArguments(first, second);
   const urls = webSocketUrls(endpoints ?? DEFAULT_ENDPOINTS, platform.hasTlsOptions);
-  return new ClientImpl(platform, urls, options, endpoints === undefined);
+  checkOptions(options, CONNECT_OPTIONS);
+  return new ClientImpl(
+    withLogger(platform, options.logger),
+    urls,
+    options,
+    endpoints === undefined,
+  );
 }
 
 class ClientImpl implements Client {
@@ -104,7 +114,6 @@ class ClientImpl implements Client {
     options: ConnectOptions,
     isGuess: boolean,
   ) {
-    checkOptions(options, CONNECT_OPTIONS);
     const { ttlMs = DEFAULT_TTL_MS, timeoutMs = DEFAULT_TIMEOUT_MS, marginMs } = options;
     const token = shownToken(options);
     if (!isTimeLimit(timeoutMs)) throw invalid("timeoutMs", "a number greater than 0");
@@ -140,7 +149,15 @@ class ClientImpl implements Client {
       ...(owner === undefined ? {} : { owner }),
       ...(labels === undefined ? {} : { labels }),
     };
-    const context = new ClientContext(platform, this.#requests, this.#keepAlive, timeoutMs, shown);
+    const log = new ClientLog(platform, options.quiet === true);
+    const context = new ClientContext(
+      platform,
+      this.#requests,
+      this.#keepAlive,
+      timeoutMs,
+      shown,
+      log,
+    );
     this.#context = context;
     this.#session = new SessionImpl(context, times, true);
     this.kv = new KvImpl(context, session => {
@@ -233,7 +250,7 @@ class ClientImpl implements Client {
   }
 
   onState(listener: (state: ClientState) => void): () => void {
-    return this.#service.onState(listener);
+    return this.#service.onState(bound(this.#context.platform, listener));
   }
 
   async ready(options?: CallOptions): Promise<void> {
@@ -328,6 +345,7 @@ class ClientImpl implements Client {
     if (this.#clusterId !== null && this.#clusterId !== clusterId)
       this.#requests.markOutcomesUnknown();
     this.#clusterId = clusterId;
+    this.#context.log.connected();
     this.#service.connected(welcome.leader);
     this.#healthCheck.connected();
     this.#placement.connected();
@@ -339,6 +357,7 @@ class ClientImpl implements Client {
   /** Called when no endpoint has been reachable for `forMs`. */
   #unreachable(forMs: number, refusal: HoldfastError | null): void {
     const { lastFailure } = this.#link;
+    this.#context.log.unreachable(forMs, lastFailure);
     const wasConnected = this.#clusterId !== null;
     if (refusal !== null && this.#requests.mayGetToken(refusal)) return;
     // Endpoints that have worked are not wrong. A proxy may answer 404 while it has no route.

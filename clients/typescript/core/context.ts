@@ -2,6 +2,7 @@
 import { OPERATION_TABLE, type OperationName, type OperationProperties } from "holdfast-protocol";
 import { invalid, isSignal } from "./arguments.js";
 import type { HoldfastError } from "./errors.js";
+import type { ClientLog } from "./log.js";
 import type { Platform } from "./platform.js";
 import { Call, type Decode, type Fields } from "./request/call.js";
 import type { Requests } from "./request/requests.js";
@@ -21,6 +22,7 @@ const CHANGED_WITHIN_MS = 9_000;
 
 export class ClientContext {
   readonly platform: Platform;
+  readonly log: ClientLog;
   readonly requests: Requests;
   readonly keepAlive: LeaseKeepAlive;
   readonly timeoutMs: number;
@@ -45,7 +47,9 @@ export class ClientContext {
     timeoutMs: number,
     /** The `owner` and `labels` options, if the caller gave them. */
     shown: Readonly<Record<string, unknown>>,
+    log: ClientLog,
   ) {
+    this.log = log;
     this.platform = platform;
     this.requests = requests;
     this.keepAlive = keepAlive;

@@ -54,6 +54,16 @@ export interface TlsFacts {
   readonly identifiesCluster: boolean;
 }
 
+/** Runs `fn` in an ambient context that was captured earlier. */
+export type Scope = <T>(fn: () => T) => T;
+
+export interface Scopes {
+  /** Captures the caller's ambient context. */
+  current(): Scope;
+  /** A context that belongs to no request. */
+  readonly empty: Scope;
+}
+
 export interface Platform {
   /**
    * Returns the milliseconds since an arbitrary origin. This clock never goes backwards, but may
@@ -87,9 +97,11 @@ export interface Platform {
   readonly hasTlsOptions?: boolean;
   /** If this method is absent, both facts are assumed to be false. */
   tlsFacts?(): TlsFacts;
+  /** Absent if the platform has no ambient context. */
+  readonly scopes?: Scopes | undefined;
   /**
-   * Warns the developer of a likely mistake. `detail` contains further lines, such as a stack
-   * trace.
+   * Logs a warning. `detail` contains further lines, such as a stack trace. The `logger` option
+   * replaces this method.
    */
   warn?(message: string, detail?: string): void;
   /** Prints a message to the terminal. Absent if the process has no terminal. */

@@ -13,6 +13,11 @@ import type { Queue, QueueCodec, Sequence } from "./queue/queue-types.js";
 
 export type { Key, Value };
 
+/** The destination of a client's warnings, such as `console` or a pino logger. */
+export interface Logger {
+  warn(message: string): void;
+}
+
 export interface ConnectOptions {
   /** An alternative to the first argument of `connect`, as in `connect({ endpoints, owner })`. */
   readonly endpoints?: string | readonly string[];
@@ -51,6 +56,13 @@ export interface ConnectOptions {
    * `HOLDFAST_DISCOVER` in Node, or else false.
    */
   readonly discover?: boolean | string | readonly string[];
+  /**
+   * Receives warnings about lost locks, outages, failed handlers and likely mistakes. Default:
+   * `process.emitWarning` in Node, and the console in a browser.
+   */
+  readonly logger?: Logger;
+  /** Omits losses and outages from the log, for a program that reports them. Default: false. */
+  readonly quiet?: boolean;
 }
 
 export interface CallOptions {

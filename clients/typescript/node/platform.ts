@@ -8,6 +8,7 @@ import { WebSocket } from "ws";
 import type { Cancel, Platform, Wire, WireEvents } from "../core/index.js";
 import { defaultOwner } from "./owner.js";
 import { reasonOf, refusalOf } from "./refusal.js";
+import { scopes } from "./scopes.js";
 import { sleptClock } from "./slept-clock.js";
 import { connectionOptions, ownCertificateFailure, tlsFactsOf, tlsFailure } from "./tls.js";
 import type { TlsOptions } from "./tls-options.js";
@@ -146,22 +147,24 @@ export function platformWith(options: TlsOptions): Platform {
   const tlsFacts = () => tlsFactsOf(options, process.env);
   return {
     ...nodePlatform,
-    dial: (url, events) => dial(url, events, tls),
+    dial: (url, events) => scopes.empty(() => dial(url, events, tls)),
     hasTlsOptions: true,
     tlsFacts,
   };
 }
 
+/** Sockets and timers serve all callers, so they must not inherit the context of one caller. */
 export const nodePlatform: Platform = {
   monotonicMs: () => performance.now(),
   wallMs,
   ...sleptClock(),
-  after,
+  scopes,
+  after: (delayMs, callback) => scopes.empty(() => after(delayMs, callback)),
   schedule: callback => {
-    setImmediate(callback);
+    scopes.empty(() => setImmediate(callback));
   },
   below: bound => randomInt(bound),
-  dial: (url, events) => dial(url, events, { options: {}, haveWorked: false }),
+  dial: (url, events) => scopes.empty(() => dial(url, events, { options: {}, haveWorked: false })),
   owner: defaultOwner,
   ...(process.stderr.isTTY === true
     ? { notice: (message: string) => void process.stderr.write(`holdfast: ${message}\n`) }

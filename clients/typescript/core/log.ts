@@ -1,0 +1,59 @@
+/**
+ * The client's log. Every record goes through `Platform.warn`, which the `logger` option replaces.
+ */
+import { invalid } from "./arguments.js";
+import { notify } from "./base/callbacks.js";
+import { emptyScope } from "./base/scope.js";
+import type { Platform } from "./platform.js";
+import type { Logger } from "./types.js";
+
+/** A shorter outage is an ordinary restart or election. */
+const OUTAGE_MS = 2000;
+
+/** Returns a platform whose warnings go to `logger`. Throws `INVALID_PARAMETER`. */
+export function withLogger(platform: Platform, logger: Logger | undefined): Platform {
+  if (logger === undefined) return platform;
+  if (typeof logger?.warn !== "function")
+    throw invalid("logger", "an object with a warn method, such as console or a pino logger");
+  // Logging libraries disagree about the order of fields and message, but all accept one string.
+  const warn = (message: string, detail?: string): void =>
+    notify(text => logger.warn(text), `holdfast: ${message}${detail ? `\n${detail}` : ""}`);
+  return Object.create(platform, { warn: { value: warn } });
+}
+
+export class ClientLog {
+  readonly #platform: Platform;
+  readonly #isQuiet: boolean;
+  readonly #warned = new Set<string>();
+  #isInOutage = false;
+
+  constructor(platform: Platform, isQuiet: boolean) {
+    this.#platform = platform;
+    this.#isQuiet = isQuiet;
+  }
+
+  /** Reports a loss or an outage, unless the `quiet` option is set. */
+  incident(message: string, detail?: string): void {
+    if (!this.#isQuiet) this.#platform.warn?.(message, detail);
+  }
+
+  /** Reports only the first mistake of each kind. The set of kinds must be bounded. */
+  once(kind: string, message: string): void {
+    if (this.#warned.has(kind)) return;
+    this.#warned.add(kind);
+    this.#platform.warn?.(message);
+  }
+
+  /** Called repeatedly while no node is reachable. */
+  unreachable(forMs: number, failure: string): void {
+    if (this.#isInOutage || forMs < OUTAGE_MS) return;
+    this.#isInOutage = true;
+    emptyScope(this.#platform)(() => this.incident(`no node can be reached: ${failure}`));
+  }
+
+  connected(): void {
+    if (!this.#isInOutage) return;
+    this.#isInOutage = false;
+    this.incident("connected again");
+  }
+}
