@@ -6,5 +6,6 @@ export {
   type EmbeddedLogOptions,
   type LogLimits,
   type LogNote,
+  withTiming,
 } from "./options.js";
 export { type InitialState, restoreDirectory } from "./restored-directory.js";

@@ -17,6 +17,12 @@ import type { Reads } from "./reads.js";
 import type { Ticker } from "./ticker.js";
 
 /**
+ * Limits a sleep if heartbeats are rare. The host would take a longer gap between its ticks for a
+ * pause of the process, which does not count against leases.
+ */
+const MAX_SKIPPED_TICKS = 4;
+
+/**
  * The maximum number of Readys in one pass. A pass can handle several Readys, because a synchronous
  * write can produce the next Ready immediately. Readys beyond this limit wait for the next
  * iteration.
@@ -246,7 +252,7 @@ export class Loop {
       !applyQueue.isHeld &&
       reads.isIdle &&
       events.isIdle();
-    const idleTicks = isIdle ? raft.idleTicks : 0;
+    const idleTicks = isIdle ? Math.min(raft.idleTicks, MAX_SKIPPED_TICKS) : 0;
     if (idleTicks === 0) ticker.plan();
     else ticker.plan(idleTicks, host.idleUntilMs?.() ?? 0);
   }

@@ -1,5 +1,7 @@
 /** The options of an embedded log: its ports, identity and limits. */
+
 import type { Disk } from "../base/disk.js";
+import { allowingForElection, type ElectionTiming } from "../base/election-timing.js";
 import type { Address, Network } from "../base/network.js";
 import type { Bytes, Checksum, Clock, EndOfTurn, Random } from "../base/ports.js";
 import { PEER_LIMITS, PEER_TIMING, type PeerLimits, type PeerTiming } from "../peer/index.js";
@@ -62,6 +64,38 @@ export const DEFAULT_LOG_LIMITS: LogLimits = {
   snapshotPatienceTicks: 1_500,
   snapshotKeptTicks: 15_000,
 };
+
+/** Adapts limits that were chosen for the default timing to `timing`. */
+export function withTiming(limits: LogLimits, timing: ElectionTiming): LogLimits {
+  const { raft, peer, peerTiming, tickMs } = limits;
+  const extended = (ms: number): number => allowingForElection(ms, timing.electionTimeoutMs);
+  const extendedTicks = (ticks: number, eachMs: number): number =>
+    Math.ceil(extended(ticks * eachMs) / eachMs);
+  const electionTicks = Math.ceil(timing.electionTimeoutMs / tickMs);
+  return {
+    ...limits,
+    raft: {
+      ...raft,
+      heartbeatTicks: Math.ceil(timing.heartbeatIntervalMs / tickMs),
+      electionTicksMin: electionTicks,
+      electionTicksMax: 2 * electionTicks,
+      awayTicks: extendedTicks(raft.awayTicks, tickMs),
+    },
+    peer: {
+      ...peer,
+      helloTimeoutMs: extended(peer.helloTimeoutMs),
+      askTimeoutMs: extended(peer.askTimeoutMs),
+    },
+    // Pings keep their interval, because a peer with a shorter timeout relies on them.
+    peerTiming: {
+      ...peerTiming,
+      silentTicks: extendedTicks(peerTiming.silentTicks, peerTiming.tickMs),
+      connectTimeoutMs: extended(peerTiming.connectTimeoutMs),
+    },
+    barrierMs: extended(limits.barrierMs),
+    snapshotPatienceTicks: extendedTicks(limits.snapshotPatienceTicks, tickMs),
+  };
+}
 
 /** Logs a message for the operator: a level, a sentence, and details. */
 export type LogNote = (

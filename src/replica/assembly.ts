@@ -27,7 +27,7 @@ import { LeaseRpc, type LocalLeases } from "./leases/lease-rpc.js";
 import { LeaseSubscriptions } from "./leases/lease-subscriptions.js";
 import { keepAliveMethod, type LeaseMethod, REMAINING } from "./leases/methods.js";
 import { UnappliedBreaks } from "./leases/unapplied-breaks.js";
-import { REPLICA_LIMITS, type ReplicaLimits } from "./limits.js";
+import { limitsFor, type ReplicaLimits } from "./limits.js";
 import { STATUS } from "./members/member-status.js";
 import { MembershipService } from "./members/membership-service.js";
 import { countersOf } from "./monitoring/counters.js";
@@ -103,7 +103,7 @@ export function assemble(options: ReplicaOptions): Assembly {
 
 function assembleCore(options: ReplicaOptions, life: Life, scheduler: FlushScheduler) {
   const { log: ungatedLog, random, bytes, machine = new StateMachine(bytes) } = options;
-  const limits = { ...REPLICA_LIMITS, ...options.limits };
+  const limits = { ...limitsFor(options.electionTimeoutMs), ...options.limits };
   const { time, gate, log, clock, self, rpc } = gatedPorts(options, limits, scheduler);
   const clusterTime = new ClusterTime(time);
   const warn = options.onWarning ?? (() => {});

@@ -2,11 +2,15 @@
  * Limits and timeouts of the replica, in addition to the limits shared with other modules. Tests
  * and the simulator can change all of these values. They are not part of the replicated state.
  */
+
 import { LIMITS } from "holdfast-protocol";
+import { allowingForElection, DEFAULT_ELECTION_TIMING } from "../base/election-timing.js";
 import { SHARED_LIMITS } from "../base/limits.js";
 import { RECONNECT_MS } from "./leases/fleet-load.js";
 
 export const REPLICA_LIMITS = {
+  /** The minimum election timeout of the log. */
+  electionTimeoutMs: DEFAULT_ELECTION_TIMING.electionTimeoutMs,
   /** How long a command may take from its call to its response. */
   proposalTimeoutMs: 5_000,
   readTimeoutMs: 5_000,
@@ -113,3 +117,17 @@ export const REPLICA_LIMITS = {
 };
 
 export type ReplicaLimits = typeof REPLICA_LIMITS;
+
+/** Returns the default limits, with timeouts that let a call outlast an election. */
+export function limitsFor(
+  electionTimeoutMs: number = REPLICA_LIMITS.electionTimeoutMs,
+): ReplicaLimits {
+  const { proposalTimeoutMs, readTimeoutMs, keepAliveTimeoutMs } = REPLICA_LIMITS;
+  return {
+    ...REPLICA_LIMITS,
+    electionTimeoutMs,
+    proposalTimeoutMs: allowingForElection(proposalTimeoutMs, electionTimeoutMs),
+    readTimeoutMs: allowingForElection(readTimeoutMs, electionTimeoutMs),
+    keepAliveTimeoutMs: allowingForElection(keepAliveTimeoutMs, electionTimeoutMs),
+  };
+}

@@ -28,6 +28,8 @@ export interface ReplicaOptions {
    * reason and exit.
    */
   readonly onFatal: (failure: LogFailure) => void;
+  /** The minimum election timeout of `log`; default 500. The parts read it from the limits. */
+  readonly electionTimeoutMs?: number;
   readonly limits?: Partial<ReplicaLimits>;
   /** Commands to skip if the cluster agrees (`skipping/`). Default: none. */
   readonly skipCommands?: readonly string[];

@@ -2,14 +2,17 @@
  * Converts flags to a validated configuration, without any I/O. Every ConfigurationError names the
  * flag, the problem and the remedy.
  */
+
 import { isIP } from "node:net";
 import { parseDuration } from "holdfast-protocol";
+import type { ElectionTiming } from "../base/election-timing.js";
 import { SHARED_LIMITS } from "../base/limits.js";
 import { entryOfSkipped } from "../state/index.js";
 import { dialable, isWildcard } from "./addresses.js";
 import { ConfigurationError, isOn, refuse } from "./configuration-error.js";
 import { rejectUnsupported } from "./etcd-flags.js";
 import type { Flags } from "./flag-values.js";
+import { timingOf } from "./timing.js";
 import { clientTls, type PeerTlsSettings, peerTls, type TlsSettings } from "./tls/settings.js";
 
 export { ConfigurationError };
@@ -67,6 +70,8 @@ export interface Configuration {
   readonly maxConnections?: number | null;
   /** The number of threads that handle client sockets. Null or absent means none. */
   readonly socketThreads?: number | null;
+  /** Absent selects the default timing. */
+  readonly timing?: ElectionTiming;
   /** Whether small writes to the log may block the main thread. */
   readonly blockingWrites?: boolean;
   /** The directory of zone files that replace the built-in rules, in the whole process. */
@@ -443,12 +448,12 @@ export function configurationFrom(
     listenMetrics: metricsEndpoints(flags, tls),
     initialCluster: members.length === 1 ? [{ name, peerUrls: advertisePeerUrls }] : members,
     initialClusterState: oneOf("initial-cluster-state", state, ["new", "existing"]),
-    token,
-    allowedOrigins,
+    ...{ token, allowedOrigins },
     allowedHosts: splitList(flags.allowedHosts ?? ""),
     clientTls: tls,
     peerTls: ofPeers,
     ...storedSizes(flags),
+    timing: timingOf(flags),
     maxConnections: whole("max-connections", flags.maxConnections, CONNECTIONS, "a whole number"),
     socketThreads: whole("socket-threads", flags.socketThreads, SOCKET_THREADS, "a whole number"),
     blockingWrites: isOn("blocking-writes", flags.blockingWrites),

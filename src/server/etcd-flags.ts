@@ -7,7 +7,7 @@
 import { refuse } from "./configuration-error.js";
 import type { Flags } from "./flag-values.js";
 
-const TIMING = "the timing is fixed";
+const TIMING = "this timing is not configurable";
 const LIMITS = "the limits are fixed";
 const LOG = "the log is always written to standard output as JSON lines";
 const ALWAYS = "this is always the case";
@@ -20,8 +20,6 @@ const CHECKS_STAY = "certificate checks cannot be relaxed";
 
 /** The ignored flags, each with the reason why it is ignored. */
 const IGNORED: Readonly<Record<string, string>> = {
-  "heartbeat-interval": TIMING,
-  "election-timeout": TIMING,
   "initial-election-tick-advance": TIMING,
   "watch-progress-notify-interval": TIMING,
   "quota-backend-bytes":

@@ -25,6 +25,8 @@ export const SHARED_FLAGS: readonly string[] = [
   "discovery-token",
   "discovery-srv",
   "discovery-srv-name",
+  "heartbeat-interval",
+  "election-timeout",
   "force-new-cluster",
   "log-level",
   "cert-file",

@@ -17,6 +17,8 @@ export interface Flags {
   readonly discoveryEndpoints?: string;
   readonly discoverySrv?: string;
   readonly discoverySrvName?: string;
+  readonly heartbeatInterval?: string;
+  readonly electionTimeout?: string;
   readonly allowedOrigins?: string;
   readonly allowedHosts?: string;
   readonly snapshotAfterBytes?: string;

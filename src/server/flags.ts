@@ -64,6 +64,13 @@ const VALUE_FLAGS: readonly (readonly [flag: string, value: string, says: string
       "--initial-cluster",
   ],
   ["discovery-srv-name", "name", "suffix of the SRV service name, as in _etcd-server-<name>._tcp"],
+  ["heartbeat-interval", "ms", "milliseconds between the leader's heartbeats (default 60)"],
+  [
+    "election-timeout",
+    "ms",
+    "milliseconds without a heartbeat before a member may start an election, from five " +
+      "heartbeat intervals to 50000 (default 500)",
+  ],
   ["allowed-origins", "origins", "origins that browsers may send requests from, or *"],
   ["allowed-hosts", "hosts", "additional host names that clients may use for this node"],
   [

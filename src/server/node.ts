@@ -9,11 +9,17 @@ import { join } from "node:path";
 import { getHeapStatistics } from "node:v8";
 import { buildVersion } from "holdfast-protocol";
 import type { DiskError } from "../base/disk.js";
+import { DEFAULT_ELECTION_TIMING } from "../base/election-timing.js";
 import type { Network } from "../base/network.js";
 import type { Random } from "../base/ports.js";
-import { createEmbeddedLog, DEFAULT_LOG_LIMITS } from "../log/index.js";
+import { createEmbeddedLog, DEFAULT_LOG_LIMITS, withTiming } from "../log/index.js";
 import type { LogFailure, ReplicatedLog } from "../log/port/index.js";
-import { createReplica, RECONNECT_MS, type Replica, type ReplicaLimits } from "../replica/index.js";
+import {
+  createReplica,
+  RECONNECT_MS,
+  type Replica,
+  type ReplicaOptions,
+} from "../replica/index.js";
 import { BLOCKING_STORAGE_LIMITS } from "../storage/contract.js";
 import { IDENTITY_NAME } from "../storage/names.js";
 import { hostOf, listenAddresses } from "./addresses.js";
@@ -138,6 +144,7 @@ function makeLog(
 ) {
   const { dataDirectory, initialClusterState, quietMs } = configuration;
   const isForced = isForcedNow(dataDirectory, configuration.forceNewCluster, logger);
+  const limits = withTiming(DEFAULT_LOG_LIMITS, configuration.timing ?? DEFAULT_ELECTION_TIMING);
   return createEmbeddedLog({
     disk: timedDisk(nodeDisk, nodeClock, observeSync),
     directory: dataDirectory,
@@ -156,8 +163,8 @@ function makeLog(
     forceNewCluster: isForced ? restoreEntry({ quietMs }) : null,
     limits:
       configuration.blockingWrites === true
-        ? { ...DEFAULT_LOG_LIMITS, storage: BLOCKING_STORAGE_LIMITS }
-        : DEFAULT_LOG_LIMITS,
+        ? { ...limits, storage: BLOCKING_STORAGE_LIMITS }
+        : limits,
     note: (level, message, details) => logger[level](details, message),
   });
 }
@@ -274,7 +281,7 @@ export async function startNode(
     onAudit: event => audit.write(event),
     version: VERSION,
     ...skipping,
-    limits: replicaLimits(configuration, heap, certificates !== null),
+    ...replicaSettings(configuration, heap, certificates !== null),
     health: healthOf(freeDiskBytes, certificateExpiries, describeZones, shortage),
     liveHeap: heapMeter.live,
     onFatal: failure => fail(new NodeFailure(failure)),
@@ -324,14 +331,17 @@ export async function startNode(
   return { clientUrls: clientUrlsOf(configuration, listen, api), failed, stop };
 }
 
-function replicaLimits(
+function replicaSettings(
   configuration: Configuration,
   heapBytes: number,
   usesTls: boolean,
-): Partial<ReplicaLimits> {
+): Partial<ReplicaOptions> {
   const { snapshotAfterBytes, historyBytes, historyRevisions } = configuration;
   const reconnectMs = usesTls ? RECONNECT_MS.tls : RECONNECT_MS.plain;
-  return { snapshotAfterBytes, historyBytes, historyRevisions, heapBytes, reconnectMs };
+  return {
+    electionTimeoutMs: (configuration.timing ?? DEFAULT_ELECTION_TIMING).electionTimeoutMs,
+    limits: { snapshotAfterBytes, historyBytes, historyRevisions, heapBytes, reconnectMs },
+  };
 }
 
 /** Returns the configuration with the hosts that the listeners bind. The URLs stay as given. */

@@ -16,7 +16,8 @@ const urls = (endpoints: readonly { readonly url: string }[]): string =>
  */
 export function settingsOf(flags: Flags, configuration: Configuration): Settings {
   const given = flags as Readonly<Record<string, string | boolean | undefined>>;
-  const { historyBytes, historyRevisions, initialCluster } = configuration;
+  const { historyBytes, historyRevisions, initialCluster, timing } = configuration;
+  const isTuned = (flags.heartbeatInterval ?? flags.electionTimeout) !== undefined;
   const effective: Record<string, string | number | boolean | null | undefined> = {
     name: configuration.name,
     "data-dir": configuration.dataDirectory,
@@ -29,6 +30,10 @@ export function settingsOf(flags: Flags, configuration: Configuration): Settings
       .join(),
     "initial-cluster-state": configuration.initialClusterState,
     "initial-cluster-token": configuration.token,
+    ...(isTuned && {
+      "heartbeat-interval": timing?.heartbeatIntervalMs,
+      "election-timeout": timing?.electionTimeoutMs,
+    }),
     "snapshot-after-bytes": configuration.snapshotAfterBytes,
     "history-bytes": historyBytes,
     "history-revisions": historyRevisions,

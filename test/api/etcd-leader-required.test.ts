@@ -14,7 +14,7 @@ function node() {
     kind: "stream",
     open: () => ({ message: (request: unknown) => received.push(request), end: () => {} }),
   } as unknown as Method;
-  const backend = { position, context: { clock } } as unknown as Backend;
+  const backend = { position, context: { coordinator: {}, clock } } as unknown as Backend;
   const services = requiringLeader(new Map([["Watch", new Map([["Watch", service]])]]), backend);
   const method = services.get("Watch")?.get("Watch");
   if (method?.kind !== "stream") throw new Error("the method is missing");

@@ -36,10 +36,10 @@ test("those of kubeadm are taken, and one line names what is ignored", () => {
 });
 
 test("one dash does as well as two, and a value may stand behind", () => {
-  const words = ["-name", "n1", "-heartbeat-interval", "100", "-enable-v2", "-data-dir=/x"];
+  const words = ["-name", "n1", "-snapshot-count", "100", "-enable-v2", "-data-dir=/x"];
   const { ofEtcd, ...flags } = flagsOf(...words);
   expect(flags).toEqual({ name: "n1", dataDir: "/x" });
-  expect(ofEtcd).toEqual({ "heartbeat-interval": "100", "enable-v2": "true" });
+  expect(ofEtcd).toEqual({ "snapshot-count": "100", "enable-v2": "true" });
 });
 
 test("what has an equivalent is taken, unless that is given too", () => {

@@ -26,13 +26,18 @@ const UNIT = {
   ETCD_LISTEN_PEER_URLS: "http://127.0.0.1:1",
   ETCD_INITIAL_CLUSTER: MEMBERS,
   ETCD_HEARTBEAT_INTERVAL: "100",
+  ETCD_SNAPSHOT_COUNT: "100",
   ETCD_DISCOVERY: "",
 };
 
 test("a unit that has only ETCD_ variables configures a member of its cluster", () => {
   const { flags } = readSources({}, UNIT);
   expect(configurationFrom(flags).initialCluster.map(({ name }) => name)).toEqual(["a", "b", "c"]);
-  expect(flags).toMatchObject({ name: "a", ofEtcd: { "heartbeat-interval": "100" } });
+  expect(flags).toMatchObject({
+    name: "a",
+    heartbeatInterval: "100",
+    ofEtcd: { "snapshot-count": "100" },
+  });
   expect(FLAG_NAMES).toEqual(expect.arrayContaining([...SHARED_FLAGS]));
 });
 

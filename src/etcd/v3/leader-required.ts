@@ -7,6 +7,7 @@
  * when there is briefly no leader. It never resumes a watch after a "no leader" error, so failing
  * the new stream would end the client's watches permanently.
  */
+import { allowingForElection } from "../../base/election-timing.js";
 import type { Cancel, Clock } from "../../base/ports.js";
 import type { Method, RpcCall, Services } from "../grpc/method.js";
 import type { RpcError } from "../grpc/status.js";
@@ -34,13 +35,15 @@ interface Dependent {
 class LeaderWatch {
   readonly #clock: Clock;
   readonly #hasLeader: () => boolean;
+  readonly #graceMs: number;
   readonly #streams = new Set<Dependent>();
   /** The streams that are waiting for a leader before they open. */
   readonly #waiting = new Set<Dependent>();
   #leaderSeenMs = Number.NEGATIVE_INFINITY;
   #cancel: Cancel | null = null;
 
-  constructor(clock: Clock, hasLeader: () => boolean) {
+  constructor(clock: Clock, hasLeader: () => boolean, graceMs: number) {
+    this.#graceMs = graceMs;
     this.#clock = clock;
     this.#hasLeader = hasLeader;
   }
@@ -71,9 +74,9 @@ class LeaderWatch {
           this.#waiting.delete(stream);
           stream.open();
         }
-      } else if (nowMs - this.#leaderSeenMs >= WITHOUT_LEADER_MS) {
+      } else if (nowMs - this.#leaderSeenMs >= this.#graceMs) {
         for (const { arrivedMs, end } of [...this.#streams])
-          if (nowMs - arrivedMs >= WITHOUT_LEADER_MS) end(ERRORS.noLeader());
+          if (nowMs - arrivedMs >= this.#graceMs) end(ERRORS.noLeader());
       }
     });
   }
@@ -82,7 +85,9 @@ class LeaderWatch {
 /** Wraps every method so that it honours `hasleader`. */
 export function requiringLeader(services: Services, backend: Backend): Services {
   const hasLeader = (): boolean => backend.position.hasLeader;
-  const watch = new LeaderWatch(backend.context.clock, hasLeader);
+  const { clock, coordinator } = backend.context;
+  const graceMs = allowingForElection(WITHOUT_LEADER_MS, coordinator.electionTimeoutMs);
+  const watch = new LeaderWatch(clock, hasLeader, graceMs);
   const isRefused = (call: RpcCall): boolean => isAsked(call) && !hasLeader();
   const admit: Admit = (call, open, end) => (isAsked(call) ? watch.add(call, open, end) : open());
   const guarded = (method: Method): Method => {

@@ -78,6 +78,10 @@ export class NodeCoordinator implements Coordinator {
     return statusOf(this.#core);
   }
 
+  get electionTimeoutMs(): number {
+    return this.#core.limits.electionTimeoutMs;
+  }
+
   position(): Position {
     const { term, leader } = this.#core.log.leadership();
     return { revision: this.#core.machine.finishedRevision, term, hasLeader: leader !== null };

@@ -318,6 +318,8 @@ export interface KeyspaceCopy {
 }
 
 export interface Coordinator {
+  /** The minimum election timeout of this node. Absent means the default. */
+  readonly electionTimeoutMs?: number;
   /**
    * Opens a connection. If `onEvent` is null, the connection receives no events and does not belong
    * to a single client. Such a connection is either shared by many callers for short calls, or

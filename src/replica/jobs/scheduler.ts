@@ -3,7 +3,9 @@
  * from the replicated state alone, so a new leader continues exactly where the old one stopped.
  * Proposing the same times twice is harmless, because `job.due` names the job's version.
  */
+
 import { DeadlineHeap } from "../../base/deadline-heap.js";
+import { allowingForElection } from "../../base/election-timing.js";
 import type { Term } from "../../base/ids.js";
 import type { Clock } from "../../base/ports.js";
 import type { TimeBudget } from "../../base/time-budget.js";
@@ -127,12 +129,14 @@ export class JobScheduler {
 
   /** A leader with a right clock starts runs more punctually, because it needs no correction. */
   #transferIfWrong(): void {
-    const { log, time, wall } = this.#ports.core();
+    const { limits, log, time, wall } = this.#ports.core();
     const successor = wall.betterLeader();
     if (successor === null) return;
+    // A failed transfer blocks writes for an election timeout.
+    const everyMs = allowingForElection(TRANSFER_EVERY_MS, limits.electionTimeoutMs);
     if (this.#transferredMs === null)
       this.#ports.warn("this node is transferring leadership, because its clock is wrong");
-    else if (time.nowMs() - this.#transferredMs < TRANSFER_EVERY_MS) return;
+    else if (time.nowMs() - this.#transferredMs < everyMs) return;
     this.#transferredMs = time.nowMs();
     log.transferLeadership(successor, () => {});
   }

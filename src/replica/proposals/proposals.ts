@@ -13,7 +13,9 @@
  * - A submitted command fails with `OUTCOME_UNKNOWN` if, by its deadline, it has been neither
  *   applied nor proven absent from the log.
  */
+
 import { assert } from "../../base/assert.js";
+import { allowingForElection } from "../../base/election-timing.js";
 import { formatNodeId, type NodeId, type Term } from "../../base/ids.js";
 import type { Bytes } from "../../base/ports.js";
 import type { AppendRefusal, Leadership, ReplicatedLog } from "../../log/port/index.js";
@@ -105,7 +107,8 @@ export class Proposals implements BatchSource, ForwardingOutcome {
    */
   get blockedMs(): number {
     const { blockedMs } = this.#forwardingClient;
-    return blockedMs < BLOCKED_AFTER_MS ? 0 : Math.floor(blockedMs);
+    const afterMs = allowingForElection(BLOCKED_AFTER_MS, this.#limits.electionTimeoutMs);
+    return blockedMs < afterMs ? 0 : Math.floor(blockedMs);
   }
 
   /**

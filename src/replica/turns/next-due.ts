@@ -3,7 +3,7 @@
  * timeout, retry or deadline that `Running.#tick` enforces must be covered here.
  *
  * Periodic housekeeping is left out: sampling, progress and position events, long polls, and the
- * checks of sessions, heaps and snapshots. A sleeping node still ticks at every heartbeat, which is
+ * checks of sessions, heaps and snapshots. A sleeping node still ticks every 100 ms, which is
  * often enough for that work.
  */
 import type { ReplicaCore } from "../core.js";
