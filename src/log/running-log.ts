@@ -2,6 +2,7 @@
  * The log after its directory has been opened. It creates the components, connects their events,
  * and manages startup, leadership transfer and shutdown. The only caller is embedded.ts.
  */
+
 import type { LogIndex, NodeId, Term } from "../base/ids.js";
 import { Raft } from "../raft/index.js";
 import { type Heartbeat, MEMBER_ROLE, type Message } from "../raft/message/index.js";
@@ -9,6 +10,7 @@ import type { StorageFailure } from "../storage/contract.js";
 import { ApplyQueue } from "./apply-queue.js";
 import { ClusterNotes } from "./cluster-notes.js";
 import { DiskLag } from "./disk-lag.js";
+import { Failovers } from "./failovers.js";
 import { fromStorage, memberReplaced } from "./failure.js";
 import { HeldLeader } from "./held-leader.js";
 import { LeadershipTransfer } from "./leadership-transfer.js";
@@ -62,6 +64,7 @@ export class RunningLog {
   readonly #heldLeader: HeldLeader;
   readonly #peerSet: PeerSet;
   readonly #notes: ClusterNotes;
+  readonly #failovers: Failovers;
   #halted = false;
 
   constructor(
@@ -99,16 +102,9 @@ export class RunningLog {
       schedule: later,
       promoted: name => options.note("info", `promoting ${name} to a voter: it has caught up`, {}),
     });
-    const { electionTicksMin, electionTicksMax } = limits.raft;
+    const { electionTicksMin } = limits.raft;
     this.#transfer = new LeadershipTransfer(this.#raft, identity.nodeId, electionTicksMin, later);
-    this.#diskLag = new DiskLag({
-      raft: this.#raft,
-      storage,
-      transfer: this.#transfer,
-      note: options.note,
-      maxLagBytes: limits.maxDiskLagBytes,
-      retryTicks: 10 * electionTicksMax,
-    });
+    this.#diskLag = this.#makeDiskLag();
     this.#applyQueue = new ApplyQueue(host, base, {
       applied: index => {
         this.#reads.applied(index);
@@ -121,6 +117,7 @@ export class RunningLog {
     this.#heldLeader = this.#makeHeldLeader();
     this.#peerSet = this.#makePeerSet();
     this.#notes = new ClusterNotes(identity.nodeId, this.#raft, links, options);
+    this.#failovers = new Failovers(identity.nodeId, this.#raft);
     this.#admission = this.#makeAdmission();
     this.#loop = this.#makeLoop();
     this.#loopback = new LoopbackRpc(
@@ -140,6 +137,18 @@ export class RunningLog {
       mayVote: () => this.#admission.mayVote,
       nameOf: node => nameOf(this.#peerSet.peers, node),
       failed: this.#storageFailed,
+    });
+  }
+
+  #makeDiskLag(): DiskLag {
+    const { limits, note } = this.#options;
+    return new DiskLag({
+      raft: this.#raft,
+      storage: this.#opened.storage,
+      transfer: this.#transfer,
+      note,
+      maxLagBytes: limits.maxDiskLagBytes,
+      retryTicks: 10 * limits.raft.electionTicksMax,
     });
   }
 
@@ -355,6 +364,7 @@ export class RunningLog {
       bytesSinceSnapshot: this.#snapshots.bytesSince,
       snapshotIndex: storage.snapshot?.index ?? (0 as LogIndex),
       ...(waitingFor === null ? {} : { waitingFor }),
+      failovers: this.#failovers.count,
       peers: this.#links.peers(),
     };
   }
@@ -398,6 +408,7 @@ export class RunningLog {
 
   #received(message: Message): void {
     if (message.type === "heartbeat") this.#checkMemory(message);
+    this.#failovers.received(message);
     if (!this.#halted) this.#loop.step(message);
   }
 
@@ -442,6 +453,7 @@ export class RunningLog {
   #passed(): void {
     this.#peerSet.passed();
     this.#notes.passed(this.#peerSet.peers);
+    this.#failovers.passed();
     this.#snapshots.passed();
     if (this.#changes.passed()) this.#loop.wake();
     this.#transfer.passed();

@@ -3,6 +3,7 @@
  * other, the part that is created first receives a getter for the other part, and calls the getter
  * only after the log has started.
  */
+
 import { Writer } from "../base/codec.js";
 import type { NodeId, Term } from "../base/ids.js";
 import type { LogFailure, ReplicatedLog } from "../log/port/index.js";
@@ -30,6 +31,7 @@ import { UnappliedBreaks } from "./leases/unapplied-breaks.js";
 import { limitsFor, type ReplicaLimits } from "./limits.js";
 import { STATUS } from "./members/member-status.js";
 import { MembershipService } from "./members/membership-service.js";
+import { PreferredLeader } from "./members/preferred-leader.js";
 import { countersOf } from "./monitoring/counters.js";
 import { HealthChecks } from "./monitoring/health-checks.js";
 import { statusOf } from "./monitoring/status.js";
@@ -97,8 +99,18 @@ export function assemble(options: ReplicaOptions): Assembly {
   const parts = { core, clock, batcher, leader, health, snapshots, grants, skipped, stateLimits };
   const entries = new Entries({ ...parts, fatal });
   const shutdown = new Shutdown({ ...parts, onFatal });
-  const turns = new Turns({ ...parts, entries, shutdown });
-  return { ...parts, entries, shutdown, turns, coordinator, scheduler, forwardingServer };
+  const preferred = new PreferredLeader(core, options);
+  const turns = new Turns({ ...parts, entries, shutdown, preferred });
+  return {
+    ...parts,
+    entries,
+    shutdown,
+    preferred,
+    turns,
+    coordinator,
+    scheduler,
+    forwardingServer,
+  };
 }
 
 function assembleCore(options: ReplicaOptions, life: Life, scheduler: FlushScheduler) {
@@ -173,7 +185,7 @@ function assembleCore(options: ReplicaOptions, life: Life, scheduler: FlushSched
     runWaits: core => new RunWaits(core, () => scheduler.schedule()),
     watches: core => new WatchHub(core, () => scheduler.schedule()),
     identification: core => new Identification(core, options.localAdminToken ?? null),
-    diagnosis: core => new Diagnosis(core, rpc, options.health),
+    diagnosis: core => new Diagnosis(core, rpc, warn, options.health),
   });
   rpc.serve(STATUS, (_request, respond) => respond(statusView(core, statusOf(core))));
   return { core, clock, batcher, forwardingServer, leader };

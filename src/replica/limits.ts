@@ -40,6 +40,10 @@ export const REPLICA_LIMITS = {
   maxLeaseGapMs: 60,
   /** How long to wait before retrying a failed request. */
   askRetryMs: 60,
+  /** The interval at which a preferred member offers to lead. */
+  leaderOfferMs: 1_000,
+  /** How long a preferred member must keep up with the leader before it takes over. */
+  preferredAfterMs: 30_000,
 
   maxPendingProposals: 100_000,
   maxPendingProposalBytes: 64 * 1024 * 1024,

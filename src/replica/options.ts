@@ -37,6 +37,10 @@ export interface ReplicaOptions {
    * Stores the records about skipped commands. By default, they are lost when the process exits.
    */
   readonly skipRecords?: SkipRecords;
+  /** Whether this member takes over from a leader that is not preferred. Default: false. */
+  readonly isPreferredLeader?: boolean;
+  /** Receives routine messages for the operator. */
+  readonly onInfo?: (message: string) => void;
   /** Receives warnings for the operator. */
   readonly onWarning?: (message: string) => void;
   /** Reports the health of this process and its disk for the diagnosis. Optional. */

@@ -39,6 +39,7 @@ class Running implements Replica, LogHost {
   }
 
   prepareStop(done: () => void): void {
+    this.#parts.preferred.stop();
     this.#parts.shutdown.prepareStop(done);
   }
 

@@ -72,6 +72,8 @@ export interface Configuration {
   readonly socketThreads?: number | null;
   /** Absent selects the default timing. */
   readonly timing?: ElectionTiming;
+  /** Whether this member takes over from a leader that is not preferred. */
+  readonly preferredLeader?: boolean;
   /** Whether small writes to the log may block the main thread. */
   readonly blockingWrites?: boolean;
   /** The directory of zone files that replace the built-in rules, in the whole process. */
@@ -367,6 +369,11 @@ function skipCommands(flags: Flags): readonly string[] {
   return ids;
 }
 
+const electionSettings = (flags: Flags): Pick<Configuration, "timing" | "preferredLeader"> => ({
+  timing: timingOf(flags),
+  preferredLeader: isOn("preferred-leader", flags.preferredLeader),
+});
+
 /** Parses the settings that determine how much log and how much history the node keeps. */
 function storedSizes(
   flags: Flags,
@@ -453,7 +460,7 @@ export function configurationFrom(
     clientTls: tls,
     peerTls: ofPeers,
     ...storedSizes(flags),
-    timing: timingOf(flags),
+    ...electionSettings(flags),
     maxConnections: whole("max-connections", flags.maxConnections, CONNECTIONS, "a whole number"),
     socketThreads: whole("socket-threads", flags.socketThreads, SOCKET_THREADS, "a whole number"),
     blockingWrites: isOn("blocking-writes", flags.blockingWrites),

@@ -51,6 +51,7 @@ export interface Flags {
   readonly autoTls?: boolean | string;
   readonly peerAutoTls?: boolean | string;
   readonly blockingWrites?: boolean | string;
+  readonly preferredLeader?: boolean | string;
   readonly insecure?: boolean | string;
   readonly forceNewCluster?: boolean | string;
   /** The flags that only etcd has, by name. See etcd-flags.ts. */

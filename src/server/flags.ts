@@ -174,6 +174,10 @@ const SWITCHES: readonly (readonly [flag: string, says: string])[] = [
     "write small log batches on the main thread, which lowers latency on a fast disk but " +
       "delays keep-alives if the disk stalls",
   ],
+  [
+    "preferred-leader",
+    "take over from a leader without this flag once this member has been healthy for 30 s",
+  ],
   ["insecure", "allow unauthenticated access on addresses other than loopback"],
   [
     "force-new-cluster",

@@ -281,7 +281,7 @@ export async function startNode(
     onAudit: event => audit.write(event),
     version: VERSION,
     ...skipping,
-    ...replicaSettings(configuration, heap, certificates !== null),
+    ...replicaSettings(configuration, heap, certificates !== null, logger),
     health: healthOf(freeDiskBytes, certificateExpiries, describeZones, shortage),
     liveHeap: heapMeter.live,
     onFatal: failure => fail(new NodeFailure(failure)),
@@ -335,11 +335,14 @@ function replicaSettings(
   configuration: Configuration,
   heapBytes: number,
   usesTls: boolean,
+  logger: NodeLogger,
 ): Partial<ReplicaOptions> {
   const { snapshotAfterBytes, historyBytes, historyRevisions } = configuration;
   const reconnectMs = usesTls ? RECONNECT_MS.tls : RECONNECT_MS.plain;
   return {
     electionTimeoutMs: (configuration.timing ?? DEFAULT_ELECTION_TIMING).electionTimeoutMs,
+    onInfo: message => logger.info(message),
+    isPreferredLeader: configuration.preferredLeader === true,
     limits: { snapshotAfterBytes, historyBytes, historyRevisions, heapBytes, reconnectMs },
   };
 }

@@ -11,6 +11,7 @@ test("a lost majority is said once, by the finding if there is one", () => {
     severity: "critical",
     kind: "cluster",
     name: "c",
+    code: "no-majority",
     cause: "No majority.",
     advice: "Start n2.",
   };

@@ -75,7 +75,7 @@ test("without a majority the last known state is shown, and what to start", asyn
   });
   const status = await run("status");
   expect(status.code).toBe(3);
-  expect(status.out).toMatch(/\n\nNo majority: 1 of 3 members is .* Start 1 of n\d, n\d\. /);
+  expect(status.out).toMatch(/\n\nNo majority: 1 of 3 members is .* start 1 of n\d, n\d\. /);
   for (const node of others) node.start();
   await cluster.ready();
   expect((await run("who", "jobs/1")).code).toBe(0);

@@ -3,7 +3,9 @@
  * or it is slow. All data between nodes passes proxies (harness/peer-net.ts). Prints the time
  * without service; the limits are those of a busy machine.
  */
+
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
+import { Holdfast } from "./cli/holdfast.js";
 import { Cluster, type Node } from "./harness/cluster.js";
 import { type Flow, LOSE, STALL } from "./harness/flow.js";
 import { Writer } from "./harness/writer.js";
@@ -262,4 +264,19 @@ test("connections of 100 ms each way and more: the leader stays, writes and read
   await finish(writer, atMs, "leader killed on slow links");
   leader.start();
   await cluster.ready();
+});
+
+test("why prefers a node with a quorum to a node that is cut off", async () => {
+  const leader = await cluster.leader();
+  const [alone] = cluster.others(leader) as [Node, Node];
+  cluster.net.around(alone, STALL);
+  await knowsNoLeader(alone);
+  const hasLeader = async (...nodes: Node[]): Promise<boolean> => {
+    const endpoints = nodes.map(({ url }) => url).join();
+    const { out } = await new Holdfast(["why", "--json"], { endpoints }).ended;
+    return JSON.parse(out).cluster.hasLeader;
+  };
+  expect(await hasLeader(alone)).toBe(false);
+  // Each command begins with a random endpoint.
+  for (let round = 0; round < 4; round++) expect(await hasLeader(alone, leader)).toBe(true);
 });

@@ -416,8 +416,8 @@ describe("the cluster", () => {
     expect(all[0]).toMatchObject({
       code: "no-majority",
       severity: "critical",
-      cause: expect.stringContaining("No majority: 1 of 3 members is reachable."),
-      advice: expect.stringContaining("Start 1 of n2, n3."),
+      cause: expect.stringMatching(/^No majority: 1 of 3 .* from n1\. .* continue without it/),
+      advice: expect.stringContaining("Otherwise, start 1 of n2, n3."),
     });
     const inspect = { name: "a", consistency: "serializable" } as const;
     const lock = s.result(s.client().call("lock.inspect", inspect));

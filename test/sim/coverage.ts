@@ -15,6 +15,8 @@ export const RARE = {
   "two nodes considered themselves leader": "a new leader serves before the old one learns of it",
   "fast failover": "a new leader serves within half a second of the old one's end",
   "leadership transferred on stop": "a leader that is stopping sees its successor lead",
+  "leadership transferred to a preferred leader":
+    "a leader accepts the offer of a preferred member",
   "an uncommitted tail survived a restart": "a node restarts with entries that it cannot apply",
   "a command ended a second member": "a bug of the state: all skip that command then",
   "seven terms": "a run has seven elections with a winner",

@@ -3,12 +3,20 @@
  * and a network in memory, in one process that can crash, stall and restart. Everything its log
  * delivers is checked against the truth first.
  */
+
 import type { FrameSession } from "../../src/api/websocket/session.js";
+import { DEFAULT_ELECTION_TIMING, type ElectionTiming } from "../../src/base/election-timing.js";
 import type { Connection } from "../../src/base/network.js";
 import { randomStream } from "../../src/base/random.js";
-import { createEmbeddedLog } from "../../src/log/index.js";
+import { createEmbeddedLog, withTiming } from "../../src/log/index.js";
 import type { LogFailure, LogHost, ReplicatedLog } from "../../src/log/port/index.js";
-import { createReplica, type Replica, recordsInMemory } from "../../src/replica/index.js";
+import {
+  createReplica,
+  type Replica,
+  type ReplicaLimits,
+  type ReplicaOptions,
+  recordsInMemory,
+} from "../../src/replica/index.js";
 import { nodeBytes, nodeChecksum } from "../../src/server/ports/index.js";
 import { CommandFailure, entryOfSkipped, StateMachine } from "../../src/state/index.js";
 import { quickSecrets } from "../../src/testing/secrets.js";
@@ -84,6 +92,12 @@ export class SimNode {
   trap: Trap | null = null;
   /** The limits of the next process, if not the cluster's own. */
   limits: NodeLimits;
+  timing: ElectionTiming = DEFAULT_ELECTION_TIMING;
+  preference: { isPreferred: boolean; limits?: Partial<ReplicaLimits> } = { isPreferred: false };
+  /** When this node last began to serve as the leader. */
+  electedMs = 0;
+  onInfo: (message: string) => void = () => {};
+  onWarning: (message: string) => void = () => {};
   /** How far its machine's wall clock is ahead. */
   wallAheadMs = 0;
   /** The node stopped by itself, for a reason that a fault caused. */
@@ -242,7 +256,7 @@ export class SimNode {
         peerUrls: [`http://${name}:${PEER_PORT}`],
       })),
       token: "token",
-      limits: this.limits.logLimits,
+      limits: withTiming(this.limits.logLimits, this.timing),
       note: (level, message) => cluster.note(`${this.name} ${level}: ${message}`),
     });
     this.#log = log;
@@ -262,7 +276,7 @@ export class SimNode {
       endOfTurn: process,
       version: "sim",
       onFatal: failure => this.#failed(process, failure),
-      limits: this.limits.replicaLimits,
+      ...this.#replicaSettings(),
       machine: new StateMachine(nodeBytes, cluster.settings.stateLimits),
       skipCommands: this.#skipCommands,
       skipRecords: this.isForgetful ? recordsInMemory() : this.#skipRecords,
@@ -274,6 +288,16 @@ export class SimNode {
       else if (process.isAlive) this.#began(log);
     });
     if (process.isAlive) this.#listen(process, replica);
+  }
+
+  #replicaSettings(): Partial<ReplicaOptions> {
+    return {
+      limits: { ...this.limits.replicaLimits, ...this.preference.limits },
+      electionTimeoutMs: this.timing.electionTimeoutMs,
+      isPreferredLeader: this.preference.isPreferred,
+      onInfo: message => this.onInfo(message),
+      onWarning: message => this.onWarning(message),
+    };
   }
 
   /** It has its identity. */
@@ -424,6 +448,7 @@ export class SimNode {
         const { nodeId, lastIndex } = log.status();
         if (leader !== null) consensus.leads(term, leader);
         if (leader === nodeId) consensus.won(this.name, term, lastIndex);
+        if (now.serving) this.electedMs = this.#cluster.nowMs;
         coverage.leadershipChanged(now);
         host.leadershipChanged(now);
       },

@@ -3,6 +3,7 @@
  * then ends all faults and checks that everything completes: no wait, no lease and no proposal may
  * remain.
  */
+
 import { randomStream, type SeededRandom } from "../../src/base/random.js";
 import type { Report } from "../checker/core/index.js";
 import { Adversary } from "./adversary.js";
@@ -15,6 +16,7 @@ import { Faults } from "./faults.js";
 import { runFleet } from "./fleet/run.js";
 import { forgetJobs } from "./forget-jobs.js";
 import { contradictionOf, Recorder } from "./history.js";
+import { variesLeaderSettings, varyLeaderSettings } from "./leader-settings.js";
 import { leaksOf } from "./leaks.js";
 import { Operator } from "./operator.js";
 import { pausedHolders, suspendedHolders } from "./paused-holders.js";
@@ -132,6 +134,7 @@ class Run {
     if (isSlow) this.cluster.note(`slow for the whole run: ${this.#slow.join(" ")}`);
     this.cluster.onNote = onNote ?? null;
     this.cluster.truth.comparesStates = overrides.comparesStates ?? true;
+    if (variesLeaderSettings(this.cluster, overrides)) varyLeaderSettings(this.cluster);
     this.#random = randomStream(seed, "run");
     this.#work = {
       isOver: () => this.#over,

@@ -29,6 +29,8 @@ export interface Overrides {
   readonly slow?: readonly SlowPart[];
   /** Whether an operator changes the members. */
   readonly operator?: boolean;
+  /** Whether the nodes have different election timeouts, and some are preferred leaders. */
+  readonly leaderSettings?: boolean;
   /** False: neither hashes of states nor snapshots are compared with the truth. */
   readonly comparesStates?: boolean;
   /** How long clients work, and when faults begin. */
@@ -51,6 +53,7 @@ const KNOWN = [
   ...["without", "blind", "plan", "calm", "skip", "workloads", "clients", "operator", "turns"],
   ...["single", "slow", "workMs", "faultsAfterMs", "settings", "comparesStates", "faults"],
   "fleet",
+  "leaderSettings",
 ];
 
 /** Parses a script; throws on anything unknown. */

@@ -127,7 +127,7 @@ async function describeLoss(client: Client): Promise<string> {
   try {
     const list = await client.call("diagnosis.list", { limit: MAX_FINDINGS });
     if (list.cluster.hasLeader) return "";
-    const found = list.findings.find(({ kind }) => kind === "cluster");
+    const found = list.findings.find(({ code }) => code === "no-majority");
     // The node reports a finding only after the cluster has had no leader for longer than an
     // election takes. Until there is a finding, show the cluster summary instead.
     const says = found === undefined ? describeCluster(list) : `${found.cause} ${found.advice}`;

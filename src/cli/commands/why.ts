@@ -1,4 +1,5 @@
 /** `why`: explains why something is stuck, or lists all problems. */
+
 import type { Command } from "commander";
 import { formatDuration, type WireResultOf } from "holdfast-protocol";
 import { isoTime, wholeSecond } from "../../cron/index.js";
@@ -6,6 +7,7 @@ import { type CommonOptions, type Context, withContext } from "../context.js";
 import { EXIT } from "../output/exit-codes.js";
 import { printable, terminalColumns, textOf } from "../output/table.js";
 import { type Colour, painted, wrap } from "../output/terminal.js";
+import { preferringQuorum } from "../prefer-quorum.js";
 import { action, clusterCommand } from "../program.js";
 
 type List = WireResultOf<"diagnosis.list">;
@@ -74,7 +76,7 @@ export function describeFindings(list: List, columns = terminalColumns()): strin
     total > shown.length ? [`… and ${total - shown.length} more; use --json to see them`] : [];
   const none = total === 0 ? ["No problems found."] : [];
   // Do not repeat the cluster summary if a finding about the cluster already includes it.
-  const isSaid = shown.length > 0 && findings[0]?.kind === "cluster";
+  const isSaid = shown.length > 0 && findings[0]?.code === "no-majority";
   const parts = [isSaid ? "" : describeCluster(list), ...none, ...shown, ...more];
   if (list.isPartial === true)
     parts.push(
@@ -135,8 +137,8 @@ async function listPast(context: Context, name: string | undefined): Promise<num
 
 const HELP = `
 NAME is a lock, an election, a work queue or a scheduled job. The output
-ends with a suggested next command. Without a quorum, the diagnosis is based on
-the last known state.
+ends with a suggested next command. If no endpoint has a quorum, the diagnosis
+is based on the last known state of one node.
 Exit codes: 0 no problem was found; 1 there is a problem or the name is unknown.
 Notices do not count as problems, because they may be temporary or intended.
 Neither do muted findings; see holdfast mute and holdfast expect.
@@ -153,10 +155,11 @@ export function why(): Command {
   return action<CommonOptions & { readonly history?: boolean }>(command, ([name], options) =>
     withContext(
       options,
-      context => {
-        if (options.history === true) return listPast(context, name);
-        return name === undefined ? listAll(context) : explain(context, name);
-      },
+      first =>
+        preferringQuorum(first, options, context => {
+          if (options.history === true) return listPast(context, name);
+          return name === undefined ? listAll(context) : explain(context, name);
+        }),
       { asksNodes: true },
     ),
   );

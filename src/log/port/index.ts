@@ -226,6 +226,8 @@ export interface LogStatus {
   readonly snapshotIndex: LogIndex;
   /** A human-readable reason why the node may not vote yet. Absent if the node may vote. */
   readonly waitingFor?: string;
+  /** How often this process has seen a leader replaced without a leadership transfer. */
+  readonly failovers?: number;
   readonly peers: readonly { readonly id: NodeId; readonly connected: boolean }[];
 }
 

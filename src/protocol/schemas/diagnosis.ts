@@ -22,6 +22,8 @@ const lockName = (description: string) =>
 const Code = Type.Union(
   [
     Type.Literal("no-majority"),
+    Type.Literal("commits-stalled"),
+    Type.Literal("elections-repeated"),
     Type.Literal("member-away"),
     Type.Literal("member-behind"),
     Type.Literal("member-blocked"),

@@ -3,6 +3,8 @@
  * second old, and adds the members' reports. If nobody asks, it takes one survey a minute for the
  * history, provided that there is something to examine.
  */
+
+import { allowingForElection } from "../../base/election-timing.js";
 import { formatNodeId, type NodeId } from "../../base/ids.js";
 import type { Bytes } from "../../base/ports.js";
 import type { TimeBudget } from "../../base/time-budget.js";
@@ -19,6 +21,7 @@ import type { ItemWaits } from "../waits/item-waits.js";
 import { byUrgency, FINDING_CODES, type Finding, type Moment, SEVERITIES } from "./finding.js";
 import { FindingHistory } from "./history.js";
 import { HistoryTransfer } from "./history-transfer.js";
+import { LeaderWatch } from "./leader-watch.js";
 import { type ClusterView, clusterFindings } from "./member-findings.js";
 import { MemberWatch } from "./member-watch.js";
 import { withMutes } from "./muting.js";
@@ -38,6 +41,8 @@ const SAMPLE_EVERY_MS = 60_000;
 const REST = 50;
 /** How long the other members have to respond. */
 const ANSWERS_WITHIN_MS = 300;
+/** Members with a long election timeout may be far apart, but the caller must not time out. */
+const MAX_ANSWERS_WITHIN_MS = 1_000;
 /** The maximum number of survey steps in one read. */
 const MAX_STEPS = 20;
 
@@ -53,6 +58,7 @@ interface DiagnosisCore {
   readonly proposals: { readonly blockedMs: number };
   readonly lastKeepAlives: LastKeepAlives;
   readonly fleet: FleetLoad;
+  readonly limits: { readonly electionTimeoutMs: number };
 }
 
 export interface Diagnosed extends Survey {
@@ -85,6 +91,7 @@ export class Diagnosis {
   readonly #rpc: PeerRpc;
   readonly #health: ReadHealth;
   readonly #members: MemberWatch;
+  readonly #leader: LeaderWatch;
   readonly #transfer: HistoryTransfer;
   #last: Diagnosed | null = null;
   /** How long the last survey stays fresh, and the time spent so far on the next survey. */
@@ -97,12 +104,18 @@ export class Diagnosis {
   readonly #zoneRules = new Map<NodeId, NodeReport["zoneRules"]>();
   #zoneConflicts: ZoneConflicts | undefined;
 
-  constructor(core: DiagnosisCore, rpc: PeerRpc, health: ReadHealth = () => ({})) {
+  constructor(
+    core: DiagnosisCore,
+    rpc: PeerRpc,
+    warn: (message: string) => void,
+    health: ReadHealth = () => ({}),
+  ) {
     this.#core = core;
     this.#budget = core.time.budget("survey");
     this.#rpc = rpc;
     this.#health = health;
     this.#members = new MemberWatch(core.log, core.wall);
+    this.#leader = new LeaderWatch(core.log, core.limits.electionTimeoutMs, warn);
     this.history = new FindingHistory(core.time.wallMs());
     this.#transfer = new HistoryTransfer(core, rpc, this.history);
     this.#nextSampleMs = core.time.nowMs() + SAMPLE_EVERY_MS;
@@ -182,6 +195,7 @@ export class Diagnosis {
 
   tick(nowMs: number): void {
     this.#members.tick(nowMs);
+    this.#leader.tick(nowMs);
     if (this.#answers !== null && nowMs >= this.#answers.deadlineMs) this.#answered(this.#answers);
     if (nowMs >= this.#nextSampleMs) this.#sample(nowMs);
     // Members reply from entry format 5 on, and a cluster has no history before its first sample.
@@ -213,7 +227,11 @@ export class Diagnosis {
   }
 
   #clusterWith(reports: ReadonlyMap<NodeId, NodeReport>, reportedMs: number): ClusterView {
-    return this.#members.view(this.#core.time.nowMs(), reportedMs, reports);
+    return {
+      ...this.#members.view(this.#core.time.nowMs(), reportedMs, reports),
+      electionTimeoutMs: this.#core.limits.electionTimeoutMs,
+      repeatedElections: this.#leader.repeatedElections,
+    };
   }
 
   #report(): NodeReport {
@@ -224,14 +242,16 @@ export class Diagnosis {
     const { fleet, log } = this.#core;
     const capacityPercent = Math.floor(100 * fleet.usedCapacity(log.status().peers.length + 1));
     const holders = fleet.clients;
-    return { ...health, appliedIndex, blockedMs, holders, capacityPercent, workers };
+    const { stalledMs } = this.#leader;
+    return { ...health, appliedIndex, blockedMs, stalledMs, holders, capacityPercent, workers };
   }
 
   #ask(nowMs: number): void {
-    const { log, lastKeepAlives, wall } = this.#core;
+    const { limits, log, lastKeepAlives, wall } = this.#core;
     // The replies about clocks are urgent, so they arrive before the reports.
     wall.refresh();
-    const answers = new Answers(nowMs, nowMs + ANSWERS_WITHIN_MS);
+    const withinMs = allowingForElection(ANSWERS_WITHIN_MS, limits.electionTimeoutMs);
+    const answers = new Answers(nowMs, nowMs + Math.min(withinMs, MAX_ANSWERS_WITHIN_MS));
     this.#answers = answers;
     const { nodeId, peers } = log.status();
     answers.reports.set(nodeId, this.#report());

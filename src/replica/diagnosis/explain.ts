@@ -58,7 +58,7 @@ export function explain(core: ExplainSources, question: Question): Explained {
   const ofCluster = core.diagnosis.withMutes(core.diagnosis.clusterFindings());
   const uses = usesOf(machine, moment, question);
   const own = core.diagnosis.withMutes(ownFindings(machine, moment, question).sort(byUrgency));
-  const lost = ofCluster.find(({ code }) => code === "no-majority");
+  const lost = ofCluster.find(({ code }) => code === "no-majority" || code === "commits-stalled");
   const quietForMs = core.quietForMs();
   const similar = uses.length === 0 ? similarNames(diagnosed, name, sees) : [];
   const [worst] = lost === undefined ? own : [lost];

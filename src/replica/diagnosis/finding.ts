@@ -14,12 +14,14 @@ export type Sees = (subject: { readonly kind: string; readonly name: string }) =
 /** All finding codes. Each code has a metric, even while there are no findings with that code. */
 export const FINDING_CODES: readonly FindingCode[] = [
   "no-majority",
+  "commits-stalled",
   "disk-full",
   "heap-full",
   "state-full",
   "jobs-full",
   "client-memory-full",
   "certificate-ends",
+  "elections-repeated",
   "member-away",
   "member-behind",
   "member-blocked",

@@ -1,9 +1,12 @@
 /** Findings about the cluster and its members. */
+
 import { formatDuration, plural } from "holdfast-protocol";
+import { allowingForElection } from "../../base/election-timing.js";
 import { formatNodeId, type NodeId } from "../../base/ids.js";
 import type { LogMember } from "../../log/port/index.js";
 import { type ClockView, skewText } from "../clock/trusted-clock.js";
 import { command, type Finding, type FindingCode, type Moment, type Severity } from "./finding.js";
+import { ELECTIONS_WINDOW_MS } from "./leader-watch.js";
 import type { NodeReport } from "./node-report.js";
 import { shownText } from "./words.js";
 
@@ -45,6 +48,9 @@ export interface ClusterView {
   /** What this node is waiting for before it may vote, or "" if it is not waiting. */
   readonly waitingFor: string;
   readonly clocks: ClockView;
+  readonly electionTimeoutMs: number;
+  /** The number of recent unplanned elections, or 0 if they are too few to report. */
+  readonly repeatedElections: number;
 }
 
 export interface Reserve {
@@ -68,16 +74,18 @@ export function reserveOf({ members, leader }: ClusterView): Reserve {
 
 export function clusterFindings(moment: Moment, cluster: ClusterView): Finding[] {
   const lost = withoutMajority(moment, cluster);
+  const stalled = stalledCommits(moment, cluster);
   const found = cluster.members.flatMap(member => [
     // The `no-majority` finding already names the unreachable members.
     lost === null ? away(moment, cluster, member) : null,
-    behind(moment, member),
-    blocked(moment, member),
+    behind(moment, cluster, member),
+    // While the leader commits nothing, sending clients to another member would not help.
+    stalled === null ? blocked(moment, member) : null,
     crowded(moment, member),
     wrongClock(moment, cluster, member),
     ...endingSoon(moment, member),
   ]);
-  return [lost, ...found].filter(one => one !== null);
+  return [lost, stalled, repeatedElections(moment, cluster), ...found].filter(one => one !== null);
 }
 
 const nameOf = ({ bytes }: Moment, { name, id }: LogMember): string =>
@@ -88,31 +96,90 @@ const ELECTION_MS = 3_000;
 
 function withoutMajority(moment: Moment, cluster: ClusterView): Finding | null {
   const { leaderlessMs, members, waitingFor } = cluster;
-  if (cluster.leader !== null || leaderlessMs < ELECTION_MS) return null;
+  if (
+    cluster.leader !== null ||
+    leaderlessMs < allowingForElection(ELECTION_MS, cluster.electionTimeoutMs)
+  )
+    return null;
   const { voters, reachable } = reserveOf(cluster);
   const missing = members.filter(({ awayMs, role }) => awayMs > 0 && role !== "learner");
   const names = missing.map(member => nameOf(moment, member)).join(", ");
   const needed = Math.floor(voters / 2) + 1 - reachable;
   const isLost = needed > 0;
   const seen = `${reachable} of ${voters} members ${reachable === 1 ? "is" : "are"} reachable`;
+  const self = members.find(({ isSelf }) => isSelf);
+  const from = `from ${self === undefined ? "this node" : nameOf(moment, self)}`;
+  // A node cannot tell stopped members from members on the other side of a partition.
+  const others =
+    missing.length === 0
+      ? ""
+      : ` It cannot reach ${names}. If a majority of the members reach each other, they continue without it, so leases can expire and locks can pass to other clients.`;
   const waits =
     waitingFor === "" ? "" : ` This node is waiting for ${moment.bytes.utf8Encode(waitingFor)}.`;
+  const step = isLost
+    ? `Ask the other members, and check the network if they are running. Otherwise, start ${needed === missing.length ? names : `${needed} of ${names}`}.`
+    : "Check the logs of the nodes.";
   return {
-    code: "no-majority",
-    severity: "critical",
-    kind: "cluster",
-    name: cluster.clusterId,
+    ...aboutCluster(moment, cluster, "no-majority", "critical"),
     cause:
-      `${isLost ? `No majority: ${seen}` : `No leader is known, though ${seen}`}. Locks cannot be ` +
-      `acquired or released, and writes fail. Leases do not expire in the meantime.${waits}`,
+      `${isLost ? "No majority:" : "No leader is known, though"} ${seen} ${from}. ` +
+      `This node cannot grant or release locks or accept writes.${others}${waits}`,
     sinceMs: leaderlessMs,
-    waitingCount: 0,
-    advice: isLost
-      ? `Start ${needed === missing.length ? names : `${needed} of ${names}`}. The information shown is the last known state.`
-      : "Check the logs of the nodes. The information shown is the last known state.",
-    ...command(moment, "status"),
+    advice: `${step} The information shown is the last known state.`,
   };
 }
+
+function stalledCommits(moment: Moment, cluster: ClusterView): Finding | null {
+  const leader = cluster.members.find(({ id }) => id === cluster.leader);
+  const stalledMs = leader?.report?.stalledMs ?? 0;
+  if (leader === undefined || stalledMs === 0) return null;
+  const name = nameOf(moment, leader);
+  // Stopping a leader that the majority needs would also stop the keep-alives.
+  const remedy =
+    reserveOf(cluster).spare === 0
+      ? ""
+      : ` If the disks work and only the network of ${name} is affected, stop ${name}, so that the other members elect a leader.`;
+  return {
+    ...aboutCluster(moment, cluster, "commits-stalled", "critical"),
+    cause:
+      `The leader ${name} has committed nothing for ${formatDuration(stalledMs)} although entries are waiting. ` +
+      "Locks cannot be acquired or released, and writes fail.",
+    sinceMs: stalledMs,
+    advice:
+      cluster.members.length === 1
+        ? "Check whether the node's disk is stalled."
+        : `Check whether the members' disks are stalled, and whether the network between them drops large packets (MTU).${remedy}`,
+  };
+}
+
+function repeatedElections(moment: Moment, cluster: ClusterView): Finding | null {
+  if (cluster.repeatedElections === 0) return null;
+  return {
+    ...aboutCluster(moment, cluster, "elections-repeated", "warning"),
+    cause:
+      `This node has seen ${cluster.repeatedElections} unplanned elections in the last ${formatDuration(ELECTIONS_WINDOW_MS)}. ` +
+      "Each election interrupts writes and restarts the TTL of every lease, so dead holders keep their locks for longer.",
+    advice:
+      "Each new leader logs the reason for its election. Check for crashes, overloaded hosts and an unreliable network. " +
+      `If short stalls are normal, raise --election-timeout (now ${cluster.electionTimeoutMs}) on all members.`,
+  };
+}
+
+/** Returns the fields that all findings about the whole cluster share. */
+const aboutCluster = (
+  moment: Moment,
+  cluster: ClusterView,
+  code: FindingCode,
+  severity: Severity,
+) =>
+  ({
+    code,
+    severity,
+    kind: "cluster",
+    name: cluster.clusterId,
+    waitingCount: 0,
+    ...command(moment, "status"),
+  }) as const;
 
 /** Returns the fields that all findings about a member share. */
 const about = (moment: Moment, member: MemberView, code: FindingCode, severity: Severity) =>
@@ -148,9 +215,9 @@ function away(moment: Moment, cluster: ClusterView, member: MemberView): Finding
   };
 }
 
-function behind(moment: Moment, member: MemberView): Finding | null {
+function behind(moment: Moment, cluster: ClusterView, member: MemberView): Finding | null {
   const { behindMs: lagMs } = member;
-  if (lagMs < BEHIND_MS) return null;
+  if (lagMs < allowingForElection(BEHIND_MS, cluster.electionTimeoutMs)) return null;
   return {
     ...about(moment, member, "member-behind", "warning"),
     cause: `The member is ${formatDuration(lagMs)} behind. Until it catches up, it cannot take over if another member fails.`,

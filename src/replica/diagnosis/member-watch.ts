@@ -82,7 +82,11 @@ export class MemberWatch {
   }
 
   /** `reportedMs` is the time at which the reports were made. */
-  view(nowMs: number, reportedMs: number, reports: ReadonlyMap<NodeId, NodeReport>): ClusterView {
+  view(
+    nowMs: number,
+    reportedMs: number,
+    reports: ReadonlyMap<NodeId, NodeReport>,
+  ): Omit<ClusterView, "electionTimeoutMs" | "repeatedElections"> {
     const { clusterId, nodeId, leader, peers, waitingFor = "" } = this.#log.status();
     const connected = new Map(peers.map(peer => [peer.id, peer.connected]));
     const members = this.#log.members().map((member): MemberView => {

@@ -41,6 +41,8 @@ export interface NodeReport extends NodeHealth {
    * accepting them or if the duration is unknown.
    */
   readonly blockedMs: number;
+  /** How long the node has led without committing a waiting entry; see `LeaderWatch`. */
+  readonly stalledMs?: number;
   /** The number of connections that renew leases. */
   readonly holders: number;
   /** The part of the capacity for a failover that those connections use; see `FleetLoad`. */
@@ -75,6 +77,7 @@ function writeReport(to: Writer, report: NodeReport): void {
   to.count(report.capacityPercent);
   to.count(Number(report.isShortOfMemory ?? false));
   writeZoneReport(to, report.zoneRules);
+  to.count(report.stalledMs ?? 0);
 }
 
 function readReport(from: Reader): NodeReport {
@@ -109,6 +112,8 @@ function readReport(from: Reader): NodeReport {
     certificateEnds,
     workers,
     ...readZoneReport(from),
+    // A report from a member that runs 0.5.0 ends here.
+    stalledMs: from.remaining > 0 ? from.count("stalledMs") : 0,
   };
 }
 

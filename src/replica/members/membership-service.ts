@@ -4,6 +4,7 @@
  * responses are not stored, so a retry could take effect twice. A request is therefore never
  * retried, and a lost response is reported as OUTCOME_UNKNOWN.
  */
+
 import { formatNodeId, type NodeId } from "../../base/ids.js";
 import { SHARED_LIMITS } from "../../base/limits.js";
 import type { Bytes } from "../../base/ports.js";
@@ -12,6 +13,7 @@ import { outcomeUnknown, overloaded, unavailable } from "../calls/failure.js";
 import type { Failure } from "../coordinator/index.js";
 import type { PeerRpc } from "../rpc/peer-rpc.js";
 import { MEMBERS } from "./codec.js";
+import { KEEP_LEADERSHIP } from "./leader-offers.js";
 import {
   changeFailure,
   leaderMoved,
@@ -143,8 +145,13 @@ export class MembershipService {
       return;
     }
     this.#log.transferLeadership(member?.id ?? null, outcome => {
-      if (outcome.ok) done(this.#done(outcome.leader));
-      else done(failed(transferFailure(outcome.refusal, member, this.#bytes)));
+      if (!outcome.ok) {
+        done(failed(transferFailure(outcome.refusal, member, this.#bytes)));
+        return;
+      }
+      // A preferred leader must not undo the operator's choice.
+      this.#rpc.callLeader(KEEP_LEADERSHIP, this.#log.leadership().term, () => {});
+      done(this.#done(outcome.leader));
     });
   }
 

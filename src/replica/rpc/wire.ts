@@ -23,6 +23,9 @@ export const RPC = {
   /** Nodes that run 0.4.0 do not answer the following requests. */
   keepAliveWithDeadlines: 50,
   clusterTime: 51,
+  /** Nodes that run 0.5.0 do not answer the following requests. */
+  offerToLead: 70,
+  keepLeadership: 71,
 } as const;
 
 const VERSION = 1;

@@ -2,11 +2,13 @@
  * Defines when the parts of a replica run, and in which order: in the flush phases of an event-loop
  * iteration, at the end of the log's pass, and in ticks.
  */
+
 import type { Clock } from "../../base/ports.js";
 import type { Entries } from "../apply/entries.js";
 import type { ReplicaCore } from "../core.js";
 import type { LeaderDuties } from "../leader/leader-duties.js";
 import type { StateLimits } from "../leader/state-limits.js";
+import type { PreferredLeader } from "../members/preferred-leader.js";
 import type { HealthChecks } from "../monitoring/health-checks.js";
 import type { EntryBatcher } from "../proposals/entry-batcher.js";
 import type { Shutdown } from "../shutdown.js";
@@ -40,6 +42,7 @@ export interface TurnParts {
   readonly snapshots: Snapshots;
   readonly stateLimits: StateLimits;
   readonly shutdown: Shutdown;
+  readonly preferred: PreferredLeader;
 }
 
 export class Turns {
@@ -166,6 +169,7 @@ export class Turns {
     core.diagnosis.tick(nowMs);
     core.longPolls.tick(nowMs);
     core.memberNotices.tick();
+    this.#parts.preferred.tick(nowMs);
     leader.tick();
     stateLimits.tick(leader.servingTerm, nowMs);
     this.#ticks++;

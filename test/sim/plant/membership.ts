@@ -5,7 +5,35 @@ const overrides = { operator: true } as const;
 /** For what few seeds show: a run with few clients is three times as quick. */
 const FEW_CLIENTS = { operator: true, calm: false, single: false } as const;
 
+const PREFERRED = {
+  leaderSettings: true,
+  calm: false,
+  single: false,
+  slow: [],
+  workloads: ["locker"],
+} as const;
+
 export const MEMBERSHIP: readonly Bug[] = [
+  {
+    name: "preferred leaders take over from each other",
+    file: "dist/replica/members/preferred-leader.js",
+    find: "if (!this.#isPreferred)",
+    replace: "if (true)",
+    withinSeeds: 20,
+    why: "leadership keeps moving between two preferred members",
+    by: /against the preference/,
+    overrides: PREFERRED,
+  },
+  {
+    name: "a preferred leader takes over at its first offer",
+    file: "dist/replica/members/preferred-leader.js",
+    find: "< limits.preferredAfterMs",
+    replace: "< 0",
+    withinSeeds: 20,
+    why: "a member that lags or keeps crashing becomes the leader",
+    by: /without a probation/,
+    overrides: PREFERRED,
+  },
   {
     name: "members change without a joint configuration",
     file: "dist/raft/membership/change.js",
