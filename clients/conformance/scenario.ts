@@ -384,7 +384,8 @@ export const matches = (found: Fields, fields: Fields): boolean =>
 /** A MessagePack client may send text as a binary value. */
 function asText(value: unknown): unknown {
   if (value instanceof Uint8Array) return Buffer.from(value).toString();
-  if (typeof value !== "object" || value === null || Array.isArray(value)) return value;
+  if (Array.isArray(value)) return value.map(asText);
+  if (typeof value !== "object" || value === null) return value;
   return Object.fromEntries(Object.entries(value).map(([name, one]) => [name, asText(one)]));
 }
 

@@ -6,7 +6,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"log/slog"
 	mathrand "math/rand/v2"
 	"sync"
 	"time"
@@ -33,6 +32,7 @@ type Client struct {
 	endClose   context.CancelFunc
 	closeOnce  sync.Once
 	goroutines sync.WaitGroup
+	warned     sync.Map // the messages that warnOnce has logged
 
 	// mu guards the fields below, and all mutable state of calls, leases, sessions and streams.
 	// It is never held during I/O or while a function of the user runs. Unexported methods that
@@ -266,11 +266,6 @@ func (c *Client) spawn(f func()) {
 		defer c.goroutines.Done()
 		f()
 	}()
-}
-
-// log writes a record from another goroutine, because a handler may block or use the client.
-func (c *Client) log(level slog.Level, msg string, args ...any) {
-	c.spawn(func() { c.settings.Logger.Log(context.Background(), level, msg, args...) })
 }
 
 // runTimer performs all timed work of the client. A single timer is cheaper than one for each

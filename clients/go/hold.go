@@ -53,7 +53,8 @@ type hold struct {
 	yields chan YieldRequest
 	asked  *YieldRequest
 	// deadlines has at most one element for each reason.
-	deadlines []*holdDeadline
+	deadlines  []*holdDeadline
+	lossLogged bool
 }
 
 // attach completes h and adds it to l. The context of h is a child of parent.
@@ -119,11 +120,13 @@ func (h *hold) markLost(loss LostError) {
 
 // lose tells the holder that the hold is lost.
 func (h *hold) lose(loss LostError) {
-	if h.loss.Load() == nil && loss.cause != ErrClosed {
-		h.c.log(slog.LevelWarn, "holdfast: no longer held",
-			"name", h.name, "token", h.token, "reason", loss.explanation)
-	}
 	h.markLost(loss)
+	// The holder may have found the loss first, by reading the clock.
+	if first := h.loss.Load(); !h.lossLogged && first.cause != ErrClosed {
+		h.lossLogged = true
+		h.c.logContext(&h.ctx, slog.LevelWarn, "holdfast: no longer held",
+			"name", h.name, "token", h.token, "reason", first.explanation)
+	}
 	if h.onLost != nil {
 		h.onLost()
 	}

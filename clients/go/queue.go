@@ -22,100 +22,12 @@ type Queue[T any] struct {
 
 // NewQueue returns the queue with the given name.
 func NewQueue[T any](c *Client, name string) *Queue[T] {
-	return &Queue[T]{c, name, jsonCodec[T]{}}
+	return &Queue[T]{c, name, jsonCodec[T]{c, name}}
 }
 
 // WithCodec returns a copy of q that converts its items with codec instead of as JSON. All
 // producers and workers of the queue must use the same format.
 func (q *Queue[T]) WithCodec(codec Codec[T]) *Queue[T] { return &Queue[T]{q.c, q.name, codec} }
-
-// A PushOption configures an item that is pushed.
-type PushOption func(item fields)
-
-// Group puts the item in a group. The items of one group are processed one at a time, in the order
-// in which they were pushed. An empty name means no group.
-func Group(name string) PushOption {
-	return func(item fields) {
-		if name != "" {
-			item["group"] = name
-		}
-	}
-}
-
-// Delay keeps workers from claiming the item until d has passed.
-func Delay(d time.Duration) PushOption {
-	return func(item fields) { item["delayMs"] = millis(max(d, 0)) }
-}
-
-// At keeps workers from claiming the item until the cluster's wall clock reaches t.
-func At(t time.Time) PushOption { return func(item fields) { item["atMs"] = t.UnixMilli() } }
-
-// Dedupe makes the push add nothing if an item with the same key was pushed within window, or has
-// not been claimed yet. An empty key means no deduplication.
-func Dedupe(key string, window time.Duration) PushOption {
-	return func(item fields) {
-		if key != "" {
-			item["dedupeKey"], item["dedupeMs"] = key, millis(window)
-		}
-	}
-}
-
-// Pushed is the result of pushing an item.
-type Pushed struct {
-	ID int64
-	// Duplicate reports whether [Dedupe] suppressed the item. ID is then that of the original.
-	Duplicate bool
-}
-
-// Push adds an item to the queue.
-func (q *Queue[T]) Push(ctx context.Context, value T, options ...PushOption) (Pushed, error) {
-	var pushed Pushed
-	step := q.PushStep(value, options...)
-	if step.err != nil {
-		return pushed, step.err
-	}
-	err := q.c.Call(ctx, "queue.push", step.params, &pushed)
-	return pushed, err
-}
-
-// PushAll adds up to 1,000 items atomically. The options apply to every item.
-func (q *Queue[T]) PushAll(
-	ctx context.Context, values []T, options ...PushOption,
-) ([]Pushed, error) {
-	if len(values) == 0 {
-		return nil, nil
-	}
-	items := make([]fields, len(values))
-	for i, value := range values {
-		step := q.PushStep(value, options...)
-		if step.err != nil {
-			return nil, step.err
-		}
-		if len(values) > 1 && step.params["dedupeKey"] != nil {
-			return nil, invalid("one Dedupe key would suppress all items but the first; use Push")
-		}
-		items[i] = step.params
-		delete(items[i], "name")
-	}
-	var result struct{ Items []Pushed }
-	err := q.c.Call(ctx, "queue.push", fields{"name": q.name, "items": items}, &result)
-	return result.Items, err
-}
-
-// PushStep returns a step that adds an item as part of a transaction or of [Item.Ack].
-func (q *Queue[T]) PushStep(value T, options ...PushOption) Step {
-	encoded, err := q.codec.Encode(value)
-	if err != nil {
-		failure := invalid("an item of %s cannot be encoded: %v", q.name, err)
-		failure.cause = err
-		return Step{err: failure}
-	}
-	params := fields{"name": q.name, "value": string(encoded)} // The codec may reuse its buffer.
-	for _, option := range options {
-		option(params)
-	}
-	return Step{kind: "push", params: params}
-}
 
 // Claim waits for items, and returns between one and limit of them. The limit is at most 100. If a
 // [Wait] is over first, Claim returns no items and no error. The caller must end each item with

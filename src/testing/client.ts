@@ -6,6 +6,7 @@ import {
   type Client,
   type ConnectOptions,
   connectOver,
+  nodePlatform,
   type Platform,
   type Wire,
   type WireEvents,
@@ -81,6 +82,7 @@ export class TestClient {
         process.schedule(callback);
         pace.kick();
       },
+      scopes: nodePlatform.scopes,
       below: bound => random.below(bound),
       dial: (url, events) => this.#dial(new URL(url).hostname, events),
     };

@@ -1,4 +1,5 @@
 /** The platform of Node, over loopback. */
+import { AsyncLocalStorage } from "node:async_hooks";
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { afterEach, expect, test, vi } from "vitest";
@@ -95,4 +96,13 @@ test("nor if it did so before the client was loaded, as Jest can", async () => {
   } finally {
     vi.useRealTimers();
   }
+});
+
+test("timers do not inherit the async context of their caller", async () => {
+  const request = new AsyncLocalStorage<string>();
+  const seen = request.run("A", () => [
+    new Promise(resolve => nodePlatform.after(0, () => resolve(request.getStore()))),
+    new Promise(resolve => nodePlatform.schedule(() => resolve(request.getStore()))),
+  ]);
+  expect(await Promise.all(seen)).toEqual([undefined, undefined]);
 });

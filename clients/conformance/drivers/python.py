@@ -95,6 +95,12 @@ class Driver:
         queue = self.clients[command["client"]].queue(command["queue"])
         await queue.push(command["value"], group=command.get("group"))
 
+    async def do_batch(self, command: dict[str, Any]) -> None:
+        queue = self.clients[command["client"]].queue(command["queue"])
+        groups = {one["value"]: one.get("group", command.get("group")) for one in command["items"]}
+        held = self.results[command["of"]] if "of" in command else None
+        await queue.push_all(list(groups), group=groups.get, held_by=held)
+
     async def do_call(self, command: dict[str, Any]) -> None:
         await self.clients[command["client"]].call(command["op"], command["params"])
 

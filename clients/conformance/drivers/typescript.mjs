@@ -86,6 +86,10 @@ const ACTIONS = {
   async push({ client, queue, value, group }) {
     await clients.get(client).queue(queue).push(value, { group });
   },
+  async batch({ client, queue, items, group, of }) {
+    const options = { group, heldBy: results.get(of) };
+    await clients.get(client).queue(queue).pushAll(items, options);
+  },
   async call({ client, op, params }) {
     await clients.get(client).call(op, params);
   },

@@ -33,6 +33,15 @@ export function listFrom(parameter: string, value: unknown, expected: string): r
 /** Throws `INVALID_PARAMETER` if a callback is missing or at the wrong position. */
 export function checkFunction(value: unknown): void {
   if (typeof value !== "function") throw invalid("fn", "a function; pass the options after it");
+  checkNoGenerator(value);
+}
+
+const GENERATOR_TAG = / (Async)?Generator(Function)?]$/;
+
+/** Rejects generators and generator functions, whose work would count as done without running. */
+export function checkNoGenerator(value: unknown): void {
+  if (GENERATOR_TAG.test(Object.prototype.toString.call(value)))
+    throw invalid("fn", "an ordinary or async function, because a generator's body would not run");
 }
 
 /** Returns the option `reason`, which may also be given under its older name `why`. */

@@ -6,7 +6,7 @@ import {
   type WireResultOf,
 } from "holdfast-protocol";
 import { checkOptions, checkText, invalid } from "./arguments.js";
-import { bound } from "./base/scope.js";
+import { bound, boundSource } from "./base/scope.js";
 import { ClusterImpl } from "./cluster/cluster.js";
 import type { Cluster, Leases } from "./cluster/cluster-types.js";
 import { LeasesImpl } from "./cluster/leases.js";
@@ -115,7 +115,7 @@ class ClientImpl implements Client {
     isGuess: boolean,
   ) {
     const { ttlMs = DEFAULT_TTL_MS, timeoutMs = DEFAULT_TIMEOUT_MS, marginMs } = options;
-    const token = shownToken(options);
+    const token = boundSource(platform, shownToken(options));
     if (!isTimeLimit(timeoutMs)) throw invalid("timeoutMs", "a number greater than 0");
     checkShown(options);
     if (token !== undefined && !isGuess) warnOfPlainText(platform, urls);

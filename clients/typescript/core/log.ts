@@ -1,9 +1,11 @@
 /**
  * The client's log. Every record goes through `Platform.warn`, which the `logger` option replaces.
  */
-import { invalid } from "./arguments.js";
+
+import { invalid, type Options, unknownOption } from "./arguments.js";
 import { notify } from "./base/callbacks.js";
 import { emptyScope } from "./base/scope.js";
+import type { LockLostError } from "./errors.js";
 import type { Platform } from "./platform.js";
 import type { Logger } from "./types.js";
 
@@ -35,6 +37,18 @@ export class ClientLog {
   /** Reports a loss or an outage, unless the `quiet` option is set. */
   incident(message: string, detail?: string): void {
     if (!this.#isQuiet) this.#platform.warn?.(message, detail);
+  }
+
+  /** Reports a loss in a microtask, so that a slow logger cannot delay other holders' signals. */
+  loss(what: string, { details, message }: LockLostError): void {
+    if (this.#isQuiet) return;
+    queueMicrotask(() => this.incident(`lost ${what}: ${String(details.cause ?? message)}`));
+  }
+
+  /** Warns of an unknown option in a method whose released versions accept any option. */
+  ignoredOptions(method: string, options: unknown, known: Options): void {
+    const error = unknownOption(options ?? undefined, known);
+    if (error !== null) this.once(method, `${method}() ignores an argument: ${error.message}`);
   }
 
   /** Reports only the first mistake of each kind. The set of kinds must be bounded. */

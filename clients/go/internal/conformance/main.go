@@ -28,6 +28,7 @@ type command struct {
 	Election                                    string
 	Error                                       *string
 	Value                                       any
+	Items                                       []command
 	FixedToken                                  string
 	TLS, Settles                                bool
 	TZ, OnAbandon                               string
@@ -51,6 +52,13 @@ func (c *command) text() string {
 		return text
 	}
 	return strings.Repeat("x", c.Length)
+}
+
+func (c *command) pushOptions() []holdfast.PushOption {
+	if c.Group == "" {
+		return nil
+	}
+	return []holdfast.PushOption{holdfast.Group(c.Group)}
 }
 
 func (c *command) acquireOptions() []holdfast.AcquireOption {
@@ -229,7 +237,19 @@ func (t *task) execute(
 	case "call":
 		return nil, hf.Call(ctx, c.Op, c.Params, nil)
 	case "push":
-		_, err := holdfast.NewQueue[any](hf, c.Queue).Push(ctx, c.Value, holdfast.Group(c.Group))
+		_, err := holdfast.NewQueue[any](hf, c.Queue).Push(ctx, c.Value, c.pushOptions()...)
+		return nil, err
+	case "batch":
+		options := c.pushOptions()
+		if of != nil {
+			<-of.done
+			options = append(options, holdfast.PushHeldBy(of.result.(holdfast.Holder)))
+		}
+		batch := make([]holdfast.BatchItem[any], len(c.Items))
+		for i, item := range c.Items {
+			batch[i].Value, batch[i].Options = item.Value, item.pushOptions()
+		}
+		_, err := holdfast.NewQueue[any](hf, c.Queue).PushBatch(ctx, batch, options...)
 		return nil, err
 	case "claim":
 		items, err := holdfast.NewQueue[any](hf, c.Queue).Claim(ctx, 1, c.acquireOptions()...)

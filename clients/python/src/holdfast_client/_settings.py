@@ -8,6 +8,7 @@ import logging
 import os
 import socket
 from collections.abc import Awaitable, Mapping, Sequence
+from contextvars import Context, copy_context
 from dataclasses import dataclass, field, replace
 from ssl import SSLContext
 from typing import Callable, Union
@@ -57,6 +58,8 @@ class Settings:
     #: The hosts that the `discover` option lists, or None if discovery is off.
     discover: Sequence[HostPattern] | None = None
     discovered: Memory = field(default_factory=Memory)
+    #: The context of the call to `connect`, in which a token or password function runs.
+    variables: Context = field(default_factory=copy_context)
 
     @property
     def has_new_tokens(self) -> bool:

@@ -84,7 +84,7 @@ export class HeldRun extends HeldClaim implements JobRun {
   #stop(stop: Stop, reason: Error): void {
     this.#stopped ??= stop;
     this.#cancelLimit();
-    this.#abort.abort(reason);
+    this.scope(() => this.#abort.abort(reason));
   }
 
   /** Calls `fn` and records the outcome. Passes failures to `report`, and never rejects. */

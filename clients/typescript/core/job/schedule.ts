@@ -12,6 +12,7 @@ import { AcquireFlow } from "../lock/acquire.js";
 import { HeldClaim, isLossOf } from "../lock/held.js";
 import { tickAt, tickOfCall } from "../lock/ticks.js";
 import type { Platform } from "../platform.js";
+import { handlerOf } from "../session/handler.js";
 import type { SessionImpl } from "../session/session.js";
 import type { CallOptions } from "../types.js";
 import { Declaration } from "./declaration.js";
@@ -52,8 +53,8 @@ export class ScheduleImpl extends JobControl implements Schedule {
     this.#flow = new AcquireFlow(context, session, "slot.claim", HeldClaim);
   }
 
-  async work(fn: (run: JobRun) => unknown, options: JobWorkOptions = {}): Promise<void> {
-    checkFunction(fn);
+  async work(given: (run: JobRun) => unknown, options: JobWorkOptions = {}): Promise<void> {
+    const fn = handlerOf(this.context, `job ${this.job}`, given);
     const declaration = new Declaration(this.context, this.job, this.settings);
     await new JobWorker(this.context, this.#workers, declaration, fn, options).run();
   }

@@ -29,6 +29,9 @@ import { beginning, Stream } from "./streams.js";
 /** The number of records in a page. */
 const PAGE = 1000;
 
+const LIST_OPTIONS = callOptions("prefix", "keysOnly", "order");
+const WATCH_OPTIONS = new Set(["key", "prefix", "from", "signal"]);
+const TXN_OPTIONS = callOptions();
 const PUT_OPTIONS = callOptions("ifRevision", "heldBy", "session", "ttlMs");
 const DELETE_OPTIONS = callOptions("ifRevision", "heldBy");
 const APPEND_OPTIONS = callOptions("heldBy", "session");
@@ -91,6 +94,7 @@ export class KvImpl implements Kv {
   }
 
   list(options: ListOptions): EntryList {
+    this.#context.log.ignoredOptions("list", options, LIST_OPTIONS);
     const pages = new ListPages(this.#context, options);
     const entries = entriesOf(pages, options);
     return Object.defineProperty(entries, "revision", {
@@ -101,6 +105,7 @@ export class KvImpl implements Kv {
   watch(options: WatchOptions): AsyncIterable<Change> {
     if ((options?.key === undefined) === (options?.prefix === undefined))
       throw invalid("watch", "called with either a key or a prefix");
+    this.#context.log.ignoredOptions("watch", options, WATCH_OPTIONS);
     const { key, prefix, from, signal } = options;
     const plan = {
       op: "watch.start" as const,
@@ -118,6 +123,7 @@ export class KvImpl implements Kv {
   }
 
   txn(txn: Txn, options?: CallOptions): Promise<TxnResult> {
+    this.#context.log.ignoredOptions("txn", options, TXN_OPTIONS);
     const { heldBy } = txn;
     const guard = isGrant(heldBy) ? { heldBy: guardOf(heldBy as GrantOrItem) } : {};
     const params = { ...txn, ...guard } as unknown as Fields;
@@ -175,6 +181,13 @@ function wrongGuard(guard: Guard | undefined, known: Options): HoldfastError | n
     "heldBy",
     "the result of acquire(), { key }, { name, token }, or a claimed queue item",
   );
+}
+
+/** Converts the option `heldBy` to its parameter. Throws `INVALID_PARAMETER`. */
+export function checkedGuard(heldBy: GrantOrItem): Fields {
+  const error = wrongGuard({ heldBy }, DELETE_OPTIONS);
+  if (error !== null) throw error;
+  return guardOf(heldBy);
 }
 
 function isGrant(value: unknown): boolean {

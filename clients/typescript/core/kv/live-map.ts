@@ -3,8 +3,10 @@
  * keys at one revision. A watch then reports later changes, grouped by revision. The map applies
  * all changes of a revision in one step, so a transaction is never partly visible.
  */
+
 import { callOptions, checkOptions, checkText } from "../arguments.js";
-import { notify, onAbort } from "../base/callbacks.js";
+import { onAbort } from "../base/callbacks.js";
+import { bound } from "../base/scope.js";
 import type { ClientContext } from "../context.js";
 import { HoldfastError } from "../errors.js";
 import type { Fields } from "../request/call.js";
@@ -88,7 +90,7 @@ export class LiveMapImpl implements LiveMap {
   }
 
   onChange(listener: (names: readonly string[]) => void): () => void {
-    const own = (names: readonly string[]): void => notify(listener, names);
+    const own = bound(this.#context.platform, listener);
     this.#listeners.add(own);
     return () => void this.#listeners.delete(own);
   }

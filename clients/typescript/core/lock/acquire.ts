@@ -3,12 +3,14 @@
  * grant from the response. It also releases a grant whose caller has given up, and queues the
  * request again if the lease is lost.
  */
+
 import type { OperationName } from "holdfast-protocol";
 import { callOptions, invalid, unknownOption } from "../arguments.js";
 import { notify, onAbort } from "../base/callbacks.js";
+import { currentScope } from "../base/scope.js";
 import type { ClientContext } from "../context.js";
 import { errorFrom, HoldfastError, lossReason } from "../errors.js";
-import type { Cancel } from "../platform.js";
+import type { Cancel, Scope } from "../platform.js";
 import { holdersOf } from "../protocol/parse.js";
 import { Call, type Fields, ORDINARY, QUEUED, RELEASE } from "../request/call.js";
 import { outcomeUnknown, waitOver } from "../request/failures.js";
@@ -104,14 +106,16 @@ export class AcquireFlow<H extends HeldGrant> {
     if (this.#op !== "slot.claim") params.waitMs = isBounded ? waitMs : FOR_EVER;
     for (const field in base) params[field] = base[field];
     if (onWaiting !== undefined) params.position = true;
-    const call = new Call(this.#op, params, this.#granted, waitMs === 0 ? ORDINARY : QUEUED);
+    const scope = currentScope(this.#context.platform);
+    const decode = (ok: Fields, sent: Call): H | Promise<H> => this.#granted(ok, sent, scope);
+    const call = new Call(this.#op, params, decode, waitMs === 0 ? ORDINARY : QUEUED);
     if (waitMs > 0) call.waitEndMs = this.#context.platform.monotonicMs() + waitMs;
     call.undo = this.#undo;
     call.recover = this.#recover;
     this.#attach(call, lease);
     if (onWaiting !== undefined)
       call.onPosition = ({ position: place, holders }) =>
-        notify(onWaiting, { position: Number(place), holders: holdersOf(holders) });
+        scope(() => notify(onWaiting, { position: Number(place), holders: holdersOf(holders) }));
     if (!isBounded) {
       const { requests } = this.#context;
       return requests.run(call, Number.POSITIVE_INFINITY, options?.signal) as Promise<H>;
@@ -144,19 +148,20 @@ export class AcquireFlow<H extends HeldGrant> {
     if (lease.isOrphan) this.#context.platform.schedule(() => this.#context.keepAlive.tidy(lease));
   }
 
-  readonly #granted = (ok: Fields, call: Call): H | Promise<H> => {
+  #granted(ok: Fields, call: Call, scope: Scope): H | Promise<H> {
     const { keepAlive } = this.#context;
     const lease = keepAlive.find(call.lease);
     if (typeof ok.key !== "string" || typeof ok.token !== "number") throw invalidResponse(this.#op);
     if (lease === undefined) throw leaseGone(call.lease);
     const { isProven } = lease;
     const held = new this.#make(this.#context, lease, ok, actorOf(call.params));
+    held.scope = scope;
     if (call.firstSending !== null) lease.deadlines.granted(held, ok.deadline, call.firstSending);
     lease.deadlines.arrived(held);
     // A grant whose deadline has already come is not worth having either.
     const isUsable = isProven && lease.deadlines.check(held) > 0;
     return isUsable ? held : this.#onceProven(held, lease, call);
-  };
+  }
 
   /**
    * Handles a grant that arrived while its lease was not guaranteed to be valid. The caller

@@ -4,7 +4,7 @@
  */
 import { LIMITS, type OperationName } from "holdfast-protocol";
 import { checkText } from "../arguments.js";
-import { notify } from "../base/callbacks.js";
+import { bound, emptyScope } from "../base/scope.js";
 import { asIs, type ClientContext } from "../context.js";
 import {
   HoldfastError,
@@ -14,6 +14,7 @@ import {
   YieldAsked,
 } from "../errors.js";
 import type { Claim } from "../job/job-types.js";
+import type { Scope } from "../platform.js";
 import { blameOf, isFields } from "../protocol/parse.js";
 import { textOf, textsOf, textWithin, type Value } from "../protocol/text.js";
 import { Call, type Fields, RELEASE } from "../request/call.js";
@@ -38,6 +39,8 @@ export class HeldGrant implements Held, LeasedGrant {
   /** The pointers to the neighbouring grants in the lease's list of grants. */
   before: LeasedGrant | null = null;
   after: LeasedGrant | null = null;
+  /** The ambient context of the acquisition, in which the signals fire. */
+  scope: Scope;
   readonly #lease: Lease;
   /**
    * The keys of a grant that covers several lock names. Empty if the grant covers a single name.
@@ -65,6 +68,7 @@ export class HeldGrant implements Held, LeasedGrant {
   constructor(context: ClientContext, lease: Lease, granted: Fields, actor: string) {
     this.context = context;
     this.actor = actor;
+    this.scope = emptyScope(context.platform);
     this.#lease = lease;
     this.name = textOf(granted.name);
     this.key = textOf(granted.key);
@@ -101,7 +105,7 @@ export class HeldGrant implements Held, LeasedGrant {
   }
 
   onYieldAsked(listener: (yieldRequest: YieldAsked) => void): () => void {
-    const own = (yieldRequest: YieldAsked): void => notify(listener, yieldRequest);
+    const own = bound(this.context.platform, listener);
     const earlier = this.#yieldRequest;
     this.#yieldListeners ??= new Set();
     const listeners = this.#yieldListeners.add(own);
@@ -122,7 +126,7 @@ export class HeldGrant implements Held, LeasedGrant {
     const yieldRequest = new YieldAsked(this.name, request, stopInMs);
     this.#yieldRequest = yieldRequest;
     this.#graceEndMs = this.context.platform.monotonicMs() + yieldRequest.graceMs;
-    this.#yield?.abort(yieldRequest);
+    this.scope(() => this.#yield?.abort(yieldRequest));
     for (const listener of [...(this.#yieldListeners ?? [])]) listener(yieldRequest);
   }
 
@@ -241,7 +245,11 @@ export class HeldGrant implements Held, LeasedGrant {
   lose(error: LockLostError): void {
     if (this.#lost !== null || this.#release !== null) return;
     this.#lost = error;
-    this.#controller?.abort(error);
+    const isExpected = this.#lease.wasClosed || this.context.closing !== null;
+    this.scope(() => {
+      if (!isExpected) this.context.log.loss(`${this.name} (token ${this.token})`, error);
+      this.#controller?.abort(error);
+    });
   }
 
   reachDeadline(notice: Fields): void {

@@ -30,6 +30,7 @@ import type {
   YieldOptions,
 } from "./lock-types.js";
 
+const YIELD_OPTIONS = callOptions("graceMs", "reason", "to");
 const BREAK_OPTIONS = callOptions("token", "key", "reason", "force");
 
 export class LockImpl implements Lock {
@@ -79,6 +80,7 @@ export class LockImpl implements Lock {
   }
 
   async askToYield(options: YieldOptions = {}): Promise<void> {
+    this.#context.log.ignoredOptions("askToYield", options, YIELD_OPTIONS);
     const { graceMs, reason, to, ...rest } = options;
     if (reason !== undefined) checkText("reason", reason);
     if (to !== undefined) checkText("to", to);

@@ -3,6 +3,7 @@
  * to the queue immediately.
  */
 
+import { currentScope } from "../base/scope.js";
 import { messageOf } from "../base/thrown.js";
 import type { ClientContext } from "../context.js";
 import { endedWithLease } from "../lock/acquire.js";
@@ -82,8 +83,9 @@ export class QueueClaims<T> {
     };
     const lost = session.signal;
     const sent = lease.sendingNow();
+    const scope = currentScope(this.#context.platform);
     const decode = (ok: Fields): Claimed<T> => {
-      const claimed = this.#itemsOf(ok, lease, lost);
+      const claimed = scope(() => this.#itemsOf(ok, lease, lost));
       for (const item of claimed.items) lease.deadlines.granted(item, ok.deadline, sent);
       return claimed;
     };

@@ -2,11 +2,14 @@
  * A claimed queue item. The claim lasts until the worker settles the item with `ack` or `nack`, or
  * until the claim is lost.
  */
+
 import { LIMITS, type OperationName } from "holdfast-protocol";
 import { callOptions, checkOptions, checkText } from "../arguments.js";
 import { onAbort } from "../base/callbacks.js";
+import { currentScope } from "../base/scope.js";
 import type { ClientContext } from "../context.js";
 import { HoldfastError, LockLostError } from "../errors.js";
+import type { Scope } from "../platform.js";
 import { encodeFrame, packable } from "../protocol/codec.js";
 import { textOf, textWithin } from "../protocol/text.js";
 import { Call, type Fields, SETTLE } from "../request/call.js";
@@ -40,6 +43,8 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem {
   /** True once the cluster has reported that the claim has ended. */
   isLost = false;
   readonly #context: ClientContext;
+  /** The ambient context of the claim, in which the signal fires. */
+  readonly #scope: Scope;
   readonly #lease: Lease;
   readonly #controller = new AbortController();
   readonly #lost: AbortSignal;
@@ -53,6 +58,7 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem {
 
   constructor(context: ClientContext, { queue, lease, lost }: ClaimedOn, item: Fields, value: T) {
     this.#context = context;
+    this.#scope = currentScope(context.platform);
     this.#lease = lease;
     this.queue = queue;
     this.id = Number(item.id);
@@ -97,7 +103,13 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem {
 
   /** Aborts the item's signal. */
   stop(reason: unknown): void {
-    this.#controller.abort(reason);
+    if (this.#controller.signal.aborted) return;
+    const isExpected = this.#lease.wasClosed || this.#context.closing !== null;
+    this.#scope(() => {
+      if (reason instanceof LockLostError && !isExpected)
+        this.#context.log.loss(`item ${this.id} of queue ${this.queue}`, reason);
+      this.#controller.abort(reason);
+    });
   }
 
   lose(error: LockLostError): void {

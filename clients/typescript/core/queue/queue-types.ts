@@ -1,6 +1,6 @@
 /** Public types of work queues and sequences. */
 import type { ResultOf } from "holdfast-protocol";
-import type { Txn } from "../kv/kv-types.js";
+import type { Guard, Txn } from "../kv/kv-types.js";
 import type { Key, Value } from "../protocol/text.js";
 import type { CallOptions } from "../types.js";
 
@@ -45,6 +45,12 @@ export interface PushOptions {
    */
   readonly dedupeMs?: number;
 }
+
+/** With `heldBy`, the push fails unless that lock, leadership or item is still held. */
+export interface PushCallOptions extends CallOptions, Pick<Guard, "heldBy"> {}
+
+/** The item options are defaults for the items that lack their own. */
+export interface PushAllOptions extends PushCallOptions, Omit<PushOptions, "dedupeKey"> {}
 
 export interface Pushed {
   /** The id of the item. If the push was a duplicate, this is the id of the original item. */
@@ -184,11 +190,11 @@ export interface StoredItem {
 /** A stateless handle for a named work queue. */
 export interface Queue<T = unknown> {
   readonly name: string;
-  push(value: T, options?: PushOptions & CallOptions): Promise<Pushed>;
+  push(value: T, options?: PushOptions & PushCallOptions): Promise<Pushed>;
   /** Pushes up to 1,000 items atomically. */
   pushAll(
     items: readonly (PushOptions & { readonly value: T })[],
-    options?: CallOptions,
+    options?: PushAllOptions,
   ): Promise<readonly Pushed[]>;
   /**
    * Processes items until `signal` fires or, with `untilEmpty`, until no item is left. Calls `fn`

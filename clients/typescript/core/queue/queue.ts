@@ -1,24 +1,23 @@
 /** Work queues and sequences. */
-import {
-  callOptions,
-  checkFunction,
-  checkOptions,
-  checkText,
-  invalid,
-  reasonOf,
-} from "../arguments.js";
+
+import { callOptions, checkOptions, checkText, invalid, reasonOf } from "../arguments.js";
 import type { ClientContext } from "../context.js";
 import { declareNormal } from "../expect.js";
-import { listOf, type Page, pageOf } from "../protocol/parse.js";
+import { type Page, pageOf } from "../protocol/parse.js";
 import { textOf } from "../protocol/text.js";
+import { handlerOf } from "../session/handler.js";
 import { leaseTimes, SessionImpl } from "../session/session.js";
 import type { CallOptions } from "../types.js";
+import { jsonCodec } from "./json-codec.js";
 import { QueueClaims } from "./queue-claims.js";
+import { QueuePushes } from "./queue-pushes.js";
 import type {
   ClaimOptions,
   ClaimRef,
   Item,
   PurgeOptions,
+  PushAllOptions,
+  PushCallOptions,
   Pushed,
   PushOptions,
   Queue,
@@ -33,9 +32,6 @@ import type {
 import { QueueWorker } from "./queue-worker.js";
 
 const QUEUE_OPTIONS = new Set(["codec"]);
-const ITEM_OPTIONS = ["group", "delayMs", "at", "dedupeKey", "dedupeMs"];
-const PUSH_OPTIONS = callOptions(...ITEM_OPTIONS);
-const PUSHED_ITEM = new Set([...ITEM_OPTIONS, "value"]);
 const CLAIM_OPTIONS = callOptions("limit", "waitMs");
 const PURGE_OPTIONS = callOptions("by", "reason", "why");
 const NEXT_OPTIONS = callOptions("count", "item");
@@ -49,20 +45,11 @@ const WORK_OPTIONS = new Set([
 ]);
 const WORKER_TTL_MS = 30_000;
 
-const JSON_CODEC: QueueCodec<unknown> = {
-  encode: value => {
-    const text = JSON.stringify(value);
-    if (text === undefined) throw invalid("value", "serialisable as JSON");
-    return text;
-  },
-  decode: bytes => JSON.parse(textOf(bytes)),
-};
-
 export class QueueImpl<T> implements Queue<T> {
   readonly name: string;
   readonly #context: ClientContext;
   readonly #session: SessionImpl;
-  readonly #codec: QueueCodec<T>;
+  readonly #pushes: QueuePushes<T>;
   readonly #claims: QueueClaims<T>;
 
   constructor(
@@ -76,35 +63,24 @@ export class QueueImpl<T> implements Queue<T> {
     this.name = name;
     this.#context = context;
     this.#session = session;
-    this.#codec = options.codec ?? (JSON_CODEC as QueueCodec<T>);
-    this.#claims = new QueueClaims(context, name, this.#codec);
+    const codec = options.codec ?? jsonCodec<T>(context.log, name);
+    this.#pushes = new QueuePushes(context, name, codec);
+    this.#claims = new QueueClaims(context, name, codec);
   }
 
-  async push(value: T, options: PushOptions & CallOptions = {}): Promise<Pushed> {
-    checkOptions(options, PUSH_OPTIONS);
-    const params = { name: this.name, ...this.#itemOf(value, options) };
-    return this.#context.request("queue.push", params, options, pushedOf);
+  push(value: T, options: PushOptions & PushCallOptions = {}): Promise<Pushed> {
+    return this.#pushes.one(value, options);
   }
 
-  async pushAll(
+  pushAll(
     items: readonly (PushOptions & { readonly value: T })[],
-    options?: CallOptions,
+    options?: PushAllOptions,
   ): Promise<readonly Pushed[]> {
-    for (const item of items) checkOptions(item, PUSHED_ITEM);
-    if (items.length === 0) return [];
-    const params = { name: this.name, items: items.map(item => this.#itemOf(item.value, item)) };
-    return this.#context.request("queue.push", params, options, ok =>
-      listOf(ok.items, "items").map(pushedOf),
-    );
+    return this.#pushes.all(items, options ?? {});
   }
 
-  #itemOf(value: T, { group, delayMs, at, dedupeKey, dedupeMs }: PushOptions): object {
-    const atMs = at === undefined ? undefined : msOfTime(at);
-    return { value: this.#codec.encode(value), group, delayMs, atMs, dedupeKey, dedupeMs };
-  }
-
-  async work(fn: (item: Item<T>) => unknown, options: WorkOptions<T> = {}): Promise<void> {
-    checkFunction(fn);
+  async work(given: (item: Item<T>) => unknown, options: WorkOptions<T> = {}): Promise<void> {
+    const fn = handlerOf(this.#context, `queue ${this.name}`, given);
     checkOptions(options, WORK_OPTIONS);
     const { concurrency = 1, ttlMs = WORKER_TTL_MS, drainMs = 0 } = options;
     if (!Number.isInteger(concurrency) || concurrency < 1 || concurrency > 1000)
@@ -195,13 +171,6 @@ export class QueueImpl<T> implements Queue<T> {
   }
 }
 
-/** Rounds up, so that an item is never early. */
-function msOfTime(at: Date | number): number {
-  const ms = typeof at === "object" ? at?.getTime?.() : at;
-  if (!Number.isFinite(ms)) throw invalid("at", "a valid Date, or milliseconds since 1970");
-  return Math.ceil(ms);
-}
-
 /**
  * Builds the filter for a purge. A request without a filter deletes every item, so the filter may
  * be empty only if the caller passed "all".
@@ -212,11 +181,6 @@ function itemsToPurge(which: unknown): object {
   if (Array.isArray(which)) return { ids: which };
   throw invalid("which", 'an array of item ids, "dead" or "all"');
 }
-
-const pushedOf = (ok: Readonly<Record<string, unknown>>): Pushed => ({
-  id: Number(ok.id),
-  duplicate: ok.duplicate === true,
-});
 
 const storedItems = pageOf<StoredItem>("items", ({ value, group, error, owner, ...item }) => ({
   ...(item as unknown as StoredItem),

@@ -91,6 +91,7 @@ export class Lease {
   #sleptMs: number;
   #state: "proven" | "unproven" | "ended" = "proven";
   #lostAtMs = 0;
+  #endedByClose = false;
   #ended: LockLostError | null = null;
   #whenProven: ((error: HoldfastError | null) => void)[] = [];
   readonly #platform: Platform;
@@ -146,6 +147,11 @@ export class Lease {
   get isProven(): boolean {
     this.check();
     return this.#state === "proven";
+  }
+
+  /** True if the program has closed the lease's session or client. */
+  get wasClosed(): boolean {
+    return this.#endedByClose || this.closing !== null;
   }
 
   get hasEnded(): boolean {
@@ -218,6 +224,7 @@ export class Lease {
     const wasProven = this.#state === "proven";
     this.#state = "ended";
     this.#ended = error;
+    this.#endedByClose = closed !== undefined;
     this.#settleWaiters(closed ?? error);
     if (wasProven) this.#lose(error);
   }

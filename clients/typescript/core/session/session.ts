@@ -2,8 +2,10 @@
  * A session owns one lease, which is granted on first use. A client's default session replaces a
  * lost lease. A session that was created explicitly cannot be used after its lease is lost.
  */
+
 import { LIMITS } from "holdfast-protocol";
 import { checkOptions, invalid } from "../arguments.js";
+import { emptyScope } from "../base/scope.js";
 import type { ClientContext } from "../context.js";
 import { type HoldfastError, LockLostError, UnavailableError } from "../errors.js";
 import type { Schedule, ScheduleOptions } from "../job/job-types.js";
@@ -17,6 +19,7 @@ import { CLOSE_WITHIN_MS, closeLeases } from "./close-leases.js";
 import type { Lease, LeaseTimes } from "./lease.js";
 import { LeaseRequest } from "./lease-request.js";
 
+const SEMAPHORE_OPTIONS = new Set(["permits"]);
 const LOCK_OPTIONS = new Set(["mode", "actor"]);
 
 export class SessionImpl implements Session {
@@ -50,6 +53,7 @@ export class SessionImpl implements Session {
   }
 
   semaphore(name: string, options: { readonly permits: number }): Lock {
+    this.#context.log.ignoredOptions("semaphore", options, SEMAPHORE_OPTIONS);
     const permits: unknown = options?.permits;
     if (!(Number.isInteger(permits) && Number(permits) > 0 && Number(permits) <= LIMITS.permitsMax))
       throw invalid("permits", `an integer from 1 to ${LIMITS.permitsMax}`);
@@ -193,7 +197,8 @@ export class SessionImpl implements Session {
 
   #lose(error: LockLostError): void {
     this.#lost = error;
-    this.#controller?.abort(error);
+    // Many requests share this signal, and any of them may be the first to detect the loss.
+    emptyScope(this.#context.platform)(() => this.#controller?.abort(error));
   }
 }
 

@@ -10,7 +10,7 @@ import asyncio
 import inspect
 from typing import Any, Callable, Literal, NamedTuple
 
-from ..errors import LockLost
+from ..errors import LockLost, invalid
 from .held import Run
 from .item import Item
 
@@ -30,6 +30,12 @@ def as_failure(error: BaseException) -> Exception:
     failure = RuntimeError(f"the function raised {error!r}, although it was not told to stop")
     failure.__cause__ = error
     return failure
+
+
+def reject_generator(parameter: str, work: object) -> None:
+    """Calling a generator function does not run its body, so its work would never be done."""
+    if not callable(work) or inspect.isasyncgenfunction(work) or inspect.isgeneratorfunction(work):
+        raise invalid(parameter, "an async function without yield")
 
 
 class Attempt:
@@ -73,6 +79,8 @@ class Attempt:
             result = work(self._held)
             if inspect.isawaitable(result):
                 await result
+            elif inspect.isgenerator(result) or inspect.isasyncgen(result):
+                raise invalid("work", "an async function without yield")
         except (SystemExit, KeyboardInterrupt, GeneratorExit):
             raise
         except BaseException as error:

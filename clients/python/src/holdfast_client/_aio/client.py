@@ -19,7 +19,7 @@ from .._settings import Secret, Settings, Tls, settings_from
 from .._signals import close_at_signals
 from .._values import JSON, Codec, V
 from ..errors import HoldfastError, LockLost
-from .context import Context
+from .context import Context, bound
 from .election import Election
 from .held import Run
 from .job_control import list_jobs
@@ -187,13 +187,14 @@ class Client:
 
     def on_lost(self, callback: Callable[[LockLost], None]) -> None:
         """Calls `callback` whenever the client loses its lease, and therefore all its locks."""
-        self._on_lost.append(callback)
+        self._on_lost.append(bound(callback))
 
     def on_state(self, callback: Callable[[str], None]) -> Callable[[], None]:
         """Calls `callback` whenever :attr:`state` changes.
 
         Returns a function that removes the callback.
         """
+        callback = bound(callback)
         self._on_state.append(callback)
 
         def remove() -> None:

@@ -8,6 +8,7 @@ import logging
 import secrets
 import weakref
 from collections.abc import AsyncGenerator, Awaitable, Mapping
+from contextvars import copy_context
 from functools import cached_property
 from typing import Any, Callable, Optional, Protocol, TypeVar, overload
 
@@ -58,6 +59,7 @@ class Context:
         #: All sessions that may have a lease.
         self.sessions: weakref.WeakSet[Closable] = weakref.WeakSet()
         self._background: set[asyncio.Task[Any]] = set()
+        self._warned: set[str] = set()
 
     @property
     def loop(self) -> asyncio.AbstractEventLoop:
@@ -89,7 +91,7 @@ class Context:
         if self.platform.is_bound:
             callback()
         else:
-            self.platform.on_bound.append(callback)
+            self.platform.on_bound.append(bound(callback))
 
     def now(self) -> float:
         return self.platform.now()
@@ -127,6 +129,8 @@ class Context:
     async def run(self, call: Call, timeout_ms: float, decode: Callable[[Fields], T]) -> T:
         """Like `request`, but for an existing `Call` object."""
         future: asyncio.Future[T] = self.loop.create_future()
+        # `decode` calls codecs and creates holds, which belong to the caller's context.
+        variables = copy_context()
 
         def done(ok: Fields | None, error: HoldfastError | None) -> None:
             if future.done():
@@ -139,7 +143,7 @@ class Context:
                 future.set_exception(error)
                 return
             try:
-                future.set_result(decode(ok or {}))
+                future.set_result(variables.run(decode, ok or {}))
             except Exception as problem:
                 future.set_exception(problem)
 
@@ -185,6 +189,12 @@ class Context:
         task.add_done_callback(self._background.discard)
         return task
 
+    def warn_once(self, kind: str, message: str) -> None:
+        """Logs only the first mistake of each kind. The set of kinds must be bounded."""
+        if kind not in self._warned:
+            self._warned.add(kind)
+            log.warning("%s", message)
+
     def notify(self, callback: Callable[..., Any], *args: Any) -> None:
         """Schedules `callback`, so that it never runs in the middle of a state change."""
         self.loop.call_soon(call_safely, callback, *args)
@@ -192,6 +202,12 @@ class Context:
 
 #: The event loop keeps only weak references to tasks.
 _async_callbacks: set[asyncio.Task[Any]] = set()
+
+
+def bound(callback: Callable[..., Any]) -> Callable[..., None]:
+    """Returns a function that calls `callback` safely, with the current context variables."""
+    variables = copy_context()
+    return lambda *args: variables.copy().run(call_safely, callback, *args)
 
 
 def call_safely(callback: Callable[..., Any], *args: Any) -> None:

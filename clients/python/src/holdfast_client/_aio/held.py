@@ -12,7 +12,7 @@ from .._core.platform import Fields
 from .._core.wire import clipped, text_of
 from .._durations import Duration
 from ..errors import HoldfastError, LockLost, blame, loss_reason
-from .context import Context, Report, log, nothing
+from .context import Context, Report, bound, log, nothing
 from .tenancy import Tenancy
 
 #: How long the exit from a `with` block waits for the release. After this time, the release
@@ -90,7 +90,7 @@ class Held(Tenancy):
         For a break, the work is told to stop one margin before `grace` has elapsed. Plan the
         remaining work by `remaining`, not by `grace`.
         """
-        self._on_asked.append(callback)
+        self._on_asked.append(bound(callback))
         if self.asked is not None:
             self._context.notify(callback, self.asked)
 

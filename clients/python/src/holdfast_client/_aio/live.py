@@ -15,7 +15,7 @@ from .._core.platform import FOREVER
 from .._durations import Duration
 from .._threads import Mutex
 from ..errors import HoldfastError
-from .context import Context, call_safely, log
+from .context import Context, bound, log
 from .reader import Reader
 from .records import Change, Entry, changes_of
 from .waiting import result_within
@@ -102,6 +102,7 @@ class LiveMap(Mapping[str, str]):
 
         Returns a function that removes the listener.
         """
+        listener = bound(listener)
         self._listeners.append(listener)
 
         def remove() -> None:
@@ -118,6 +119,7 @@ class LiveMap(Mapping[str, str]):
         """Evaluates `condition` now and after each update, and returns its first truthy result."""
         found: asyncio.Future[T] = self._context.loop.create_future()
 
+        @bound
         def ask() -> None:
             if found.done():
                 return
@@ -223,7 +225,7 @@ class LiveMap(Mapping[str, str]):
         for listener in list(self._listeners):
             # A listener may close the map.
             if listener in self._listeners:
-                call_safely(listener, names)
+                listener(names)
         for ask in list(self._waiting):
             ask()
 

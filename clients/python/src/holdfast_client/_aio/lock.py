@@ -12,7 +12,7 @@ from .._core.platform import FOREVER, Fields
 from .._durations import Duration, ms_of
 from .._holds import Block, Hold, Holds, per_block
 from ..errors import HoldfastError, LockLost, WaitTimeout, invalid, reason_of
-from .context import nothing
+from .context import bound, nothing
 from .expect import declare_normal
 from .held import Held
 from .scope import Scope
@@ -148,7 +148,7 @@ class Lock:
         session = self._session
         timeout = session.context.settings.timeout
         notify = session.context.notify
-        callback = self._on_waiting
+        callback = None if self._on_waiting is None else bound(self._on_waiting)
 
         def on_waiting(event: Fields) -> None:
             if callback is not None:

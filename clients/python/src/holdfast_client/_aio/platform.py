@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextvars
 import inspect
 import os
 import random
@@ -19,20 +20,23 @@ from .socket import Socket
 def _clock() -> Callable[[], float]:
     """Returns a clock, in seconds, that keeps running while the system is suspended.
 
-    The clock must keep running because leases continue to expire during a suspension.
+    The clock must keep running because leases continue to expire during a suspension. Test
+    tools such as freezegun replace `time.monotonic` in every module, but not inside a `partial`.
     """
     if sys.platform == "linux":
         return partial(time.clock_gettime, time.CLOCK_BOOTTIME)
     if sys.platform == "darwin":
         # On macOS, time.monotonic stops during suspend.
         return partial(time.clock_gettime, time.CLOCK_MONOTONIC)
-    return time.monotonic
+    return partial(time.monotonic)
 
 
 clock = _clock()
 
 
 class AsyncioPlatform:
+    """Sockets and timers serve all callers, so they start without any context variables."""
+
     def __init__(self, settings: Settings) -> None:
         self._settings = settings
         self.is_bound = False
@@ -71,17 +75,18 @@ class AsyncioPlatform:
 
         # Run the callback one iteration later. Responses that arrived while the loop was blocked
         # are then read before the timer treats them as late.
-        timer = self.loop.call_later(min(delay_ms / 1000, 86_400), self.loop.call_soon, run)
+        delay = min(delay_ms / 1000, 86_400)
+        timer = self.loop.call_later(delay, self.loop.call_soon, run, context=contextvars.Context())
         return cancel
 
     def soon(self, callback: Callable[[], None]) -> None:
-        self.loop.call_soon(callback)
+        self.loop.call_soon(callback, context=contextvars.Context())
 
     def random(self) -> float:
         return self._random.random()
 
     def dial(self, url: str, events: WireEvents) -> Socket:
-        socket = Socket(url, events, self._settings.tls)
+        socket = contextvars.Context().run(Socket, url, events, self._settings.tls)
         self._sockets.add(socket)
         socket.ended.add_done_callback(lambda _: self._sockets.discard(socket))
         return socket
@@ -99,7 +104,7 @@ class AsyncioPlatform:
                     text = await source()
                 else:
                     # Call the user's token function in another thread, because it may block.
-                    found = await self.loop.run_in_executor(None, source)
+                    found = await asyncio.to_thread(source)
                     text = await found if inspect.isawaitable(found) else found
                 if not isinstance(text, str):
                     raise TypeError("the token or password function must return a string")
@@ -108,7 +113,7 @@ class AsyncioPlatform:
             else:
                 callback(authorization(user, text), None)
 
-        task = self.loop.create_task(ask())
+        task = self._settings.variables.copy().run(self.loop.create_task, ask())
         self._tasks.add(task)
         task.add_done_callback(self._tasks.discard)
 

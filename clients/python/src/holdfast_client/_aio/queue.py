@@ -16,9 +16,11 @@ from .._core.wire import bytes_of, clipped
 from .._durations import Duration, ms_of
 from .._values import JSON, Codec, V
 from ..errors import HoldfastError, invalid, reason_of
+from .attempt import reject_generator
 from .context import Context
 from .expect import declare_normal
 from .item import Item
+from .kv import HeldBy, conditions
 from .session import Session
 from .worker import Worker
 
@@ -54,6 +56,7 @@ class Queue(Generic[V]):
         at: datetime | float | None = None,
         dedupe_key: str | None = None,
         dedupe: Duration | None = None,
+        held_by: HeldBy | None = None,
         timeout: Duration | None = None,
     ) -> Pushed:
         """Adds an item. Items in the same `group` are processed one at a time, in push order.
@@ -63,11 +66,11 @@ class Queue(Generic[V]):
 
         With `at`, an aware datetime or seconds since 1970, the item cannot be claimed until the
         leader's wall clock reaches that time. Unlike `delay`, it is not postponed by downtime.
+
+        With `held_by`, the push fails unless that lock or item is still held.
         """
         item = self._item(value, group, delay, at, dedupe_key, dedupe)
-        return await self._context.request(
-            "queue.push", {"name": self.name, **item}, timeout, _pushed
-        )
+        return _pushed(await self._push(item, held_by, timeout))
 
     async def push_all(
         self,
@@ -78,9 +81,10 @@ class Queue(Generic[V]):
         at: Union[datetime, float, Callable[[V], datetime | float | None], None] = None,
         dedupe_key: Callable[[V], str | None] | None = None,
         dedupe: Union[Duration, Callable[[V], Duration | None], None] = None,
+        held_by: HeldBy | None = None,
         timeout: Duration | None = None,
     ) -> list[Pushed]:
-        """Pushes up to 1,000 items atomically. Each option may be a function of the value."""
+        """Pushes up to 1,000 items atomically. An item option may be a function of the value."""
         if dedupe_key is not None and not callable(dedupe_key):
             raise invalid("dedupe_key", "a function of the value, since each item has its own key")
         options: list[Any] = [group, delay, at, dedupe_key, dedupe]
@@ -90,9 +94,15 @@ class Queue(Generic[V]):
         ]
         if not items:
             return []
-        params = {"name": self.name, "items": items}
-        ok = await self._context.request("queue.push", params, timeout)
+        ok = await self._push({"items": items}, held_by, timeout)
         return [_pushed(one) for one in ok["items"]]
+
+    async def _push(self, what: Fields, held_by: HeldBy | None, timeout: Duration | None) -> Any:
+        push = {"name": self.name, **what}
+        if held_by is None:
+            return await self._context.request("queue.push", push, timeout)
+        txn = {"success": [{"push": push}], **conditions(None, held_by)}
+        return (await self._context.request("kv.txn", txn, timeout))["results"][0]["push"]
 
     def _item(
         self,
@@ -103,6 +113,10 @@ class Queue(Generic[V]):
         dedupe_key: str | None,
         dedupe: Duration | None,
     ) -> dict[str, Any]:
+        if group == "":
+            self._warn_of_empty("group", "ordered")
+        if dedupe_key == "":
+            self._warn_of_empty("dedupe_key", "deduplicated")
         return {
             "value": self._codec.encode(value),
             "group": group,
@@ -111,6 +125,13 @@ class Queue(Generic[V]):
             "dedupeKey": dedupe_key,
             "dedupeMs": None if dedupe is None else int(ms_of("dedupe", dedupe)),
         }
+
+    def _warn_of_empty(self, option: str, effect: str) -> None:
+        self._context.warn_once(
+            f"empty {option}",
+            f"an item of queue {self.name} has an empty {option}, so it is not {effect}; "
+            "pass None if that is intended",
+        )
 
     async def claim(
         self,
@@ -149,6 +170,7 @@ class Queue(Generic[V]):
         If `on_error` is given, it receives the failures of handlers and acknowledgements, which are
         otherwise logged.
         """
+        reject_generator("handle", handle)
         worker = self.worker(handle, concurrency, stop or asyncio.Event(), drain, ttl)
         worker.until_empty = until_empty
         worker.on_error = on_error

@@ -21,13 +21,14 @@ from .._durations import Duration, ms_of
 from .._job_settings import JobSettings
 from .._ticks import Ticks
 from ..errors import HoldfastError, invalid
-from .attempt import Attempt, as_failure
+from .attempt import Attempt, as_failure, reject_generator
 from .cancellations import observably
 from .context import log
 from .held import Run
 from .job_control import JobControl
 from .job_run import JobRun
 from .job_worker import JobWorker, Workers
+from .platform import clock
 from .scope import Scope
 from .session import Session
 from .waiting import wait_for
@@ -82,7 +83,7 @@ class Schedule(JobControl):
         After `stop` is set, runs may continue for `drain`, by default without a limit. They are
         then cancelled and abandoned, as they are if this call is cancelled or the client is closed.
         """
-        _reject_generator(work)
+        reject_generator("work", work)
         await work_until(self.worker(work, cancels=True), stop, drain_of(drain))
 
     def worker(self, work: Callable[[JobRun], Any], *, cancels: bool) -> JobWorker:
@@ -121,7 +122,7 @@ class Schedule(JobControl):
 
     def __call__(self, work: R) -> R:
         """Decorates `work`, so that it is called for each run while the client is open."""
-        _reject_generator(work)
+        reject_generator("work", work)
         context = self._context
         if self.needs_definition:
             self.settings.definition()  # Reports wrong options even if no event loop is running.
@@ -186,12 +187,12 @@ class Schedule(JobControl):
             try:
                 if finished == 0:
                     finished = -1 if await self._has_run() else tick
-                if tick > finished and time.monotonic() >= not_before:
+                if tick > finished and clock() >= not_before:
                     claim = await self._claim(tick)
                     await perform_one(claim)
                     if claim.outcome == "done" or (claim.outcome and not retries_failures):
                         finished = tick
-                    not_before = time.monotonic() + min(2 ** min(attempts, 12), _MAX_BACKOFF)
+                    not_before = clock() + min(2 ** min(attempts, 12), _MAX_BACKOFF)
                     attempts += 1
             except HoldfastError as error:
                 if self._session.context.is_closing:
@@ -200,10 +201,10 @@ class Schedule(JobControl):
                     finished = tick
                 elif error.code != "SLOT_TAKEN":
                     log.warning("could not start a run of %s: %s", self.job, error)
-                not_before = time.monotonic() + min(self._session.ttl / 3000, _AGAIN)
+                not_before = clock() + min(self._session.ttl / 3000, _AGAIN)
             pause = (ticks.after(now) - time.time() * 1000) / 1000
             if tick > finished:
-                pause = min(pause, not_before - time.monotonic())
+                pause = min(pause, not_before - clock())
             # Sleep in short steps, because the wall clock may be adjusted.
             await wait_for(stop, min(max(pause, 0.001), 30))
 
@@ -227,7 +228,7 @@ class Job(Schedule):
 
     def __call__(self, work: R) -> R:
         """Registers `work`, which is called for each run once the client's jobs are started."""
-        _reject_generator(work)
+        reject_generator("work", work)
         if not _is_async(work):
             # While the loop is blocked, the claim expires and another worker repeats the run.
             expected = "an `async def` function; call blocking code with asyncio.to_thread()"
@@ -265,12 +266,6 @@ def _is_async(work: Any) -> bool:
     if isinstance(work, functools.partial):
         return _is_async(work.func)
     return hasattr(work, "__wrapped__") and _is_async(work.__wrapped__)
-
-
-def _reject_generator(work: object) -> None:
-    """Calling a generator function does not run its body, so its runs would do nothing."""
-    if not callable(work) or inspect.isasyncgenfunction(work) or inspect.isgeneratorfunction(work):
-        raise invalid("work", "an async function without yield")
 
 
 async def perform(claim: Run, work: Callable[[Run], Awaitable[T]], *, cancels: bool) -> T:

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import logging
+from contextvars import copy_context
 from typing import Callable, Literal
 
 from .._core.hold_deadlines import Deadline
 from .._core.lease import Lease
 from .._core.platform import FOREVER
 from ..errors import LockLost, blame
-from .context import Context, log
+from .context import Context, bound, log
 
 #: Why work was told to stop. An interruption comes from a stopping worker or from a loss.
 StopCause = Literal["interruption", "max_run", "operator"]
@@ -24,6 +25,7 @@ class Tenancy:
     def __init__(self, context: Context, lease: Lease) -> None:
         self._context = context
         self._lease = lease
+        self._variables = copy_context()
         self.loss: LockLost | None = lease.loss if lease.has_ended else None
         #: Why the holder was first told to stop. A missed deadline counts only once the holder can
         #: notice it. A function that blocks the event loop past the deadline finishes its work.
@@ -81,7 +83,7 @@ class Tenancy:
         if self.loss is not None:
             self._context.notify(callback, self.loss)
         else:
-            self._listeners.append(callback)
+            self._listeners.append(bound(callback))
 
     def lose(self, error: LockLost) -> None:
         if self.is_over:
@@ -89,7 +91,7 @@ class Tenancy:
         self.loss = error
         self.stop_cause = self.stop_cause or "interruption"
         level = logging.DEBUG if self._context.is_closing else logging.WARNING
-        log.log(level, "%s: %s", self, error)
+        self._variables.run(log.log, level, "%s: %s", self, error)
         listeners, self._listeners = self._listeners, []
         for callback in listeners:
             self._context.notify(callback, error)

@@ -32,11 +32,13 @@ def require_blocking(parameter: str, function: object) -> None:
 
 
 def call_blocking(parameter: str, function: Callable[[Any], T], argument: Any) -> T:
-    """Calls `function`, and rejects an async function hidden behind a lambda or a decorator."""
+    """Calls `function`, and rejects an async or generator function behind a wrapper."""
     result = function(argument)
     if inspect.iscoroutine(result):
         result.close()
         raise NotBlocking(parameter)
-    if inspect.isasyncgen(result):
+    # A generator expression is a value that the function has computed, and not its body.
+    is_body = inspect.isgenerator(result) and result.__name__ != "<genexpr>"
+    if is_body or inspect.isasyncgen(result):
         raise NotBlocking(parameter)
     return result

@@ -10,6 +10,7 @@ from types import TracebackType
 from typing import Any, Callable, Literal, Union
 
 from .._aio.client import Client as AioClient
+from .._aio.context import bound
 from .._aio.schedule import drain_of
 from .._durations import Duration
 from .._job_settings import JobSettings
@@ -91,7 +92,7 @@ class Client(Connection):
     def on_lost(self, callback: Callable[[LockLost], None]) -> None:
         """Calls `callback` in another thread when the client loses its lease and all its locks."""
         require_blocking("callback", callback)
-        self._on_lost.append(callback)
+        self._on_lost.append(bound(callback))
 
     def on_state(self, callback: Callable[[str], None]) -> Callable[[], None]:
         """Calls `callback` in another thread whenever :attr:`state` changes.
@@ -99,6 +100,7 @@ class Client(Connection):
         Returns a function that removes the callback.
         """
         require_blocking("callback", callback)
+        callback = bound(callback)
         self._on_state.append(callback)
 
         def remove() -> None:
@@ -272,6 +274,7 @@ class Client(Connection):
         """The connection state: ``connecting``, ``ready``, ``no-quorum`` or ``closed``."""
         if self._is_closed:
             return "closed"
+        self.notice_fork()
         return "connecting" if self._made is None else self._made[1].state
 
     def ready(self, timeout: Duration | None = None) -> None:
@@ -333,6 +336,7 @@ class Client(Connection):
             self._stop_workers(within)
 
     def _stop_workers(self, drain: float) -> None:
+        self.notice_fork()
         workers = self.workers
         if workers is not None:
             self._unless_closed(lambda _hf: workers.stop(drain))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import atexit
+import contextvars
 import os
 import sys
 import threading
@@ -30,7 +31,8 @@ class Connection:
 
     def __init__(self, settings: Settings) -> None:
         self._settings = settings
-        self._mutex = Mutex()
+        self._pid = os.getpid()
+        self._mutexes: dict[int, Mutex] = {}
         self._made: tuple[Runner, AioClient] | None = None
         self._is_closed = False
         self._on_lost: list[Callable[[LockLost], None]] = []
@@ -55,24 +57,33 @@ class Connection:
     def runner(self) -> Runner:
         return self._open()[0]
 
+    @property
+    def _mutex(self) -> Mutex:
+        """Each process has its own mutex, because a fork can copy a mutex that is locked."""
+        return self._mutexes.setdefault(os.getpid(), Mutex())
+
     def _open(self) -> tuple[Runner, AioClient]:
+        self.notice_fork()
         made = self._made
         if made is not None:
             return made
         with self._mutex:
             if self._is_closed:
                 raise closed("client")
-            if self._made is None:
-                runner, client = Runner(), AioClient(self._settings)
-                client.on_lost(_forward(runner, self, lambda one: one._on_lost))
-                client.on_state(_forward(runner, self, lambda one: one._on_state))
-                self._made = runner, client
-                for work in list(self.followers):
-                    runner.start(work(client))
-                dropped: Any = weakref.finalize(self, _dropped, runner, client, os.getpid())
-                dropped.atexit = False  # At exit, _close_all closes the client.
-                _close_with_child_process()
-            return self._made
+            # The event loop serves all callers, so it must not keep this caller's context.
+            return self._made or contextvars.Context().run(self._start)
+
+    def _start(self) -> tuple[Runner, AioClient]:
+        runner, client = Runner(), AioClient(self._settings)
+        client.on_lost(_forward(runner, self, lambda one: one._on_lost))
+        client.on_state(_forward(runner, self, lambda one: one._on_state))
+        self._made = runner, client
+        for work in list(self.followers):
+            runner.start(work(client))
+        dropped: Any = weakref.finalize(self, _dropped, runner, client, os.getpid())
+        dropped.atexit = False  # At exit, _close_all closes the client.
+        _close_with_child_process()
+        return runner, client
 
     def run(self, work: Callable[[AioClient], Awaitable[T]], *, cancellable: bool = True) -> T:
         runner, client = self._open()
@@ -87,19 +98,39 @@ class Connection:
         runner, client = self._open()
         return runner.run_until(_called(work, client), stop, tell)
 
-    def after_fork(self) -> None:
-        """Resets the client in a forked child. Any held locks belong to the parent."""
-        made, self._made = self._made, None
-        self._mutex = Mutex()
+    def notice_fork(self) -> None:
+        """Resets the client if this process is a forked child. Held locks belong to the parent.
+
+        Servers that fork in C, such as uWSGI, do not run Python's fork hooks.
+        """
+        if self._pid == os.getpid():
+            return
+        with self._mutex:
+            if self._pid != os.getpid():
+                self._reset()
+
+    def _reset(self) -> None:
+        if self._made is not None:
+            self._made[0].forget()
+        self._made = self.workers = None
         self.unattended.clear()
-        self.workers = None
-        if made is not None:
-            runner, client = made
+        self._pid = os.getpid()  # Set last, because other threads read it without the mutex.
+
+    def after_fork(self) -> None:
+        """Resets the client and drops the parent's descriptors.
+
+        That is safe only in a fork hook. Later, the process may have reused their numbers.
+        """
+        if self._made is not None:
+            runner, client = self._made
             client.forget()
-            runner.forget()
+            runner.close_inherited_selector()
+        self._mutexes = {}
+        self._reset()
 
     def close(self) -> None:
         """Releases all locks and leases within a few seconds. Also runs at normal process exit."""
+        self.notice_fork()
         with self._mutex:
             made, self._made = self._made, None
             self._is_closed = True
@@ -162,6 +193,7 @@ def _dropped(runner: Runner, client: AioClient, pid: int) -> None:
 def _close_all() -> None:
     """Closes all clients, so that other programs need not wait for the leases to expire."""
     for connection in list(_connections):
+        connection.notice_fork()
         if connection.unattended and connection.is_open:
             log.warning(
                 "the process is exiting before its scheduled jobs have run (%s); "

@@ -5,13 +5,13 @@ from __future__ import annotations
 import asyncio
 import math
 import os
-import time
 from collections.abc import Awaitable, ItemsView, Iterator, Mapping, Sequence, ValuesView
 from typing import Any, Callable, Generic, TypeVar
 
 from .._aio.client import Client as AioClient
-from .._aio.context import log
+from .._aio.context import bound, log
 from .._aio.live import LiveMap as AioLiveMap
+from .._aio.platform import clock
 from .._aio.records import Entry
 from .._aio.registry import Member
 from .._aio.registry import Members as AioMembers
@@ -97,6 +97,7 @@ class Following(Generic[A]):
 
     def _listen(self, listener: Callable[..., None]) -> Callable[[], None]:
         require_blocking("listener", listener)
+        listener = bound(listener)
         self._listeners.append(listener)
         self._client.followers.add(self._resume)
         if self._pid != os.getpid():
@@ -114,7 +115,7 @@ class Following(Generic[A]):
         self, ask: Callable[[], T], timeout: Duration | None, live: Callable[[], AioLiveMap]
     ) -> T:
         limit = math.inf if timeout is None else ms_of("timeout", timeout) / 1000
-        end = time.monotonic() + limit
+        end = clock() + limit
         while True:
             view = live()
             # Register for changes before evaluating the condition, so that no change is missed.
@@ -126,7 +127,7 @@ class Following(Generic[A]):
                 result = ask()
                 if result:
                     return result
-                if not changed.wait(None if end == math.inf else end - time.monotonic()):
+                if not changed.wait(None if end == math.inf else end - clock()):
                     raise TimeoutError("the condition was not met in time")
             finally:
                 self._waiting.discard(changed)

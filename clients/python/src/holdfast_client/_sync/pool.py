@@ -5,6 +5,8 @@ from __future__ import annotations
 import asyncio
 import math
 from collections import deque
+from contextvars import copy_context
+from functools import partial
 from typing import Any, Callable, TypeVar
 
 from .._threads import Mutex, Wakeup
@@ -44,7 +46,8 @@ class Pool:
         self._threads = 0
 
     def submit(self, job: Callable[[], None]) -> None:
-        """Runs `job`, which must not raise."""
+        """Runs `job`, which must not raise, in a copy of the caller's context."""
+        job = partial(copy_context().run, job)
         with self._mutex:
             self._jobs.append(job)
             if self._waiting:

@@ -9,7 +9,7 @@ from typing import Any, Callable, Literal, Protocol, Union
 
 from .._aio.client import Client as AioClient
 from .._aio.item import Item as AioItem
-from .._aio.kv import Guard
+from .._aio.kv import Guard, HeldBy
 from .._aio.queue import WORKER_TTL, Pushed
 from .._aio.queue import Queue as AioQueue
 from .._aio.sequence import Sequence as AioSequence
@@ -40,6 +40,7 @@ class Queue(Bridge[AioQueue[V]]):
         at: datetime | float | None = None,
         dedupe_key: str | None = None,
         dedupe: Duration | None = None,
+        held_by: HeldBy | None = None,
         timeout: Duration | None = None,
     ) -> Pushed:
         """Adds an item. Items in the same `group` are processed one at a time, in push order.
@@ -49,6 +50,8 @@ class Queue(Bridge[AioQueue[V]]):
 
         With `at`, an aware datetime or seconds since 1970, the item cannot be claimed until the
         leader's wall clock reaches that time. Unlike `delay`, it is not postponed by downtime.
+
+        With `held_by`, the push fails unless that lock or item is still held.
         """
         return self._run(
             lambda queue: queue.push(
@@ -58,6 +61,7 @@ class Queue(Bridge[AioQueue[V]]):
                 at=at,
                 dedupe_key=dedupe_key,
                 dedupe=dedupe,
+                held_by=held_by,
                 timeout=timeout,
             )
         )
@@ -71,9 +75,10 @@ class Queue(Bridge[AioQueue[V]]):
         at: Union[datetime, float, Callable[[V], datetime | float | None], None] = None,
         dedupe_key: Callable[[V], str | None] | None = None,
         dedupe: Union[Duration, Callable[[V], Duration | None], None] = None,
+        held_by: HeldBy | None = None,
         timeout: Duration | None = None,
     ) -> list[Pushed]:
-        """Pushes up to 1,000 items atomically. Each option may be a function of the value."""
+        """Pushes up to 1,000 items atomically. An item option may be a function of the value."""
         items = list(values)
         return self._run(
             lambda queue: queue.push_all(
@@ -83,6 +88,7 @@ class Queue(Bridge[AioQueue[V]]):
                 at=at,
                 dedupe_key=dedupe_key,
                 dedupe=dedupe,
+                held_by=held_by,
                 timeout=timeout,
             )
         )

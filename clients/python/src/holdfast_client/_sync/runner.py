@@ -9,6 +9,7 @@ from collections.abc import Coroutine
 from typing import Any, Callable, TypeVar
 
 from .._aio.context import Report, log
+from .._aio.platform import clock
 from .._threads import Wakeup, native_id, original, start_native, starter
 from .pending import LoopCall, LoopTask, Pending
 from .pool import Pool
@@ -33,6 +34,10 @@ class _Loop(asyncio.SelectorEventLoop):
         #: Runs blocking application code, such as scheduled jobs and token functions.
         self.application = Pool(starter(), "holdfast-work")
         self._resolvers = Pool(start_native, "holdfast-resolver")
+
+    def time(self) -> float:
+        """Leases expire in real time, even if a test has frozen `time.monotonic`."""
+        return clock()
 
     def run_in_executor(self, _executor: Any, func: Any, *args: Any) -> Any:  # type: ignore[override]
         return self.application.call(self, func, *args)
@@ -178,6 +183,8 @@ class Runner:
     def forget(self) -> None:
         """Abandons the loop in a forked process, where its thread does not exist."""
         _abandoned.append(self)
+
+    def close_inherited_selector(self) -> None:
         # Close only this process's copy of the selector, because unregistering sockets would affect
         # the parent as well. The class is matched by name because gevent removes it from the
         # module.

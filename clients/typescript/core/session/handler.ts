@@ -1,0 +1,28 @@
+/** Prepares the function of a queue worker or a job worker. */
+import { checkFunction, checkNoGenerator } from "../arguments.js";
+import { currentScope } from "../base/scope.js";
+import type { ClientContext } from "../context.js";
+
+/**
+ * Validates `fn`, and returns a function that calls it in a copy of the worker's ambient context.
+ * One call of `fn` therefore cannot change the context of the next. `of` names the queue or job.
+ */
+export function handlerOf<T>(
+  { log, platform }: ClientContext,
+  of: string,
+  fn: (work: T) => unknown,
+): (work: T) => unknown {
+  checkFunction(fn);
+  if (fn.length > 1)
+    log.once(
+      "done callback",
+      `the handler of ${of} has a second parameter, but it receives no done callback; ` +
+        "the work counts as done when the handler returns, so return a promise",
+    );
+  return work => {
+    const result = currentScope(platform)(() => fn(work));
+    // A wrapper may hide a generator function.
+    checkNoGenerator(result);
+    return result;
+  };
+}
