@@ -26,6 +26,7 @@ export const healthOf =
     certificateEnds: () => Record<string, number>,
     describeZones: DescribeZones,
     shortage: MemoryShortage,
+    data?: { readonly isMissing: boolean },
   ): ReadHealth =>
   (zones, wallMs) => {
     const free = freeDiskBytes();
@@ -33,6 +34,7 @@ export const healthOf =
     const zoneRules = describeZones(zones, wallMs);
     return {
       ...disk,
+      isDataMissing: data?.isMissing === true,
       zoneRules,
       isShortOfMemory: shortage.isRecent,
       certificateEnds: certificateEnds(),

@@ -34,6 +34,7 @@ import {
   isSecure,
 } from "./configuration.js";
 import { nodeDisk } from "./disk/index.js";
+import { DataPresence } from "./disk/presence.js";
 import { freeSpaceOf } from "./disk/space.js";
 import { type ObserveSync, timedDisk } from "./disk/timed.js";
 import { withDualStack } from "./dual-stack.js";
@@ -240,6 +241,14 @@ function startReplica(replica: Replica, failed: Promise<NodeFailure>): Promise<v
   });
 }
 
+function failureSignal(): { failed: Promise<NodeFailure>; fail(failure: NodeFailure): void } {
+  let fail: (failure: NodeFailure) => void = () => {};
+  const failed = new Promise<NodeFailure>(resolve => {
+    fail = resolve;
+  });
+  return { failed, fail };
+}
+
 /**
  * Starts a node. Resolves when the node has started, although it may still be waiting for other
  * members (see `/readyz`). If the node joins an existing cluster, the promise resolves only after a
@@ -251,10 +260,7 @@ export async function startNode(
   logger: NodeLogger,
 ): Promise<RunningNode> {
   checkPlatform(process);
-  let fail: (failure: NodeFailure) => void = () => {};
-  const failed = new Promise<NodeFailure>(resolve => {
-    fail = resolve;
-  });
+  const { failed, fail } = failureSignal();
   const describeZones = setUpZoneRules(configuration.zoneDirectory ?? null);
   await prepareDirectory(configuration);
   const bound = await withBoundHosts(configuration);
@@ -263,8 +269,9 @@ export async function startNode(
   const log: ReplicatedLog = makeLog(bound, peers.network, logger, diskSyncs.add);
   const heap = heapToUse(logger);
   const heapMeter = new HeapMeter(heap, message => logger.warn(message));
+  const data = new DataPresence(configuration.dataDirectory, logger);
   const stopFollowing = (): void => {
-    for (const one of [certificates, peers.certificates, heapMeter]) one?.stop();
+    for (const one of [certificates, peers.certificates, heapMeter, data]) one?.stop();
   };
   const { audit, applied, skipping } = filesOf(configuration, logger, stopFollowing);
   const localAdminToken = drawLocalAdminToken();
@@ -282,7 +289,7 @@ export async function startNode(
     version: VERSION,
     ...skipping,
     ...replicaSettings(configuration, heap, certificates !== null, logger),
-    health: healthOf(freeDiskBytes, certificateExpiries, describeZones, shortage),
+    health: healthOf(freeDiskBytes, certificateExpiries, describeZones, shortage, data),
     liveHeap: heapMeter.live,
     onFatal: failure => fail(new NodeFailure(failure)),
   });
@@ -322,6 +329,7 @@ export async function startNode(
   try {
     await startReplica(replica, failed);
     applied.start(() => log.status().appliedIndex);
+    data.start();
     noteForced(configuration.dataDirectory, configuration.forceNewCluster);
     writeLocalAdminToken(configuration.dataDirectory, localAdminToken);
   } catch (error) {

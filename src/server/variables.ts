@@ -18,6 +18,7 @@ const OF_CLIENTS: readonly string[] = [
   "DISCOVER",
   "ENDPOINTS",
   "FENCING_TOKEN",
+  "HEARTBEAT_URL",
   "ITEM_ATTEMPT",
   "ITEM_GROUP",
   "ITEM_ID",

@@ -349,6 +349,11 @@ describe("the cluster", () => {
     ]);
   });
 
+  it("members whose data directories have vanished, from every node", () => {
+    const finding = { code: "data-missing", advice: expect.stringMatching(/backup now.*restore/) };
+    expect(findings(upgraded(3, { isDataMissing: true }))).toMatchObject(Array(3).fill(finding));
+  });
+
   it("a member that has run out of memory for clients, from every node", () => {
     const all = findings(upgraded(3, { isShortOfMemory: true }));
     expect(all.map(({ code }) => code)).toEqual(Array(3).fill("client-memory-full"));

@@ -29,6 +29,8 @@ const Code = Type.Union(
     Type.Literal("member-blocked"),
     Type.Literal("member-crowded"),
     Type.Literal("certificate-ends"),
+    Type.Literal("token-expires"),
+    Type.Literal("data-missing"),
     Type.Literal("disk-full"),
     Type.Literal("heap-full"),
     Type.Literal("state-full"),

@@ -20,6 +20,7 @@ import type { Caller, Failure, Proof } from "../coordinator/index.js";
 import type { Proposer } from "../proposals/proposal.js";
 import type { Reads } from "../reads/reads.js";
 import { localAdminAt, nobodyAt, OF_CLUSTER } from "./caller.js";
+import { ExpiringTokens } from "./expiring-tokens.js";
 import { Passwords } from "./passwords.js";
 import { Sessions } from "./sessions.js";
 
@@ -61,6 +62,7 @@ export class Identification {
   #hasCaughtUp = false;
   /** Sessions whose renewal is in progress. */
   readonly #renewing = new Set<number>();
+  readonly expiringTokens = new ExpiringTokens();
   readonly passwords: Passwords;
   readonly sessions: Sessions;
 
@@ -107,7 +109,9 @@ export class Identification {
     const { access } = this.#core.machine;
     const token = access.token(credential);
     const user = token === undefined ? undefined : access.user(token.user);
-    if (token !== undefined && user !== undefined) this.#renew(token);
+    if (token === undefined || user === undefined) return;
+    if (token.passwordId === 0) this.expiringTokens.used(token, this.#core.clusterNowMs());
+    else this.#renew(token);
   }
 
   #byToken(token: string, address: string, done: Done): void {
@@ -121,6 +125,8 @@ export class Identification {
       const found = access.tokens.get(hash);
       const user = found === undefined ? undefined : access.user(found.user);
       if (found === undefined || user === undefined) return null;
+      // A request for the metrics makes no call.
+      this.expiringTokens.used(found, this.#core.clusterNowMs());
       return callerOf(user, found.id, address);
     };
     this.#find(find, nobodyAt(address, UNKNOWN_TOKEN), done);
@@ -163,9 +169,9 @@ export class Identification {
     else reads.read({ run, fail });
   }
 
-  #renew({ id, ttlMs, endsMs, passwordId }: ApiToken): void {
+  #renew({ id, ttlMs, endsMs }: ApiToken): void {
     const isFresh = endsMs - this.#core.clusterNowMs() > ttlMs / 2;
-    if (passwordId === 0 || isFresh || this.#renewing.has(id)) return;
+    if (isFresh || this.#renewing.has(id)) return;
     this.#renewing.add(id);
     const ended = (): void => void this.#renewing.delete(id);
     const refused = this.#core.propose(

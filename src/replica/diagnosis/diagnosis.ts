@@ -10,6 +10,7 @@ import type { Bytes } from "../../base/ports.js";
 import type { TimeBudget } from "../../base/time-budget.js";
 import type { ReplicatedLog } from "../../log/port/index.js";
 import type { StateMachine } from "../../state/index.js";
+import type { ExpiringTokens } from "../access/expiring-tokens.js";
 import type { ClusterTime, NodeTime } from "../clock/time.js";
 import type { TrustedClock } from "../clock/trusted-clock.js";
 import type { FindingCount } from "../coordinator/index.js";
@@ -18,6 +19,7 @@ import type { LastKeepAlives, SilentLease } from "../leases/last-keepalives.js";
 import type { Reads } from "../reads/reads.js";
 import type { PeerRpc } from "../rpc/peer-rpc.js";
 import type { ItemWaits } from "../waits/item-waits.js";
+import { dataFindings } from "./data-finding.js";
 import { byUrgency, FINDING_CODES, type Finding, type Moment, SEVERITIES } from "./finding.js";
 import { FindingHistory } from "./history.js";
 import { HistoryTransfer } from "./history-transfer.js";
@@ -28,6 +30,7 @@ import { withMutes } from "./muting.js";
 import { MAX_WORKERS, NODE_REPORT, type NodeReport, type ReadHealth } from "./node-report.js";
 import { stateFindings } from "./state-findings.js";
 import { hasSubjects, type Survey, takeSurvey } from "./survey.js";
+import { tokenFindings } from "./token-finding.js";
 import { shownText } from "./words.js";
 import { type ZoneConflicts, zoneConflicts } from "./zone-conflicts.js";
 import { zonesOfJobs } from "./zone-report.js";
@@ -48,6 +51,7 @@ const MAX_STEPS = 20;
 
 interface DiagnosisCore {
   readonly machine: StateMachine;
+  readonly identification: { readonly expiringTokens: ExpiringTokens };
   readonly itemWaits: ItemWaits;
   readonly log: ReplicatedLog;
   readonly bytes: Bytes;
@@ -223,7 +227,13 @@ export class Diagnosis {
 
   #findingsOf(moment: Moment, cluster: ClusterView): Finding[] {
     const ofState = stateFindings(cluster.clusterId, this.#core.machine);
-    return [...clusterFindings(moment, cluster), ...ofState];
+    const ofTokens = tokenFindings(moment, cluster, this.#core.machine.access);
+    return [
+      ...clusterFindings(moment, cluster),
+      ...dataFindings(moment, cluster),
+      ...ofTokens,
+      ...ofState,
+    ];
   }
 
   #clusterWith(reports: ReadonlyMap<NodeId, NodeReport>, reportedMs: number): ClusterView {
@@ -243,7 +253,17 @@ export class Diagnosis {
     const capacityPercent = Math.floor(100 * fleet.usedCapacity(log.status().peers.length + 1));
     const holders = fleet.clients;
     const { stalledMs } = this.#leader;
-    return { ...health, appliedIndex, blockedMs, stalledMs, holders, capacityPercent, workers };
+    const expiringTokens = this.#core.identification.expiringTokens.ids;
+    return {
+      ...health,
+      expiringTokens,
+      appliedIndex,
+      blockedMs,
+      stalledMs,
+      holders,
+      capacityPercent,
+      workers,
+    };
   }
 
   #ask(nowMs: number): void {

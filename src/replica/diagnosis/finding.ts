@@ -15,6 +15,7 @@ export type Sees = (subject: { readonly kind: string; readonly name: string }) =
 export const FINDING_CODES: readonly FindingCode[] = [
   "no-majority",
   "commits-stalled",
+  "data-missing",
   "disk-full",
   "heap-full",
   "state-full",
@@ -22,6 +23,7 @@ export const FINDING_CODES: readonly FindingCode[] = [
   "client-memory-full",
   "certificate-ends",
   "elections-repeated",
+  "token-expires",
   "member-away",
   "member-behind",
   "member-blocked",

@@ -301,8 +301,8 @@ function certificate(
   const whom = purpose === "peer" ? "other members" : "clients";
   return {
     ...about(moment, member, "certificate-ends", isNow ? "critical" : "warning"),
-    cause: `The member's certificate for ${whom} ${when}. They cannot connect to a member with an expired certificate.`,
-    advice: "Replace the certificate file. The node reloads it without a restart.",
+    cause: `The member's certificate for ${whom}, or a CA that it depends on, ${when}. Connections fail after the expiry.`,
+    advice: "Renew the file that the member's log names. The node reloads it without a restart.",
   };
 }
 

@@ -4,6 +4,7 @@
  * for items on that node.
  */
 import type { Reader, Writer } from "../../base/codec.js";
+import { MAX_EXPIRING_TOKENS } from "../access/expiring-tokens.js";
 import type { Method } from "../rpc/method.js";
 import { RPC } from "../rpc/wire.js";
 import { readZoneReport, writeZoneReport, type ZoneReport } from "./zone-report.js";
@@ -12,6 +13,8 @@ import { readZoneReport, writeZoneReport, type ZoneReport } from "./zone-report.
 export interface NodeHealth {
   /** The free space on the disk that holds the data directory. */
   readonly freeDiskBytes?: number;
+  /** Whether the data directory has vanished. */
+  readonly isDataMissing?: boolean;
   /** Certificate expiry times in milliseconds since the Unix epoch, keyed by `client` or `peer`. */
   readonly certificateEnds?: Readonly<Record<string, number>>;
   /** The usage and limit of V8's old generation. Older releases report the whole heap. */
@@ -47,6 +50,8 @@ export interface NodeReport extends NodeHealth {
   readonly holders: number;
   /** The part of the capacity for a failover that those connections use; see `FleetLoad`. */
   readonly capacityPercent: number;
+  /** The IDs of the API tokens that were used on the node shortly before their expiry. */
+  readonly expiringTokens?: readonly number[];
   /** The first `MAX_WORKERS` waiting workers. */
   readonly workers: readonly WaitingWorker[];
 }
@@ -78,6 +83,18 @@ function writeReport(to: Writer, report: NodeReport): void {
   to.count(Number(report.isShortOfMemory ?? false));
   writeZoneReport(to, report.zoneRules);
   to.count(report.stalledMs ?? 0);
+  const { isDataMissing = false, expiringTokens = [] } = report;
+  to.boolean(isDataMissing);
+  to.count(expiringTokens.length);
+  for (const id of expiringTokens) to.count(id);
+}
+
+/** The report of a member that runs 0.5.0 or earlier ends before this part. */
+function readDataAndTokens(from: Reader): Partial<NodeReport> {
+  if (from.remaining === 0) return {};
+  const isDataMissing = from.boolean("isDataMissing");
+  const length = from.items("expiringTokens", MAX_EXPIRING_TOKENS);
+  return { isDataMissing, expiringTokens: Array.from({ length }, () => from.count("token")) };
 }
 
 function readReport(from: Reader): NodeReport {
@@ -114,6 +131,7 @@ function readReport(from: Reader): NodeReport {
     ...readZoneReport(from),
     // A report from a member that runs 0.5.0 ends here.
     stalledMs: from.remaining > 0 ? from.count("stalledMs") : 0,
+    ...readDataAndTokens(from),
   };
 }
 

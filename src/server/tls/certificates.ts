@@ -8,6 +8,7 @@ import { createSecureContext, type SecureContextOptions } from "node:tls";
 import { pemText } from "holdfast-protocol";
 import { ConfigurationError } from "../configuration-error.js";
 import type { NodeLogger } from "../logger.js";
+import { expiriesOf } from "./expiry.js";
 import type { TlsSettings } from "./settings.js";
 
 /** TLS settings whose certificate and key come from files. */
@@ -98,21 +99,15 @@ export function readCertificates(files: CertificateFiles): SecureContextOptions 
   return options;
 }
 
-const endOfOne = (certificate: string): number =>
-  Date.parse(new X509Certificate(certificate).validTo);
-
-/** Returns when the last trusted CA expires. After that time, every connection is rejected. */
-const endOfTrust = ({ ca }: SecureContextOptions): number =>
-  ca === undefined ? Number.POSITIVE_INFINITY : Math.max(...[ca].flat().map(String).map(endOfOne));
-
 function warnOfExpiry(
   files: CertificateFiles,
   now: SecureContextOptions,
   logger: NodeLogger,
 ): void {
+  const { chainMs, trustMs } = expiriesOf(now);
   const ends = [
-    [files.pair.certFile, endOfOne(String(now.cert))],
-    [files.trustedCaFile, endOfTrust(now)],
+    [files.pair.certFile, chainMs],
+    [files.trustedCaFile, trustMs],
   ] as const;
   for (const [file, endMs] of ends) {
     const days = Math.floor((endMs - Date.now()) / DAY_MS);
@@ -123,12 +118,11 @@ function warnOfExpiry(
   }
 }
 
-/**
- * Returns the expiry time of the node's certificate or of the last trusted CA, whichever is
- * earlier. The result is in Unix milliseconds.
- */
-export const endOf = (certificates: SecureContextOptions): number =>
-  Math.min(endOfOne(String(certificates.cert)), endOfTrust(certificates));
+/** Returns when the first certificate that the node depends on expires, in Unix milliseconds. */
+export function endOf(certificates: SecureContextOptions): number {
+  const { chainMs, trustMs } = expiriesOf(certificates);
+  return Math.min(chainMs, trustMs);
+}
 
 /** Returns the DNS names, such as `*.example.com`, for which the node's certificate is valid. */
 export function hostsIn({ cert }: SecureContextOptions): string[] {
