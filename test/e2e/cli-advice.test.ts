@@ -172,7 +172,8 @@ test("the command that stores a file works", async () => {
 });
 
 test("the permission that a notifier asks for is sufficient", async () => {
-  const notify = "holdfast notify --only app/ -- touch notified";
+  const notify =
+    "holdfast notify --only app/ -- sh -c 'if grep -q paused; then touch notified; fi'";
   const grant = await start(notify).prints(/holdfast role grant .* --prefix/);
   await succeeds(grant.replace("ROLE", "app"), root);
   await client.queue("app/paused").push("item");

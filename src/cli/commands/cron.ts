@@ -146,7 +146,22 @@ async function load(
 }
 
 async function run(path: string, options: CronOptions): Promise<number> {
-  const reporting = new Reporting(options);
+  const reporting = new Reporting(path, options);
+  try {
+    return await loadAndServe(path, options, reporting);
+  } catch (error) {
+    reporting.exiting(error);
+    throw error;
+  } finally {
+    await reporting.finish();
+  }
+}
+
+async function loadAndServe(
+  path: string,
+  options: CronOptions,
+  reporting: Reporting,
+): Promise<number> {
   // A reload signal must not kill the process while it is starting.
   let isReloadDue = false;
   let reload = (): void => {
@@ -165,14 +180,19 @@ async function run(path: string, options: CronOptions): Promise<number> {
       lines,
       changes: canBeReread ? new CrontabChanges(path, text) : null,
       watch,
+      reporting,
       load: newText => load(path, newText, options, reporting),
       onSignal(listener) {
         reload = listener;
         if (isReloadDue) reload();
       },
     });
-  return withHost(path, options, ["SIGINT", "SIGTERM"], host =>
-    reporting.during(host, () => serve(host)),
+  return withHost(
+    path,
+    options,
+    ["SIGINT", "SIGTERM"],
+    host => reporting.during(host, () => serve(host)),
+    error => reporting.exiting(error),
   );
 }
 

@@ -1,18 +1,17 @@
 /** `notify` sends a message to a webhook or a command when a problem begins and when it ends. */
 import type { Command } from "commander";
 import { HoldfastError } from "holdfast-client";
-import { type CommonOptions, complain, misuseError, withContext } from "../context.js";
+import { type CommonOptions, complain, withContext } from "../context.js";
 import { type Announce, announceError, announcer, watchCluster } from "../held/messages.js";
 import { defaultOwner } from "../held/owner.js";
 import { FIRST_TIMEOUT_MS } from "../notify/delivery.js";
-import { messageOf } from "../notify/message.js";
+import type { Event } from "../notify/events.js";
+import { reportExit } from "../notify/exit-report.js";
 import {
-  commandDestination,
   type Destination,
   type NotifyOptions,
   notifierFor,
-  takeVariables,
-  takeWebhook,
+  takeDestination,
   withNotifyOptions,
 } from "../notify/setup.js";
 import { EXIT } from "../output/exit-codes.js";
@@ -28,50 +27,44 @@ interface Options extends CommonOptions, NotifyOptions {
 
 const HELP = `
 Run this command on two or more hosts. One of them sends, at most once a minute.
-Slack, Mattermost and Rocket.Chat display the message's text field. CMD receives
-the same JSON on standard input, and must exit with 0.
+The webhook can belong to Slack, Mattermost, Rocket.Chat, Discord, Teams, Google
+Chat or ntfy. CMD receives JSON on standard input, and must exit with 0.
 
 Examples:
   holdfast notify --webhook-file /etc/holdfast/webhook --test
-  holdfast notify --webhook-file /etc/holdfast/webhook --remind 1d
+  holdfast notify --webhook-file /etc/holdfast/webhook --cluster-name production
   holdfast notify --only billing/ -- ./page-someone.sh`;
 
-function destinationOf(
-  { webhook: url, webhookFile: file }: Options,
-  command: readonly string[],
-  announce: Announce,
-): Destination {
-  if (command.length > 0) {
-    if (url !== undefined || file !== undefined)
-      throw misuseError("give either a webhook or a command, not both");
-    takeVariables();
-    return commandDestination(command);
-  }
-  const webhook = takeWebhook({ url, file }, announce);
-  if (webhook !== null) return webhook;
-  throw misuseError("give --webhook URL, --webhook-file FILE, or a command after --");
-}
-
-async function sendExample({ receiver }: Destination, announce: Announce): Promise<number> {
+/** Sends no substitute for a rejected message, so that a wrong format fails the test. */
+async function sendExample({ channel }: Destination, announce: Announce): Promise<number> {
   const problem = `test-${Date.now()}`;
-  const message = messageOf([
-    {
-      ...{ id: problem, event: "test", problem, code: "test", kind: "job", name: "example" },
-      ...{ severity: "warning", beganAtMs: Date.now() },
-      cause: `Nothing is wrong. ${defaultOwner()} is testing this destination.`,
-    },
-  ]);
-  const failure = await receiver(JSON.stringify(message), AbortSignal.timeout(FIRST_TIMEOUT_MS));
+  const event: Event = {
+    ...{ id: problem, event: "test", problem, code: "test", kind: "job", name: "example" },
+    ...{ severity: "warning", beganAtMs: Date.now() },
+    cause: `Nothing is wrong. ${defaultOwner()} is testing this destination.`,
+  };
+  const [message] = channel.messagesOf([event], new Map(), Date.now());
+  const failure = await channel.send(message, AbortSignal.timeout(FIRST_TIMEOUT_MS));
   if (failure === null) announce("sent", "sent a test message", { id: message.id });
   else announce("not-sent", `the test message was not delivered: ${failure.reason}`);
   return failure === null ? EXIT.done : EXIT.negative;
 }
 
-function run(destination: Destination, options: Options, announce: Announce): Promise<number> {
+async function run(
+  destination: Destination,
+  options: Options,
+  announce: Announce,
+): Promise<number> {
   const owner = defaultOwner();
   // A log reader that exits must not stop the notifications.
   wantsWholeOutput();
-  return withContext(
+  let reported: Promise<void> | undefined;
+  const reportError = (error: HoldfastError): void => {
+    announceError(announce, error);
+    const cause = `The notifier exits, and reports no further problems: ${error.message}.`;
+    reported = reportExit(destination, { owner, cause }, announce);
+  };
+  const exitCode = await withContext(
     options,
     async ({ client }) => {
       const interruption = new Interruption();
@@ -86,8 +79,10 @@ function run(destination: Destination, options: Options, announce: Announce): Pr
       }
     },
     // A notifier must also start during an outage, so it does not wait for a quorum.
-    { owner, asksNodes: true, reportError: error => announceError(announce, error) },
+    { owner, asksNodes: true, reportError },
   );
+  await reported;
+  return exitCode;
 }
 
 export function notifyCommand(command: readonly string[]): Command {
@@ -100,13 +95,16 @@ export function notifyCommand(command: readonly string[]): Command {
     .addHelpText("after", HELP);
   return action<Options>(notify, async (_args, options) => {
     const announce = announcer(["notify"], options.json === true);
-    let destination: Destination;
+    const given = { url: options.webhook, file: options.webhookFile, command };
+    let destination: Destination | null;
     try {
-      destination = destinationOf(options, command, announce);
+      destination = takeDestination(given, options, announce);
     } catch (error) {
       if (!(error instanceof HoldfastError)) throw error;
       return complain(error.message, options);
     }
+    if (destination === null)
+      return complain("give --webhook URL, --webhook-file FILE, or a command after --", options);
     return options.test ? sendExample(destination, announce) : run(destination, options, announce);
   });
 }

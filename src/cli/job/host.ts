@@ -279,6 +279,7 @@ export function withHost(
   options: HostOptions,
   signals: readonly NodeJS.Signals[],
   act: (host: JobHost) => Promise<number>,
+  onError?: (error: Error) => void,
 ): Promise<number> {
   const { ttl = DEFAULT_TTL_MS, owner = defaultOwner() } = options;
   const announce = announcer([name], options.json === true);
@@ -303,6 +304,9 @@ export function withHost(
     marginMs: marginMsOf(ttl),
     owner,
     asksNodes: true,
-    reportError: error => announceError(announce, error),
+    reportError: error => {
+      announceError(announce, error);
+      onError?.(error);
+    },
   });
 }

@@ -63,10 +63,11 @@ function escapedWords(text: string): string {
   return parts.join(" ");
 }
 
-export function codeBlock(text: string): string {
+/** Returns the last lines of `text` as a block. */
+export function codeBlock(text: string, maxLines: number): string {
   const lines = stripVTControlCharacters(text)
     .trimEnd()
     .replaceAll("\t", "  ")
     .split(/\r\n?|\n/);
-  return ["```", ...lines.map(inert), "```"].join("\n");
+  return ["```", ...lines.slice(-maxLines).map(inert), "```"].join("\n");
 }

@@ -1,6 +1,8 @@
 /** Sends one message at a time, and decides when the next attempt may start. */
 import { formatDuration } from "holdfast-protocol";
 import type { Announce } from "../held/messages.js";
+import type { Channel, Failure } from "./channel.js";
+import type { Event } from "./events.js";
 import type { Message } from "./message.js";
 import type { Pause } from "./progress.js";
 
@@ -11,17 +13,6 @@ export interface Clock {
   after(delayMs: number, callback: () => void): () => void;
 }
 
-export interface Failure {
-  /** Completes "the message was not delivered: ". Never contains a part of the URL. */
-  readonly reason: string;
-  /** Whether the receiver may have accepted the message nevertheless. */
-  readonly isUncertain?: boolean;
-  readonly retryAfterMs?: number | undefined;
-}
-
-/** Resolves with null if the receiver has accepted the JSON. Never rejects. */
-export type Receiver = (json: string, signal: AbortSignal) => Promise<Failure | null>;
-
 export const MESSAGE_EVERY_MS = 60_000;
 const FIRST_RETRY_MS = 5_000;
 const MAX_RETRY_MS = 300_000;
@@ -29,25 +20,43 @@ const MAX_RETRY_AFTER_MS = 3_600_000;
 /** The time limit grows, or a receiver that is always slow would get the same message forever. */
 export const FIRST_TIMEOUT_MS = 30_000;
 const MAX_TIMEOUT_MS = 240_000;
+/** How long a shutdown waits for a delivery, and then for the write that records the delivery. */
+export const FINISH_MS = 3_000;
+/** After this many failures, which take five minutes, a possible rejection counts as a rejection. */
+const REJECTED_AFTER = 6;
+/** Chat services limit a webhook to about one request per second. */
+const SUBSTITUTE_AFTER_MS = 1_500;
 
 export class Delivery {
   /** The current pause by the wall clock, for other notifiers. */
   pause: Pause = { fromMs: 0, forMs: 0 };
-  readonly #receiver: Receiver;
+  readonly #channel: Channel;
+  readonly #retries: boolean;
   readonly #clock: Clock;
   readonly #announce: Announce;
   #attempt: { readonly done: Promise<void>; readonly controller: AbortController } | null = null;
   #notBeforeMs = Number.NEGATIVE_INFINITY;
   #failures = 0;
 
-  constructor(receiver: Receiver, clock: Clock, announce: Announce) {
-    this.#receiver = receiver;
+  constructor(channel: Channel, clock: Clock, announce: Announce, { retries = true } = {}) {
+    this.#channel = channel;
+    this.#retries = retries;
     this.#clock = clock;
     this.#announce = announce;
   }
 
   get isReady(): boolean {
     return this.#attempt === null && this.#clock.monotonicMs() >= this.#notBeforeMs;
+  }
+
+  /** Whether the last attempt has failed. */
+  get isFailing(): boolean {
+    return this.#failures > 0;
+  }
+
+  /** Call this when no message is waiting, because another notifier may have delivered it. */
+  forgetFailures(): void {
+    this.#failures = 0;
   }
 
   /** Observes another notifier's pause. A wrong clock cannot make the pause longer than it is. */
@@ -63,12 +72,21 @@ export class Delivery {
   }
 
   /** Starts an attempt. `onEnd` learns whether the receiver has accepted the message. */
-  start(message: Message, onEnd: (isDelivered: boolean) => void): void {
+  start(
+    events: readonly Event[],
+    outputs: ReadonlyMap<string, string>,
+    onEnd: (isDelivered: boolean) => void,
+  ): void {
+    const [message, ...substitutes] = this.#channel.messagesOf(
+      events,
+      outputs,
+      this.#clock.wallMs(),
+    );
     const controller = new AbortController();
     const timeoutMs = Math.min(MAX_TIMEOUT_MS, FIRST_TIMEOUT_MS * 2 ** this.#failures);
     const cancel = this.#clock.after(timeoutMs, () => controller.abort());
     this.#pauseFor(MESSAGE_EVERY_MS);
-    const done = this.#receiver(JSON.stringify(message), controller.signal).then(failure => {
+    const done = this.#send(message, substitutes, controller.signal).then(failure => {
       cancel();
       this.#attempt = null;
       if (failure === null) this.#delivered(message);
@@ -76,6 +94,21 @@ export class Delivery {
       onEnd(failure === null);
     });
     this.#attempt = { done, controller };
+  }
+
+  /** Every attempt begins with the full message, so a repaired receiver misses no details. */
+  async #send(
+    message: Message,
+    [next, ...others]: readonly Message[],
+    signal: AbortSignal,
+  ): Promise<Failure | null> {
+    const failure = await this.#channel.send(message, signal);
+    if (failure?.rejection === undefined || next === undefined) return failure;
+    if (failure.rejection === "possible" && this.#failures < REJECTED_AFTER) return failure;
+    const text = `a message was rejected: ${failure.reason}; sending a shorter message`;
+    this.#announce("warning", text, { id: message.id });
+    await new Promise<void>(resolve => this.#clock.after(SUBSTITUTE_AFTER_MS, resolve));
+    return signal.aborted ? failure : this.#send(next, others, signal);
   }
 
   #delivered({ id, events }: Message): void {
@@ -92,8 +125,8 @@ export class Delivery {
       isUncertain === true ? MESSAGE_EVERY_MS : 0,
     );
     this.#pauseFor(forMs);
-    const text = `a message was not delivered: ${reason}; retrying in ${formatDuration(forMs)}`;
-    this.#announce("not-sent", text, { id });
+    const retry = this.#retries ? `; retrying in ${formatDuration(forMs)}` : "";
+    this.#announce("not-sent", `a message was not delivered: ${reason}${retry}`, { id });
   }
 
   /** Lets the attempt in progress continue for at most `withinMs`. */

@@ -48,6 +48,8 @@ export interface Event extends Subject, Details, Label {
 /** The codes of the problems that the notifier raises itself. */
 export const UNREACHABLE = "unreachable";
 export const MORE_PROBLEMS = "more-problems";
+/** A finding about the whole cluster that concerns every notifier, whichever names it reports. */
+export const TOKEN_EXPIRES = "token-expires";
 
 /** Shortens `text` to at most `maxBytes` as a JSON string in UTF-8, without the quotes. */
 export function within(text: string, maxBytes: number): string {

@@ -1,18 +1,33 @@
 /** Builds the JSON that a receiver gets, with a `text` for chat services. */
 import { formatDuration } from "holdfast-protocol";
 import { code, codeBlock, commandCode, prose } from "./chat-text.js";
-import { type Event, MORE_PROBLEMS, UNREACHABLE, within } from "./events.js";
+import { type Event, MORE_PROBLEMS, TOKEN_EXPIRES, UNREACHABLE, within } from "./events.js";
 
-export interface Message {
+interface Origin {
+  readonly cluster?: string | undefined;
+  readonly clusterId?: string | undefined;
+}
+
+export interface Layout extends Origin {
+  readonly maxBytes?: number | undefined;
+  /** Whether the text lists the problems without their details. */
+  readonly isSummary?: boolean;
+}
+
+export interface Message extends Origin {
   readonly id: string;
   readonly text: string;
   readonly events: readonly (Event & { readonly output?: string })[];
 }
 
-/** Slack splits a text after 4,000 characters, and Rocket.Chat rejects more than 5,000. */
+/** In bytes. Slack splits a text after 4,000 characters, and ntfy accepts 4,096 bytes. */
 export const MAX_TEXT_LENGTH = 3_800;
-/** Beyond this length, the text lists problems without their details. */
-const DETAILED_LENGTH = 3_000;
+/** Beyond this part of its limit, the text lists problems without their details. */
+const DETAILED_PART = 0.8;
+/** The room for the sentence that counts the omitted problems. */
+const LAST_LINE_BYTES = 100;
+/** Each line is an element of a card in Teams, and a card may have 28 KB. */
+const MAX_OUTPUT_LINES = 20;
 const MAX_OUTPUT_CHARACTERS = 1_000;
 const MAX_SHOWN_NAME_BYTES = 200;
 /** An older message says that it is late, and gives no advice that may be out of date. */
@@ -28,13 +43,16 @@ export function messageOf(
   events: readonly Event[],
   outputs: ReadonlyMap<string, string> = new Map(),
   nowMs = 0,
+  layout: Layout = {},
 ): Message {
   const complete = events.map(event => {
     const output = outputs.get(event.id);
     return output === undefined ? event : { ...event, output };
   });
   const ageMs = nowMs - (events[0]?.createdAtMs ?? nowMs);
-  return { text: textOf(complete, ageMs), id: idOf(events) ?? "", events: complete, ...NO_LINKS };
+  const { cluster, clusterId } = layout;
+  const text = textOf(complete, ageMs, layout);
+  return { text, id: idOf(events) ?? "", cluster, clusterId, events: complete, ...NO_LINKS };
 }
 
 const isOutage = ({ code }: Event): boolean => code === UNREACHABLE || code === "no-majority";
@@ -88,7 +106,7 @@ function beginningOf(
   } = event;
   const lines = [`${headingOf(event)}: ${prose(cause)}`];
   if (output !== undefined)
-    lines.push(codeBlock([...output].slice(-MAX_OUTPUT_CHARACTERS).join("")));
+    lines.push(codeBlock([...output].slice(-MAX_OUTPUT_CHARACTERS).join(""), MAX_OUTPUT_LINES));
   const age = formatDuration(Math.max(0, createdAtMs - beganAtMs));
   if (end?.ending === "succeeded") lines.push("The job has succeeded since.");
   else if (end?.ending === "paused" || end?.ending === "removed")
@@ -109,6 +127,9 @@ function endOf(first: Event, all: readonly Event[]): string {
     return `Resolved: the cluster is available again${from}, after ${duration}.`;
   }
   if (first.code === MORE_PROBLEMS) return "Resolved: all problems are reported again.";
+  // The finding also disappears when the token expires, which resolves nothing.
+  if (first.code === TOKEN_EXPIRES)
+    return "Closed: the reported tokens have expired, were revoked or are no longer in use.";
   const subject = subjectOf(first);
   const problems = all.map(event => code(event.code)).join(" and ");
   switch (first.ending) {
@@ -122,13 +143,17 @@ function endOf(first: Event, all: readonly Event[]): string {
   }
 }
 
-function textOf(events: Message["events"], ageMs: number): string {
+function textOf(events: Message["events"], ageMs: number, layout: Layout): string {
+  const { cluster, maxBytes = MAX_TEXT_LENGTH, isSummary = false } = layout;
+  const title =
+    cluster === undefined ? "" : `Cluster ${code(within(cluster, MAX_SHOWN_NAME_BYTES))}\n`;
+  const room = maxBytes - Buffer.byteLength(title) - LAST_LINE_BYTES;
   const ends = new Map(events.filter(one => one.event === "ended").map(one => [one.problem, one]));
   const began = new Set(events.filter(one => one.event !== "ended").map(one => one.problem));
   const groupOf = (event: Event): string =>
     isOutage(event)
       ? UNREACHABLE
-      : `${event.code === MORE_PROBLEMS} ${event.kind} ${event.ending} ${event.name}`;
+      : `${[MORE_PROBLEMS, TOKEN_EXPIRES].indexOf(event.code)} ${event.kind} ${event.ending} ${event.name}`;
   const lone = [...ends.values()].filter(({ problem }) => !began.has(problem));
   const isLate = ageMs >= LATE_MS;
   const delay = `Delayed: this message describes the state of ${formatDuration(Math.max(0, ageMs))} ago. ${code("holdfast why")} lists the current problems.`;
@@ -142,17 +167,23 @@ function textOf(events: Message["events"], ageMs: number): string {
       if (group[0] !== event) continue;
       paragraph = [endOf(event, group), ...group.flatMap(remainderOf).slice(0, 1)].join("\n");
     } else {
-      paragraph = beginningOf(event, ends.get(event.problem), isLate);
-      if (length + paragraph.length > (length === 0 ? MAX_TEXT_LENGTH - 100 : DETAILED_LENGTH))
-        paragraph = `${headingOf(event)}: ${code(event.code)}`;
+      const { output: _output, ...withoutOutput } = event;
+      const end = ends.get(event.problem);
+      const left = length === 0 ? room : maxBytes * DETAILED_PART - length;
+      paragraph =
+        (isSummary ? [] : [event, withoutOutput])
+          .map(version => beginningOf(version, end, isLate))
+          .find(text => Buffer.byteLength(text) <= left) ??
+        `${headingOf(event)}: ${code(event.code)}`;
     }
-    if (omitted > 0 || length + paragraph.length > MAX_TEXT_LENGTH - 100) omitted++;
+    if (omitted > 0 || length + Buffer.byteLength(paragraph) > room) omitted++;
     else {
       paragraphs.push(paragraph);
-      length += paragraph.length + 2;
+      length += Buffer.byteLength(paragraph) + 2;
     }
   }
   if (omitted > 0)
     paragraphs.push(`${omitted} more began or ended. ${code("holdfast why")} lists the problems.`);
-  return paragraphs.join("\n\n");
+  else if (isSummary) paragraphs.push(`${code("holdfast why")} shows the details.`);
+  return title + paragraphs.join("\n\n");
 }

@@ -12,8 +12,10 @@ import {
 } from "holdfast-client";
 import type { Announce } from "../held/messages.js";
 import { EXIT, exitCodeOf } from "../output/exit-codes.js";
-import { type Clock, Delivery, MESSAGE_EVERY_MS, type Receiver } from "./delivery.js";
-import { idOf, messageOf } from "./message.js";
+import type { Channel } from "./channel.js";
+import { type Clock, Delivery, FINISH_MS, MESSAGE_EVERY_MS } from "./delivery.js";
+import type { Heartbeat } from "./heartbeat.js";
+import { idOf } from "./message.js";
 import { Outage, type Trouble } from "./outage.js";
 import { outputsOf } from "./output.js";
 import { addOutage, composeMessage, interrupt, observe, type Progress } from "./progress.js";
@@ -30,12 +32,13 @@ const CALL_MS = 10_000;
 const HAND_OVER_MS = POLL_MS + CALL_MS;
 /** A session would otherwise inherit the margin of the client, which follows `cron --ttl`. */
 const ELECTION_LEASE = { ttlMs: 10_000, marginMs: 2_000 };
-/** How long a shutdown waits for a delivery, and then for the write that records the delivery. */
-const FINISH_MS = 3_000;
 
 export interface NotifierOptions {
   readonly client: Client;
-  readonly receiver: Receiver;
+  readonly channel: Channel;
+  readonly heartbeat?: Heartbeat | undefined;
+  /** The other sender of this process. Its failures also stop the heartbeat. */
+  readonly hostProblems?: { readonly isFailing: boolean } | undefined;
   readonly clock: Clock;
   readonly announce: Announce;
   /** Identifies the destination and the filter. Notifiers of one group elect one sender. */
@@ -57,6 +60,8 @@ interface Candidacy {
   leadership?: Leadership;
   /** Present once the elected notifier has loaded it. */
   progress?: Progress;
+  /** Each candidacy reads the ID again, because a restore can change it. */
+  clusterId?: string;
   error?: unknown;
 }
 
@@ -105,7 +110,7 @@ export class Notifier {
   constructor(options: NotifierOptions) {
     this.#options = options;
     this.#store = new Store(options.client, options.group);
-    this.#delivery = new Delivery(options.receiver, options.clock, options.announce);
+    this.#delivery = new Delivery(options.channel, options.clock, options.announce);
   }
 
   /** Resolves after `signal` has fired and another notifier can take over. */
@@ -154,7 +159,10 @@ export class Notifier {
     this.#candidacy ??= this.#campaign();
     const candidacy = this.#candidacy;
     if (isDenial(error)) throw error;
-    const leader = await this.#options.client.election(this.#store.election).leader(calls);
+    const { client, channel } = this.#options;
+    candidacy.clusterId ??= (await client.call("cluster.status", {}, calls)).clusterId;
+    channel.clusterId = candidacy.clusterId;
+    const leader = await client.election(this.#store.election).leader(calls);
     if (candidacy.leadership !== undefined) {
       await this.#lead(candidacy, candidacy.leadership, calls);
     } else {
@@ -246,8 +254,12 @@ export class Notifier {
     await this.#save(progress, leadership, calls);
     this.#outage = null;
     await this.#store.remove(handedOver.keys(), leadership, calls);
+    if (sending.length === 0) delivery.forgetFailures();
+    // A standby's heartbeat would hide a sender that cannot deliver.
+    const { heartbeat, hostProblems } = this.#options;
+    if (!delivery.isFailing && hostProblems?.isFailing !== true) heartbeat?.beat();
     if (!isSending || leadership.remainingMs === 0) return;
-    delivery.start(messageOf(sending, outputs, clock.wallMs()), isDelivered => {
+    delivery.start(sending, outputs, isDelivered => {
       if (isDelivered) this.#deliveredId = idOf(sending);
       this.#wake();
     });
@@ -291,12 +303,13 @@ export class Notifier {
     const outage = this.#outage;
     const event = outage.due(trouble);
     if (event === null || !this.#delivery.isReady) return;
-    this.#delivery.start(messageOf([event], new Map(), clock.wallMs()), isDelivered => {
+    this.#delivery.start([event], new Map(), isDelivered => {
       if (isDelivered) outage.told();
     });
   }
 
   async #shutDown(): Promise<void> {
+    this.#options.heartbeat?.stop();
     await this.#delivery.finish(FINISH_MS);
     const { session, leadership, progress } = this.#candidacy ?? {};
     if (leadership !== undefined && progress !== undefined) {

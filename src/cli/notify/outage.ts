@@ -11,6 +11,8 @@ import type { PastOutage } from "./progress.js";
 const STANDBY_FACTOR = 10;
 /** With the sender, these standbys cover five hosts. Later standbys double the delay. */
 const PROMPT_STANDBYS = 4;
+/** Standbys send reminders too, because the sender may be gone, but there can be many standbys. */
+const STANDBY_REMIND_MS = 86_400_000;
 const MAX_TEXT_BYTES = 300;
 
 /**
@@ -62,7 +64,8 @@ export class Outage {
     const { unreachableMs, remindMs = Number.POSITIVE_INFINITY } = this.#rules;
     if (this.#began === null && nowMs - this.#sinceMs >= unreachableMs * patienceAt(this.#position))
       this.#pending = this.#began = this.#describe(trouble);
-    const isReminding = this.#position === 0 && nowMs - (this.#toldMs ?? nowMs) >= remindMs;
+    const everyMs = this.#position === 0 ? remindMs : Math.max(remindMs, STANDBY_REMIND_MS);
+    const isReminding = nowMs - (this.#toldMs ?? nowMs) >= everyMs;
     if (this.#began !== null && this.#pending === null && isReminding) {
       const { problem, code, beganAtMs } = this.#began;
       const id = `${problem}-reminder-${++this.#reminders}`;

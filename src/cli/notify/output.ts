@@ -12,7 +12,7 @@ export async function outputsOf(
   calls: CallOptions,
 ): Promise<Map<string, string>> {
   const outputs = new Map<string, string>();
-  const failures = events.filter(({ event, code }) => event === "began" && code === "run-failed");
+  const failures = events.filter(({ event, code }) => event !== "ended" && code === "run-failed");
   for (const { id, name: job, slot } of failures.slice(0, MAX_OUTPUTS)) {
     const params = slot === undefined ? { job, failed: true } : { job, slot };
     const result = await client.call("job.output", params, calls).catch(() => null);

@@ -1,6 +1,6 @@
 /** Passes a message to a program on its standard input. */
 import { spawn } from "node:child_process";
-import type { Failure } from "./delivery.js";
+import type { Failure } from "./channel.js";
 
 /**
  * Resolves with null if the program exits with 0. `signal` kills the program and its children. The

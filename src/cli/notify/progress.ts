@@ -31,6 +31,8 @@ const MAX_MESSAGE_BYTES = 48 * 1024;
 const MAX_UNLISTED_COUNTS = 1_000;
 /** After this many quick returns, a problem ends only through `settleMs`. */
 const MAX_RETURNS = 2;
+/** The failed repairs that are reported between two reminders. A script can request many runs. */
+const MAX_REPAIRS = 3;
 /** A finding that outlasts a success by this time was not ended by that success. */
 const FINDING_LAG_MS = 60_000;
 /** The problems that a success disproves. A job with any other problem can still succeed. */
@@ -39,6 +41,11 @@ const ENDED_BY_SUCCESS = /^(?:run-(?:failed|missed|late|long|skipped)|no-worker)
 export interface Found extends Subject {
   readonly severity: Severity;
   readonly isMuted?: boolean;
+  readonly details: Details;
+}
+
+export interface FailedAttempt {
+  readonly atMs: number;
   readonly details: Details;
 }
 
@@ -52,7 +59,9 @@ export interface JobFacts {
   /** Whether new failures are muted or intended. */
   readonly isExcused?: boolean;
   /** The latest failure, if `failures` has changed and its record was read. */
-  readonly failure?: { readonly atMs: number; readonly details: Details };
+  readonly failure?: FailedAttempt;
+  /** The latest of the new failures whose run an operator has requested. */
+  readonly repair?: FailedAttempt;
 }
 
 /** A fresh answer of a cluster that has a leader. */
@@ -78,8 +87,10 @@ interface Problem extends Subject {
   /** When the problem was last put into a message. Absent until its beginning has been. */
   toldMs?: number;
   reminders?: number;
-  /** Whether the problem has become critical since it was told. */
+  /** Whether the problem has become critical or has a new cause since it was told. */
   isWorse?: boolean;
+  /** The number of failed repairs since the last regular reminder. */
+  repairs?: number;
   /** Whether a finding has reported the problem. A job's totals can report a failure earlier. */
   wasListed?: boolean;
   /** A success after this time ends the problem. */
@@ -108,7 +119,7 @@ export interface Progress {
 
 export interface Rules {
   /** The election's token. It makes IDs unique even after a restore has reset `sequence`. */
-  readonly token: number;
+  readonly token: number | string;
   readonly settleMs: number;
   readonly remindMs?: number | undefined;
 }
@@ -122,7 +133,7 @@ export const newProgress = (): Progress => ({
 });
 
 /** Names can have 4 KiB, so the progress refers to them by hash. */
-const hashOf = (text: string): string =>
+export const hashOf = (text: string): string =>
   createHash("sha256").update(text).digest("base64url").slice(0, 10);
 const keyOf = ({ code, kind, name }: Subject): string => hashOf(`${code} ${kind} ${name}`);
 const failureOf = (name: string): Subject => ({ code: "run-failed", kind: "job", name });
@@ -144,6 +155,29 @@ export function interrupt(progress: Progress): void {
   for (const problem of Object.values(progress.problems)) problem.absentSinceMs = undefined;
 }
 
+/** Reports a problem again without waiting for its reminder. */
+export function retell({ problems }: Progress, subject: Subject): void {
+  const problem = problems[keyOf(subject)];
+  if (problem !== undefined) problem.isWorse = true;
+}
+
+function noteRepair(problem: Problem, { atMs, details }: FailedAttempt): void {
+  const { toldMs, repairs = 0 } = problem;
+  // The finding may have reported this failure before the totals counted it.
+  if (toldMs === undefined || atMs <= toldMs || repairs >= MAX_REPAIRS) return;
+  Object.assign(problem, { isWorse: true, details });
+}
+
+/** Keeps the most severe finding of each problem. A member has two certificates, for example. */
+function findingsByKey({ findings }: Observation): Map<string, Found> {
+  const listed = new Map<string, Found>();
+  for (const found of findings) {
+    const key = keyOf(found);
+    if (!listed.has(key)) listed.set(key, found);
+  }
+  return listed;
+}
+
 /** Returns the job of each problem that has one. Stored names may be shortened. */
 function jobsByName({ jobs }: Observation): (subject: Subject) => JobFacts | undefined {
   const long = [...jobs].filter(([name]) => name.length * 6 > MAX_NAME_BYTES);
@@ -156,7 +190,7 @@ export function observe(progress: Progress, seen: Observation, rules: Rules): vo
   for (const [key, { end }] of Object.entries(problems))
     if (end?.isTold === true && Math.abs(seen.wallMs - end.atMs) > rules.settleMs)
       delete problems[key];
-  const listed = new Map(seen.findings.map(found => [keyOf(found), found]));
+  const listed = findingsByKey(seen);
   const failed = newFailures(progress, seen);
   const present = new Map(listed);
   for (const [key, found] of failed) if (!listed.has(key)) present.set(key, found);
@@ -173,6 +207,7 @@ export function observe(progress: Progress, seen: Observation, rules: Rules): vo
       problem.successAfterMs = job.failure?.atMs ?? job.lastSuccessMs;
       problem.absentSinceMs = undefined;
       problem.wasListed = false;
+      if (job.repair !== undefined) noteRepair(problem, job.repair);
     } else if (job !== undefined) problem.successAfterMs ??= job.lastSuccessMs;
     if (listed.has(key)) {
       problem.wasListed = true;
@@ -227,7 +262,8 @@ function admit(
     } else if (known !== undefined || size < roomFor(code, severity)) {
       if (known === undefined) size++;
       problems[key] = {
-        id: `${token}-${++progress.sequence}`,
+        // The time tells clusters apart, whose tokens and even whose IDs can be equal.
+        id: `${token}-${++progress.sequence}-${Math.floor(wallMs).toString(36)}`,
         ...{ code, kind, name: within(name, MAX_NAME_BYTES), severity, beganMs: wallMs },
         returns: known === undefined ? 0 : known.returns + 1,
         details: detailed++ < MAX_DETAILED || code === MORE_PROBLEMS ? details : undefined,
@@ -299,7 +335,7 @@ const urgencyOf = ({ code, severity }: Problem): number =>
 /** Fills `sending` with the untold events, unless a message is still being delivered. */
 export function composeMessage(progress: Progress, seen: Observation, rules: Rules): void {
   if (progress.sending.length > 0) return;
-  const listed = new Map(seen.findings.map(found => [keyOf(found), found]));
+  const listed = findingsByKey(seen);
   const jobOf = jobsByName(seen);
   const sending: Event[] = [];
   let bytes = 0;
@@ -323,7 +359,8 @@ function tell(problem: Problem, found: Found | undefined, wallMs: number, rules:
   const { remindMs = Number.POSITIVE_INFINITY } = rules;
   const common = { problem: id, code, kind, name, severity, beganAtMs };
   const events: Event[] = [];
-  const isOpen = found === undefined ? code === MORE_PROBLEMS && !end : found.isMuted !== true;
+  const needsNoFinding = code === MORE_PROBLEMS || problem.details !== undefined;
+  const isOpen = found === undefined ? needsNoFinding && !end : found.isMuted !== true;
   if (toldMs === undefined) {
     const details = found?.details ?? problem.details;
     const isGone =
@@ -335,7 +372,9 @@ function tell(problem: Problem, found: Found | undefined, wallMs: number, rules:
     problem.reminders = (problem.reminders ?? 0) + 1;
     // The token keeps the ID unique if a restore has reset the count.
     const number = `${rules.token}-${problem.reminders}`;
-    const { details } = found ?? moreProblems(null);
+    // A problem that has been told has details of its own only after a failed repair.
+    const details = problem.details ?? (found ?? moreProblems(null)).details;
+    problem.repairs = problem.details === undefined ? 0 : (problem.repairs ?? 0) + 1;
     events.push({ id: `${id}-reminder-${number}`, event: "reminder", ...common, ...details });
   }
   if (events.length > 0)

@@ -1,23 +1,31 @@
-/** The options that `notify` and `cron` share, and the handling of the secret URL. */
+/** The options that `notify` and `cron` share, and the handling of the secret URLs. */
 import { scryptSync } from "node:crypto";
 import { readFileSync } from "node:fs";
-import { type Command, InvalidArgumentError } from "commander";
-import type { Client } from "holdfast-client";
-import { LIMITS } from "holdfast-protocol";
+import { type Command, InvalidArgumentError, Option } from "commander";
+import { fileText, LIMITS } from "holdfast-protocol";
 import { misuseError } from "../context.js";
 import type { Announce } from "../held/messages.js";
 import { durationWithin } from "../program.js";
-import type { Clock, Receiver } from "./delivery.js";
-import { Notifier } from "./notifier.js";
+import { Channel, type ClusterLabel, type Receiver } from "./channel.js";
+import type { Clock } from "./delivery.js";
+import { FORMATS, type FormatName, formatOf } from "./formats.js";
+import { Heartbeat } from "./heartbeat.js";
+import { Notifier, type NotifierOptions } from "./notifier.js";
 import { pipeTo } from "./piped-command.js";
 import { webhookReceiver } from "./webhook.js";
 
 const URL_VARIABLE = "HOLDFAST_WEBHOOK";
 const FILE_VARIABLE = "HOLDFAST_WEBHOOK_FILE";
+const HEARTBEAT_VARIABLE = "HOLDFAST_HEARTBEAT_URL";
+export const DEFAULT_REMIND_MS = 86_400_000;
 const DEFAULT_SETTLE_MS = 300_000;
 const DEFAULT_UNREACHABLE_MS = 60_000;
 
 export interface NotifyOptions {
+  readonly endpoints?: string;
+  readonly clusterName?: string;
+  readonly format?: FormatName;
+  readonly heartbeat?: string;
   readonly only?: readonly string[];
   readonly remind?: number;
   readonly settle?: number;
@@ -30,16 +38,32 @@ function addPrefix(prefix: string, earlier: readonly string[] = []): readonly st
   throw new InvalidArgumentError(`it must have 1 to ${LIMITS.textBytes} bytes.`);
 }
 
-/** `flag` is the option for the URL. That option has no parser, whose errors would print it. */
+const remindMs = (text: string): number =>
+  text === "never" ? Number.POSITIVE_INFINITY : durationWithin("1m", "365d")(text);
+
+/** `flag` is the webhook's option. The URLs have no parser, whose errors would print them. */
 export const withNotifyOptions = (command: Command, flag: string): Command =>
   command
     .option(`--${flag} <url>`, `post messages about problems to this URL (env: ${URL_VARIABLE})`)
     .option(`--${flag}-file <file>`, `read the URL from this file (env: ${FILE_VARIABLE})`)
+    .addOption(
+      new Option("--format <name>", "format of the messages (default: chosen by the URL)").choices(
+        Object.keys(FORMATS),
+      ),
+    )
+    .option(
+      "--cluster-name <name>",
+      "name of the cluster in messages (default: its ID and address)",
+    )
+    .option(
+      "--heartbeat <url>",
+      `call this URL every minute while notifications work (env: ${HEARTBEAT_VARIABLE})`,
+    )
     .option("--only <prefix>", "report only names with this prefix (repeatable)", addPrefix)
     .option(
       "--remind <duration>",
-      "repeat open problems at this interval (default: never)",
-      durationWithin("1m", "365d"),
+      "repeat open problems at this interval, or never (default 1d)",
+      remindMs,
     )
     .option(
       "--settle <duration>",
@@ -53,33 +77,59 @@ export const withNotifyOptions = (command: Command, flag: string): Command =>
     )
     .option("--with-output", "include the output of failed runs, which may contain secrets");
 
+const OPTION_NAMES = [
+  "clusterName",
+  "format",
+  "heartbeat",
+  "only",
+  "remind",
+  "settle",
+  "unreachable",
+  "withOutput",
+] as const;
+
 export const hasNotifyOptions = (options: NotifyOptions): boolean =>
-  (["only", "remind", "settle", "unreachable", "withOutput"] as const).some(
-    name => options[name] !== undefined,
-  );
+  OPTION_NAMES.some(name => options[name] !== undefined);
 
 export interface Destination {
-  readonly receiver: Receiver;
+  readonly channel: Channel;
+  readonly cluster: ClusterLabel;
+  readonly heartbeat: Receiver | undefined;
   /** Equal for notifiers that must share their work. It may be a secret. */
   readonly identity: string;
 }
 
-export const commandDestination = (command: readonly string[]): Destination => ({
-  receiver: (json, signal) => pipeTo(command, `${json}\n`, signal),
-  identity: JSON.stringify(command),
-});
+/** Returns a hash for names of keys and files. It is slow, so that it reveals no weak password. */
+export const keyOf = ({ identity }: Destination, scope: readonly unknown[]): string =>
+  scryptSync(JSON.stringify([identity, scope]), "holdfast notify", 8).toString("hex");
+
+function labelOf({ clusterName, endpoints = "localhost" }: NotifyOptions): ClusterLabel {
+  // The endpoints have not been validated yet, and may contain a password.
+  const [address = ""] = endpoints
+    .trim()
+    .replace(/^.*@|^\w+:\/\//, "")
+    .split(/[,/?\s]/);
+  return { name: clusterName || undefined, address };
+}
+
+const commandReceiver =
+  (command: readonly string[]): Receiver =>
+  async (body, signal) => {
+    const failure = await pipeTo(command, `${body}\n`, signal);
+    return failure && { ...failure, rejection: failure.isUncertain ? undefined : "possible" };
+  };
 
 function readUrlFile(path: string): string {
   try {
-    return readFileSync(path, "utf8");
+    return fileText("it", readFileSync(path));
   } catch (error) {
     // The path is left out, because it may be a URL that was given to the wrong option.
-    const { code } = error as NodeJS.ErrnoException;
-    throw misuseError(`the file with the webhook's URL cannot be read (${code})`);
+    const { code, message } = error as NodeJS.ErrnoException;
+    throw misuseError(`the file with the webhook's URL cannot be read (${code ?? message})`);
   }
 }
 
-function parsedUrl(text: string): URL {
+function parsedUrl(text: string, what: string): URL {
   try {
     const url = new URL(text);
     // Node decodes the credentials for each request, and throws if that is impossible.
@@ -88,51 +138,77 @@ function parsedUrl(text: string): URL {
   } catch {
     // The error would contain the URL.
   }
-  throw misuseError("the webhook's URL is invalid; give one http:// or https:// URL");
+  throw misuseError(`${what} is invalid; give one http:// or https:// URL`);
 }
 
-/** Keeps the URL from the commands that this process starts, and from `ps`. */
-function hide(url: string, announce: Announce): void {
+/** Parses a URL, and keeps it from the commands that this process starts and from `ps`. */
+function takeUrl(text: string, what: string, announce: Announce): URL {
+  const url = parsedUrl(text, what);
   for (const [name, value = ""] of Object.entries(process.env)) {
-    if (value.trim() !== url) continue;
+    if (value.trim() !== text) continue;
     delete process.env[name];
-    announce("warning", `commands do not inherit ${name}, because it contains the webhook's URL`);
+    announce("warning", `commands do not inherit ${name}, because it contains ${what}`);
   }
-  const args = process.argv.slice(2);
-  if (args.some(word => word.includes(url)))
-    process.title = ["holdfast", ...args.map(word => word.replace(url, "***"))].join(" ");
+  if (process.argv.some(word => word.includes(text))) {
+    // The arguments change too, so that the title for a second URL does not reveal the first.
+    process.argv = process.argv.map(word => word.replace(text, "***"));
+    process.title = ["holdfast", ...process.argv.slice(2)].join(" ");
+  }
+  return url;
+}
+
+/** Removes a variable from the environment. An empty variable counts as unset. */
+function takeVariable(name: string): string | undefined {
+  const value = process.env[name] || undefined;
+  delete process.env[name];
+  return value;
+}
+
+interface GivenDestination {
+  readonly url: string | undefined;
+  readonly file: string | undefined;
+  readonly command?: readonly string[];
 }
 
 /**
- * Returns the webhook that the options or the variables name, or null if there is none. Call this
- * before starting any process. Throws INVALID_PARAMETER.
+ * Returns the destination that the options or the variables name, or null if there is none. Call
+ * this before starting any process. Throws INVALID_PARAMETER.
  */
-export function takeWebhook(
-  given: { readonly url: string | undefined; readonly file: string | undefined },
+export function takeDestination(
+  { command = [], ...given }: GivenDestination,
+  options: NotifyOptions,
   announce: Announce,
 ): Destination | null {
-  const inherited = takeVariables();
-  const { url, file } = given.url === undefined && given.file === undefined ? inherited : given;
+  const inherited = { url: takeVariable(URL_VARIABLE), file: takeVariable(FILE_VARIABLE) };
+  const common = { cluster: labelOf(options), heartbeat: takeHeartbeat(options, announce) };
+  const isGiven = given.url !== undefined || given.file !== undefined;
+  if (command.length > 0) {
+    if (isGiven) throw misuseError("give either a webhook or a command, not both");
+    const format = FORMATS[options.format ?? "json"];
+    const channel = new Channel(commandReceiver(command), format, common.cluster);
+    return { ...common, channel, identity: JSON.stringify(command) };
+  }
+  const { url, file } = isGiven ? given : inherited;
   if (url !== undefined && file !== undefined)
     throw misuseError("the webhook is given both as a URL and as a file; give only one of them");
   const text = (file === undefined ? url : readUrlFile(file))?.trim();
   if (text === undefined) return null;
-  const parsed = parsedUrl(text);
-  hide(text, announce);
-  return { receiver: webhookReceiver(parsed), identity: parsed.href };
+  const webhook = takeUrl(text, "the webhook's URL", announce);
+  const identity = webhook.href;
+  const format = options.format === undefined ? formatOf(webhook) : FORMATS[options.format];
+  format.adjustUrl?.(webhook);
+  const channel = new Channel(webhookReceiver(webhook, format.contentType), format, common.cluster);
+  return { ...common, channel, identity };
 }
 
-/** Removes the webhook's variables from the environment. An empty variable counts as unset. */
-export function takeVariables(): Parameters<typeof takeWebhook>[0] {
-  const [url, file] = [URL_VARIABLE, FILE_VARIABLE].map(name => {
-    const value = process.env[name] || undefined;
-    delete process.env[name];
-    return value;
-  });
-  return { url, file };
+function takeHeartbeat({ heartbeat }: NotifyOptions, announce: Announce): Receiver | undefined {
+  const inherited = takeVariable(HEARTBEAT_VARIABLE);
+  const text = (heartbeat ?? inherited)?.trim();
+  if (text === undefined) return undefined;
+  return webhookReceiver(takeUrl(text, "the heartbeat's URL", announce));
 }
 
-const CLOCK: Clock = {
+export const CLOCK: Clock = {
   wallMs: () => Date.now(),
   monotonicMs: () => performance.now(),
   after(delayMs, callback) {
@@ -141,26 +217,24 @@ const CLOCK: Clock = {
   },
 };
 
-export interface NotifierHost {
-  readonly client: Client;
-  readonly owner: string;
-  readonly announce: Announce;
-  readonly exitsIfDenied: boolean;
-}
+type NotifierHost = Pick<
+  NotifierOptions,
+  "client" | "owner" | "announce" | "exitsIfDenied" | "hostProblems"
+>;
 
 export function notifierFor(
-  { receiver, identity }: Destination,
+  destination: Destination,
   options: NotifyOptions,
   host: NotifierHost,
 ): Notifier {
   const only = [...new Set(options.only ?? [""])].sort();
-  // The hash is part of key names. It is slow, so that a weak password cannot be guessed from it.
-  const group = scryptSync(JSON.stringify([identity, only]), "holdfast notify", 8).toString("hex");
+  const { channel, heartbeat } = destination;
   return new Notifier({
-    ...{ ...host, receiver, clock: CLOCK, group, only },
+    ...{ ...host, channel, clock: CLOCK, group: keyOf(destination, only), only },
+    heartbeat: heartbeat && new Heartbeat(heartbeat, CLOCK, host.announce),
     settleMs: options.settle ?? DEFAULT_SETTLE_MS,
     unreachableMs: options.unreachable ?? DEFAULT_UNREACHABLE_MS,
-    remindMs: options.remind,
+    remindMs: options.remind ?? DEFAULT_REMIND_MS,
     withOutput: options.withOutput === true,
   });
 }

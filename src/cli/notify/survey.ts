@@ -3,8 +3,9 @@ import { type CallOptions, type Client, HoldfastError } from "holdfast-client";
 import { maskSecrets, type WireResultOf } from "holdfast-protocol";
 import { argumentFor } from "../job/times.js";
 import { textOf } from "../output/table.js";
-import { type Details, within } from "./events.js";
+import { type Details, TOKEN_EXPIRES, within } from "./events.js";
 import {
+  type FailedAttempt,
   type Found,
   failureGrowth,
   hasFailed,
@@ -63,9 +64,9 @@ export async function survey(
     jobs.set(name, isRead ? { ...facts, ...(await lastFailure(surveyor, job, count)) } : facts);
   }
   // A finding about the whole cluster is named after the cluster ID, which no prefix refers to.
-  const isSelected = ({ kind, name }: Found): boolean =>
+  const isSelected = ({ code, kind, name }: Found): boolean =>
     kind === "cluster"
-      ? only.includes("")
+      ? only.includes("") || code === TOKEN_EXPIRES
       : only.some(prefix => name.startsWith(prefix)) && !name.startsWith(NOTIFY_PREFIX);
   const { findings, total } = diagnosis;
   return {
@@ -144,12 +145,16 @@ async function lastFailure(
   { client, calls }: Surveyor,
   { job, definition }: Job,
   count: number,
-): Promise<Pick<JobFacts, "failure" | "isExcused">> {
+): Promise<Pick<JobFacts, "failure" | "repair" | "isExcused">> {
   const { runs } = await client.call("job.runs", { job, limit: LOOKED_AT_RUNS }, calls);
   // A time that has been repeated is `done`, but still lists its failed attempt.
   const recent = runs
     .flatMap(({ slot, attempts }) =>
-      withoutStoppedRetries(attempts).map(attempt => ({ slot, ...attempt })),
+      withoutStoppedRetries(attempts).map(attempt => ({
+        ...attempt,
+        slot,
+        isRepetition: attempts.slice(0, attempts.indexOf(attempt) + 1).some(one => one.requested),
+      })),
     )
     .filter(({ state }) => state === "failed" || state === "abandoned")
     .sort((a, b) => (b.endedAtMs ?? 0) - (a.endedAtMs ?? 0))
@@ -158,7 +163,10 @@ async function lastFailure(
   // A failure whose record was not found is still reported.
   if (last === undefined && recent.length === count) return { isExcused: true };
   if (last?.endedAtMs === undefined) return {};
-  const { slot, state, owner, note, endedAtMs } = last;
+  const { slot, endedAtMs } = last;
+  const tz = definition?.tz ?? "UTC";
+  const requested = recent.find(one => !one.stopped && (one.isRepetition || isManual(one.slot)));
+  const repair = requested === undefined ? {} : { repair: described(requested, tz) };
   // The list of findings lags behind the totals, but an explanation examines the job at once.
   const { findings } = await client
     .call("diagnosis.explain", { name: job }, calls)
@@ -166,10 +174,21 @@ async function lastFailure(
   const found = findings.find(
     ({ code, times }) => code === "run-failed" && times?.some(one => one.slot === slot),
   );
-  if (found !== undefined) return { failure: { atMs: endedAtMs, details: detailsOf(found) } };
-  // A failure that has no finding any more needs no advice. The wording matches the finding.
-  const time = argumentFor(slot - (slot % 1_000), definition?.tz ?? "UTC");
-  const which = slot % 1_000 === 0 ? "run scheduled for" : "manual run of";
+  if (found === undefined) return { ...repair, failure: described(last, tz) };
+  return { ...repair, failure: { atMs: endedAtMs, details: detailsOf(found) } };
+}
+
+const isManual = (slot: number): boolean => slot % 1_000 !== 0;
+
+/** Describes a failure in the words of a finding, but without advice. */
+function described(
+  attempt: Attempt & { readonly slot: number; readonly isRepetition: boolean },
+  tz: string,
+): FailedAttempt {
+  const { slot, state, owner, note, isRepetition, endedAtMs = 0 } = attempt;
+  const time = argumentFor(slot - (slot % 1_000), tz);
+  const scheduled = isRepetition ? "repetition of the run scheduled for" : "run scheduled for";
+  const which = isManual(slot) ? "manual run of" : scheduled;
   const how = state === "failed" ? "failed" : "was abandoned";
   const run = `The ${which} ${time} ${how}${owner ? ` on ${owner}` : ""}.`;
   const cause = note ? `${run} Note: ${note}${/[.!?]$/.test(note) ? "" : "."}` : run;
@@ -178,5 +197,5 @@ async function lastFailure(
     cause: shown(cause, MAX_CAUSE_BYTES),
     slot,
   };
-  return { failure: { atMs: endedAtMs, details } };
+  return { atMs: endedAtMs, details };
 }

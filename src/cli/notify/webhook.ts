@@ -4,7 +4,17 @@
  */
 import { request as httpRequest, type IncomingMessage } from "node:http";
 import { request as httpsRequest } from "node:https";
-import type { Failure, Receiver } from "./delivery.js";
+import type { Failure, Receiver } from "./channel.js";
+
+/** A firewall responds with 403 to text that looks like an attack, such as an SQL error. */
+const REJECTIONS: ReadonlySet<number> = new Set([400, 403, 413, 422]);
+/** These statuses say nothing about the content of a message. */
+const OUTAGES: ReadonlySet<number> = new Set([429, 502, 503, 504]);
+
+function rejectionOf(status: number): Failure["rejection"] {
+  if (REJECTIONS.has(status)) return "likely";
+  return OUTAGES.has(status) ? undefined : "possible";
+}
 
 /** Parses `Retry-After`, which is a number of seconds or a date. */
 function retryAfterMs({ headers }: IncomingMessage): number | undefined {
@@ -21,6 +31,7 @@ function failureOf(response: IncomingMessage): Failure | null {
   return {
     reason: `the receiver responded with status ${statusCode}${hint}`,
     isUncertain: statusCode === 504,
+    rejection: rejectionOf(statusCode),
     retryAfterMs: retryAfterMs(response),
   };
 }
@@ -30,18 +41,20 @@ function proxyHint(): string {
   return (HTTPS_PROXY || https_proxy) && !NODE_USE_ENV_PROXY ? " (HTTPS_PROXY is not used)" : "";
 }
 
+/** An empty body is sent as a GET request, which is the usual form of a heartbeat. */
 export const webhookReceiver =
-  (url: URL): Receiver =>
-  (json, signal) =>
+  (url: URL, contentType = "application/json"): Receiver =>
+  (body, signal) =>
     new Promise(resolve => {
+      const method = body === "" ? "GET" : "POST";
+      const content = { "content-type": contentType, "content-length": Buffer.byteLength(body) };
       const headers = {
-        "content-type": "application/json",
-        "content-length": Buffer.byteLength(json),
+        ...(method === "POST" ? content : {}),
         "user-agent": "holdfast-notify",
         connection: "close",
       };
       const send = url.protocol === "https:" ? httpsRequest : httpRequest;
-      const request = send(url, { method: "POST", headers, signal }, response => {
+      const request = send(url, { method, headers, signal }, response => {
         resolve(failureOf(response));
         response.destroy();
       });
@@ -53,5 +66,5 @@ export const webhookReceiver =
       });
       // A response that switches protocols causes neither of the events above.
       request.on("close", () => resolve({ reason: "the receiver closed the connection" }));
-      request.end(json);
+      request.end(body);
     });

@@ -53,6 +53,8 @@ test("a webhook's failures are classified, and never quote the URL or the respon
   const limit = new AbortController();
   const results = [
     await status(204),
+    await status(400),
+    await status(500),
     await status(429, { "retry-after": "90" }),
     await status(503, { "retry-after": inAnHour }),
     await status(307, { location: "/secret/moved" }),
@@ -61,7 +63,9 @@ test("a webhook's failures are classified, and never quote the URL or the respon
   ];
   expect(results).toMatchObject([
     null,
-    { retryAfterMs: 90_000 },
+    { rejection: "likely" },
+    { rejection: "possible" },
+    { retryAfterMs: 90_000, rejection: undefined },
     { retryAfterMs: expect.closeTo(3_600_000, -6) },
     { reason: expect.stringContaining("redirects are not followed") },
     { isUncertain: true },

@@ -1,7 +1,9 @@
 /** Notifiers, workers and a receiver on a virtual cluster whose nodes can all be stopped. */
 import type { Client, ConnectOptions } from "holdfast-client";
 import { onTestFinished } from "vitest";
-import type { Failure } from "../../../src/cli/notify/delivery.js";
+import { Channel, type Failure, type Receiver } from "../../../src/cli/notify/channel.js";
+import { FORMATS } from "../../../src/cli/notify/formats.js";
+import { Heartbeat } from "../../../src/cli/notify/heartbeat.js";
 import type { Message } from "../../../src/cli/notify/message.js";
 import { Notifier, type NotifierOptions } from "../../../src/cli/notify/notifier.js";
 import { TestClient } from "../../../src/testing/client.js";
@@ -31,13 +33,21 @@ export interface Running {
   onSurvey(): void;
 }
 
+interface Received extends Message {
+  readonly atMs: number;
+  readonly from: string;
+  /** The line that names the cluster. It has been removed from `text`. */
+  readonly title: string;
+}
+
 export class Rig {
   readonly loop = new VirtualEventLoop();
   readonly nodes: readonly TestNode[];
-  readonly received: (Message & { readonly atMs: number; readonly from: string })[] = [];
+  readonly received: Received[] = [];
+  readonly heartbeatsMs: number[] = [];
   readonly attemptsMs: number[] = [];
   readonly notifiers: Running[] = [];
-  reply: (from: Running) => Reply = () => ({});
+  reply: (from: Running, body: string) => Reply = () => ({});
   readonly #network = new MemoryNetwork(this.loop);
   readonly #pace = new Pace(this.loop, () => false);
   readonly #seed: number;
@@ -89,6 +99,15 @@ export class Rig {
     return client;
   }
 
+  /** Returns a login with a token of the user root. */
+  async enableAccessControl(client: Client, ttlMs: number): Promise<{ token: string }> {
+    await this.until(client.call("user.add", { user: "root", password: "secret" }));
+    await this.until(client.call("user.grant", { user: "root", role: "root" }));
+    const { token } = await this.until(client.call("token.create", { user: "root", ttlMs }));
+    await this.until(client.call("auth.configure", { mode: "on" }));
+    return { token };
+  }
+
   start(options: Partial<NotifierOptions> = {}, login: ConnectOptions = {}): Running {
     const name = `notifier${this.notifiers.length + 1}`;
     const host = this.host({ owner: name, timeoutMs: 5_000, ...login });
@@ -101,6 +120,23 @@ export class Rig {
       if (process.isPaused) await new Promise<void>(resolve => process.enter(resolve));
       return result;
     };
+    const receiver: Receiver = (json, signal) => {
+      const { failure = null, keeps = failure === null, afterMs = 100 } = this.reply(running, json);
+      const atMs = this.loop.monotonicMs();
+      this.attemptsMs.push(atMs);
+      const message = JSON.parse(json) as Message;
+      const [title = "", ...lines] = message.text.split("\n");
+      if (keeps)
+        this.received.push({ ...message, title, text: lines.join("\n"), atMs, from: name });
+      return new Promise(resolve => {
+        process.after(afterMs, () => resolve(failure));
+        signal.onabort = () => resolve({ reason: "too slow", isUncertain: true });
+      });
+    };
+    const monitor: Receiver = async () => {
+      this.heartbeatsMs.push(this.loop.monotonicMs());
+      return null;
+    };
     const notifier = new Notifier({
       ...{ client, clock: process, group: "test", owner: name, only: [""], withOutput: false },
       ...{ settleMs: 5 * MINUTE, unreachableMs: MINUTE, exitsIfDenied: true },
@@ -108,16 +144,8 @@ export class Rig {
         if (event === "elected") this.sender = running;
         running.log.push(text);
       },
-      receiver: (json, signal) => {
-        const { failure = null, keeps = failure === null, afterMs = 100 } = this.reply(running);
-        const atMs = this.loop.monotonicMs();
-        this.attemptsMs.push(atMs);
-        if (keeps) this.received.push({ ...(JSON.parse(json) as Message), atMs, from: name });
-        return new Promise(resolve => {
-          process.after(afterMs, () => resolve(failure));
-          signal.onabort = () => resolve({ reason: "too slow", isUncertain: true });
-        });
-      },
+      channel: new Channel(receiver, FORMATS.json, { address: "n1:2379" }),
+      heartbeat: new Heartbeat(monitor, process, () => {}),
       ...options,
     });
     const stop = new AbortController();

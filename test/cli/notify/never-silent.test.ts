@@ -1,0 +1,140 @@
+/** Whatever goes wrong causes a message or a missed heartbeat. */
+import { expect, test } from "vitest";
+import { Channel } from "../../../src/cli/notify/channel.js";
+import { FORMATS } from "../../../src/cli/notify/formats.js";
+import { HostProblems } from "../../../src/cli/notify/host-problems.js";
+import { MINUTE, Rig } from "./rig.js";
+
+const failuresOf = (rig: Rig) => rig.events.filter(({ code }) => code === "run-failed");
+
+async function begin(notifiers = 1) {
+  const rig = new Rig(1);
+  const operator = await rig.operator();
+  for (let count = 0; count < notifiers; count++) rig.start();
+  await rig.advance(1_000);
+  return { rig, operator };
+}
+
+test.each([
+  ["note of first", "likely", "run-failed", MINUTE / 2],
+  ["first", "likely", "message-rejected", MINUTE / 2],
+  ["note of first", "possible", "run-failed", 7 * MINUTE],
+] as const)(
+  "a message that is rejected for %j (%s) blocks no other",
+  async (word, rejection, code, withinMs) => {
+    const { rig, operator } = await begin();
+    rig.reply = (_, body) => (body.includes(word) ? { failure: { reason: "no", rejection } } : {});
+    for (const end of ["failed", "done"] as const) await rig.runOnce(operator, "first", end);
+    await rig.until(operator.call("job.pause", { job: "first" }));
+    await rig.advance(withinMs, () => rig.received.length > 0);
+    expect(rig.events[0]?.code).toBe(code);
+    expect(rig.attemptsMs.length > 3).toBe(rejection === "possible");
+    await rig.runOnce(operator, "second", "failed");
+    await rig.advance(90_000);
+    expect(rig.received.at(-1)?.text).toContain("the note of second");
+  },
+);
+
+test("the heartbeat stops while the receiver or the cluster fails, and no message is lost", async () => {
+  const { rig, operator } = await begin(2);
+  const beatsInTwoMinutes = async (): Promise<number> => {
+    await rig.advance(15_000);
+    rig.heartbeatsMs.length = 0;
+    await rig.advance(2 * MINUTE);
+    return rig.heartbeatsMs.length;
+  };
+  expect(await beatsInTwoMinutes()).toBe(2);
+  rig.reply = () => ({ failure: { reason: "status 403", rejection: "likely" } });
+  await rig.runOnce(operator, "report", "failed");
+  expect(await beatsInTwoMinutes()).toBe(0);
+  rig.reply = () => ({});
+  expect(await beatsInTwoMinutes()).toBeGreaterThan(0);
+  expect(rig.received[0]?.text).toContain("the note of report");
+  rig.nodes[0]?.kill();
+  expect(await beatsInTwoMinutes()).toBe(0);
+  const { clusterId, title } = rig.received.at(-1) ?? {};
+  expect(title).toBe(`Cluster \`${clusterId} at n1:2379\``);
+});
+
+test("failed repetitions are reported with their errors, but further scheduled failures are not", async () => {
+  const { rig, operator } = await begin();
+  let error = "connection refused";
+  void operator
+    .schedule("backup", { cron: "* * * * *" })
+    .work(() => Promise.reject(new Error(error)), { onError() {} });
+  await rig.advance(3 * MINUTE);
+  const slot = rig.events[0]?.slot ?? 0;
+  for (let count = 1; count <= 4; count++) {
+    error = `error ${count}`;
+    await rig.until(operator.call("job.request", { job: "backup", slot }));
+    await rig.advance(70_000);
+  }
+  expect(failuresOf(rig).map(({ cause }) => cause)).toEqual(
+    ["connection refused", ...[1, 2, 3].map(count => `repetition.*error ${count}`)].map(text =>
+      expect.stringMatching(text),
+    ),
+  );
+});
+
+test("a token that is in use is reported before and after its expiry, whatever the prefix", async () => {
+  const { rig, operator } = await begin(0);
+  rig.start({ only: ["app/"] }, await rig.enableAccessControl(operator, 8 * MINUTE));
+  await rig.advance(5 * MINUTE);
+  expect(rig.events).toEqual([]);
+  await rig.advance(5 * MINUTE);
+  expect(rig.events).toMatchObject([
+    { severity: "warning", cause: expect.stringMatching(/^Token \d+ of the user root is in use/) },
+    { severity: "critical", code: "token-expires" },
+    { code: "unreachable", cause: expect.stringContaining("expired") },
+  ]);
+});
+
+test("every node reports a token in use, but no unused token and no rotated token", async () => {
+  const rig = new Rig(3);
+  const { client } = rig.host(await rig.enableAccessControl(await rig.operator(), 60 * MINUTE));
+  const create = () => rig.until(client.call("token.create", { ttlMs: 2 * MINUTE }));
+  const observers = Array.from({ length: 6 }, () => rig.host({ user: "root", password: "secret" }));
+  const codes = async (): Promise<string[]> => {
+    await rig.advance(2_000);
+    const lists = observers.map(host => host.client.call("diagnosis.list", {}));
+    return (await rig.until(Promise.all(lists))).flatMap(list =>
+      list.findings.map(one => one.code),
+    );
+  };
+  const { token } = await create();
+  await rig.advance(95_000);
+  expect(await codes()).toEqual([]);
+  await rig.until(rig.host({ token }).client.kv.get("a"));
+  expect(await codes()).toEqual(observers.map(() => "token-expires"));
+  await create();
+  expect(await codes()).toEqual([]);
+});
+
+test("a standby repeats an outage daily", async () => {
+  const rig = new Rig(1);
+  rig.nodes[0]?.kill();
+  rig.start({ unreachableMs: 1_000, remindMs: MINUTE });
+  await rig.advance(3 * MINUTE);
+  rig.loop.stall(24 * 60 * MINUTE);
+  await rig.advance(MINUTE);
+  expect(rig.events.map(({ event }) => event)).toEqual(["began", "reminder"]);
+});
+
+test("a host's problem is retried, updated, repeated and ended without a cluster", async () => {
+  const rig = new Rig(0);
+  const texts: string[] = [];
+  const receiver = async (text: string) => (texts.push(text) === 1 ? { reason: "down" } : null);
+  const problems = new HostProblems({
+    channel: new Channel(receiver, FORMATS.ntfy, { address: "n1" }),
+    ...{ clock: rig.loop, announce() {}, owner: "web1", remindMs: 3 * MINUTE },
+  });
+  for (const cause of ["line 1", "line 2", "line 2", null]) {
+    problems.set("crontab-not-loaded", cause === null ? null : { cause });
+    for (let step = 0; step < 24; step++) await rig.advance(5_000);
+  }
+  expect(texts.map(text => text.split("\n")[1])).toEqual([
+    ...Array(2).fill("Problem with host `web1`: line 1"),
+    ...Array(2).fill("Continuing problem with host `web1`: line 2"),
+    expect.stringMatching(/^Resolved: host `web1`/),
+  ]);
+});
