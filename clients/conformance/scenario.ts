@@ -15,6 +15,9 @@ export interface Scenario {
   readonly nodes?: number;
   readonly startsAtFollower?: boolean;
   readonly welcomesLast?: boolean;
+  readonly paceMs?: number;
+  readonly withoutProbes?: boolean;
+  readonly prefers?: number;
   readonly crowded?: boolean;
   readonly omitsScheme?: boolean;
   readonly client?: Fields;
@@ -81,7 +84,8 @@ export class Player {
     dials: step => this.#dials(step),
     at: ({ at }) => {
       const { connection, leader } = this.#cluster;
-      expectEqual("the node", connection?.node === leader ? "leader" : "follower", at);
+      if (typeof at === "number") expectEqual("the node", connection?.node.id, String(at));
+      else expectEqual("the node", connection?.node === leader ? "leader" : "follower", at);
     },
     busy: () => writeUntilAtLeader(this.#stage),
     clients: ({ clients }) => connectClients(this.#stage, Number(clients)),
@@ -90,6 +94,17 @@ export class Player {
     silence: () => {
       const node = this.#cluster.connection?.node;
       if (node !== undefined) node.isSilent = true;
+    },
+    isolate: () => {
+      const { connection } = this.#cluster;
+      if (connection !== undefined) connection.isServing = false;
+    },
+    serving: ({ serving }) => {
+      this.#cluster.isServing = serving === true;
+    },
+    probes: async ({ probes, atMost = Number.POSITIVE_INFINITY }) => {
+      await this.#until("probes", () => this.#cluster.probes >= Number(probes));
+      if (this.#cluster.probes > Number(atMost)) throw new Error("the client probes too often");
     },
     hello: step => this.#hello(step),
     end: ({ end, reason }) => {
@@ -130,6 +145,7 @@ export class Player {
     cluster.startsAtFollower = scenario.startsAtFollower === true;
     cluster.welcomesLast = scenario.welcomesLast === true;
     cluster.isCrowded = scenario.crowded === true;
+    cluster.paceMs = scenario.withoutProbes === true ? undefined : (scenario.paceMs ?? 1000);
     const player = new Player(scenario, driver, prefix, cluster);
     try {
       await player.#play(patience);
@@ -141,7 +157,7 @@ export class Player {
   }
 
   async #play(patience?: Patience): Promise<void> {
-    const { client = {}, hold = [], steps } = this.#scenario;
+    const { client = {}, hold = [], steps, prefers } = this.#scenario;
     for (const op of hold) this.#cluster.held.add(op);
     const { token, ...options } = client as { readonly token?: string };
     if (token !== undefined) this.#writeToken(token);
@@ -151,6 +167,9 @@ export class Player {
       endpoints: this.#cluster.endpoints.map(url =>
         this.#scenario.omitsScheme === true ? new URL(url).host : url,
       ),
+      ...(prefers === undefined
+        ? {}
+        : { preferredEndpoints: [this.#cluster.endpoints[prefers - 1]] }),
       ...options,
       ...(token === undefined ? {} : { tokenFile: this.#tokenFile }),
     });

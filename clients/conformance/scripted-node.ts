@@ -41,6 +41,8 @@ export class Connection {
   readonly node: ScriptedNode;
   hello: Fields = {};
   isOpen = true;
+  /** If false, probes on this connection learn that the node is not serving. */
+  isServing = true;
   /** Whether the frame of the hello message also contained a keep-alive. */
   renewsAtOnce = false;
   readonly isText: boolean;
@@ -136,6 +138,10 @@ export class ScriptedCluster {
   readonly stalled: Stalled[] = [];
   /** If true, the responses to keep-alives report that the node is crowded. */
   isCrowded = false;
+  /** Undefined for nodes of release 0.5.0, which state no pace and take no probes. */
+  paceMs: number | undefined;
+  isServing = true;
+  probes = 0;
   /** The HTTP status with which WebSocket handshakes are rejected, or 0 if they are accepted. */
   rejectsWith = 0;
   /** The number of handshakes that were rejected. */
@@ -173,6 +179,19 @@ export class ScriptedCluster {
     else if (this.unavailable.has(op)) connection.send({ id, error: wireError("UNAVAILABLE") });
     else if (this.held.has(op)) this.pending.push(request);
     else this.answer(request);
+  }
+
+  /** Returns the fields that a welcome and the response to a probe share. */
+  paceOf(connection: Connection): Fields {
+    const { paceMs } = this;
+    return paceMs === undefined ? {} : { paceMs, serving: this.isServing && connection.isServing };
+  }
+
+  probed(id: unknown, connection: Connection): void {
+    if (this.paceMs === undefined)
+      this.rules.violated("a node that states no pace takes no probes");
+    this.probes += 1;
+    connection.send({ id, ok: this.paceOf(connection) });
   }
 
   stall(socket: Socket, admit: () => void): void {
@@ -223,15 +242,17 @@ export class ScriptedCluster {
     return reason === undefined ? { lease } : { lease, ended: { reason } };
   }
 
-  #healthy({ op, params, connection: { node } }: Pending, token: unknown): Fields {
+  #healthy({ op, params, connection }: Pending, token: unknown): Fields {
+    const { node } = connection;
     if (op === "cluster.status") {
       const members = this.nodes.map(({ id, url }) => ({ id, name: `n${id}`, clientUrls: [url] }));
-      return { state: "ready", nodeId: node.id, leader: (this.leader ?? node).id, members };
+      const state = this.isServing && connection.isServing ? "ready" : "no-quorum";
+      return { state, nodeId: node.id, leader: (this.leader ?? node).id, members };
     }
     const ok = healthyAnswer(op, { ...params, token }, () => ++this.#revision);
     if (op !== "lease.keepalive") return ok;
     const leases = (ok.leases as Fields[]).map(one => this.ended(one.lease) ?? one);
-    return { ...ok, leases, crowded: this.isCrowded ? true : undefined };
+    return { ...ok, leases, paceMs: this.paceMs, crowded: this.isCrowded ? true : undefined };
   }
 
   async close(): Promise<void> {
@@ -292,6 +313,7 @@ export class ScriptedNode {
       for (const message of frame) {
         if (!cluster.rules.accepts(message, connection.hello, connection.isText)) continue;
         if (message.cancel !== undefined) cluster.cancelled.add(Number(message.cancel));
+        if (message.probe !== undefined) cluster.probed(message.probe, connection);
         if (message.op === undefined) continue;
         const { id, op, params = {} } = message as { id: number; op: string; params?: Fields };
         cluster.receive({ id, op, params, connection, atMs: performance.now(), isTaken: false });
@@ -309,7 +331,9 @@ export class ScriptedNode {
     );
     const { id: leader, url } = cluster.leader ?? this;
     const known = { v: 1, clusterId: "c1", nodeId: this.id, leader, leaderUrls: [url], leases };
-    connection.send({ welcome: { ...known, limits: {}, ...cluster.welcome } });
+    connection.send({
+      welcome: { ...known, limits: {}, ...cluster.paceOf(connection), ...cluster.welcome },
+    });
   }
 
   /** Elects another node. A client that dialled both nodes at once must not end up there. */

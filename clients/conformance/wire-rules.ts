@@ -21,6 +21,10 @@ export class WireRules {
     if (this.#violation !== null) throw new Error(this.#violation);
   }
 
+  violated(rule: string): void {
+    this.#violation ??= rule;
+  }
+
   /** Returns whether a node would accept the message on a connection that began with `hello`. */
   accepts(message: Fields, hello: Fields, isText: boolean): boolean {
     const problem = this.#problem(message, hello, isText);

@@ -44,7 +44,11 @@ export interface RequestMessage {
 export interface CancelMessage {
   readonly cancel: number;
 }
-export type ClientMessage = HelloMessage | RequestMessage | CancelMessage;
+/** Tests the connection. The node responds at once with `{id: probe, ok: {serving, paceMs}}`. */
+export interface ProbeMessage {
+  readonly probe: number;
+}
+export type ClientMessage = HelloMessage | RequestMessage | CancelMessage | ProbeMessage;
 
 // From node to client.
 
@@ -59,6 +63,10 @@ export interface WelcomeMessage {
     readonly leader?: string;
     /** The leader's client URLs, if known. Sending writes directly to the leader saves a hop. */
     readonly leaderUrls?: readonly string[];
+    /** False if the node has no leader or makes no progress. Absent up to release 0.5.0. */
+    readonly serving?: boolean;
+    /** The unit of the client's probe interval and pauses. Absent if the node takes no probes. */
+    readonly paceMs?: number;
     readonly limits: Readonly<Record<keyof typeof LIMITS, number>>;
     /**
      * The status of each lease that the hello listed, in the same order. If both optional fields

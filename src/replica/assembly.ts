@@ -34,6 +34,7 @@ import { MembershipService } from "./members/membership-service.js";
 import { PreferredLeader } from "./members/preferred-leader.js";
 import { countersOf } from "./monitoring/counters.js";
 import { HealthChecks } from "./monitoring/health-checks.js";
+import { Serving } from "./monitoring/serving.js";
 import { statusOf } from "./monitoring/status.js";
 import { statusView } from "./operations/cluster.js";
 import type { ReplicaOptions } from "./options.js";
@@ -73,7 +74,7 @@ export function assemble(options: ReplicaOptions): Assembly {
   const life: Life = {
     phase: "starting",
     counters: () =>
-      countersOf({ ...parts, connections: coordinator.connections, entries: entries.applied }),
+      countersOf({ ...parts, connections: core.serving.connections, entries: entries.applied }),
   };
   const { core, clock, batcher, forwardingServer, leader } = assembleCore(options, life, scheduler);
   const { log, rpc, limits, time } = core;
@@ -145,14 +146,8 @@ function assembleCore(options: ReplicaOptions, life: Life, scheduler: FlushSched
     rpc.serveRaw(code, (from, respond) => forwardingServer.received(code, from, respond));
   const forLeases = { log, clock, rpc, core: (): ReplicaCore => core };
   const clocks = { time, clusterTime, wall };
-  const leader = new LeaderDuties({
-    ...forLeases,
-    ...shared,
-    ...clocks,
-    ungatedLog,
-    entryFormat,
-    warn,
-  });
+  const forLeader = { ...forLeases, ...shared, ...clocks };
+  const leader = new LeaderDuties({ ...forLeader, ungatedLog, entryFormat, warn });
   const toLeader = { rpc, limits, time, scheduler, gate, local: localLeases(log, forLeases.core) };
   const parts = {
     boot,
@@ -172,6 +167,7 @@ function assembleCore(options: ReplicaOptions, life: Life, scheduler: FlushSched
     lastKeepAlives: new LastKeepAlives({ ...forLeases, leases: leader.leaseClock }),
     subscriptions: new LeaseSubscriptions(time),
     fleet: new FleetLoad(limits.reconnectMs),
+    serving: new Serving({ log, time, limits, gate, proposals, life }),
     members: new MembershipService(log, bytes, self, rpc),
     rpc,
     secrets: gatedSecrets(options.secrets, gate),

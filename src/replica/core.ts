@@ -43,6 +43,7 @@ import type { ReplicaLimits } from "./limits.js";
 import { MemberNotices } from "./members/member-notices.js";
 import type { MembershipService } from "./members/membership-service.js";
 import { LockMetrics } from "./monitoring/lock-metrics.js";
+import type { Serving } from "./monitoring/serving.js";
 import type { Gate } from "./pause/gate.js";
 import type { Proposer } from "./proposals/proposal.js";
 import type { Proposals } from "./proposals/proposals.js";
@@ -80,6 +81,7 @@ class IndependentParts {
   readonly lastKeepAlives!: LastKeepAlives;
   readonly subscriptions!: LeaseSubscriptions;
   readonly fleet!: FleetLoad;
+  readonly serving!: Serving;
   readonly members!: MembershipService;
   readonly rpc!: PeerRpc;
   readonly secrets!: Secrets;

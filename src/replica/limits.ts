@@ -24,6 +24,9 @@ export const REPLICA_LIMITS = {
   routineKeepAliveMs: 1_000,
   /** From this rate of keep-alives at a node, a connection's first keep-alive is routine too. */
   crowdedKeepAlivesPerSecond: 100,
+  /** The pace of clients; see `monitoring/serving.ts`. A node gets at most 500 probes a second. */
+  minPaceMs: 500,
+  pacePerConnectionMs: 2,
   /** The CPU time of one client's reconnect, from which the capacity for failovers is estimated. */
   reconnectMs: RECONNECT_MS.plain as number,
   /** A large command pauses after this many steps. This limit is for tests in virtual time. */

@@ -125,6 +125,7 @@ class Running implements Replica, LogHost {
 
   leadershipChanged(now: Leadership): void {
     const { core } = this.#parts;
+    core.serving.leadershipChanged();
     if (core.gate.isClosed) core.keepAlives.leadershipChanged();
     core.gate.run(() => this.#leadershipChanged(now));
   }

@@ -94,7 +94,7 @@ export class TestClient {
     let isClosed = false;
     const closed = (reason: string): void => {
       if (isClosed) return;
-      this.#traffic.lost(this.process.monotonicMs());
+      this.#traffic.lost(events, this.process.monotonicMs());
       events.onClose(reason);
     };
     this.#traffic.dialled(this.process.monotonicMs());
@@ -117,7 +117,7 @@ export class TestClient {
       },
       close: () => {
         isClosed = true;
-        this.#traffic.lost(this.process.monotonicMs());
+        this.#traffic.lost(events, this.process.monotonicMs());
         cancel();
         connection?.close();
         pace.kick();
@@ -135,7 +135,7 @@ export class TestClient {
       received: frame =>
         this.process.enter(() => {
           if (isClosed()) return;
-          this.#traffic.came(messagesOf(frame));
+          this.#traffic.came(events, messagesOf(frame));
           events.onFrame(frame);
         }),
       drained: () => {},

@@ -32,7 +32,8 @@ export class Traffic {
    */
   readonly #timeoutMs: number;
   readonly #pending = new Map<number, Pending>();
-  #isOpen = false;
+  /** The connections that a node has welcomed. A client in doubt has more than one. */
+  readonly #open = new Set<object>();
   /** When the client began its current search for a node to connect to. */
   #seeksSinceMs: number | null = null;
   #dialsUntilMs = Number.NEGATIVE_INFINITY;
@@ -42,7 +43,7 @@ export class Traffic {
   }
 
   isResponseDue(nowMs: number): boolean {
-    if (!this.#isOpen) return nowMs < Math.min(this.#dialsUntilMs, this.#seekingEndsMs());
+    if (this.#open.size === 0) return nowMs < Math.min(this.#dialsUntilMs, this.#seekingEndsMs());
     for (const { isResponseDue, sinceMs } of this.#pending.values())
       if (isResponseDue && nowMs < sinceMs + this.#timeoutMs) return true;
     return false;
@@ -59,13 +60,15 @@ export class Traffic {
 
   /** Records a connection attempt, which will eventually succeed or fail. */
   dialled(nowMs: number): void {
+    if (this.#open.size > 0) return;
     this.#seeksSinceMs ??= nowMs;
     this.#dialsUntilMs = Number.POSITIVE_INFINITY;
   }
 
   /** Records a lost connection. The client may or may not try to reconnect after a delay. */
-  lost(nowMs: number): void {
-    this.#isOpen = false;
+  lost(connection: object, nowMs: number): void {
+    this.#open.delete(connection);
+    if (this.#open.size > 0) return;
     this.#seeksSinceMs ??= nowMs;
     this.#dialsUntilMs = nowMs + LONGEST_PAUSE_MS;
   }
@@ -79,9 +82,9 @@ export class Traffic {
     }
   }
 
-  came(messages: readonly Message[]): void {
+  came(connection: object, messages: readonly Message[]): void {
     for (const { id, ok, error, welcome } of messages) {
-      if (welcome !== undefined) this.#opened();
+      if (welcome !== undefined) this.#opened(connection);
       if (id === undefined) continue;
       const pending = this.#pending.get(id);
       if (ok !== undefined || (error !== undefined && !isTransient(String(error.code))))
@@ -90,8 +93,8 @@ export class Traffic {
     }
   }
 
-  #opened(): void {
-    this.#isOpen = true;
+  #opened(connection: object): void {
+    this.#open.add(connection);
     this.#seeksSinceMs = null;
   }
 

@@ -44,7 +44,8 @@ export class FakeRequest {
   }
 
   ok(result: Fields): void {
-    this.connection.send({ id: this.id, ok: result });
+    const paceMs = this.op === "lease.keepalive" ? this.connection.node.cluster.paceMs : undefined;
+    this.connection.send({ id: this.id, ok: { paceMs, ...result } });
   }
 
   fail(code: ErrorCode, details?: Fields): void {
@@ -136,6 +137,10 @@ export class FakeNode {
   isDeaf = false;
   /** The host accepts TCP connections, but the node does not get to the WebSocket handshake. */
   isOverloaded = false;
+  isServing = true;
+  /** When each probe arrived. */
+  readonly probes: number[] = [];
+  probeDelayMs = 0;
   welcome: Fields = {};
   /** How fast frames of clients reach it. */
   bytesPerMs = Number.POSITIVE_INFINITY;
@@ -169,6 +174,7 @@ export class FakeNode {
     connection.frames.push(frame);
     for (const message of frame) {
       if (message.hello !== undefined) this.#greet(connection, message.hello as Fields);
+      else if (message.probe !== undefined) this.#probed(connection, message.probe);
       else if (message.cancel !== undefined) this.cancels.push(message.cancel as number);
       else {
         const request = new FakeRequest(message, connection);
@@ -176,6 +182,17 @@ export class FakeNode {
         this.cluster.scripts[request.op]?.(request);
       }
     }
+  }
+
+  get #pace(): Fields {
+    const { paceMs } = this.cluster;
+    return paceMs === undefined ? {} : { paceMs, serving: this.isServing };
+  }
+
+  #probed(connection: FakeConnection, id: unknown): void {
+    if (this.cluster.paceMs === undefined) throw new Error("this node takes no probes");
+    this.probes.push(this.cluster.now());
+    this.cluster.loop.after(this.probeDelayMs, () => connection.send({ id, ok: this.#pace }));
   }
 
   #greet(connection: FakeConnection, hello: Fields): void {
@@ -189,6 +206,7 @@ export class FakeNode {
         leader: "a1",
         limits: {},
         leases,
+        ...this.#pace,
         ...this.welcome,
       },
     });
@@ -199,6 +217,8 @@ export class Cluster {
   readonly loop = new VirtualEventLoop();
   readonly nodes: FakeNode[];
   readonly scripts: Partial<Record<OperationName, Script>> = {};
+  /** Undefined for nodes of release 0.5.0. */
+  paceMs: number | undefined = 500;
   leases = 0;
   token = 100;
   #stalledMs = 0;

@@ -225,24 +225,6 @@ describe("a client", () => {
     expect(cluster.nodes[1]?.last("kv.put").id).toBe(2);
   });
 
-  test("leaves a node that stops responding also if the caller's timeout ends at that moment", async () => {
-    cluster = new Cluster(2);
-    const client = cluster.connect({ timeoutMs: 4000 });
-    const [first, second] = cluster.nodes as [typeof cluster.node, typeof cluster.node];
-    cluster.scripts["kv.get"] = request => request.ok({ key: "a", value: "b" });
-    const early = watchFate(client.kv.get("a"));
-    await cluster.settle();
-    expect(early.value?.value).toBe("b");
-    first.isDeaf = true;
-    const lost = watchFate(client.kv.get("a"));
-    await cluster.advance(4000);
-    expect(lost.error).toMatchObject({ code: "UNAVAILABLE" });
-    const next = watchFate(client.kv.get("a"));
-    await cluster.settle();
-    expect(next.value?.value).toBe("b");
-    expect(second.of("kv.get")).toHaveLength(1);
-  });
-
   test("drops a connection with invalid data, and repeats the request on a new one", async () => {
     const client = await connected();
     cluster.scripts["kv.put"] = request =>
@@ -542,8 +524,9 @@ describe("the state of a client", () => {
     cluster.scripts["kv.put"] = request =>
       request.connection.node === cluster.node ? request.fail("UNAVAILABLE") : request.ok(putOk);
     cluster.scripts["cluster.status"] = request => request.ok({ state: "no-quorum" });
+    cluster.node.isServing = false;
     const fate = watchFate(client.kv.put("a", "b"));
-    await cluster.advance(2500);
+    await cluster.advance(600);
     expect(fate.value).toBeDefined();
   });
 });

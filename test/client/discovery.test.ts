@@ -154,6 +154,7 @@ describe("a client that discovers members", () => {
   test("leaves an isolated node, and does not believe its members", async () => {
     await connect();
     node(0).welcome = { state: "no-quorum", members: [member(0)] };
+    node(0).isServing = false;
     await cluster.advance(40_000);
     expect(connectedTo()).toBe(1);
   });

@@ -81,13 +81,13 @@ test("the response on a candidate renews the lease, even if the next one would b
   expect(held.signal.aborted).toBe(false);
 });
 
-test("when no node answers, the lock is lost on time and the connection is given up", async () => {
+test("when no node renews the lease, the lock is lost on time and the connection is kept", async () => {
   const never = Number.POSITIVE_INFINITY;
   const { held, first } = await holder(never, never);
   await cluster.advance(3800);
   expect([held.signal.aborted, first.isOpen]).toEqual([false, true]);
   await cluster.advance(400);
-  expect([held.signal.aborted, first.isOpen]).toEqual([true, false]);
+  expect([held.signal.aborted, first.isOpen]).toEqual([true, true]);
 });
 
 test("closing the client closes the candidates", async () => {

@@ -28,18 +28,18 @@ async function lostAndProvenAgain(held: { readonly remainingMs: number }): Promi
 }
 
 /**
- * No connection from 1,000 on; the holders' loss is at 11,850 and their margin ends at 14,850. A
- * keep-alive that waited for the next connection proves the lease again before 13,500.
+ * The holders' loss is at 11,850 and their margin ends at 14,850. A late response to a keep-alive
+ * proves the lease again at 13,500.
  */
 async function provenAgainAfterTheLoss(): Promise<void> {
-  await cluster.advance(1000);
-  cluster.node.isDown = true;
-  cluster.node.connection.cut();
-  await cluster.advance(10_900);
-  cluster.node.isDown = false;
-  const before = cluster.node.of("lease.keepalive").length;
-  await cluster.advance(1600);
-  expect(cluster.node.of("lease.keepalive").length).toBeGreaterThan(before);
+  const { connection } = cluster.node;
+  cluster.scripts["lease.keepalive"] = nothing;
+  await cluster.advance(13_500);
+  cluster.scripts["lease.keepalive"] = keepAll;
+  const late = cluster.node.of("lease.keepalive").filter(one => one.connection === connection);
+  expect([late.length, connection.isOpen]).toEqual([2, true]);
+  late.forEach(keepAll);
+  await cluster.settle();
 }
 
 const nothing = (): void => {};
@@ -243,10 +243,8 @@ describe("keep-alives", () => {
     await cluster.settle();
     const [first, second] = cluster.nodes as [typeof cluster.node, typeof cluster.node];
     first.isDeaf = true;
-    // Half of the time that is left until the lock is uncertain.
-    await cluster.advance(5000 + (11_850 - 5000) / 2);
-    // One as a candidate, and one once the connection is in use.
-    expect(second.of("lease.keepalive")).toHaveLength(2);
+    await cluster.advance(5000 + 1010);
+    expect(second.of("lease.keepalive")).toHaveLength(1);
     expect(fate.value?.remainingMs).toBeGreaterThan(11_800);
   });
 
@@ -407,6 +405,7 @@ describe("a grant", () => {
     cluster.node.connection.cut();
     await cluster.advance(100);
     const silent = cluster.node.connection;
+    silent.send = () => {};
     cluster.scripts["lock.check"] = request => request.fail("NOT_HELD", { reason: "broken" });
     await cluster.advance(4100);
     expect(silent.isOpen).toBe(false);
@@ -529,8 +528,8 @@ describe("a lease that could not be proven in time", () => {
     await cluster.advance(12_000);
     expect(held.signal.aborted).toBe(true);
     cluster.node.isDeaf = false;
-    cluster.node.connection.cut();
-    await cluster.advance(100);
+    for (const connection of cluster.node.connections) connection.cut();
+    while (cluster.node.hellos.length === 1) await cluster.advance(100);
     expect(cluster.node.hellos.at(-1)?.leases).toEqual(["a1"]);
     const again = cluster.node.of("lock.acquire").filter(({ params }) => params.name === "y");
     expect(new Set(again.map(({ id }) => id)).size).toBe(1);
@@ -610,7 +609,7 @@ describe("a grant that waits for a fresh proof", () => {
         ? request.fail("NOT_HELD", { reason: "broken" })
         : request.ok({ held: true });
     cluster.scripts["lease.keepalive"] = keepAll;
-    cluster.node.connection.cut();
+    cluster.node.last("lock.acquire").connection.cut();
     await cluster.advance(100);
     expect(fate.value?.signal.reason).toMatchObject({ reason: "broken" });
   });

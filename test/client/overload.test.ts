@@ -3,7 +3,7 @@ import { afterEach, expect, test } from "vitest";
 import { connectOver } from "../../clients/typescript/core/client.js";
 import type { Client } from "../../clients/typescript/core/index.js";
 import { randomStream } from "../../src/base/random.js";
-import { Cluster, type FakeNode, type FakeRequest, watchFate } from "./cluster.js";
+import { Cluster, type FakeNode, watchFate } from "./cluster.js";
 
 let cluster = new Cluster();
 const fleet: Client[] = [];
@@ -14,16 +14,12 @@ afterEach(async () => {
 
 type Three = [FakeNode, FakeNode, FakeNode];
 
-function keepCrowded(request: FakeRequest): void {
-  const ids = request.params.leases as string[];
-  const leases = ids.map(lease => ({ lease, ttlMs: 15_000, remainingMs: 15_000 }));
-  request.ok({ leases, crowded: true });
-}
+const FLEET_PACE_MS = 6000;
 
 /** Returns a client at the first node, whose lease has just been renewed. */
 async function holder(isCrowded: boolean, nodes = 3) {
   cluster = new Cluster(nodes);
-  if (isCrowded) cluster.scripts["lease.keepalive"] = keepCrowded;
+  if (isCrowded) cluster.paceMs = FLEET_PACE_MS;
   const client = cluster.connect();
   const held = await cluster.outcome(client.lock("x").acquire());
   await cluster.advance(5000);
@@ -72,7 +68,7 @@ test("a single endpoint is dialled again, ever more slowly, while its first hand
   nodes[0].isOverloaded = true;
   nodes[0].connection.cut();
   await cluster.advance(30_000);
-  expect([dials(), open()]).toEqual([[6], [5]]);
+  expect([dials(), open()]).toEqual([[7], [6]]);
   nodes[0].isOverloaded = false;
   watchFate(client.kv.get("k"));
   await cluster.advance(10_000);
@@ -91,56 +87,6 @@ test.each(["its lease is lost", "its connection closes"])(
     expect(nodes[1].connections.map(one => one.isOpen)).toEqual([true]);
   },
 );
-
-test("a client without a lease waits longer on each new connection, until a response is timely", async () => {
-  cluster = new Cluster(3);
-  const client = cluster.connect({ timeoutMs: 100_000 });
-  const total = (): number => dials().reduce((sum, one) => sum + one);
-  watchFate(client.kv.put("k", "v"));
-  const totals: number[] = [];
-  for (const ms of [4100, 7000, 1100, 15_000, 1100]) {
-    await cluster.advance(ms);
-    totals.push(total());
-  }
-  expect(totals).toEqual([2, 2, 3, 3, 4]);
-  cluster.node.last("kv.put").ok({ revision: 1 });
-  await cluster.advance(100);
-  watchFate(client.kv.put("k", "v"));
-  await cluster.advance(4100);
-  expect(total()).toBe(5);
-});
-
-test.each([
-  [false, 8000],
-  [true, 32_000],
-])(
-  "a node that answers keep-alives but no write is trusted for a limited time (crowded: %s)",
-  async (isCrowded, limitMs) => {
-    const { client, held } = await holder(isCrowded);
-    await cluster.advance(2000);
-    // Each write times out after 10 s, so no single request is overdue for long.
-    const write = (): void =>
-      void client.kv.put("k", "v").catch(() => held.signal.aborted || write());
-    write();
-    await cluster.advance(limitMs - 100);
-    expect(dials()).toEqual([1, 0, 0]);
-    await cluster.advance(2500);
-    expect([open(), held.signal.aborted]).toEqual([[0, 1, 0], false]);
-  },
-);
-
-test("a node that reports a quorum but rejects every write is left", async () => {
-  const { client, nodes } = await holder(false);
-  cluster.scripts["kv.put"] = request =>
-    request.connection.node === nodes[0]
-      ? request.fail("UNAVAILABLE")
-      : request.ok({ revision: 1 });
-  const put = watchFate(client.kv.put("k", "v"));
-  await cluster.advance(7900);
-  expect(dials()).toEqual([1, 0, 0]);
-  await cluster.advance(1000);
-  expect(put.value).toMatchObject({ revision: 1 });
-});
 
 test("a client of a crowded cluster leaves a frozen node in time", async () => {
   const { held, nodes } = await holder(true);
@@ -189,7 +135,7 @@ test("a client of a crowded cluster sits out an election with few requests", asy
 
 test("a crowded fleet is even again before each of several kills that are a minute apart", async () => {
   cluster = new Cluster(3);
-  cluster.scripts["lease.keepalive"] = keepCrowded;
+  cluster.paceMs = FLEET_PACE_MS;
   const endpoints = cluster.nodes.map(({ url }) => url.replace("/v1/ws", ""));
   for (let n = 0; n < 30; n++) {
     const random = randomStream(1, `client ${n}`);
@@ -229,39 +175,6 @@ test("a lease is renewed at the third endpoint while two handshakes get no respo
   await cluster.advance(10_000);
   expect([held.signal.aborted, open()]).toEqual([false, [1, 0, 0]]);
 });
-
-test("a single endpoint is dialled again beside a candidate that is silent for 4 s", async () => {
-  cluster = new Cluster(1);
-  await cluster.outcome(cluster.connect({ ttlMs: 60_000 }).lock("x").acquire());
-  cluster.scripts["lease.keepalive"] = () => {};
-  while (dials()[0] === 1) await cluster.advance(100);
-  await cluster.advance(3800);
-  expect(open()).toEqual([2]);
-  await cluster.advance(400);
-  expect(open()).toEqual([3]);
-});
-
-test.each([
-  [false, 1],
-  [true, 0],
-])(
-  "without a lease, a silent crowded node gets more time only after a failover (failover: %s)",
-  async (isAfterFailover, newDials) => {
-    cluster = new Cluster(1);
-    cluster.scripts["lease.keepalive"] = keepCrowded;
-    const client = cluster.connect();
-    const session = client.session();
-    await cluster.outcome(session.lock("x").acquire());
-    await cluster.advance(6000);
-    if (isAfterFailover) cluster.node.connection.cut();
-    await cluster.advance(2000);
-    await cluster.outcome(session.close());
-    const before = cluster.node.connections.length;
-    watchFate(client.kv.put("k", "v"));
-    await cluster.advance(5500);
-    expect(cluster.node.connections.length - before).toBe(newDials);
-  },
-);
 
 test("kept handshakes are closed within 5 s once no call needs a connection", async () => {
   cluster = new Cluster(1);

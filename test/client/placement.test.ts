@@ -1,6 +1,5 @@
 /** Which node a client connects to, and how it reconnects when it is one of many. */
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { orderAfter } from "../../clients/typescript/core/connection/dialling.js";
 import type { Client } from "../../clients/typescript/core/index.js";
 import { Cluster, type FakeNode, watchFate } from "./cluster.js";
 
@@ -83,18 +82,8 @@ test("a reconnect renews the leases in its first frame", async () => {
   expect(leader.connection.frames[0]?.[1]).toMatchObject({ op: "lease.keepalive" });
 });
 
-test("a client whose lease has time does not dial a second node while the first is slow", async () => {
-  await cluster.connectWithLease();
-  await cluster.advance(2000);
-  leader.isDeaf = true;
-  home.connection.cut();
-  await cluster.advance(2000);
-  expect(cluster.nodes[2]?.hellos).toEqual([]);
-  await cluster.advance(2000);
-  expect(cluster.nodes[2]?.hellos).toHaveLength(1);
-});
-
-test("a client waits longer for an overloaded node, but dials another node in time", async () => {
+test("a client of a large fleet waits for an overloaded node, but dials another in time", async () => {
+  cluster.paceMs = 6000;
   const client = await cluster.connectWithLease();
   await cluster.advance(2000);
   leader.isOverloaded = true;
@@ -105,9 +94,34 @@ test("a client waits longer for an overloaded node, but dials another node in ti
   expect(client.state).toBe("ready");
 });
 
-test("the clients of a failed node spread over all other nodes", () => {
-  const orders = [0, 1].map(n => orderAfter({ ...cluster.platform, below: () => n }, 3, 1));
-  expect(orders.map(String)).toEqual(["2,0,1", "0,2,1"]);
+test.each([0, 1])("the clients of a failed node spread over all other nodes (%i)", async drawn => {
+  await cluster.connectWithLease();
+  await cluster.advance(2000);
+  cluster.platform.below = () => drawn;
+  home.connection.cut();
+  await cluster.advance(100);
+  expect(cluster.nodes[1 + drawn]?.connection.isOpen).toBe(true);
+});
+
+test("a busy client stays at its preferred endpoint, and returns there after a failure", async () => {
+  const near = cluster.nodes[2] as FakeNode;
+  const client = cluster.connect({ preferredEndpoints: "NODE2:2379" });
+  await becomeBusy(client);
+  await cluster.advance(2000);
+  expect(cluster.nodes.map(node => node.hellos.length)).toEqual([0, 0, 1]);
+  near.connection.cut();
+  for (let second = 0; second < 12; second++) {
+    await becomeBusy(client);
+    await cluster.advance(1000);
+  }
+  expect(cluster.nodes.map(node => node.hellos.length)).toEqual([1, 0, 2]);
+  expect(near.connection.isOpen).toBe(true);
+});
+
+test("a preferred endpoint must be one of the endpoints", () => {
+  expect(() => cluster.connect({ preferredEndpoints: "node7:2379" })).toThrow(
+    /"node7:2379" is not/,
+  );
 });
 
 test("a quiet client asks the leader to remove a member", async () => {

@@ -113,10 +113,11 @@ describe("the pace, at rest", () => {
 
 describe("a response", () => {
   const PATIENCE_MS = 1_000;
+  const connection = {};
   const opened = (): Traffic => {
     const traffic = new Traffic(PATIENCE_MS);
     traffic.dialled(0);
-    traffic.came([{ welcome: {} }]);
+    traffic.came(connection, [{ welcome: {} }]);
     return traffic;
   };
   const put = { id: 1, op: "kv.put", params: {} };
@@ -127,9 +128,9 @@ describe("a response", () => {
     expect(traffic.isResponseDue(0)).toBe(false);
     traffic.sent([put, { ...put, id: 2 }], 10);
     expect([traffic.isResponseDue(1_009), traffic.isResponseDue(1_010)]).toEqual([true, false]);
-    traffic.came([{ id: 2, ok: {} }]);
+    traffic.came(connection, [{ id: 2, ok: {} }]);
     expect(traffic.isResponseDue(10)).toBe(true);
-    traffic.came([{ id: 1, error: { code: "CONDITION_FAILED" } }]);
+    traffic.came(connection, [{ id: 1, error: { code: "CONDITION_FAILED" } }]);
     expect(traffic.isResponseDue(10)).toBe(false);
   });
 
@@ -147,12 +148,20 @@ describe("a response", () => {
   test("is owed after a temporary error, also to waits, counted from the first request", () => {
     const traffic = opened();
     traffic.sent([acquire], 0);
-    traffic.came([{ id: 1, error: { code: "NO_QUORUM" } }]);
+    traffic.came(connection, [{ id: 1, error: { code: "NO_QUORUM" } }]);
     expect(traffic.isResponseDue(5)).toBe(true);
     traffic.sent([acquire], 200);
     expect(traffic.isResponseDue(200)).toBe(false);
-    traffic.came([{ id: 1, error: { code: "NO_QUORUM" } }]);
+    traffic.came(connection, [{ id: 1, error: { code: "NO_QUORUM" } }]);
     expect([traffic.isResponseDue(999), traffic.isResponseDue(1_000)]).toEqual([true, false]);
+  });
+
+  test("does not depend on a second connection that the client has tried", () => {
+    const traffic = opened();
+    traffic.dialled(0);
+    traffic.lost({}, 10);
+    traffic.sent([put], 5_000);
+    expect(traffic.isResponseDue(5_000)).toBe(true);
   });
 
   test("is not owed any more for calls that the client has given up", () => {
@@ -167,10 +176,10 @@ describe("a response", () => {
     expect(traffic.isResponseDue(0)).toBe(false);
     traffic.dialled(100);
     expect([traffic.isResponseDue(10_099), traffic.isResponseDue(10_100)]).toEqual([true, false]);
-    traffic.lost(200);
+    traffic.lost(connection, 200);
     expect([traffic.isResponseDue(2_000), traffic.isResponseDue(2_300)]).toEqual([true, false]);
     traffic.dialled(2_100);
-    traffic.came([{ welcome: {} }]);
+    traffic.came(connection, [{ welcome: {} }]);
     expect(traffic.isResponseDue(2_100)).toBe(false);
   });
 });

@@ -47,6 +47,7 @@ const ACTIONS = {
   connect({
     as,
     endpoints,
+    preferredEndpoints,
     ttlMs = 6000,
     marginMs,
     timeoutMs = 10_000,
@@ -57,7 +58,10 @@ const ACTIONS = {
     const margin = marginMs === undefined ? {} : { marginMs };
     const security = { token: fixedToken, tls: tls ? {} : undefined };
     process.env.HOLDFAST_AUTH_TOKEN_FILE = tokenFile ?? "";
-    clients.set(as, connect(endpoints, { ttlMs, timeoutMs, ...margin, ...security }));
+    clients.set(
+      as,
+      connect(endpoints, { ttlMs, timeoutMs, preferredEndpoints, ...margin, ...security }),
+    );
   },
   ready: ({ client }) => clients.get(client).ready(),
   close: ({ client }) => clients.get(client).close(),

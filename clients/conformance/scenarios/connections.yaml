@@ -77,3 +77,15 @@
     - { dials: 1, withinMs: 600 }
     - { call: release, do: release, of: lock }
     - { result: release, ok: { value: true } }
+
+- name: a client uses its preferred endpoint, and the others if that endpoint fails
+  why: a node in another region makes every call slower, but is better than no node
+  nodes: 7
+  prefers: 5
+  steps:
+    - { call: one, do: put, key: a, value: "1" }
+    - { result: one }
+    - { at: 5 }
+    - { silence: true }
+    - { call: two, do: put, key: a, value: "2" }
+    - { result: two }

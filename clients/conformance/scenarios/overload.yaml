@@ -9,49 +9,21 @@
     - { admit: 1, afterMs: 4000 }
     - { result: write }
 
-- name: a client without a lease waits longer on its next connection
-  why: if every silence of 4 s caused a handshake, the clients would keep a node overloaded
-  client: { timeoutMs: 30000 }
-  hold: [kv.put]
-  steps:
-    - { call: write, do: put, key: a, value: "1" }
-    - { request: first, op: kv.put }
-    - { request: second, op: kv.put, again: first }
-    - { dials: 0, since: second, withinMs: 4800 }
-    - { answer: second }
-    - { result: write }
-
-- name: a late write does not make a client leave a crowded node
-  why: the other nodes are just as busy, and a handshake costs as much as 15 keep-alives
-  crowded: true
-  client: { ttlMs: 60000, timeoutMs: 30000 }
-  hold: [kv.put]
-  steps:
-    - { call: lock, do: acquire, lock: a }
-    - { result: lock }
-    - { cut: true } # The next hello is accompanied by a keep-alive, whose response reports the crowd.
-    - { hello: 2, renews: true }
-    - { call: write, do: put, key: a, value: "1" }
-    - { request: first, op: kv.put }
-    - { dials: 0, since: first, withinMs: 5000 }
-    - { answer: first }
-    - { result: write }
-
-- name: a client eventually leaves a node that answers keep-alives but no write
-  why: the node may be unable to commit, while the other nodes can
-  nodes: 2
-  client: { timeoutMs: 16000 }
-  hold: [kv.put]
-  steps:
-    - { call: lock, do: acquire, lock: a }
-    - { result: lock }
-    - { call: write, do: put, key: a, value: "1" }
-    - { request: first, op: kv.put }
-    - { serve: kv.put }
-    - { result: write }
-
-- name: a client of a crowded cluster lets more urgent leases reconnect first
+- name: a client of a large fleet lets more urgent leases reconnect first
   why: a node serves handshakes in order of arrival, and cannot serve all of them before the first deadline
+  paceMs: 5000
+  client: { ttlMs: 60000, timeoutMs: 30000 }
+  steps:
+    - { call: lock, do: acquire, lock: a }
+    - { result: lock }
+    - { pause: 1100 }
+    - { cut: true }
+    - { dials: 0, withinMs: 800 }
+    - { hello: 2, renews: true }
+
+- name: a client slows down if a node of release 0.5.0 reports a crowd
+  why: such a node states no pace
+  withoutProbes: true
   crowded: true
   client: { ttlMs: 60000, timeoutMs: 30000 }
   steps:

@@ -87,7 +87,8 @@
   steps:
     - { call: lock, do: acquire, lock: a }
     - { result: lock }
-    # The overdue write makes the client open a second connection, whose hello lists one lease.
+    # The next probe makes the client open a second connection, whose hello lists one lease.
+    - { isolate: true }
     - { call: write, do: put, key: a, value: "1" }
     - { request: renewal, op: lease.keepalive }
     - { call: worker, do: consume, queue: q, ttlMs: 60000 }

@@ -14,12 +14,12 @@ import { parseDiscover } from "./connection/address-rules.js";
 import {
   connectArguments,
   type Endpoints,
+  preferredAmong,
   shownToken,
   warnOfPlainText,
   webSocketUrls,
 } from "./connection/connect-arguments.js";
 import { Discovery } from "./connection/discovery.js";
-import { HealthCheck } from "./connection/health-check.js";
 import { Link, type Welcome } from "./connection/link.js";
 import type { LinkOwner } from "./connection/link-types.js";
 import { Placement } from "./connection/placement.js";
@@ -62,6 +62,7 @@ const CONNECT_OPTIONS = new Set([
   "owner",
   "labels",
   "discover",
+  "preferredEndpoints",
   "logger",
   "quiet",
 ]);
@@ -96,7 +97,6 @@ class ClientImpl implements Client {
   readonly #requests: Requests;
   readonly #keepAlive: LeaseKeepAlive;
   readonly #service: Service;
-  readonly #healthCheck: HealthCheck;
   readonly #placement: Placement;
   readonly #discovery: Discovery | null;
   readonly #session: SessionImpl;
@@ -129,6 +129,7 @@ class ClientImpl implements Client {
     const book = this.#discovery?.book;
     const linkOptions = {
       ...(book === undefined ? { urls } : { urls: book.urls, book }),
+      preferred: preferredAmong(urls, options.preferredEndpoints, platform.hasTlsOptions),
       client: randomId(platform),
       ...(token === undefined ? {} : { token }),
       hasPassword: options.user !== undefined,
@@ -140,10 +141,9 @@ class ClientImpl implements Client {
       onMembersChanged: () => this.#discovery?.listSoon(),
     });
     this.#placement = new Placement(platform, this.#link, this.#requests, linkOptions.urls);
-    this.#keepAlive = new LeaseKeepAlive(platform, this.#requests, this.#link.patience);
+    this.#keepAlive = new LeaseKeepAlive(platform, this.#requests, this.#link.policy);
     this.#requests.onLost = event => this.#keepAlive.onEvent(event);
-    this.#healthCheck = new HealthCheck(platform, this.#link, this.#requests);
-    this.#service.attach(this.#link, this.#requests, () => this.#keepAlive.shortestMs);
+    this.#service.attach(this.#link, this.#requests);
     const { owner = platform.owner?.(), labels } = options;
     const shown = {
       ...(owner === undefined ? {} : { owner }),
@@ -298,7 +298,6 @@ class ClientImpl implements Client {
     await Promise.all([this.#session.close(), ...requesting, revoked]);
     this.#context.released();
     this.#keepAlive.stop();
-    this.#healthCheck.stop();
     this.#discovery?.disconnected();
     this.#requests.close(closed);
     this.#link.close();
@@ -329,7 +328,10 @@ class ClientImpl implements Client {
       leases: () => this.#keepAlive.ids(),
       leaseLeftMs: () => this.#keepAlive.leftMs,
       shortestTtlMs: () => this.#keepAlive.shortestMs,
-      probe: () => this.#keepAlive.probe(),
+      isBusy: () => this.#requests.isBusy,
+      bytesAhead: () => this.#requests.bytesAhead,
+      keepAlive: () => this.#keepAlive.forHello(),
+      onState: state => this.#service.become(state),
       nextRequestId: () => this.#requests.nextId(),
       isDrained: () => this.#requests.isDrained,
       onStay: () => this.#requests.flush(),
@@ -347,7 +349,6 @@ class ClientImpl implements Client {
     this.#clusterId = clusterId;
     this.#context.log.connected();
     this.#service.connected(welcome.leader);
-    this.#healthCheck.connected();
     this.#placement.connected();
     this.#requests.connected(welcome.leader !== undefined);
     this.#keepAlive.connected(welcome, renewal);
@@ -371,7 +372,6 @@ class ClientImpl implements Client {
   }
 
   #disconnected(isMove: boolean): void {
-    this.#healthCheck.stop();
     this.#discovery?.disconnected();
     this.#requests.disconnected(isMove);
     if (!isMove) this.#service.disconnected();

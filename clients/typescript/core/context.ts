@@ -1,5 +1,5 @@
 /** The state that all components of one client share. */
-import { OPERATION_TABLE, type OperationName, type OperationProperties } from "holdfast-protocol";
+import type { OperationName } from "holdfast-protocol";
 import { invalid, isSignal } from "./arguments.js";
 import type { HoldfastError } from "./errors.js";
 import type { ClientLog } from "./log.js";
@@ -8,17 +8,6 @@ import { Call, type Decode, type Fields } from "./request/call.js";
 import type { Requests } from "./request/requests.js";
 import type { LeaseKeepAlive } from "./session/keepalive.js";
 import type { CallOptions } from "./types.js";
-
-/**
- * The response timeout for operations that hash a password. These operations are the slowest,
- * because a node hashes one password at a time with a deliberately slow algorithm.
- */
-const HASHED_WITHIN_MS = 30_000;
-/**
- * The response timeout for a long poll, which the node answers after 2.5 seconds if nothing
- * changes.
- */
-const CHANGED_WITHIN_MS = 9_000;
 
 export class ClientContext {
   readonly platform: Platform;
@@ -80,13 +69,7 @@ export class ClientContext {
     options: CallOptions | undefined,
     decode: (ok: Fields, call: Call) => T,
   ): Promise<T> {
-    const call = new Call(op, params, decode);
-    // An untyped caller may request an operation that is missing from this table because only newer
-    // nodes support it.
-    const properties: OperationProperties | undefined = OPERATION_TABLE[op];
-    if (properties?.cost === "hash") call.answerWithinMs = HASHED_WITHIN_MS;
-    if (properties?.wait === "longPoll") call.answerWithinMs = CHANGED_WITHIN_MS;
-    return this.run(call, options) as Promise<T>;
+    return this.run(new Call(op, params, decode), options) as Promise<T>;
   }
 
   run(call: Call, options: CallOptions | undefined): Promise<unknown> {

@@ -29,6 +29,11 @@ export interface Wire {
 
 /** The event callbacks of one connection. The platform must not call them before `dial` returns. */
 export interface WireEvents {
+  /**
+   * Returns which of the host name's addresses to connect to, or null to leave the choice to the
+   * platform. Platforms that cannot resolve names never call it.
+   */
+  choose?(addresses: readonly string[]): string | null;
   /** The TCP connection is established. Platforms that cannot observe this never call it. */
   onReached?(): void;
   /** The connection is open and uses the subprotocol `holdfast.v1.msgpack`. */

@@ -57,6 +57,11 @@ export interface ConnectOptions {
    */
   readonly discover?: boolean | string | readonly string[];
   /**
+   * Those of the endpoints that the client uses whenever it can, such as the nodes in its own zone.
+   * In Node, the default is `HOLDFAST_PREFERRED_ENDPOINTS`, unless the caller passes endpoints.
+   */
+  readonly preferredEndpoints?: string | readonly string[];
+  /**
    * Receives warnings about lost locks, outages, failed handlers and likely mistakes. Default:
    * `process.emitWarning` in Node, and the console in a browser.
    */

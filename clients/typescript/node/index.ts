@@ -45,12 +45,17 @@ export function connect(first?: Endpoints | ConnectOptions, second?: ConnectOpti
     tls = tlsFromVariables(process.env),
     closeOnSignal = false,
     discover = process.env.HOLDFAST_DISCOVER ?? false,
+    // The variable refers to the endpoints in the environment, which the caller may have replaced.
+    preferredEndpoints = (endpoints === undefined && process.env.HOLDFAST_PREFERRED_ENDPOINTS) ||
+      [],
     ...others
   } = Object(options) as ConnectOptions;
   if (tls !== undefined) checkTls(tls);
   const platform = tls === undefined ? nodePlatform : platformWith(tls);
   const isObject = typeof options === "object" && options !== null;
-  const known = isObject ? withCredentials({ ...others, discover }, process.env) : options;
+  const known = isObject
+    ? withCredentials({ ...others, discover, preferredEndpoints }, process.env)
+    : options;
   const client = connectOver(
     platform,
     endpoints ?? (fromVariables ? fromVariables : undefined),

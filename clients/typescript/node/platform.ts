@@ -6,6 +6,7 @@ import * as timers from "node:timers";
 import { takePlainFrames } from "holdfast-protocol";
 import { WebSocket } from "ws";
 import type { Cancel, Platform, Wire, WireEvents } from "../core/index.js";
+import { lookupFor } from "./lookup.js";
 import { defaultOwner } from "./owner.js";
 import { reasonOf, refusalOf } from "./refusal.js";
 import { scopes } from "./scopes.js";
@@ -45,6 +46,7 @@ function dial(url: string, events: WireEvents, tls: Certificates): Wire {
   }
   const socket = new WebSocket(url, SUBPROTOCOL, {
     ...certificates,
+    lookup: lookupFor(events),
     perMessageDeflate: false,
     maxPayload: MAX_FRAME_BYTES,
     skipUTF8Validation: true,

@@ -25,6 +25,7 @@ import { NO_MEMORY } from "../overload/memory.js";
 import { decodeFrame, LargeFrame, SLICE_BYTES } from "./frames.js";
 import { JsonFrames } from "./json-frames.js";
 import { type ClientActivity, Liveness } from "./liveness.js";
+import { looksUrgent } from "./messages.js";
 import { DecodeError, encodeFrame } from "./msgpack.js";
 import { CLOSE, FrameSession, type SessionContext, type SessionSink } from "./session.js";
 
@@ -238,7 +239,7 @@ export class WebSocketEndpoint {
         if (isText) session.fail(TEXT_FRAME, CLOSE.policy);
         else pass(session, () => decodeFrame(frame, spelling));
       };
-      input.handleMessage(source, frame.length, () => looksLikeKeepAlive(frame), receive);
+      input.handleMessage(source, frame.length, () => looksUrgent(frame), receive);
       return;
     }
     input.handle(source, () => {
@@ -279,12 +280,6 @@ function pass(session: FrameSession, decode: () => unknown): void {
   }
   session.receive(messages);
 }
-
-/**
- * Guesses from the undecoded bytes, which contain the operation's name in both encodings. A wrong
- * guess only lets a few small frames skip the queue.
- */
-const looksLikeKeepAlive = (frame: Buffer): boolean => frame.includes("lease.keepalive");
 
 function sinkOf(
   socket: WebSocket,

@@ -104,3 +104,20 @@ export function readCancel(message: Fields): number {
   if (!isNumber(cancel)) throw new MessageError("cancel must be the id of a request");
   return cancel;
 }
+
+export function readProbe(message: Fields): number {
+  onlyFields(message, ["probe"], "probe");
+  const { probe } = message;
+  if (!isNumber(probe)) throw new MessageError("probe must be an integer from 1 to 2^53-1");
+  return probe;
+}
+
+/** The size of a frame with one probe in JSON, with room for spaces. */
+const PROBE_BYTES = 32;
+
+/**
+ * Guesses from the undecoded bytes, in either encoding, whether a frame contains a keep-alive or a
+ * probe. A wrong guess only lets a few small frames skip the queue.
+ */
+export const looksUrgent = (frame: Buffer): boolean =>
+  frame.includes(frame.length <= PROBE_BYTES ? "probe" : "lease.keepalive");

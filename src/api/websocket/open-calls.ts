@@ -44,6 +44,8 @@ export interface CallsOwner {
   readonly source: ClientSource;
   readonly connection: Connection;
   readonly outgoing: Pick<Outgoing, "isHeld" | "unsentBytes">;
+  /** Called when a stream has started. */
+  readonly onStream: () => void;
   /** Queues a message of about `bytes` bytes for the client. */
   readonly queue: (message: ServerMessage, bytes: number) => void;
 }
@@ -54,18 +56,23 @@ export class OpenCalls {
   readonly #connection: Connection;
   readonly #outgoing: CallsOwner["outgoing"];
   readonly #queue: CallsOwner["queue"];
+  readonly #onStream: () => void;
   readonly #fairCalls: FairCalls;
   /** The unanswered calls and the open streams. */
   readonly #calls = new NumberMap<OpenCall>();
   #low = 1;
   #open = true;
 
-  constructor(context: SessionContext, { source, connection, outgoing, queue }: CallsOwner) {
+  constructor(
+    context: SessionContext,
+    { source, connection, outgoing, queue, onStream }: CallsOwner,
+  ) {
     this.#context = context;
     this.#source = source;
     this.#connection = connection;
     this.#outgoing = outgoing;
     this.#queue = queue;
+    this.#onStream = onStream;
     this.#fairCalls = context.calls ?? new FairCalls(context);
   }
 
@@ -197,6 +204,7 @@ export class OpenCalls {
     observe(operation.name, clock.monotonicMs() - beganMs, failure === null);
     if (failure !== null || operation.kind !== "stream") this.#forget(id);
     else if (operation.name === "watch.start") this.#discount(id, CALL_BYTES - WATCH_BYTES);
+    if (failure === null && operation.kind === "stream") this.#onStream();
     if (failure === null) this.#queue({ id, ok: ok as AnswerMessage["ok"] }, bytes);
     else this.#refuse(id, failure);
   }

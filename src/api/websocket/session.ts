@@ -23,11 +23,13 @@ import {
   OversizedRequest,
   readCancel,
   readHello,
+  readProbe,
   readRequest,
 } from "./messages.js";
 import { OpenCalls } from "./open-calls.js";
 import { Outgoing } from "./outgoing.js";
 import type { SessionContext, SessionSink } from "./session-context.js";
+import { StaleStreams } from "./stale-streams.js";
 import { greet, greetWithResponse, type Welcome } from "./welcome.js";
 
 export type { SessionContext, SessionSink };
@@ -44,6 +46,11 @@ export const CLOSE = {
 /** A connection that sends no hello within this time is closed. */
 const HELLO_WITHIN_MS = 10_000;
 
+const NOT_SERVING: Failure = {
+  code: "UNAVAILABLE",
+  message: "this node has no quorum or makes no progress; resume the streams at another node",
+};
+
 export class FrameSession {
   readonly #context: SessionContext;
   readonly #sink: SessionSink;
@@ -51,6 +58,7 @@ export class FrameSession {
   readonly #source: ClientSource;
   readonly #calls: OpenCalls;
   readonly #outgoing: Outgoing;
+  readonly #staleStreams: StaleStreams;
   readonly #cancelHelloTimer: Cancel;
   #hello: Hello | null = null;
   /**
@@ -79,7 +87,9 @@ export class FrameSession {
       cut: () => this.#close(CLOSE.tryAgain, "SLOW_READER"),
       cannotEncode: () => this.#close(CLOSE.internal, "INTERNAL"),
     });
+    this.#staleStreams = new StaleStreams(context, () => this.fail(NOT_SERVING, CLOSE.tryAgain));
     this.#calls = new OpenCalls(context, {
+      onStream: () => this.#staleStreams.streamStarted(),
       source: this.#source,
       connection: this.#connection,
       outgoing: this.#outgoing,
@@ -153,6 +163,7 @@ export class FrameSession {
   #end(): void {
     this.#open = false;
     this.#cancelHelloTimer();
+    this.#staleStreams.stop();
     this.#outgoing.end();
     this.#calls.end();
   }
@@ -164,6 +175,10 @@ export class FrameSession {
       this.#hello = hello;
       this.#cancelHelloTimer();
       this.#identify(() => this.#onHello(hello, frame[1]));
+      return;
+    }
+    if (message.probe !== undefined) {
+      this.#probed(readProbe(message));
       return;
     }
     // Do not start a second identification while one is running. Each identification has its own
@@ -190,6 +205,13 @@ export class FrameSession {
     if (hello !== undefined)
       throw new MessageError("unexpected hello: only the first message may be one");
     throw new MessageError("unknown message: expected a request (id, op, params) or a cancel");
+  }
+
+  /** A probe needs no permission, because its response repeats only what the welcome says. */
+  #probed(id: number): void {
+    const { serving } = this.#context.coordinator;
+    this.#staleStreams.stop();
+    this.#queue({ id, ok: { serving: serving.probe(), paceMs: serving.paceMs } }, 0);
   }
 
   #isOutdated(): boolean {

@@ -72,6 +72,8 @@ function welcomeOf(coordinator: Coordinator, leases: Welcome["leases"]): Welcome
     nodeId: formatNodeId(nodeId),
     ...(leader === null ? {} : { leader: formatNodeId(leader) }),
     ...(leaderUrls === undefined ? {} : { leaderUrls }),
+    serving: coordinator.serving.isServing,
+    paceMs: coordinator.serving.paceMs,
     limits: LIMITS,
     leases,
   };

@@ -59,6 +59,9 @@ export const LeaseKeepaliveResult = Type.Union([
   OneKeptAlive,
   record({
     leases: Type.Array(OneOfMany, { description: "In the requested order." }),
+    paceMs: Type.Optional(
+      Type.Integer({ description: "The unit of a WebSocket client's probe interval and pauses." }),
+    ),
     crowded: Type.Optional(
       flag("True if the node serves a large fleet, whose clients should pace their reconnects."),
     ),

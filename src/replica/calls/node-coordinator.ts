@@ -34,7 +34,6 @@ export class NodeCoordinator implements Coordinator {
   readonly #core: ReplicaCore;
   readonly #dispatcher: Dispatcher;
   readonly #health: HealthChecks;
-  #connections = 0;
 
   constructor(core: ReplicaCore, health: HealthChecks) {
     this.#core = core;
@@ -42,17 +41,17 @@ export class NodeCoordinator implements Coordinator {
     this.#health = health;
   }
 
-  get connections(): number {
-    return this.#connections;
+  get serving(): Coordinator["serving"] {
+    return this.#core.serving;
   }
 
   connect(
     onEvent: ((event: PushedEvent) => void) | null,
     { numbersRequests = false }: ConnectOptions = {},
   ): Connection {
-    this.#connections++;
+    this.#core.serving.connections++;
     const onClose = () => {
-      this.#connections--;
+      this.#core.serving.connections--;
     };
     const numbers = numbersRequests ? new RequestNumbers(this.#core.random) : null;
     return new ClientConnection(this.#core, this.#dispatcher, onEvent, onClose, numbers);

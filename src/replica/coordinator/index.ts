@@ -345,6 +345,13 @@ export interface Coordinator {
   refusalOf(caller: Caller | null, isForAdmins?: boolean): Failure | null;
   status(): CoordinatorStatus;
   position(): Position;
+  /** What clients learn from a welcome or a probe. It is available during a large command too. */
+  readonly serving: {
+    readonly paceMs: number;
+    readonly isServing: boolean;
+    /** Like `isServing`, but also tests the node's progress for later calls. */
+    probe(): boolean;
+  };
   /** Returns the number of keys in a range on this node, as an estimate of the cost of a scan. */
   keysIn(range: KeyRange): number;
   /**

@@ -150,7 +150,7 @@ class KeepAlive implements LeaseWaiter {
       return;
     }
     const { stamp } = this.#params;
-    const { subscriptions, keepAlives } = this.#call.core;
+    const { subscriptions, keepAlives, serving } = this.#call.core;
     let shortestMs: number | null = null;
     for (let i = 0; i < replies.length; i++) {
       const [lease, ttlMs] = [this.#asked[i], replies[i]];
@@ -168,7 +168,8 @@ class KeepAlive implements LeaseWaiter {
         return this.#one(lease, replies[at], deadlines[at]);
       });
       const crowded = keepAlives.isCrowded ? { crowded: true } : {};
-      this.#call.succeed({ leases, ...crowded, ...echoed });
+      const pace = this.#call.connection.takesEvents ? { paceMs: serving.paceMs } : {};
+      this.#call.succeed({ leases, ...crowded, ...pace, ...echoed });
       return;
     }
     const [reply = "forgotten"] = replies;

@@ -7,6 +7,7 @@
  * budgets work as they do in a real node. A step takes effect once all copies have completed it.
  * Only the sessions, the replica and the clients therefore see a smaller fleet.
  */
+import { looksUrgent } from "../../../src/api/websocket/messages.js";
 import { decodeMsgpack, encodeMsgpack } from "../../../src/api/websocket/msgpack.js";
 import { FrameSession, type SessionContext } from "../../../src/api/websocket/session.js";
 import { Ring } from "../../../src/base/ring.js";
@@ -147,7 +148,7 @@ export class Listener {
     let costMs = costs.frame;
     for (const { hello, op } of messages)
       if (hello !== undefined) costMs += costs.hello;
-      else costMs += op === KEEP_ALIVE ? costs.keepAlive : costs.request;
+      else if (op !== undefined) costMs += op === KEEP_ALIVE ? costs.keepAlive : costs.request;
     return { copiesLeft, costMs, effect: () => session.receive(messages), frame };
   }
 
@@ -179,6 +180,6 @@ export class Listener {
     };
     const { frame } = step;
     if (frame === null) this.#input.handle(source, run);
-    else this.#input.handleMessage(source, frame.length, () => frame.includes(KEEP_ALIVE), run);
+    else this.#input.handleMessage(source, frame.length, () => looksUrgent(frame), run);
   }
 }

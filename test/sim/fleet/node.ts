@@ -96,6 +96,7 @@ export class FleetNode {
       version: "sim",
       onFatal: failed,
       limits: {
+        pacePerConnectionMs: REPLICA_LIMITS.pacePerConnectionMs * cluster.scale,
         crowdedKeepAlivesPerSecond: REPLICA_LIMITS.crowdedKeepAlivesPerSecond / cluster.scale,
       },
     });

@@ -13,12 +13,6 @@ import type {
   NewMember,
 } from "./cluster-types.js";
 
-/**
- * A membership change is forwarded to the leader and needs several commits, so it may take longer
- * than a write.
- */
-const CHANGE_WITHIN_MS = 10_000;
-
 type Params = Readonly<Record<string, unknown>>;
 
 /** Member names are always strings, so responses need no conversion. */
@@ -81,7 +75,6 @@ export class ClusterImpl implements Cluster {
 
   #change<T>(op: OperationName, params: Params, options: CallOptions | undefined): Promise<T> {
     const call = new Call(op, params, asIs);
-    call.answerWithinMs = CHANGE_WITHIN_MS;
     return this.#context.run(call, options) as Promise<T>;
   }
 }

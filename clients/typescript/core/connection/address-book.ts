@@ -39,11 +39,6 @@ export class AddressBook {
       this.#indexes.set(parseAddress(url)?.key ?? url, at);
   }
 
-  /** The number of addresses that are dialled in one round. */
-  get size(): number {
-    return new Set([...this.#configured, ...this.#voters, ...this.#learners]).size;
-  }
-
   /** Replaces the learned addresses with those that the node at index `via` has reported. */
   learn(clusterId: string, members: readonly MemberAddress[], via: number): void {
     const before = this.#clusterId === null ? this.#configured : this.#voters;

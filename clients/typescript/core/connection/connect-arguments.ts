@@ -35,15 +35,31 @@ export function connectArguments<Options extends { readonly endpoints?: Endpoint
  * an array or a comma-separated string. Throws `INVALID_PARAMETER`, naming the invalid endpoint.
  */
 export function webSocketUrls(endpoints: Endpoints, hasTlsOptions = false): readonly string[] {
-  const expected = "a URL such as http://127.0.0.1:2379, or an array of URLs";
-  const list = listFrom("endpoints", endpoints, expected)
-    .flatMap(text => text.split(","))
-    .map(text => text.trim())
-    .filter(text => text !== "");
+  const list = splitEndpoints("endpoints", endpoints);
   if (list.length === 0)
     throw invalid("endpoints", "at least one URL, such as http://127.0.0.1:2379");
   return list.map(endpoint => webSocketUrl(endpoint, hasTlsOptions));
 }
+
+/** Returns the indexes in `urls` of the preferred endpoints. Throws `INVALID_PARAMETER`. */
+export function preferredAmong(
+  urls: readonly string[],
+  preferred: Endpoints = [],
+  hasTlsOptions = false,
+): readonly number[] {
+  return splitEndpoints("preferredEndpoints", preferred).map(endpoint => {
+    const wanted = webSocketUrl(endpoint, hasTlsOptions).toLowerCase();
+    const at = urls.findIndex(url => url.toLowerCase() === wanted);
+    if (at < 0) throw invalid("preferredEndpoints", `among the endpoints; "${endpoint}" is not`);
+    return at;
+  });
+}
+
+const splitEndpoints = (parameter: string, endpoints: Endpoints): string[] =>
+  listFrom(parameter, endpoints, "a URL such as http://127.0.0.1:2379, or an array of URLs")
+    .flatMap(text => text.split(","))
+    .map(text => text.trim())
+    .filter(text => text !== "");
 
 function webSocketUrl(endpoint: string, hasTlsOptions: boolean): string {
   const parsed = parseEndpoint(endpoint, hasTlsOptions);

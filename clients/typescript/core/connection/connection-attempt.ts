@@ -8,15 +8,13 @@ import { errorFrom, type HoldfastError } from "../errors.js";
 import type { Cancel, Platform, Wire } from "../platform.js";
 import { decodeFrame, encodeFrame, FrameError } from "../protocol/codec.js";
 import { fieldsOf, isFields, MessageError } from "../protocol/parse.js";
+import { LONGEST_WAIT_MS } from "./policy.js";
 import type { Renewal } from "./renewal.js";
 
 export type Welcome = WelcomeMessage["welcome"];
 
 /** How far an attempt has come. The stage `reached` means that the host has accepted it. */
 export type Stage = "dialled" | "reached" | "open";
-
-/** The longest time for which an accepted handshake is kept. */
-const KEPT_MS = 60_000;
 
 export interface AttemptTarget {
   /** The index of this endpoint in the list of endpoints. */
@@ -39,6 +37,8 @@ export interface HelloFields {
 }
 
 export interface AttemptOwner {
+  /** Returns which of the name's addresses to dial. Without this method, the platform decides. */
+  choose?(attempt: ConnectionAttempt, addresses: readonly string[]): string;
   /** Called when the node's host has accepted the TCP connection, if the platform reports that. */
   onReached?(attempt: ConnectionAttempt): void;
   /**
@@ -48,11 +48,8 @@ export interface AttemptOwner {
   onOverdue?(attempt: ConnectionAttempt, reason: string): void;
   /** Called when the connection opens. The node's welcome message may arrive much later. */
   onOpen(attempt: ConnectionAttempt): void;
-  /**
-   * Called when the node's welcome message arrives. `rest` contains all other messages that have
-   * arrived so far. Further events go to the listener passed to `use` or `listen`.
-   */
-  onWelcome(attempt: ConnectionAttempt, welcome: Welcome, rest: readonly unknown[]): void;
+  /** Called when the node's welcome arrives, and after each further frame until `use`. */
+  onWelcome(attempt: ConnectionAttempt, welcome: Welcome): void;
   /**
    * Called when the attempt fails. `refusal` is set if the node rejected this client permanently.
    */
@@ -64,8 +61,6 @@ export interface WireListener {
   onFrame(frame: Uint8Array): void;
   onClose(reason: string): void;
 }
-
-const NOTHING: Readonly<Record<string, unknown>> = {};
 
 const silentFor = (ms: number): string => `no response within ${ms} ms`;
 
@@ -79,6 +74,11 @@ export class ConnectionAttempt {
   renewal: Renewal | null = null;
   stage: Stage = "dialled";
   isOverdue = false;
+  /** The address that the owner has chosen, if any. */
+  address: string | null = null;
+  welcome: Welcome | null = null;
+  /** The time from the hello to the welcome. */
+  roundTripMs = 0;
   readonly #platform: Platform;
   readonly #hello: HelloFields;
   readonly #owner: AttemptOwner;
@@ -86,9 +86,9 @@ export class ConnectionAttempt {
   #listener: WireListener | null = null;
   #cancel: Cancel | null = null;
   #isOver = false;
-  #startedAtMs = 0;
+  #greetedAtMs = 0;
   #token: string | undefined;
-  /** The messages that arrived before the welcome message. */
+  /** The messages other than the welcome that have arrived before `use`. */
   #early: readonly unknown[] = [];
   #leasesInHello: readonly string[] = [];
 
@@ -110,8 +110,7 @@ export class ConnectionAttempt {
 
   start(): void {
     const { withinMs } = this.target;
-    this.#startedAtMs = this.#platform.monotonicMs();
-    this.#cancel = this.#platform.after(withinMs, () => this.markOverdue(withinMs));
+    this.#cancel = this.#platform.after(withinMs, () => this.#overdue(withinMs));
     const { token } = this.#hello;
     if (typeof token !== "function") {
       this.#dial(token);
@@ -131,22 +130,20 @@ export class ConnectionAttempt {
 
   /** Sends the hello message on the open connection. */
   greet(): void {
+    this.#greetedAtMs = this.#platform.monotonicMs();
     this.renewal = this.#hello.renewal();
     const hello = this.#helloMessage(this.#token);
     this.#wire?.send(encodeFrame(this.renewal === null ? [hello] : [hello, this.renewal.request]));
   }
 
-  /** Starts to use the connection, which ends the time limit of the attempt. */
-  use(listener: WireListener): Wire | null {
+  /** Starts to use the connection, and returns it with the messages that have arrived so far. */
+  use(listener: WireListener): { readonly wire: Wire; readonly early: readonly unknown[] } {
+    const early = this.#early;
+    this.#early = [];
     this.#cancel?.();
     this.#cancel = null;
-    return this.listen(listener);
-  }
-
-  /** Passes the events after the welcome message to `listener`. */
-  listen(listener: WireListener): Wire | null {
     this.#listener = listener;
-    return this.#wire;
+    return { wire: this.#wire as Wire, early };
   }
 
   /** Closes the connection. No further events are delivered. */
@@ -165,17 +162,14 @@ export class ConnectionAttempt {
     this.#owner.onFailed(this, reason, refusal);
   }
 
-  /** Reports that the node has not responded within `withinMs`. Only the first report counts. */
-  markOverdue(withinMs: number): void {
-    if (this.isOverdue) return;
+  #overdue(withinMs: number): void {
     if (this.stage === "dialled" || this.#owner.onOverdue === undefined) {
       this.fail(silentFor(withinMs));
       return;
     }
     this.isOverdue = true;
-    this.#cancel?.();
-    const keptMs = this.#startedAtMs + KEPT_MS - this.#platform.monotonicMs();
-    this.#cancel = this.#platform.after(keptMs, () => this.fail(silentFor(KEPT_MS)));
+    const keptMs = LONGEST_WAIT_MS - withinMs;
+    this.#cancel = this.#platform.after(keptMs, () => this.fail(silentFor(LONGEST_WAIT_MS)));
     this.#owner.onOverdue(this, silentFor(withinMs));
   }
 
@@ -183,6 +177,10 @@ export class ConnectionAttempt {
     if (this.#isOver) return;
     this.#token = token;
     this.#wire = this.#platform.dial(this.target.url, {
+      choose: addresses => {
+        if (!this.#isOver) this.address = this.#owner.choose?.(this, addresses) ?? null;
+        return this.address;
+      },
       onReached: () => {
         if (this.#isOver) return;
         this.stage = "reached";
@@ -223,40 +221,35 @@ export class ConnectionAttempt {
     };
   }
 
-  /**
-   * Handles the frames up to the node's welcome message. The welcome is the first message, except
-   * that nodes up to version 0.3.0 may answer the keep-alive first.
-   */
   #receive(frame: Uint8Array): void {
-    let welcome: Welcome;
     try {
       const messages = decodeFrame(frame);
-      const first = messages.find(one => this.renewal === null || isGreeting(one));
-      const { welcome: body, error } = isFields(first) ? first : NOTHING;
-      this.#early = [...this.#early, ...messages.filter(one => one !== first)];
-      const { objectionTo } = this.#hello;
-      const objection = isFields(body) ? (objectionTo?.(String(body.clusterId)) ?? null) : null;
-      if (objection !== null) {
-        this.fail(objection);
-        return;
-      }
-      // Another cluster would report that the leases have ended, so check the welcome first.
-      if (objectionTo === undefined || body !== undefined) this.renewal?.receive(this.#early);
-      // If the response reported that a lease has ended, a listener may have closed the client.
-      if (this.#isOver || (first === undefined && this.renewal !== null)) return;
-      if (body === undefined) {
-        this.fail(isFields(error) ? errorFrom(error).message : "not a Holdfast node");
-        return;
-      }
-      // Each field is validated where it is used.
-      welcome = fieldsOf(body, "a welcome") as unknown as Welcome;
+      // Nodes up to version 0.3.0 may answer the keep-alive before they send the welcome.
+      const isFirst = (one: unknown): boolean => this.renewal === null || isGreeting(one);
+      const greeting = this.welcome === null ? messages.find(isFirst) : undefined;
+      this.#early = [...this.#early, ...messages.filter(one => one !== greeting)];
+      if (greeting !== undefined) this.#greeted(isFields(greeting) ? greeting : {});
+      // Another cluster would report that the leases have ended, so its welcome is checked first.
+      const isChecked = this.welcome !== null || this.#hello.objectionTo === undefined;
+      if (isChecked && !this.#isOver) this.renewal?.receive(this.#early);
     } catch (error) {
       if (!(error instanceof FrameError || error instanceof MessageError)) throw error;
       this.fail(`invalid frame: ${error.message}`);
+    }
+    // If the response reported that a lease has ended, a listener may have closed the client.
+    if (!this.#isOver && this.welcome !== null) this.#owner.onWelcome(this, this.welcome);
+  }
+
+  #greeted({ welcome: body, error }: Readonly<Record<string, unknown>>): void {
+    if (body === undefined) {
+      this.fail(isFields(error) ? errorFrom(error).message : "not a Holdfast node");
       return;
     }
-    const rest = this.#early;
-    this.#early = [];
-    this.#owner.onWelcome(this, welcome, rest);
+    // Each field is validated where it is used.
+    const welcome = fieldsOf(body, "a welcome") as unknown as Welcome;
+    const objection = this.#hello.objectionTo?.(String(welcome.clusterId)) ?? null;
+    this.roundTripMs = this.#platform.monotonicMs() - this.#greetedAtMs;
+    if (objection === null) this.welcome = welcome;
+    else this.fail(objection);
   }
 }

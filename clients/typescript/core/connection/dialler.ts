@@ -2,8 +2,8 @@
 import { LIMITS } from "holdfast-protocol";
 import type { Platform } from "../platform.js";
 import { type AttemptOwner, ConnectionAttempt } from "./connection-attempt.js";
-import { orderAfter, welcomeWithinMs } from "./dialling.js";
 import type { LinkOptions, LinkOwner } from "./link-types.js";
+import type { Policy } from "./policy.js";
 import { Renewal } from "./renewal.js";
 
 export class Dialler {
@@ -11,33 +11,45 @@ export class Dialler {
   readonly #platform: Platform;
   readonly #options: LinkOptions;
   readonly #owner: LinkOwner;
+  readonly #policy: Policy;
 
-  constructor(platform: Platform, options: LinkOptions, owner: LinkOwner) {
+  constructor(platform: Platform, policy: Policy, options: LinkOptions, owner: LinkOwner) {
+    const { preferred, urls } = options;
     this.#platform = platform;
+    this.#policy = policy;
     this.#options = options;
     this.#owner = owner;
-    this.#home = platform.below(options.urls.length);
+    const drawn = platform.below(preferred.length || urls.length);
+    this.#home = preferred[drawn] ?? drawn;
   }
 
   /** The first endpoint to dial. It is random, so that clients are spread over the nodes. */
   get home(): number {
-    return this.#options.book?.home ?? this.#home;
+    const { book, preferred } = this.#options;
+    return book === undefined || preferred.length > 0 ? this.#home : book.home;
   }
 
-  /** The number of endpoints that a round of the search dials. */
-  get size(): number {
-    return this.#options.book?.size ?? this.#options.urls.length;
-  }
-
-  /** `last` is the endpoint of the current or most recent connection, if there has been one. */
-  order(last: number | null, isCrowded: boolean): number[] {
-    const { book, urls } = this.#options;
+  /**
+   * `last` is the endpoint of the current or most recent connection, if there has been one. Homes
+   * are spread evenly, so a fleet that dials them first also fills a node that has restarted.
+   */
+  order(last: number | null): number[] {
+    const { book, urls, preferred } = this.#options;
     const { home } = this;
-    if (last === null) return urls.map((_, n) => (home + n) % urls.length);
-    const order = book?.orderAfter(last) ?? orderAfter(this.#platform, urls.length, last);
-    // Homes are spread evenly, so a fleet that prefers them also fills a node that has restarted.
-    if (last === home || !isCrowded || !order.includes(home)) return order;
-    return [home, ...order.filter(at => at !== home)];
+    const all =
+      last === null
+        ? urls.map((_, n) => (home + n) % urls.length)
+        : (book?.orderAfter(last) ?? this.#orderAfter(last));
+    const first = [home, ...all.filter(at => preferred.includes(at))];
+    return [...new Set([...first.filter(at => at !== last && all.includes(at)), ...all])];
+  }
+
+  /** Returns an order that starts at a random other endpoint and ends with `left`. */
+  #orderAfter(left: number): number[] {
+    const others = this.#options.urls.length - 1;
+    const first = others > 1 ? this.#platform.below(others) : 0;
+    const order = Array.from({ length: others }, (_, n) => left + 1 + ((first + n) % others));
+    return [...order.map(at => at % (others + 1)), left];
   }
 
   /**
@@ -54,20 +66,20 @@ export class Dialler {
     const hello = {
       client,
       leases: () => this.#owner.leases().slice(0, LIMITS.leasesPerMessage),
-      renewal: () => this.renewal(),
+      renewal: () => this.#renewal(),
       ...(book === undefined && !isMove ? {} : { objectionTo }),
       ...(token === undefined ? {} : { token }),
     };
     const url = urls[at] ?? "";
     const isSlow = hasPassword || url.startsWith("wss:");
-    const withinMs = welcomeWithinMs(isSlow, this.#owner.leaseLeftMs(), urls.length);
+    const withinMs = Math.ceil(this.#policy.handshakeMs(isSlow));
     const target = { at, url, withinMs, defersHello: isMove };
     return new ConnectionAttempt(this.#platform, target, hello, owner);
   }
 
   /** Creates a keep-alive for a new connection, or returns null if no lease is valid. */
-  renewal(): Renewal | null {
-    const probe = this.#owner.probe();
-    return probe === null ? null : new Renewal(this.#owner.nextRequestId(), probe);
+  #renewal(): Renewal | null {
+    const keepAlive = this.#owner.keepAlive();
+    return keepAlive === null ? null : new Renewal(this.#owner.nextRequestId(), keepAlive);
   }
 }

@@ -2,11 +2,15 @@
 import type { HoldfastError } from "../errors.js";
 import type { AddressBook } from "./address-book.js";
 import type { Welcome } from "./connection-attempt.js";
-import type { Probe, Renewal } from "./renewal.js";
+import type { KeepAlive, Renewal } from "./renewal.js";
 
 export interface LinkOwner {
   /** Returns whether the client currently needs a connection. */
   isNeeded(): boolean;
+  /** Returns whether a call, a wait or a stream is open. */
+  isBusy(): boolean;
+  /** Returns the size of the requests that may still be on their way to the node. */
+  bytesAhead(): number;
   /** Returns the ids of the leases to list in the hello message. */
   leases(): readonly string[];
   /** Returns the remaining time of the most urgent valid lease, or Infinity if there is none. */
@@ -14,8 +18,8 @@ export interface LinkOwner {
   /** Returns the shortest TTL of all leases, or Infinity if there are none. */
   shortestTtlMs(): number;
   /** Returns a keep-alive request for a new connection, or null if no lease is valid. */
-  probe(): Probe | null;
-  /** Allocates a request id for the keep-alives that `probe` returns. */
+  keepAlive(): KeepAlive | null;
+  /** Allocates a request id for a probe, or for the keep-alive of a new connection. */
   nextRequestId(): number;
   /** Returns whether the connection could be replaced now without affecting any call. */
   isDrained(): boolean;
@@ -23,6 +27,8 @@ export interface LinkOwner {
   onStay(): void;
   /** `renewal` is the keep-alive that accompanied the hello message, if any. */
   onOpen(welcome: Welcome, renewal: Renewal | null): void;
+  /** Called when the state that callers see must change although the connection stays open. */
+  onState(state: "ready" | "no-quorum" | "connecting"): void;
   onMessages(messages: readonly unknown[]): void;
   /** Called when an open connection closes. If `isMove` is true, `onOpen` follows immediately. */
   onDown(isMove: boolean): void;
@@ -35,6 +41,8 @@ export interface LinkOwner {
 
 export interface LinkOptions {
   readonly urls: readonly string[];
+  /** The indexes of the preferred endpoints, if any. */
+  readonly preferred: readonly number[];
   /** Set if the client discovers members. `urls` is then the book's list, which grows. */
   readonly book?: AddressBook;
   readonly client: string;

@@ -2,23 +2,21 @@
  * Manages the client's single connection. `Link` only transfers frames, and looks for a node
  * (search.ts) only when a request needs a connection.
  *
- * An open connection is replaced in two cases. While a lease is valid, a suspect connection stays
- * in use until the search finds a better connection. A healthy connection is replaced by move.ts if
+ * An open connection is replaced in two cases. A connection that is in doubt (prober.ts) stays in
+ * use until the search finds a better connection. A healthy connection is replaced by move.ts if
  * the client is better placed at another node.
  */
-import type { HoldfastError } from "../errors.js";
 import type { Platform, Wire } from "../platform.js";
 import { decodeFrame, FrameError } from "../protocol/codec.js";
 import { MessageError } from "../protocol/parse.js";
 import type { ConnectionAttempt, Welcome } from "./connection-attempt.js";
 import { Dialler } from "./dialler.js";
-import { reconnectDelayMs } from "./dialling.js";
 import { describeFailures, endpointOf } from "./endpoint-failures.js";
 import type { LinkOptions, LinkOwner } from "./link-types.js";
 import { Move, type MovePlan } from "./move.js";
-import { watchPartialFrame } from "./partial-frame.js";
-import { Patience } from "./patience.js";
-import { Search } from "./search.js";
+import { type Doubt, Policy } from "./policy.js";
+import { Prober } from "./prober.js";
+import { NOT_SERVING, Search } from "./search.js";
 
 export type { Welcome } from "./connection-attempt.js";
 
@@ -27,13 +25,17 @@ const LASTING_MS = 1000;
 /** Rejections within this time after a token renewal are assumed to refer to the old token. */
 const RENEWED_MS = 5000;
 
+const REASONS: Readonly<Record<Doubt, string>> = {
+  silent: "a request got no response",
+  notServing: NOT_SERVING,
+  notRenewing: "a keep-alive got no response",
+};
+
 /** In the state `changing`, the owner is being told of a lost connection and must not dial yet. */
 type State = "down" | "open" | "changing" | "closed";
 
 export class Link {
-  readonly patience: Patience;
-  /** When the last frame arrived. */
-  heardAtMs = 0;
+  readonly policy: Policy = new Policy();
   readonly #platform: Platform;
   readonly #options: LinkOptions;
   readonly #owner: LinkOwner;
@@ -41,7 +43,6 @@ export class Link {
   readonly #search: Search;
   /** The last failure of each endpoint since the client was last connected. */
   readonly #failures = new Map<string, string>();
-  readonly #isGrowing = watchPartialFrame();
   #state: State = "down";
   /** The endpoint of the current or most recent connection, or null before the first connection. */
   #at: number | null = null;
@@ -51,30 +52,34 @@ export class Link {
   #renewedAtMs = Number.NEGATIVE_INFINITY;
   #current: ConnectionAttempt | null = null;
   #wire: Wire | null = null;
+  #prober: Prober | null = null;
   #move: Move | null = null;
 
   constructor(platform: Platform, options: LinkOptions, owner: LinkOwner) {
     this.#platform = platform;
     this.#options = options;
     this.#owner = owner;
-    this.#dialler = new Dialler(platform, options, owner);
-    this.patience = new Patience(platform);
-    this.#search = new Search(platform, this.patience, {
+    this.#dialler = new Dialler(platform, this.policy, options, owner);
+    this.#search = new Search(platform, this.policy, {
+      hasPassword: options.hasPassword === true,
       isNeeded: () => owner.isNeeded(),
-      order: () => this.#dialler.order(this.#at, this.patience.isCrowded),
-      circumstances: () => ({
-        patience: this.patience,
-        isReconnect: this.#at !== null,
-        isReplacing: this.isOpen,
-        hasPassword: options.hasPassword === true,
-        hasUntriedNode: this.#hasUntriedNode,
-        leaseLeftMs: owner.leaseLeftMs(),
-      }),
+      wasConnected: () => this.#at !== null,
+      isReplacing: () => this.isOpen,
+      leaseLeftMs: () => owner.leaseLeftMs(),
+      order: () => this.#dialler.order(this.#at),
       attempt: (at, attemptOwner) => this.#dialler.attempt(at, attemptOwner),
-      renewal: () => this.#dialler.renewal(),
-      onFailed: (attempt, reason) => this.#failures.set(endpointOf(attempt), reason),
-      onRoundFailed: refusals => this.#roundFailed(refusals),
-      onFound: (attempt, welcome, rest) => this.#found(attempt, welcome, rest),
+      onFailed: (attempt, reason) => {
+        this.#failures.set(endpointOf(attempt), reason);
+        if (this.isInDoubt)
+          owner.onState(this.#prober?.doubt === "silent" ? "connecting" : "no-quorum");
+      },
+      onRoundFailed: refusal => {
+        if (!this.isOpen) owner.onUnreachable(platform.monotonicMs() - this.#sinceMs, refusal);
+      },
+      onFound: (attempt, welcome) => {
+        if (this.isOpen) this.#replace(attempt, welcome, false);
+        else this.#use(attempt, welcome);
+      },
     });
   }
 
@@ -90,20 +95,6 @@ export class Link {
 
   get isOpen(): boolean {
     return this.#state === "open";
-  }
-
-  get hasValidLease(): boolean {
-    return this.#owner.leaseLeftMs() < Number.POSITIVE_INFINITY;
-  }
-
-  /** Whether {@link isReceiving} is supported. */
-  get seesPartialFrames(): boolean {
-    return this.#wire?.partialBytes !== undefined;
-  }
-
-  /** Returns whether a large incomplete frame is still arriving. */
-  isReceiving(nowMs: number): boolean {
-    return this.#isGrowing(this.#wire?.partialBytes ?? 0, nowMs);
   }
 
   /** A human-readable explanation of why there is no connection, or "" if no attempt has failed. */
@@ -139,41 +130,33 @@ export class Link {
     this.rotate(reason);
   }
 
-  /** Whether the client is searching for a replacement for the open connection. */
   get isInDoubt(): boolean {
-    return this.isOpen && this.#search.isActive;
+    return this.#prober !== null && this.#prober.doubt !== null;
   }
 
-  /**
-   * Reports that the open connection is dead or slow, or that its node cannot serve requests. If a
-   * lease is valid, a late response may still renew the lease, so the connection is kept until
-   * another connection has renewed the lease. If no lease is valid, the connection is closed
-   * immediately, or as soon as a pending handshake is complete. Call this method repeatedly while
-   * the problem lasts.
-   */
-  doubt(reason: string): void {
-    if (this.#current === null) return;
-    this.stay();
-    const hasLease = this.#owner.probe() !== null;
-    // Checking the leases may have run a callback that closed the client.
-    if (this.#current === null) return;
-    if (this.isInDoubt) {
-      this.#search.start();
-      if (!hasLease) this.#search.takeCandidate();
-    } else if (hasLease) {
-      this.#failures.set(endpointOf(this.#current), reason);
-      this.#search.forgetFailures();
-      this.#search.start();
-    } else {
-      this.patience.failed();
-      this.rotate(reason);
+  /** Acts on what the policy has just been told about the open connection. */
+  review(nowMs: number = this.#platform.monotonicMs()): void {
+    this.#prober?.review(nowMs);
+  }
+
+  #judged(attempt: ConnectionAttempt, doubt: Doubt | null, isNew: boolean): void {
+    if (doubt === null) {
+      this.#search.stop();
+      this.#failures.clear();
+      this.#owner.onState("ready");
+      return;
     }
+    if (this.#failures.size === 0) this.#search.forgetFailures();
+    if (isNew) this.#failures.set(endpointOf(attempt), REASONS[doubt]);
+    if (this.#owner.isNeeded()) this.#search.start();
+    this.stay();
+    if (isNew && doubt === "notServing") this.#owner.onState("no-quorum");
   }
 
-  /** Stops the search for a replacement, because a response has arrived on the open connection. */
-  trust(): void {
-    this.#search.stop();
-    this.#failures.clear();
+  /** Whether the user prefers this endpoint, or has no preference. */
+  prefers(at: number): boolean {
+    const { preferred } = this.#options;
+    return preferred.length === 0 || preferred.includes(at);
   }
 
   get isAtHome(): boolean {
@@ -199,9 +182,9 @@ export class Link {
     }
     this.#move = new Move(this.#platform, plan, {
       attempt: (to, owner) => this.#dialler.attempt(to, owner, this.#clusterId),
-      pace: ms => this.patience.pace(ms),
+      stretch: ms => Math.ceil(this.policy.stretch(ms)),
       isDrained: () => this.#owner.isDrained(),
-      onArrived: (attempt, welcome, rest) => this.#replace(attempt, welcome, rest, true),
+      onArrived: (attempt, welcome) => this.#replace(attempt, welcome, true),
       onFailed: () => this.stay(),
     });
     this.#move.start();
@@ -224,76 +207,58 @@ export class Link {
   #drop(): void {
     this.#move?.stop();
     this.#move = null;
+    this.#prober?.stop();
+    this.#prober = null;
     this.#current?.drop();
     this.#current = null;
     this.#wire = null;
   }
 
-  // The following methods search for a node.
-
-  get #hasUntriedNode(): boolean {
-    const count = this.#dialler.size;
-    const tried = new Set(this.#search.endpoints);
-    if (this.isOpen) tried.add(this.at);
-    return count === 1 || tried.size < count;
-  }
-
-  #roundFailed(refusals: readonly HoldfastError[]): void {
-    if (this.isOpen) return;
-    const [refusal = null] = refusals;
-    const isRefusedByAll = refusals.length === this.#dialler.size;
-    const forMs = this.#platform.monotonicMs() - this.#sinceMs;
-    this.#owner.onUnreachable(forMs, isRefusedByAll ? refusal : null);
-  }
-
-  #found(attempt: ConnectionAttempt, welcome: Welcome, rest: readonly unknown[]): void {
-    if (!this.isOpen) {
-      this.#use(attempt, welcome, rest);
-      return;
-    }
-    this.patience.failed();
-    this.#replace(attempt, welcome, rest, false);
-  }
-
   /** Switches from the open connection to the connection of `attempt`. */
-  #replace(
-    attempt: ConnectionAttempt,
-    welcome: Welcome,
-    rest: readonly unknown[],
-    isMove: boolean,
-  ): void {
+  #replace(attempt: ConnectionAttempt, welcome: Welcome, isMove: boolean): void {
+    this.policy.replaced(this.#platform.monotonicMs());
     this.#drop();
     this.#state = "changing";
     this.#owner.onDown(isMove);
     if (this.#isClosed()) attempt.drop();
-    else this.#use(attempt, welcome, rest);
+    else this.#use(attempt, welcome);
   }
 
-  #use(attempt: ConnectionAttempt, welcome: Welcome, rest: readonly unknown[]): void {
-    this.#current = attempt;
-    this.#wire = attempt.use({
+  #use(attempt: ConnectionAttempt, welcome: Welcome): void {
+    const { wire, early } = attempt.use({
       onFrame: frame => this.#receive(frame),
       onClose: reason => this.rotate(reason),
     });
+    this.#current = attempt;
+    this.#wire = wire;
     this.#at = attempt.target.at;
     this.#clusterId = welcome.clusterId;
     this.#state = "open";
     this.#openedAtMs = this.#platform.monotonicMs();
-    this.heardAtMs = this.#openedAtMs;
     this.#failures.clear();
-    this.patience.connected();
+    this.policy.paced(welcome.paceMs);
+    this.policy.connected(this.#openedAtMs, attempt.roundTripMs, welcome.serving !== false);
+    this.#prober = new Prober({
+      platform: this.#platform,
+      policy: this.policy,
+      wire,
+      client: this.#owner,
+      hasProbes: welcome.paceMs !== undefined,
+      onVerdict: (doubt, isNew) => this.#judged(attempt, doubt, isNew),
+      onDead: () => this.rotate(REASONS.silent),
+    });
     this.#read(() => this.#owner.onOpen(welcome, attempt.renewal));
-    if (this.isOpen && rest.length > 0) this.#read(() => this.#owner.onMessages(rest));
+    if (this.isOpen && early.length > 0) this.#read(() => this.#owner.onMessages(early));
+    this.review();
   }
 
-  // The following methods handle the open connection.
-
   #receive(frame: Uint8Array): void {
-    this.heardAtMs = this.#platform.monotonicMs();
     this.#read(() => {
       const messages = decodeFrame(frame);
+      this.#prober?.received(messages);
       this.#current?.renewal?.receive(messages);
       this.#owner.onMessages(messages);
+      if (this.isInDoubt) this.review();
       this.#move?.received();
     });
   }
@@ -315,7 +280,6 @@ export class Link {
     this.#drop();
     this.#state = "changing";
     this.#sinceMs = this.#platform.monotonicMs();
-    this.patience.disconnected();
     const hasLasted = this.#sinceMs - this.#openedAtMs >= LASTING_MS;
     if (hasLasted) this.#search.forgetFailures();
     this.#owner.onDown(false);
@@ -325,12 +289,11 @@ export class Link {
     if (!this.#owner.isNeeded()) this.#search.stop();
     else if (hasLasted) this.#search.restart(this.#reconnectDelayMs);
     else this.#search.resume();
-    this.#search.takeCandidate();
+    this.#search.takeWelcomed();
   }
 
   get #reconnectDelayMs(): number {
-    if (!this.patience.isCrowded) return 0;
-    return reconnectDelayMs(this.#owner.leaseLeftMs(), this.#owner.shortestTtlMs());
+    return this.policy.reconnectDelayMs(this.#owner.leaseLeftMs(), this.#owner.shortestTtlMs());
   }
 
   /** A callback of the owner may have closed the link in the meantime. */

@@ -22,17 +22,17 @@ export interface MovePlan {
 export interface MoveOwner {
   /** Creates an attempt that waits for `greet`, but does not start the attempt. */
   attempt(at: number, owner: AttemptOwner): ConnectionAttempt;
-  /** Returns the time limit `ms`, or a longer limit if the cluster is crowded. */
-  pace(ms: number): number;
+  /** Returns the time limit `ms`, or a longer limit in a large fleet. */
+  stretch(ms: number): number;
   /** Returns whether the connection could be replaced now without affecting any call. */
   isDrained(): boolean;
   /** The owner takes over the connection of `attempt`. */
-  onArrived(attempt: ConnectionAttempt, welcome: Welcome, rest: readonly unknown[]): void;
+  onArrived(attempt: ConnectionAttempt, welcome: Welcome): void;
   /** The owner must call `stop`, and send the requests that it held back. */
   onFailed(): void;
 }
 
-/** The longest time for which a move holds back requests, unless the cluster is crowded. */
+/** The longest time for which a move holds back requests, except in a large fleet. */
 const MAX_HOLD_MS = 250;
 const CHECK_EVERY_MS = 1;
 
@@ -50,17 +50,17 @@ export class Move {
     this.#onEnd = plan.onEnd;
     this.#attempt = owner.attempt(plan.at, {
       onOpen: attempt => {
-        this.#cancelLimit = platform.after(owner.pace(MAX_HOLD_MS), () => owner.onFailed());
+        this.#cancelLimit = platform.after(owner.stretch(MAX_HOLD_MS), () => owner.onFailed());
         this.#greetWhenDrained(attempt);
       },
-      onWelcome: (attempt, welcome, rest) => {
+      onWelcome: (attempt, welcome) => {
         // A node sends events only for the leases in the hello message.
         if (!plan.accepts(welcome) || !attempt.coversAllLeases || !owner.isDrained()) {
           owner.onFailed();
           return;
         }
         this.#attempt = null;
-        owner.onArrived(attempt, welcome, rest);
+        owner.onArrived(attempt, welcome);
       },
       onFailed: () => owner.onFailed(),
     });

@@ -20,22 +20,19 @@ const BUSY_WITHIN_MS = 10_000;
 const QUIET_AFTER_MS = 60_000;
 /** How often a busy client checks that it is connected to the leader. */
 const SEEK_EVERY_MS = 10_000;
-/** A quiet client returns home after one to three times this delay, so a fleet returns gradually. */
-const RETURN_AFTER_MS = 15_000;
 /**
- * The earliest return in a crowded cluster, and the time over which the returns are spread. The
- * fleet is then even again within a minute, in time for the next restart of a rolling upgrade.
+ * A quiet client returns home after one to four times this delay. A fleet is then even again within
+ * a minute, in time for the next restart of a rolling upgrade.
  */
-const CROWDED_RETURN_AFTER_MS = 10_000;
-const CROWDED_RETURN_SPREAD_MS = 30_000;
-/** Each move doubles the delay before the next move of its kind, because moves may keep failing. */
+const RETURN_AFTER_MS = 10_000;
+/** Each failed move doubles the delay before the next move of its kind. */
 const MAX_DOUBLINGS = 4;
-/** The delay before a return starts over if the client has not tried to return for this long. */
-const FORGET_RETURNS_MS = 20 * 60_000;
 
 const STATUS_WITHIN_MS = 1_000;
 
 const isLeader = ({ leader, nodeId }: Welcome): boolean => leader === nodeId;
+const isServing = ({ leader, serving }: Welcome): boolean =>
+  leader !== undefined && serving !== false;
 
 export class Placement {
   readonly #platform: Platform;
@@ -49,7 +46,6 @@ export class Placement {
   #seeks = 0;
   #returnAtMs = 0;
   #returns = 0;
-  #returnedAtMs = 0;
 
   constructor(platform: Platform, link: Link, requests: Requests, urls: readonly string[]) {
     this.#platform = platform;
@@ -61,11 +57,11 @@ export class Placement {
 
   connected(): void {
     const nowMs = this.#platform.monotonicMs();
-    // Right after a failover, a crowded cluster has no time for optional handshakes.
-    this.#seekAtMs = this.#link.patience.isCrowded ? nowMs + this.#returnDelayMs(1) : 0;
-    if (!this.#link.isAtHome) this.#planReturn(nowMs);
-    // Only failed returns slow down a crowded fleet, or repeated restarts would leave it uneven.
-    else if (this.#link.patience.isCrowded) this.#returns = 0;
+    // Right after a failover, a large fleet has no time for optional handshakes.
+    const calmMs = Math.floor(this.#link.policy.stretch(RETURN_AFTER_MS) - RETURN_AFTER_MS);
+    this.#seekAtMs = calmMs === 0 ? 0 : nowMs + calmMs / 3 + this.#platform.below(calmMs);
+    if (this.#link.isAtHome) this.#returns = 0;
+    else this.#planReturn(nowMs);
   }
 
   /** Called for each successful response to a request that needs a quorum. */
@@ -80,7 +76,7 @@ export class Placement {
     const isBusy = nowMs - this.#countedSinceMs <= BUSY_WITHIN_MS;
     this.#count = 0;
     this.#countedSinceMs = nowMs;
-    if (!isBusy) {
+    if (!isBusy || !this.#link.prefers(this.#link.at)) {
       this.#returnIfDue(nowMs);
       return;
     }
@@ -110,7 +106,7 @@ export class Placement {
     this.#seekAtMs = nowMs + SEEK_EVERY_MS * 2 ** Math.min(this.#seeks, MAX_DOUBLINGS);
     const onStatus = (status: Fields): void => {
       const at = leaderAmong(this.#urls, status);
-      if (at < 0) {
+      if (at < 0 || !this.#link.prefers(at)) {
         this.#seeks = 0;
         return;
       }
@@ -122,24 +118,17 @@ export class Placement {
   }
 
   #planReturn(nowMs: number): void {
-    if (nowMs - this.#returnedAtMs > FORGET_RETURNS_MS) this.#returns = 0;
-    this.#returnAtMs = nowMs + this.#returnDelayMs(2 ** Math.min(this.#returns, MAX_DOUBLINGS));
-  }
-
-  #returnDelayMs(factor: number): number {
-    const [afterMs, spreadMs] = this.#link.patience.isCrowded
-      ? [CROWDED_RETURN_AFTER_MS, CROWDED_RETURN_SPREAD_MS]
-      : [RETURN_AFTER_MS, 2 * RETURN_AFTER_MS];
-    return factor * afterMs + this.#platform.below(factor * spreadMs);
+    const afterMs = RETURN_AFTER_MS * 2 ** Math.min(this.#returns, MAX_DOUBLINGS);
+    this.#returnAtMs = nowMs + afterMs + this.#platform.below(3 * afterMs);
   }
 
   #returnIfDue(nowMs: number): void {
     if (this.#link.isAtHome || nowMs < this.#returnAtMs) return;
-    if (nowMs - this.#busyAtMs < QUIET_AFTER_MS || !this.#mayMove) return;
+    const isBusy = nowMs - this.#busyAtMs < QUIET_AFTER_MS;
+    if ((isBusy && this.#link.prefers(this.#link.at)) || !this.#mayMove) return;
     this.#returns += 1;
-    this.#returnedAtMs = nowMs;
     this.#planReturn(nowMs);
-    this.#link.move({ at: this.#link.home, accepts: ({ leader }) => leader !== undefined });
+    this.#link.move({ at: this.#link.home, accepts: isServing });
   }
 }
 

@@ -1,5 +1,5 @@
 /**
- * A keep-alive on a connection that the client does not use yet. The first keep-alive is sent in
+ * A keep-alive on a connection that the client does not use yet. The keep-alive is sent in
  * the same frame as the hello message, so one round trip both opens the connection and renews the
  * leases.
  */
@@ -9,7 +9,7 @@ import { fieldsOf } from "../protocol/parse.js";
 import type { Fields } from "../request/call.js";
 
 /** A keep-alive request for the valid leases. */
-export interface Probe {
+export interface KeepAlive {
   readonly params: { readonly leases: readonly string[]; readonly stamp: number };
   /** Handles the response to the keep-alive, which extends the leases. */
   onAnswer(ok: Fields): void;
@@ -19,20 +19,20 @@ export class Renewal {
   /** `retry` stands for a temporary error, and `rejected` for a permanent error. */
   state: "pending" | "answered" | "retry" | "rejected" = "pending";
   readonly #id: number;
-  readonly #probe: Probe;
+  readonly #keepAlive: KeepAlive;
 
   /** `id` is a request id that the client uses for nothing else. */
-  constructor(id: number, probe: Probe) {
+  constructor(id: number, keepAlive: KeepAlive) {
     this.#id = id;
-    this.#probe = probe;
+    this.#keepAlive = keepAlive;
   }
 
   get request(): object {
-    return { id: this.#id, op: "lease.keepalive", params: this.#probe.params };
+    return { id: this.#id, op: "lease.keepalive", params: this.#keepAlive.params };
   }
 
   get leases(): readonly string[] {
-    return this.#probe.params.leases;
+    return this.#keepAlive.params.leases;
   }
 
   /** Handles the response if it is among `messages`. Throws MessageError if it is invalid. */
@@ -47,7 +47,7 @@ export class Renewal {
       this.state = isTransient(code) ? "retry" : "rejected";
       return;
     }
-    this.#probe.onAnswer(fieldsOf(response.ok, "an answer"));
+    this.#keepAlive.onAnswer(fieldsOf(response.ok, "an answer"));
     this.state = "answered";
   }
 }

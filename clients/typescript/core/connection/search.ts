@@ -1,81 +1,80 @@
 /**
- * Finds a node, either because the client has no connection or because its connection is suspect.
- * The search dials the endpoints in rounds, at the pace that dialling.ts sets.
+ * Finds a node, either because the client has no connection or because its connection is in doubt.
+ * The search dials all addresses in rounds, at the pace that policy.ts sets.
  *
  * A handshake that a host has accepted stays open even when it is overdue, because a new handshake
  * would join the end of the same queue. The kernel of a frozen node accepts connections too, so the
- * search still dials other endpoints, but more slowly with each handshake that is pending.
+ * search still dials other addresses, but more slowly with each handshake that is pending.
  */
 import type { HoldfastError } from "../errors.js";
 import type { Cancel, Platform } from "../platform.js";
-import { Candidate } from "./candidate.js";
+import { Addresses } from "./addresses.js";
 import type { AttemptOwner, ConnectionAttempt, Welcome } from "./connection-attempt.js";
-import { type Circumstances, nextAfterMs, roundPauseMs } from "./dialling.js";
-import type { Patience } from "./patience.js";
-import type { Renewal } from "./renewal.js";
+import { BALANCER_ATTEMPTS, type Policy } from "./policy.js";
 
 export interface SearchOwner {
+  readonly hasPassword: boolean;
   isNeeded(): boolean;
+  wasConnected(): boolean;
+  /** Returns whether a connection that is in doubt is still in use. */
+  isReplacing(): boolean;
+  leaseLeftMs(): number;
   /** Returns the indexes of the endpoints, in the order in which to dial them. */
   order(): number[];
-  circumstances(): Circumstances;
   /** Creates an attempt for the endpoint with this index, but does not start the attempt. */
   attempt(at: number, owner: AttemptOwner): ConnectionAttempt;
-  /** Creates a keep-alive for testing a candidate, or returns null if no lease is valid. */
-  renewal(): Renewal | null;
   /** Called when an attempt has failed or is overdue. */
   onFailed(attempt: ConnectionAttempt, reason: string): void;
-  /** Called when no endpoint has responded in time. `refusals` are the permanent rejections. */
-  onRoundFailed(refusals: readonly HoldfastError[]): void;
+  /** Called when no endpoint has responded in time. `refusal` is set if all reject the client. */
+  onRoundFailed(refusal: HoldfastError | null): void;
   /** The owner takes over the connection of `attempt`. The search has stopped. */
-  onFound(attempt: ConnectionAttempt, welcome: Welcome, rest: readonly unknown[]): void;
+  onFound(attempt: ConnectionAttempt, welcome: Welcome): void;
 }
 
-const RETRY_KEEP_ALIVE_MS = 100;
+export const NOT_SERVING = "the node has no quorum or makes no progress";
 /** The interval at which a search with overdue attempts checks that it is still needed. */
 const NEED_CHECK_MS = 2500;
 
 export class Search {
   readonly #platform: Platform;
-  readonly #patience: Patience;
+  readonly #policy: Policy;
   readonly #owner: SearchOwner;
+  readonly #addresses: Addresses;
   /** The pending attempts, oldest first. */
   #attempts: ConnectionAttempt[] = [];
-  /** The pending attempts that were welcomed while the suspect connection was still in use. */
-  readonly #candidates = new Map<ConnectionAttempt, { candidate: Candidate; welcome: Welcome }>();
   readonly #refusals = new Map<number, HoldfastError>();
   readonly #attemptOwner: AttemptOwner = {
-    onReached: attempt => this.#progressed(attempt),
-    onOpen: attempt => this.#progressed(attempt),
+    choose: ({ target: { at } }, resolved) => {
+      const busy = this.#attemptsAt(at).map(({ address }) => address);
+      return this.#addresses.choose(at, resolved, busy);
+    },
+    onReached: () => this.#progressed(),
+    onOpen: () => this.#progressed(),
     onOverdue: (attempt, reason) => this.#overdue(attempt, reason),
-    onWelcome: (attempt, welcome, rest) => this.#welcomed(attempt, welcome, rest),
+    onWelcome: (attempt, welcome) => this.#judge(attempt, welcome),
     onFailed: (attempt, reason, refusal) => this.#failed(attempt, reason, refusal),
   };
-  /** The endpoints that remain to be dialled in this round. */
-  #round: number[] = [];
+  /** The endpoints of this round in order, with the number of their addresses that were dialled. */
+  #round = new Map<number, number>();
   #failedRounds = 0;
   #timer: Cancel | null = null;
   #needTimer: Cancel | null = null;
   /** True if no connection has been needed since the last check. */
   #isUnneeded = false;
-  /** False if no further endpoint will be dialled. Attempts may still be pending. */
+  /** False if no further address will be dialled. Attempts may still be pending. */
   #isDialling = false;
   /** True if a connection was in use during this search, and may have obtained further leases. */
   #hadConnection = false;
 
-  constructor(platform: Platform, patience: Patience, owner: SearchOwner) {
+  constructor(platform: Platform, policy: Policy, owner: SearchOwner) {
     this.#platform = platform;
-    this.#patience = patience;
+    this.#policy = policy;
     this.#owner = owner;
+    this.#addresses = new Addresses(platform);
   }
 
   get isActive(): boolean {
     return this.#isDialling || this.#attempts.length > 0;
-  }
-
-  /** The endpoints of the pending attempts. */
-  get endpoints(): number[] {
-    return this.#attempts.map(({ target }) => target.at);
   }
 
   /** Begins a new round, unless the search is already dialling. */
@@ -88,17 +87,15 @@ export class Search {
   restart(delayMs: number): void {
     if (this.#isDialling && !this.#areAllOverdue) return;
     this.#isDialling = true;
-    this.#round = [];
-    this.#cancelTimer();
-    if (delayMs === 0) this.#dialNext();
-    else this.#dialAfter(delayMs);
+    this.#round.clear();
+    this.#dialAfter(delayMs);
   }
 
   /** Continues the previous round, because the connection that it found has not lasted. */
   resume(): void {
     if (this.#isDialling) return;
     this.#isDialling = true;
-    this.#afterFailure();
+    this.#afterFailure(0);
   }
 
   /** Resets the backoff between rounds, because a connection has lasted. */
@@ -106,12 +103,10 @@ export class Search {
     this.#failedRounds = 0;
   }
 
-  /**
-   * Uses a candidate without its proof, because the suspect connection is no longer worth keeping.
-   */
-  takeCandidate(): void {
-    const newest = [...this.#candidates].at(-1);
-    if (newest !== undefined) this.#found(newest[0], newest[1].welcome, []);
+  /** Uses any node that has sent its welcome, because the old connection has closed. */
+  takeWelcomed(): void {
+    const attempt = this.#attempts.filter(({ welcome }) => welcome !== null).at(-1);
+    if (attempt?.welcome) this.#found(attempt, attempt.welcome);
   }
 
   /** Closes all pending attempts. No further events are delivered. */
@@ -123,10 +118,7 @@ export class Search {
     this.#needTimer = null;
     this.#isUnneeded = false;
     this.#refusals.clear();
-    for (const attempt of this.#attempts) {
-      this.#forget(attempt);
-      attempt.drop();
-    }
+    for (const attempt of this.#attempts.splice(0)) attempt.drop();
   }
 
   #cancelTimer(): void {
@@ -136,51 +128,78 @@ export class Search {
 
   #dialAfter(delayMs: number): void {
     this.#cancelTimer();
-    this.#timer = this.#platform.after(delayMs, () => {
-      this.#timer = null;
-      if (this.#round.length > 0 || this.#owner.isNeeded()) this.#dialNext();
-      else this.#isDialling = false;
-    });
+    if (delayMs === 0) this.#dialNext();
+    else
+      this.#timer = this.#platform.after(Math.ceil(delayMs), () => {
+        this.#timer = null;
+        if (this.#untried !== undefined || this.#owner.isNeeded()) this.#dialNext();
+        else this.#isDialling = false;
+      });
   }
 
   #dialNext(): void {
-    if (this.#round.length === 0) this.#round = this.#nextRound();
-    const at = this.#round.shift();
+    if (this.#untried === undefined) {
+      if (this.#attempts.length === 0) this.#refusals.clear();
+      this.#round = new Map(this.#owner.order().map(at => [at, this.#attemptsAt(at).length]));
+    }
+    const at = this.#untried ?? this.#repeatable;
     // Otherwise, the search continues when an attempt fails or becomes overdue.
     if (at !== undefined) this.#dial(at);
   }
 
+  /** The first endpoint that has an address which this round has not dialled. */
+  get #untried(): number | undefined {
+    return [...this.#round].find(([at, dialled]) => dialled < this.#addresses.countOf(at))?.[0];
+  }
+
   /**
-   * An endpoint gets a second handshake only if all endpoints have an overdue handshake. The
-   * endpoint may be a load balancer, where only a new connection can reach another node.
+   * The endpoint that may get a further handshake although every address has one. An address may be
+   * a load balancer, where only a new connection can reach another node.
    */
-  #nextRound(): number[] {
-    if (this.#attempts.length === 0) this.#refusals.clear();
-    const order = this.#owner.order();
-    const free = order.filter(at => !this.#attempts.some(({ target }) => target.at === at));
-    return free.length === 0 && this.#areAllOverdue ? order : free;
+  get #repeatable(): number | undefined {
+    const isEarly = this.#hasOneAddress && this.#accepted < BALANCER_ATTEMPTS;
+    if (!isEarly && !this.#areAllOverdue) return undefined;
+    return [...this.#round].sort(([, a], [, b]) => a - b)[0]?.[0];
+  }
+
+  get #hasOneAddress(): boolean {
+    const [at = 0] = this.#round.keys();
+    return this.#round.size === 1 && this.#addresses.countOf(at) === 1;
   }
 
   get #areAllOverdue(): boolean {
     return this.#attempts.every(attempt => attempt.isOverdue);
   }
 
-  #dial(at: number): void {
-    const circumstances = this.#owner.circumstances();
-    const attempt = this.#owner.attempt(at, this.#attemptOwner);
-    this.#hadConnection ||= circumstances.isReplacing;
-    this.#attempts.push(attempt);
-    this.#dialAfter(nextAfterMs(circumstances, attempt.stage, this.#accepted));
-    attempt.start();
-  }
-
   get #accepted(): number {
     return this.#attempts.filter(({ stage }) => stage !== "dialled").length;
   }
 
-  #progressed({ stage }: ConnectionAttempt): void {
-    if (this.#isDialling)
-      this.#dialAfter(nextAfterMs(this.#owner.circumstances(), stage, this.#accepted));
+  #attemptsAt(at: number): ConnectionAttempt[] {
+    return this.#attempts.filter(({ target }) => target.at === at);
+  }
+
+  get #gapMs(): number {
+    return this.#policy.gapMs({
+      pending: this.#attempts.length,
+      accepted: this.#accepted,
+      isLoggingIn: this.#owner.hasPassword && this.#attempts.some(({ stage }) => stage === "open"),
+      isStarting: !this.#owner.wasConnected() && this.#untried !== undefined,
+      leaseLeftMs: this.#owner.leaseLeftMs(),
+    });
+  }
+
+  #dial(at: number): void {
+    const attempt = this.#owner.attempt(at, this.#attemptOwner);
+    this.#hadConnection ||= this.#owner.isReplacing();
+    this.#round.set(at, (this.#round.get(at) ?? 0) + 1);
+    this.#attempts.push(attempt);
+    this.#dialAfter(this.#gapMs);
+    attempt.start();
+  }
+
+  #progressed(): void {
+    if (this.#isDialling) this.#dialAfter(this.#gapMs);
   }
 
   /**
@@ -199,55 +218,57 @@ export class Search {
 
   #overdue(attempt: ConnectionAttempt, reason: string): void {
     this.#watchNeed();
-    this.#patience.failed();
     this.#refusals.delete(attempt.target.at);
     this.#owner.onFailed(attempt, reason);
-    if (this.#round.length === 0 && this.#areAllOverdue) this.#owner.onRoundFailed([]);
-    if (this.#isDialling && this.#timer === null) this.#dialAfter(0);
+    if (this.#untried === undefined && this.#areAllOverdue) this.#owner.onRoundFailed(null);
+    if (this.#isDialling && this.#timer === null) this.#dialAfter(this.#gapMs);
   }
 
   #failed(attempt: ConnectionAttempt, reason: string, refusal?: HoldfastError): void {
-    this.#forget(attempt);
-    if (refusal === undefined) this.#refusals.delete(attempt.target.at);
-    else this.#refusals.set(attempt.target.at, refusal);
-    this.#owner.onFailed(attempt, reason);
-    if (this.#isDialling) this.#afterFailure();
+    const { at } = attempt.target;
+    this.#attempts = this.#attempts.filter(other => other !== attempt);
+    // A rejection explains more than another address of the same name at which nothing listens.
+    if (!this.#refusals.has(at)) this.#owner.onFailed(attempt, reason);
+    if (refusal !== undefined) this.#refusals.set(at, refusal);
+    // The next dial must not follow at once if this handshake has cost the cluster time, or if
+    // several nodes are already slow.
+    const mustWait = attempt.welcome !== null || this.#accepted > 1;
+    if (this.#isDialling) this.#afterFailure(mustWait ? this.#gapMs : 0);
   }
 
-  #afterFailure(): void {
-    if (this.#round.length > 0) {
-      this.#dialNext();
+  #afterFailure(leastMs: number): void {
+    if (this.#untried !== undefined) {
+      this.#dialAfter(leastMs);
       return;
     }
     this.#failedRounds += 1;
-    if (this.#areAllOverdue) this.#owner.onRoundFailed([...this.#refusals.values()]);
+    const [refusal = null] =
+      this.#refusals.size === this.#round.size ? this.#refusals.values() : [];
+    if (this.#areAllOverdue || this.#hasOneAddress) this.#owner.onRoundFailed(refusal);
     // A callback may have closed the client.
     if (!this.#isDialling) return;
-    const pauseMs = roundPauseMs(this.#owner.circumstances(), this.#failedRounds, this.#accepted);
+    const halfMs = Math.ceil(
+      this.#policy.pauseMs(this.#failedRounds, this.#owner.leaseLeftMs()) / 2,
+    );
     this.#cancelTimer();
-    if (this.#owner.isNeeded()) this.#dialAfter(pauseMs / 2 + this.#platform.below(pauseMs / 2));
-    else this.#isDialling = false;
+    this.#isDialling = this.#owner.isNeeded();
+    if (this.#isDialling) this.#dialAfter(leastMs + halfMs + this.#platform.below(halfMs));
   }
 
-  #welcomed(attempt: ConnectionAttempt, welcome: Welcome, rest: readonly unknown[]): void {
-    const { isReplacing, leaseLeftMs } = this.#owner.circumstances();
-    if (!isReplacing || leaseLeftMs === Number.POSITIVE_INFINITY) {
-      this.#found(attempt, welcome, rest);
-      return;
-    }
-    const candidate = new Candidate(this.#platform, attempt, {
-      renewal: () => this.#owner.renewal(),
-      retryMs: () => this.#patience.pace(RETRY_KEEP_ALIVE_MS),
-      onProven: () => this.#found(attempt, welcome, []),
-    });
-    this.#candidates.set(attempt, { candidate, welcome });
-    candidate.start();
+  /**
+   * Any node is better than no connection. To replace a connection, a node must be serving, and
+   * must have answered the keep-alive in the hello, because it may be just as slow as the old node.
+   */
+  #judge(attempt: ConnectionAttempt, welcome: Welcome): void {
+    const { serving = welcome.leader !== undefined } = welcome;
+    const renewal = attempt.renewal?.state;
+    if (!this.#owner.isReplacing()) this.#found(attempt, welcome);
+    else if (!serving || renewal === "retry") attempt.fail(NOT_SERVING);
+    else if (renewal !== "pending") this.#found(attempt, welcome);
   }
 
-  #found(attempt: ConnectionAttempt, welcome: Welcome, rest: readonly unknown[]): void {
-    // A candidate has discarded its events, so the leases must be checked again.
-    if (this.#candidates.has(attempt)) attempt.renewal = null;
-    this.#forget(attempt);
+  #found(attempt: ConnectionAttempt, welcome: Welcome): void {
+    this.#attempts = this.#attempts.filter(other => other !== attempt);
     if (this.#hadConnection && !attempt.coversAllLeases) {
       // A lease was granted on the old connection after this attempt sent its hello. A node sends
       // events only for listed leases, so the client would not learn of a lock that was lost.
@@ -257,12 +278,6 @@ export class Search {
       return;
     }
     this.stop();
-    this.#owner.onFound(attempt, welcome, rest);
-  }
-
-  #forget(attempt: ConnectionAttempt): void {
-    this.#attempts = this.#attempts.filter(other => other !== attempt);
-    this.#candidates.get(attempt)?.candidate.stop();
-    this.#candidates.delete(attempt);
+    this.#owner.onFound(attempt, welcome);
   }
 }

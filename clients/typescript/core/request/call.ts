@@ -61,6 +61,8 @@ export const STREAM: CallPolicy = { bypassLimit: true, perConnection: true };
 /** The policy for requests that check, after a reconnect, whether a lock is still held. */
 export const GRANT_CHECK: CallPolicy = { perConnection: true };
 
+const STALLED_AFTER_MS = 4000;
+
 /** An operation's result as received. */
 export type Fields = Readonly<Record<string, unknown>>;
 export type Decode = (ok: Fields, call: Call) => unknown;
@@ -100,8 +102,6 @@ export class Call {
   isPossibleDuplicate = false;
   /** True if the call failed authentication and has been resent with a new token. */
   isIdentifiedAgain = false;
-  /** True if the response to the latest attempt is overdue. */
-  isOverdue = false;
   attempts = 0;
   sentAtMs = 0;
   /** For a lock request, the clock readings from before its first attempt. */
@@ -120,15 +120,6 @@ export class Call {
   limitMs = Number.POSITIVE_INFINITY;
   /** When `waitMs` expires, or Infinity if the call has no limit or does not wait. */
   waitEndMs = Number.POSITIVE_INFINITY;
-  /**
-   * If the response takes longer than this time, the client suspects that the connection is dead.
-   * Infinity disables the check.
-   */
-  answerWithinMs = 4000;
-  /** Extra time for the response, to allow for large requests that are sent ahead of this call. */
-  transferMs = 0;
-  /** The upper limit for `answerWithinMs + transferMs`, however slow the connection is. */
-  longestAnswerMs = Number.POSITIVE_INFINITY;
   /** The size of the request while it counts towards the bytes in flight. */
   bytesInFlight = 0;
   /** True once the caller has its result and only cleanup remains. */
@@ -221,14 +212,10 @@ export class Call {
     return this.isWrite && (this.isOutcomeUnknown || this.state === "inFlight");
   }
 
-  /**
-   * The time by which the response must have started to arrive. After this time, the client
-   * suspects that the connection is dead. Infinity if the response may take arbitrarily long.
-   */
-  get answerByMs(): number {
-    const isAwaited = this.state === "inFlight" && this.policy.isQueued !== true;
-    if (!isAwaited) return Number.POSITIVE_INFINITY;
-    return this.sentAtMs + Math.min(this.answerWithinMs + this.transferMs, this.longestAnswerMs);
+  /** When to call `onStalled` because the response is late, or Infinity. */
+  get stalledAtMs(): number {
+    const isAwaited = this.onStalled !== null && this.state === "inFlight";
+    return isAwaited ? this.sentAtMs + STALLED_AFTER_MS : Number.POSITIVE_INFINITY;
   }
 
   /** Reduces `waitMs` to the remaining time (at least 1 ms) for a call that is sent late. */

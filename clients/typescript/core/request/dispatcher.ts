@@ -14,9 +14,6 @@ import { isOrdered, Outage } from "./outage.js";
 import { Outbox } from "./outbox.js";
 import { StreamSinks } from "./stream-sinks.js";
 
-const LONG_SILENCE_MS = 10_000;
-const SILENCE_CHECK_WITHIN_MS = 1_500;
-
 export class Dispatcher {
   readonly calls = new OpenCalls();
   readonly sinks = new StreamSinks();
@@ -24,11 +21,7 @@ export class Dispatcher {
   readonly outage: Outage;
   readonly deadlines: DeadlineTimer;
   readonly link: Link;
-  /** True while the node is suspect although it answers keep-alives. */
-  isStuck = false;
   readonly #platform: Platform;
-  /** True while a request that tests the connection is in flight. */
-  #isCheckingSilence = false;
 
   /** `look` handles all calls that have timed out, and returns the next deadline. */
   constructor(platform: Platform, link: Link, look: (nowMs: number) => number) {
@@ -37,11 +30,17 @@ export class Dispatcher {
     this.deadlines = new DeadlineTimer(platform, look);
     this.outbox = new Outbox(platform, link, {
       lowestId: () => this.calls.lowestId,
-      onSent: (answerByMs, nowMs) => this.deadlines.add(answerByMs, nowMs),
+      onSent: (stalledAtMs, nowMs) => this.deadlines.add(stalledAtMs, nowMs),
       onUnsendable: (id, failure) => this.#unsendable(id, failure),
-      onResponseNeeded: () => this.#requestResponse(),
+      onResponseNeeded: () =>
+        this.admit(new Call("cluster.status", {}, () => undefined, HEALTH_CHECK)),
     });
-    this.outage = new Outage(platform, link.patience, this.calls, call => this.#send(call));
+    this.outage = new Outage(platform, link.policy, this.calls, call => this.#send(call));
+  }
+
+  /** Whether a call, a wait or a stream is open. */
+  get isBusy(): boolean {
+    return this.calls.size + this.sinks.size > 0;
   }
 
   /** Sends `call` as soon as the limit of requests in flight allows it. */
@@ -75,28 +74,6 @@ export class Dispatcher {
       return;
     }
     this.outbox.add(call);
-    if (call.policy.overtakes !== true) this.#checkSilence();
-  }
-
-  /**
-   * Tests a connection that has been silent for a long time. The connection may be dead if the
-   * process was frozen, which is common for serverless functions. A small test request detects a
-   * dead connection sooner than the caller's own request would.
-   */
-  #checkSilence(): void {
-    const nowMs = this.#platform.monotonicMs();
-    if (this.#isCheckingSilence || nowMs - this.link.heardAtMs < LONG_SILENCE_MS) return;
-    this.#isCheckingSilence = true;
-    this.#requestResponse(SILENCE_CHECK_WITHIN_MS, () => {
-      this.#isCheckingSilence = false;
-    });
-  }
-
-  #requestResponse(withinMs?: number, onDone: (() => void) | null = null): void {
-    const call = new Call("cluster.status", {}, () => undefined, HEALTH_CHECK);
-    call.answerWithinMs = withinMs ?? call.answerWithinMs;
-    call.onDone = onDone;
-    this.admit(call);
   }
 
   /** Fails a request that does not fit into a frame. */

@@ -10,7 +10,7 @@
  * requests are therefore sent. An operation that is rejected again is retried separately.
  */
 
-import type { Patience } from "../connection/patience.js";
+import type { Policy } from "../connection/policy.js";
 import { type HoldfastError, UnavailableError } from "../errors.js";
 import type { Platform } from "../platform.js";
 import type { Call } from "./call.js";
@@ -38,9 +38,9 @@ const OF_ALL: ReadonlySet<string> = new Set([
 const RECENTLY_MS = 1000;
 
 /** Returns a random backoff delay that grows with each failed attempt. */
-export function pauseMs(platform: Platform, patience: Patience, attempts: number): number {
+export function pauseMs(platform: Platform, policy: Policy, attempts: number): number {
   const longestMs = Math.min(FIRST_PAUSE_MS * 2 ** Math.min(attempts, 10), LONGEST_PAUSE_MS);
-  return patience.pace(longestMs / 2 + platform.below(longestMs / 2));
+  return policy.stretch(longestMs / 2 + platform.below(longestMs / 2));
 }
 
 const FIRST_STREAM_PAUSE_MS = 500;
@@ -60,7 +60,7 @@ export function streamRetryAtMs(platform: Platform, attempts: number): number {
 
 export class Outage {
   readonly #platform: Platform;
-  readonly #patience: Patience;
+  readonly #policy: Policy;
   readonly #calls: OpenCalls;
   readonly #send: (call: Call) => void;
   /** The last rejection, or null if there is no outage. */
@@ -73,14 +73,9 @@ export class Outage {
   #servesAtMs = Number.NEGATIVE_INFINITY;
   readonly #refusedAlone = new Set<string>();
 
-  constructor(
-    platform: Platform,
-    patience: Patience,
-    calls: OpenCalls,
-    send: (call: Call) => void,
-  ) {
+  constructor(platform: Platform, policy: Policy, calls: OpenCalls, send: (call: Call) => void) {
     this.#platform = platform;
-    this.#patience = patience;
+    this.#policy = policy;
     this.#calls = calls;
     this.#send = send;
   }
@@ -114,7 +109,7 @@ export class Outage {
     this.#hold(call, error);
     if (this.#ahead === call) this.#ahead = null;
     if (this.#ahead === null && this.#retryAtMs === Number.POSITIVE_INFINITY) {
-      const delayMs = pauseMs(this.#platform, this.#patience, this.#attempts);
+      const delayMs = pauseMs(this.#platform, this.#policy, this.#attempts);
       this.#retryAtMs = this.#platform.monotonicMs() + delayMs;
       this.#attempts += 1;
     }

@@ -11,7 +11,7 @@ import type { Link } from "../connection/link.js";
 import type { HoldfastError } from "../errors.js";
 import type { Platform } from "../platform.js";
 import { encodeFrame, sizeOf } from "../protocol/codec.js";
-import type { Call } from "./call.js";
+import { type Call, KEEPALIVE } from "./call.js";
 import { notEncodable, tooLarge } from "./failures.js";
 import { WaitsInTransfer } from "./waits-in-transfer.js";
 
@@ -22,15 +22,12 @@ import { WaitsInTransfer } from "./waits-in-transfer.js";
 const MAX_BYTES_IN_FLIGHT = 1_048_576;
 /** Requests below this size are assumed not to delay other requests. */
 const LARGE_BYTES = 65_536;
-/** The assumed speed of a connection until it turns out to be slower: 2 Mbit/s. */
-const EXPECTED_BYTES_PER_MS = 256;
-const MIN_BYTES_PER_MS = 8;
 
 export interface OutboxOwner {
   /** Returns the lowest request id without a response. */
   lowestId(): number;
-  /** Called after requests are sent. The earliest response is due at `answerByMs`. */
-  onSent(answerByMs: number, nowMs: number): void;
+  /** Called after requests are sent. `stalledAtMs` is their earliest {@link Call.stalledAtMs}. */
+  onSent(stalledAtMs: number, nowMs: number): void;
   /** Called if the request with this id does not fit into a frame. */
   onUnsendable(id: number, failure: HoldfastError): void;
   /**
@@ -57,7 +54,6 @@ export class Outbox {
    * first.
    */
   #flushes = 0;
-  #bytesPerMs = EXPECTED_BYTES_PER_MS;
 
   constructor(platform: Platform, link: Link, owner: OutboxOwner) {
     this.#platform = platform;
@@ -100,27 +96,11 @@ export class Outbox {
     if (bytesInFlight === 0) return;
     call.bytesInFlight = 0;
     this.#bytesInFlight = Math.max(this.#bytesInFlight - bytesInFlight, 0);
-    if (bytesInFlight >= LARGE_BYTES) this.#measure(call, bytesInFlight);
     if (this.#queue.length > 0) this.#schedule();
   }
 
-  /**
-   * Called when no response arrived in time. If a lot of data was in flight, the connection may
-   * just be slower than expected. The client then allows twice as much transfer time on the next
-   * connection.
-   */
-  onSilence(): void {
-    if (this.#bytesInTransfer >= LARGE_BYTES)
-      this.#bytesPerMs = Math.max(this.#bytesPerMs / 2, MIN_BYTES_PER_MS);
-  }
-
-  get #bytesInTransfer(): number {
+  get bytesInTransfer(): number {
     return this.#bytesInFlight + this.#waits.bytes;
-  }
-
-  #measure(call: Call, bytes: number): void {
-    const tookMs = Math.max(this.#platform.monotonicMs() - call.sentAtMs, 1);
-    this.#bytesPerMs = Math.min(Math.max(this.#bytesPerMs, bytes / tookMs), EXPECTED_BYTES_PER_MS);
   }
 
   #schedule(): void {
@@ -133,24 +113,23 @@ export class Outbox {
     this.#isScheduled = false;
     if (!this.#link.isOpen || this.#queue.length + this.#cancels.length === 0) return;
     const nowMs = this.#platform.monotonicMs();
-    const bytesBefore = this.#bytesInTransfer;
+    const bytesBefore = this.bytesInTransfer;
     this.#flushes += 1;
     const calls = this.#takeReady();
     const cancels = this.#cancels;
     this.#cancels = [];
-    let answerByMs = Number.POSITIVE_INFINITY;
+    let stalledAtMs = Number.POSITIVE_INFINITY;
     for (const call of calls) {
       call.state = "inFlight";
       call.sentAtMs = nowMs;
-      call.isOverdue = false;
       call.sentOrder = this.#flushes - (call.policy.overtakes === true ? 1 : 0);
-      call.transferMs = this.#transferMs();
-      answerByMs = Math.min(answerByMs, call.answerByMs);
+      if (call.policy !== KEEPALIVE) this.#link.policy.requested(nowMs);
+      stalledAtMs = Math.min(stalledAtMs, call.stalledAtMs);
       // The caller has given up. The request is resent only to learn its outcome, so cancel the
       // wait.
       if (call.settled && call.undo !== null) cancels.push(call.id);
     }
-    if (this.#bytesInTransfer - bytesBefore < LARGE_BYTES) {
+    if (this.bytesInTransfer - bytesBefore < LARGE_BYTES) {
       this.#send(calls, cancels);
     } else {
       // A node processes only complete frames, so a large value delays every request in its frame.
@@ -164,7 +143,8 @@ export class Outbox {
         cancels,
       );
     }
-    this.#owner.onSent(answerByMs, nowMs);
+    this.#owner.onSent(stalledAtMs, nowMs);
+    this.#link.review(nowMs);
     if (this.#queue.length > 0 && this.#bytesInFlight === 0 && !this.#link.isHolding)
       this.#owner.onResponseNeeded();
   }
@@ -180,7 +160,7 @@ export class Outbox {
     for (const call of this.#queue) {
       if (call.state !== "queued") continue;
       const bytes = sizeOf(call.params);
-      const before = this.#bytesInTransfer;
+      const before = this.bytesInTransfer;
       const fits = before === 0 || before + bytes <= MAX_BYTES_IN_FLIGHT;
       if (call.policy.overtakes !== true && (isHolding || rest.length > 0 || !fits)) {
         rest.push(call);
@@ -196,12 +176,6 @@ export class Outbox {
     }
     this.#queue = rest;
     return ready;
-  }
-
-  /** Returns the extra time to allow for transferring all data in flight. */
-  #transferMs(): number {
-    const bytes = this.#bytesInTransfer;
-    return bytes < LARGE_BYTES ? 0 : bytes / this.#bytesPerMs;
   }
 
   #send(calls: readonly Call[], cancels: readonly number[]): void {

@@ -42,7 +42,12 @@ export class Requests {
   }
 
   get isBusy(): boolean {
-    return this.#dispatcher.calls.size + this.#dispatcher.sinks.size > 0;
+    return this.#dispatcher.isBusy;
+  }
+
+  /** The size of the requests that may still be on their way to the node. */
+  get bytesAhead(): number {
+    return this.#dispatcher.outbox.bytesInTransfer;
   }
 
   get hasStreams(): boolean {

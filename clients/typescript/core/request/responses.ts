@@ -1,15 +1,13 @@
 /** Handles responses and events by settling calls, retrying them, or passing events to streams. */
 import { type ErrorCode, isTransient } from "holdfast-protocol";
-import { DEMAND } from "../connection/patience.js";
 import { TokenExchange } from "../connection/token-exchange.js";
 import { errorFrom, type HoldfastError, type TakenError } from "../errors.js";
 import type { Platform } from "../platform.js";
 import { fieldsOf, unreadable } from "../protocol/parse.js";
-import { type Call, type Fields, STREAM } from "./call.js";
+import { type Call, type Fields, KEEPALIVE, STREAM } from "./call.js";
 import type { Dispatcher } from "./dispatcher.js";
 import { errorFor, outcomeUnknown, rejectedInDoubt } from "./failures.js";
 import { pauseMs, streamRetryAtMs } from "./outage.js";
-import { demandOf, noteResponse } from "./timeouts.js";
 
 /**
  * The retry delay after a token was rejected. The delay is constant, because with random delays a
@@ -118,10 +116,9 @@ export class Responses {
     const { calls, outage, outbox } = this.#dispatcher;
     const call = calls.get(id);
     if (call === undefined) return;
-    noteResponse(this.#dispatcher, call);
     outbox.answered(call);
     outage.answered(call);
-    this.#dispatcher.drop(call);
+    this.#finished(call);
     if (call.settled) {
       undo(call, ok);
       return;
@@ -140,6 +137,15 @@ export class Responses {
     this.#watcher.onServed(call);
   }
 
+  /** Removes a call that has its final response. */
+  #finished(call: Call): void {
+    const { policy } = this.#dispatcher.link;
+    this.#dispatcher.drop(call);
+    if (call.policy === KEEPALIVE) policy.renewed();
+    // A node that is cut off from the cluster can still answer a request that needs no quorum.
+    if (!this.#dispatcher.isBusy && call.needsQuorum) policy.rested();
+  }
+
   #refused(id: number, wire: TakenError): void {
     const { calls, link, outage, outbox } = this.#dispatcher;
     const call = calls.get(id);
@@ -152,10 +158,7 @@ export class Responses {
     outbox.answered(call);
     if (error.code === "OUTCOME_UNKNOWN" && call.isWrite) call.isOutcomeUnknown = true;
     const reaction = reactionTo(call, error.code, link.hasNewTokens);
-    if (reaction !== "retry") {
-      noteResponse(this.#dispatcher, call);
-      outage.served(call);
-    }
+    if (reaction !== "retry") outage.served(call);
     if (reaction !== "fail" || error.code !== "NOT_AUTHENTICATED" || !this.#tokens.mayCome()) {
       this.#react(reaction, call, error);
       return;
@@ -182,7 +185,7 @@ export class Responses {
         this.#dispatcher.link.renewToken(error.message);
         return;
       case "fail":
-        this.#dispatcher.drop(call);
+        this.#finished(call);
         if (call.settled || call.recover?.(error, call) === true) return;
         call.settleFailed(finalError(call, error));
     }
@@ -213,7 +216,7 @@ export class Responses {
       retryAtMs = isSurplus
         ? streamRetryAtMs(this.#platform, call.attempts)
         : nowMs +
-          (isDenied ? DENIED_PAUSE_MS : pauseMs(this.#platform, link.patience, call.attempts));
+          (isDenied ? DENIED_PAUSE_MS : pauseMs(this.#platform, link.policy, call.attempts));
       call.lastFailure = error;
       call.attempts += 1;
       call.state = "parked";
@@ -222,9 +225,6 @@ export class Responses {
     deadlines.add(retryAtMs, nowMs);
     call.onStalled?.();
     if (error.code === "SHUTTING_DOWN") link.rotate(error.message);
-    else if (error.code !== "NOT_AUTHENTICATED" && demandOf(call) === DEMAND.write) {
-      if (link.patience.rejectedWrite(nowMs)) link.doubt(error.message);
-    }
   }
 }
 

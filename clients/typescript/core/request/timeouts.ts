@@ -1,66 +1,17 @@
-/** Enforces the timeouts of calls and waits, and detects connections that do not respond. */
-import { DEMAND, type Demand } from "../connection/patience.js";
+/** Enforces the timeouts of calls and waits. */
 import type { Call } from "./call.js";
 import type { Dispatcher } from "./dispatcher.js";
 import { outOfTime, waitOver } from "./failures.js";
 
-/** The interval between checks while an overdue response may still be in transit. */
-const LOOK_AGAIN_MS = 250;
-const LONGEST_ANSWER_MS = 60_000;
-
 /** Checks the timeouts of all calls, and returns when to check again. */
 export function checkTimeouts(dispatcher: Dispatcher, nowMs: number): number {
-  const { calls, link, outage, outbox } = dispatcher;
-  let nextMs = outage.look(nowMs);
-  let isSilent = false;
-  let isStuck = false;
-  let hasLease: boolean | undefined;
-  for (const call of calls.all()) {
-    const { answerByMs } = call;
-    if (answerByMs > nowMs) nextMs = Math.min(nextMs, answerByMs);
-    else if (isStillComing(dispatcher, call, nowMs))
-      nextMs = Math.min(nextMs, nowMs + LOOK_AGAIN_MS);
-    else {
-      if (!call.isOverdue) markOverdue(dispatcher, call);
-      hasLease ??= link.hasValidLease;
-      const isKeepAlive = call.op === "lease.keepalive";
-      const suspectAtMs =
-        isKeepAlive && hasLease
-          ? answerByMs
-          : link.patience.suspectAtMs(demandOf(call), call.sentAtMs, answerByMs, hasLease);
-      isSilent ||= suspectAtMs <= nowMs;
-      isStuck ||= suspectAtMs <= nowMs && hasLease && suspectAtMs !== answerByMs;
-      if (suspectAtMs > nowMs) nextMs = Math.min(nextMs, suspectAtMs);
-    }
+  let nextMs = dispatcher.outage.look(nowMs);
+  for (const call of dispatcher.calls.all()) {
+    if (call.stalledAtMs <= nowMs) call.onStalled?.();
+    else nextMs = Math.min(nextMs, call.stalledAtMs);
     nextMs = Math.min(nextMs, checkCall(dispatcher, call, nowMs));
   }
-  dispatcher.isStuck = isStuck;
-  if (!isSilent) return nextMs;
-  if (!link.isInDoubt) outbox.onSilence();
-  link.doubt("a request got no response");
-  return link.isInDoubt ? Math.min(nextMs, nowMs + LOOK_AGAIN_MS) : nextMs;
-}
-
-/**
- * Called for a final response to `call`, which may show that the connection need not be replaced. A
- * node that is cut off from the cluster can still answer a request that needs no quorum.
- */
-export function noteResponse({ link, isStuck }: Dispatcher, call: Call): void {
-  const { patience } = link;
-  if (!patience.isAtRest) patience.answered(demandOf(call), !call.isOverdue && call.needsQuorum);
-  if (!link.isInDoubt) return;
-  if (call.op === "lease.keepalive" ? !isStuck : call.isOverdue && call.needsQuorum) link.trust();
-}
-
-export function demandOf(call: Call): Demand {
-  if (call.op === "lease.keepalive" || !call.needsQuorum) return DEMAND.probe;
-  return call.isWrite ? DEMAND.write : DEMAND.read;
-}
-
-function markOverdue(dispatcher: Dispatcher, call: Call): void {
-  call.isOverdue = true;
-  allowLongerAnswer(dispatcher, call);
-  call.onStalled?.();
+  return nextMs;
 }
 
 /** Enforces the caller's timeouts and starts a retry that is due. Returns when to check again. */
@@ -82,20 +33,3 @@ function checkCall(dispatcher: Dispatcher, call: Call, nowMs: number): number {
   else dispatcher.fail(call, outOfTime(call, dispatcher.link.lastFailure));
   return nextMs;
 }
-
-/**
- * Gives an overdue read a longer timeout on the next connection if the platform does not report
- * partial frames. On such a platform, a large response that is arriving slowly looks like a dead
- * connection.
- */
-function allowLongerAnswer({ link }: Dispatcher, call: Call): void {
-  if (!call.isWrite && !link.seesPartialFrames)
-    call.answerWithinMs = Math.min(call.answerWithinMs * 2, LONGEST_ANSWER_MS);
-}
-
-/**
- * Returns whether a frame is still arriving. That frame may contain the overdue response, or the
- * response may be queued behind the frame.
- */
-const isStillComing = ({ link }: Dispatcher, call: Call, nowMs: number): boolean =>
-  nowMs < call.sentAtMs + call.longestAnswerMs && link.isReceiving(nowMs);

@@ -8,8 +8,8 @@
 import { LIMITS } from "holdfast-protocol";
 import { DeadlineTimer } from "../base/deadline-timer.js";
 import type { Welcome } from "../connection/link.js";
-import type { Patience } from "../connection/patience.js";
-import type { Probe, Renewal } from "../connection/renewal.js";
+import type { Policy } from "../connection/policy.js";
+import type { KeepAlive, Renewal } from "../connection/renewal.js";
 import { type HoldfastError, LockLostError, lossReason } from "../errors.js";
 import type { Platform } from "../platform.js";
 import { blameOf, fieldsOf, isTtlMs, listOf } from "../protocol/parse.js";
@@ -21,7 +21,6 @@ import type { Lease, LeasedItem } from "./lease.js";
 
 /** The errors returned when the login has expired or the lease belongs to another user. */
 const DENIED: ReadonlySet<string> = new Set(["NOT_AUTHENTICATED", "PERMISSION_DENIED"]);
-const LONGEST_SILENCE_MS = 4000;
 /** The fraction of the TTL after which a failed keep-alive is retried. */
 const SOON = 1 / 12;
 /**
@@ -33,16 +32,16 @@ const STAMP_EVERY_MS = 10_000;
 export class LeaseKeepAlive {
   readonly #platform: Platform;
   readonly #requests: Requests;
-  readonly #patience: Patience;
+  readonly #policy: Policy;
   readonly #leases = new Map<string, Lease>();
   readonly #deadlines: DeadlineTimer;
   /** When the newest keep-alive for any lease was sent, or the first lease was requested. */
   #stampedAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(platform: Platform, requests: Requests, patience: Patience) {
+  constructor(platform: Platform, requests: Requests, policy: Policy) {
     this.#platform = platform;
     this.#requests = requests;
-    this.#patience = patience;
+    this.#policy = policy;
     this.#deadlines = new DeadlineTimer(platform, nowMs => this.#look(nowMs));
   }
 
@@ -144,12 +143,12 @@ export class LeaseKeepAlive {
   }
 
   /**
-   * Returns the ids of the leases that need no further keep-alive on a new connection. A crowded
+   * Returns the ids of the leases that need no further keep-alive on a new connection. The
    * node gets a moment to answer the keep-alive that accompanied the hello, if the lease has time.
    */
   #coveredBy(renewal: Renewal | null): ReadonlySet<string> {
     const covered = new Set(renewal?.state === "answered" ? renewal.leases : []);
-    if (renewal === null || !this.#patience.isCrowded) return covered;
+    if (renewal === null) return covered;
     const nowMs = this.#platform.monotonicMs();
     for (const lease of renewal.leases.flatMap(id => this.find(id) ?? [])) {
       // A keep-alive that was due during the handshake has been skipped.
@@ -164,10 +163,10 @@ export class LeaseKeepAlive {
   }
 
   /**
-   * Returns a keep-alive for the most urgent leases, to test a new connection. Returns null if no
+   * Returns a keep-alive for the most urgent leases, to accompany a hello. Returns null if no
    * lease is valid.
    */
-  probe(): Probe | null {
+  forHello(): KeepAlive | null {
     const leases = [...this.#leases.values()]
       .filter(lease => lease.isProven)
       .sort((a, b) => a.deadlineMs - b.deadlineMs)
@@ -296,18 +295,13 @@ export class LeaseKeepAlive {
       this.#plan(lease, sending.stamp);
     }
     // The next connection renews the leases anyway.
-    if (!this.#requests.isConnected && this.#patience.isCrowded) return;
+    if (!this.#requests.isConnected) return;
     const { params, onAnswer } = this.#request(leases, sending);
     const call = new Call("lease.keepalive", params, onAnswer, KEEPALIVE);
     const leftMs = Math.min(...leases.map(lease => lease.remainingMs).filter(ms => ms > 0));
-    call.answerWithinMs = patienceMs(leftMs, shortestMs);
-    // Allow more time if the keep-alive is sent after a large value, but leave enough time to try
-    // another connection.
-    call.longestAnswerMs = Math.max(leftMs * 0.7, call.answerWithinMs);
-    // Accept the response for as long as it can renew a lease, even after the next keep-alive was
-    // sent. If the client is disconnected, drop this keep-alive when the next keep-alive is due.
-    const longestMs = Math.max(...leases.map(lease => lease.ttlMs));
-    const timeoutMs = this.#requests.isConnected ? longestMs : shortestMs / 3;
+    this.#policy.renewing(sending.stamp, leftMs);
+    // Accept the response for as long as it can renew a lease, even after the next keep-alive.
+    const timeoutMs = Math.max(...leases.map(lease => lease.ttlMs));
     // Stop retrying when the next keep-alive is due, because the next keep-alive extends the leases
     // further.
     call.retryUntilMs = sending.stamp + shortestMs / 3;
@@ -316,11 +310,11 @@ export class LeaseKeepAlive {
       .catch(error => this.#again(leases, sending, error));
   }
 
-  #request(leases: readonly Lease[], sending: Sending): Probe {
+  #request(leases: readonly Lease[], sending: Sending): KeepAlive {
     return {
       params: { leases: leases.map(lease => lease.id), stamp: sending.stamp },
       onAnswer: ok => {
-        this.#patience.renewed(ok.crowded === true);
+        this.#policy.paced(ok.paceMs, ok.crowded === true);
         for (const one of listOf(ok.leases, "leases")) this.#kept(one, sending);
       },
     };
@@ -368,14 +362,6 @@ export class LeaseKeepAlive {
     this.#plan(lease, nowMs);
   }
 }
-
-/**
- * Returns how long to wait for a keep-alive response. The result is normally at most half of the
- * most urgent lease's remaining time, which leaves time to renew that lease over another
- * connection.
- */
-const patienceMs = (leftMs: number, shortestMs: number): number =>
-  Math.min(LONGEST_SILENCE_MS, shortestMs / 4, Math.max(leftMs / 2, shortestMs / 20));
 
 const ITEM_LOSSES: Readonly<Record<string, string>> = {
   deleted: "the item was purged",

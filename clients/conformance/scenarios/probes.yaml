@@ -1,0 +1,86 @@
+# How a client tells a dead or cut-off node from a slow one.
+
+- name: a late response does not make a client leave a node that is serving
+  why: the other nodes are just as busy, and a handshake costs as much as 15 keep-alives
+  client: { timeoutMs: 30000 }
+  paceMs: 2000
+  hold: [kv.put]
+  steps:
+    - { call: write, do: put, key: a, value: "1" }
+    - { request: first, op: kv.put }
+    - { probes: 2 }
+    - { dials: 0, since: first, withinMs: 4800 }
+    - { answer: first }
+    - { result: write }
+
+- name: a client probes no faster than its node's pace
+  why: the probes of a large fleet must not load the nodes
+  paceMs: 60000
+  hold: [watch.start]
+  steps:
+    - { call: watch, do: watch, prefix: a }
+    - { request: start, op: watch.start }
+    - { answer: start }
+    - { pause: 1500 }
+    - { probes: 0, atMost: 0 }
+
+- name: a watcher leaves a node that stops responding
+  why: no response is due, so only a probe shows that the host has vanished
+  nodes: 2
+  paceMs: 300
+  hold: [watch.start]
+  steps:
+    - { call: watch, do: watch, prefix: a }
+    - { request: first, op: watch.start }
+    - { answer: first }
+    - { probes: 2 }
+    - { silence: true }
+    - { request: second, op: watch.start }
+
+- name: a watcher leaves a node that is not serving
+  why: a node that is cut off from its peers would show old data forever
+  nodes: 2
+  paceMs: 300
+  hold: [watch.start]
+  steps: &isolated
+    - { call: watch, do: watch, prefix: a }
+    - { request: first, op: watch.start }
+    - { answer: first }
+    - { isolate: true }
+    - { request: second, op: watch.start }
+
+- name: a watcher leaves a node of release 0.5.0 that has no quorum
+  why: such a node would close the connection at a probe, but reports its status
+  nodes: 2
+  withoutProbes: true
+  hold: [watch.start]
+  steps: *isolated
+
+- name: a client keeps its connection until another node is serving
+  why: each move resends all requests, which a cluster in trouble cannot afford
+  nodes: 2
+  client: { timeoutMs: 60000 }
+  hold: [kv.put]
+  steps:
+    - { call: write, do: put, key: a, value: "1" }
+    - { request: first, op: kv.put }
+    - { serving: false }
+    - { isolate: true }
+    - { hello: 3 }
+    - { untold: kv.put }
+    - { serving: true }
+    - { request: second, op: kv.put, again: first }
+    - { answer: second }
+    - { result: write }
+
+- name: a client makes three attempts at its only address before its lease runs out
+  why: a load balancer sends some connections to a dead node until its health check notices
+  paceMs: 300
+  steps:
+    - { call: lock, do: acquire, lock: a }
+    - { result: lock }
+    - { stall: 2 }
+    - { cut: true }
+    - { hello: 2, renews: true }
+    - { call: release, do: release, of: lock }
+    - { result: release, ok: { value: true } }
