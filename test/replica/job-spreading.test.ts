@@ -106,3 +106,19 @@ test("a caller without a lease gets a run if it has waited longest", () => {
   expect(s.runsAfter(100)).toEqual([0]);
   expect(claim.outcome?.ok).toBe(true);
 });
+
+test("an idle host that fails every run gets only one run in nine", () => {
+  const s = new Hosts(1, 1);
+  const [broken, busy] = [s.add(1), s.add(1)];
+  s.result(busy.client.call("slot.claim", { job: "old", slot: 1, lease: busy.lease }));
+  for (let run = 0; run < 18; run++) {
+    s.runsAfter(100);
+    const host = broken.claims.at(-1)?.outcome?.ok ? broken : busy;
+    const { key } = s.result(host.claims.at(-1)!) as ResultOf<"job.claim">;
+    s.result(
+      host.client.call("slot.finish", { key, outcome: host === broken ? "failed" : "done" }),
+    );
+    host.wait("job0");
+  }
+  expect(s.counts()).toEqual([2, 16]);
+});

@@ -12,8 +12,10 @@ import { claimableRunCount, type Job, type ReadonlyState } from "../../state/ind
 /** The number of workers that are compared for one run. Each run compares other workers. */
 const MAX_COMPARED = 16;
 const LAST_SLOT = Number.MAX_SAFE_INTEGER;
-/** A host that fails quickly has few runs, and must not get every retry for that reason. */
+/** A host that fails quickly has few runs, and must not get every run for that reason. */
 const HAS_FAILED = 1_000_000;
+/** A host that has failed is avoided for this many runs of the job, and then gets another chance. */
+const AVOIDED_RUNS = 8;
 
 export interface PlannedRun {
   readonly lease: string;
@@ -72,16 +74,17 @@ export class RunPlan {
     if (job === undefined) return null;
     const { workers, totals } = job;
     const attempts = earlierAttempts(state, job);
-    const failedOwner = attempts.at(-1)?.owner;
+    const failed = [...failedOwners(state, job), ...attempts.map(({ owner }) => owner)];
     const first = turn + totals.done + totals.failed + totals.abandoned + attempts.length;
     let best: string | null = null;
     let fewest = Number.POSITIVE_INFINITY;
     for (let n = 0; n < Math.min(workers.length, MAX_COMPARED) && fewest > 0; n++) {
-      const { lease = "", owner } = workers[(first + n) % workers.length] ?? {};
+      const { lease = "", owner = "" } = workers[(first + n) % workers.length] ?? {};
       if (!state.leases.has(lease) || accepts?.(lease) === false) continue;
       // The clients give their job workers a lease of their own, so its keys are all runs.
       const runs = state.leaseKeys.count(lease) + (this.#countByLease.get(lease) ?? 0);
-      const load = owner === failedOwner ? HAS_FAILED + runs : runs;
+      // If all hosts have failed, the host with the oldest failure is preferred.
+      const load = HAS_FAILED * (failed.lastIndexOf(owner) + 1) + runs;
       if (load >= fewest) continue;
       best = lease;
       fewest = load;
@@ -109,4 +112,16 @@ function earlierAttempts({ jobs: { attempts } }: ReadonlyState, { name, open }: 
   if (attempts.all.size === 0) return [];
   const slot = attempts.latest(name, LAST_SLOT)?.slot;
   return slot !== undefined && open.some(run => run.slot === slot) ? attempts.of(name, slot) : [];
+}
+
+/** Returns the owners whose latest run of the job has recently failed, oldest failure first. */
+function failedOwners({ slots }: ReadonlyState, { name, totals }: Job): string[] {
+  if (totals.failed + totals.abandoned === 0) return [];
+  const failed: string[] = [];
+  const seen: string[] = [];
+  slots.eachBackward(name, null, ({ owner, outcome, isStopped }) => {
+    if (outcome !== "done" && isStopped !== true && !seen.includes(owner)) failed.unshift(owner);
+    return seen.push(owner) < AVOIDED_RUNS;
+  });
+  return failed;
 }
