@@ -81,6 +81,20 @@ export function envelopeOf({ user, title, environment }: MailedLine): Envelope |
   return { recipients, sender, headers };
 }
 
+const EIGHT_BIT = "Content-Transfer-Encoding: 8bit";
+/** SMTP allows no NUL, no lone carriage return and no line of more than 998 bytes. */
+const NEEDS_ENCODING = /\0|\r(?!\n)|^.{999}/m;
+
+function mailOf(headers: readonly string[], body: Buffer): Buffer {
+  const head = `${headers.join("\n")}\n\n`;
+  // MIME allows no base64 for a body that consists of parts.
+  const mayEncode = headers.includes(EIGHT_BIT) && /^Content-Type: text\//im.test(head);
+  if (!mayEncode || !NEEDS_ENCODING.test(body.toString("latin1")))
+    return Buffer.concat([Buffer.from(head), body]);
+  const lines = body.toString("base64").replace(/.{1,76}/g, "$&\n");
+  return Buffer.from(head.replace(`\n${EIGHT_BIT}`, "\nContent-Transfer-Encoding: base64") + lines);
+}
+
 /** The beginning and the end of a stream. */
 class Excerpt {
   #head: Buffer = Buffer.alloc(0);
@@ -125,7 +139,7 @@ export class Mailer {
   #enqueue({ recipients, sender, headers }: Envelope, body: Buffer, announce: Announce): void {
     if (body.length === 0) return;
     const fail = (reason: string): void => announce("not-mailed", `no mail was sent: ${reason}`);
-    const mail = Buffer.concat([Buffer.from(`${headers.join("\n")}\n\n`), body]);
+    const mail = mailOf(headers, body);
     if (this.#queuedBytes + mail.length > MAX_QUEUED_BYTES) {
       fail("too many mails are waiting for sendmail");
       return;
@@ -144,7 +158,7 @@ export class Mailer {
       closed.addEventListener("abort", abort);
       const failure = closed.aborted
         ? { reason: "holdfast is stopping" }
-        : await pipeTo([this.#sendmail, ...args], mail, limit.signal, env);
+        : await pipeTo([this.#sendmail, ...args], mail, limit.signal, { env, isIsolated: true });
       closed.removeEventListener("abort", abort);
       clearTimeout(timer);
       this.#queuedBytes -= mail.length;

@@ -1,6 +1,16 @@
 /** Passes a message to a program on its standard input. */
 import { spawn } from "node:child_process";
+import type { Socket } from "node:net";
 import type { Failure } from "./channel.js";
+
+interface PipeOptions {
+  readonly env?: NodeJS.ProcessEnv;
+  /**
+   * Discards the program's standard output, and copies its standard error. A process that runs jobs
+   * needs this, because a stream that a child inherits becomes blocking for the parent too.
+   */
+  readonly isIsolated?: boolean;
+}
 
 /**
  * Resolves with null if the program exits with 0. `signal` kills the program and its children. The
@@ -10,17 +20,25 @@ export function pipeTo(
   [program = "", ...args]: readonly string[],
   input: string | Buffer,
   signal: AbortSignal,
-  env: NodeJS.ProcessEnv = process.env,
+  { env = process.env, isIsolated = false }: PipeOptions = {},
 ): Promise<Failure | null> {
   return new Promise(resolve => {
     const notStarted = ({ code }: NodeJS.ErrnoException): void =>
       resolve({ reason: `${program} could not be started (${code})` });
     try {
       const child = spawn(program, args, {
-        stdio: ["pipe", "inherit", "inherit"],
+        stdio: isIsolated ? ["pipe", "ignore", "pipe"] : ["pipe", "inherit", "inherit"],
         detached: true,
         env,
       });
+      const copy = (chunk: Buffer): void => {
+        if (!process.stderr.writableNeedDrain) process.stderr.write(chunk);
+      };
+      // A mailer's background process may keep the pipe open.
+      (child.stderr as Socket | null)
+        ?.on("data", copy)
+        .on("error", () => {})
+        .unref();
       const kill = (): void => {
         try {
           if (child.pid !== undefined) process.kill(-child.pid, "SIGKILL");

@@ -109,11 +109,11 @@ test("a mail contains the beginning and the end of a long output, and silence se
   const to = envelope({ MAILTO: "a@example.com, b", MAILFROM: "cron" }) as Envelope;
   mailer.watch(to, () => {}).end();
   const watcher = mailer.watch(to, () => {});
-  for (const text of ["first\n", "x".repeat(3 * KEPT_BYTES), "last\n"])
+  for (const text of ["first\n", "x\n".repeat(1.5 * KEPT_BYTES), "last\n"])
     watcher.add(Buffer.from(text));
   watcher.end();
   await mailer.finish();
   expect(readFileSync(`${sendmail}.out`, "utf8")).toMatch(
-    /^-i -f cron a@example.com b\nFrom: .*\n\nfirst\nx{65530}\n\[holdfast left out 65547 bytes\]\nx{65531}last\n$/s,
+    /^-i -f cron a@example.com b\nFrom: .*\n\nfirst\n[x\n]{65530}\n\[holdfast left out 65547 bytes\]\n[x\n]{65531}last\n$/s,
   );
 });
