@@ -36,7 +36,7 @@ export {
   type WireParamsOf,
   type WireResultOf,
 } from "./operations.js";
-export { REMOVED_LINE } from "./pause-reasons.js";
+export { REMOVED_LINE, REMOVED_LINE_ADVICE } from "./pause-reasons.js";
 export { type PlainFrameOptions, takePlainFrames } from "./plain-frames.js";
 export { isLongListing, isLongPage, readsOnly, SHORT_PAGE } from "./reads.js";
 export {

@@ -1,5 +1,6 @@
 /** `job run --at`, `job run --from`, `job stop` and `job pause --for` against a real node. */
 import { type Client, connect } from "holdfast-client";
+import { REMOVED_LINE } from "holdfast-protocol";
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
 import { zonedTime } from "../../src/cli/job/times.js";
 import { endAll, Holdfast } from "./cli/holdfast.js";
@@ -44,6 +45,7 @@ test("missed times run again by their local time, singly and as a confirmed rang
   const range = ["run", job, "--from", local(first), "--to", local(third)];
   const unconfirmed = await run(...range);
   expect(unconfirmed).toMatchObject({ code: 4, err: expect.stringContaining("add --yes") });
+  expect(unconfirmed.err).toContain("today's work 2 more times");
   expect(unconfirmed.out).toContain(zonedTime(third, ZONE));
   expect((await run("show", job)).out).toMatch(/^Paused .* until .*^Requested +1 time /ms);
   expect((await run(...range, "--yes")).out).toContain("requested 2 runs");
@@ -74,6 +76,16 @@ test("a stopped command has time to clean up, and its run fails without a retry"
     .poll(() => recordsOf("stuck"))
     .toMatchObject([{ state: "failed", attempts: [{ stopped: true }] }]);
   expect((await run("stop", "stuck")).code).toBe(1);
+});
+
+test("job run says how to start the work of an edited crontab line", async () => {
+  const job = "edited";
+  const repeat = () => run("run", job, "--at", "2024-02-29T00:00");
+  await client.call("job.define", { job, cron: "0 0 29 2 *" });
+  expect(await repeat()).toMatchObject({ code: 4, err: expect.stringContaining("omit --at") });
+  await client.call("job.pause", { job, why: REMOVED_LINE });
+  for (const result of [await repeat(), await run("run", job)])
+    expect(result).toMatchObject({ code: 4, err: expect.stringContaining("the line's new job") });
 });
 
 test.each(["pause", "resume"])("job %s rejects an empty prefix", async command => {

@@ -90,7 +90,7 @@ test.each(["failed", "unused", "dies"] as const)(
   },
 );
 
-test("a range and its advice leave out the runs that an operator has stopped", () => {
+test("a range leaves out the runs that an operator has stopped", () => {
   const s = new JobWorld({}, 1);
   const a = s.worker("a");
   const run = a.claim();
@@ -100,7 +100,6 @@ test("a range and its advice leave out the runs that an operator has stopped", (
   s.do("job.stop", { slot: s.zeroMs + 20_000 });
   a.finish(a.claim(), "failed");
   expect(range(s)).toEqual([[30], false]);
-  expect(advice(s, "run-failed")).toContain("--at");
   expect(s.do("job.request", { slot: run.slot }).added).toBe(1);
 });
 
@@ -109,7 +108,7 @@ test("the advice for a long run stops only that run", () => {
   s.worker("a").claim();
   s.loop.shiftWall(1_000);
   s.loop.advance(302_000);
-  expect(advice(s, "run-long")).toMatch(/job stop NAME --at \d{4}-/);
+  expect(advice(s, "run-long")).toMatch(/job stop report --at \d{4}-/);
 });
 
 test("an unused claim on a time inside a gap leaves the gap as it was", () => {

@@ -1,4 +1,5 @@
 /** Findings about failed and missed times: their advice, and when they are over. */
+import { REMOVED_LINE } from "holdfast-protocol";
 import { expect, test } from "vitest";
 import { EVERY_MS, job, Story } from "./job-story.js";
 import { HOUR, MINUTE } from "./situation.js";
@@ -18,7 +19,7 @@ test("a failure leads with one sentence in the job's zone, and its command repea
     details: "Note: disk full. Sorry.",
     cause: `${found?.summary} ${found?.details}`,
     command: expect.stringMatching(/^holdfast job run report --at \S+\+05:30$/),
-    advice: expect.stringContaining(found?.command ?? "?"),
+    advice: "Fix the cause. Then repeat the latest run.",
     description: "report.sh",
     tz: "Asia/Kolkata",
     times: [{ slot, state: "failed" }],
@@ -57,7 +58,7 @@ test("after a later success, a failed time is a notice for a week when its job i
   expect(s.listed()).toEqual([]);
   expect(s.explained()).toMatchObject({
     needsPerson: false,
-    answer: expect.stringMatching(/failed on web1.*not been repeated.*--at.*succeeded on web1/),
+    answer: expect.stringMatching(/failed on web1.*not been repeated.*only if.*succeeded on web1/),
   });
   for (let n = 0; n < 5; n++) night("done");
   expect(notices(s)).toEqual(["run-failed"]);
@@ -65,15 +66,14 @@ test("after a later success, a failed time is a notice for a week when its job i
   expect(notices(s)).toEqual([]);
 });
 
-test("one command repeats a failure and the outage after it, and the last success ends the warning", () => {
+test("no repeat is advised after a late run, and the last success of a backfill ends the warning", () => {
   const s = new Story().define().run("failed");
   const slot = s.do("job.runs", { job }).runs[0]?.slot ?? 0;
   s.skip(3 * EVERY_MS + 2 * MINUTE).finish(s.take());
   const [missed, ...others] = s.findings();
   expect(others).toEqual([]);
   expect(missed).toMatchObject({ code: "run-missed", severity: "warning" });
-  expect(missed?.command).toMatch(/^holdfast job run report --from /);
-  expect(timeIn(missed?.command)).toBe(slot);
+  expect(missed?.command).toBe("holdfast job show report");
   expect(s.explained().answer).toMatch(/were missed.*failed on web1/);
   expect(s.do("job.request", { job, fromMs: slot }).added).toBe(3);
   for (let n = 0; n < 3; n++) {
@@ -122,14 +122,61 @@ test.each([
   expect(s.skip(ms).listed()).toEqual(findings);
 });
 
-test("the advice names the job's logs, and does not ask for times that are already requested", () => {
+test("the advice does not ask for times that are already requested", () => {
   const s = new Story().define().run("failed");
   const slot = s.do("job.runs", { job }).runs[0]?.slot ?? 0;
   s.skip(3 * EVERY_MS + 2 * MINUTE).finish(s.take(), "failed");
   s.do("job.request", { job, fromMs: slot + 1, toMs: slot + 2 * EVERY_MS });
   const advice = Object.fromEntries(s.findings().map(one => [one.code, one.advice]));
   expect(advice).toEqual({
-    "run-failed": expect.stringContaining("holdfast job logs report --failed,"),
+    "run-failed": expect.stringMatching(/^Fix the cause/),
     "run-missed": expect.stringMatching(/^A repeat has been requested/),
   });
+});
+
+const repeatsIn = (s: Story): string[] =>
+  s.explained().findings.flatMap(({ command }) => (command?.includes("job run") ? command : []));
+
+test.each([
+  ["three failures", (s: Story) => s.define().run("failed").run("failed").run("failed")],
+  [
+    "an outage",
+    (s: Story) =>
+      s
+        .define({ lateMs: MINUTE })
+        .run("failed")
+        .skip(3 * EVERY_MS + MINUTE),
+  ],
+])(
+  "after %s, the advice repeats only the latest time, whose success ends the warnings",
+  (_, begin) => {
+    const s = begin(new Story());
+    const { slot = 0, lastSlot = slot } = s.do("job.runs", { job }).runs[0] ?? {};
+    const advised = [...new Set(repeatsIn(s))];
+    expect(advised).toEqual([expect.stringContaining(" --at ")]);
+    expect(timeIn(advised[0])).toBe(lastSlot);
+    s.do("job.request", { job, slot: lastSlot });
+    expect(repeatsIn(s)).toEqual([]);
+    expect(s.finish(s.take()).listed()).toEqual([]);
+    expect(repeatsIn(s)).toEqual([]);
+  },
+);
+
+test.each<[string, (s: Story) => unknown]>([
+  ["the next run is in progress", s => s.start()],
+  ["a manual run has succeeded", s => [s.do("job.run", { job }), s.finish(s.take())]],
+  ["the job runs every minute", s => s.define({ everyMs: MINUTE }).run("failed")],
+  ["the job's line was removed", s => s.do("job.pause", { job, why: REMOVED_LINE })],
+])("no repeat of a failed run is advised if %s", (_, proceed) => {
+  const s = new Story().define().run("failed");
+  proceed(s);
+  expect(s.explained().findings).toMatchObject([{ code: "run-failed" }]);
+  expect(repeatsIn(s)).toEqual([]);
+});
+
+test("a day that a frequent job has missed is a warning, although the late run was punctual", () => {
+  const s = new Story().define({ everyMs: MINUTE }).run("done");
+  expect(s.skip(DAY).finish(s.take()).listed()).toEqual(["run-missed warning"]);
+  for (let n = 0; n < 6; n++) s.run("done");
+  expect(s.listed()).toEqual([]);
 });

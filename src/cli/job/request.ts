@@ -1,8 +1,14 @@
 /** `job run` starts a run now, repeats one scheduled time, or backfills a range of times. */
 import { createInterface } from "node:readline";
 import { type Command, Option } from "commander";
-import { HoldfastError } from "holdfast-client";
-import { LIMITS, plural, type WireResultOf } from "holdfast-protocol";
+import { type Client, HoldfastError } from "holdfast-client";
+import {
+  LIMITS,
+  plural,
+  REMOVED_LINE,
+  REMOVED_LINE_ADVICE,
+  type WireResultOf,
+} from "holdfast-protocol";
 import {
   type CommonOptions,
   type Context,
@@ -32,6 +38,7 @@ Without a time, the run is a new run for the current time. With --at or --from,
 the job's workers receive the original scheduled times, one at a time and oldest
 first. A time that is done is never repeated. The command does not wait for the
 runs; holdfast job show lists them, and job stop --requested cancels the rest.
+A script that does not read HOLDFAST_SCHEDULED_AT does today's work in each run.
 
 A time without an offset is in the job's zone. A date alone means that day's run
 in --at, the start of the day in --from, and the end of the day in --to.
@@ -45,8 +52,16 @@ function warnOfNoWorker({ say }: Context, status: Job | null): void {
   if (status?.workers.length === 0) say("the job has no worker, so the run cannot start yet");
 }
 
+/** Rejects for the job of a removed crontab line, whose run would wait forever. */
+async function runnableStatus(client: Client, job: string, runs = 0): Promise<Job | null> {
+  const status = await statusOf(client, job, runs);
+  if (status?.paused?.why === REMOVED_LINE && status.workers.length === 0)
+    throw misuseError(printable(`${job}: ${REMOVED_LINE_ADVICE}`));
+  return status;
+}
+
 async function runNow(context: Context, job: string): Promise<number> {
-  const status = await statusOf(context.client, job, 1);
+  const status = await runnableStatus(context.client, job, 1);
   const zone = zoneOf(status);
   const result = await context.client.call("job.run", { job });
   if (result.state === "skipped") {
@@ -58,7 +73,8 @@ async function runNow(context: Context, job: string): Promise<number> {
   const { slot = 0, lastSlot = slot, state = "" } = status?.lastRuns[0] ?? {};
   if (["failed", "abandoned", "missed"].includes(state) && status?.definition?.external !== true)
     context.say(
-      `this is a new run for the current time; to repeat the ${state} run, use ` +
+      "this is a new run for the current time; if the job bases its work on the scheduled time, " +
+        `repeat the ${state} run with ` +
         `holdfast job run ${nameArgument(job)} --at ${argumentFor(lastSlot, zone)}`,
     );
   return EXIT.done;
@@ -82,7 +98,7 @@ function whyRejected({ code, message, details }: HoldfastError, slot: number, zo
 
 async function repeat(context: Context, job: string, at: WrittenTime): Promise<number> {
   const { client } = context;
-  const status = await statusOf(client, job);
+  const status = await runnableStatus(client, job);
   const zone = zoneOf(status);
   const slot = await scheduledTime(client, job, status, at);
   const result = await client
@@ -91,7 +107,9 @@ async function repeat(context: Context, job: string, at: WrittenTime): Promise<n
       const cause = error instanceof HoldfastError ? whyRejected(error, slot, zone) : null;
       if (!(error instanceof HoldfastError) || cause === null) throw error;
       const { code, details } = error;
-      throw new HoldfastError({ code, details, message: printable(`${job}: ${cause}`) });
+      const isNewJob = details.nearest !== undefined && slot < (status?.changedAtMs ?? 0);
+      const remedy = isNewJob ? "; omit --at to start a run for the current time" : "";
+      throw new HoldfastError({ code, details, message: printable(`${job}: ${cause}${remedy}`) });
     });
   const state = result.added > 0 ? "is requested" : "was already requested";
   const others = result.pending > 1 ? `; ${result.pending} requested times are waiting` : "";
@@ -127,7 +145,7 @@ function describeOmitted({ say }: Context, preview: WireResultOf<"job.preview">)
 /** Requests exactly the listed times, so that a run that fails meanwhile is not added unseen. */
 async function backfill(context: Context, job: string, from: WrittenTime, options: RunOptions) {
   const { client, json, print, printJson, say } = context;
-  const status = await statusOf(client, job);
+  const status = await runnableStatus(client, job);
   const zone = zoneOf(status);
   const { fromMs } = spanOf(from, zone);
   const end = options.to === undefined ? null : { toMs: spanOf(options.to, zone).toMs };
@@ -151,6 +169,10 @@ async function backfill(context: Context, job: string, from: WrittenTime, option
   if (times.length === 0)
     return decline("no failed, abandoned, missed or skipped time in this range is left to request");
   const amount = plural(times.length, "scheduled time");
+  say(
+    "the job must base its work on the scheduled time (HOLDFAST_SCHEDULED_AT); " +
+      `otherwise it does today's work ${plural(times.length, "more time")}`,
+  );
   if (options.yes !== true && !asks) {
     const message = `there is no terminal to ask for confirmation; add --yes to request ${amount}`;
     throw new HoldfastError({ code: "INVALID_PARAMETER", message, details: { times } });

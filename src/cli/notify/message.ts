@@ -76,15 +76,10 @@ function headingOf(event: Event): string {
   return `${heading.charAt(0).toUpperCase()}${heading.slice(1)}${subject}`;
 }
 
-const LOGS = "holdfast job logs";
-
-/** Returns the advice, followed by those commands that the advice does not already contain. */
-function adviceOf({ code, name, advice = "", command }: Event): string[] {
-  const isFailure = code === "run-failed" && /^\w[\w./:@%+=,-]*$/.test(name);
-  const logs = isFailure && !command?.startsWith(LOGS) ? `${LOGS} ${name} --failed` : undefined;
-  const commands = [logs, command].filter(one => one !== undefined);
-  const others = commands.filter(one => !advice.includes(one));
-  return [prose(advice, commands), ...others.map(one => commandCode(one) ?? "")];
+/** Returns the advice, followed by the command unless the advice already contains it. */
+function adviceOf({ advice = "", command }: Event): string[] {
+  if (command === undefined) return [prose(advice)];
+  return [prose(advice, [command]), advice.includes(command) ? "" : (commandCode(command) ?? "")];
 }
 
 /** Returns the sentences about the work that is still undone at the end of a job's problem. */

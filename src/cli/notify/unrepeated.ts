@@ -1,6 +1,6 @@
 /** Adds the work that is still undone to the event that ends a job's problem. */
 import { type CallOptions, type Client, HoldfastError } from "holdfast-client";
-import { argumentFor } from "../job/times.js";
+import { plural, REMOVED_LINE, REMOVED_LINE_ADVICE } from "holdfast-protocol";
 import { nameArgument } from "../output/name-argument.js";
 import type { Event } from "./events.js";
 
@@ -38,16 +38,15 @@ async function lookUp(
 ): Promise<Partial<Event>> {
   const fromMs = Math.max(0, beganAtMs - LOOK_BACK_MS);
   const { times, more } = await client.call("job.preview", { job, fromMs }, calls);
-  // Skipped times are normal for some jobs, but the command repeats those that are in its range.
-  const first = times.find(({ state }) => state !== "skipped");
-  if (first === undefined) return {};
-  const unrepeated = times.length - times.indexOf(first);
-  const { definition } = await client.call("job.get", { job }, calls);
-  const time = argumentFor(first.slot, definition?.tz ?? "UTC");
-  const isOne = unrepeated === 1 && !more;
-  const command = `holdfast job run ${nameArgument(job)} ${isOne ? "--at" : "--from"} ${time}`;
-  const advice = isOne
-    ? `1 scheduled time has not been repeated. If the work is still needed, repeat it with ${command}.`
-    : `${more ? "More than " : ""}${unrepeated} scheduled times have not been repeated. If the work is still needed, repeat them with ${command}.`;
-  return { unrepeated, advice, command };
+  // Skipped times are normal for some jobs, so they count only after a failed or missed time.
+  const first = times.findIndex(({ state }) => state !== "skipped");
+  if (first < 0) return {};
+  const unrepeated = times.length - first;
+  const { paused } = await client.call("job.get", { job, runs: 0 }, calls);
+  if (paused?.why === REMOVED_LINE)
+    return { unrepeated, advice: REMOVED_LINE_ADVICE, command: "holdfast job list" };
+  // No repeat is suggested, because most jobs would do today's work again.
+  const count = `${more ? "More than " : ""}${plural(unrepeated, "scheduled time")}`;
+  const advice = `${count} ${unrepeated === 1 ? "has" : "have"} not been repeated.`;
+  return { unrepeated, advice, command: `holdfast job show ${nameArgument(job)}` };
 }

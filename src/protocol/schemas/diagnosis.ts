@@ -59,6 +59,7 @@ const Code = Type.Union(
     Type.Literal("clock-wrong"),
     Type.Literal("zone-rules"),
     Type.Literal("definition-stale"),
+    Type.Literal("host-lost"),
     Type.Literal("workers-differ"),
     Type.Literal("job-paused"),
   ],

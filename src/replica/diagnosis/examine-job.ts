@@ -18,6 +18,7 @@ import {
   zoneChanges,
 } from "./job-observation.js";
 import type { JobSubject } from "./job-subject.js";
+import { lostHostFinding, lostHosts } from "./lost-hosts.js";
 import { longRunFinding, skippedFinding } from "./overrun-findings.js";
 import {
   forgottenPause,
@@ -59,9 +60,11 @@ export function examineJob(
   const subject = { moment, job, runs };
   const workers = workersToCompare(state, job);
   const past = isThorough ? allPastFindings(subject, before) : pastFindings(subject, before);
+  const lost = lostHosts(state, job);
   const seen: Observation = {
     workerlessSinceMs: lacksWorker(state, job) ? (before.workerlessSinceMs ?? moment.nowMs) : null,
     staleSinceMs: isStale(job, workers) ? (before.staleSinceMs ?? moment.nowMs) : null,
+    hostLostSinceMs: lost.length > 0 ? (before.hostLostSinceMs ?? moment.nowMs) : null,
     soundAt: past.length === 0 && !job.isPaused ? setbacks(job) : null,
     hadMissed: past.some(({ code }) => code === "run-missed"),
     hadFailed: past.some(({ code }) => code === "run-failed"),
@@ -77,6 +80,7 @@ export function examineJob(
         staleFinding(subject, workers, lastedMs(seen.staleSinceMs)),
         ...past,
         unscheduled(subject),
+        lostHostFinding(subject, lost, lastedMs(seen.hostLostSinceMs)),
         disputeFinding(subject, workers),
         zoneChangeFinding(state, subject, hasZoneChangedTwice(seen)),
         zoneRulesFinding(moment, job),
@@ -102,14 +106,14 @@ function pastFindings(subject: JobSubject, before: Observation): Finding[] {
   if (isSpotless && subject.runs(1)[0]?.state === "done") return [];
   const runs = subject.runs(SURVEYED_RUNS);
   const skips = skippedFinding(subject, runs);
-  const undone = undoneFindings(subject, undoneRuns(runs, before), false);
+  const undone = undoneFindings(subject, undoneRuns(runs, before, subject.moment.wallMs), false);
   return skips === null ? undone : [...undone, skips];
 }
 
 /** A pause is how an operator acknowledges a failure, so a paused job gets only notices. */
 function allPastFindings(subject: JobSubject, before: Observation): Finding[] {
   const runs = subject.runs(EXPLAINED_RUNS);
-  const undone = undoneFindings(subject, undoneRuns(runs, before), true);
+  const undone = undoneFindings(subject, undoneRuns(runs, before, subject.moment.wallMs), true);
   if (subject.job.isPaused) return undone.map(one => ({ ...one, severity: "notice" }));
   const skips = skippedFinding(subject, runs.slice(0, SURVEYED_RUNS));
   return skips === null ? undone : [...undone, skips];

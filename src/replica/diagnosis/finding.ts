@@ -49,6 +49,7 @@ export const FINDING_CODES: readonly FindingCode[] = [
   "run-skipped",
   "run-unscheduled",
   "job-paused",
+  "host-lost",
   "workers-differ",
   "zone-conflict",
   "zone-rules",
@@ -102,4 +103,18 @@ export function command(
 ): { readonly command?: string } {
   const line = commandText(bytes, words);
   return line === null ? {} : { command: line };
+}
+
+/** Notifications shorten long advice, and a shortened command would do something else. */
+const MAX_QUOTED = 250;
+
+/** Returns a command for use in a sentence. `NAME` replaces a third word that cannot be quoted. */
+export function quotedCommand(
+  { bytes }: Pick<Moment, "bytes">,
+  ...words: readonly string[]
+): string {
+  const line = commandText(bytes, words);
+  return line !== null && line.length <= MAX_QUOTED
+    ? line
+    : `holdfast ${words.with(2, "NAME").join(" ")}`;
 }

@@ -12,6 +12,8 @@ export interface Observation {
   readonly workerlessSinceMs: number | null;
   /** The cluster time since which no worker has declared the stored definition, or null. */
   readonly staleSinceMs: number | null;
+  /** The cluster time since which a host of the job's crontab has been lost, or null. */
+  readonly hostLostSinceMs: number | null;
   /**
    * The job's `setbacks` when its records last gave no finding, or null. Only a further setback can
    * change that, so the records of a healthy job need not be read again.
@@ -30,6 +32,7 @@ export type Observations = ReadonlyMap<string, Observation>;
 export const UNOBSERVED: Observation = {
   workerlessSinceMs: null,
   staleSinceMs: null,
+  hostLostSinceMs: null,
   soundAt: null,
   hadMissed: false,
   hadFailed: false,

@@ -10,7 +10,7 @@ import {
   usualOf,
 } from "../../state/index.js";
 import type { LastKeepAlive } from "../leases/lease-clock.js";
-import { command, type Finding, type Moment } from "./finding.js";
+import { command, type Finding, type Moment, quotedCommand } from "./finding.js";
 import { type FirstStep, nextStep } from "./next-step.js";
 import { MIN_OVERDUE_MS, type Overdue, overdue } from "./overdue.js";
 import { ownerText, shownText, waitersText } from "./words.js";
@@ -202,8 +202,7 @@ export function missingHolder(
     cause: `The lock is expected to be held permanently, but ${free}.`,
     ...since,
     waitingCount: waiterCount,
-    advice:
-      "Start the service that holds the lock. If the service was retired, use holdfast expect lock NAME --clear.",
+    advice: `Start the service that holds the lock. If the service was retired, use ${quotedCommand(moment, "expect", "lock", name, "--clear")}.`,
     ...command(moment, "who", name),
   };
 }

@@ -2,7 +2,7 @@
 import { formatDuration, plural } from "holdfast-protocol";
 import { isManual, type JobRun } from "../../state/index.js";
 import { timetableOf } from "../jobs/timetable.js";
-import type { Finding } from "./finding.js";
+import { type Finding, quotedCommand } from "./finding.js";
 import { FEWEST_SUCCESSES, lastAttempts, longestUsualMs, RECENT_RUNS } from "./job-findings.js";
 import { type JobSubject, jobFinding, jobTime, noteText, onHost, since } from "./job-subject.js";
 import { runText } from "./runs.js";
@@ -32,7 +32,7 @@ export function longRunFinding(subject: JobSubject): Finding | null {
   const norm = normsOf(subject, slot, usual).find(({ limitMs }) => heldMs >= limitMs);
   if (norm === undefined) return null;
   // Without a time, the command would also stop the job's other runs.
-  const time = jobTime(subject, slot);
+  const stop = quotedCommand(moment, "job", "stop", job.name, "--at", jobTime(subject, slot));
   return jobFinding(subject, {
     code: "run-long",
     severity: norm.severity ?? "warning",
@@ -40,7 +40,7 @@ export function longRunFinding(subject: JobSubject): Finding | null {
     details: norm.details,
     sinceMs: heldMs,
     times: [{ slot, state: "running" }],
-    advice: `Check whether the run hangs, and stop it with holdfast job stop NAME --at ${time} if it does. If runs can take this long, give the job a max-run that allows it.`,
+    advice: `Check whether the run hangs, and stop it with ${stop} if it does. If runs can take this long, give the job a max-run that allows it.`,
   });
 }
 

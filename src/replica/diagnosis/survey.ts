@@ -307,6 +307,7 @@ export function findingsOfQueue(
 
 function* jobs(input: SurveyInput, all: Collected) {
   const { machine, moment, mustYield, observations } = input;
+  const lostHosts = new Set<string>();
   let after = "";
   for (let seen = 0; seen < MAX_OTHERS; seen += OTHERS_A_STEP) {
     const { names, more } = listJobNames(machine().state, "", after, OTHERS_A_STEP);
@@ -317,7 +318,10 @@ function* jobs(input: SurveyInput, all: Collected) {
       all.others.push({ kind: "job", name });
       const { findings, seen } = examineJob(state, moment, name, observations?.get(name));
       if (seen !== null) all.observations.set(name, seen);
-      for (const one of findings) all.add(one);
+      for (const one of findings) {
+        if (!lostHosts.has(one.cause)) all.add(one);
+        if (one.code === "host-lost") lostHosts.add(one.cause);
+      }
     }
     yield;
     if (!more) return;

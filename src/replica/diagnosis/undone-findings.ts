@@ -1,13 +1,12 @@
 /**
- * Reports failed and missed runs, with the command that repeats their scheduled times. They are a
- * warning until the job has recovered, and then a notice until they are repeated or a week old.
+ * Reports failed and missed runs. They are a warning until the job has recovered, and then a
+ * notice until they are repeated or a week old.
  */
 
 import { plural } from "holdfast-protocol";
-import { isManual, RESTORED, scheduledSinceMs } from "../../state/index.js";
-import { command, type Finding } from "./finding.js";
+import { isManual } from "../../state/index.js";
+import type { Finding } from "./finding.js";
 import {
-  CHECK_SCHEDULER,
   type JobSubject,
   jobFinding,
   jobTime,
@@ -17,15 +16,11 @@ import {
   since,
 } from "./job-subject.js";
 import { runText } from "./runs.js";
+import { REQUESTED, undoneAdvice } from "./undone-advice.js";
 import type { UndoneRun } from "./undone-runs.js";
 
 const WEEK_MS = 7 * 86_400_000;
 const MAX_TIMES = 20;
-/** A longer command is not repeated in the advice, which has a size limit. */
-const MAX_QUOTED = 300;
-const MAX_QUOTED_LOGS = 120;
-const REQUESTED =
-  "A repeat has been requested. Wait for its outcome, and check that a worker is running if it does not start.";
 
 /** With `withRecovered`, the result includes the runs from which the job has recovered. */
 export function undoneFindings(
@@ -41,10 +36,6 @@ export function undoneFindings(
     const open = own.filter(isOpen);
     const [lead] = [...open.filter(({ run }) => !isManual(run.slot)), ...open, ...own];
     if (lead === undefined) return [];
-    // One command should repair a whole outage, in which some runs failed and others were missed.
-    const toRepeat = lead.hasRecovered
-      ? shown
-      : undone.filter(one => one.streak === lead.streak || isOpen(one));
     return jobFinding(subject, {
       code,
       severity: open.length > 0 ? "warning" : "notice",
@@ -54,7 +45,7 @@ export function undoneFindings(
       ...(subject.job.definition.isExternal ? {} : timesOf(own)),
       ...((open.length > 0 ? open : own).every(one => one.isRepeating)
         ? { advice: REQUESTED }
-        : nextStep(subject, lead, toRepeat)),
+        : undoneAdvice(subject, lead, undone)),
     });
   });
 }
@@ -90,65 +81,8 @@ function detailsOf(subject: JobSubject, lead: UndoneRun, own: readonly UndoneRun
   return sentences(
     noteText(subject.moment, lead.attempt?.note ?? lead.run.note),
     oldest === undefined ? "" : further,
-    lead.hasRecovered ? "A later run has succeeded, but this work has not been repeated." : "",
+    lead.successor === "done"
+      ? "A later run has succeeded, but this work has not been repeated."
+      : "",
   );
-}
-
-function afterRestore({ job }: JobSubject, { run }: UndoneRun): string {
-  const ofWorkers = isManual(run.slot) ? "job run NAME" : "job run NAME --at TIME";
-  const how = job.definition.isExternal ? "once --at TIME --retry" : ofWorkers;
-  return `These runs may have taken place after the backup was made. Check each time, and repeat it if necessary with holdfast ${how}.`;
-}
-
-function nextStep(
-  subject: JobSubject,
-  lead: UndoneRun,
-  undone: readonly UndoneRun[],
-): Pick<Finding, "advice" | "command"> {
-  const { moment, job } = subject;
-  const isMissed = lead.state === "missed";
-  const isDoubtful = ({ run }: UndoneRun): boolean =>
-    run.note === RESTORED || [run.slot, run.lastSlot].every(one => job.doubtfulSlots.includes(one));
-  if (isDoubtful(lead) && !(isMissed && job.definition.isExternal))
-    return { advice: afterRestore(subject, lead) };
-  if (job.definition.isExternal)
-    return {
-      advice: isMissed
-        ? CHECK_SCHEDULER
-        : "Fix the cause. Then wait for the next run, or repeat this run with holdfast once --at TIME --retry.",
-    };
-  const isSettled = lead.hasRecovered || isStopped(lead);
-  const { command: logs = "" } = command(moment, "job", "logs", job.name, "--failed");
-  const isShort = logs !== "" && logs.length <= MAX_QUOTED_LOGS;
-  const first = isMissed
-    ? "Check that a worker is running, and that the job's latest run has succeeded. Then"
-    : `Read the output with ${isShort ? logs : "holdfast job logs NAME --failed"}, and fix the cause. Then`;
-  const advise = (what: string, ...options: readonly string[]) => {
-    const line = command(moment, "job", "run", job.name, ...options);
-    const isQuoted = line.command !== undefined && line.command.length <= MAX_QUOTED;
-    const shown = isQuoted ? line.command : ["holdfast job run NAME", ...options].join(" ");
-    const start = isSettled ? "If the work is still needed," : first;
-    return { advice: `${start} ${what} with ${shown}.`, ...line };
-  };
-  if (isManual(lead.run.slot)) return advise("start another run");
-  // A range leaves out the runs that were stopped.
-  const scheduled = isStopped(lead)
-    ? [lead]
-    : undone.filter(one => !isManual(one.run.slot) && !isDoubtful(one) && !isStopped(one));
-  const waiting = scheduled.filter(({ isRepeating }) => !isRepeating);
-  if (waiting.length === 0) return { advice: REQUESTED };
-  // The times inside a gap are known only for the current schedule.
-  const known = waiting.filter(
-    ({ run }) => run.lastSlot === run.slot || run.lastSlot > scheduledSinceMs(job),
-  );
-  const oldest = known.at(-1)?.run;
-  if (oldest === undefined)
-    return {
-      advice:
-        "The schedule has changed since, so these times cannot be repeated. Check that a worker is running, and start a run with holdfast job run if the work is still needed.",
-    };
-  const time = jobTime(subject, oldest.slot);
-  return known.length === 1 && oldest.lastSlot === oldest.slot
-    ? advise("repeat the run", "--at", time)
-    : advise("repeat the runs", "--from", time);
 }

@@ -30,10 +30,10 @@ test("the messages tell of a failure, three nights without a cluster, and the re
   expect(done).toHaveLength(4);
   expect(rig.received.map(({ text }) => text)).toEqual(
     [
-      /^Problem with job `report`: .*failed.*the disk is full.*\n.*`holdfast job logs report --failed`.*`holdfast job run report --at \S+`\.$/,
+      /^Problem with job `report`: .*failed.*the disk is full.*\nFix the cause.*\n`holdfast job run report --at \S+`$/,
       /^Critical problem: The cluster has been unreachable from notifier1 for 6\d s\./,
       /^Critical problem: .* from notifier2 for 10 min\. This standby/,
-      /^Resolved: the cluster is available again, after 16 min\.\n\nProblem with job `report`: .*missed.*\n.*`holdfast job run report --from \S+`\.$/,
+      /^Resolved: the cluster is available again, after 16 min\.\n\nProblem with job `report`: .*missed.*\n.*\n`holdfast job run report --at \S+`$/,
       /^Resolved: job `report` has succeeded, which ends `run-failed` and `run-missed` after 17 min\.$/,
     ].map(pattern => expect.stringMatching(pattern)),
   );

@@ -10,7 +10,7 @@ async function begin(nodes = 1) {
   return { rig, operator };
 }
 
-test("the end of a problem counts the times that were not repeated, and its command repeats them", async () => {
+test("the end of a problem counts the times that were not repeated, and advises no repeat", async () => {
   const { rig, operator } = await begin();
   const slots: number[] = [];
   void operator.schedule("report", { cron: "* * * * *" }).work(
@@ -22,10 +22,8 @@ test("the end of a problem counts the times that were not repeated, and its comm
   await rig.advance(5 * MINUTE, () => rig.received.length === 2);
   const end = rig.events.at(-1);
   expect(end).toMatchObject({ ending: "succeeded", unrepeated: 2 });
-  expect(Date.parse(end?.command?.split(" --from ")[1] ?? "")).toBe(slots[0]);
-  expect(rig.received[1]?.text).toMatch(
-    /^Resolved.*\n2 scheduled times have not been repeated.*`holdfast job run report --from \S+`\.$/,
-  );
+  expect(end?.command).toBe("holdfast job show report");
+  expect(rig.received[1]?.text).toMatch(/^Resolved.*\n2 scheduled times have not been repeated\.$/);
 });
 
 test("a failure that the totals show first has the text of its finding", async () => {
