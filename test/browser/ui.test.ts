@@ -194,6 +194,23 @@ test("on a phone, a failed run shows its output as text, and can be repeated and
   expect(await page.evaluate("violations")).toEqual([]);
 });
 
+test("the overview counts the problems, and opens the line of a problem on demand", async () => {
+  const job = "overview";
+  await holder.call("job.define", { job, cron: "0 3 1 1 *" });
+  await holder.call("job.run", { job });
+  const { key } = await holder.call("job.claim", { job, ttlMs: 60_000, waitMs: -1 });
+  await holder.call("slot.finish", { key, outcome: "failed", note: "no route ".repeat(40) });
+  await open("");
+  await shows("main", "no route");
+  await shows(".severities", "warning");
+  const line = `[...document.querySelectorAll(".problem")].find(one => /no route/.test(one.textContent))`;
+  expect(await page.evaluate(`${line}.offsetHeight`)).toBeLessThan(45);
+  await page.evaluate(`${line}.querySelector("summary").focus()`);
+  await hit("Enter");
+  await shows(".problem[open] .buttons", "Run again…");
+  expect(await page.evaluate(text(".problem[open]"))).not.toMatch(/holdfast job|Fix the cause/);
+});
+
 test("a backfill lists the missed times before it requests them, and can be cancelled", async () => {
   const job = "every-second";
   const pending = async () => (await holder.call("job.get", { job })).requests?.pending ?? 0;
@@ -209,6 +226,7 @@ test("a backfill lists the missed times before it requests them, and can be canc
   await press("Unlock", "dialog");
   await press("List the times", "dialog");
   await shows("dialog .items", "missed");
+  await shows("dialog", `today's work ${count} more times`);
   expect(await pending()).toBe(0);
   await press(`Request ${count} runs`, "dialog");
   await closed();

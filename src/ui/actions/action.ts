@@ -63,3 +63,9 @@ export function setUnlocked(isOpen: boolean): void {
   clearTimeout(ending);
   if (isOpen) ending = setTimeout(() => setUnlocked(false), UNLOCKED_MS);
 }
+
+/** An action with the label of its button. */
+export interface Offer {
+  readonly label: string;
+  readonly action: Action;
+}

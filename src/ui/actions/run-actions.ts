@@ -28,6 +28,7 @@ export const runAgain = (job: ZonedJob, slot: number): Action => ({
   name: job.name,
   effects: [
     `A worker repeats ${runText(job, slot)}, and receives that time instead of the current time.`,
+    "Fix the cause of a failure first. A job that ignores its scheduled time does today's work.",
     `The run starts when a worker is free, ${WHEN}`,
   ],
   verb: "Run again",
@@ -80,7 +81,11 @@ function requestTimes(job: ZonedJob, found: Preview): Action {
   return {
     title: "Backfill a range of times",
     name: job.name,
-    effects: [`These times run one after another, oldest first, ${WHEN}`, ...leftOut(found)],
+    effects: [
+      `The job must base its work on the scheduled time (HOLDFAST_SCHEDULED_AT). Otherwise it does today's work ${countText(times.length, "more time")}.`,
+      `These times run one after another, oldest first, ${WHEN}`,
+      ...leftOut(found),
+    ],
     items: times.map(({ slot, state }) => [jobTime(job, slot), state]),
     verb: `Request ${count}`,
     run: async () => {

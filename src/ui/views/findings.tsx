@@ -1,17 +1,15 @@
 /**
  * Problems that need attention, each with its cause, advice and a button for the suggested action.
  */
-import type { WireResultOf } from "holdfast-protocol";
-import type { Action } from "../actions/action.js";
+import type { Offer } from "../actions/action.js";
 import { type Finding, mayMute, mute, unmute } from "../actions/diagnosis-actions.js";
 import { ActionButton } from "../actions/dialog.js";
 import { askToYield, breakLock, type Grant, mayBreak } from "../actions/lock-actions.js";
 import { mayConfigure, mayWork, requeue, resumeQueue } from "../actions/queue-actions.js";
-import { jobTime, withJobTimes } from "../job-times.js";
+import { withJobTimes } from "../job-times.js";
 import { Command, Description, Link, Named, Rest, UserText } from "../parts.js";
 import { thing } from "../route.js";
-import { timeText } from "../words.js";
-import { TimeButtons, TimeList } from "./job-finding.js";
+import { FailureOutput, runActionOf, TimeList } from "./job-finding.js";
 
 const grantOf = (finding: Finding): Grant => ({
   force: finding.force,
@@ -23,7 +21,7 @@ const grantOf = (finding: Finding): Grant => ({
 });
 
 /** Returns the suggested action, or null if there is none or the user lacks permission. */
-function actionOf(finding: Finding): { readonly label: string; readonly action: Action } | null {
+function actionOf(finding: Finding): Offer | null {
   const { action, name, itemId } = finding;
   if (action === "break" && mayBreak(name))
     return { label: "Break…", action: breakLock(grantOf(finding)) };
@@ -33,10 +31,10 @@ function actionOf(finding: Finding): { readonly label: string; readonly action: 
     return { label: "Resume…", action: resumeQueue(name) };
   if (action === "requeue" && mayWork(name))
     return { label: "Retry…", action: requeue(name, itemId) };
-  return null;
+  return runActionOf(finding);
 }
 
-const KINDS = {
+export const KINDS = {
   cluster: "Cluster",
   member: "Member",
   lock: "Lock",
@@ -45,7 +43,11 @@ const KINDS = {
   job: "Job",
 } as const;
 
-const SEVERITIES = { critical: "Urgent", warning: "Needs attention", notice: "Notice" } as const;
+export const SEVERITIES = {
+  critical: "Urgent",
+  warning: "Needs attention",
+  notice: "Notice",
+} as const;
 
 const LockName = ({ name }: { readonly name: Finding["name"] | undefined }) =>
   name === undefined ? <span class="soft">a hidden lock</span> : <Named kind="lock" name={name} />;
@@ -83,7 +85,11 @@ const Pending = ({ finding: { pending } }: { readonly finding: Finding }) =>
     </p>
   );
 
-const Subject = ({ kind, name, description }: Pick<Finding, "kind" | "name" | "description">) => (
+export const Subject = ({
+  kind,
+  name,
+  description,
+}: Pick<Finding, "kind" | "name" | "description">) => (
   <>
     <span class="soft">{KINDS[kind]}</span>{" "}
     {kind !== "cluster" && (
@@ -95,13 +101,25 @@ const Subject = ({ kind, name, description }: Pick<Finding, "kind" | "name" | "d
   </>
 );
 
-const FindingRow = ({ finding, isOwnPage }: { readonly finding: Finding; isOwnPage: boolean }) => {
+/** The web UI shows the same information as these commands. */
+const READS_JOB = /^holdfast job (?:show|logs|list)\b/;
+
+export const FindingBody = ({
+  finding,
+  isOwnPage,
+}: {
+  readonly finding: Finding;
+  isOwnPage: boolean;
+}) => {
   const { severity, kind, cause, summary = cause, details, advice, command } = finding;
   const offered = actionOf(finding);
   const job = { name: finding.name, tz: finding.tz };
-  const isCommandShown = offered === null && command !== undefined;
+  const isCommandShown = offered === null && command !== undefined && !READS_JOB.test(command);
+  // A button replaces the advice, unless the advice says what to check before pressing it.
+  const isAdviceShown =
+    offered === null || finding.action === "break" || finding.code === "run-missed";
   return (
-    <li class={`finding ${severity}`}>
+    <div class={`finding ${severity}`}>
       <div class="grow">
         {(!isOwnPage || kind === "cluster") && (
           <div class="subject">
@@ -120,21 +138,17 @@ const FindingRow = ({ finding, isOwnPage }: { readonly finding: Finding; isOwnPa
           </p>
         )}
         {isOwnPage && <TimeList finding={finding} />}
-        <p class="soft">
-          <UserText
-            text={
-              isCommandShown
-                ? advice.replace(`with ${command}.`, "with the command below.")
-                : advice
-            }
-          />
-        </p>
+        {isAdviceShown && (
+          <p class="soft">
+            <UserText text={advice} />
+          </p>
+        )}
         <Details finding={finding} />
         <Pending finding={finding} />
         {isCommandShown && <Command text={command} />}
       </div>
       <div class="buttons">
-        <TimeButtons finding={finding} />
+        <FailureOutput finding={finding} />
         {offered !== null && <ActionButton {...offered} />}
         {mayMute(finding) &&
           (finding.muted === undefined ? (
@@ -143,7 +157,7 @@ const FindingRow = ({ finding, isOwnPage }: { readonly finding: Finding; isOwnPa
             <ActionButton label="Unmute…" action={unmute(finding)} />
           ))}
       </div>
-    </li>
+    </div>
   );
 };
 
@@ -153,60 +167,15 @@ interface Props {
   readonly isOwnPage?: boolean;
 }
 
+export const keyOf = ({ code, kind, name, itemId = 0, key = "" }: Finding): string =>
+  `${code} ${kind} ${String(name)} ${itemId} ${String(key)}`;
+
 export const Findings = ({ findings, isOwnPage = false }: Props) => (
   <ul class="findings">
     {findings.map(one => (
-      <FindingRow
-        key={`${one.code} ${one.kind} ${String(one.name)} ${one.itemId ?? ""} ${String(one.key ?? "")}`}
-        finding={one}
-        isOwnPage={isOwnPage}
-      />
-    ))}
-  </ul>
-);
-
-type PastFindings = Pick<WireResultOf<"diagnosis.history">, "findings">;
-
-function PastRow({ finding }: { readonly finding: PastFindings["findings"][number] }) {
-  const {
-    severity,
-    name,
-    tz,
-    cause,
-    summary = cause,
-    startedWallMs,
-    endedWallMs,
-    wasMuted,
-  } = finding;
-  const time = (ms: number): string =>
-    tz === undefined ? timeText(ms) : jobTime({ name, tz }, ms - (ms % 60_000));
-  const details = cause.startsWith(summary) ? cause.slice(summary.length) : cause;
-  return (
-    <li class={`finding past ${wasMuted === true ? "notice" : severity}`}>
-      <div class="grow">
-        <div class="subject">
-          <Subject {...finding} />
-        </div>
-        <UserText text={withJobTimes({ name, tz }, summary)} />
-        <p class="soft">
-          <UserText text={details} />
-        </p>
-      </div>
-      <span class="soft">
-        {time(startedWallMs)} to {time(endedWallMs)}
-        {wasMuted === true && ", muted"}
-      </span>
-    </li>
-  );
-}
-
-export const PastFindingList = ({ findings }: PastFindings) => (
-  <ul class="findings">
-    {findings.map(one => (
-      <PastRow
-        key={`${one.code} ${one.kind} ${String(one.name)} ${one.startedWallMs}`}
-        finding={one}
-      />
+      <li key={keyOf(one)}>
+        <FindingBody finding={one} isOwnPage={isOwnPage} />
+      </li>
     ))}
   </ul>
 );

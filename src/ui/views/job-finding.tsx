@@ -1,10 +1,12 @@
 /** The controls for the runs that a finding about a job reports. */
+
+import type { Offer } from "../actions/action.js";
 import type { Finding } from "../actions/diagnosis-actions.js";
-import { ActionButton } from "../actions/dialog.js";
+import { mayControl } from "../actions/job-actions.js";
 import { mayBreak } from "../actions/lock-actions.js";
-import { stopRun } from "../actions/run-actions.js";
+import { runAgain, stopRun } from "../actions/run-actions.js";
 import { isManual, runTimes, type ZonedJob } from "../job-times.js";
-import { hasFailed, RepeatButton } from "./job-runs.js";
+import { hasFailed } from "./job-runs.js";
 import { OutputButton } from "./output.js";
 import { COLORS } from "./run-states.js";
 
@@ -14,30 +16,26 @@ interface Props {
 
 const jobOf = ({ name, tz }: Finding): ZonedJob => ({ name, tz });
 
-/** Offers to stop a run in progress, or the latest output and a repetition of all times. */
-export function TimeButtons({ finding }: Props) {
-  const { times = [] } = finding;
-  const [latest] = times;
-  if (latest === undefined) return null;
-  const job = jobOf(finding);
-  if (latest.state === "running")
-    return mayBreak(job.name) ? (
-      <ActionButton label="Stop…" action={stopRun(job, latest.slot, true)} />
-    ) : null;
-  // The summary names a scheduled run if there is one, and a range never includes manual runs.
-  const scheduled = times.filter(({ slot }) => !isManual(job, slot));
-  const [last = latest, first = latest] = [scheduled[0], scheduled.at(-1)];
-  // The command beside the button also covers the times of the job's other finding.
-  const fromMs = Date.parse(/ --from (\S+)$/.exec(finding.command ?? "")?.[1] ?? "");
-  const range = Number.isNaN(fromMs)
-    ? { slot: first.slot, lastSlot: last.lastSlot ?? last.slot }
-    : { slot: fromMs, lastSlot: Math.max(Date.now(), last.lastSlot ?? last.slot) };
-  return (
-    <>
-      {hasFailed(last) && <OutputButton job={job} slot={last.slot} />}
-      <RepeatButton job={job} times={range} />
-    </>
-  );
+/** Returns the run that the finding's summary names, which is a scheduled run if there is one. */
+const leadOf = (finding: Finding) =>
+  finding.times?.find(({ slot }) => !isManual(jobOf(finding), slot)) ?? finding.times?.[0];
+
+/** Offers to stop a run in progress, or to repeat the run that the finding's command repeats. */
+export function runActionOf(finding: Finding): Offer | null {
+  const [job, lead, command = ""] = [jobOf(finding), leadOf(finding), finding.command];
+  if (lead === undefined) return null;
+  if (lead.state === "running")
+    return mayBreak(job.name) ? { label: "Stop…", action: stopRun(job, lead.slot, true) } : null;
+  if (!command.startsWith("holdfast job run ") || !mayControl(job.name)) return null;
+  const slot = Date.parse(/ --at (\S+)$/.exec(command)?.[1] ?? "") || (lead.lastSlot ?? lead.slot);
+  return { label: "Run again…", action: runAgain(job, slot) };
+}
+
+export function FailureOutput({ finding }: Props) {
+  const lead = leadOf(finding);
+  return lead !== undefined && hasFailed(lead) ? (
+    <OutputButton job={jobOf(finding)} slot={lead.slot} />
+  ) : null;
 }
 
 /** Lists the times, because the job's latest records may no longer include them. */

@@ -1,5 +1,5 @@
 /** The records of a job's runs, each with the controls that apply to it. */
-import { formatDuration } from "holdfast-protocol";
+import { formatDuration, REMOVED_LINE } from "holdfast-protocol";
 import { useState } from "preact/hooks";
 import { ActionButton } from "../actions/dialog.js";
 import { mayControl } from "../actions/job-actions.js";
@@ -100,7 +100,7 @@ function State({ job, run }: { readonly job: ZonedJob; readonly run: Run }) {
 }
 
 /** Offers to run the times of a record again. Several times are listed before they are requested. */
-export function RepeatButton({ job, times }: { readonly job: ZonedJob; readonly times: Times }) {
+function RepeatButton({ job, times }: { readonly job: ZonedJob; readonly times: Times }) {
   const { slot, lastSlot = slot } = times;
   const about = runTimes(job, times);
   if (!mayControl(job.name)) return null;
@@ -114,8 +114,10 @@ export function RepeatButton({ job, times }: { readonly job: ZonedJob; readonly 
 export const hasFailed = ({ state }: { readonly state: string }): boolean =>
   state === "failed" || state === "abandoned";
 const isOpen = ({ state }: Run): boolean => ["running", "retrying", "due"].includes(state);
-const acceptsRequests = ({ definition }: Job): boolean =>
-  definition !== undefined && definition.external !== true;
+export const acceptsRequests = ({ definition, paused, workers }: Job): boolean =>
+  definition !== undefined &&
+  definition.external !== true &&
+  (paused?.why !== REMOVED_LINE || workers.length > 0);
 
 /** A backfill leaves out paused times, and a skipped manual run stands for no scheduled time. */
 function isRepeatable(job: Job, run: Run): boolean {

@@ -13,16 +13,17 @@ import { type Definition, type Job, jobTime, scheduleText, zoned } from "../job-
 import { useRead } from "../live.js";
 import { Card, Command, UserText } from "../parts.js";
 import { byText, commandText, countText, shown, type Text, whyText } from "../words.js";
-import { JobRuns } from "./job-runs.js";
+import { acceptsRequests, JobRuns } from "./job-runs.js";
 import { NextRun } from "./jobs.js";
 import { Explained, Title } from "./title.js";
 
-function Buttons({ job: { job: name, definition, paused } }: { readonly job: Job }) {
+function Buttons({ job }: { readonly job: Job }) {
+  const { job: name, definition, paused } = job;
   const isControlled = definition !== undefined && mayControl(name);
   const isPaused = paused !== undefined;
   return (
     <>
-      {isControlled && definition.external !== true && (
+      {isControlled && acceptsRequests(job) && (
         <ActionButton label="Run now…" action={runJob(name)} />
       )}
       {isControlled && (

@@ -3,15 +3,13 @@ import type { ComponentChildren } from "preact";
 import { useRead } from "../live.js";
 import { Card, Command, Link, Shown } from "../parts.js";
 import { type List, listOf } from "../route.js";
-import { countText } from "../words.js";
 import { ElectionTable } from "./elections.js";
-import { Findings, PastFindingList } from "./findings.js";
 import { JobTable } from "./jobs.js";
 import { LockTable } from "./locks.js";
+import { PastProblems, Problems } from "./problems.js";
 import { QueueTable } from "./queues.js";
 
 const FEW = 8;
-const MAX_FINDINGS = 20;
 
 interface PartProps {
   readonly view: List;
@@ -33,46 +31,6 @@ const Part = ({ view, title, isEmpty, children }: PartProps) =>
       {children}
     </Card>
   );
-
-function NeedsAttention() {
-  const reading = useRead("diagnosis.list", {});
-  return (
-    <Shown of={reading}>
-      {({ findings, total, isPartial }) =>
-        total === 0 ? (
-          <p class="lead">
-            <span class="dot ok" /> Nothing needs attention.
-          </p>
-        ) : (
-          <Card title="Needs attention">
-            <Findings findings={findings.slice(0, MAX_FINDINGS)} />
-            {total > MAX_FINDINGS && (
-              <p class="soft">And {countText(total - MAX_FINDINGS, "less urgent problem")}.</p>
-            )}
-            {isPartial === true && (
-              <p class="soft">Not everything was checked, so there may be more problems.</p>
-            )}
-          </Card>
-        )
-      }
-    </Shown>
-  );
-}
-
-const PastFindings = () => (
-  <Shown of={useRead("diagnosis.history", { limit: MAX_FINDINGS })}>
-    {({ findings, total }) =>
-      total > 0 && (
-        <Card title="Resolved in the last day">
-          <PastFindingList findings={findings} />
-          {total > findings.length && (
-            <p class="soft">And {countText(total - findings.length, "earlier finding")}.</p>
-          )}
-        </Card>
-      )
-    }
-  </Shown>
-);
 
 const First = () => (
   <Card title="No activity yet">
@@ -99,8 +57,8 @@ export function Overview() {
   return (
     <>
       <h1 class="hidden">Overview</h1>
-      <NeedsAttention />
-      <PastFindings />
+      <Problems />
+      <PastProblems />
       {isEmpty && <First />}
       <Shown of={locks}>
         {() => (
