@@ -55,6 +55,12 @@ test.each([
     "a.Wrapped: x\n\tat A.b(A.java:1)\nCaused by: a.Full: disk\n\tat A.c(A.java:2)\n\t... 1 more\n",
     "Caused by: a.Full: disk",
   ],
+  [
+    "Node's fetch",
+    "TypeError: fetch failed\n    at f (/a.js:1:7) {\n  [cause]: Error: connect ECONNREFUSED\n" +
+      "      at g (node:net:1:7) {\n    errno: -111\n  }\n}\n",
+    "TypeError: fetch failed | [cause]: Error: connect ECONNREFUSED",
+  ],
   ["Go", "panic: no map\n\ngoroutine 1 [running]:\nmain.main()\n\t/a.go:4\n", "panic: no map"],
   [
     "a program that survives an error",
@@ -73,14 +79,30 @@ test.each([
   `{"client_secret": "<abc>"} { password: '<abc>' }`,
   "curl -H 'Authorization: Bearer <abc>' -H 'X-Api-Key: <abc>' -u ana:<abc>",
   "mysqldump -u root -p<abc> shop",
+  "mysqldump -h db -P 3306 -u backup -p<abc> shop",
+  "sshpass -p <abc> ssh db mysql -h mysql -p<abc>",
+  "mongodump -u backup -p <abc> && redis-cli -p 6379 -a <abc> bgsave",
+  `['mysqldump', '-P', '3306', '-p<abc>'] ["mongodump","-p","<abc>"] ['x', '--password', '<abc>']`,
+  "STRIPE_KEY=<abc> curl https://a.example/?cron_key=<abc>&key=<abc> https://b.example/hooks/<abc>",
+  "CalledProcessError: Command '['upload', '<-k', 'abc']>' returned non-zero exit status 2.",
+  "TimeoutExpired: Command 'upload <-k abc>' timed out after 5 seconds",
+  "Error: Command failed: upload <-k abc>\nno route",
+  "Error: Command failed: upload | no route",
+  "Command '['false']' returned non-zero exit status 1. primary_key=7 /app/hooks/a.js",
   "Unexpected token: } with fencing token=118, PWD=/srv, bypass=yes, --password $PASS",
 ])("only the marked parts of %s are masked", text => {
-  expect(maskSecrets(text.replace(/[<>]/g, ""))).toBe(text.replace(/<.*?>/g, "***"));
+  const masked = text.replace(/<.*?>/g, "***");
+  expect(maskSecrets(text.replace(/[<>]/g, ""))).toBe(masked);
+  // The host, the node and the notifier each mask a note.
+  expect(maskSecrets(masked)).toBe(masked);
 });
 
 /** Returns the parameters of `job.attach` for a command that has written these chunks. */
-async function attached(chunks: readonly Buffer[], env: NodeJS.ProcessEnv = {}) {
-  const record = new AttemptRecord({ written: ["./run", "a b"], isPrivate: false }, { env });
+async function attached(chunks: readonly Buffer[], env: NodeJS.ProcessEnv = {}, isStored = false) {
+  const record = new AttemptRecord(
+    { written: ["./run", "a b"], isPrivate: false, isStored },
+    { env },
+  );
   const stdout = new PassThrough();
   record.capture.watch(stdout, new PassThrough());
   // A slow reader of the host's own output pauses the pipe.
@@ -99,7 +121,6 @@ test("stored output is text that cannot control a terminal, without secret varia
   const raw = "\x1b[31mred\x1b[0m\t\xc3\xa4\xff\x1b]0;title\x07\x08\r\n10%\r99%\nswordfish";
   const chunks = [...Buffer.from(raw, "latin1")].map(byte => Buffer.of(byte));
   expect(await attached(chunks, { SMTP_PASSWORD: "swordfish" })).toMatchObject({
-    command: "./run 'a b'",
     output: "red\tä\ufffd?\n99%\n***",
     truncated: false,
   });
@@ -117,4 +138,18 @@ test("job logs shows no control characters that another worker has stored", () =
   const run = { slot: 0, state: "failed", attempts: [attempt] } as const;
   const text = logsText({ job: "j", description: evil, kept: [] }, "j", run, "UTC");
   expect(text.replaceAll("\n", "")).not.toMatch(/\p{C}/u);
+});
+
+test("a command's arguments are stored only on request", async () => {
+  expect((await attached([])).command).toBe("run");
+  expect((await attached([], {}, true)).command).toBe("./run 'a b'");
+});
+
+test.each([
+  ["ana,42\n  ERROR  login with token=abc\nbob,7\n", "ERROR  login with token=***"],
+  ["ana,42\nbob,7\n", ""],
+])("without standard error, the output %j gives the note %j", (output, note) => {
+  const record = new AttemptRecord({ written: "run", isPrivate: false }, { env: {} });
+  record.capture.all.add(output);
+  expect(record.errorsAfter({ code: 1, killed: false })).toBe(note);
 });

@@ -41,7 +41,7 @@ async function runNow(job: string) {
 test("the runs of a crontab have their output, note and description", async () => {
   const file = join(directory, "app.crontab");
   const lines = [
-    `# holdfast: fails\n${RARELY} echo out; sh -c 'exit 3'`,
+    `# holdfast: fails store-command=yes\n${RARELY} echo out; sh -c 'exit 3'`,
     `# holdfast: accepted ok-exit=0,1\n${RARELY} echo $HOLDFAST_SCHEDULED_AT; exit 1`,
     `# holdfast: hidden private=yes\n${RARELY} echo secret >&2; exit 4`,
     `# holdfast: killed on-abandon=close\n${RARELY} echo last words; kill -9 $$`,
@@ -53,8 +53,12 @@ test("the runs of a crontab have their output, note and description", async () =
   expect(await Promise.all(["fails", "accepted", "hidden", "killed"].map(runNow))).toMatchObject([
     { state: "failed", output: "out\n", command: "echo out; sh -c 'exit 3'" },
     { state: "done", output: expect.stringMatching(/^\d{4}-\d\d-\d\dT[\d:.]+Z\n$/) },
-    { state: "failed", note: "CMD's exit code was 4", missing: "private" },
-    { note: "CMD was killed by SIGKILL (exit code 137)", output: "last words\n" },
+    { state: "failed", note: "the command's exit code was 4", missing: "private" },
+    {
+      note: "the command was killed by SIGKILL (exit code 137)",
+      output: "last words\n",
+      command: "kill",
+    },
   ]);
   const { code, out } = await start("job", "logs", "fails").ended;
   expect(code).toBe(0);
@@ -68,7 +72,15 @@ test("the runs of a crontab have their output, note and description", async () =
 test("once --cron leaves its descriptors to the command, and stores no output", async () => {
   const log = join(directory, "once.log");
   const script = "[ -f /dev/stdout ] && echo inherited; echo failed >&2; exit 5";
-  const options = ["--cron", RARELY, "--tz", "Asia/Tokyo", "--at", "2025-01-01T00:00Z"];
+  const options = [
+    "--store-command",
+    "--cron",
+    RARELY,
+    "--tz",
+    "Asia/Tokyo",
+    "--at",
+    "2025-01-01T00:00Z",
+  ];
   const once = new Holdfast(["once", "leap", ...options, "--", "sh", "-c", script], {
     endpoints: cluster.endpoints[0] ?? "",
     outTo: log,

@@ -92,7 +92,7 @@ describe("the outcome of the run", () => {
     expect(await claimed("failed")).toMatchObject({
       code: "SLOT_CLOSED",
       outcome: "failed",
-      note: "CMD's exit code was 7",
+      note: "the command's exit code was 7",
     });
     expect(await run("failed", "--", "echo", "never")).toMatchObject({ code: 0, out: "" });
   });
@@ -196,7 +196,7 @@ test("the runs of a job are listed with their outcome, and who shows the last on
   expect(code).toBe(0);
   expect(out).toMatch(/^SCHEDULED +OUTCOME +DURATION +HOST +NOTE\n/);
   expect(out).toMatch(
-    new RegExp(`\n${tick} +failed +\\d+ m?s +cron@web1 +CMD's exit code was 7\n$`),
+    new RegExp(`\n${tick} +failed +\\d+ m?s +cron@web1 +the command's exit code was 7\n$`),
   );
   const json = await holdfast(["runs", "listed", "--json"], { endpoints: endpoint() });
   expect(JSON.parse(json.out)).toMatchObject([{ slot: SLOT, tick, state: "failed" }]);

@@ -22,7 +22,7 @@ import type { Line } from "../crontab/workers.js";
 import { announcer } from "../held/messages.js";
 import { type HostOptions, type JobHost, withHost, withHostOptions } from "../job/host.js";
 import { followZoneDir, hostZone, whyRulesDiffer } from "../job/host-zone.js";
-import { PRIVATE_HELP } from "../job/settings.js";
+import { PRIVATE_HELP, STORE_COMMAND_HELP } from "../job/settings.js";
 import { nextTimes, zonedTime } from "../job/times.js";
 import { EXIT } from "../output/exit-codes.js";
 import { printable } from "../output/table.js";
@@ -32,6 +32,7 @@ interface CronOptions extends HostOptions, ReportingOptions {
   readonly check?: boolean;
   readonly system?: boolean;
   readonly private?: boolean;
+  readonly storeCommand?: boolean;
   readonly watch?: boolean;
   readonly name?: string;
 }
@@ -46,8 +47,8 @@ and another host takes over if that host crashes. holdfast job list shows the jo
 A job's name is derived from the file's name and the command. To choose the name
 or change a setting, put a comment above the line:
   # holdfast: report overlap=wait retries=2 max-run=1h late=10m on-abandon=close
-ok-exit=0,1 accepts further exit codes. holdfast job logs shows a run's command and
-output, unless the comment says private=yes.
+ok-exit=0,1 accepts further exit codes. holdfast job logs shows a run's output,
+unless the comment says private=yes.
 CRON_TZ=Europe/Berlin sets the time zone of the lines below it. The default is
 the zone that date shows.
 
@@ -131,7 +132,11 @@ async function load(
   for (const warning of warnings) announce("warning", warning);
   if (jobs.length === 0) announce("warning", "the file has no jobs");
   return jobs.map(job => {
-    const { private: isPrivate = options.private === true, ...settings } = job.settings;
+    const {
+      private: isPrivate = options.private === true,
+      storeCommand: isStored = options.storeCommand,
+      ...settings
+    } = job.settings;
     const source = `${resolve(path, job.file ?? "")}:${job.line}`;
     return {
       job: job.job,
@@ -139,7 +144,7 @@ async function load(
       schedule: { cron: job.cron, tz: job.tz, ...settings },
       fingerprint: fingerprintOf(job),
       launch: launchOf(job, accounts.get(job.user) ?? null),
-      command: { written: job.command, source, isPrivate },
+      command: { written: job.command, source, isPrivate, isStored },
       watchOutput: reporting.mailOf(job, isPrivate),
     };
   });
@@ -203,6 +208,7 @@ export function cronCommand(): Command {
     .option("--system", "a user name precedes each command, as in /etc/crontab")
     .option("--watch", "reload the file within a minute after it has changed")
     .option("--private", `${PRIVATE_HELP}, unless a line has private=no`)
+    .option("--store-command", `${STORE_COMMAND_HELP}, unless a line has store-command=no`)
     .option("--name <name>", "prefix of derived job names (default: the file's name)", crontabName)
     .addHelpText("after", HELP);
   withReportingOptions(withHostOptions(command));

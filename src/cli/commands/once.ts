@@ -50,6 +50,7 @@ interface OnceOptions extends HeldOptions {
   readonly onAbandon?: "reclaim" | "close";
   readonly late?: number;
   readonly private?: boolean;
+  readonly storeCommand?: boolean;
   readonly retry?: boolean;
   readonly at?: number;
 }
@@ -305,7 +306,11 @@ function takeCronTime(
       if (warning !== "") announce("warning", warning, { slot });
     const claim = await claimRun(acquisition, job, slot, options);
     if (claim !== null) {
-      const what = { written: command, isPrivate: options.private === true };
+      const what = {
+        written: command,
+        isPrivate: options.private === true,
+        isStored: options.storeCommand,
+      };
       const giveBack = recorded({ client, job, claim }, what, finished(claim));
       return { ...taken(claim, slot), giveBack };
     }
@@ -346,7 +351,8 @@ export function onceCommand(command: readonly string[]): Command {
         timeZone,
       ),
     )
-    .option("--private", "with --cron: do not store the command in the cluster")
+    .option("--private", "with --cron: store no description and no command in the cluster")
+    .option("--store-command", "with --cron: store the command with all of its arguments")
     .option("--strict", "exit with 120 if another host has claimed or finished the run")
     .addOption(
       new Option(

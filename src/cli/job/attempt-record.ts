@@ -9,8 +9,8 @@ import { problemInMessage } from "../held/script-check.js";
 import { visible } from "../held/visible.js";
 import { HELD_EXIT } from "../output/exit-codes.js";
 import { Capture, firstBytes, lastBytes, plainText, withoutSecrets } from "./capture.js";
-import type { JobCommand } from "./describe.js";
-import { usefulPart } from "./note.js";
+import { descriptionOf, type JobCommand } from "./describe.js";
+import { lastErrorLine, usefulPart } from "./note.js";
 
 /** Leaves room in the note for the exit code. */
 const MAX_ERROR_BYTES = LIMITS.remarkBytes - 64;
@@ -20,12 +20,12 @@ const CUT = " [...]";
 export const isStartFailure = (code: number): boolean =>
   code === HELD_EXIT.notFound || code === HELD_EXIT.notExecutable;
 
-/** Returns text such as "CMD's exit code was 7". */
+/** Returns text such as "the command's exit code was 7". */
 export function summaryOf({ code, killed }: End): string {
   const [signal] = Object.entries(constants.signals).find(([, n]) => KILLED + n === code) ?? [];
   return killed
-    ? `CMD was killed by ${signal ?? "a signal"} (exit code ${code})`
-    : `CMD's exit code was ${code}`;
+    ? `the command was killed by ${signal ?? "a signal"} (exit code ${code})`
+    : `the command's exit code was ${code}`;
 }
 
 export class AttemptRecord {
@@ -42,9 +42,10 @@ export class AttemptRecord {
     return withoutSecrets(plainText(text), this.#options.env ?? {});
   }
 
-  /** Returns the most useful part of standard error as one line. */
+  /** Returns the most useful part of standard error, or else an error on standard output. */
   errorsAfter({ code }: End): string {
     const { text } = this.capture.errors;
+    if (text.trim() === "") return lastErrorLine(this.#safe(this.capture.all.text));
     // The shell prints the name of a missing command as it is.
     const shown =
       code === HELD_EXIT.notFound
@@ -67,14 +68,15 @@ export class AttemptRecord {
    * outage. `note` applies if the attempt gets no outcome.
    */
   attach(client: Client, { key, remainingMs }: Pick<Held, "key" | "remainingMs">, note = ""): void {
-    const { written, isPrivate } = this.#command;
-    if (remainingMs === 0 || isPrivate) return;
-    const texts = { command: this.#commandText(written), ...this.#output() };
+    if (remainingMs === 0 || this.#command.isPrivate) return;
+    const texts = { command: this.#commandText(), ...this.#output() };
     const params = { key, ...texts, note: firstBytes(note, LIMITS.remarkBytes) };
     client.call("job.attach", params, { timeoutMs: Math.ceil(remainingMs / 2) }).catch(() => {});
   }
 
-  #commandText(written: JobCommand["written"]): string {
+  #commandText(): string {
+    const { written, isStored } = this.#command;
+    if (!isStored) return descriptionOf(this.#command);
     const text = this.#safe(
       typeof written === "string" ? written : written.map(shellWord).join(" "),
     );

@@ -12,6 +12,8 @@ export interface JobCommand {
   readonly source?: string;
   /** Whether the command and its output must stay on this host. */
   readonly isPrivate: boolean;
+  /** Whether attempts store the whole command. Masking cannot find every secret in arguments. */
+  readonly isStored?: boolean | undefined;
 }
 
 const FIRST_RETRY_MS = 1_000;

@@ -201,7 +201,10 @@ export class JobHost {
       if (!(error instanceof CannotStart)) throw error;
       if (!(error.isHostFault || job.isOnlyJob)) {
         record.attach(this.client, run);
-        throw new CommandFailed(record.note("CMD cannot be started", error.message), error.message);
+        throw new CommandFailed(
+          record.note("the command cannot be started", error.message),
+          error.message,
+        );
       }
       this.#running.delete(controller);
       await this.#fail(error);
@@ -235,7 +238,7 @@ export class JobHost {
       return;
     }
     if (end.wasStopped || end.killed) {
-      const how = `CMD was ${end.wasStopped ? "stopped" : "killed"} (exit code ${end.code})`;
+      const how = `the command was ${end.wasStopped ? "stopped" : "killed"} (exit code ${end.code})`;
       this.#report(run, "run-abandoned", `is abandoned: ${how}`);
       const note = end.wasStopped ? how : record.note(summaryOf(end), record.errorsAfter(end));
       record.attach(this.client, run, note);
@@ -258,7 +261,11 @@ export class JobHost {
 
   /** Returns a run whose command never started. Unlike a release, this uses up no attempt. */
   async #giveBack(run: JobRun): Promise<void> {
-    this.#report(run, "run-abandoned", "is left to other hosts, because CMD was not started");
+    this.#report(
+      run,
+      "run-abandoned",
+      "is left to other hosts, because the command was not started",
+    );
     await this.client.call("slot.finish", { key: run.key, outcome: "unused" }).catch(() => null);
     await run[Symbol.asyncDispose]();
   }

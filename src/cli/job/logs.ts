@@ -31,9 +31,10 @@ const LABEL_WIDTH = 14;
 const SEARCHED_RECORDS = 32;
 
 const HELP = `
-The cluster keeps the command and the last ${LIMITS.outputBytes / 1024} KiB of output
+The cluster keeps the last ${LIMITS.outputBytes / 1024} KiB of output
 for a job's last three failed attempts and its latest success. Reading them needs
-the permission "read". The exit code is 1 if no output is stored for the run.`;
+the permission "read". The exit code is 1 if no output is stored for the run.
+The command's arguments are shown only if the host uses --store-command.`;
 
 const WHY_MISSING: Readonly<Record<string, string>> = {
   running: "the attempt is still running; its output is stored when it finishes",

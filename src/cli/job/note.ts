@@ -1,4 +1,4 @@
-/** Selects the most useful lines of a failed command's standard error. */
+/** Selects the most useful lines of a failed command's output. */
 import { firstBytes, lastBytes } from "./capture.js";
 
 const MAX_LINES = 5;
@@ -9,6 +9,7 @@ const PYTHON_FRAME = /^\s+File ".*", line \d+/;
 /** A frame of Node.js, Java, .NET, Ruby or PHP. These follow their error's message. */
 const FRAME = /^(?:\s+at \S|\s+from \S+:\d|#\d+ \S)/;
 const ERROR_NAME = /^(?:Uncaught )?[\w$.]*(?:Error|Exception)\b/;
+const NODE_CAUSE = /^\s+\[cause\]: /;
 const GO_PANIC = /^panic: /;
 /** The lines that runtimes and package managers print around an error. */
 const NOISE = /^(?:Node\.js v\d|\(Use `node --trace|npm (?:ERR!|error)|Stack trace:$|[\]}]$)/;
@@ -22,7 +23,12 @@ function aroundFrames(lines: readonly string[], last: number): string[] {
   const above = lines.slice(0, end + 1);
   const named = above.findLastIndex(line => ERROR_NAME.test(line) || FRAME.test(line));
   const isNamed = end - named < MAX_MESSAGE_LINES && ERROR_NAME.test(above[named] ?? "");
-  return [...above.slice(isNamed ? named : end), ...lines.slice(last + 1).filter(isOwnLine)];
+  const causes = lines.slice(end + 1).filter(line => NODE_CAUSE.test(line));
+  return [
+    ...above.slice(isNamed ? named : end),
+    ...causes,
+    ...lines.slice(last + 1).filter(isOwnLine),
+  ];
 }
 
 /** Returns the lines from the message of the last stack trace on, or no lines if there is none. */
@@ -49,4 +55,18 @@ export function usefulPart(errors: string, maxBytes: number): string {
   const shown =
     error.length <= MAX_LINES ? error : [...error.slice(0, 2), "...", ...error.slice(-2)];
   return firstBytes(joined(shown), maxBytes);
+}
+
+const ERROR_WORD =
+  /(?:error|exception)\b|\b(?:fatal|failed|failure|denied|refused|cannot|could not|unable to|not found|no such|timed out)\b/i;
+const MAX_LINE_BYTES = 300;
+
+/**
+ * Returns the last line near the end of standard output that reads like an error, or "". The other
+ * lines may be the job's data, which must not reach a chat.
+ */
+export function lastErrorLine(output: string): string {
+  const lines = output.split("\n").filter(line => line.trim() !== "" && !FRAME.test(line));
+  const found = lines.slice(-MAX_MESSAGE_LINES).findLast(line => ERROR_WORD.test(line));
+  return firstBytes(joined([found ?? ""]), MAX_LINE_BYTES);
 }

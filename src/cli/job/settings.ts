@@ -13,6 +13,7 @@ export interface JobSettings {
   /** The exit codes that count as a success, besides 0. Applies on the host too. */
   readonly okExit?: readonly number[];
   readonly private?: boolean;
+  readonly storeCommand?: boolean;
 }
 
 export class SettingError extends Error {
@@ -64,6 +65,7 @@ const choice = (flag: string, ...choices: string[]): Kind =>
 const YES_OR_NO = new Map(Object.entries({ yes: true, true: true, no: false, false: false }));
 
 export const PRIVATE_HELP = "store no command and no output, and only the exit code as the note";
+export const STORE_COMMAND_HELP = "store the command with all of its arguments in the cluster";
 
 export const SETTINGS: readonly Setting[] = [
   {
@@ -110,5 +112,10 @@ export const SETTINGS: readonly Setting[] = [
     key: "private",
     help: PRIVATE_HELP,
     ...kind("private", "", "yes or no", text => YES_OR_NO.get(text) ?? null),
+  },
+  {
+    key: "storeCommand",
+    help: STORE_COMMAND_HELP,
+    ...kind("store-command", "", "yes or no", text => YES_OR_NO.get(text) ?? null),
   },
 ];

@@ -28,7 +28,7 @@ takes over if that host crashes. The worker that started last sets the schedule.
 If CMD exits with 0, the run is done. With any other code the run has failed, and
 the error message on CMD's standard error becomes its note. If CMD is killed, or
 exits with 137 or 143 as a shell then does, the run is abandoned. holdfast job logs
-shows the command and the end of its output. CMD receives the environment variables
+shows the end of the output. CMD receives the environment variables
 HOLDFAST_JOB, HOLDFAST_SCHEDULED_AT, HOLDFAST_SLOT, HOLDFAST_ATTEMPT and
 HOLDFAST_FENCING_TOKEN.
 
@@ -36,7 +36,7 @@ After SIGTERM or Ctrl-C, the runs in progress finish. A second signal stops them
 
 function workOn(job: string, options: WorkOptions, command: readonly string[]): Promise<number> {
   const { cron, every = 0, tz = "UTC" } = options;
-  const { private: isPrivate = false, ...settings } = settingsIn(options);
+  const { private: isPrivate = false, storeCommand: isStored, ...settings } = settingsIn(options);
   const schedule = {
     ...(cron === undefined ? { every } : { cron: parseCron(cron).text }),
     tz,
@@ -47,7 +47,7 @@ function workOn(job: string, options: WorkOptions, command: readonly string[]): 
       job,
       schedule,
       launch: () => ({ command, input: "", options: { env: process.env } }),
-      command: () => ({ written: command, isPrivate }),
+      command: () => ({ written: command, isPrivate, isStored }),
       onReady: () => void inspectJob(host, job).then(info => announceReady(host, job, info)),
       isOnlyJob: true,
     };

@@ -12,7 +12,9 @@ const longText = (description: string, maxLength: number) =>
   Type.String({ "x-holdfast": "text", maxLength, description });
 
 const OUTPUT = {
-  command: Type.Optional(longText("The command that the attempt ran.", LIMITS.commandBytes)),
+  command: Type.Optional(
+    longText("The command that the attempt ran, or its description.", LIMITS.commandBytes),
+  ),
   output: Type.Optional(
     longText(
       "The end of standard output and standard error, or the stack trace of an error.",
