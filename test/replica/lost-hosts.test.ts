@@ -28,7 +28,7 @@ test("a lost host is reported once for all of its jobs, until a host joins", () 
   expect(s.listed()).toEqual([]);
   s.pass(3 * MINUTE);
   expect(s.findings()).toMatchObject([
-    { code: "host-lost", severity: "warning", cause: expect.stringContaining("on app@web2.") },
+    { code: "host-lost", severity: "warning", cause: expect.stringContaining("host app@web2.") },
   ]);
   join("app@web3:30");
   expect(s.listed()).toEqual([]);

@@ -1,6 +1,6 @@
 /**
- * Reports the hosts of a crontab that crashed and have not returned. A worker that shuts down leaves
- * its job's list, whereas a crashed worker stays listed until another worker joins or leaves.
+ * Reports the hosts of a crontab that crashed and have not returned. A worker that shuts down
+ * leaves its job's list, whereas a crashed worker stays listed until the list next changes.
  */
 import { type Job, liveWorkers, type ReadonlyState } from "../../state/index.js";
 import type { Finding } from "./finding.js";
@@ -34,7 +34,7 @@ export function lostHostFinding(
   if (sinceMs < RESTART_MS || isQuiet) return null;
   return jobFinding(subject, {
     code: "host-lost",
-    summary: `The cluster has lost contact with holdfast cron on ${shownText(bytes, hosts.join(", "))}.`,
+    summary: `The cluster has lost contact with the cron host ${shownText(bytes, hosts.join(", "))}.`,
     details: "The other hosts run the crontab's jobs.",
     sinceMs,
     advice:

@@ -45,7 +45,7 @@ export function undoneAdvice(
   const { slot, lastSlot } = latest.run;
   const time = jobTime(subject, lastSlot);
   const repeat = ["job", "run", job.name, ...(isScheduled ? ["--at", time] : [])];
-  const retry = `holdfast once --at ${time} --retry`;
+  const retry = `the options --at ${time} --retry of holdfast once`;
   const restored = "These runs may have taken place after the backup was made.";
   if (latest.successor === "done") {
     const advice = "Repeat earlier times only if the job bases its work on the scheduled time.";
