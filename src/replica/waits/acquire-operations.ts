@@ -6,8 +6,9 @@ import { checkGrant, lockNameOf, requestPosition, requestStatus } from "../../st
 import { identityOf } from "../calls/identity.js";
 import { type Handler, linearizable } from "../operations/call.js";
 import type { Proposer } from "../proposals/proposal.js";
-import { Acquire, type AcquireCall } from "./acquire.js";
+import { Acquire } from "./acquire.js";
 import { type AcquireParams, acquireCommand, invalidAcquire } from "./acquire-command.js";
+import type { AcquireCall } from "./grant-delivery.js";
 
 function startAcquire(call: AcquireCall, params: AcquireParams): void {
   const failure = invalidAcquire(params);

@@ -23,10 +23,8 @@
  * - If the lock is granted first, the phase becomes `granted`.
  * - If the caller disconnects, the call finishes.
  *
- * `granted`: the call determines the remaining time of the lease, and the grant's deadline.
- * - If enough time remains, the call responds and the phase becomes `answered`.
- * - If less than `minRemainingMs` remains, the call releases the lock and then fails. If another
- *   copy may have delivered the grant, the call renews the lease instead.
+ * `granted`: grant-delivery.ts prepares the response.
+ * - If the call responds, the phase becomes `answered`.
  * - If the caller disconnects, the call releases the lock and finishes.
  *
  * `answered`: the response may still be on its way to the caller.
@@ -41,50 +39,28 @@
  * as soon as it responds.
  */
 
-import type { OperationName } from "holdfast-protocol";
 import {
   type CommandResult,
   checkPermission,
   type EndReason,
   type Grant,
-  grantDeadline,
   holderBefore,
   type LockRequestView,
-  permissionsOf,
   type Refusal,
   requestPosition,
-  requestStatus,
   type WaitingResult,
 } from "../../state/index.js";
 import type { ConnectionResource } from "../calls/connection-resources.js";
 import { outcomeUnknown } from "../calls/failure.js";
-import { grantedOf, holderOf } from "../calls/views.js";
+import { holderOf } from "../calls/views.js";
 import type { Caller, Failure } from "../coordinator/index.js";
-import type { LeaseOutcomes } from "../leases/lease-rpc.js";
-import type { Unanswered } from "../leases/lease-subscriptions.js";
-import { type PendingCall, unexpectedResult } from "../operations/call.js";
-import { askTimeLeft } from "../operations/lease.js";
+import { unexpectedResult } from "../operations/call.js";
 import type { Proposer } from "../proposals/proposal.js";
 import { type AcquireParams, acquireCommand, firstName } from "./acquire-command.js";
-import {
-  cannotRenew,
-  notRenewed,
-  queuedLeaseEnded,
-  requestEnded,
-  tooLittleLeft,
-  waitCancelled,
-  waitTimedOut,
-} from "./acquire-failures.js";
-import { adopt, mayBeGivenBack } from "./adoption.js";
-import { DeadlineTiming } from "./deadline-timing.js";
+import { queuedLeaseEnded, requestEnded, waitCancelled, waitTimedOut } from "./acquire-failures.js";
+import { type AcquireCall, GrantDelivery, type Recipient } from "./grant-delivery.js";
 import type { Waiter } from "./pending-waits.js";
 import { waitFailure } from "./wait-failure.js";
-
-/** `lock.acquire` and `election.campaign` have the same results, so they share this type. */
-export type AcquireCall = Pick<
-  PendingCall<"lock.acquire">,
-  "core" | "connection" | "caller" | "context" | "denied" | "fail" | "refuse" | "succeed"
-> & { readonly operation: OperationName; onCancel: (() => void) | null };
 
 type CancelReason = "timeout" | "cancelled" | "disconnected";
 
@@ -104,29 +80,27 @@ type Phase =
 const DONE: Phase = { at: "done" };
 const FOREVER = Number.POSITIVE_INFINITY;
 
-export class Acquire implements Proposer, Waiter, ConnectionResource {
+export class Acquire implements Proposer, Waiter, Recipient, ConnectionResource {
   readonly waiterId: number;
   before: ConnectionResource | null = null;
   after: ConnectionResource | null = null;
   readonly #call: AcquireCall;
   readonly #params: AcquireParams;
-  readonly #startedMs: number;
   readonly #pollAtMs: number;
-  readonly #timing: DeadlineTiming;
+  readonly #delivery: GrantDelivery;
   #waitUntilMs: number;
   #phase: Phase = { at: "proposed", cancel: null };
   #reportedPosition = 0;
-  #unanswered: Unanswered | null = null;
 
   constructor(call: AcquireCall, params: AcquireParams) {
     this.#call = call;
     this.#params = params;
     this.waiterId = call.core.waits.nextWaiterId();
-    this.#startedMs = call.core.time.nowMs();
-    this.#timing = new DeadlineTiming(call, this.#startedMs);
+    const startedMs = call.core.time.nowMs();
+    this.#delivery = new GrantDelivery(call, params, this, startedMs);
     const { waitMs = 0, pollMs } = params;
-    this.#waitUntilMs = waitMs < 0 ? FOREVER : this.#startedMs + waitMs;
-    this.#pollAtMs = pollMs === undefined ? FOREVER : this.#startedMs + pollMs;
+    this.#waitUntilMs = waitMs < 0 ? FOREVER : startedMs + waitMs;
+    this.#pollAtMs = pollMs === undefined ? FOREVER : startedMs + pollMs;
   }
 
   get caller(): Caller {
@@ -161,8 +135,7 @@ export class Acquire implements Proposer, Waiter, ConnectionResource {
   }
 
   applied(result: CommandResult): void {
-    // The result of `lock.wait` comes from a read rather than from an entry.
-    if (!this.#onlyWaits) this.#timing.applied();
+    this.#delivery.applied();
     switch (result.kind) {
       case "granted":
         this.granted(result.grant);
@@ -177,72 +150,31 @@ export class Acquire implements Proposer, Waiter, ConnectionResource {
         this.#refuse(result);
         break;
       default:
-        this.#fail(unexpectedResult(this.#call.operation, result.kind));
+        this.failed(unexpectedResult(this.#call.operation, result.kind));
     }
   }
 
   failed(failure: Failure): void {
-    this.#fail(failure);
+    this.finish();
+    this.#call.fail(failure);
   }
 
   granted(grant: Grant): void {
     const { core, connection } = this.#call;
     const before = this.#phase;
     if (connection.closed) {
-      this.#finish();
+      this.finish();
       const isUnwanted = before.at === "proposed" && before.cancel === "disconnected";
       if (isUnwanted && this.isOnlyCopy) core.waits.release(grant.key);
       return;
     }
     this.#phase = { at: "granted", grant };
     this.#call.onCancel = null;
-    if (!this.#onlyWaits || this.#mayUse(grant.lease)) connection.attach(grant.lease);
-    if (this.#onlyWaits && mayBeGivenBack(core, grant)) {
-      this.#adopt(grant);
-      return;
-    }
-    if (this.#timing.isStale(grantDeadline(core.machine.state, grant.key))) {
-      this.#holdYields(grant);
-      this.#timing.refresh(() => this.#askRemaining(grant));
-      return;
-    }
-    const nowMs = core.time.nowMs();
-    const known = this.#hasOwnLease
-      ? this.#fullTimeLeft(grant, nowMs, before)
-      : core.subscriptions.remainingMs(grant.lease, grant.ttlMs, nowMs);
-    if (known !== null && known >= this.#enoughMs) this.#answer(grant, known);
-    else this.#askRemaining(grant);
-  }
-
-  #adopt(grant: Grant): void {
-    const { core, caller } = this.#call;
-    this.#holdYields(grant);
-    const applied = (result: CommandResult): void => {
-      const status = requestStatus(core.machine.state, grant.key);
-      this.applied(status.kind === "granted" && result.kind === "refused" ? result : status);
-    };
-    adopt(core, grant, { caller, applied, failed: failure => this.#fail(failure) });
-  }
-
-  get #enoughMs(): number {
-    return this.#params.minRemainingMs ?? 0;
-  }
-
-  /**
-   * Returns a lower bound on the remaining time of the grant's private lease. Returns null if the
-   * grant is not new (it came from a stored response or a snapshot), or if this node may have
-   * learned about the grant late.
-   */
-  #fullTimeLeft(grant: Grant, nowMs: number, before: Phase): number | null {
-    const { core } = this.#call;
-    if (core.justGranted !== grant.lease) return null;
-    if (core.log.leadership().serving) return grant.ttlMs;
-    if (before.at !== "proposed") return null;
-    return Math.max(0, grant.ttlMs - (nowMs - this.#startedMs));
+    this.#delivery.begin(grant, before.at === "proposed");
   }
 
   cancelled(position: number, holders: readonly LockRequestView[]): void {
-    this.#fail(this.#unfulfilled(position, holders));
+    this.failed(this.#unfulfilled(position, holders));
   }
 
   ended(reason: EndReason, wasGranted: boolean): void {
@@ -250,13 +182,13 @@ export class Acquire implements Proposer, Waiter, ConnectionResource {
     const name = firstName(this.#params);
     if (!wasGranted && reason === "cancelled") {
       const refused = this.#refusal();
-      if (refused === null) this.#fail(this.#unfulfilled(0, []));
+      if (refused === null) this.failed(this.#unfulfilled(0, []));
       else this.#refuse(refused);
     } else if (!wasGranted && (reason === "expired" || reason === "revoked")) {
       const known = "lease" in phase ? phase.lease : (this.#params.lease ?? null);
-      this.#fail(queuedLeaseEnded(name, known, this.#hasOwnLease, reason));
+      this.failed(queuedLeaseEnded(name, known, this.#hasOwnLease, reason));
     } else {
-      this.#fail(requestEnded(name, reason, wasGranted));
+      this.failed(requestEnded(name, reason, wasGranted));
     }
   }
 
@@ -278,7 +210,7 @@ export class Acquire implements Proposer, Waiter, ConnectionResource {
     const denied = isOwn ? null : this.#call.denied();
     if (denied === null) return;
     this.#leaveQueued(phase.key);
-    this.#fail(denied);
+    this.failed(denied);
   }
 
   moved(key: string): void {
@@ -286,7 +218,7 @@ export class Acquire implements Proposer, Waiter, ConnectionResource {
   }
 
   cancelFailed(failure: Failure): void {
-    this.#fail(
+    this.failed(
       outcomeUnknown(`cancelling the wait for ${firstName(this.#params)}: ${failure.message}`),
     );
   }
@@ -318,7 +250,7 @@ export class Acquire implements Proposer, Waiter, ConnectionResource {
       case "granted":
       case "answered":
         this.#phase = DONE;
-        this.#sendYields();
+        this.#delivery.sendYields();
         if (abandon && this.isOnlyCopy) this.#call.core.waits.release(phase.grant.key);
         break;
       case "queued":
@@ -404,93 +336,17 @@ export class Acquire implements Proposer, Waiter, ConnectionResource {
     const { core } = this.#call;
     const position = Math.max(1, requestPosition(core.machine.state, phase.key) ?? 1);
     core.waits.leave(phase.key, this);
-    this.#finish();
+    this.finish();
     this.#call.succeed({ waiting: true, position, lease: phase.lease });
   }
 
-  #holdYields({ key }: Grant): void {
-    const { core, connection } = this.#call;
-    if (connection.takesEvents)
-      this.#unanswered ??= core.subscriptions.answersLater(key, connection);
+  get isDelivering(): boolean {
+    return this.#phase.at === "granted";
   }
 
-  #sendYields(): void {
-    if (this.#unanswered !== null) this.#call.core.subscriptions.answered(this.#unanswered);
-    this.#unanswered = null;
-  }
-
-  #askRemaining(grant: Grant): void {
-    this.#holdYields(grant);
-    const onRemaining = (remainingMs: number): void => {
-      if (this.#phase.at !== "granted") return;
-      // Fetching the remaining time takes a while. If the grant ended in the meantime, do not
-      // return the grant. Its loss has already been reported and would not be reported again.
-      const status = requestStatus(this.#call.core.machine.state, grant.key);
-      if (status.kind === "entryEnded") this.ended(status.reason, true);
-      else if (remainingMs >= this.#enoughMs) this.#answer(grant, remainingMs);
-      else this.#lacksTime(grant, remainingMs);
-    };
-    askTimeLeft(this.#call.core, grant.lease, onRemaining);
-  }
-
-  #lacksTime(grant: Grant, remainingMs: number): void {
-    // If the whole TTL is too short, no copy of an acquire can have delivered the grant.
-    const isHopeless = grant.ttlMs < this.#enoughMs;
-    if (this.isOnlyCopy || (isHopeless && !this.#onlyWaits))
-      this.#releaseUnused(grant, remainingMs);
-    else if (!isHopeless && this.#mayUse(grant.lease)) this.#renew(grant);
-    else this.#fail(this.#onlyWaits ? cannotRenew(grant, remainingMs) : notRenewed(grant));
-  }
-
-  /** Whether the caller may renew the lease and receive its events. */
-  #mayUse(lease: string): boolean {
-    const { core } = this.#call;
-    if (core.machine.access.mode !== "on") return true;
-    const permissions = permissionsOf(core.machine.state, this.caller);
-    return !("kind" in permissions) && permissions.lease(lease) === null;
-  }
-
-  #renew(grant: Grant): void {
-    const { core } = this.#call;
-    const askedMs = core.time.nowMs();
-    const replied = (replies: LeaseOutcomes): void => {
-      if (this.#phase.at !== "granted") return;
-      const ttlMs = replies?.[0];
-      const status = requestStatus(core.machine.state, grant.key);
-      if (status.kind === "entryEnded") this.ended(status.reason, true);
-      else if (typeof ttlMs !== "number") this.#fail(notRenewed(grant));
-      else this.#answer(grant, Math.max(0, Math.floor(ttlMs - (core.time.nowMs() - askedMs))));
-    };
-    if (!core.keepAlives.request([grant.lease], { replied })) replied(null);
-  }
-
-  /**
-   * Releases the lock, and fails the call only after the release is applied. Until then, the lock
-   * is not free for other clients.
-   */
-  #releaseUnused(grant: Grant, remainingMs: number): void {
-    this.#finish();
-    const left = tooLittleLeft(grant, remainingMs);
-    this.#call.core.waits.release(grant.key, this.#call.connection, failure => {
-      if (failure === null) {
-        const message = `${left}, so the lock was released; keep the lease alive and try again`;
-        this.#call.fail({ code: "NOT_HELD", message, details: { reason: "released" } });
-      } else {
-        this.#call.fail(outcomeUnknown(`${left}, and releasing it failed: ${failure.message}`));
-      }
-    });
-  }
-
-  #answer(grant: Grant, remainingMs: number): void {
-    const { core, connection } = this.#call;
-    const unanswered = this.#unanswered;
-    // `#finish` would send the requests to yield before the response.
-    this.#unanswered = null;
-    if (connection.takesEvents) this.#finish();
+  responding(grant: Grant): void {
+    if (this.#call.connection.takesEvents) this.finish();
     else this.#phase = { at: "answered", grant };
-    const field = this.#timing.field(grantDeadline(core.machine.state, grant.key));
-    this.#call.succeed(Object.assign(grantedOf(grant, remainingMs), field));
-    if (unanswered !== null) core.subscriptions.answered(unanswered);
   }
 
   /**
@@ -513,19 +369,14 @@ export class Acquire implements Proposer, Waiter, ConnectionResource {
   }
 
   #refuse(refusal: Refusal): void {
-    this.#finish();
+    this.finish();
     this.#call.refuse(refusal);
   }
 
-  #fail(failure: Failure): void {
-    this.#finish();
-    this.#call.fail(failure);
-  }
-
-  #finish(): void {
+  finish(): void {
     this.#phase = DONE;
     this.#call.onCancel = null;
     this.#call.connection.leave(this);
-    this.#sendYields();
+    this.#delivery.sendYields();
   }
 }
