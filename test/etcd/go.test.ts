@@ -4,6 +4,7 @@
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { Cluster } from "../e2e/harness/cluster.js";
+import { TcpProxy } from "../e2e/harness/proxy.js";
 import { until } from "../e2e/harness/until.js";
 import { buildGoProgram, output } from "./programs.js";
 
@@ -124,7 +125,10 @@ describe("etcd's Go client", () => {
 
 test("the Lock service has one holder at a time under timeouts, retries and partitions", async () => {
   const cluster = await Cluster.start(3, [], { proxied: true });
-  const work = new Work("retries", cluster.endpoints.map(url => new URL(url).host).join(","));
+  const slow = await TcpProxy.open({ targetPort: Number(new URL(cluster.endpoints[0]!).port) });
+  slow.set({ forth: { kind: "delay", ms: 40 } });
+  const urls = [slow.url, ...cluster.endpoints];
+  const work = new Work("retries", urls.map(url => new URL(url).host).join(","));
   const counts = async () => JSON.parse(await work.ask());
   const grants = async (more: number): Promise<void> => {
     const goal = (await counts()).Grants + more;
@@ -141,8 +145,10 @@ test("the Lock service has one holder at a time under timeouts, retries and part
     const total = await counts();
     expect(total).toEqual({ ...total, Overlaps: 0 });
     expect(total.Timeouts).toBeGreaterThan(500);
+    expect(total.FailedUnlocks).toBeGreaterThan(100);
   } finally {
     work.kill();
+    await slow.close();
     await cluster.close();
   }
 });

@@ -172,7 +172,7 @@ test("a ping is over when the client has answered it", async () => {
   await expect.poll(() => served.echo.connections.size).toBe(1);
   const [connection] = served.echo.connections;
   let isAnswered = false;
-  connection?.ping(() => {
+  connection?.pings.after(1, () => {
     isAnswered = true;
   });
   const pings = () => client.received.filter(({ type }) => type === FRAME.ping);

@@ -16,7 +16,7 @@ import { grantDeadline } from "../../src/state/index.js";
 import { ADMIN_TOKEN, CALL_PORT, type PlainCall, WEBSOCKET_PORT } from "./client-endpoints.js";
 import type { SimCluster } from "./cluster.js";
 import type { Recipient } from "./deliveries.js";
-import { ETCD_PORT, type EtcdCall, type EtcdReply } from "./etcd-endpoint.js";
+import { ETCD_PORT, type EtcdCall, type EtcdReply, PING } from "./etcd-endpoint.js";
 import { FrameWire, networkOf } from "./framing.js";
 import { drawDrift, type Process } from "./process.js";
 import { type Believer, Violation } from "./truth.js";
@@ -251,10 +251,16 @@ export class SimClient {
     return this.#exchange({ host: node, port: ETCD_PORT }, call, withinMs);
   }
 
+  /** Delivers a call that the client has given up. The cancellation follows `gapMs` later. */
+  lateEtcdCall(node: string, call: EtcdCall, gapMs: number): void {
+    void this.#exchange({ host: node, port: ETCD_PORT }, call, gapMs, false);
+  }
+
   #exchange<Reply>(
     to: { host: string; port: number },
     call: object,
     withinMs: number,
+    isWaiting = true,
   ): Promise<Reply | null> {
     return new Promise(resolve => {
       let wire: FrameWire | null = null;
@@ -272,7 +278,11 @@ export class SimClient {
       const cancelDial = this.#network.connect(to, 2_000, (_error, connection) => {
         if (connection === null) return finish(null);
         wire = new FrameWire(connection, {
-          frame: bytes => finish(JSON.parse(Buffer.from(bytes).toString()) as Reply),
+          frame: bytes => {
+            const text = Buffer.from(bytes).toString();
+            if (text !== PING) finish(JSON.parse(text) as Reply);
+            else if (isWaiting) wire?.send(Buffer.from(PING));
+          },
           drained: () => {},
           closed: () => finish(null),
         });

@@ -14,6 +14,8 @@ import { ClientSource } from "../../src/transport/fairness/source.js";
 import { FrameWire } from "./framing.js";
 
 export const ETCD_PORT = 8081;
+/** A message that the client echoes, like an HTTP/2 ping. */
+export const PING = "ping";
 
 /** Requests and responses have the form of etcd's JSON gateway. */
 export interface EtcdCall {
@@ -43,6 +45,7 @@ export class EtcdServices {
     { method: name, request }: EtcdCall,
     done: (reply: EtcdReply) => void,
     caller: Caller = localAdminAt(""),
+    ping: (replied: () => void) => void = replied => replied(),
   ): () => void {
     const method = this.#methods.get(name);
     if (method?.kind !== "unary") throw new Error(`${name} is not a unary method`);
@@ -53,6 +56,11 @@ export class EtcdServices {
       caller,
       isOver: false as boolean,
       whenOver: (callback): void => void (call.isOver ? callback() : callbacks.push(callback)),
+      receiveCancellation: (): Promise<void> =>
+        new Promise(resolve => {
+          call.whenOver(resolve);
+          if (!call.isOver) ping(resolve);
+        }),
     } satisfies RpcCall;
     const finish = (reply?: EtcdReply): void => {
       if (call.isOver) return;
@@ -80,13 +88,21 @@ export function etcdEndpoint(
   let services: EtcdServices | null = null;
   return connection => {
     let cancel = (): void => {};
+    let onEcho = (): void => {};
+    const ping = (replied: () => void): void => {
+      onEcho = replied;
+      wire.send(Buffer.from(PING));
+    };
+    const respond = (reply: EtcdReply): void => {
+      wire.send(Buffer.from(JSON.stringify(reply)));
+      wire.close();
+    };
     const wire: FrameWire = new FrameWire(connection, {
       frame: bytes => {
         services ??= new EtcdServices(coordinator, clock, onPromise);
-        cancel = services.call(JSON.parse(Buffer.from(bytes).toString()) as EtcdCall, reply => {
-          wire.send(Buffer.from(JSON.stringify(reply)));
-          wire.close();
-        });
+        const text = Buffer.from(bytes).toString();
+        if (text === PING) onEcho();
+        else cancel = services.call(JSON.parse(text) as EtcdCall, respond, undefined, ping);
         onPromise();
       },
       drained: () => {},

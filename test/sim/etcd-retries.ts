@@ -2,6 +2,7 @@
  * A workload: clients of etcd's Lock and Election services that time out and retry with the same
  * lease, on any node and sometimes with two calls at once. A client considers the lock held from
  * the first successful response until it unlocks, so no abandoned call may end that grant.
+ * The client also keeps its lease after an Unlock or Resign that failed or is still in transit.
  */
 import type { SimClient } from "./client.js";
 import type { EtcdCall, EtcdReply } from "./etcd-endpoint.js";
@@ -51,8 +52,9 @@ async function useLease(
       method === "Lock"
         ? { method: "Unlock", request: { key: grant.key } }
         : { method: "Resign", request: { leader: grant.leader } };
-    // An unanswered call may still be on its way to a node, where it would end the next grant.
-    if (!isSuccess(await send(leave, 500))) return;
+    const deliverLate = () => me.lateEtcdCall(pick(me, me.cluster.names), leave, 100);
+    if (me.random.below(5) === 0) me.process.after(me.random.below(300), deliverLate);
+    else await send(leave, 1 + me.random.below(pick(me, [20, 500, 500])));
   }
 }
 

@@ -3,6 +3,8 @@ import type { Cancel } from "../../base/ports.js";
 import type { Caller } from "../../replica/coordinator/index.js";
 import type { ClientSource } from "../../transport/fairness/source.js";
 import { encodeHeaders, type ResponseHeaders } from "../../transport/http2/hpack.js";
+import type { Pings } from "../../transport/http2/pings.js";
+import type { Http2Client } from "../../transport/http2/server.js";
 import type { Http2Stream } from "../../transport/http2/stream.js";
 import { frame } from "./frames.js";
 import {
@@ -41,6 +43,7 @@ export class Http2Call implements RpcStream<unknown> {
   readonly source: ClientSource;
   caller: Caller | null = null;
   readonly #stream: Http2Stream;
+  readonly #pings: Pings;
   readonly #responses: ResponseType<unknown>;
   #whenOver: (() => void)[] = [];
   #isOver = false;
@@ -53,12 +56,13 @@ export class Http2Call implements RpcStream<unknown> {
   constructor(
     stream: Http2Stream,
     metadata: RpcCall["metadata"],
-    source: ClientSource,
+    { source, connection }: Http2Client,
     responses: ResponseType<unknown>,
   ) {
     this.#stream = stream;
     this.metadata = metadata;
     this.source = source;
+    this.#pings = connection.pings;
     this.#responses = responses;
   }
 
@@ -69,6 +73,17 @@ export class Http2Call implements RpcStream<unknown> {
   whenOver(callback: () => void): void {
     if (this.#isOver) callback();
     else this.#whenOver.push(callback);
+  }
+
+  /**
+   * One round trip is not enough, because a client may write the reply to a ping ahead of a
+   * RST_STREAM that it has already queued, as gRPC's C core does.
+   */
+  receiveCancellation(): Promise<void> {
+    return new Promise(resolve => {
+      if (!this.#isOver) this.whenOver(this.#pings.after(2, resolve));
+      this.whenOver(resolve);
+    });
   }
 
   /** Registers the deadline's timer, which is cancelled if the call finishes first. */

@@ -45,6 +45,11 @@ export interface RpcCall {
    */
   whenOver(callback: () => void): void;
   /**
+   * Waits for a cancellation that may be on its way. If the call is not over afterwards, its client
+   * was still waiting when this method was called. Absent if the transport cannot ask the client.
+   */
+  receiveCancellation?(): Promise<void>;
+  /**
    * Encodes some fields of the response in advance; see {@link ENCODED_PARTS}. It is absent if the
    * transport can encode only whole responses.
    */

@@ -116,7 +116,7 @@ export class GrpcServer {
     const path = headers[":path"] ?? "";
     const method = this.#methods.get(path) ?? this.#unknown(path);
     const responses = method instanceof RpcError ? NONE : method.response;
-    const call = new Http2Call(stream, headers, session.source, responses);
+    const call = new Http2Call(stream, headers, session, responses);
     const preferred = PREFERRED.get(path);
     const refusal =
       method instanceof RpcError

@@ -11,6 +11,7 @@ async function unlock(backend: Backend, call: RpcCall, key: string): Promise<num
     return await leave(backend, call, key);
   } catch (error) {
     const isDenied = error instanceof RpcError && error.code === STATUS.permissionDenied;
+    if (isDenied) await call.receiveCancellation?.();
     if (!isDenied || call.isOver) throw error;
     // As in etcd, a user who may write a key without reading it can unlock the key.
     return (await backend.ask(call, "kv.delete", { key })).revision;

@@ -143,9 +143,10 @@ async function granted(
  * Deletes the key, if it was created at `created` or if no revision is given. Returns the revision
  * of the response.
  *
- * A node that is cut off may submit the delete after the client has timed out, released the lock
- * elsewhere and acquired it again. The delete therefore applies only to a version of the key that
- * this node saw during the call. The node's own state usually supplies that version.
+ * The request can be held up, in the network or on a node that is cut off, until the client has
+ * timed out and acquired the lock again. The delete therefore applies only to a version of the key
+ * that this node saw while the client was still waiting. The node's own state usually supplies that
+ * version.
  */
 export async function leave(
   backend: Backend,
@@ -154,7 +155,9 @@ export async function leave(
   created?: number,
 ): Promise<number> {
   let [seen] = (await backend.ask(call, "kv.range", { key, consistency: "serializable" })).records;
-  while (!call.isOver) {
+  for (;;) {
+    if (seen !== undefined) await call.receiveCancellation?.();
+    if (call.isOver) throw ABANDONED;
     const { revision, results } = await backend.ask(call, "kv.txn", {
       compare: [
         { key, target: "modRevision", op: "=", to: seen?.modRevision ?? 0 },
@@ -167,7 +170,6 @@ export async function leave(
     if (seen === undefined || (created !== undefined && seen.createRevision !== created))
       return revision;
   }
-  throw ABANDONED;
 }
 
 /** Returns the revision of the write. */

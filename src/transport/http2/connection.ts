@@ -10,6 +10,7 @@ import { Budget } from "./budget.js";
 import { checkControlFrame, FrameReader } from "./frame-reader.js";
 import type { Headers } from "./headers.js";
 import { encodeHeaders, HeaderDecoder, MAX_HEADER_BYTES } from "./hpack.js";
+import { Pings } from "./pings.js";
 import {
   ConnectionError,
   DEFAULT_FRAME_BYTES,
@@ -59,7 +60,7 @@ const ROUND_TRIP_WITHIN_MS = 250;
  * The payloads of the server's pings. A reply echoes the payload, which shows which ping it
  * answers.
  */
-const PING = { liveness: 0, closing: 1 } as const;
+const PING = { roundTrip: 0, closing: 1 } as const;
 /**
  * How many recently reset streams are remembered. They must be remembered because the client may
  * still send frames on a stream after the server has reset the stream.
@@ -95,6 +96,9 @@ export class Http2Connection implements StreamOwner {
   readonly account: Account;
   readonly limits: StreamLimits;
   readonly endOfTurn: EndOfTurn;
+  readonly pings: Pings = new Pings(() =>
+    this.#sender.control(numbersFrame(FRAME.ping, 0, 0, PING.roundTrip)),
+  );
   /** The memory for incoming frames that belongs to no stream. */
   readonly #input: Charge;
   readonly #options: ConnectionOptions;
@@ -111,7 +115,6 @@ export class Http2Connection implements StreamOwner {
   #usedFrom = 1;
   /** The bytes received since the last WINDOW_UPDATE for the connection. */
   #receivedBytes = 0;
-  #whenAnswered: (() => void) | null = null;
   /** Cancels the timeout for the closing ping. Null until the first GOAWAY has been sent. */
   #cancelRoundTrip: Cancel | null = null;
   /** Whether new requests are rejected. */
@@ -191,12 +194,6 @@ export class Http2Connection implements StreamOwner {
     this.#options.socket.destroy();
     for (const stream of [...this.#streams.values()]) this.#forget(stream);
     this.#options.onClosed();
-  }
-
-  /** Sends a ping, and calls `whenAnswered` when the client replies. */
-  ping(whenAnswered: () => void): void {
-    this.#whenAnswered = whenAnswered;
-    this.#sender.control(numbersFrame(FRAME.ping, 0, 0, PING.liveness));
   }
 
   /** Resets a stream immediately. */
@@ -416,7 +413,7 @@ export class Http2Connection implements StreamOwner {
     const isReply = (flags & FLAG.ack) !== 0;
     if (!this.#hasSettings && (type !== FRAME.settings || isReply))
       throw broken("the first frame must be SETTINGS");
-    this.#budget.spend(1);
+    if (type !== FRAME.ping) this.#budget.spend(1);
     checkControlFrame(type, isReply, id, payload.length);
     if (type === FRAME.settings && !isReply) this.#settings(payload);
     else if (type === FRAME.ping) this.#ping(payload, isReply);
@@ -458,11 +455,12 @@ export class Http2Connection implements StreamOwner {
   }
 
   #ping(payload: Buffer, isReply: boolean): void {
+    const isRoundTrip = isReply && payload.readUInt32BE(4) !== PING.closing;
+    // A reply that the server has asked for costs the client no credit.
+    if (!isRoundTrip || !this.pings.awaitsReply) this.#budget.spend(1);
     if (!isReply) this.#sender.control(replyFrame(FRAME.ping, payload));
-    else if (payload.readUInt32BE(4) !== PING.closing) {
-      this.#whenAnswered?.();
-      this.#whenAnswered = null;
-    } else if (this.#cancelRoundTrip !== null) this.#rejectNewStreams();
+    else if (isRoundTrip) this.pings.replied();
+    else if (this.#cancelRoundTrip !== null) this.#rejectNewStreams();
   }
 
   #windowUpdate(id: number, given: number): void {

@@ -127,7 +127,7 @@ export class Http2Server {
     };
     const ping = (): void => {
       cancel = clock.after(PING_WITHIN_MS, () => connection.destroy());
-      connection.ping(() => {
+      connection.pings.after(1, () => {
         cancel();
         later();
       });

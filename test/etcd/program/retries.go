@@ -20,6 +20,7 @@ type holds struct {
 	mutex                      sync.Mutex
 	holders                    map[string]int
 	Grants, Timeouts, Overlaps int
+	FailedUnlocks              int
 }
 
 func (h *holds) update(change func()) {
@@ -29,18 +30,21 @@ func (h *holds) update(change func()) {
 }
 
 // retries calls the Lock service with short timeouts, and retries with the same lease on any node.
-// It answers each line of its input with its counts.
+// The first endpoint delays its requests, and receives only some calls of Unlock.
+// The program answers each line of its input with its counts.
 func retries(endpoints string) {
 	var nodes []v3lockpb.LockClient
 	for _, endpoint := range strings.Split(endpoints, ",") {
 		nodes = append(nodes, v3lockpb.NewLockClient(connect(endpoint).ActiveConnection()))
 	}
-	client := connect(endpoints)
+	slow, nodes := nodes[0], nodes[1:]
+	_, direct, _ := strings.Cut(endpoints, ",")
+	client := connect(direct)
 	counts := &holds{holders: map[string]int{}}
 	for worker := range 48 {
 		go func() {
 			for {
-				lockWithOneLease(client, nodes, fmt.Sprint("retried-", worker/3), counts)
+				lockWithOneLease(client, nodes, slow, fmt.Sprint("retried-", worker/3), counts)
 			}
 		}()
 	}
@@ -56,9 +60,9 @@ func within(timeout time.Duration, call func(context.Context) error) error {
 	return call(ctx)
 }
 
-// lockWithOneLease takes the lock repeatedly. It returns when an Unlock has failed, because that
-// request may still arrive and release the next grant of the same lease.
-func lockWithOneLease(client *clientv3.Client, nodes []v3lockpb.LockClient, name string, counts *holds) {
+// lockWithOneLease takes the lock repeatedly. It keeps the lease even if an Unlock has failed,
+// although that request may still arrive.
+func lockWithOneLease(client *clientv3.Client, nodes []v3lockpb.LockClient, slow v3lockpb.LockClient, name string, counts *holds) {
 	var lease *clientv3.LeaseGrantResponse
 	if within(time.Second, func(ctx context.Context) (err error) {
 		lease, err = client.Grant(ctx, 3600)
@@ -87,20 +91,15 @@ func lockWithOneLease(client *clientv3.Client, nodes []v3lockpb.LockClient, name
 		})
 		time.Sleep(rand.N(50 * time.Millisecond)) // the work under the lock
 		counts.update(func() { counts.holders[name]-- })
-		if within(time.Second, func(ctx context.Context) error {
+		timeout := time.Second
+		if rand.N(20) == 0 {
+			node, timeout = slow, 10*time.Millisecond
+		}
+		if within(timeout, func(ctx context.Context) error {
 			_, err := node.Unlock(ctx, &v3lockpb.UnlockRequest{Key: grant.Key})
 			return err
 		}) != nil {
-			break
-		}
-	}
-	for {
-		err := within(time.Second, func(ctx context.Context) error {
-			_, err := client.Revoke(ctx, lease.ID)
-			return err
-		})
-		if err == nil || strings.Contains(err.Error(), "lease not found") {
-			return
+			counts.update(func() { counts.FailedUnlocks++ })
 		}
 	}
 }

@@ -33,6 +33,16 @@ export const COPIES: readonly Bug[] = [
     overrides: RETRIERS,
   },
   {
+    name: "an Unlock that the network has delayed releases the next grant",
+    file: "dist/etcd/v3/queue.js",
+    find: "await call.receiveCancellation?.();",
+    replace: ";",
+    withinSeeds: 5,
+    why: "a client that locked again with its lease keeps working without the lock",
+    by: /believes it holds/,
+    overrides: RETRIERS,
+  },
+  {
     name: "a dead copy of a resent claim takes the run",
     file: "dist/replica/apply/applier.js",
     find: "this.#core.runWaits.executed(claim);",
