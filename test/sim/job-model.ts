@@ -7,12 +7,14 @@
  * A finished run is claimed again only on request, and never if it is done. A stopped run has
  * finished. job-requests-model.ts checks the order of requests.
  * No time is skipped when it passes during a requested run, or during a run that a request delayed.
+ * Such a time waits until it runs, however many later times pass.
  */
 import type {
   Change,
   Command,
   CommandResult,
   JobDefinition,
+  OpenRun,
   PassedTimes,
   StateMachine,
 } from "../../src/state/index.js";
@@ -42,7 +44,6 @@ interface Claim {
   readonly job: string;
   readonly slot: number;
   readonly isReclaimed: boolean;
-  readonly heldMs: number;
 }
 
 interface ModelJob {
@@ -67,8 +68,8 @@ interface ModelJob {
   finishedMs: number;
   /** The wall time at which a requested or delayed run last stopped making other runs wait. */
   repeatedMs: number;
-  /** The scheduled times that were waiting for a worker after the previous command. */
-  waiting: number[];
+  /** The runs that were waiting for a worker after the previous command. */
+  waiting: OpenRun[];
   /** The wall time of the last event that started a run or may have prevented a start. */
   changedMs: number;
 }
@@ -122,8 +123,7 @@ export class JobModel {
       job.claims.delete(key);
       job.inherited.delete(key);
       if (job.definition.overlap !== "allow") job.changedMs = this.#machine.wallTimeMs;
-      const heldMs = this.#machine.state.clusterTimeMs - (prev?.request?.grantedMs ?? 0);
-      this.#ended.push({ ...claim, heldMs, isReclaimed: claim.onAbandon === "reclaim" });
+      this.#ended.push({ ...claim, isReclaimed: claim.onAbandon === "reclaim" });
     } else if (prev === null) {
       this.#settle(null);
       const problem = job.requests.isRequested(claim.slot)
@@ -179,7 +179,7 @@ export class JobModel {
   /** Describes a time after the claimed run that has passed, but has no record yet. */
   #overtaker({ job: name, slot }: Pick<Claim, "job" | "slot">, job: ModelJob): string | null {
     const { state, wallTimeMs } = this.#machine;
-    if (!job.knowsNextTime) return null;
+    if (!job.knowsNextTime || this.#isDelayed(job, slot)) return null;
     // A manual run can have a later time than the one that passed, and then overtakes that time.
     if (job.isPaused || slot % 1_000 !== 0 || !this.#isTimeOrdered) return null;
     const throughMs = state.jobs.get(name)?.throughMs ?? 0;
@@ -191,7 +191,7 @@ export class JobModel {
     return null;
   }
 
-  #reported({ job: name, lastMs }: PassedTimes, hasNextTime: boolean): void {
+  #reported({ job: name, lastMs }: PassedTimes, hasNextTime: boolean, nowMs: number): void {
     const { appliedIndex, state } = this.#machine;
     const job = this.#jobs.get(name);
     const stored = state.jobs.get(name);
@@ -199,6 +199,7 @@ export class JobModel {
     // A change of schedule in the same entry also sets the version, but leaves a period.
     if (stored.periods.length === 0 || !hasNextTime) job.knowsNextTime = hasNextTime;
     if (!hasNextTime) return;
+    this.#checkDelayed(name, job, stored.open, nowMs);
     if (state.jobs.gapAt(name, lastMs)?.reason !== "skipped") {
       const isDue = stored.open.some(run => run.slot === lastMs && run.claimedBy === "nobody");
       const isSkipping = job.definition.overlap === "skip" && this.#isTimeOrdered;
@@ -207,10 +208,12 @@ export class JobModel {
         this.#fail(`${name} ${lastMs} is due, although a run was in progress at that time`);
       return;
     }
-    for (const [key, slot] of job.definition.overlap === "allow" ? [] : job.claims)
+    // A time that is reported late may have been blocked by an earlier run.
+    const mayBeSkipped = job.definition.overlap === "allow" || lastMs < stored.unblockedWallMs;
+    for (const [key, slot] of mayBeSkipped ? [] : job.claims)
       if (slot === job.requests.current || this.#isDelayed(job, slot))
         this.#fail(`${name} ${lastMs} is skipped for ${key}, and so because of a request`);
-    for (const [key, lease] of job.inherited)
+    for (const [key, lease] of lastMs < stored.unblockedWallMs ? [] : job.inherited)
       if (!renewedLeases.has(lease))
         this.#fail(
           `${name} ${lastMs} is skipped for ${key}, whose lease this leader has not renewed`,
@@ -223,15 +226,35 @@ export class JobModel {
     return slot < repeatedMs && repeatedMs <= wallTimeMs;
   }
 
-  /** A delayed run blocks the times that it would have blocked after a punctual start. */
-  #unblocked(job: ModelJob, slot: number, outcome: string, heldMs: number): void {
+  /** Checks that a report of the leader has kept the runs that wait because of a request. */
+  #checkDelayed(name: string, job: ModelJob, open: readonly OpenRun[], nowMs: number): void {
     const { entryFormat, wallTimeMs } = this.#machine;
-    const isDelayed = this.#isDelayed(job, slot);
-    const endMs = isDelayed ? Math.min(slot + heldMs, wallTimeMs) : wallTimeMs;
+    if (entryFormat < 7 || job.definition.overlap === "allow") return;
+    const isHeldUp = [...job.claims.values()].some(
+      slot => slot === job.requests.current || this.#isDelayed(job, slot),
+    );
+    let isRetryDue = false;
+    for (const { slot, retryAtMs } of job.waiting) {
+      const run = open.find(one => one.slot === slot);
+      const isDelayed = this.#isDelayed(job, slot);
+      if (run === undefined && (isHeldUp || (isDelayed && !isLate(job, slot, nowMs))))
+        this.#fail(`${name} ${slot} is given up after waiting because of a request`);
+      isRetryDue ||= isDelayed && retryAtMs > 0 && run?.retryAtMs === 0;
+    }
+    if (!isRetryDue) return;
+    job.repeatedMs = wallTimeMs;
+    job.changedMs = wallTimeMs;
+  }
+
+  /** test/replica/job-catch-up.test.ts checks which times a delayed run blocks. */
+  #unblocked(job: ModelJob, slot: number, outcome: string): void {
+    const { entryFormat, wallTimeMs } = this.#machine;
     const isFinished = outcome === "done" || outcome === "failed";
-    if (isFinished && entryFormat >= 6 && (isDelayed || job.definition.overlap === "skip"))
-      job.finishedMs = endMs;
-    if (isDelayed && !job.waiting.some(ms => ms < endMs)) job.repeatedMs = wallTimeMs;
+    if (this.#isDelayed(job, slot)) {
+      job.repeatedMs = wallTimeMs;
+      job.finishedMs = 0;
+    } else if (isFinished && entryFormat >= 6 && job.definition.overlap === "skip")
+      job.finishedMs = wallTimeMs;
   }
 
   /** Checks a granted claim by the time that its node's clock showed. */
@@ -245,7 +268,7 @@ export class JobModel {
 
   /** Counts the attempts that have ended. A claim that ended without an outcome is abandoned. */
   #settle(result: CommandResult | null): void {
-    for (const { job: name, slot, isReclaimed, heldMs } of this.#ended) {
+    for (const { job: name, slot, isReclaimed } of this.#ended) {
       const isReported =
         result?.kind === "slotFinished" && result.job === name && result.slot === slot;
       const job = this.#jobs.get(name);
@@ -259,7 +282,7 @@ export class JobModel {
       const isCancelled = isRequested && job.requests.isCancelled;
       if (isCancelled) job.requests.current = null;
       if (outcome === "unused") continue;
-      if (!isRequested) this.#unblocked(job, slot, outcome, heldMs);
+      if (!isRequested) this.#unblocked(job, slot, outcome);
       const run = job.runs.get(slot) ?? { failed: 0, abandoned: 0, outcome: null };
       job.runs.set(slot, run);
       const { retries, onAbandon } = job.definition;
@@ -274,14 +297,22 @@ export class JobModel {
   }
 
   answered(command: Command | null, result: CommandResult, again: boolean): void {
+    this.#answered(command, result, again);
+    this.#noteWaiting();
+  }
+
+  #noteWaiting(): void {
+    for (const [name, job] of this.#jobs) {
+      const open = this.#machine.state.jobs.get(name)?.open ?? [];
+      job.waiting = open.filter(({ claimedBy }) => claimedBy === "nobody");
+    }
+  }
+
+  #answered(command: Command | null, result: CommandResult, again: boolean): void {
     if (this.#ended.length > 0) this.#settle(again ? null : result);
     if (command?.kind === "job.claim" && command.doubtedMs !== undefined)
       this.#claimedInDoubt(command.job, this.#claimedKey, command.doubtedMs);
     this.#claimedKey = "";
-    for (const [name, job] of this.#jobs)
-      job.waiting = (this.#machine.state.jobs.get(name)?.open ?? [])
-        .filter(({ slot, claimedBy }) => claimedBy === "nobody" && slot % 1_000 === 0)
-        .map(({ slot }) => slot);
     const nowMs = this.#machine.wallTimeMs;
     if (result.kind === "refused") {
       if (/_FULL$|REQUEST_EXPIRED/.test(result.code)) this.#limitedMs = nowMs;
@@ -293,7 +324,7 @@ export class JobModel {
       if (Math.abs(command.nowMs - nowMs) > SAME_CLOCK_MS) this.#isTimeOrdered = false;
       for (const passed of command.jobs) {
         this.#resumed(passed.job, command.nowMs);
-        this.#reported(passed, command.nextMs !== undefined);
+        this.#reported(passed, command.nextMs !== undefined, command.nowMs);
       }
     } else if (command.kind === "job.request" && result.kind === "jobRequested") {
       const stored = this.#machine.state.jobs.get(command.job);
@@ -362,6 +393,7 @@ export class JobModel {
 
   entryOver(): void {
     if (this.#ended.length > 0) this.#settle(null);
+    this.#noteWaiting();
     const { state, wallTimeMs } = this.#machine;
     if (wallTimeMs < this.#wallMs && this.#jobs.size > 0) this.#isTimeOrdered = false;
     this.#wallMs = wallTimeMs;
@@ -390,6 +422,8 @@ export class JobModel {
     if (job === undefined || this.#limitedMs > afterMs) return null;
     if (job.isPaused && job.pausedUntilMs === 0) return null;
     if (job.claims.size > 0 && job.definition.overlap !== "allow") return null;
+    if (job.waiting.some(run => run.retryAtMs > afterMs && this.#isDelayed(job, run.slot)))
+      return null;
     const { includes } = timingOf(job.definition);
     const first = Math.floor(Math.max(afterMs, job.changedMs, job.pausedUntilMs) / 1_000) + 1;
     for (let second = first; second * 1_000 < beforeMs; second++)

@@ -1,26 +1,48 @@
 /**
- * Lets a job catch up after a requested run. The scheduled run that waited for the request starts
- * late, so it can delay the next run in turn. See `isDelayed` in `runs.ts`.
+ * Lets a job catch up after a requested run. The scheduled runs that waited are *delayed* (see
+ * `isDelayed` in `runs.ts`). They run in order, and delay later runs in turn.
+ *
+ * `overlap`, `late` and retries apply to these runs by their *punctual* times, at which the attempts
+ * would have started and ended without the request. The request therefore costs no attempt, and a
+ * job whose own runs exceed its interval still skips times instead of falling further behind.
  */
 import type { ReplicatedState } from "../replicated-state.js";
 import type { EndedClaim } from "./claim-end.js";
 import { isManual, isWaiting, type Job, type OpenRun } from "./job.js";
-import { giveUpWaiting } from "./runs.js";
+import { giveUpWaiting, retryDelayMs } from "./runs.js";
 
-/**
- * Passes the delay on to the next run, unless a punctual start would have blocked that run too.
- * Otherwise `overlap` and `late` would never again apply to a job whose runs exceed its interval.
- */
-export function delayedClaimEnded(state: ReplicatedState, found: Job, ended: EndedClaim): Job {
+/** Passes the delay on to the waiting runs, except those that a punctual attempt would have cost. */
+export function delayedClaimEnded(state: ReplicatedState, job: Job, ended: EndedClaim): Job {
   const { slot, heldMs, outcome, isStopped = false } = ended;
-  if (outcome === "unused") return found;
-  const punctualEndMs = Math.min(slot + heldMs, state.wallTimeMs);
-  // Only an outcome proves that the holder was alive until the end of its claim.
-  const job =
-    outcome === "abandoned" || isStopped ? found : { ...found, unblockedWallMs: punctualEndMs };
+  if (outcome === "unused") return job;
+  const endMs = Math.min(punctualStartMs(state, job, slot) + heldMs, state.wallTimeMs);
+  // Only an outcome proves that the holder was alive at the times that are not reported yet.
+  const isProven = outcome !== "abandoned" && !isStopped;
+  const unblockedWallMs = isProven ? endMs : Math.min(endMs, job.throughMs);
   const isBlocked = (run: OpenRun): boolean =>
-    isWaiting(run) && !isManual(run.slot) && run.slot < punctualEndMs;
-  if (!job.open.some(isBlocked)) return { ...job, repeatEndedMs: state.wallTimeMs };
-  if (job.definition.overlap === "wait") return job;
-  return giveUpWaiting(state, job, { reason: "skipped" }, isBlocked);
+    isWaiting(run) && !isManual(run.slot) && run.slot < endMs;
+  const { overlap, lateMs } = job.definition;
+  const latest = job.open.findLast(isBlocked);
+  const mayWait = (run: OpenRun): boolean =>
+    overlap === "wait" && run === latest && (lateMs === 0 || endMs <= run.slot + lateMs);
+  const next = { ...job, unblockedWallMs, repeatEndedMs: state.wallTimeMs };
+  return giveUpWaiting(state, next, { reason: "skipped" }, run => isBlocked(run) && !mayWait(run));
+}
+
+/** Whether a later time would have replaced the next attempt of a delayed run. */
+export function isReplacedIfPunctual(state: ReplicatedState, job: Job, slot: number): boolean {
+  const later = job.open.find(run => run.slot > slot && isWaiting(run));
+  const isSkipped = job.definition.overlap === "skip" && job.nextMs < job.unblockedWallMs;
+  const nextMs = later?.slot ?? (job.isPaused || isSkipped ? 0 : job.nextMs);
+  return nextMs > slot && nextMs <= punctualStartMs(state, job, slot);
+}
+
+/** Returns the punctual start of the attempt that follows the run's recorded attempts. */
+function punctualStartMs(state: ReplicatedState, job: Job, slot: number): number {
+  const attempts = state.jobs.attempts.of(job.name, slot);
+  const failures = attempts.filter(({ outcome }) => outcome === "failed").length;
+  const delayMs = attempts.at(-1)?.outcome === "failed" ? retryDelayMs(failures) : 0;
+  // An end in the future was recorded by a wrong clock.
+  const freeMs = job.unblockedWallMs <= state.wallTimeMs ? job.unblockedWallMs : 0;
+  return Math.max(slot, freeMs) + delayMs;
 }

@@ -2,7 +2,7 @@
 import type { SlotClaim } from "../kv/record.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import type { ClosedSlot } from "../slot/slots.js";
-import { delayedClaimEnded } from "./catch-up.js";
+import { delayedClaimEnded, isReplacedIfPunctual } from "./catch-up.js";
 import { isHeldByPause, RESTORED } from "./due.js";
 import {
   type Attempt,
@@ -15,13 +15,21 @@ import {
 } from "./job.js";
 import { repeatEnded, repeatGivenBack, withoutRepeat } from "./repeat.js";
 import { withoutDoubt } from "./restore.js";
-import { closeRun, counted, giveUp, isDelayed, room, save, withoutRun, withRun } from "./runs.js";
+import {
+  closeRun,
+  counted,
+  giveUp,
+  isDelayed,
+  retryDelayMs,
+  room,
+  save,
+  withoutRun,
+  withRun,
+} from "./runs.js";
 import { gapAround } from "./standing.js";
 
 /** A run is not taken over again after this many lost attempts, because it may crash its hosts. */
 const MAX_ABANDONED = 3;
-const FIRST_RETRY_MS = 1_000;
-const MAX_RETRY_MS = 600_000;
 
 export interface EndedClaim extends Omit<Attempt, "outcome"> {
   readonly outcome: ClosedSlot["outcome"] | "unused";
@@ -109,7 +117,7 @@ function nextAttemptMs(
     return run.claimedBy === "other" && run.slot > state.wallTimeMs ? run.slot : 0;
   }
   if (run.claimedBy !== "worker" || count > retries) return null;
-  return state.wallTimeMs + Math.min(MAX_RETRY_MS, FIRST_RETRY_MS * 2 ** (count - 1));
+  return state.wallTimeMs + retryDelayMs(count);
 }
 
 /** The work never began, so the run is as it was before the claim. */
@@ -136,8 +144,9 @@ function isOnlyInGap(state: ReplicatedState, job: Job, { slot }: OpenRun): boole
 /** Makes the run wait for a worker, unless the job is paused or a later run has replaced it. */
 function waitAgain(state: ReplicatedState, job: Job, run: OpenRun): Job {
   if (isHeldByPause(job, run.slot)) return giveUp(state, job, run.slot, { reason: "paused" });
-  const isReplaced =
-    job.definition.overlap !== "allow" &&
-    job.open.some(other => other.slot > run.slot && isWaiting(other));
+  const isReplaced = isDelayed(state, job, run)
+    ? isReplacedIfPunctual(state, job, run.slot)
+    : job.definition.overlap !== "allow" &&
+      job.open.some(other => other.slot > run.slot && isWaiting(other));
   return isReplaced ? giveUp(state, job, run.slot, { reason: "skipped" }) : withRun(job, run);
 }

@@ -87,7 +87,7 @@ function obstacleTo(
   // A manual run has its time from the cluster's clock, however far behind that clock is.
   const latestMs = state.wallTimeMs + (isManual(run.slot) ? 0 : doubtedMs);
   // After an outage, a worker's claim can arrive before the leader has given up a late run.
-  if (latestMs > startsByMs(state, job, run)) return { reason: "missed" };
+  if (latestMs > startsByMs(state, job, run, false)) return { reason: "missed" };
   const isInUse = isNameInUse(state, job.name, run.slot);
   return isInUse ? { reason: "skipped", note: "a lock with the name of this run is in use" } : null;
 }

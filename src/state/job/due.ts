@@ -3,15 +3,25 @@ import type { CommandOf } from "../command/command.js";
 import type { CommandResult } from "../command/result.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { WORK } from "../work.js";
-import { advanced, isManual, isWaiting, type Job, type OpenRun, type Period } from "./job.js";
+import {
+  advanced,
+  isManual,
+  isRepeating,
+  isWaiting,
+  type Job,
+  type OpenRun,
+  type Period,
+} from "./job.js";
 import { endPauseIfOver } from "./periods.js";
 import {
   giveUp,
   giveUpWaiting,
+  isDelayed,
   makeDue,
   recordGap,
   save,
   startsByMs,
+  waitsForRepeat,
   wasBlocked,
   whyNotStarted,
   withRun,
@@ -21,6 +31,7 @@ export type PassedTimes = CommandOf<"job.due">["jobs"][number];
 
 export const DUE_WORK = 2 * WORK.change;
 export const RESTORED = "the cluster was restored from a backup";
+const MISSED = { reason: "missed" } as const;
 
 export function applyJobDue(
   state: ReplicatedState,
@@ -81,11 +92,16 @@ function recordTimes(
   if (times === "paused" || job.isPaused)
     return recordGap(state, job, { ...all, reason: "paused" });
   const isBlocked = wasBlocked(state, job, lastMs);
+  const keepsAll = state.applying.format >= 7 && waitsForRepeat(state, job);
   // A time that is skipped for a failed attempt does not replace the retry of that attempt.
-  const isReplaced = ({ slot }: OpenRun): boolean =>
-    slot < lastMs && (!isBlocked || job.definition.overlap === "wait");
+  const isReplaced = (run: OpenRun): boolean =>
+    run.slot < lastMs &&
+    !keepsAll &&
+    !isDelayed(state, job, run) &&
+    (!isBlocked || job.definition.overlap === "wait");
   let next = giveUpWaiting(state, job, whyNotStarted(state, job, firstMs), isReplaced);
-  const why = whyNotStarted(state, job, previousMs);
+  // Several times pass at once only in an outage, for which a requested run is not to blame.
+  const why = keepsAll && isRepeating(job) ? MISSED : whyNotStarted(state, job, previousMs);
   if (firstMs < lastMs)
     next = recordGap(state, next, { slot: firstMs, lastSlot: previousMs, ...why });
   return makeDue(state, next, lastMs, isBlocked);
@@ -94,13 +110,19 @@ function recordTimes(
 /** Gives up the runs that are too late to start, and ends the delays of retries. */
 export function advanceWaiting(state: ReplicatedState, job: Job, nowMs: number): Job {
   let next = job;
+  const isSuspended = waitsForRepeat(state, job);
   for (const run of job.open) {
-    const lateMs = isWaiting(run) ? startsByMs(state, job, run) : Number.POSITIVE_INFINITY;
+    const lateMs = isWaiting(run)
+      ? startsByMs(state, job, run, isSuspended)
+      : Number.POSITIVE_INFINITY;
     if (nowMs > lateMs) next = giveUp(state, next, run.slot, whyNotStarted(state, job, lateMs));
   }
-  for (const run of next.open)
-    if (isWaiting(run) && run.retryAtMs > 0 && run.retryAtMs <= nowMs)
-      next = withRun(next, { ...run, retryAtMs: 0 });
+  for (const run of next.open) {
+    if (!isWaiting(run) || run.retryAtMs === 0 || run.retryAtMs > nowMs) continue;
+    // The later runs have waited for this retry, which must not make them late.
+    if (isDelayed(state, job, run)) next = { ...next, repeatEndedMs: state.wallTimeMs };
+    next = withRun(next, { ...run, retryAtMs: 0 });
+  }
   const { repeat } = next;
   const isRetryDue = repeat !== null && repeat.retryAtMs > 0 && repeat.retryAtMs <= nowMs;
   return isRetryDue ? { ...next, repeat: { ...repeat, retryAtMs: 0 } } : next;

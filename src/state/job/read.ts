@@ -6,7 +6,7 @@ import { Slots } from "../slot/slots.js";
 import { isRequestClaimable } from "./claim-requested.js";
 import { type Calendar, NO_CALENDAR, shownGaps } from "./gaps.js";
 import { isRepeating, isWaiting, type Job } from "./job.js";
-import { claimableRuns, room, startsByMs } from "./runs.js";
+import { claimableRuns, room, startsByMs, waitsForRepeat } from "./runs.js";
 
 export { liveWorkers } from "./claims.js";
 export { type PassedTimes, RESTORED } from "./due.js";
@@ -185,15 +185,18 @@ export function claimableRunCount(state: ReadonlyState, name: string): number {
 export function nextRunDeadlineMs(state: ReadonlyState, job: Job): number {
   const never = Number.POSITIVE_INFINITY;
   let nextMs = Math.min(job.pausedUntilMs || never, job.repeat?.retryAtMs || never);
+  const isSuspended = waitsForRepeat(state, job);
   for (const run of job.open.filter(isWaiting))
-    nextMs = Math.min(nextMs, run.retryAtMs || startsByMs(state, job, run) + 1);
+    nextMs = Math.min(nextMs, run.retryAtMs || startsByMs(state, job, run, isSuspended) + 1);
   return nextMs;
 }
 
 /** Returns the leases of the claims that keep another run of the job from starting, if any do. */
 export function blockingLeases(state: ReadonlyState, job: Job): string[] {
   const leases: string[] = [];
-  if (room(job) > 0) return leases;
+  // No time is skipped for a requested run, so the fate of its holder does not matter.
+  const isExcused = state.entryFormat >= 7 && isRepeating(job) && waitsForRepeat(state, job);
+  if (room(job) > 0 || isExcused) return leases;
   for (const { slot } of job.open) {
     const queue = state.lockQueues.get(Slots.queueOf(job.name, slot));
     const [key = ""] = queue === undefined || queue.size === 0 ? [] : queue.keys(0, 1);

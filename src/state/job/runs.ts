@@ -19,6 +19,13 @@ import {
 
 /** The number of runs of one job that may be claimed at once if `overlap` is `allow`. */
 export const MAX_OVERLAPPING = 100;
+/** The number of runs that may wait because of a request. A hung run must not fill the state. */
+const MAX_DELAYED = 1_000;
+const FIRST_RETRY_MS = 1_000;
+const MAX_RETRY_MS = 600_000;
+
+export const retryDelayMs = (failures: number): number =>
+  Math.min(MAX_RETRY_MS, FIRST_RETRY_MS * 2 ** (failures - 1));
 
 export function save(state: ReplicatedState, job: Job): void {
   state.jobs.set(job);
@@ -33,7 +40,7 @@ export function room({ definition, open }: Job): number {
 
 /** Returns the runs that workers may claim now, oldest first. */
 export function claimableRuns(state: ReadonlyState, job: Job): OpenRun[] {
-  if (state.isQuiet || job.open.length === 0) return [];
+  if (state.isQuiet || job.open.length === 0 || waitsForRepeat(state, job)) return [];
   return job.open
     .filter(run => isWaiting(run) && run.retryAtMs === 0 && !isOvertaken(state, job, run))
     .slice(0, room(job));
@@ -44,29 +51,42 @@ export function claimableRuns(state: ReadonlyState, job: Job): OpenRun[] {
  * claim can enter the log before that report, which gives up this run and makes the later run due.
  */
 const isOvertaken = (state: ReadonlyState, job: Job, run: OpenRun): boolean =>
-  !job.isPaused && run.slot < job.nextMs && job.nextMs <= state.wallTimeMs;
+  !job.isPaused &&
+  run.slot < job.nextMs &&
+  job.nextMs <= state.wallTimeMs &&
+  !isDelayed(state, job, run);
 
 /** An end in the future was recorded by a wrong clock. */
 const delayEndedMs = (state: ReadonlyState, job: Job): number =>
   job.repeatEndedMs <= state.wallTimeMs ? job.repeatEndedMs : 0;
 
-/** Whether a worker started this run late because of a requested run or another delayed run. */
+/** Whether this run has had to wait for a requested run or for another delayed run. */
 export const isDelayed = (state: ReadonlyState, job: Job, run: OpenRun): boolean =>
   run.slot < delayEndedMs(state, job) &&
-  run.claimedBy === "worker" &&
+  (run.claimedBy === "worker" || isWaiting(run)) &&
   job.definition.overlap !== "allow" &&
   state.entryFormat >= 7;
 
 /** Whether scheduled runs are waiting because of a request, which is no reason to give them up. */
-const waitsForRepeat = (state: ReadonlyState, job: Job): boolean =>
+export const waitsForRepeat = (state: ReadonlyState, job: Job): boolean =>
   job.definition.overlap !== "allow" &&
-  (isRepeating(job) || job.open.some(run => isDelayed(state, job, run)));
+  (isRepeating(job) || job.open.some(run => isUnfinished(run) && isDelayed(state, job, run)));
 
-/** Returns the time after which the run may no longer start. Only a first attempt can be late. */
-export function startsByMs(state: ReadonlyState, job: Job, run: OpenRun): number {
+const isUnfinished = (run: OpenRun): boolean => isClaimed(run) || run.retryAtMs > 0;
+
+/**
+ * Returns the time after which the run may no longer start. Only a first attempt can be late.
+ * `isSuspended` is the result of `waitsForRepeat`, which is the same for all runs of the job.
+ */
+export function startsByMs(
+  state: ReadonlyState,
+  job: Job,
+  run: OpenRun,
+  isSuspended: boolean,
+): number {
   const { lateMs } = job.definition;
   const isLimited = lateMs > 0 && state.jobs.attempts.of(job.name, run.slot).length === 0;
-  if (!isLimited || waitsForRepeat(state, job)) return Number.POSITIVE_INFINITY;
+  if (!isLimited || isSuspended) return Number.POSITIVE_INFINITY;
   return Math.max(run.slot, delayEndedMs(state, job)) + lateMs;
 }
 
@@ -186,14 +206,17 @@ export function hasRecord(state: ReplicatedState, job: Job, slot: number): boole
 export const floorOf = (state: ReplicatedState, job: Job): number =>
   state.applying.format < 6 ? 0 : (state.slots.job(job.name)?.floor ?? 0);
 
-/** Makes a run due. The caller has given up the older waiting runs. */
+/** Makes a run due. The caller has given up the waiting runs that the new run replaces. */
 export function makeDue(state: ReplicatedState, job: Job, slot: number, isBlocked = false): Job {
   if (slot < floorOf(state, job) || hasRecord(state, job, slot)) return job;
   if (isClaimInProgress(state, job.name, slot))
     return withRun(job, { slot, claimedBy: "other", retryAtMs: 0 });
+  const isExcused = waitsForRepeat(state, job) && !(isBlocked && state.applying.format >= 7);
   const isBusy = isBlocked || room(job) === 0;
-  if (isBusy && job.definition.overlap !== "wait" && !waitsForRepeat(state, job))
+  if (isBusy && job.definition.overlap !== "wait" && !isExcused)
     return giveUp(state, job, slot, { reason: "skipped" });
+  if (isExcused && job.open.length > MAX_DELAYED && state.applying.format >= 7)
+    return giveUp(state, job, slot, { reason: "skipped", note: "too many runs are waiting" });
   return withRun(job, { slot, claimedBy: "nobody", retryAtMs: 0 });
 }
 

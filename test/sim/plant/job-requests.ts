@@ -13,11 +13,21 @@ export const JOB_REQUEST_BUGS: readonly Bug[] = [
   {
     name: "a time is skipped for a run that a backfill has delayed",
     file: `${STATE}/runs.js`,
-    find: " || job.open.some(run => isDelayed(state, job, run))",
-    replace: "",
+    find: "isUnfinished(run) && isDelayed(state, job, run)",
+    replace: "false",
     withinSeeds: 20,
     why: "a backfill creates new holes",
     by: /because of a request/,
+    overrides: CALM,
+  },
+  {
+    name: "a later time replaces a run that waits for a backfill",
+    file: `${STATE}/due.js`,
+    find: "!keepsAll &&",
+    replace: "",
+    withinSeeds: 20,
+    why: "a requested run that outlasts the interval creates new holes",
+    by: /after waiting because of a request/,
     overrides: CALM,
   },
   {
