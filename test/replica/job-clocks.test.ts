@@ -93,6 +93,33 @@ describe("while a single node doubts a jump of its clock", () => {
     expect(s.worker("a").claim().slot).toBe(s.zeroMs + 10_000);
   });
 
+  test.each(["queue.push", "kv.txn"])("%s accepts a time by either clock", operation => {
+    const s = new JobWorld({}, 1);
+    s.wallAheadMs[0] = JUMP_MS;
+    const aheadMs = { past: JUMP_MS - 1_000, new: JUMP_MS + 2_000, old: 4_000, far: JUMP_MS / 2 };
+    const items = Object.entries({ ...aheadMs, farther: JUMP_MS + 900_000 }).map(([value, ms]) => ({
+      value,
+      atMs: Math.floor(s.loop.wallMs()) + ms,
+    }));
+    const push = { name: "q", items };
+    const context = { request: { client: "0123456789abcdef", number: 1, low: 1 } };
+    const send = () =>
+      operation === "kv.txn"
+        ? s.code(s.client().call("kv.txn", { success: [{ push }] }, context))
+        : s.code(s.client().call("queue.push", push, context));
+    const readyAfter = (ms: number): unknown[] => {
+      s.loop.advance(ms);
+      const { items } = s.result(s.client().call("queue.items", { name: "q" }));
+      return items.filter(({ state }) => state === "ready").map(({ value }) => value);
+    };
+    expect(send()).toBe("ok");
+    expect(readyAfter(1_500)).toEqual(["past"]);
+    expect(readyAfter(1_000)).toEqual(["past", "new"]);
+    s.wallAheadMs[0] = 0;
+    expect(send()).toBe("ok");
+    expect(readyAfter(1_000_000)).toEqual(["past", "new", "old"]);
+  });
+
   test("a manual run starts", () => {
     const s = new JobWorld({ lateMs: 5_000 }, 1);
     s.wallAheadMs[0] = JUMP_MS;

@@ -1,6 +1,7 @@
 /**
  * The invariants of the queue in paced-workers.ts. No item may be claimed before a leader's clock
- * has reached its time, and no window may contain more claims than the rate limit.
+ * has reached its time, and no window may contain more claims than the rate limit. An item that is
+ * pushed for a time near a doubted clock follows that clock.
  */
 import {
   type Command,
@@ -19,6 +20,8 @@ export class Pacing {
   readonly #fail: (what: string) => never;
   /** The time of each item that no leader's clock has reached yet, by item id. */
   readonly #waiting = new Map<number, number>();
+  /** The cluster time at which each item that follows a doubted clock is due, by item id. */
+  readonly #doubted = new Map<number, number>();
   /** The cluster time of each claim, in order. */
   readonly #claimedMs: number[] = [];
   #lastNumber = 0;
@@ -33,22 +36,34 @@ export class Pacing {
   }
 
   /** The items whose time is far ahead, because the leader's clock was set back. */
-  stranded(wallMs: number): number[] {
-    return [...this.#waiting].filter(([, atMs]) => atMs > wallMs + 2 * AHEAD_MS).map(([id]) => id);
+  stranded({ wallTimeMs, clusterTimeMs }: StateMachine): number[] {
+    const farAfter = (times: Map<number, number>, nowMs: number): number[] =>
+      [...times].filter(([, ms]) => ms > nowMs + 2 * AHEAD_MS).map(([id]) => id);
+    return [...farAfter(this.#waiting, wallTimeMs), ...farAfter(this.#doubted, clusterTimeMs)];
   }
 
   answered(machine: StateMachine, command: Command | null, result: CommandResult): void {
     if (command === null || !("name" in command) || command.name !== NAME) return;
     if (command.kind === "queue.push" && result.kind === "pushed") {
       const [id = 0] = result.ids;
-      if (this.#isNew(id)) this.#waiting.set(id, command.items[0]?.atMs ?? 0);
+      if (this.#isNew(id))
+        this.#pushed(id, command.items[0]?.atMs ?? 0, command.doubtedMs, machine);
     } else if (command.kind === "queue.requeue" && result.kind === "itemsChanged") {
-      for (const id of command.ids) this.#waiting.delete(id);
+      for (const id of command.ids) {
+        this.#waiting.delete(id);
+        this.#doubted.delete(id);
+      }
     } else if (result.kind === "claimed") {
       this.sawTime(machine.wallTimeMs);
       for (const { id, token } of claimedItems(machine.state, result))
         if (this.#isNew(token)) this.#claimed(id, machine);
     }
+  }
+
+  #pushed(id: number, atMs: number, doubtedMs: number | undefined, machine: StateMachine): void {
+    const aheadMs = atMs - machine.wallTimeMs - (doubtedMs ?? 0);
+    if (doubtedMs === undefined || Math.abs(aheadMs) > 600_000) this.#waiting.set(id, atMs);
+    else this.#doubted.set(id, machine.clusterTimeMs + aheadMs);
   }
 
   /** Ids and tokens come from one counter, so a stored response repeats an old number. */
@@ -61,6 +76,9 @@ export class Pacing {
   #claimed(id: number, { clusterTimeMs, wallTimeMs }: StateMachine): void {
     const atMs = this.#waiting.get(id);
     if (atMs !== undefined) this.#fail(`item ${id} was claimed ${atMs - wallTimeMs} ms early`);
+    const earlyMs = (this.#doubted.get(id) ?? 0) - clusterTimeMs;
+    if (earlyMs > 0) this.#fail(`item ${id} was claimed ${earlyMs} ms early by a doubted clock`);
+    this.#doubted.delete(id);
     const earlierMs = this.#claimedMs.at(-RATE.rateLimit);
     this.#claimedMs.push(clusterTimeMs);
     if (earlierMs === undefined) return;

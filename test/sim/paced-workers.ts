@@ -28,11 +28,15 @@ export const pacedWorkers: Workload = async (me, work) => {
   for (; !work.isOver(); await me.sleep(me.random.below(150))) {
     if (truth.items.left >= MAX_LEFT) continue;
     // The times follow the log, so that a client's wrong clock cannot put them out of reach.
-    const at = truth.machine.wallTimeMs + me.random.below(AHEAD_MS) - 300;
+    // A producer on the machine of a single node shares that node's clock.
+    const [node, other] = me.cluster.nodes.values();
+    const isLocal = other === undefined && node?.isUp === true && me.random.below(2) === 0;
+    const nowMs = isLocal ? Math.floor(node.process.wallMs()) : truth.machine.wallTimeMs;
+    const at = nowMs + me.random.below(AHEAD_MS) - 300;
     await queue.push(`paced:${me.name}:${work.nextNumber()}`, { at }).catch(tolerate);
   }
   await untilNoItemIsLeft(me, end, async () => {
-    const stranded = truth.pacing.stranded(truth.machine.wallTimeMs);
+    const stranded = truth.pacing.stranded(truth.machine);
     if (stranded.length > 0) await queue.requeue(stranded).catch(tolerate);
   });
   end.abort();

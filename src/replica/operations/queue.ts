@@ -25,6 +25,7 @@ import { overloaded, unavailable } from "../calls/failure.js";
 import { given } from "../calls/given.js";
 import { identityOf } from "../calls/identity.js";
 import { saidBy } from "../calls/views.js";
+import { clockDoubt } from "../clock/doubt.js";
 import type { Caller, Failure, MeasuredQueue } from "../coordinator/index.js";
 import type { ReplicaCore } from "../core.js";
 import type { Workers } from "../diagnosis/survey.js";
@@ -50,7 +51,7 @@ const MAX_LISTED_QUEUES = 4_000;
 type WorkersByQueue = ReadonlyMap<string, Workers>;
 
 export const push = writing<"queue.push">(
-  params => ({ kind: "queue.push", ...pushOf(params) }),
+  (params, { core }) => ({ kind: "queue.push", ...pushOf(params), ...clockDoubt(core) }),
   (result, _call, params) =>
     result.kind === "pushed" ? pushResult(result, "items" in params) : null,
 );

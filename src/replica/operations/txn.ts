@@ -28,6 +28,7 @@ import {
 } from "../../state/index.js";
 import { denialOfCommand } from "../access/authorize.js";
 import { invalid } from "../calls/failure.js";
+import { clockDoubt } from "../clock/doubt.js";
 import type { Failure } from "../coordinator/index.js";
 import type { ReplicaCore } from "../core.js";
 import { type Handler, isFailure, isRefusal, reading, writing } from "./call.js";
@@ -51,7 +52,10 @@ function sound<T extends object>(value: T | Failure): T {
 }
 
 const throughLog = writing<"kv.txn">(
-  (params, { core }) => commandOf(params, core),
+  (params, { core }) => {
+    const command = commandOf(params, core);
+    return isFailure(command) ? command : Object.assign(command, clockDoubt(core));
+  },
   (result, _call, params) => (result.kind === "txn" ? txnResult(result, params) : null),
 );
 

@@ -140,6 +140,8 @@ export interface Txn {
 
 export interface TxnCommand extends Txn {
   readonly kind: "kv.txn";
+  /** See `work-queue/doubted-time.ts`. The value may differ between retries. */
+  readonly doubtedMs?: number;
   /** The whole command is rejected unless this grant is held or this item is claimed. */
   readonly heldBy?: GuardRef;
 }

@@ -6,7 +6,14 @@ import { unreachable } from "../../base/assert.js";
 import type { Reader, Writer } from "../../base/codec.js";
 import type { Mutable } from "../../base/mutable.js";
 import type { PrivateLease } from "../command/command.js";
-import { type Decoding, type Field, MAX_LIST_ITEMS, readString } from "../command/field.js";
+import {
+  count,
+  type Decoding,
+  type Field,
+  MAX_LIST_ITEMS,
+  readString,
+  trailingSince,
+} from "../command/field.js";
 import { grant, guardOrNone, readSpan, writeGrant, writeSpan } from "../command/parts.js";
 import { newerInPush, readQueueStep, writeQueueStep } from "../work-queue/step-codec.js";
 import {
@@ -22,10 +29,13 @@ import {
 import type { Compare, PutStep, RangeQuery, Txn, TxnCommand, TxnStep } from "./command-types.js";
 import { keepFlags, readKeeping } from "./put-codec.js";
 
+const doubt = trailingSince(7, count);
+
 export const txn: Field<TxnCommand> = {
   write: writeTxnCommand,
   read: (from, _name, decoding) => readTxnCommand(from, decoding),
-  newer: newerInTxn,
+  newer: (command, format) =>
+    doubt.newer?.(command.doubtedMs, format, "doubtedMs") ?? newerInTxn(command, format),
 };
 
 function newerInTxn({ success, failure }: Txn, format: number): string | null {
@@ -42,6 +52,7 @@ function writeTxnCommand(into: Writer, command: TxnCommand): void {
   writeGrant(into, command.heldBy);
   writeTxn(into, command);
   writeLeaseIds(into, command);
+  doubt.write(into, command.doubtedMs);
 }
 
 /**
@@ -170,6 +181,8 @@ function readTxnCommand(from: Reader, decoding: Decoding): TxnCommand {
   for (const lease of leases) lease.id = readString(from, "lease");
   const command: Mutable<TxnCommand> = { kind: "kv.txn", compare, success, failure };
   if (heldBy !== undefined) command.heldBy = heldBy;
+  const doubtedMs = doubt.read(from, "doubtedMs", decoding, 0);
+  if (doubtedMs !== undefined) command.doubtedMs = doubtedMs;
   return command;
 }
 

@@ -58,7 +58,7 @@ export const applyTxn = (state: ReplicatedState, command: TxnCommand): InSteps =
 export function* txnSteps(state: ReplicatedState, command: TxnCommand): Steps<CommandResult> {
   const refused = checkShape(state, command) ?? checkGuard(state, command.heldBy);
   if (refused !== null) return refused;
-  const run = new Run(state);
+  const run = new Run(state, command.doubtedMs);
   const result = yield* run.txn(command);
   const failed = run.refusal ?? run.check();
   if (failed !== null) return run.plan.abandon(failed);
@@ -161,6 +161,7 @@ class Run {
   readonly plan: Plan;
   refusal: Refusal | null = null;
   readonly #state: ReplicatedState;
+  readonly #doubtedMs: number;
   /**
    * The plan for work queue steps. Most transactions use only keys, so this plan is not created
    * until the first work queue step.
@@ -168,8 +169,9 @@ class Run {
   #queues: QueuePlan | null = null;
   #lookedAt = 0;
 
-  constructor(state: ReplicatedState) {
+  constructor(state: ReplicatedState, doubtedMs = 0) {
     this.#state = state;
+    this.#doubtedMs = doubtedMs;
     this.plan = new Plan(state);
   }
 
@@ -194,7 +196,7 @@ class Run {
   }
 
   #planQueues(): QueuePlan {
-    this.#queues ??= new QueuePlan(this.#state);
+    this.#queues ??= new QueuePlan(this.#state, this.#doubtedMs);
     return this.#queues;
   }
 

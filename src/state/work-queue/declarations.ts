@@ -21,6 +21,7 @@ import {
   optionSince,
   struct,
   volatile,
+  volatileSince,
   yesOrNo,
 } from "../command/field.js";
 import type { Results, ResultTable } from "../command/result.js";
@@ -67,12 +68,17 @@ const purge = struct({
 
 export const QUEUE = {
   /** Pushes items atomically: either all items are added or no item is added. */
-  "queue.push": command(40, 3, struct({ name: byteString, items: pushedItems }), {
-    dedupReserve: false,
-    imposesDeadline: false,
-    permission: onName(NEED.append),
-    work: ({ items }) => items.length * WORK.change,
-  }),
+  "queue.push": command(
+    40,
+    3,
+    struct({ name: byteString, items: pushedItems, doubtedMs: volatileSince(7, count) }),
+    {
+      dedupReserve: false,
+      imposesDeadline: false,
+      permission: onName(NEED.append),
+      work: ({ items }) => items.length * WORK.change,
+    },
+  ),
   /**
    * Claims items. `lease` is either an existing lease or a private lease. A private lease is
    * created with `owner`, and ends when its last claim ends. With `asksAgain`, an empty result is
@@ -246,7 +252,7 @@ export type SequenceResult = Results<typeof QUEUE_STEP_RESULTS>["sequence"];
 export type ClaimedResult = Results<typeof QUEUE_RESULTS>["claimed"];
 
 export const APPLY_QUEUE: Applied<typeof QUEUE> = {
-  "queue.push": (state, push) => applyQueueStep(state, { op: "push", ...push }),
+  "queue.push": (state, push) => applyQueueStep(state, { op: "push", ...push }, push.doubtedMs),
   "queue.claim": applyQueueClaim,
   "queue.ack": applyQueueAck,
   "queue.extend": applyQueueExtend,

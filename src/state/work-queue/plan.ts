@@ -9,6 +9,7 @@ import { checkValue, invalid } from "../kv/check.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { announce, enter, remove, reportBacklog } from "./changes.js";
 import type { ItemAckedResult, PushedResult, SequenceResult } from "./declarations.js";
+import { withDoubtedTime } from "./doubted-time.js";
 import { endClaimLease } from "./due.js";
 import {
   type ItemNumbers,
@@ -44,6 +45,7 @@ export function checkQueueName({ limits }: ReplicatedState, name: string): Refus
 
 export class QueuePlan {
   readonly #state: ReplicatedState;
+  readonly #doubtedMs: number;
   readonly #steps: (() => void)[] = [];
   /** The tokens of the claims that are acknowledged. */
   readonly #acked = new Set<number>();
@@ -62,8 +64,9 @@ export class QueuePlan {
   /** The number of bytes by which the state will grow. */
   growth = 0;
 
-  constructor(state: ReplicatedState) {
+  constructor(state: ReplicatedState, doubtedMs: number) {
     this.#state = state;
+    this.#doubtedMs = doubtedMs;
   }
 
   step(step: QueueStep): PushedResult | ItemAckedResult | SequenceResult | Refusal {
@@ -92,7 +95,7 @@ export class QueuePlan {
       for (const item of items) {
         const taken = state.workQueues.takenKey(queue, item.dedupeKey ?? "");
         if (taken !== undefined) duplicates.push(ids.length);
-        ids.push(taken?.id ?? push(state, queue, item));
+        ids.push(taken?.id ?? push(state, queue, withDoubtedTime(state, item, this.#doubtedMs)));
       }
     });
     // The arrays are filled when the plan is committed.

@@ -32,8 +32,12 @@ const MAX_SETTINGS: { readonly [Name in (typeof COUNTED_SETTINGS)[number]]: numb
 };
 
 /** Applies a push, an acknowledgement or a sequence allocation outside a transaction. */
-export function applyQueueStep(state: ReplicatedState, step: QueueStep): CommandResult {
-  const plan = new QueuePlan(state);
+export function applyQueueStep(
+  state: ReplicatedState,
+  step: QueueStep,
+  doubtedMs = 0,
+): CommandResult {
+  const plan = new QueuePlan(state, doubtedMs);
   const result = plan.step(step);
   if (result.kind === "refused") return result;
   const full = plan.check() ?? checkRoom(state, plan.growth) ?? spend(state, plan.changes);

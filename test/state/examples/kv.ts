@@ -14,6 +14,7 @@ export function kvCommands(of: Subjects): Recipes<Kind> {
     const put = { op: "put", key: of.directory(), value: "", lease: of.lease() } as const;
     return { kind: "kv.txn", compare: [], success: [{ ...put, isDirectory: true }], failure: [] };
   };
+  const doubt = () => dice.maybe(8, () => ({ doubtedMs: 650_000 }));
   return {
     "kv.put": [
       8,
@@ -45,7 +46,10 @@ export function kvCommands(of: Subjects): Recipes<Kind> {
         ...dice.maybe(10, () => ({ prevValue: of.value() })),
       }),
     ],
-    "kv.txn": [24, () => (!dice.in(3) ? directory() : { kind: "kv.txn", ...transaction(of) })],
+    "kv.txn": [
+      24,
+      () => (!dice.in(3) ? directory() : { kind: "kv.txn", ...transaction(of), ...doubt() }),
+    ],
     "kv.compact": [1, () => ({ kind: "kv.compact", revision: of.recent() })],
   };
 }

@@ -13,7 +13,15 @@ export function queueCommands(of: Subjects): Recipes<Kind> {
     return { name, token };
   };
   return {
-    "queue.push": [5, () => ({ kind: "queue.push", name: of.name(), items: pushedItems(of) })],
+    "queue.push": [
+      5,
+      () => ({
+        kind: "queue.push",
+        name: of.name(),
+        items: pushedItems(of),
+        ...of.dice.maybe(8, () => ({ doubtedMs: 650_000 })),
+      }),
+    ],
     "queue.claim": [
       6,
       () => ({
