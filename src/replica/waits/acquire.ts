@@ -170,7 +170,7 @@ export class Acquire implements Proposer, Waiter, Recipient, ConnectionResource 
     }
     this.#phase = { at: "granted", grant };
     this.#call.onCancel = null;
-    this.#delivery.begin(grant, before.at === "proposed");
+    this.#delivery.deliver(grant, before.at === "proposed");
   }
 
   cancelled(position: number, holders: readonly LockRequestView[]): void {

@@ -73,7 +73,7 @@ export class GrantDelivery {
   }
 
   /** `isImmediate` means that the call did not wait in the queue. */
-  begin(grant: Grant, isImmediate: boolean): void {
+  deliver(grant: Grant, isImmediate: boolean): void {
     const { core, connection } = this.#call;
     if (!this.#onlyWaits || this.#mayUse(grant.lease)) connection.attach(grant.lease);
     if (this.#onlyWaits && mayBeGivenBack(core, grant)) {

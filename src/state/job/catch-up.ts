@@ -2,7 +2,7 @@
  * Lets a job catch up after a requested run. The scheduled runs that waited are *delayed* (see
  * `isDelayed` in `runs.ts`). They run in order, and delay later runs in turn.
  *
- * `overlap`, `late` and retries apply to these runs by their *punctual* times, at which the attempts
+ * `overlap`, `late` and retries apply to these runs by their *punctual* times, when the attempts
  * would have started and ended without the request. The request therefore costs no attempt, and a
  * job whose own runs exceed its interval still skips times instead of falling further behind.
  */

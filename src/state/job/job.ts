@@ -149,8 +149,8 @@ export const job = struct({
   /** The leader reports no times before this time, because a `job.due` for the job was skipped. */
   postponedWallMs: count,
   /**
-   * When a holder last finished a claim that kept other runs from starting, or 0. For a delayed run,
-   * this is the punctual time (see `catch-up.ts`).
+   * When a holder last finished a claim that kept other runs from starting, or 0. For a delayed
+   * run, this is the punctual time (see `catch-up.ts`).
    */
   unblockedWallMs: count,
   /** When the pause ends automatically, or 0. */
