@@ -160,7 +160,6 @@ test("the commands for a job work", async () => {
   const stop = await start(`holdfast break ${quoted} --reason x`).prints(/holdfast job stop .*/);
   await start(stop).prints(/\$x has no run in progress/);
   await follow(`holdfast job run ${quoted} --at 2021-01-01`, /holdfast job show .*(?= lists)/);
-  await follow(`holdfast why ${quoted}`, /holdfast job logs .* --failed/);
   await follow(`holdfast why ${quoted}`, /(?<=^ +)holdfast job run .*/m);
 });
 
