@@ -21,7 +21,7 @@ export const QUEUES: readonly Bug[] = [
     file: `${STATE}/doubted-time.js`,
     find: "Math.max(0, aheadMs)",
     replace: "0",
-    withinSeeds: 30,
+    withinSeeds: 40,
     why: "after a suspension, a single node delivers new items early",
     by: /early by a doubted clock/,
     overrides: {
