@@ -10,6 +10,7 @@ const BENCHMARKS = {
   compare: node("dist/bench/compare/main.js"),
   profile: node("dist/bench/profile.js"),
   failover: node("dist/bench/failover.js"),
+  "silent-faults": node("dist/bench/silent-faults/main.js"),
   fleet: node("dist/bench/fleet/main.js"),
   diagnosis: node("dist/bench/diagnosis.js"),
   idle: node("dist/bench/idle.js"),
@@ -43,7 +44,8 @@ const where = { cwd: fileURLToPath(new URL("..", import.meta.url)), stdio: "inhe
 const isBuilt = process.env.HOLDFAST_BENCH_BUILT === "1";
 if (!isBuilt && spawnSync("npm", ["run", "--silent", "build"], where).status !== 0) process.exit(1);
 
-const [program, ...args] = BENCHMARKS[name];
+const hasCases = name === "failover" && options.some(option => /^--cases(=|$)/.test(option));
+const [program, ...args] = BENCHMARKS[hasCases ? "silent-faults" : name];
 const child = spawn(program, [...args, ...options], where);
 // The benchmark must get the chance to stop the servers that it has started.
 for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => child.kill(signal));

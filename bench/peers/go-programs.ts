@@ -38,6 +38,11 @@ export async function buildDriversFor(
 
 export const buildFleetDriver = (): Promise<string> => build("fleet-driver", "./fleet");
 
+export const buildSilentFaultsDriver = (): Promise<string> =>
+  build("silent-faults-driver", "./silent-faults");
+
+export const buildRelay = (): Promise<string> => build("relay", "./relay");
+
 export const buildZooKeeperDriver = (): Promise<string> => build("zookeeper-driver", "./zookeeper");
 
 export async function buildEtcdServer(): Promise<EtcdServer> {
@@ -49,5 +54,6 @@ export async function buildEveryGoProgram(): Promise<void> {
   await buildEtcdServer();
   await buildDriversFor(WORKLOADS);
   await buildFleetDriver();
+  await buildSilentFaultsDriver();
   await buildZooKeeperDriver();
 }
