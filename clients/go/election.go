@@ -77,7 +77,7 @@ func (e *Election) Lead(
 				return err
 			}
 			if ctx.Err() == nil {
-				e.c.settings.Logger.Warn("holdfast: the campaign failed and is retried",
+				e.c.settings.Logger.WarnContext(ctx, "holdfast: the campaign failed and is retried",
 					"election", e.name, "error", err)
 			}
 			if !sleep(ctx, workerPause) {

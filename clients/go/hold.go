@@ -124,7 +124,7 @@ func (h *hold) lose(loss LostError) {
 	// The holder may have found the loss first, by reading the clock.
 	if first := h.loss.Load(); !h.lossLogged && first.cause != ErrClosed {
 		h.lossLogged = true
-		h.c.logContext(&h.ctx, slog.LevelWarn, "holdfast: no longer held",
+		h.c.logContext(h.logValues(), slog.LevelWarn, "holdfast: no longer held",
 			"name", h.name, "token", h.token, "reason", first.explanation)
 	}
 	if h.onLost != nil {

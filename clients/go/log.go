@@ -11,9 +11,8 @@ func (c *Client) log(level slog.Level, msg string, args ...any) {
 }
 
 // logContext writes a record from another goroutine, because a handler may block or use the client.
-// The handler receives the values of ctx, but not its cancellation.
 func (c *Client) logContext(ctx context.Context, level slog.Level, msg string, args ...any) {
-	c.spawn(func() { c.settings.Logger.Log(context.WithoutCancel(ctx), level, msg, args...) })
+	c.spawn(func() { c.settings.Logger.Log(ctx, level, msg, args...) })
 }
 
 // warnOnce logs each message only once. The caller must not hold the client's lock.
@@ -22,3 +21,7 @@ func (c *Client) warnOnce(ctx context.Context, msg string, args ...any) {
 		c.settings.Logger.WarnContext(ctx, msg, args...)
 	}
 }
+
+// logValues returns the context for a record about h. It omits the cancellation, because the hold
+// has usually ended and a handler might drop the record.
+func (h *hold) logValues() context.Context { return context.WithoutCancel(h.ctx.Context) }

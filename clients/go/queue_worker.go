@@ -105,7 +105,7 @@ func (w *queueWorker[T]) start(item *Item[T]) {
 // finish reports the result of the handler to the cluster.
 func (w *queueWorker[T]) finish(item *Item[T], failure error) {
 	warn := func(msg string, err error) {
-		w.c.settings.Logger.Warn("holdfast: "+msg,
+		w.c.settings.Logger.WarnContext(item.logValues(), "holdfast: "+msg,
 			"queue", item.name, "id", item.ID, "attempt", item.Attempt, "error", err)
 	}
 	var err error

@@ -189,7 +189,7 @@ func (w *jobWorker) finish(run *Run, verdict verdict, failure error) {
 	log := w.c.settings.Logger.With(
 		"job", run.Job, "scheduledAt", run.ScheduledAt, "attempt", run.Attempt)
 	if failure != nil && verdict != workInterrupted {
-		log.Error("holdfast: a run has failed", "error", failure)
+		log.ErrorContext(run.logValues(), "holdfast: a run has failed", "error", failure)
 	}
 	switch verdict {
 	case workSettled:
@@ -197,7 +197,8 @@ func (w *jobWorker) finish(run *Run, verdict verdict, failure error) {
 		run.releaseAndWait(releaseWithin)
 	default:
 		if err := w.record(run, failure); err != nil {
-			log.Warn("holdfast: the outcome of a run could not be recorded", "error", err)
+			log.WarnContext(run.logValues(), "holdfast: the outcome of a run could not be recorded",
+				"error", err)
 		}
 	}
 }

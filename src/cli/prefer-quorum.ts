@@ -21,7 +21,7 @@ export async function preferringQuorum(
   const listed = endpoints?.split(",").filter(endpoint => endpoint.trim() !== "") ?? [];
   const tried =
     listed.length > 1 ? listed : Array.from({ length: SINGLE_ENDPOINT_ATTEMPTS }, () => endpoints);
-  const clients = tried.map(endpoint => connect(endpoint, { timeoutMs }));
+  const clients = tried.map(endpoint => connect(endpoint, { timeoutMs, quiet: true }));
   try {
     const attempts = clients.map(async client => {
       if (await knowsLeader(client)) return client;
