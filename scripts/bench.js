@@ -24,6 +24,7 @@ const BENCHMARKS = {
   "job-kills": node("dist/bench/jobs/kill-run.js"),
   "queue-kills": node("dist/bench/queues/kill-run.js"),
   "queue-rates": node("dist/bench/queues/rates.js"),
+  "queue-groups": node("dist/bench/queues/groups.js"),
   "queue-depth": node("dist/bench/queues/depth.js"),
   "lock-queues": node("--expose-gc", "dist/bench/micro/line.js"),
   apply: node("--expose-gc", "dist/bench/micro/apply.js"),

@@ -1,17 +1,18 @@
-/** A state machine with a work queue of one length, for depth.ts to measure. */
+/** A state machine with a work queue of one length, for depth.ts and groups.ts to measure. */
 import { nodeBytes } from "#src/server/ports/index.js";
 import {
   type Command,
   type CommandResult,
   EntryBuilder,
   type MachineOutput,
+  type ReadonlyState,
   SILENT,
   STATE_LIMITS,
   StateMachine,
 } from "#src/state/index.js";
 import { median } from "../load/report.js";
 
-const QUEUE = "q";
+export const QUEUE = "q";
 const LEASE = "a";
 const VALUE = "x".repeat(100);
 /** Items of a group, so that both orders are in it: of groups, and within one. */
@@ -34,6 +35,10 @@ export class StandingQueue {
     this.#run([{ kind: "lease.grant", lease: LEASE, ttlMs: 60_000 }]);
     this.#run([{ kind: "queue.configure", name: QUEUE, settings: { maxItems: 2 * length } }]);
     while (this.#pushed < length) this.#run([this.#push(Math.min(1_000, length - this.#pushed))]);
+  }
+
+  get state(): ReadonlyState {
+    return this.#machine.state;
   }
 
   /** Microseconds a step. The queue is as long afterwards as before. */

@@ -22,7 +22,7 @@ func traitsOf(op string) traits {
 		"lock.inspect", "lock.list", "slot.list", "slot.jobs", "job.get", "job.list", "job.runs",
 		"election.leader", "queue.inspect", "queue.list", "queue.items", "sequence.get",
 		"sequence.list", "auth.status", "auth.whoami", "user.get", "user.list", "role.get",
-		"role.list", "token.list", "job.output", "job.preview":
+		"role.list", "token.list", "job.output", "job.preview", "queue.groups":
 		return read
 	case "watch.start", "election.observe":
 		return read | streamed

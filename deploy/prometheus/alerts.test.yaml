@@ -161,7 +161,22 @@ tests:
           - exp_labels: { severity: info, job: holdfast, queue: mails }
             exp_annotations:
               summary: Items of mails have waited for 20m 0s
-              description: There are too few workers, or the queue is paused.
+              description: There are too few workers, a group is stuck, or the queue is paused. Run holdfast why and holdfast queue groups with the queue's name.
+
+  - name: blocked groups are counted unless they are muted
+    interval: 30s
+    input_series:
+      - { series: 'holdfast_queue_blocked_groups{job="holdfast",instance="n1",queue="events"}', values: "50x20" }
+      - { series: 'holdfast_findings{job="holdfast",code="dead-item-blocks",severity="warning"}', values: "1x9 0x10" }
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: HoldfastGroupsBlocked
+        exp_alerts:
+          - exp_labels: { severity: warning, job: holdfast, queue: events }
+            exp_annotations:
+              summary: "Blocked groups in events: 50"
+              description: Run holdfast queue groups with the queue's name to see the groups and their errors.
+      - { eval_time: 8m, alertname: HoldfastGroupsBlocked }
 
   - name: a muted work queue raises no alert
     interval: 30s

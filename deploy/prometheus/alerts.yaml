@@ -170,7 +170,17 @@ groups:
         labels: { severity: info }
         annotations:
           summary: "Items of {{ $labels.queue }} have waited for {{ $value | humanizeDuration }}"
-          description: There are too few workers, or the queue is paused.
+          description: There are too few workers, a group is stuck, or the queue is paused. Run holdfast why and holdfast queue groups with the queue's name.
+
+      - alert: HoldfastGroupsBlocked
+        expr: >-
+          max by (job, queue) (holdfast_queue_blocked_groups) > 0
+          unless on (job) sum by (job) (holdfast_findings{code="dead-item-blocks"}) == 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "Blocked groups in {{ $labels.queue }}: {{ $value }}"
+          description: Run holdfast queue groups with the queue's name to see the groups and their errors.
 
       - alert: HoldfastDeadItems
         expr: >-

@@ -12,7 +12,7 @@ import type { Latencies } from "./latency.js";
 import { lockMetrics } from "./locks.js";
 import { nodeMetrics } from "./node.js";
 import { collectProcessMetrics } from "./process.js";
-import { queueMetrics } from "./queues.js";
+import { attemptMetric, queueMetrics } from "./queues.js";
 
 /** Returns the expiry times of the `client` and `peer` certificates, in Unix milliseconds. */
 export type CertificateExpiries = () => Readonly<Record<string, number>>;
@@ -87,6 +87,7 @@ export class Metrics {
       ...this.#nodeFamilies(status),
       ...lockMetrics(coordinator.lockMetrics(), jsonCodec),
       ...queueMetrics(coordinator.queueMetrics(), jsonCodec),
+      attemptMetric(coordinator.queueAttempts(), jsonCodec),
       ...jobMetrics(coordinator.jobMetrics(), jsonCodec),
       gauge(
         "holdfast_findings",

@@ -1,9 +1,10 @@
 /** Metrics of work queues. Every node reports all queues. */
 import type { FieldCodec } from "../api/calls/byte-strings.js";
-import type { MeasuredQueue } from "../replica/coordinator/index.js";
-import { type Family, gauge, nameLabels } from "./family.js";
+import type { MeasuredQueue, QueueAttempts } from "../replica/coordinator/index.js";
+import { counter, type Family, gauge, nameLabels } from "./family.js";
 
 const STATES = ["ready", "blocked", "delayed", "claimed", "dead"] as const;
+const OUTCOMES = ["done", "failed", "dead"] as const;
 
 export function queueMetrics(queues: readonly MeasuredQueue[], codec: FieldCodec): Family[] {
   const labelled = queues.map(queue => ({ queue, labels: nameLabels("queue", queue.name, codec) }));
@@ -17,8 +18,13 @@ export function queueMetrics(queues: readonly MeasuredQueue[], codec: FieldCodec
     ),
     gauge(
       "holdfast_queue_waiting_seconds",
-      "How long the next item has been waiting for a worker.",
+      "The longest current wait of a ready or blocked item.",
       labelled.map(({ queue, labels }) => ({ labels, value: (queue.waitingMs ?? 0) / 1_000 })),
+    ),
+    gauge(
+      "holdfast_queue_blocked_groups",
+      "Groups that a dead item blocks.",
+      labelled.map(({ queue, labels }) => ({ labels, value: queue.blockedGroups ?? 0 })),
     ),
     gauge(
       "holdfast_queue_wait_accepted",
@@ -29,4 +35,15 @@ export function queueMetrics(queues: readonly MeasuredQueue[], codec: FieldCodec
       })),
     ),
   ];
+}
+
+export function attemptMetric(queues: readonly QueueAttempts[], codec: FieldCodec): Family {
+  return counter(
+    "holdfast_queue_attempts_total",
+    "Attempts to process an item that ended while this node was the leader, by outcome.",
+    queues.flatMap(queue => {
+      const labels = nameLabels("queue", queue.name, codec);
+      return OUTCOMES.map(outcome => ({ labels: { ...labels, outcome }, value: queue[outcome] }));
+    }),
+  );
 }

@@ -42,7 +42,7 @@ export interface OperationProperties {
   /**
    * When a call is expensive. Clients take turns with expensive calls (`costOf` in src/api).
    * - `cheap`: never.
-   * - `search`: always, because it examines all names, or all records of a job.
+   * - `search`: always, because it examines all names, or all records of a job or a queue.
    * - `listing`: with a large or absent `limit`, or with a filter that examines every entry.
    * - `value`, `span`, `history`: with a large `value`, a range of keys, or a past `revision`.
    * - `successor`, `items`: with `toKey`, or without `ids`, because many entries change.
@@ -152,6 +152,7 @@ export const OPERATION_TABLE = {
   "queue.nack":         write("dedup",    "prompt",   "quorum",  "cheap",     "user",   "quiet", "release"),
   "queue.inspect":       read("get",      "prompt",   "quorum",  "cheap",     "user",   "quiet", "normal"),
   "queue.list":          read("get",      "prompt",   "quorum",  "listing",   "user",   "quiet", "normal"),
+  "queue.groups":        read("get",      "prompt",   "quorum",  "search",    "user",   "quiet", "normal"),
   "queue.items":         read("get",      "prompt",   "quorum",  "listing",   "user",   "quiet", "normal"),
   "queue.requeue":      write("dedup",    "prompt",   "quorum",  "items",     "user",   "quiet", "normal"),
   "queue.purge":        write("dedup",    "prompt",   "quorum",  "items",     "user",   "audit", "normal"),

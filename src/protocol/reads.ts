@@ -7,6 +7,7 @@ export const SHORT_PAGE = 100;
 interface Listing {
   readonly limit?: unknown;
   readonly owner?: unknown;
+  readonly group?: unknown;
   readonly orderBy?: unknown;
 }
 
@@ -18,7 +19,10 @@ export const isLongPage = ({ limit }: Listing): boolean =>
  * response can be large.
  */
 export const isLongListing = (params: Listing): boolean =>
-  params.owner !== undefined || params.orderBy === "wait" || isLongPage(params);
+  params.owner !== undefined ||
+  params.group !== undefined ||
+  params.orderBy === "wait" ||
+  isLongPage(params);
 
 /** Whether no branch of the transaction writes. */
 export const readsOnly = ({ success = [], failure = [] }: TxnBranches): boolean =>

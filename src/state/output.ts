@@ -94,7 +94,7 @@ export const requestIdOf = (
 ): string => ("key" in identity ? `/${identity.key}` : `${identity.client}/${identity.number}`);
 
 /** How an attempt to process an item ended, or null if the change did not end an attempt. */
-export type ItemOutcome = "done" | "failed" | null;
+export type ItemOutcome = "done" | "failed" | "dead" | null;
 
 export interface MachineOutput {
   /** The result of a command. Called once for each command, after all its events. */

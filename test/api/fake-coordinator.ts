@@ -180,6 +180,10 @@ export class FakeCoordinator implements Coordinator {
     return this.jobs;
   }
 
+  queueAttempts() {
+    return this.workQueues.map(({ name }) => ({ name, done: 7, failed: 5, dead: 4 }));
+  }
+
   queueMetrics(): readonly ResultOf<"queue.inspect">[] {
     return this.workQueues;
   }

@@ -240,9 +240,16 @@ export const EXAMPLES: { readonly [Name in OperationName]: Examples } = {
   ],
   "queue.inspect": [[{ name: "q" }], [{}]],
   "queue.list": [[{}, { prefix: "a", after: "b", limit: 5 }], [{ limit: 0 }]],
+  "queue.groups": [
+    [{ name: "q" }, { name: "q", group: "g", limit: 5 }],
+    [{ name: "q", group: "" }],
+  ],
   "queue.items": [
-    [{ name: "q" }, { name: "q", state: "dead", afterId: 7 }],
-    [{ name: "q", state: "ready" }],
+    [{ name: "q" }, { name: "q", state: "dead", afterId: 7, group: "g" }],
+    [
+      { name: "q", state: "ready" },
+      { name: "q", group: "" },
+    ],
   ],
   "queue.requeue": [[{ name: "q" }, { name: "q", ids: [1] }], [{ name: "q", ids: [] }]],
   "queue.purge": [

@@ -211,7 +211,9 @@ test("/metrics has the items of each work queue, and how long the next one has w
     paused: false,
   };
   const counts = { ready: 2, blocked: 1, delayed: 0, claimed: 3, dead: 4 };
-  node.coordinator.workQueues = [{ name: "mails", settings, ...counts, waitingMs: 1_500 }];
+  node.coordinator.workQueues = [
+    { name: "mails", settings, ...counts, waitingMs: 1_500, blockedGroups: 2 },
+  ];
   const { text } = await node.ask("GET", "/metrics");
   expect(text.split("\n").filter(line => line.startsWith("holdfast_queue_"))).toEqual([
     'holdfast_queue_items{queue="mails",state="ready"} 2',
@@ -220,7 +222,11 @@ test("/metrics has the items of each work queue, and how long the next one has w
     'holdfast_queue_items{queue="mails",state="claimed"} 3',
     'holdfast_queue_items{queue="mails",state="dead"} 4',
     'holdfast_queue_waiting_seconds{queue="mails"} 1.5',
+    'holdfast_queue_blocked_groups{queue="mails"} 2',
     'holdfast_queue_wait_accepted{queue="mails"} 0',
+    'holdfast_queue_attempts_total{queue="mails",outcome="done"} 7',
+    'holdfast_queue_attempts_total{queue="mails",outcome="failed"} 5',
+    'holdfast_queue_attempts_total{queue="mails",outcome="dead"} 4',
   ]);
   const names = ["%E9", "\u00e9", "\u00c3\u00a9"];
   node.coordinator.workQueues = names.map(name => ({ name, settings, ...counts }));

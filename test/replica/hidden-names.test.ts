@@ -31,6 +31,17 @@ function createQueues(s: Cluster, names: readonly string[]): void {
 const list = (s: Cluster, client: Client, params: ParamsOf<"queue.list">) =>
   s.result(client.call("queue.list", { onlyVisible: true, ...params }));
 
+it.each(["queue.groups", "queue.items"] as const)("%s needs permission to read the queue", op => {
+  const s = new Cluster();
+  const ana = restricted(s, { prefix: "open/" });
+  const calls = ["open/q", "secret/q"].map(name => ana.call(op, { name, group: "g" }));
+  s.loop.settle();
+  expect(calls.map(({ outcome }) => outcome)).toMatchObject([
+    { ok: true },
+    { failure: { code: "PERMISSION_DENIED" } },
+  ]);
+});
+
 it("an explanation does not name the hidden lock that a holder waits for", () => {
   const s = new Cluster();
   const client = s.client();

@@ -23,6 +23,7 @@ import { ReadyItems } from "../../src/state/work-queue/work-queue.js";
 import { cases } from "../effort.js";
 import { Driver, restored } from "./driver.js";
 import { QueueModel } from "./queue-model.js";
+import { wrongQueue } from "./random/invariants.js";
 
 const ROUNDS = { numRuns: cases(250) };
 const Q = "q";
@@ -197,6 +198,7 @@ class Pair {
   }
 
   compare(): void {
+    expect(wrongQueue(this.driver.machine, Q)).toBeNull();
     const shown = ({
       id,
       place,

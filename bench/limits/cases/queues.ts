@@ -65,7 +65,9 @@ export const QUEUE_CASES: Cases<"queue" | "sequence"> = {
   ],
   "queue.inspect": [inState("items", "with workers", () => ({ ...QUEUE, workers: true }))],
   "queue.list": [inState("names", "longest page", world => ({ ...page(world), workers: true }))],
+  "queue.groups": [inState("items", "longest page", world => ({ ...QUEUE, ...page(world) }))],
   "queue.items": [
+    inState("items", "rare group", () => ({ ...QUEUE, group: "none", limit: 1 })),
     inState("items", "longest page", world => ({ ...QUEUE, ...page(world) })),
     inState("items", "rare state", () => ({ ...QUEUE, state: "dead", limit: 1 })),
   ],

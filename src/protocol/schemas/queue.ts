@@ -228,7 +228,10 @@ const queue = {
   claimed: count("Items that workers have claimed."),
   dead: count("Items that are no longer retried."),
   oldestMs: Type.Optional(count("How long ago the oldest item that is not dead was pushed.")),
-  waitingMs: Type.Optional(count("How long the next item has been waiting for a worker.")),
+  waitingMs: Type.Optional(
+    count("The longest current wait of a ready or blocked item, including its wait in its group."),
+  ),
+  blockedGroups: Type.Optional(count("The number of groups that a dead item blocks, if any.", 1)),
   pause: Type.Optional(
     record(
       {
@@ -279,8 +282,46 @@ export const QueueListResult = record({
   next: Type.Optional(NextName),
   lastKnown: Type.Optional(LastKnown),
 });
+export const QueueGroupsParams = record({
+  name: QueueName,
+  group: Type.Optional(text("Only this group.", 1)),
+  limit: Type.Optional(count("The maximum number to return; default 100.", 1, LIMITS.rangeRecords)),
+  consistency: Type.Optional(Consistency),
+});
+export const QueueGroupsResult = record({
+  groups: Type.Array(
+    record({
+      group: Group,
+      state: Type.Union(
+        [
+          Type.Literal("blocked"),
+          Type.Literal("retrying"),
+          Type.Literal("claimed"),
+          Type.Literal("ready"),
+          Type.Literal("idle"),
+        ],
+        {
+          description:
+            "The first item is dead (`blocked`), waiting for a retry (`retrying`), `claimed` or `ready`. An `idle` group has only dead items that block nothing.",
+        },
+      ),
+      backlog: count("The number of items that have joined the group and are not dead."),
+      dead: count("The number of dead items."),
+      ageMs: Type.Optional(count("How long ago the first item joined the group.")),
+      itemId: Type.Optional(count("The id of the first item.", 1)),
+      attempt: Type.Optional(count("The number of times that the first item has been claimed.")),
+      owner: Type.Optional(Owner),
+      dueInMs: Type.Optional(count("The time until the first item is retried.")),
+      error: Type.Optional(
+        remark("The error of the first item if it has failed, or else that of the last dead item."),
+      ),
+    }),
+  ),
+  total: count("The number of matching groups, including those that are not listed."),
+});
 export const QueueItemsParams = record({
   name: QueueName,
+  group: Type.Optional(text("Only items that were pushed with this group.", 1)),
   state: Type.Optional(
     Type.Union([Type.Literal("dead"), Type.Literal("delayed")], {
       description: "Only items in this state.",
@@ -288,6 +329,7 @@ export const QueueItemsParams = record({
   ),
   afterId: Type.Optional(count("Start after this id. Used for pagination.")),
   limit: Type.Optional(Limit),
+  consistency: Type.Optional(Consistency),
 });
 export const QueueItemsResult = record({
   items: Type.Array(
@@ -408,6 +450,13 @@ export const QUEUE_OPERATIONS = {
     description: "Lists the work queues, by name.",
     params: QueueListParams,
     result: QueueListResult,
+    errors: [],
+  },
+  "queue.groups": {
+    description:
+      "Lists the groups of a work queue with their backlog, age and last error, worst first.",
+    params: QueueGroupsParams,
+    result: QueueGroupsResult,
     errors: [],
   },
   "queue.items": {

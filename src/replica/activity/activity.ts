@@ -4,6 +4,7 @@
  * counted in the minute in which they originally happened.
  */
 import type { ItemOutcome, RequestEnd, StateMachine } from "../../state/index.js";
+import { Attempts } from "./attempts.js";
 import { Minutes } from "./minutes.js";
 
 /** The part of the replica's core that this module uses. */
@@ -15,6 +16,7 @@ export class Activity {
   readonly #core: ActivityCore;
   readonly locks = new Minutes();
   readonly queues = new Minutes();
+  readonly attempts = new Attempts();
 
   constructor(core: ActivityCore) {
     this.#core = core;
@@ -36,7 +38,7 @@ export class Activity {
 
   backlogChanged(queue: string, before: number, after: number, outcome: ItemOutcome): void {
     const bucket = this.queues.move(queue, this.#core.machine.wallTimeMs, before, after);
-    if (bucket !== null && outcome !== null) bucket[outcome]++;
+    if (bucket !== null && outcome !== null) bucket[outcome === "done" ? "done" : "failed"]++;
   }
 
   /** Called after a snapshot was installed. The snapshot hides the events that led to it. */

@@ -109,7 +109,12 @@ export class Applier implements MachineOutput {
   }
 
   backlogChanged(queue: string, before: number, after: number, outcome: ItemOutcome): void {
-    this.#core.activity.backlogChanged(queue, before, after, outcome);
+    const { activity, log, machine } = this.#core;
+    activity.backlogChanged(queue, before, after, outcome);
+    // Only the leader counts, because a replayed log would look like a burst of work. The other
+    // nodes report zeros, from which Prometheus can compute a new leader's first increase.
+    const counts = activity.attempts.of(queue, machine.clusterTimeMs);
+    if (counts !== null && outcome !== null && log.leadership().serving) counts[outcome]++;
   }
 
   yieldAsked(ask: YieldAsk): void {

@@ -102,6 +102,10 @@ export class NodeCoordinator implements Coordinator {
     return this.#core.starting ? [] : this.#core.diagnosis.counts();
   }
 
+  queueAttempts() {
+    return this.#core.activity.attempts.all();
+  }
+
   queueMetrics() {
     return queueMetrics(this.#core);
   }

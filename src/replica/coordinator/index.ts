@@ -279,6 +279,15 @@ export type MeasuredQueue = ResultOf<"queue.inspect"> & {
   readonly isWaitAccepted?: boolean;
 };
 
+/** The attempts of a work queue that ended while this node was the leader. */
+export interface QueueAttempts {
+  readonly name: string;
+  readonly done: number;
+  /** Failed attempts whose item is retried. */
+  readonly failed: number;
+  readonly dead: number;
+}
+
 export interface JobMetrics {
   /** The number of jobs with a definition, which may exceed the length of `jobs`. */
   readonly defined: number;
@@ -362,6 +371,7 @@ export interface Coordinator {
   /** Returns the lock metrics for /metrics. */
   lockMetrics(): readonly LockGroupMetrics[];
   queueMetrics(): readonly MeasuredQueue[];
+  queueAttempts(): readonly QueueAttempts[];
   jobMetrics(): JobMetrics;
   /**
    * Returns the number of findings of each kind in the last diagnosis, or an empty list before the

@@ -1,20 +1,31 @@
 /** Findings about a work queue's settings and items. See also `worker-findings.ts`. */
 import { formatDuration, plural } from "holdfast-protocol";
-import type { QueueItem, WorkQueueView } from "../../state/index.js";
-import { command, type Finding, type Moment } from "./finding.js";
+import {
+  type DeadItems,
+  deadItemsOf,
+  type ReadonlyState,
+  viewGroup,
+  type WorkQueueView,
+} from "../../state/index.js";
+import { command, type Finding, type Moment, stated } from "./finding.js";
 import { shownText, waiting } from "./words.js";
 
-/** `blocking` is a dead item that blocks its group. */
+/** Dead items may be kept on purpose, so they are a warning only for this long after a death. */
+const RECENT_DEATH_MS = 24 * 3_600_000;
+
 export function queueFindings(
+  state: ReadonlyState,
   moment: Moment,
   queue: WorkQueueView,
-  blocking: QueueItem | undefined,
 ): Finding[] {
-  const { counts } = queue;
+  const blocking = deadItemsOf(state, queue.name, "blocking");
+  const others = deadItemsOf(state, queue.name, "others");
   const found: (Finding | null)[] = [
     queue.settings.paused ? pausedQueue(moment, queue) : null,
-    blocking === undefined ? null : blockedGroup(moment, queue, blocking),
-    counts.dead > 0 && blocking === undefined ? deadItems(moment, queue) : null,
+    blocking?.count === 1
+      ? blockedGroup(state, moment, queue, blocking)
+      : blocking && blockedGroups(moment, queue, blocking),
+    others && deadItems(moment, queue, others),
   ];
   return found.filter(one => one !== null);
 }
@@ -22,14 +33,14 @@ export function queueFindings(
 const subject = ({ name }: WorkQueueView) => ({ kind: "queue", name }) as const;
 
 function pausedQueue(moment: Moment, queue: WorkQueueView): Finding {
-  const { counts, readySinceMs } = queue;
+  const { counts, waitingSinceMs } = queue;
   const { atMs = 0, by = "", why = "" } = queue.pause ?? {};
   const sinceMs = atMs > 0 ? Math.max(0, moment.nowMs - atMs) : null;
   const items = counts.ready + counts.blocked;
   const who = by === "" ? "" : ` by ${shownText(moment.bytes, by)}`;
   const since = sinceMs === null ? "" : ` ${formatDuration(sinceMs)} ago`;
   const reason = why === "" ? "" : `: "${shownText(moment.bytes, why)}"`;
-  const oldestMs = readySinceMs === null ? 0 : moment.nowMs - readySinceMs;
+  const oldestMs = waitingSinceMs === null ? 0 : moment.nowMs - waitingSinceMs;
   const oldest =
     items === 0
       ? "No items are waiting."
@@ -49,20 +60,24 @@ function pausedQueue(moment: Moment, queue: WorkQueueView): Finding {
   };
 }
 
-function blockedGroup(moment: Moment, queue: WorkQueueView, item: QueueItem): Finding {
+function blockedGroup(
+  state: ReadonlyState,
+  moment: Moment,
+  queue: WorkQueueView,
+  { first: item }: DeadItems,
+): Finding {
   const sinceMs = Math.max(0, moment.nowMs - item.sinceMs);
   const error = item.error === "" ? "" : `: ${shownText(moment.bytes, item.error)}`;
   const group = shownText(moment.bytes, item.group);
-  const { blocked } = queue.counts;
   return {
     ...subject(queue),
     code: "dead-item-blocks",
-    severity: blocked > 0 ? "warning" : "notice",
+    severity: "warning",
     cause: `Item ${item.id} failed ${plural(item.attempt, "time")} and is blocking its group "${group}"${error}.`,
     summary: `Item ${item.id} is blocking its group "${group}".`,
     details: `It failed ${plural(item.attempt, "time")}${error}.`,
     sinceMs,
-    waitingCount: blocked,
+    waitingCount: viewGroup(state, queue.name, item.group)?.backlog ?? 0,
     advice: "Fix the cause and requeue the item, or delete the item.",
     action: "requeue",
     itemId: item.id,
@@ -70,13 +85,38 @@ function blockedGroup(moment: Moment, queue: WorkQueueView, item: QueueItem): Fi
   };
 }
 
-function deadItems(moment: Moment, queue: WorkQueueView): Finding {
-  const { dead } = queue.counts;
+/** Describes the item that died last. */
+function lastDeathText({ bytes, nowMs }: Moment, { count, last }: DeadItems): string {
+  const group = last.group === "" ? "" : ` of group "${shownText(bytes, last.group)}"`;
+  const error = last.error === "" ? "" : `: ${shownText(bytes, last.error)}`;
+  const ago = formatDuration(Math.max(0, nowMs - last.sinceMs));
+  const item = count === 1 ? "Item" : "Most recently, item";
+  return `${item} ${last.id}${group} failed ${ago} ago${error}.`;
+}
+
+function blockedGroups(moment: Moment, queue: WorkQueueView, dead: DeadItems): Finding {
+  return {
+    ...subject(queue),
+    code: "dead-item-blocks",
+    severity: "warning",
+    ...stated(`${dead.count} groups are blocked by dead items.`, lastDeathText(moment, dead)),
+    sinceMs: Math.max(0, moment.nowMs - dead.first.sinceMs),
+    waitingCount: queue.counts.blocked,
+    advice: "Check the errors with holdfast queue groups, fix their cause, and requeue the items.",
+    // Requeueing all items would also repeat those that their groups have already passed.
+    ...(dead.count === queue.counts.dead
+      ? { action: "requeue", ...command(moment, "queue", "requeue", queue.name, "--all") }
+      : command(moment, "queue", "groups", queue.name)),
+  };
+}
+
+function deadItems(moment: Moment, queue: WorkQueueView, dead: DeadItems): Finding {
+  const summary = `${plural(dead.count, "item")} failed and will not be retried.`;
   return {
     ...subject(queue),
     code: "dead-items",
-    severity: "notice",
-    cause: `${plural(dead, "item")} failed and will not be retried.`,
+    severity: moment.nowMs - dead.last.sinceMs < RECENT_DEATH_MS ? "warning" : "notice",
+    ...stated(summary, lastDeathText(moment, dead)),
     waitingCount: 0,
     advice: "Check the errors, then requeue or delete the items.",
     action: "requeue",

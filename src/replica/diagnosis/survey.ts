@@ -7,7 +7,6 @@ import {
   holdingsOf,
   type LockFacts,
   listJobNames,
-  listQueueItems,
   listWorkQueues,
   lockFacts,
   type QueueItem,
@@ -40,7 +39,6 @@ const MAX_IDLE = 20_000;
 /** The maximum number of recently released locks. These locks appear only in search results. */
 const MAX_FREE = 20_000;
 const MAX_CYCLES = 100;
-const MAX_DEAD = 100;
 const MAX_HELD = 100;
 
 export interface LockRow {
@@ -295,13 +293,9 @@ export function findingsOfQueue(
   queue: WorkQueueView,
   claims: Claims | undefined,
 ): Finding[] {
-  const { name, counts, settings } = queue;
-  const mayBlock = counts.dead > 0 && settings.blockOnDead;
-  const dead = mayBlock ? listQueueItems(machine.state, name, 0, MAX_DEAD, true).items : [];
-  const blocking = dead.find(({ blocks }) => blocks);
   return [
     ...workerFindings(machine.state, moment, queue, claims),
-    ...queueFindings(moment, queue, blocking),
+    ...queueFindings(machine.state, moment, queue),
   ];
 }
 

@@ -119,7 +119,7 @@ export function queueUse(
 ): Use | null {
   const expected = expectationOf(state, "queue", queue.name);
   const usual = usualOf(state, "claim", queue.name);
-  const { counts, readySinceMs, settings } = queue;
+  const { counts, waitingSinceMs, settings } = queue;
   const { ready, blocked, delayed, claimed, dead } = counts;
   const all = ready + blocked + delayed + claimed + dead;
   const isKnown = (workers ?? expected ?? usual) !== undefined || settings.paused;
@@ -128,9 +128,9 @@ export function queueUse(
   const states = parts.map(([state, n]) => `${n} ${state}`).join(", ");
   const items = all === 0 ? "no items" : `${plural(all, "item")} (${states})`;
   const oldest =
-    readySinceMs === null
+    waitingSinceMs === null
       ? ""
-      : `; the next item has been waiting for ${formatDuration(moment.nowMs - readySinceMs)}`;
+      : `; the longest wait is ${formatDuration(moment.nowMs - waitingSinceMs)}`;
   const who = plural(workers?.size ?? 0, "worker");
   const text = `The queue has ${who} and ${items}${oldest}.${retryText(state, moment, queue)}`;
   return { kind: "queue", state: text, ...normOf(expected, usual) };

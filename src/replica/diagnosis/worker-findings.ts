@@ -47,7 +47,8 @@ function withoutWorker(state: ReadonlyState, moment: Moment, queue: WorkQueueVie
   // A worker that works through a backlog holds no item between two claims.
   const sinceMs =
     moment.nowMs - Math.max(readySinceMs, lastWorkedMs(state, name), queue.rateLimitedUntilMs);
-  const waitedMs = moment.nowMs - readySinceMs;
+  const waitedMs = moment.nowMs - (queue.waitingSinceMs ?? readySinceMs);
+  const waitingCount = counts.ready + counts.blocked;
   const declaredMs = expectationOf(state, "queue", name)?.waitMs ?? 0;
   if (sinceMs < NO_WORKER_NOTICE_MS || (declaredMs > 0 && waitedMs <= declaredMs)) return null;
   // Items regularly wait for long in a queue that a scheduled job drains.
@@ -58,9 +59,9 @@ function withoutWorker(state: ReadonlyState, moment: Moment, queue: WorkQueueVie
     name,
     code: "no-worker",
     severity: declaredMs > 0 || isLate ? "warning" : "notice",
-    cause: `No worker is claiming items. ${waiting(counts.ready, "item")} for ${formatDuration(waitedMs)}.`,
+    cause: `No worker is claiming items. ${waiting(waitingCount, "item")} for ${formatDuration(waitedMs)}.`,
     sinceMs,
-    waitingCount: counts.ready,
+    waitingCount,
     advice:
       "Start a worker, or find out why the workers are not running. If the queue is drained on a schedule, use holdfast expect.",
     ...command(moment, "queue", "items", name),
@@ -68,25 +69,28 @@ function withoutWorker(state: ReadonlyState, moment: Moment, queue: WorkQueueVie
 }
 
 function oldBacklog(state: ReadonlyState, moment: Moment, queue: WorkQueueView): Finding | null {
-  const { name, counts, readySinceMs } = queue;
+  const { name, counts, waitingSinceMs, hasGroups } = queue;
   const declaredMs = expectationOf(state, "queue", name)?.waitMs ?? 0;
-  if (declaredMs === 0 || readySinceMs === null) return null;
+  if (declaredMs === 0 || waitingSinceMs === null) return null;
   // Items that the rate limit holds back are not waiting for a worker.
-  const lateMs = moment.nowMs - Math.max(readySinceMs, queue.rateLimitedUntilMs) - declaredMs;
+  const lateMs = moment.nowMs - Math.max(waitingSinceMs, queue.rateLimitedUntilMs) - declaredMs;
   if (lateMs <= 0) return null;
-  const waitedMs = moment.nowMs - readySinceMs;
+  const waitedMs = moment.nowMs - waitingSinceMs;
+  const waitingCount = counts.ready + counts.blocked;
   return {
     kind: "queue",
     name,
     code: "backlog-old",
     severity: "warning",
     cause:
-      `The queue is processed too slowly. ${waiting(counts.ready, "item")} for up to ` +
+      `The queue is processed too slowly. ${waiting(waitingCount, "item")} for up to ` +
       `${formatDuration(waitedMs)}, but at most ${formatDuration(declaredMs)} is expected.`,
     sinceMs: lateMs,
-    waitingCount: counts.ready,
-    advice: "Add workers, and check whether a setting of the queue limits them.",
-    ...command(moment, "queue", "inspect", name),
+    waitingCount,
+    advice: hasGroups
+      ? "Check which groups are behind, and why. More workers help only if many groups are ready."
+      : "Add workers, and check whether a setting of the queue limits them.",
+    ...command(moment, "queue", hasGroups ? "groups" : "inspect", name),
   };
 }
 

@@ -262,6 +262,25 @@ export function reading<Name extends OperationName>(
   };
 }
 
+/**
+ * Answers a call with a read that is too long for one event-loop iteration. Each step is queued as
+ * a long read, so all other work takes priority, and entries are applied between the steps.
+ */
+export function readInSteps<Name extends OperationName>(
+  call: PendingCall<Name>,
+  steps: Generator<void, ResultOf<Name>, undefined>,
+): void {
+  const step = (): void => {
+    if (call.connection.hasLeft) call.onCancel?.();
+    if (call.answered) return;
+    const next = steps.next();
+    if (next.done === true) call.succeed(next.value);
+    else call.core.reads.readOwn(new Read(call, step, true));
+  };
+  call.onCancel = () => call.fail({ code: "CANCELLED", message: "the call was cancelled" });
+  withState(call, call.params, step, true);
+}
+
 const isLongRead = (operation: OperationName, params: object): boolean =>
   OPERATION_TABLE[operation].cost === "listing" && isLongListing(params);
 

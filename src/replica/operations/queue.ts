@@ -4,18 +4,15 @@ import { isLongListing, type ParamsOf, type ResultOf } from "holdfast-protocol";
 import {
   type CommandResult,
   claimDeadline,
+  deadItemsOf,
   expectationOf,
   type HoldDeadline,
-  type ItemNumbers,
-  listQueueItems,
   listWorkQueues,
   muteOf,
   NEED,
   nextInSequence,
   type PushedResult,
-  type QueueItem,
   readSequences,
-  stateOf,
   viewRate,
   viewWorkQueue,
   type WorkQueueView,
@@ -44,6 +41,7 @@ import {
 import { pageFor, withSurvey } from "./diagnosis.js";
 import { leaseEnded } from "./lease.js";
 import { inLog, needing, type Operations } from "./operation.js";
+import { groups, items } from "./queue-contents.js";
 
 const DEFAULT_SHOWN = 1000;
 /** A queue has about twenty fields, and a page is encoded without interruption. */
@@ -253,27 +251,21 @@ export const list: Handler<"queue.list"> = (call, params) =>
     withState(call, params, read, isLongListing(params));
   });
 
-export const items = reading<"queue.items">(
-  ({ core }, { name, afterId = 0, limit = DEFAULT_SHOWN, state }) => {
-    const [isDead, isDelayed] = [state === "dead", state === "delayed"];
-    const found = listQueueItems(core.machine.state, name, afterId, limit, isDead, isDelayed);
-    return { items: found.items.map(item => itemView(core, item)), more: found.more };
-  },
-);
-
 function viewOf(
   core: ReplicaCore,
-  { name, settings, pause, counts, oldestMs, readySinceMs }: WorkQueueView,
+  { name, settings, pause, counts, oldestMs, waitingSinceMs }: WorkQueueView,
   workers: WorkersByQueue | null = null,
 ): ResultOf<"queue.inspect"> {
   const since = (ms: number): number => Math.max(0, core.clusterNowMs() - ms);
+  const blocking = deadItemsOf(core.machine.state, name, "blocking");
   const rate = viewRate(core.machine.state, name, core.clusterNowMs());
   return {
     name,
     settings,
     ...counts,
     ...(oldestMs === null ? {} : { oldestMs: since(oldestMs) }),
-    ...(readySinceMs === null ? {} : { waitingMs: since(readySinceMs) }),
+    ...(waitingSinceMs === null ? {} : { waitingMs: since(waitingSinceMs) }),
+    ...(blocking === null ? {} : { blockedGroups: blocking.count }),
     ...(pause === null ? {} : { pause: { sinceMs: since(pause.atMs), ...saidBy(pause) } }),
     ...(rate === null ? {} : { rate: { used: rate.used, limitedForMs: rate.limitedForMs } }),
     ...(workers === null ? {} : workersView(workers.get(name))),
@@ -292,7 +284,13 @@ function workersView(workers: Workers = new Map()) {
 const MEASURED_QUEUES = 100;
 
 /** The findings that explain why items wait. */
-const WAIT_CODES = ["no-worker", "worker-stuck", "backlog-old", "queue-paused"] as const;
+const WAIT_CODES = [
+  "no-worker",
+  "worker-stuck",
+  "backlog-old",
+  "dead-item-blocks",
+  "queue-paused",
+] as const;
 
 export function queueMetrics(core: ReplicaCore): readonly MeasuredQueue[] {
   const { state } = core.machine;
@@ -306,28 +304,6 @@ export function queueMetrics(core: ReplicaCore): readonly MeasuredQueue[] {
   }));
 }
 
-const numbersView = ({ sequence, first, last }: ItemNumbers) => ({ name: sequence, first, last });
-
-function itemView(core: ReplicaCore, item: QueueItem): ResultOf<"queue.items">["items"][number] {
-  const nowMs = core.clusterNowMs();
-  const { id, value, group, attempt, error, lease, dueMs, atMs, numbers } = item;
-  const owner = lease === "" ? "" : (core.machine.state.leases.get(lease)?.owner ?? "");
-  return {
-    id,
-    state: stateOf(item),
-    value,
-    ...(group === "" ? {} : { group }),
-    attempt,
-    ...(error === "" ? {} : { error }),
-    ...(owner === "" ? {} : { owner }),
-    ageMs: Math.max(0, nowMs - item.pushedMs),
-    sinceMs: Math.max(0, nowMs - item.sinceMs),
-    ...(dueMs === 0 ? {} : { dueInMs: Math.max(0, dueMs - nowMs) }),
-    ...(atMs === 0 ? {} : { atMs, dueInMs: Math.max(0, atMs - core.wall.nowMs()) }),
-    ...(numbers.length === 0 ? {} : { numbers: numbers.map(numbersView) }),
-  };
-}
-
 export const QUEUE_OPERATIONS: Operations<"queue" | "sequence"> = {
   "queue.push": inLog(push),
   "queue.claim": inLog(claimItems),
@@ -336,6 +312,7 @@ export const QUEUE_OPERATIONS: Operations<"queue" | "sequence"> = {
   "queue.nack": inLog(nack),
   "queue.inspect": needing(seeing, inspect),
   "queue.list": needing(seeingList, list),
+  "queue.groups": needing(({ name }, permissions) => permissions.name(NEED.read, name), groups),
   "queue.items": needing(({ name }, permissions) => permissions.name(NEED.read, name), items),
   "queue.requeue": inLog(requeue),
   "queue.purge": inLog(purge),

@@ -7,7 +7,7 @@ import { recordClaim } from "../diagnosis/durations.js";
 import type { ClaimEnd, ItemOutcome } from "../output.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { type Ended, tryApart, tryNext, waitingFor } from "./apart.js";
-import { type QueueItem, stateOf } from "./item.js";
+import { isInGroup, type QueueItem, stateOf } from "./item.js";
 import { backoffMs } from "./settings.js";
 import type { WorkQueue } from "./work-queue.js";
 import { enterGroup } from "./work-queues.js";
@@ -69,6 +69,7 @@ function leaveGroup(state: ReplicatedState, queue: WorkQueue, item: QueueItem): 
   const { workQueues, clusterTimeMs: sinceMs } = state;
   const group = item.group === "" ? undefined : queue.groups.get(item.group);
   if (group === undefined) return;
+  if (isInGroup(item)) group.size--;
   if (group.first !== item.id) {
     group.noteGone(id => workQueues.item(queue, id) !== undefined);
     return;
@@ -107,7 +108,7 @@ export function fail(
     const blocks = settings.blockOnDead && item.group !== "";
     const dead = { ...free, dead: true, blocks };
     workQueues.put(queue, item, dead);
-    reportBacklog(state, queue, -1, "failed");
+    reportBacklog(state, queue, -1, "dead");
     if (!blocks) leaveGroup(state, queue, item);
     return dead;
   }

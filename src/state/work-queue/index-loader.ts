@@ -2,7 +2,7 @@
  * Rebuilds the order of groups and of claimable items while a snapshot is being read. Items arrive
  * in the order of their ids. Sorting all of them after the last item would block the node.
  */
-import { type QueueItem, stateOf } from "./item.js";
+import { isInGroup, type QueueItem, stateOf } from "./item.js";
 import type { IdQueue, WorkQueue } from "./work-queue.js";
 import { enterGroup, type WorkQueues } from "./work-queues.js";
 
@@ -28,8 +28,7 @@ export class IndexLoader {
 
   add(queue: WorkQueue, item: QueueItem): void {
     if (stateOf(item) === "ready") queue.ready.restore(item.id, item.turn);
-    const isInGroup = item.group !== "" && item.place > 0 && !(item.dead && !item.blocks);
-    if (!isInGroup || enterGroup(queue, item)) return;
+    if (!isInGroup(item) || enterGroup(queue, item)) return;
     const ids = queue.groups.get(item.group) as IdQueue;
     const members = this.#members.get(ids) ?? [this.#queues.item(queue, ids.first ?? 0) ?? item];
     this.#members.set(ids, members);

@@ -78,13 +78,24 @@ export function stateOf(item: QueueItem): ItemState {
   return item.turn > 0 ? "ready" : "blocked";
 }
 
+/** Whether the item has a place in the order of a group. */
+export const isInGroup = ({ group, place, dead, blocks }: QueueItem): boolean =>
+  group !== "" && place > 0 && (!dead || blocks);
+
+/**
+ * The cluster time at which the item joined its group. An item that joined after a delay or a
+ * requeue records that time only while it is blocked, so the result can be too late.
+ */
+export const joinedMs = (item: QueueItem): number =>
+  item.place === item.id ? item.pushedMs : item.sinceMs;
+
 /** The storage key of an item. The items of one queue are adjacent and sorted by id. */
 export function itemKey(queue: number, id: number): string {
   return eightBytes(queue) + eightBytes(id);
 }
 
 /** Encodes a number so that string order equals numeric order. */
-function eightBytes(number: number): string {
+export function eightBytes(number: number): string {
   const high = Math.floor(number / 0x1_0000_0000);
   const low = number >>> 0;
   return String.fromCharCode(

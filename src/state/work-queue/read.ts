@@ -1,6 +1,7 @@
 /** Reads of work queues, items and sequences. Lists are limited to what fits in a response. */
 import { ByteBudget, type Page, pageByName } from "../byte-budget.js";
 import type { ReadonlyState } from "../replicated-state.js";
+import type { DeadItems } from "./deaths.js";
 import type { ClaimedResult } from "./declarations.js";
 import { type ItemState, itemBytes, itemKey, type QueueItem } from "./item.js";
 import { claimsInWindow, countClaims, limitedUntilMs } from "./rate.js";
@@ -19,6 +20,10 @@ export interface WorkQueueView {
    * The time since which the next item in line has been claimable, or null if no item is claimable.
    */
   readonly readySinceMs: number | null;
+  /** The start of the longest wait of a ready or blocked item, or null if there is no such item. */
+  readonly waitingSinceMs: number | null;
+  /** Whether any item is in a group. */
+  readonly hasGroups: boolean;
   /**
    * The cluster time until which the rate limit holds back claims, or last held them back. The
    * value is 0 if the limit has never been reached. Items that wait before this time are no fault.
@@ -52,12 +57,30 @@ export function viewWorkQueue(state: ReadonlyState, name: string): WorkQueueView
       counts: NO_ITEMS,
       oldestMs: null,
       readySinceMs: null,
+      waitingSinceMs: null,
+      hasGroups: false,
       rateLimitedUntilMs: 0,
     };
   const { settings, pause, counts } = queue;
-  const times = { oldestMs: oldestMs(state, queue), readySinceMs: readySinceMs(state, queue) };
+  const times = {
+    oldestMs: oldestMs(state, queue),
+    readySinceMs: readySinceMs(state, queue),
+    waitingSinceMs: state.workQueues.waits.earliestMs(queue.number),
+  };
+  const hasGroups = queue.groups.size > 0;
   const rateLimitedUntilMs = limitedUntilMs(queue.record) || queue.record.rateFreedMs;
-  return { name, settings, pause, counts: { ...counts }, ...times, rateLimitedUntilMs };
+  return { name, settings, pause, counts: { ...counts }, ...times, hasGroups, rateLimitedUntilMs };
+}
+
+/** Summarizes the dead items that block their groups, or the others. Null if there are none. */
+export function deadItemsOf(
+  { workQueues }: ReadonlyState,
+  name: string,
+  which: "blocking" | "others",
+): DeadItems | null {
+  const queue = workQueues.get(name);
+  if (queue === undefined || queue.counts.dead === 0) return null;
+  return workQueues.deaths.ofQueue(queue.number, which === "blocking");
 }
 
 function readySinceMs({ workQueues }: ReadonlyState, queue: WorkQueue): number | null {

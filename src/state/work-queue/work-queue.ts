@@ -44,9 +44,16 @@ export class IdQueue {
    * The number of stale ids, which are still in the list although their items have been removed.
    */
   #stale = 0;
+  /** The number of items in the group. `enterGroup` and `leaveGroup` maintain it. */
+  size = 0;
 
   get first(): number | undefined {
     return this.#ids[this.#gone];
+  }
+
+  /** The id at this distance from the first id. It may be stale. */
+  at(offset: number): number | undefined {
+    return this.#ids[this.#gone + offset];
   }
 
   push(id: number): void {

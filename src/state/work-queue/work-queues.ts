@@ -9,9 +9,11 @@ import { count, type Of, struct } from "../command/field.js";
 import { KeyMap } from "../kv/key-map.js";
 import { noticeMsOf, TimedHolds } from "../lease/timed-holds.js";
 import { storedText } from "../snapshot/fields.js";
+import { Deaths } from "./deaths.js";
 import { itemBytes, itemKey, type QueueItem, stateOf } from "./item.js";
 import { type ClaimBatch, capacityOf, NO_RATE, rateBytes, rateDeadlineMs } from "./rate.js";
 import { DEFAULT_SETTINGS, isDefault, type QueueSettings } from "./settings.js";
+import { Waits } from "./waits.js";
 import { IdQueue, type QueuePause, type QueueRecord, WorkQueue } from "./work-queue.js";
 
 /** A dedupe key that is taken. Immutable. */
@@ -55,6 +57,8 @@ export class WorkQueues {
   readonly timedClaims = new TimedHolds<number>();
   /** Ids of dead items, by the items' keys. */
   readonly dead = new KeyMap<number>();
+  readonly deaths = new Deaths();
+  readonly waits = new Waits();
   /** Ids of delayed items, by the items' keys. */
   readonly delayed = new KeyMap<number>();
   /**
@@ -187,6 +191,7 @@ export class WorkQueues {
     if (item === null) this.items.delete(key);
     else this.items.set(key, item);
     this.#putClaim(prev, item);
+    this.waits.put(queue.number, prev, item);
     reschedule(this.due, key, prev?.dueMs, item?.dueMs);
     reschedule(this.dueByWall, key, prev?.atMs, item?.atMs);
     if (item !== null && stateOf(item) === "delayed") this.delayed.set(key, id);
@@ -201,6 +206,9 @@ export class WorkQueues {
     queue.size += by;
     queue.counts[stateOf(item)] += by;
     this.bytes += by * itemBytes(item);
+    if (!item.dead) return;
+    if (by === 1) this.deaths.add(item);
+    else this.deaths.delete(item);
   }
 
   #putClaim(prev: QueueItem | null, item: QueueItem | null): void {
@@ -277,6 +285,7 @@ export function enterGroup(queue: WorkQueue, { group, id }: QueueItem): boolean 
     queue.groups.set(group, found);
   }
   found.push(id);
+  found.size++;
   return isFirst;
 }
 

@@ -1,10 +1,13 @@
 /** What must hold at any time, whatever was done. Each function returns what is wrong, or null. */
 import {
+  deadItemsOf,
   inspectLock,
+  listGroups,
   listQueueItems,
   type StateMachine,
   viewWorkQueue,
 } from "../../../src/state/index.js";
+import { runToEnd } from "../../../src/state/steps.js";
 import { type QueueItem, stateOf } from "../../../src/state/work-queue/item.js";
 
 const ALL = 1_000;
@@ -33,7 +36,39 @@ export function wrongQueue(machine: StateMachine, name: string): string | null {
   const said = viewWorkQueue(machine.state, name).counts;
   for (const state of Object.keys(counts) as (keyof typeof counts)[])
     if (said[state] !== counts[state]) return `says ${said[state]} ${state}, not ${counts[state]}`;
-  return wrongGroups(items);
+  return wrongGroups(items) ?? wrongSummaries(machine, name, items);
+}
+
+/** Compares the indexes of waits, deaths and groups with a search of all items. */
+function wrongSummaries(
+  { state }: StateMachine,
+  name: string,
+  items: readonly QueueItem[],
+): string | null {
+  const waits = items
+    .filter(item => stateOf(item) === "ready" || stateOf(item) === "blocked")
+    .map(one =>
+      one.group !== "" && one.attempt === 0 && one.place === one.id ? one.pushedMs : one.sinceMs,
+    );
+  const joined = items.filter(({ group, place }) => group !== "" && place > 0);
+  const count = (group: string, isDead: boolean): number =>
+    joined.filter(item => item.group === group && item.dead === isDead).length;
+  const wanted = JSON.stringify([
+    waits.length === 0 ? null : Math.min(...waits),
+    items.filter(({ blocks }) => blocks).length,
+    items.filter(({ dead, blocks }) => dead && !blocks).length,
+    [...new Set(joined.map(({ group }) => group))]
+      .map(one => [one, count(one, false), count(one, true)])
+      .sort(),
+  ]);
+  const { groups } = runToEnd(listGroups(state, name, ALL));
+  const found = JSON.stringify([
+    viewWorkQueue(state, name).waitingSinceMs,
+    deadItemsOf(state, name, "blocking")?.count ?? 0,
+    deadItemsOf(state, name, "others")?.count ?? 0,
+    groups.map(one => [one.name, one.backlog, one.dead?.count ?? 0]).sort(),
+  ]);
+  return found === wanted ? null : `is summarized as ${found}, not ${wanted}`;
 }
 
 function wrongItem(machine: StateMachine, item: QueueItem): string | null {

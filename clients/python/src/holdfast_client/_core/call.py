@@ -31,6 +31,7 @@ _READS = frozenset(
         "election.list",
         "queue.inspect",
         "queue.list",
+        "queue.groups",
         "queue.items",
         "sequence.get",
         "sequence.list",
