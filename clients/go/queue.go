@@ -12,8 +12,8 @@ const maxItemsPerClaim = 100
 // A Queue is a work queue whose items have the type T. Items are stored as JSON by default, so
 // workers in other languages can share the queue. The first push creates the queue.
 //
-// Each item is processed by one worker at a time, and at least once. To configure or inspect a
-// queue, use [Client.Call] with the queue operations.
+// Each item is processed by one worker at a time, and at least once. To configure a queue or read
+// its counts, use [Client.Call] with the queue operations.
 type Queue[T any] struct {
 	c     *Client
 	name  string

@@ -38,6 +38,22 @@ def test_until_empty_waits_for_the_rate_limit(holdfast):
     assert done == [0, 1, 2, 3, 4]
 
 
+def test_one_group_is_listed_requeued_and_purged(holdfast):
+    queue = holdfast.queue("grouped")
+    queue.push_all(["a", "b", "a"], group=lambda value: value)
+    for item in queue.claim(limit=2):
+        item.nack("no stock", outcome="dead")
+    found = queue.groups(limit=1)
+    assert (found["total"], [one["group"] for one in found["groups"]]) == (2, ["a"])
+    assert [item["state"] for item in queue.items(group="a")] == ["dead", "ready"]
+    for which, group in [("all", None), ([1], "a")]:
+        with pytest.raises(HoldfastError, match="group must be"):
+            queue.purge(which, group=group)
+    assert queue.requeue(group="a") == 1
+    assert queue.purge("all", group="a") == 2
+    assert [item["state"] for item in queue.items()] == ["dead"]
+
+
 def test_purge_rejects_anything_but_ids_dead_and_all(holdfast):
     queue = holdfast.queue("orders")
     first, second, _ = (one.id for one in queue.push_all(range(3)))

@@ -101,6 +101,13 @@ class Driver:
         held = self.results[command["of"]] if "of" in command else None
         await queue.push_all(list(groups), group=groups.get, held_by=held)
 
+    async def do_requeue(self, command: dict[str, Any]) -> Any:
+        return await self.clients[command["client"]].queue(command["queue"]).requeue()
+
+    async def do_purge(self, command: dict[str, Any]) -> Any:
+        queue = self.clients[command["client"]].queue(command["queue"])
+        return await queue.purge("dead", group=command["group"])
+
     async def do_call(self, command: dict[str, Any]) -> None:
         await self.clients[command["client"]].call(command["op"], command["params"])
 

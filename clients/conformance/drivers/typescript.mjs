@@ -94,6 +94,8 @@ const ACTIONS = {
     const options = { group, heldBy: results.get(of) };
     await clients.get(client).queue(queue).pushAll(items, options);
   },
+  requeue: ({ client, queue }) => clients.get(client).queue(queue).requeue(),
+  purge: ({ client, queue, group }) => clients.get(client).queue(queue).purge("dead", { group }),
   async call({ client, op, params }) {
     await clients.get(client).call(op, params);
   },

@@ -251,6 +251,10 @@ func (t *task) execute(
 		}
 		_, err := holdfast.NewQueue[any](hf, c.Queue).PushBatch(ctx, batch, options...)
 		return nil, err
+	case "requeue":
+		return holdfast.NewQueue[any](hf, c.Queue).Requeue(ctx, holdfast.DeadItems())
+	case "purge":
+		return holdfast.NewQueue[any](hf, c.Queue).Purge(ctx, holdfast.DeadItems().InGroup(c.Group), "")
 	case "claim":
 		items, err := holdfast.NewQueue[any](hf, c.Queue).Claim(ctx, 1, c.acquireOptions()...)
 		if len(items) == 0 {

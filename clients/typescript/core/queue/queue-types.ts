@@ -11,8 +11,22 @@ export interface QueueCodec<T> {
   decode(bytes: Uint8Array): T;
 }
 
+export interface GroupFilter extends CallOptions {
+  /** Limits the call to one group. The caller needs the permission `read`. */
+  readonly group?: string;
+}
+
+export interface ItemsOptions extends GroupFilter {
+  readonly state?: "dead";
+}
+
+export interface GroupsOptions extends GroupFilter {
+  /** The maximum number of groups, from 1 to 10,000. Default: 100. */
+  readonly limit?: number;
+}
+
 /** `by` and `reason` record who deleted the items and why. */
-export interface PurgeOptions extends CallOptions {
+export interface PurgeOptions extends GroupFilter {
   readonly by?: string;
   readonly reason?: string;
   /** The same as `reason`. */
@@ -167,6 +181,8 @@ export interface NackOptions extends CallOptions {
 
 export type QueueSettings = ResultOf<"queue.inspect">["settings"];
 export type QueueInfo = ResultOf<"queue.inspect">;
+export type QueueGroups = ResultOf<"queue.groups">;
+export type QueueGroup = QueueGroups["groups"][number];
 
 /** A queue item and its current state. The item may or may not be claimed. */
 export interface StoredItem {
@@ -215,11 +231,13 @@ export interface Queue<T = unknown> {
    */
   claim(options?: ClaimOptions): Promise<readonly Item<T>[]>;
   inspect(options?: CallOptions): Promise<QueueInfo>;
+  /**
+   * Lists the groups with their backlog, age and last error. Groups that a dead item blocks come
+   * first, followed by the oldest backlogs.
+   */
+  groups(options?: GroupsOptions): Promise<QueueGroups>;
   /** Lists the items, oldest first, without claiming them. */
-  items(options?: {
-    readonly state?: "dead";
-    readonly signal?: AbortSignal;
-  }): AsyncIterable<StoredItem>;
+  items(options?: ItemsOptions): AsyncIterable<StoredItem>;
   /** Changes the given settings and leaves the others unchanged. */
   configure(settings: Partial<QueueSettings>, options?: CallOptions): Promise<QueueSettings>;
   /**
@@ -228,13 +246,14 @@ export interface Queue<T = unknown> {
    */
   expect(normal: QueueExpectation, options?: CallOptions): Promise<void>;
   /**
-   * Requeues the given dead or delayed items, or all dead items if `ids` is omitted. Resolves with
-   * the number of requeued items.
+   * Requeues the given dead or delayed items, or by default all dead items. Resolves with the
+   * number of requeued items. `requeue("dead", { group })` requeues the dead items of one group.
    */
-  requeue(ids?: readonly number[], options?: CallOptions): Promise<number>;
+  requeue(which?: readonly number[] | "dead", options?: GroupFilter): Promise<number>;
   /**
    * Deletes the given items, all dead items, or all items. Resolves with the number of deleted
-   * items. `by` and `why` are recorded in the audit log.
+   * items. `group` limits "dead" or "all" to one group. `by` and `why` are recorded in the audit
+   * log.
    */
   purge(which: readonly number[] | "dead" | "all", options?: PurgeOptions): Promise<number>;
 }
@@ -266,6 +285,6 @@ export interface Sequence {
 export interface QueueExpectation {
   /** The longest normal time for which a worker processes one item. */
   readonly holdMs?: number;
-  /** The longest normal time for which a ready item waits for a worker. */
+  /** The longest normal time for which an item waits, including its wait in its group. */
   readonly waitMs?: number;
 }

@@ -1,20 +1,23 @@
 /** Work queues and sequences. */
 
-import { callOptions, checkOptions, checkText, invalid, reasonOf } from "../arguments.js";
+import { callOptions, checkOptions, checkText, invalid } from "../arguments.js";
 import type { ClientContext } from "../context.js";
 import { declareNormal } from "../expect.js";
-import { type Page, pageOf } from "../protocol/parse.js";
 import { textOf } from "../protocol/text.js";
 import { handlerOf } from "../session/handler.js";
 import { leaseTimes, SessionImpl } from "../session/session.js";
 import type { CallOptions } from "../types.js";
 import { jsonCodec } from "./json-codec.js";
 import { QueueClaims } from "./queue-claims.js";
+import { QueueContents } from "./queue-contents.js";
 import { QueuePushes } from "./queue-pushes.js";
 import type {
   ClaimOptions,
   ClaimRef,
+  GroupFilter,
+  GroupsOptions,
   Item,
+  ItemsOptions,
   PurgeOptions,
   PushAllOptions,
   PushCallOptions,
@@ -23,6 +26,7 @@ import type {
   Queue,
   QueueCodec,
   QueueExpectation,
+  QueueGroups,
   QueueInfo,
   QueueSettings,
   Sequence,
@@ -33,7 +37,6 @@ import { QueueWorker } from "./queue-worker.js";
 
 const QUEUE_OPTIONS = new Set(["codec"]);
 const CLAIM_OPTIONS = callOptions("limit", "waitMs");
-const PURGE_OPTIONS = callOptions("by", "reason", "why");
 const NEXT_OPTIONS = callOptions("count", "item");
 const WORK_OPTIONS = new Set([
   "concurrency",
@@ -51,6 +54,7 @@ export class QueueImpl<T> implements Queue<T> {
   readonly #session: SessionImpl;
   readonly #pushes: QueuePushes<T>;
   readonly #claims: QueueClaims<T>;
+  readonly #contents: QueueContents;
 
   constructor(
     context: ClientContext,
@@ -66,6 +70,7 @@ export class QueueImpl<T> implements Queue<T> {
     const codec = options.codec ?? jsonCodec<T>(context.log, name);
     this.#pushes = new QueuePushes(context, name, codec);
     this.#claims = new QueueClaims(context, name, codec);
+    this.#contents = new QueueContents(context, name);
   }
 
   push(value: T, options: PushOptions & PushCallOptions = {}): Promise<Pushed> {
@@ -107,25 +112,12 @@ export class QueueImpl<T> implements Queue<T> {
     }));
   }
 
-  async *items(
-    options: { readonly state?: "dead"; readonly signal?: AbortSignal } = {},
-  ): AsyncGenerator<StoredItem, void, undefined> {
-    const { state, signal } = options;
-    const callOptions = signal === undefined ? {} : { signal };
-    let afterId = 0;
-    for (;;) {
-      const params = { name: this.name, state, afterId };
-      const { items, ok }: Page<StoredItem> = await this.#context.request(
-        "queue.items",
-        params,
-        callOptions,
-        storedItems,
-      );
-      yield* items;
-      const last = items.at(-1);
-      if (ok.more !== true || last === undefined) return;
-      afterId = last.id;
-    }
+  groups(options?: GroupsOptions): Promise<QueueGroups> {
+    return this.#contents.groups(options);
+  }
+
+  items(options?: ItemsOptions): AsyncIterable<StoredItem> {
+    return this.#contents.items(options);
   }
 
   configure(settings: Partial<QueueSettings>, options?: CallOptions): Promise<QueueSettings> {
@@ -142,53 +134,14 @@ export class QueueImpl<T> implements Queue<T> {
     return declareNormal(this.#context, "queue", [this.name], normal, options);
   }
 
-  requeue(ids?: readonly number[], options?: CallOptions): Promise<number> {
-    return this.#change("queue.requeue", { ids }, options);
+  requeue(which?: readonly number[] | "dead", options?: GroupFilter): Promise<number> {
+    return this.#contents.requeue(which, options);
   }
 
-  async purge(
-    which: readonly number[] | "dead" | "all",
-    options: PurgeOptions = {},
-  ): Promise<number> {
-    checkOptions(options, PURGE_OPTIONS);
-    const blame = { by: options.by, why: reasonOf(options) };
-    return this.#change("queue.purge", { ...itemsToPurge(which), ...blame }, options);
-  }
-
-  /** Repeats the operation until no items remain, because one call changes at most 1,000 items. */
-  async #change(
-    op: "queue.requeue" | "queue.purge",
-    more: object,
-    options: CallOptions | undefined,
-  ): Promise<number> {
-    const params = { name: this.name, ...more };
-    let changed = 0;
-    for (;;) {
-      const ok = await this.#context.request(op, params, options, found => found);
-      changed += Number(ok.requeued ?? ok.purged);
-      if (ok.more !== true) return changed;
-    }
+  purge(which: readonly number[] | "dead" | "all", options?: PurgeOptions): Promise<number> {
+    return this.#contents.purge(which, options);
   }
 }
-
-/**
- * Builds the filter for a purge. A request without a filter deletes every item, so the filter may
- * be empty only if the caller passed "all".
- */
-function itemsToPurge(which: unknown): object {
-  if (which === "all") return {};
-  if (which === "dead") return { state: which };
-  if (Array.isArray(which)) return { ids: which };
-  throw invalid("which", 'an array of item ids, "dead" or "all"');
-}
-
-const storedItems = pageOf<StoredItem>("items", ({ value, group, error, owner, ...item }) => ({
-  ...(item as unknown as StoredItem),
-  text: textOf(value),
-  ...(group === undefined ? {} : { group: textOf(group) }),
-  ...(error === undefined ? {} : { error: textOf(error) }),
-  ...(owner === undefined ? {} : { owner: textOf(owner) }),
-}));
 
 export class SequenceImpl implements Sequence {
   readonly name: string;

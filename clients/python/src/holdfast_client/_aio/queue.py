@@ -25,6 +25,8 @@ from .session import Session
 from .worker import Worker
 
 WORKER_TTL = 30
+#: The default of `group`. It is not None, because a missing name must not select the whole queue.
+ANY_GROUP: Any = ...
 
 
 @dataclass(frozen=True)
@@ -259,14 +261,32 @@ class Queue(Generic[V]):
         """Returns the queue's settings and the number of items in each state."""
         return await self._context.request("queue.inspect", {"name": self.name}, timeout)
 
-    async def items(self, state: Literal["dead"] | None = None) -> AsyncIterator[dict[str, Any]]:
+    async def groups(
+        self, *, group: str | None = None, limit: int = 100, timeout: Duration | None = None
+    ) -> dict[str, Any]:
+        """Returns the worst ``groups`` with their backlog, age and last error, and the ``total``.
+
+        Groups that a dead item blocks come first, followed by the oldest backlogs.
+        """
+        params = {"name": self.name, "group": group, "limit": limit}
+        return await self._context.request("queue.groups", params, timeout)
+
+    async def items(
+        self, state: Literal["dead"] | None = None, *, group: str | None = None
+    ) -> AsyncIterator[dict[str, Any]]:
         """Yields the items, oldest first, without claiming them."""
+        async for page in self._pages({"state": state, "group": group}, None):
+            for one in page:
+                yield one
+
+    async def _pages(
+        self, only: Mapping[str, Any], timeout: Duration | None
+    ) -> AsyncIterator[list[dict[str, Any]]]:
         after = 0
         while True:
-            params = {"name": self.name, "state": state, "afterId": after}
-            ok = await self._context.request("queue.items", params)
-            for one in ok["items"]:
-                yield one
+            params = {"name": self.name, **only, "afterId": after}
+            ok = await self._context.request("queue.items", params, timeout)
+            yield ok["items"]
             if not ok.get("more") or not ok["items"]:
                 return
             after = ok["items"][-1]["id"]
@@ -287,28 +307,46 @@ class Queue(Generic[V]):
         """Tells ``holdfast why`` what is normal for this queue. Nothing is enforced.
 
         `hold` is the longest normal time to process one item, and `wait` is the longest normal wait
-        of a ready item for a worker. A call without either argument removes the declaration.
+        of a ready or blocked item. A call without either argument removes the declaration.
         """
         await declare_normal(self._context, "queue", self.name, timeout, hold=hold, wait=wait)
 
     async def requeue(
-        self, ids: Sequence[int] | None = None, timeout: Duration | None = None
+        self,
+        ids: Sequence[int] | None = None,
+        timeout: Duration | None = None,
+        *,
+        group: str = ANY_GROUP,
     ) -> int:
-        """Requeues the given dead items, or by default all dead items. Returns the count."""
-        chosen = None if ids is None else _ids("ids", ids, "a list of item ids")
-        return await self._change("queue.requeue", "requeued", {"ids": chosen}, timeout)
+        """Requeues the given items, the dead items of `group`, or by default all dead items.
+
+        Returns the count.
+        """
+        only = {"state": "dead", "group": _group(group, ids)}
+        if ids is not None:
+            chosen = _ids("ids", ids, "a list of item ids")
+            return await self._change("queue.requeue", "requeued", {"ids": chosen}, timeout)
+        try:
+            return await self._change_listed("queue.requeue", "requeued", only, {}, timeout)
+        except HoldfastError as error:
+            # Listing needs the permission `read`, but requeueing all items needs only `write`.
+            if group is not ANY_GROUP or error.code != "PERMISSION_DENIED":
+                raise
+        return await self._change("queue.requeue", "requeued", {}, timeout)
 
     async def purge(
         self,
         which: Union[Sequence[int], Literal["dead", "all"]],
         timeout: Duration | None = None,
         *,
+        group: str = ANY_GROUP,
         reason: str | None = None,
         why: str | None = None,
     ) -> int:
         """Deletes the given items, all dead items, or all items. Returns the count.
 
-        `reason` is recorded in the audit log. `why` means the same.
+        `group` limits "dead" or "all" to one group. `reason` is recorded in the audit log, and
+        `why` means the same.
         """
         params: dict[str, Any] = {}
         if which == "dead":
@@ -318,7 +356,30 @@ class Queue(Generic[V]):
         why = reason_of(reason, why)
         if why is not None:
             params.update(by=self._context.settings.shown()["owner"], why=clipped(why))
-        return await self._change("queue.purge", "purged", params, timeout)
+        if group is ANY_GROUP:
+            return await self._change("queue.purge", "purged", params, timeout)
+        only = {"state": params.get("state"), "group": _group(group, params.get("ids"))}
+        return await self._change_listed("queue.purge", "purged", only, params, timeout)
+
+    async def _change_listed(
+        self,
+        op: str,
+        counted: str,
+        only: Mapping[str, Any],
+        how: Mapping[str, Any],
+        timeout: Duration | None,
+    ) -> int:
+        """Changes items by id, so that an item that dies again meanwhile is not changed twice."""
+        changed = 0
+        async for page in self._pages(only, timeout):
+            ids = [one["id"] for one in page]
+            try:
+                changed += await self._change(op, counted, {**how, "ids": ids}, timeout)
+            except HoldfastError as error:
+                # All items of the page have finished or changed their state since they were listed.
+                if error.code != "NO_SUCH_ITEM":
+                    raise
+        return changed
 
     async def _change(
         self, op: str, counted: str, how: Mapping[str, Any], timeout: Duration | None
@@ -343,6 +404,16 @@ def _ms_of_time(at: object) -> int:
     if isinstance(at, bool) or not isinstance(at, (int, float)) or not math.isfinite(at):
         raise invalid("at", f"a datetime with a time zone, or seconds since 1970, not {at!r:.60}")
     return math.ceil(round(at * 1000, 3))
+
+
+def _group(group: object, ids: object) -> str | None:
+    if group is ANY_GROUP:
+        return None
+    if not isinstance(group, str) or not group:
+        raise invalid("group", f"a non-empty string, not {group!r:.60}")
+    if ids is not None:
+        raise invalid("group", "omitted if item ids are given")
+    return group
 
 
 def _ids(parameter: str, ids: object, expected: str) -> list[int]:

@@ -10,7 +10,7 @@ from typing import Any, Callable, Literal, Protocol, Union
 from .._aio.client import Client as AioClient
 from .._aio.item import Item as AioItem
 from .._aio.kv import Guard, HeldBy
-from .._aio.queue import WORKER_TTL, Pushed
+from .._aio.queue import ANY_GROUP, WORKER_TTL, Pushed
 from .._aio.queue import Queue as AioQueue
 from .._aio.sequence import Sequence as AioSequence
 from .._durations import Duration
@@ -181,9 +181,20 @@ class Queue(Bridge[AioQueue[V]]):
         """Returns the queue's settings and the number of items in each state."""
         return self._run(lambda queue: queue.inspect(timeout))
 
-    def items(self, state: Literal["dead"] | None = None) -> Iterator[dict[str, Any]]:
+    def groups(
+        self, *, group: str | None = None, limit: int = 100, timeout: Duration | None = None
+    ) -> dict[str, Any]:
+        """Returns the worst ``groups`` with their backlog, age and last error, and the ``total``.
+
+        Groups that a dead item blocks come first, followed by the oldest backlogs.
+        """
+        return self._run(lambda queue: queue.groups(group=group, limit=limit, timeout=timeout))
+
+    def items(
+        self, state: Literal["dead"] | None = None, *, group: str | None = None
+    ) -> Iterator[dict[str, Any]]:
         """Yields the items, oldest first, without claiming them."""
-        return self.each(lambda queue: queue.items(state))
+        return self.each(lambda queue: queue.items(state, group=group))
 
     def configure(self, timeout: Duration | None = None, **settings: Any) -> dict[str, Any]:
         """Changes settings, named as in docs/reference/protocol.md (``maxAttempts=5``)."""
@@ -199,27 +210,40 @@ class Queue(Bridge[AioQueue[V]]):
         """Tells ``holdfast why`` what is normal for this queue. Nothing is enforced.
 
         `hold` is the longest normal time to process one item, and `wait` is the longest normal wait
-        of a ready item for a worker. A call without either argument removes the declaration.
+        of a ready or blocked item. A call without either argument removes the declaration.
         """
         self._run(lambda queue: queue.expect(hold=hold, wait=wait, timeout=timeout))
 
-    def requeue(self, ids: Sequence[int] | None = None, timeout: Duration | None = None) -> int:
-        """Requeues the given dead items, or by default all dead items. Returns the count."""
-        return self._run(lambda queue: queue.requeue(ids, timeout))
+    def requeue(
+        self,
+        ids: Sequence[int] | None = None,
+        timeout: Duration | None = None,
+        *,
+        group: str = ANY_GROUP,
+    ) -> int:
+        """Requeues the given items, the dead items of `group`, or by default all dead items.
+
+        Returns the count.
+        """
+        return self._run(lambda queue: queue.requeue(ids, timeout, group=group))
 
     def purge(
         self,
         which: Union[Sequence[int], Literal["dead", "all"]],
         timeout: Duration | None = None,
         *,
+        group: str = ANY_GROUP,
         reason: str | None = None,
         why: str | None = None,
     ) -> int:
         """Deletes the given items, all dead items, or all items. Returns the count.
 
-        `reason` is recorded in the audit log. `why` means the same.
+        `group` limits "dead" or "all" to one group. `reason` is recorded in the audit log, and
+        `why` means the same.
         """
-        return self._run(lambda queue: queue.purge(which, timeout, reason=reason, why=why))
+        return self._run(
+            lambda queue: queue.purge(which, timeout, group=group, reason=reason, why=why)
+        )
 
 
 class NumberSequence(Bridge[AioSequence]):

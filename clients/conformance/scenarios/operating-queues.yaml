@@ -1,0 +1,43 @@
+# How a client requeues and deletes many items.
+
+- name: dead items are requeued page by page
+  why: a request without ids starts at the lowest id, and would repeat the items that have died again
+  hold: [queue.items, queue.requeue]
+  steps:
+    - { call: all, do: requeue, queue: q }
+    - { request: page, op: queue.items, params: { state: dead } }
+    - { answer: page, ok: { items: [{ id: 3, value: "0" }, { id: 5, value: "0" }], more: true } }
+    - { request: first, op: queue.requeue, params: { ids: [3, 5] } }
+    - { answer: first, error: NO_SUCH_ITEM }
+    - { request: next, op: queue.items, params: { state: dead, afterId: 5 } }
+    - { answer: next, ok: { items: [{ id: 8, value: "0" }], more: false } }
+    - { request: second, op: queue.requeue, params: { ids: [8] } }
+    - { answer: second, ok: { requeued: 1, more: false } }
+    - { result: all, ok: { value: 1 } }
+
+- name: the dead items of a group are deleted by id and state
+  why: an item that was requeued after the listing must survive
+  hold: [queue.items, queue.purge]
+  steps:
+    - { call: some, do: purge, queue: q, group: g }
+    - { request: page, op: queue.items, params: { state: dead, group: g } }
+    - { answer: page, ok: { items: [{ id: 3, value: "0" }, { id: 5, value: "0" }], more: false } }
+    - { request: purge, op: queue.purge, params: { ids: [3, 5], state: dead } }
+    - { answer: purge, ok: { purged: 1, more: false } }
+    - { result: some, ok: { value: 1 } }
+
+- name: no dead items are deleted for a group that is empty, unnamed or not supported
+  why: a purge without ids would delete the items of every group
+  hold: [queue.items, queue.purge]
+  steps:
+    - { call: unnamed, do: purge, queue: q, group: "" }
+    - { result: unnamed, error: INVALID_PARAMETER }
+    - { call: empty, do: purge, queue: q, group: g }
+    - { request: page, op: queue.items }
+    - { answer: page, ok: { items: [], more: false } }
+    - { result: empty, ok: { value: 0 } }
+    - { call: old, do: purge, queue: q, group: g }
+    - { request: rejected, op: queue.items }
+    - { answer: rejected, error: UNKNOWN_FIELD }
+    - { result: old, error: UNKNOWN_FIELD }
+    - { untold: queue.purge }

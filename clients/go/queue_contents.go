@@ -1,0 +1,174 @@
+package holdfast
+
+import (
+	"context"
+	"iter"
+	"maps"
+	"time"
+)
+
+// A Selection chooses items of a queue. The zero value is invalid.
+type Selection struct {
+	valid bool
+	state string
+	group string
+}
+
+// AllItems selects the items in every state, including claimed items.
+func AllItems() Selection { return Selection{valid: true} }
+
+// DeadItems selects the items that are no longer retried.
+func DeadItems() Selection { return Selection{valid: true, state: "dead"} }
+
+// InGroup limits s to one group. An empty name makes the selection invalid.
+func (s Selection) InGroup(name string) Selection {
+	return Selection{s.valid && name != "", s.state, name}
+}
+
+// A StoredItem describes an item that has been listed, not claimed.
+type StoredItem struct {
+	ID      int64
+	State   string // "ready", "blocked", "delayed", "claimed" or "dead"
+	Group   string
+	Data    []byte        // the encoded value
+	Attempt int           // the number of times that the item has been claimed
+	Error   string        // the error of the last failed attempt
+	Owner   string        // the worker that has claimed the item
+	Age     time.Duration // the time since the push
+}
+
+// A QueueGroup describes a group that has a backlog or dead items.
+type QueueGroup struct {
+	Group string
+	// State is "blocked" if the first item is dead, or else "retrying", "claimed" or "ready". An
+	// "idle" group has only dead items that block nothing.
+	State   string
+	Backlog int // the number of items that have joined the group and are not dead
+	Dead    int
+	Age     time.Duration // the time since the first item joined the group
+	ItemID  int64         // the first item
+	Attempt int           // the number of times that the first item has been claimed
+	Owner   string        // the worker that has claimed the first item
+	DueIn   time.Duration // the time until the first item is retried
+	Error   string        // the error of the first item, or else that of the last dead item
+}
+
+// GroupsOptions configures [Queue.Groups].
+type GroupsOptions struct {
+	// Group limits the result to the group with this name.
+	Group string
+	// Limit is the maximum number of groups, up to 10,000. The default is 100.
+	Limit int
+}
+
+// Groups returns the worst groups and the total number of groups. Groups that a dead item blocks
+// come first, followed by the oldest backlogs.
+func (q *Queue[T]) Groups(ctx context.Context, o GroupsOptions) ([]QueueGroup, int, error) {
+	params := fields{"name": q.name, "group": optionalText(o.Group)}
+	if o.Limit != 0 {
+		params["limit"] = o.Limit
+	}
+	var result struct {
+		Groups []struct {
+			QueueGroup
+			AgeMs, DueInMs int64
+		}
+		Total int
+	}
+	if err := q.c.Call(ctx, "queue.groups", params, &result); err != nil {
+		return nil, 0, err
+	}
+	groups := make([]QueueGroup, len(result.Groups))
+	for i, w := range result.Groups {
+		w.Age, w.DueIn = fromMillis(w.AgeMs), fromMillis(w.DueInMs)
+		groups[i] = w.QueueGroup
+	}
+	return groups, result.Total, nil
+}
+
+// Items yields the selected items, oldest first, without claiming them. It stops after an error.
+func (q *Queue[T]) Items(ctx context.Context, s Selection) iter.Seq2[StoredItem, error] {
+	return func(yield func(StoredItem, error) bool) {
+		for after, more := int64(0), true; more; {
+			var items []StoredItem
+			var err error
+			if items, more, err = q.page(ctx, s, after); err != nil {
+				yield(StoredItem{}, err)
+				return
+			}
+			for _, item := range items {
+				if !yield(item, nil) {
+					return
+				}
+				after = item.ID
+			}
+		}
+	}
+}
+
+// Requeue retries the selected dead items, each of them once, and returns their number. After an
+// error, the number covers the items that are known to have been requeued. The caller needs the
+// permissions read and write.
+func (q *Queue[T]) Requeue(ctx context.Context, s Selection) (int, error) {
+	s.state = "dead"
+	return q.change(ctx, "queue.requeue", s, fields{})
+}
+
+// Purge deletes the selected items and returns their number. The reason is recorded in the audit
+// log, and may be empty. The caller needs the permissions read and write.
+func (q *Queue[T]) Purge(ctx context.Context, s Selection, reason string) (int, error) {
+	params := fields{"state": optionalText(s.state), "by": q.c.settings.Owner, "why": optionalText(reason)}
+	return q.change(ctx, "queue.purge", s, params)
+}
+
+// change names the items by id, so that an item that dies again meanwhile is not changed twice.
+func (q *Queue[T]) change(
+	ctx context.Context, op string, s Selection, common fields,
+) (changed int, _ error) {
+	for after := int64(0); ; {
+		items, more, err := q.page(ctx, s, after)
+		if len(items) == 0 {
+			return changed, err
+		}
+		ids := make([]int64, len(items))
+		for i, item := range items {
+			ids[i], after = item.ID, item.ID
+		}
+		params := maps.Clone(common)
+		params["name"], params["ids"] = q.name, ids
+		var result struct{ Requeued, Purged int }
+		// NO_SUCH_ITEM means that all items of the page have finished or changed their state.
+		if err := q.c.Call(ctx, op, params, &result); err != nil && codeOf(err) != "NO_SUCH_ITEM" {
+			return changed, err
+		}
+		if changed += result.Requeued + result.Purged; !more {
+			return changed, nil
+		}
+	}
+}
+
+// page returns the next items, and whether more items follow.
+func (q *Queue[T]) page(ctx context.Context, s Selection, after int64) ([]StoredItem, bool, error) {
+	if !s.valid {
+		return nil, false, invalid("select AllItems or DeadItems, and do not pass an empty name to InGroup")
+	}
+	params := fields{"name": q.name, "state": optionalText(s.state), "afterId": after}
+	params["group"] = optionalText(s.group)
+	var result struct {
+		Items []struct {
+			StoredItem
+			wireValue
+			AgeMs int64
+		}
+		More bool
+	}
+	if err := q.c.Call(ctx, "queue.items", params, &result); err != nil {
+		return nil, false, err
+	}
+	items := make([]StoredItem, len(result.Items))
+	for i, w := range result.Items {
+		w.Data, w.Age = w.value(), fromMillis(w.AgeMs)
+		items[i] = w.StoredItem
+	}
+	return items, result.More && len(items) > 0, nil
+}

@@ -1,0 +1,34 @@
+package holdfast
+
+import (
+	"errors"
+	"testing"
+)
+
+func TestOneGroupIsListedRequeuedAndPurged(t *testing.T) {
+	c, ctx, name := connect(t)
+	queue := NewQueue[int](c, name)
+	check(c.Call(ctx, "queue.configure", fields{"name": name, "maxAttempts": 1, "blockOnDead": true}, nil))
+	must(queue.PushAll(ctx, []int{1, 2}, Group("Zoë")))
+	must(queue.Push(ctx, 3, Group("other")))
+	check(must(queue.Claim(ctx, 1))[0].Fail(ctx, errors.New("no stock")))
+
+	groups, total, err := queue.Groups(ctx, GroupsOptions{Limit: 1})
+	check(err)
+	wantEqual(t, "the total", total, 2)
+	wantEqual(t, "the worst group", groups[0].Group+" "+groups[0].State+" "+groups[0].Error, "Zoë blocked no stock")
+	var listed string
+	for item, err := range queue.Items(ctx, AllItems().InGroup("Zoë")) {
+		check(err)
+		listed += string(item.Data) + " " + item.State + ";"
+	}
+	wantEqual(t, "the items", listed, "1 dead;2 blocked;")
+
+	for _, s := range []Selection{{}, AllItems().InGroup("")} {
+		_, err := queue.Purge(ctx, s, "")
+		wantEqual(t, "the code", codeOf(err), "INVALID_PARAMETER")
+	}
+	wantEqual(t, "requeued", must(queue.Requeue(ctx, DeadItems().InGroup("Zoë"))), 1)
+	wantEqual(t, "purged", must(queue.Purge(ctx, AllItems().InGroup("Zoë"), "a test")), 2)
+	wantEqual(t, "the rest", must(queue.Purge(ctx, AllItems(), "")), 1)
+}

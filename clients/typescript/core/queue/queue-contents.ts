@@ -1,0 +1,166 @@
+/** Lists, requeues and deletes the items of a work queue, and lists its groups. */
+import { callOptions, checkOptions, invalid, reasonOf } from "../arguments.js";
+import type { ClientContext } from "../context.js";
+import { HoldfastError } from "../errors.js";
+import { type Page, pageOf } from "../protocol/parse.js";
+import { textOf } from "../protocol/text.js";
+import type { CallOptions } from "../types.js";
+import type {
+  GroupFilter,
+  GroupsOptions,
+  ItemsOptions,
+  PurgeOptions,
+  QueueGroup,
+  QueueGroups,
+  StoredItem,
+} from "./queue-types.js";
+
+const GROUPS_OPTIONS = callOptions("group", "limit");
+const ITEMS_OPTIONS = callOptions("group", "state");
+const REQUEUE_OPTIONS = callOptions("group");
+const PURGE_OPTIONS = callOptions("group", "by", "reason", "why");
+
+type Change = "queue.requeue" | "queue.purge";
+
+export class QueueContents {
+  readonly #context: ClientContext;
+  readonly #name: string;
+
+  constructor(context: ClientContext, name: string) {
+    this.#context = context;
+    this.#name = name;
+  }
+
+  async groups(options: GroupsOptions = {}): Promise<QueueGroups> {
+    checkOptions(options, GROUPS_OPTIONS);
+    const params = { name: this.#name, group: options.group, limit: options.limit };
+    const { items, ok } = await this.#context.request("queue.groups", params, options, groupPage);
+    return { groups: items, total: Number(ok.total) };
+  }
+
+  async *items(options: ItemsOptions = {}): AsyncGenerator<StoredItem, void, undefined> {
+    checkOptions(options, ITEMS_OPTIONS);
+    const { state, group } = options;
+    for await (const page of this.#pages({ state, group }, options)) yield* page;
+  }
+
+  async requeue(
+    which: readonly number[] | "dead" = "dead",
+    options: GroupFilter = {},
+  ): Promise<number> {
+    checkOptions(options, REQUEUE_OPTIONS);
+    const group = groupToChange(which, options);
+    if (which !== "dead") return this.#change("queue.requeue", { ids: which }, options);
+    try {
+      return await this.#changeListed("queue.requeue", { state: "dead", group }, {}, options);
+    } catch (error) {
+      // Listing needs the permission `read`, but requeueing all items needs only `write`.
+      if (group !== undefined || !hasCode(error, "PERMISSION_DENIED")) throw error;
+      return this.#change("queue.requeue", {}, options);
+    }
+  }
+
+  async purge(
+    which: readonly number[] | "dead" | "all",
+    options: PurgeOptions = {},
+  ): Promise<number> {
+    checkOptions(options, PURGE_OPTIONS);
+    const filter = itemsToPurge(which);
+    const group = groupToChange(which, options);
+    const params = { ...filter, by: options.by, why: reasonOf(options) };
+    return group === undefined
+      ? this.#change("queue.purge", params, options)
+      : this.#changeListed("queue.purge", { ...filter, group }, params, options);
+  }
+
+  /** Yields pages that are not empty. */
+  async *#pages(
+    filter: object,
+    options: CallOptions,
+  ): AsyncGenerator<readonly StoredItem[], void, undefined> {
+    for (let afterId = 0; ; ) {
+      const params = { name: this.#name, ...filter, afterId };
+      const { items, ok }: Page<StoredItem> = await this.#context.request(
+        "queue.items",
+        params,
+        options,
+        itemPage,
+      );
+      const last = items.at(-1);
+      if (last === undefined) return;
+      yield items;
+      if (ok.more !== true) return;
+      afterId = last.id;
+    }
+  }
+
+  /** Changes the items by id, so that an item that dies again meanwhile is not changed twice. */
+  async #changeListed(
+    op: Change,
+    filter: object,
+    params: object,
+    options: CallOptions,
+  ): Promise<number> {
+    let changed = 0;
+    for await (const page of this.#pages(filter, options)) {
+      try {
+        changed += await this.#change(op, { ...params, ids: page.map(({ id }) => id) }, options);
+      } catch (error) {
+        // All items of the page have finished or changed their state since they were listed.
+        if (!hasCode(error, "NO_SUCH_ITEM")) throw error;
+      }
+    }
+    return changed;
+  }
+
+  /** Repeats the operation until no items remain, because one call changes at most 1,000 items. */
+  async #change(op: Change, more: object, options: CallOptions): Promise<number> {
+    const params = { name: this.#name, ...more };
+    let changed = 0;
+    for (;;) {
+      const ok = await this.#context.request(op, params, options, found => found);
+      changed += Number(ok.requeued ?? ok.purged);
+      if (ok.more !== true) return changed;
+    }
+  }
+}
+
+const hasCode = (error: unknown, code: HoldfastError["code"]): boolean =>
+  error instanceof HoldfastError && error.code === code;
+
+/** Rejects even `{ group: undefined }`, because a missing name must not select the whole queue. */
+function groupToChange(which: unknown, options: GroupFilter): string | undefined {
+  if (!("group" in options)) return undefined;
+  const { group } = options;
+  if (typeof group !== "string" || group === "") throw invalid("group", "a non-empty string");
+  if (typeof which !== "string") throw invalid("group", "omitted if item ids are given");
+  return group;
+}
+
+/**
+ * Builds the filter for a purge. A request without a filter deletes every item, so the filter may
+ * be empty only if the caller passed "all".
+ */
+function itemsToPurge(which: unknown): object {
+  if (which === "all") return {};
+  if (which === "dead") return { state: which };
+  if (Array.isArray(which)) return { ids: which };
+  throw invalid("which", 'an array of item ids, "dead" or "all"');
+}
+
+const textsOf = ({ group, error, owner }: Readonly<Record<string, unknown>>): object => ({
+  ...(group === undefined ? {} : { group: textOf(group) }),
+  ...(error === undefined ? {} : { error: textOf(error) }),
+  ...(owner === undefined ? {} : { owner: textOf(owner) }),
+});
+
+const itemPage = pageOf<StoredItem>("items", ({ value, ...item }) => ({
+  ...(item as unknown as StoredItem),
+  text: textOf(value),
+  ...textsOf(item),
+}));
+
+const groupPage = pageOf<QueueGroup>("groups", group => ({
+  ...(group as unknown as QueueGroup),
+  ...textsOf(group),
+}));
