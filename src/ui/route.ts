@@ -21,7 +21,7 @@ export type List = (typeof LISTS)[number];
 
 export type Place =
   | { readonly view: "overview" }
-  | { readonly view: Thing; readonly name: Text }
+  | { readonly view: Thing; readonly name: Text; readonly group?: string }
   | { readonly view: List; readonly search: string; readonly skip: number };
 
 export const OVERVIEW: Place = { view: "overview" };
@@ -37,7 +37,7 @@ function parse(query: string): Place {
   const fields = new URLSearchParams(query);
   for (const view of THINGS) {
     const name = fields.get(view);
-    if (name) return { view, name };
+    if (name) return { view, name, group: fields.get("group") ?? "" };
     const bytes = fields.get(`${view}-hex`);
     if (bytes) return { view, name: fromHex(bytes) };
   }
@@ -62,10 +62,10 @@ const encoded = (text: string): string =>
 export function urlOf(place: Place): string {
   if (place.view === "overview") return location.pathname;
   if ("name" in place) {
-    const { view, name } = place;
+    const { view, name, group = "" } = place;
     const field =
       typeof name === "string" ? `${view}=${encoded(name)}` : `${view}-hex=${toHex(name)}`;
-    return `${location.pathname}?${field}`;
+    return `${location.pathname}?${field}${group === "" ? "" : `&group=${encoded(group)}`}`;
   }
   const search = place.search === "" ? "" : `&search=${encoded(place.search)}`;
   const skip = place.skip === 0 ? "" : `&skip=${place.skip}`;

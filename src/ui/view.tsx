@@ -1,7 +1,8 @@
 /** Selects the view for the current route. */
-import type { Place } from "./route.js";
+import { type Place, urlOf } from "./route.js";
 import { ClientsView } from "./views/clients.js";
 import { ElectionsView } from "./views/elections.js";
+import { GroupView } from "./views/groups.js";
 import { JobView } from "./views/job.js";
 import { JobsView } from "./views/jobs.js";
 import { KeysView } from "./views/keys.js";
@@ -20,6 +21,8 @@ export function View({ place }: { readonly place: Place }) {
     case "lock":
       return <LockView key={shown(place.name)} name={place.name} />;
     case "queue":
+      if (place.group)
+        return <GroupView key={urlOf(place)} name={place.name} group={place.group} />;
       return <QueueView key={shown(place.name)} name={place.name} />;
     case "job":
       return <JobView key={shown(place.name)} name={place.name} />;

@@ -85,6 +85,30 @@ test("a search leads to the page of a lock, which the back button leaves", async
   expect(await page.evaluate("violations")).toEqual([]);
 });
 
+test("the actions in the view of a group leave the other groups unchanged", async () => {
+  const queue = holder.queue("events");
+  await queue.configure({ blockOnDead: true });
+  await queue.pushAll(["other", "a&b", "a&b"].map(group => ({ value: 0, group })));
+  for (const item of await queue.claim({ limit: 2 })) await item.nack({ outcome: "dead" });
+  await open("?queue=events");
+  await type("[aria-label='Open a group by name']", "a&b");
+  await hit("Enter");
+  await shows("h1", "a&b");
+  await open(await page.evaluate<string>("location.search"));
+  await press("Retry all…");
+  await press("Unlock", "dialog");
+  await press("Retry", "dialog");
+  await shows("table", "ready");
+  await closed();
+  await press("Delete the group's items…");
+  await type("dialog [name=why]", "a test");
+  await type("dialog [name=by]", "ana");
+  await press("Delete", "dialog");
+  await shows("main", "The group has no backlog");
+  expect((await queue.groups()).groups).toMatchObject([{ group: "other", dead: 1 }]);
+  await queue.purge("all");
+});
+
 test("a break says what will happen, wants a reason, and hands the lock on", async () => {
   const held = await holder.lock("jobs/import").acquire();
   const next = connect(cluster.endpoints, { owner: "import@db2" });

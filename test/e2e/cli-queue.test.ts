@@ -81,6 +81,25 @@ test("CMD gets each item as input, and its exit code decides the item's outcome"
   expect((await run("queue", "items", name)).code).toBe(1);
 });
 
+test("one group is listed, requeued and deleted", async () => {
+  const name = "grouped";
+  await post("/v1/queue/configure", { name, blockOnDead: true });
+  for (const group of ["c1", "c1", "c2"]) await pushItem(name, group, { group });
+  const { items } = await post("/v1/queue/claim", { name, ttlMs: 60_000, limit: 2 });
+  for (const { token } of items as { token: number }[])
+    await post("/v1/queue/nack", { name, token, outcome: "dead", error: "no stock" });
+  expect(await run("queue", "groups", name, "--limit", "1")).toMatchObject({
+    out: expect.stringMatching(/\nc1 +blocked +1 +1 .* no stock\n$/),
+    err: expect.stringContaining("1 of 2 groups"),
+  });
+  expect((await run("queue", "items", name, "--group", "c2")).out).toMatch(/VALUE\n.*c2\n$/);
+  expect((await run("queue", "requeue", name, "--group", "c1")).out).toBe("requeued 1\n");
+  expect((await run("queue", "purge", name, "--all", "--group", "")).code).toBe(2);
+  expect((await run("queue", "purge", name, "--group", "c1")).code).toBe(2);
+  expect((await run("queue", "purge", name, "--all", "--group", "c1")).out).toBe("deleted 2\n");
+  expect(await queue(name)).toMatchObject({ ready: 0, blocked: 0, dead: 1 });
+});
+
 test("each line of a file is an item", async () => {
   const file = join(directory, "lines");
   const values = Array.from({ length: 2_500 }, (_, at) => `{"n":${at}}`);

@@ -1,8 +1,7 @@
-/** `queue push|work|list|items|requeue|purge|configure`, and `seq`. */
+/** The `queue` commands, and `seq`. */
 import { type Command, Option } from "commander";
-import { type Client, HoldfastError, type QueueSettings, type StoredItem } from "holdfast-client";
+import { type Client, HoldfastError, type QueueSettings } from "holdfast-client";
 import { formatDuration, type WireResultOf } from "holdfast-protocol";
-import { isoTime } from "../../cron/index.js";
 import { type CommonOptions, type Context, complain, withContext } from "../context.js";
 import { defaultAsker } from "../held/owner.js";
 import { consistencyOf, LAST_KNOWN } from "../last-known.js";
@@ -11,6 +10,7 @@ import { printable, table, tableRows, terminalColumns, textOf } from "../output/
 import { painted, wrap } from "../output/terminal.js";
 import { allPages } from "../pages.js";
 import { action, clusterCommand, durationMs, familyCommand, wholeNumber } from "../program.js";
+import { groups, items, purge, requeue } from "./queue-contents.js";
 import { push } from "./queue-push.js";
 import { type Rate, rate } from "./queue-values.js";
 import { work } from "./queue-work.js";
@@ -156,111 +156,6 @@ function list(): Command {
   );
 }
 
-function stateText({ state, atMs, dueInMs }: StoredItem): string {
-  if (state !== "delayed" || dueInMs === undefined) return state;
-  return atMs === undefined
-    ? `delayed for ${formatDuration(dueInMs)}`
-    : `delayed until ${isoTime(atMs)}`;
-}
-
-const itemRow = (item: StoredItem): string[] => [
-  String(item.id),
-  stateText(item),
-  String(item.attempt),
-  formatDuration(item.ageMs),
-  item.group ?? "",
-  item.owner ?? "",
-  item.error ?? "",
-  item.text,
-];
-
-interface ItemsOptions extends CommonOptions {
-  readonly dead?: boolean;
-  readonly limit?: number;
-}
-
-function items(): Command {
-  const command = clusterCommand("items", "List the items of a queue, oldest first.")
-    .argument("<name>")
-    .option("--dead", "only dead items, which have used up their attempts")
-    .option("--limit <n>", "maximum number of items (default 20)", wholeNumber);
-  return action<ItemsOptions>(command, ([name = ""], options) =>
-    withContext(options, async ({ client, json, print, printJson, say }) => {
-      const { limit = 20, dead } = options;
-      const found: StoredItem[] = [];
-      let more = false;
-      const which = dead === true ? ({ state: "dead" } as const) : {};
-      for await (const item of client.queue(name).items(which)) {
-        more = found.length >= limit;
-        if (more) break;
-        found.push(item);
-      }
-      const head = ["ID", "STATE", "ATTEMPTS", "AGE", "GROUP", "OWNER", "ERROR", "VALUE"];
-      if (json) printJson(found);
-      else if (found.length > 0) print(table(head, found.map(itemRow)));
-      else say(`${printable(name)} has no ${dead === true ? "dead " : ""}items`);
-      if (more && !json) say(`only the first ${limit} are shown; raise --limit to see more`);
-      return found.length > 0 ? EXIT.done : EXIT.negative;
-    }),
-  );
-}
-
-interface ChoiceOptions extends CommonOptions {
-  readonly all?: boolean;
-  readonly dead?: boolean;
-  readonly reason?: string;
-}
-
-/** Parses item IDs. Returns null if any of them is invalid. */
-function idsOf(words: readonly string[]): number[] | null {
-  const ids = words.map(Number);
-  return ids.every(id => Number.isSafeInteger(id) && id > 0) ? ids : null;
-}
-
-function requeue(): Command {
-  const command = clusterCommand("requeue", "Retry dead items.")
-    .argument("<name>")
-    .argument("[id...]", "item IDs; delayed items are retried immediately")
-    .option("--all", "all dead items");
-  return action<ChoiceOptions>(command, async ([name = "", ...words], options) => {
-    const ids = idsOf(words);
-    if (ids === null) return complain("item IDs must be positive integers", options);
-    if (ids.length > 0 === (options.all === true))
-      return complain("specify either item IDs or --all", options);
-    return withContext(options, async ({ client, json, print, printJson }) => {
-      const requeued = await client.queue(name).requeue(ids.length > 0 ? ids : undefined);
-      if (json) printJson({ requeued });
-      else print(`requeued ${requeued}`);
-      return requeued > 0 ? EXIT.done : EXIT.negative;
-    });
-  });
-}
-
-function purge(): Command {
-  const command = clusterCommand("purge", "Delete items.")
-    .argument("<name>")
-    .argument("[id...]", "item IDs")
-    .option("--dead", "all dead items")
-    .option("--all", "all items, including claimed ones")
-    .option("--reason <text>", "reason to record in the audit log");
-  return action<ChoiceOptions>(command, async ([name = "", ...words], options) => {
-    const ids = idsOf(words);
-    if (ids === null) return complain("item IDs must be positive integers", options);
-    const choices = [ids.length > 0, options.dead === true, options.all === true];
-    if (choices.filter(Boolean).length !== 1)
-      return complain("specify exactly one of item IDs, --dead and --all", options);
-    return withContext(options, async ({ client, json, print, printJson }) => {
-      const which = ids.length > 0 ? ids : options.dead === true ? "dead" : "all";
-      const { reason: why } = options;
-      const said = why === undefined ? {} : { by: defaultAsker(), why };
-      const purged = await client.queue(name).purge(which, said);
-      if (json) printJson({ purged });
-      else print(`deleted ${purged}`);
-      return purged > 0 ? EXIT.done : EXIT.negative;
-    });
-  });
-}
-
 interface ConfigureOptions extends CommonOptions {
   readonly maxAttempts?: number;
   readonly retry?: number;
@@ -368,6 +263,7 @@ const queue: MakeCommand = command =>
     work(command),
     list(),
     inspect(),
+    groups(),
     items(),
     requeue(),
     purge(),

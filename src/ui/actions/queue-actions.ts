@@ -2,7 +2,7 @@
 import type { WireResultOf } from "holdfast-protocol";
 import { may } from "../access.js";
 import { codeOf, hf } from "../connection.js";
-import { asText, countText, type Text } from "../words.js";
+import { asText, countText, shown, type Text } from "../words.js";
 import type { Action, Field } from "./action.js";
 
 type Queue = WireResultOf<"queue.inspect">;
@@ -49,13 +49,9 @@ export const requeue = (name: Text, id?: number): Action => ({
   ],
   verb: "Retry",
   run: async () => {
-    const ids = id === undefined ? {} : { ids: [id] };
-    let count = 0;
-    for (let more = true; more; ) {
-      const done = await hf().call("queue.requeue", { name: asText(name), ...ids });
-      count += done.requeued;
-      more = id === undefined && done.more && done.requeued > 0;
-    }
+    const count = await hf()
+      .queue(asText(name))
+      .requeue(id === undefined ? "dead" : [id]);
     return `Requeued ${countText(count, "item")}.`;
   },
 });
@@ -63,6 +59,7 @@ export const requeue = (name: Text, id?: number): Action => ({
 /** The selected items, or all items in the state if `ids` is null. */
 export interface Chosen {
   readonly name: string;
+  readonly group: string | undefined;
   readonly state: "dead" | "delayed";
   readonly ids: readonly number[] | null;
   readonly count: number;
@@ -79,14 +76,15 @@ function noneLeft(error: unknown): number {
  * batch is read just before it is changed, so that items that have left the state are skipped.
  */
 async function inBatches(
-  { name, state, ids, count }: Chosen,
+  { name, group, state, ids, count }: Chosen,
   change: (ids: number[]) => Promise<number>,
 ): Promise<number> {
   const lastId = ids === null ? Number.POSITIVE_INFINITY : Math.max(...ids);
   let afterId = ids === null ? 0 : Math.min(...ids) - 1;
+  const filter = { name, state, ...(group === undefined ? {} : { group }) };
   let changed = 0;
   while (changed < count && afterId < lastId) {
-    const { items, more } = await hf().call("queue.items", { name, state, afterId, limit: 500 });
+    const { items, more } = await hf().call("queue.items", { ...filter, afterId, limit: 500 });
     const batch = items.map(({ id }) => id).filter(id => ids?.includes(id) ?? true);
     if (batch.length > 0) changed += await change(batch.slice(0, count - changed)).catch(noneLeft);
     afterId = more ? (items.at(-1)?.id ?? lastId) : lastId;
@@ -94,8 +92,11 @@ async function inBatches(
   return changed;
 }
 
+const chosenText = ({ count, state, group }: Chosen): string =>
+  countText(count, `${state} item`) + (group === undefined ? "" : ` of group ${shown(group)}`);
+
 export const retryItems = (chosen: Chosen): Action => ({
-  title: `Retry ${countText(chosen.count, `${chosen.state} item`)}`,
+  title: `Retry ${chosenText(chosen)}`,
   name: chosen.name,
   effects: [
     chosen.state === "dead"
@@ -114,7 +115,7 @@ export const retryItems = (chosen: Chosen): Action => ({
 });
 
 export const deleteItems = (chosen: Chosen): Action => ({
-  title: `Delete ${countText(chosen.count, `${chosen.state} item`)}`,
+  title: `Delete ${chosenText(chosen)}`,
   name: chosen.name,
   effects: [`The items are deleted permanently, unless they are no longer ${chosen.state}.`],
   verb: "Delete",
@@ -126,6 +127,22 @@ export const deleteItems = (chosen: Chosen): Action => ({
       chosen,
       async ids => (await hf().call("queue.purge", { name, state, ids, by, why })).purged,
     );
+    return `Deleted ${countText(count, "item")}.`;
+  },
+});
+
+export const deleteGroup = (name: string, group: string): Action => ({
+  title: `Delete all items of group ${shown(group)}`,
+  name,
+  effects: [
+    "The group's items are deleted permanently, including delayed items and the item in progress.",
+    "Other groups are not affected.",
+  ],
+  verb: "Delete",
+  reason: "wanted",
+  isDangerous: true,
+  run: async ({ by, why }) => {
+    const count = await hf().queue(name).purge("all", { group, by, why });
     return `Deleted ${countText(count, "item")}.`;
   },
 });

@@ -5,7 +5,8 @@ import { useState } from "preact/hooks";
 import { ActionButton } from "../actions/dialog.js";
 import { type Chosen, deleteItems, mayWork, retryItems } from "../actions/queue-actions.js";
 import { useRead } from "../live.js";
-import { Age, Card, Empty, Owner, Rest, Shown, UserText } from "../parts.js";
+import { Age, Card, Empty, Link, Owner, Rest, Shown, UserText } from "../parts.js";
+import { useSlowRead } from "../slow-read.js";
 import { shown } from "../words.js";
 
 type Item = WireResultOf<"queue.items">["items"][number];
@@ -18,10 +19,18 @@ function valueText({ value }: Item): string {
   return text.length > MAX_LETTERS ? `${text.slice(0, MAX_LETTERS)}…` : text;
 }
 
+export const GroupLink = ({ name, group }: { readonly name: string; readonly group: string }) => (
+  <Link to={{ view: "queue", name, group }} class="name">
+    <UserText text={group} />
+  </Link>
+);
+
 const ItemRow = ({
+  name,
   item,
   children,
 }: {
+  readonly name: string;
   readonly item: Item;
   readonly children: ComponentChildren;
 }) => (
@@ -35,7 +44,7 @@ const ItemRow = ({
       </code>
       {item.group !== undefined && (
         <div class="soft">
-          group <UserText text={item.group} />
+          group <GroupLink name={name} group={item.group} />
         </div>
       )}
       {item.error !== undefined && (
@@ -93,26 +102,30 @@ interface Props {
   readonly name: string;
   readonly state?: Chosen["state"];
   readonly count?: number;
+  readonly group?: string;
 }
 
-export function Items({ title, name, state, count = 0 }: Props) {
+export function Items({ title, name, state, count = 0, group }: Props) {
   /** The last id of each earlier page. */
   const [pages, setPages] = useState<readonly number[]>([]);
   const [ticked, setTicked] = useState<readonly number[]>([]);
   const only = state === undefined ? {} : { state };
-  const reading = useRead("queue.items", {
+  // `group` never changes for a mounted component, so the order of the hooks is constant.
+  const useItems = group === undefined ? useRead<"queue.items"> : useSlowRead<"queue.items">;
+  const reading = useItems("queue.items", {
     name,
     limit: PAGE,
     afterId: pages.at(-1) ?? 0,
     ...only,
+    ...(group === undefined ? {} : { group }),
   });
   const ids = ticked.filter(id => reading.result?.items.some(item => item.id === id));
   const chosen =
     state === undefined || !mayWork(name)
       ? null
       : ids.length > 0
-        ? { name, state, ids, count: ids.length }
-        : { name, state, ids: null, count };
+        ? { name, group, state, ids, count: ids.length }
+        : { name, group, state, ids: null, count };
   const toggle = (id: number): void =>
     setTicked(ids.includes(id) ? ids.filter(one => one !== id) : [...ids, id]);
   return (
@@ -127,7 +140,7 @@ export function Items({ title, name, state, count = 0 }: Props) {
                 {HEAD}
                 <tbody>
                   {items.map(item => (
-                    <ItemRow key={item.id} item={item}>
+                    <ItemRow key={item.id} name={name} item={item}>
                       {chosen !== null && (
                         <input
                           type="checkbox"

@@ -6,6 +6,7 @@ import { useRead } from "../live.js";
 import { Age, Card, Command, Shown, UserText } from "../parts.js";
 import { asText, commandText, countText, numberText, shown, type Text } from "../words.js";
 import { QueueActivity } from "./activity.js";
+import { Groups } from "./groups.js";
 import { Items } from "./items.js";
 import { DeclareButton, Explained, Title } from "./title.js";
 
@@ -86,6 +87,7 @@ const QueueBody = ({ queue }: { readonly queue: Queue }) => {
       >
         <Amounts queue={queue} />
       </Card>
+      <Groups name={name} />
       <QueueActivity name={name} />
       {dead > 0 && <Items title="Dead items" name={name} state="dead" count={dead} />}
       {delayed > 0 && <Items title="Delayed items" name={name} state="delayed" count={delayed} />}

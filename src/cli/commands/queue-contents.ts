@@ -1,0 +1,173 @@
+/** `queue groups|items|requeue|purge`. */
+import { type Command, InvalidArgumentError } from "commander";
+import type { QueueGroup, StoredItem } from "holdfast-client";
+import { formatDuration } from "holdfast-protocol";
+import { isoTime } from "../../cron/index.js";
+import { type CommonOptions, complain, withContext } from "../context.js";
+import { defaultAsker } from "../held/owner.js";
+import { EXIT } from "../output/exit-codes.js";
+import { printable, table } from "../output/table.js";
+import { action, clusterCommand, wholeNumber } from "../program.js";
+
+interface GroupOptions extends CommonOptions {
+  readonly group?: string;
+}
+
+/** Rejects an empty name, which usually comes from a shell variable that is not set. */
+function groupName(text: string, previous: string | undefined): string {
+  if (text === "") throw new InvalidArgumentError("The name must not be empty.");
+  if (previous !== undefined) throw new InvalidArgumentError("Specify only one group.");
+  return text;
+}
+
+const groupOf = ({ group }: GroupOptions) => (group === undefined ? {} : { group });
+
+const inGroup = ({ group }: GroupOptions): string =>
+  group === undefined ? "" : ` in group ${printable(group)}`;
+
+function groupStateText({ state, owner, dueInMs }: QueueGroup): string {
+  if (dueInMs !== undefined) return `${state} in ${formatDuration(dueInMs)}`;
+  return owner === undefined ? state : `${state} by ${owner}`;
+}
+
+const groupRow = (group: QueueGroup): string[] => [
+  group.group,
+  groupStateText(group),
+  String(group.backlog),
+  String(group.dead),
+  group.ageMs === undefined ? "" : formatDuration(group.ageMs),
+  String(group.itemId ?? ""),
+  group.error ?? "",
+];
+
+export function groups(): Command {
+  const command = clusterCommand("groups", "List the groups of a queue, worst first.")
+    .argument("<name>")
+    .option("--group <name>", "only this group", groupName)
+    .option("--limit <n>", "maximum number of groups, up to 10000 (default 20)", wholeNumber);
+  return action<ItemsOptions>(command, ([name = ""], options) =>
+    withContext(options, async ({ client, json, print, printJson, say }) => {
+      const { limit = 20 } = options;
+      const { groups, total } = await client.queue(name).groups({ limit, ...groupOf(options) });
+      const head = ["GROUP", "STATE", "BACKLOG", "DEAD", "AGE", "ITEM", "LAST ERROR"];
+      if (json) printJson(groups);
+      else if (groups.length > 0) print(table(head, groups.map(groupRow)));
+      else
+        say(`${printable(name)} has no backlog or dead items${inGroup(options) || " in groups"}`);
+      if (total > groups.length && !json)
+        say(`showing ${groups.length} of ${total} groups; use --limit or --group to see others`);
+      return groups.length > 0 ? EXIT.done : EXIT.negative;
+    }),
+  );
+}
+
+function stateText({ state, atMs, dueInMs }: StoredItem): string {
+  if (state !== "delayed" || dueInMs === undefined) return state;
+  return atMs === undefined
+    ? `delayed for ${formatDuration(dueInMs)}`
+    : `delayed until ${isoTime(atMs)}`;
+}
+
+const itemRow = (item: StoredItem): string[] => [
+  String(item.id),
+  stateText(item),
+  String(item.attempt),
+  formatDuration(item.ageMs),
+  item.group ?? "",
+  item.owner ?? "",
+  item.error ?? "",
+  item.text,
+];
+
+interface ItemsOptions extends GroupOptions {
+  readonly dead?: boolean;
+  readonly limit?: number;
+}
+
+export function items(): Command {
+  const command = clusterCommand("items", "List the items of a queue, oldest first.")
+    .argument("<name>")
+    .option("--group <name>", "only the items of this group", groupName)
+    .option("--dead", "only dead items, which have used up their attempts")
+    .option("--limit <n>", "maximum number of items (default 20)", wholeNumber);
+  return action<ItemsOptions>(command, ([name = ""], options) =>
+    withContext(options, async ({ client, json, print, printJson, say }) => {
+      const { limit = 20, dead } = options;
+      const found: StoredItem[] = [];
+      let more = false;
+      const which = dead === true ? ({ state: "dead" } as const) : {};
+      for await (const item of client.queue(name).items({ ...which, ...groupOf(options) })) {
+        more = found.length >= limit;
+        if (more) break;
+        found.push(item);
+      }
+      const head = ["ID", "STATE", "ATTEMPTS", "AGE", "GROUP", "OWNER", "ERROR", "VALUE"];
+      if (json) printJson(found);
+      else if (found.length > 0) print(table(head, found.map(itemRow)));
+      else say(`${printable(name)} has no ${dead === true ? "dead " : ""}items${inGroup(options)}`);
+      if (more && !json) say(`only the first ${limit} are shown; raise --limit to see more`);
+      return found.length > 0 ? EXIT.done : EXIT.negative;
+    }),
+  );
+}
+
+interface ChoiceOptions extends GroupOptions {
+  readonly all?: boolean;
+  readonly dead?: boolean;
+  readonly reason?: string;
+}
+
+/** Parses item IDs. Returns null if any of them is invalid. */
+function idsOf(words: readonly string[]): number[] | null {
+  const ids = words.map(Number);
+  return ids.every(id => Number.isSafeInteger(id) && id > 0) ? ids : null;
+}
+
+export function requeue(): Command {
+  const command = clusterCommand("requeue", "Retry dead items.")
+    .argument("<name>")
+    .argument("[id...]", "item IDs; delayed items are retried immediately")
+    .option("--group <name>", "the dead items of this group", groupName)
+    .option("--all", "all dead items");
+  return action<ChoiceOptions>(command, async ([name = "", ...words], options) => {
+    const ids = idsOf(words);
+    if (ids === null) return complain("item IDs must be positive integers", options);
+    if (ids.length > 0 === (options.all === true || options.group !== undefined))
+      return complain("specify either item IDs, or --all or --group", options);
+    return withContext(options, async ({ client, json, print, printJson }) => {
+      const which = ids.length > 0 ? ids : "dead";
+      const requeued = await client.queue(name).requeue(which, groupOf(options));
+      if (json) printJson({ requeued });
+      else print(`requeued ${requeued}`);
+      return requeued > 0 ? EXIT.done : EXIT.negative;
+    });
+  });
+}
+
+export function purge(): Command {
+  const command = clusterCommand("purge", "Delete items.")
+    .argument("<name>")
+    .argument("[id...]", "item IDs")
+    .option("--dead", "all dead items")
+    .option("--all", "all items, including claimed ones")
+    .option("--group <name>", "limit --dead or --all to this group", groupName)
+    .option("--reason <text>", "reason to record in the audit log");
+  return action<ChoiceOptions>(command, async ([name = "", ...words], options) => {
+    const ids = idsOf(words);
+    if (ids === null) return complain("item IDs must be positive integers", options);
+    const choices = [ids.length > 0, options.dead === true, options.all === true];
+    if (options.group !== undefined && (ids.length > 0 || !choices.includes(true)))
+      return complain("use --group with either --dead or --all, and without item IDs", options);
+    if (choices.filter(Boolean).length !== 1)
+      return complain("specify exactly one of item IDs, --dead and --all", options);
+    return withContext(options, async ({ client, json, print, printJson }) => {
+      const which = ids.length > 0 ? ids : options.dead === true ? "dead" : "all";
+      const { reason: why } = options;
+      const said = why === undefined ? {} : { by: defaultAsker(), why };
+      const purged = await client.queue(name).purge(which, { ...said, ...groupOf(options) });
+      if (json) printJson({ purged });
+      else print(`deleted ${purged}`);
+      return purged > 0 ? EXIT.done : EXIT.negative;
+    });
+  });
+}

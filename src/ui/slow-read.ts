@@ -1,0 +1,68 @@
+/**
+ * Keeps the result of a read that may search a million items up to date. The long poll of `live.ts`
+ * would repeat such a read several times a second on a busy cluster.
+ */
+import type { WireParamsOf, WireResultOf } from "holdfast-protocol";
+import { useEffect, useState } from "preact/hooks";
+import { codeOf, hf, messageOf } from "./connection.js";
+import { notice } from "./parts.js";
+
+const MIN_PAUSE_MS = 2_500;
+const MAX_PAUSE_MS = 30_000;
+/** The pause between two reads, as a multiple of a read's duration. */
+const REST = 20;
+
+type Operation = "queue.groups" | "queue.items";
+
+interface SlowReading<Name extends Operation> {
+  readonly result: WireResultOf<Name> | null;
+  readonly error: { readonly code: string; readonly message: string } | null;
+  readonly atMs: number;
+}
+
+/** After a change of `params`, returns the previous result until the new result has arrived. */
+export function useSlowRead<Name extends Operation>(
+  operation: Name,
+  params: WireParamsOf<Name>,
+): SlowReading<Name> {
+  const [reading, setReading] = useState<SlowReading<Name>>({ result: null, error: null, atMs: 0 });
+  // Each finished action shows a notice, which therefore triggers a new read.
+  const trigger = JSON.stringify([operation, params, notice.value]);
+  useEffect(() => {
+    const stop = new AbortController();
+    let timer: ReturnType<typeof setTimeout> | undefined;
+    const poll = async (): Promise<void> => {
+      const beginMs = performance.now();
+      const next = document.hidden ? null : await read(operation, params, stop.signal);
+      if (stop.signal.aborted) return;
+      if (next !== null) setReading(next);
+      // Each denied request is recorded in the audit log.
+      if (next?.error?.code === "PERMISSION_DENIED") return;
+      const restMs = Math.min(REST * (performance.now() - beginMs), MAX_PAUSE_MS);
+      timer = setTimeout(poll, Math.max(restMs, MIN_PAUSE_MS));
+    };
+    void poll();
+    return () => {
+      stop.abort();
+      clearTimeout(timer);
+    };
+  }, [trigger]);
+  return reading;
+}
+
+async function read<Name extends Operation>(
+  operation: Name,
+  params: WireParamsOf<Name>,
+  signal: AbortSignal,
+): Promise<SlowReading<Name>> {
+  try {
+    const result = await hf().call(
+      operation,
+      { ...params, consistency: "serializable" },
+      { signal },
+    );
+    return { result, error: null, atMs: performance.now() };
+  } catch (error) {
+    return { result: null, error: { code: codeOf(error), message: messageOf(error) }, atMs: 0 };
+  }
+}
