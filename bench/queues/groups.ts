@@ -1,5 +1,5 @@
 /**
- * `npm run bench -- queue-groups`: the cost of listing the groups of a queue with a million items in
+ * `npm run bench -- queue-groups`: the cost of listing the groups of a million items in
  * 100,000 groups. A node runs steps for 10 ms at a time, so a slice lasts at most one step longer.
  */
 import { listGroupItems, listGroups } from "#src/state/index.js";

@@ -135,14 +135,48 @@ test("a service fails over: callers use the next instance when one is killed", a
   expect(await caller.stop()).toBe(0);
 });
 
-describe("invoices in PostgreSQL", () => {
+describe("with PostgreSQL", () => {
   let database: PostgresUnderTest;
   beforeAll(async () => {
     database = await startPostgres();
   });
   afterAll(() => database?.stop());
 
-  test("have no gap and no duplicate, and a suspended biller changes nothing", async () => {
+  test("an outbox keeps each customer's order through a late commit, a crash and a dead item", async () => {
+    const { sql, env } = database;
+    const events = client.queue("events");
+    await events.configure({ maxAttempts: 1 });
+    await sql.file("examples/outbox/schema.sql");
+    await sql`alter table statement add constraint outage check (customer <> 'ada' or version < 2)`;
+    const relay = () => start("outbox/relay.js", ["--ttl-ms", "2000"], env);
+    await sql.begin(async late => {
+      await late`call deposit('edsger', 7)`;
+      for (const amount of [1, 2, 3])
+        for (const customer of ["ada", "grace"]) await sql`call deposit(${customer}, ${amount})`;
+      // The row locks hold each relay between its push and its delete.
+      await late`select from outbox for update`;
+      const doomed = relay();
+      await doomed.says(/(pushed 6)/);
+      await doomed.kill();
+      await relay().says(/(pushed 6)/);
+    });
+    const consumer = start("outbox/consumer.js", [], env);
+    await consumer.says(/(grace 3 is applied)/);
+    await consumer.says(/(edsger 1 is applied)/);
+    await cluster.until("a dead item", async () => (await events.inspect()).dead > 0);
+    expect((await events.groups({ limit: 1 })).groups).toMatchObject([
+      { group: "ada", state: "blocked", backlog: 1, error: expect.stringContaining("outage") },
+    ]);
+    await sql`alter table statement drop constraint outage`;
+    await events.requeue("dead", { group: "ada" });
+    await consumer.says(/(ada 3 is applied)/);
+    await events.push({ customer: "ada", version: 2, amount: 2 }, { group: "ada" });
+    await consumer.says(/(ada 2 is a duplicate)/);
+    expect([...(await sql`table account except table statement`)]).toEqual([]);
+    for (const program of programs.slice(1)) expect(await program.stop(), program.said).toBe(0);
+  });
+
+  test("invoices have no gap and no duplicate, and a suspended biller changes nothing", async () => {
     const { sql, env } = database;
     const billing = client.queue<{ order: string; amount: number }>("billing");
     await billing.configure({ retryMs: 50 });
