@@ -49,8 +49,7 @@ type Client struct {
 	session   *session // for locks, elections and explicit claims
 	jobs      *session // shared by all job workers; nil while there are none
 	workers   int      // the number of Run, Lead and Work calls in progress
-	// functions counts the user's functions that Run, Lead and Work are executing, by session.
-	functions map[*session]int
+	functions map[*function]struct{}
 	changed   signal // fires when workers decreases, and when a lease or a session changes
 	timer     *time.Timer
 	wakeAt    instant // when timer fires
@@ -80,7 +79,7 @@ func Connect(options Options) (*Client, error) {
 		link:      link{home: mathrand.N(len(s.Endpoints)), last: -1},
 		leases:    map[string]*lease{},
 		streams:   map[int64]*stream{},
-		functions: map[*session]int{},
+		functions: map[*function]struct{}{},
 		timer:     time.NewTimer(never),
 		wakeAt:    never,
 	}
@@ -145,8 +144,8 @@ func (c *Client) timeout(ctx context.Context) time.Duration {
 // passed to Run, Lead and Work to return, and keeps their locks meanwhile. That wait lasts at most
 // for the functions' margin (see [Options.Margin] and [WorkerTTL]), or for two seconds if the
 // margin is shorter. Close cannot wait for work under a holder from Acquire, Campaign or Claim, so
-// stop such work first. Do not call Close from one of those functions, because Close would wait for
-// its own caller until the margin has passed.
+// stop such work first. A function that calls Close itself waits for its whole margin, unless it
+// makes the call in a new goroutine. Unfinished items are given back without counting an attempt.
 //
 // Close finally revokes the client's leases. It returns an error if a function was still running
 // at that point. It also returns an error if the cluster does not confirm the revocation within two
@@ -185,13 +184,19 @@ func (c *Client) stopWork() (overrun error) {
 		}
 	}
 	margin := closeWithin
-	for s := range c.functions {
-		margin = max(margin, s.margin)
+	for f := range c.functions {
+		f.silence()
+		margin = max(margin, f.stopWithin())
 	}
 	if !c.waitUntil(c.closed, margin, func() bool { return len(c.functions) == 0 }) {
 		overrun = fmt.Errorf("holdfast: a function was still running %v after Close cancelled its "+
 			"context, so another client may overlap with it; return sooner, or raise the margin",
 			margin)
+		for f := range c.functions {
+			if f.hold.kind == itemHold {
+				f.hold.giveBack()
+			}
+		}
 	}
 	// A cancelled claim may still receive items. They must be returned before the lease is
 	// revoked, because the revocation would count as a failed attempt.
@@ -235,25 +240,6 @@ func (c *Client) leave() {
 	if c.workers--; c.closing.Err() != nil {
 		c.changed.fire()
 	}
-}
-
-// perform calls a function of the user that works under a hold of s. Close waits for it.
-func (s *session) perform(f func() error) error {
-	c := s.c
-	c.mu.Lock()
-	c.functions[s]++
-	c.mu.Unlock()
-	defer func() {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		if c.functions[s]--; c.functions[s] == 0 {
-			delete(c.functions, s)
-		}
-		if c.closing.Err() != nil {
-			c.changed.fire()
-		}
-	}()
-	return f()
 }
 
 // spawn runs f in a goroutine that Close waits for. It does nothing if the client is closed.

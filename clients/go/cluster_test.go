@@ -235,7 +235,7 @@ func TestQueueWorkerSurvivesItsHandlers(t *testing.T) {
 		return nil
 	}, Concurrency(4), UntilEmpty()))
 	wantEqual(t, "the order of the group", order.Load(), "123")
-	wantEqual(t, "the queue", inspectQueue(ctx, c, name), queueCounts{Delayed: 5, Dead: 2})
+	wantEqual(t, "the queue", inspectQueue(ctx, c, name), queueCounts{Delayed: 6, Dead: 1})
 }
 
 func TestStoppedWorkerReturnsItsItem(t *testing.T) {

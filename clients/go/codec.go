@@ -10,7 +10,7 @@ import (
 )
 
 // A Codec converts between the items of a [Queue] and the bytes that the cluster stores. It must be
-// safe for concurrent use. An item that Decode rejects is marked as dead.
+// safe for concurrent use. An item that Decode rejects has failed its attempt.
 type Codec[T any] interface {
 	Encode(value T) ([]byte, error)
 	Decode(data []byte) (T, error)

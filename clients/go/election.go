@@ -2,6 +2,7 @@ package holdfast
 
 import (
 	"context"
+	"errors"
 	"iter"
 )
 
@@ -57,9 +58,10 @@ func (e *Election) campaign(
 // Lead campaigns with value, and calls lead once the caller is the leader. The context of lead is
 // cancelled when ctx is, and before another candidate can take over. If the leadership is lost,
 // Lead waits for lead to return, and then campaigns again. It continues through outages of any
-// length, including an outage that is in progress when it is called.
+// length, including an outage that is in progress when it is called. Lead also campaigns again if
+// the error of lead matches [ErrUnavailable] or [ErrOutcomeUnknown].
 //
-// When lead returns while the caller is still the leader, Lead resigns and returns the error of
+// If lead returns otherwise while the caller is the leader, Lead resigns and returns the error of
 // lead, so nil always means that lead has finished. If ctx is done or the client is closed while
 // the caller is only a candidate, the error matches ctx.Err() or [ErrClosed].
 func (e *Election) Lead(
@@ -86,8 +88,16 @@ func (e *Election) Lead(
 			continue
 		}
 		err = l.run(func() error { return lead(l.Context(), l) })
-		if l.loss.Load() == nil {
+		// In an outage, a call of lead can time out before the leadership is lost.
+		inOutage := errors.Is(err, ErrUnavailable) || errors.Is(err, ErrOutcomeUnknown)
+		loss := l.loss.Load()
+		if loss == nil && (!inOutage || ctx.Err() != nil) {
 			return err
+		}
+		if loss == nil || err != error(loss) && !errors.Is(err, context.Canceled) {
+			e.c.settings.Logger.Warn("holdfast: the leader's function failed; campaigning again",
+				"election", e.name, "error", err)
+			sleep(ctx, workerPause)
 		}
 	}
 }

@@ -46,6 +46,10 @@ var (
 	// handler's context, which is a [*StoppedError].
 	ErrStopped = errors.New("holdfast: the run was stopped")
 
+	// ErrStuck means that the handlers of a queue's worker are still running long after their
+	// claims have ended. Only a restart of the process can stop them.
+	ErrStuck = errors.New("holdfast: all handlers are stuck")
+
 	// ErrClosed means that the client was closed.
 	ErrClosed = errors.New("holdfast: the client is closed")
 )

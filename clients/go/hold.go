@@ -46,12 +46,16 @@ type hold struct {
 
 	// started is true once a worker has passed this item to its handler.
 	started atomic.Bool
+	// watched is true once the handler has used a method that reveals an order to stop.
+	watched atomic.Bool
 
 	// The client's lock guards these fields.
 	ending *call  // the release, acknowledgement or outcome that has been sent
 	onLost func() // called when the client finds that the hold is lost
 	yields chan YieldRequest
 	asked  *YieldRequest
+	// function is the function of the user that is running under the hold, or nil.
+	function *function
 	// deadlines has at most one element for each reason.
 	deadlines  []*holdDeadline
 	lossLogged bool
@@ -84,13 +88,24 @@ type holdContext struct {
 }
 
 func (c *holdContext) Done() <-chan struct{} {
+	c.hold.watched.Store(true)
 	c.hold.checkDeadline()
 	return c.Context.Done()
 }
 
 func (c *holdContext) Err() error {
+	c.hold.watched.Store(true)
 	c.hold.checkDeadline()
 	return c.Context.Err()
+}
+
+// Value notices context.Cause, which finds the cancellable context as a value.
+func (c *holdContext) Value(key any) any {
+	value := c.Context.Value(key)
+	if value == any(c.Context) {
+		c.hold.watched.Store(true)
+	}
+	return value
 }
 
 // checkDeadline does not need the client's lock, so the context package can call it at any time.
@@ -127,6 +142,9 @@ func (h *hold) lose(loss LostError) {
 		h.c.logContext(h.logValues(), slog.LevelWarn, "holdfast: no longer held",
 			"name", h.name, "token", h.token, "reason", first.explanation)
 	}
+	if h.function != nil {
+		h.function.lost()
+	}
 	if h.onLost != nil {
 		h.onLost()
 	}
@@ -144,6 +162,7 @@ func (h *hold) Context() context.Context { return &h.ctx }
 // Err returns nil while the caller is the holder, and a [*LostError] afterwards. It only reads the
 // clock, so it is cheap enough to call before every step of the work.
 func (h *hold) Err() error {
+	h.watched.Store(true)
 	h.checkDeadline()
 	if loss := h.loss.Load(); loss != nil {
 		return loss

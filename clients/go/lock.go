@@ -163,12 +163,12 @@ func (h *Held) run(work func() error) (err error) {
 			err = fmt.Errorf("%w (the work returned: %w)", loss, err)
 		}
 	}()
-	return h.lease.session.perform(func() error {
+	return h.perform(func() error {
 		if ctx := h.Context(); ctx.Err() != nil {
 			return contextError(ctx, "")
 		}
 		return work()
-	})
+	}, h.logStuck)
 }
 
 // Name returns the name of the lock, or the first name of a lock with several names.

@@ -33,7 +33,7 @@ func (q *Queue[T]) WithCodec(codec Codec[T]) *Queue[T] { return &Queue[T]{q.c, q
 // [Wait] is over first, Claim returns no items and no error. The caller must end each item with
 // [Item.Ack], [Item.Fail] or [Item.Return]. Most programs use [Queue.Work] instead.
 //
-// An item that cannot be decoded as a T is marked as dead and skipped.
+// An item that cannot be decoded as a T has failed its attempt, and is logged and skipped.
 func (q *Queue[T]) Claim(
 	ctx context.Context, limit int, options ...AcquireOption,
 ) ([]*Item[T], error) {
@@ -99,8 +99,8 @@ func (q *Queue[T]) claim(
 	}
 }
 
-// decodeItem returns nil for an item that is not a T, and marks it as dead, because another attempt
-// could not decode it either.
+// decodeItem returns nil for an item that is not a T, and fails its attempt. During a deployment, a
+// newer worker may be able to decode the item.
 func (q *Queue[T]) decodeItem(h *hold, w *wireItem) *Item[T] {
 	item := &Item[T]{
 		hold: h, ID: w.ID, Attempt: w.Attempt, Group: w.Group, Age: fromMillis(w.AgeMs),
@@ -113,9 +113,9 @@ func (q *Queue[T]) decodeItem(h *hold, w *wireItem) *Item[T] {
 	if err == nil {
 		return item
 	}
-	q.c.settings.Logger.Error("holdfast: an item cannot be decoded and is marked as dead",
-		"queue", q.name, "id", w.ID, "error", err)
-	params := item.nack("dead")
+	q.c.settings.Logger.Error("holdfast: an item cannot be decoded, so its attempt has failed",
+		"queue", q.name, "id", w.ID, "attempt", w.Attempt, "error", err)
+	params := item.nack("retry")
 	params["error"] = remark("the value cannot be decoded: " + err.Error())
 	h.report("queue.nack", params)
 	return nil
@@ -194,6 +194,7 @@ func (it *Item[T]) Extend(ctx context.Context) error {
 // overdue rejects the extension of an item whose deadline has come, because a loss is final.
 func (it *Item[T]) overdue() error {
 	if d := it.missedDeadline(); d != nil {
+		it.watched.Store(true)
 		message := "the claim is lost: " + d.loss().explanation + "; stop the work"
 		return &Error{Op: "queue.extend", Code: "NOT_CLAIMED", Message: message}
 	}

@@ -2,7 +2,9 @@ package holdfast
 
 import (
 	"context"
-	"sync/atomic"
+	"fmt"
+	"slices"
+	"sync"
 	"time"
 )
 
@@ -10,14 +12,20 @@ import (
 // limit holds items back. Other workers may empty the queue meanwhile, or the limit may change.
 const maxRateLimitPause = 5 * time.Second
 
+// stuckTTLs is the number of TTLs for which all handlers must be stuck before the worker fails.
+const stuckTTLs = 2
+
 // Work claims items and calls handle for each, in a goroutine of its own. It never claims more
 // items than it can start at once, and it continues through outages of any length.
 //
 // If handle returns nil, the item is acknowledged. If handle returns an error or panics, the
 // attempt has failed, as with [Item.Fail]. The handler may also end the item itself. Its context is
-// cancelled before the item can pass to another worker. After that, nil no longer means that the
-// item is done, so a handler that did finish must call [Item.Ack]. If the worker's lease could not
-// be renewed in time, the attempt counts.
+// cancelled before the item can pass to another worker. A handler that consults its context may
+// then return early, so its nil no longer means that the item is done, and it must call [Item.Ack]
+// if it did finish. If the worker's lease could not be renewed in time, the attempt counts.
+//
+// A handler that is still running a margin after its item was lost is logged as stuck. If the worker
+// has waited only for stuck handlers for twice its [WorkerTTL], Work returns [ErrStuck].
 //
 // When ctx is done, Work claims nothing more, and lets the handlers finish for the [Drain] time. It
 // then cancels their contexts, and gives their items back without counting an attempt. Work returns
@@ -26,7 +34,8 @@ const maxRateLimitPause = 5 * time.Second
 func (q *Queue[T]) Work(
 	ctx context.Context, handle func(context.Context, *Item[T]) error, options ...WorkOption,
 ) error {
-	w := &queueWorker[T]{queue: q, handle: handle, freed: make(chan struct{}, 1)}
+	w := &queueWorker[T]{queue: q, handle: handle, changed: make(chan struct{}, 1)}
+	w.running = map[*Item[T]]bool{}
 	w.c, w.concurrency, w.drain, w.ttl = q.c, 1, 30*time.Second, 30*time.Second
 	for _, option := range options {
 		option(&w.worker)
@@ -34,15 +43,17 @@ func (q *Queue[T]) Work(
 	if w.concurrency < 1 || w.concurrency > 1000 {
 		return invalid("the concurrency must be between 1 and 1000, not %d", w.concurrency)
 	}
-	return w.run(ctx, w.claimItems)
+	return w.run(ctx, w.claimItems, w.drainItems)
 }
 
 type queueWorker[T any] struct {
 	worker
 	queue   *Queue[T]
 	handle  func(context.Context, *Item[T]) error
-	running atomic.Int64
-	freed   chan struct{} // signals that running has decreased
+	changed chan struct{} // signals that a handler has finished or is stuck
+
+	mu      sync.Mutex
+	running map[*Item[T]]bool // true if the item's handler is stuck
 }
 
 func (w *queueWorker[T]) claimItems() error {
@@ -51,9 +62,11 @@ func (w *queueWorker[T]) claimItems() error {
 		options = append(options, Wait(0))
 	}
 	for w.claiming.Err() == nil {
-		running := int(w.running.Load())
+		running := w.count()
 		if running == w.concurrency {
-			w.awaitHandler()
+			if err := w.awaitHandler(w.claiming, running); err != nil {
+				return err
+			}
 			continue
 		}
 		limit := min(w.concurrency-running, maxItemsPerClaim)
@@ -72,16 +85,64 @@ func (w *queueWorker[T]) claimItems() error {
 		case running == 0:
 			return nil
 		default:
-			w.awaitHandler() // A finished item may make the next item of its group claimable.
+			// A finished item may make the next item of its group claimable.
+			if err := w.awaitHandler(w.claiming, running); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
 }
 
-func (w *queueWorker[T]) awaitHandler() {
+func (w *queueWorker[T]) drainItems() error {
+	for running := w.count(); running > 0; running = w.count() {
+		if err := w.awaitHandler(context.Background(), running); err != nil {
+			return err
+		}
+	}
+	return w.awaitAll()
+}
+
+func (w *queueWorker[T]) count() int {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return len(w.running)
+}
+
+// awaitHandler waits for a change among the running handlers. It fails if they all stay stuck.
+func (w *queueWorker[T]) awaitHandler(ctx context.Context, running int) error {
+	var ids []int64
+	w.mu.Lock()
+	for item, stuck := range w.running {
+		if !stuck {
+			break
+		}
+		ids = append(ids, item.ID)
+	}
+	w.mu.Unlock()
+	var limit <-chan time.Time
+	if len(ids) == running {
+		limit = time.After(stuckTTLs * w.ttl)
+	}
 	select {
-	case <-w.freed:
-	case <-w.claiming.Done():
+	case <-w.changed:
+	case <-ctx.Done():
+	case <-limit:
+		slices.Sort(ids)
+		return fmt.Errorf("%w, although their claims have ended (queue %s, items %v); "+
+			"restart the process", ErrStuck, w.queue.name, slices.Compact(ids))
+	}
+	return nil
+}
+
+// update calls change while it holds w.mu, and wakes awaitHandler.
+func (w *queueWorker[T]) update(change func()) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	change()
+	select {
+	case w.changed <- struct{}{}:
+	default:
 	}
 }
 
@@ -91,14 +152,22 @@ func (w *queueWorker[T]) start(item *Item[T]) {
 		return
 	}
 	item.started.Store(true)
-	w.running.Add(1)
-	w.spawn(func() error { return w.handle(item.Context(), item) }, func(err error) {
+	w.mu.Lock()
+	w.running[item] = false
+	w.mu.Unlock()
+	onStuck := func() {
+		w.c.settings.Logger.ErrorContext(item.logValues(), stuckMessage,
+			"queue", item.name, "id", item.ID, "attempt", item.Attempt)
+		w.update(func() {
+			if _, ok := w.running[item]; ok {
+				w.running[item] = true
+			}
+		})
+	}
+	handle := func() error { return w.handle(item.Context(), item) }
+	w.spawn(item.hold, handle, onStuck, func(err error) {
 		w.finish(item, err)
-		w.running.Add(-1)
-		select {
-		case w.freed <- struct{}{}:
-		default:
-		}
+		w.update(func() { delete(w.running, item) })
 	})
 }
 

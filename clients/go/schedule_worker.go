@@ -15,7 +15,8 @@ import (
 // failed. The handler's context is cancelled before the run can pass to another worker, when
 // [MaxRun] has passed, and when an operator stops the run ([ErrStopped]). After that, nil no longer
 // means that the run is done, so a handler that did finish must call [Run.Finish]. Unless the job is
-// [Private], the cluster stores an error, formatted with %+v, as the attempt's output.
+// [Private], the cluster stores an error, formatted with %+v, as the attempt's output. Only a
+// handler that has never consulted its context is still done after a loss or a drain.
 //
 // When ctx is done, Work claims nothing more, and lets the runs finish for the [Drain] time. It
 // then cancels their contexts and abandons them. Work returns nil once all handlers have returned.
@@ -32,7 +33,7 @@ func (s *Schedule) Work(
 	if w.concurrency != 0 || w.untilEmpty {
 		return invalid("Concurrency and UntilEmpty apply only to queues")
 	}
-	return w.run(ctx, w.claimRuns)
+	return w.run(ctx, w.claimRuns, w.awaitAll)
 }
 
 // A jobWorker follows "Job workers" in docs/reference/client-rules.md.
@@ -151,11 +152,13 @@ func (w *jobWorker) start(run *Run, limit time.Duration) {
 	if limit > 0 {
 		overdue = time.After(limit)
 	}
-	w.spawn(func() error {
+	w.handlers.Add(1)
+	go func() {
+		defer w.handlers.Done()
 		for lost := run.lost; ; {
 			select {
 			case <-stopped:
-				return nil
+				return
 			case <-overdue:
 				run.cancel(overdueError{limit})
 			case <-lost:
@@ -167,9 +170,10 @@ func (w *jobWorker) start(run *Run, limit time.Duration) {
 				}
 			}
 		}
-	}, func(error) {})
+	}()
 
-	w.spawn(func() error { return w.handle(run.Context(), run) }, func(returned error) {
+	handle := func() error { return w.handle(run.Context(), run) }
+	w.spawn(run.hold, handle, run.logStuck, func(returned error) {
 		verdict, failure := judge(run.hold, returned)
 		w.mu.Lock()
 		delete(w.running, run)

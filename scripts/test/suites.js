@@ -114,9 +114,9 @@ export const SUITES = [
   {
     name: "languages",
     about: "workers in all three languages together",
-    files: e2e("languages."),
+    files: e2e("languages.", "deployment."),
     needs: ["python", "go"],
-    covers: ["clients/", "bench/languages/"],
+    covers: ["clients/", "bench/languages/", "test/e2e/deployment/"],
   },
   {
     name: "browser",

@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, test } from "vitest";
-import { type Leadership, UnavailableError } from "../../clients/typescript/core/index.js";
+import type { Leadership } from "../../clients/typescript/core/index.js";
 import { Cluster, watchFate } from "./cluster.js";
 
 let cluster = new Cluster();
@@ -127,15 +127,6 @@ describe("an election", () => {
       await cluster.advance(2000);
       expect(fate).toStrictEqual({ value: undefined });
       expect(cluster.loop.turn(Number.MAX_SAFE_INTEGER)).toBe(false);
-    });
-
-    test("ends at a call's timeout if it began before the first term", async () => {
-      cluster = new Cluster();
-      const client = cluster.connect();
-      cluster.node.isDown = true;
-      const fate = watchFate(client.election("e").runWhileLeading("me", () => Promise.resolve()));
-      await cluster.advance(10_000);
-      expect(fate.error).toBeInstanceOf(UnavailableError);
     });
   });
 

@@ -1,5 +1,5 @@
 /** What the caller of a worker learns about a function that was told to stop. */
-import { LockLostError } from "holdfast-client";
+import { LockLostError, StuckError } from "holdfast-client";
 import { expect, test } from "vitest";
 import { begin } from "../testing/begin.js";
 import { Cluster } from "./cluster.js";
@@ -93,4 +93,56 @@ test("a run that is marked as done after a missed deadline is not reported as lo
   expect(errors).toEqual([]);
   for await (const { state } of schedule.runs()) states.push(state);
   expect(states).toEqual(["done"]);
+});
+
+const forever = (): Promise<void> => new Promise(() => {});
+
+test("a stuck handler is reported once, and the worker continues with its other handler", async () => {
+  const t = await begin();
+  const queue = t.connect().queue<string>("jobs");
+  const stop = new AbortController();
+  const errors: unknown[] = [];
+  await queue.configure({ maxRunMs: 1_000, maxAttempts: 1 });
+  await queue.push("hangs");
+  await queue.push("last", { delayMs: 20_000 });
+  const work = queue.work(({ value }) => (value === "hangs" ? forever() : stop.abort()), {
+    ...{ concurrency: 2, ttlMs: 3_000, signal: stop.signal },
+    onError: (error, { value }) => errors.push(error, value),
+  });
+  await t.until(work);
+  expect(errors).toEqual([expect.any(StuckError), "hangs"]);
+});
+
+test("a leader that outlives its term is logged", async () => {
+  const t = await begin();
+  const log: string[] = [];
+  const hf = t.connect({ ttlMs: 3_000, logger: { warn: line => log.push(line) } });
+  void hf.election("e").runWhileLeading("me", forever);
+  await t.advance(500);
+  t.loseKeepAlives(hf, true);
+  await t.advance(6_000);
+  expect(log.join()).toMatch(/the function for e \(token \d+\) is stuck/);
+});
+
+test("closing a session keeps its lock until the function has stopped", async () => {
+  const t = await begin();
+  const hf = t.connect();
+  const session = hf.session();
+  const run = session.lock("a").run(async held => {
+    void session.close();
+    expect(held.signal.aborted).toBe(true);
+    await hf.kv.put("flushed", "yes", { heldBy: held });
+  });
+  await expect(t.until(run)).rejects.toBeInstanceOf(LockLostError);
+  expect(await hf.kv.get("flushed")).not.toBeNull();
+});
+
+test("an item that cannot be decoded is logged if onError fails on its missing value", async () => {
+  const t = await begin();
+  const log: string[] = [];
+  const hf = t.connect({ logger: { warn: line => log.push(line) } });
+  await hf.call("queue.push", { name: "jobs", value: "{" });
+  const queue = hf.queue<{ id: string }>("jobs");
+  await t.until(queue.work(() => {}, { untilEmpty: true, onError: (_, { value }) => value.id }));
+  expect(log.join()).toContain("cannot be decoded");
 });

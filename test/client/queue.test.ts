@@ -183,7 +183,7 @@ test("the work continues through a change of the leader, each item once", async 
   await t.until(work);
 });
 
-test("an undecodable value is dead at once, and the work continues", async () => {
+test("an undecodable value fails its attempt, and the work continues", async () => {
   const t = await begin();
   const client = t.connect();
   const jobs = client.queue<Job>("jobs");
@@ -194,7 +194,7 @@ test("an undecodable value is dead at once, and the work continues", async () =>
   const work = jobs.work(({ value }) => void seen.push(value.n), { signal: stop.signal });
   await t.advance(100);
   expect(seen).toEqual([2]);
-  expect(await jobs.inspect()).toMatchObject({ dead: 1 });
+  expect(await jobs.inspect()).toMatchObject({ delayed: 1, dead: 0 });
   stop.abort();
   await t.until(work);
 });
@@ -415,6 +415,7 @@ test("unreadable items do not make a queue look empty", async () => {
   const pushLines = async (...lines: string[]): Promise<void> => {
     for (const value of lines) await client.call("queue.push", { name: "jobs", value, group: "g" });
   };
+  await jobs.configure({ maxAttempts: 1 });
   await pushLines("title", "", '{"n":1}', "comment", '{"n":2}', "end");
   const seen: number[] = [];
   await t.until(jobs.work(item => seen.push(item.value.n), { untilEmpty: true }));

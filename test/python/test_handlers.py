@@ -136,6 +136,7 @@ def test_sys_exit_in_a_callback_or_codec_leaves_the_client_working(holdfast):
 def test_an_unreadable_item_does_not_end_the_backlog(holdfast, group):
     done = []
     for name in ("work", "claim"):
+        holdfast.queue(name).configure(maxAttempts=1)
         holdfast.queue(name, RAW).push_all(["not JSON"] * 2, group=group)
         holdfast.queue(name).push_all(range(3), group=group)
     holdfast.queue("work").work(lambda item: done.append(item.value), until_empty=True)

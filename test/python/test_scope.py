@@ -24,6 +24,8 @@ def tasks_count(request, monkeypatch):
 class Grant:
     """Stands in for a held lock."""
 
+    calls_close = False
+
     def on_lost(self, callback):
         self.lose = lambda: callback(None)
 

@@ -48,8 +48,13 @@ export function tolerateLockErrors(
 ): void {
   // Like a break, a stop can take the claim on a run from its holder at any time.
   if (error instanceof Error && error.name === "RunStoppedError") return;
+  // A handler that waits for a call during an outage can outlive its claim.
+  if (isStuck(error)) return;
   tolerate(error, work, null, me, [...TAKING_TURNS, ...also]);
 }
+
+export const isStuck = (error: unknown): boolean =>
+  error instanceof Error && error.name === "StuckError";
 
 export const isCode = (error: unknown, code: ErrorCode): error is HoldfastError =>
   error instanceof HoldfastError && error.code === code;

@@ -4,10 +4,11 @@
  * may be left: one that no client can claim would keep the run from ending.
  */
 import type { ErrorCode } from "holdfast-protocol";
+import type { Queue } from "../../clients/typescript/core/index.js";
 import type { QueueSettings } from "../../src/state/index.js";
 import type { SimClient } from "./client.js";
 import { MAX_ATTEMPTS } from "./items.js";
-import { isCode, tolerateLockErrors } from "./lock-kinds.js";
+import { isCode, isStuck, tolerateLockErrors } from "./lock-kinds.js";
 import { endWhen, pick, type Work, type Workload } from "./work.js";
 
 const NAME = "work";
@@ -41,7 +42,8 @@ async function pushAndWork(me: SimClient, work: Work, isIdle: boolean): Promise<
     () => truth.items.left === 0,
     () => end.abort(),
   );
-  const working = queue.work(
+  const working = supervised(
+    queue,
     async item => {
       await me.sleep(me.random.below(150));
       const dice = work.isOver() ? 9 : me.random.below(12);
@@ -105,6 +107,20 @@ async function pushAndWork(me: SimClient, work: Work, isIdle: boolean): Promise<
     await working;
   } finally {
     stop();
+  }
+}
+
+/** Restarts a worker whose handlers are all stuck, as a supervisor would. */
+async function supervised(
+  queue: Queue<string>,
+  ...how: Parameters<Queue<string>["work"]>
+): Promise<void> {
+  for (;;) {
+    try {
+      return await queue.work(...how);
+    } catch (error) {
+      if (!isStuck(error)) throw error;
+    }
   }
 }
 

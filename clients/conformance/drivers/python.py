@@ -6,11 +6,12 @@ import asyncio
 import json
 import os
 import sys
+import threading
 from collections.abc import Awaitable
 from datetime import datetime, timezone
 from typing import Any, Callable
 
-from holdfast_client import HoldfastError, Tls, aio
+from holdfast_client import HoldfastError, Stuck, Tls, aio, connect
 
 
 class WorkFailed(Exception):
@@ -24,6 +25,8 @@ def time_of(ms: int | None) -> Any:
 class Driver:
     def __init__(self) -> None:
         self.clients: dict[str, aio.Client] = {}
+        self.endpoints: dict[str, list[str]] = {}
+        self.threaded: dict[str, Any] = {}
         self.results: dict[str, Any] = {}
         self.tasks: dict[str, asyncio.Task[None]] = {}
         self.stops: dict[str, asyncio.Event] = {}
@@ -41,6 +44,8 @@ class Driver:
             result = await getattr(self, f"do_{command['do']}")(command)
         except HoldfastError as error:
             self.tell(name, error={"code": error.code, "outcome": error.outcome})
+        except Stuck:
+            self.tell(name, error={"code": "STUCK"})
         except WorkFailed:
             self.tell(name, error={"code": "WORK_FAILED"})
         except asyncio.CancelledError:
@@ -60,6 +65,7 @@ class Driver:
         }
         if "marginMs" in command:
             how["margin"] = command["marginMs"] / 1000
+        self.endpoints[command["as"]] = command["endpoints"]
         self.clients[command["as"]] = aio.connect(command["endpoints"], **how)
 
     async def do_ready(self, command: dict[str, Any]) -> None:
@@ -67,6 +73,8 @@ class Driver:
 
     async def do_close(self, command: dict[str, Any]) -> None:
         await self.clients[command["client"]].close()
+        if command["client"] in self.threaded:
+            await asyncio.to_thread(self.threaded[command["client"]].close)
 
     async def do_acquire(self, command: dict[str, Any]) -> aio.Held:
         wait = command.get("waitMs")
@@ -158,20 +166,50 @@ class Driver:
 
         return perform
 
+    async def work_unaware(self, command: dict[str, Any], source: Callable[[Any], Any]) -> None:
+        """Uses the threaded client, because the asyncio client cancels every function."""
+        name, loop = command["as"], asyncio.get_running_loop()
+        perform, stop = self.function(name), self.stops[name]
+        hf = self.threaded[command["client"]] = connect(self.endpoints[command["client"]])
+
+        def handle(held: Any) -> None:
+            asyncio.run_coroutine_threadsafe(perform(held), loop).result()
+
+        def work() -> None:
+            source(hf).work(handle, stop=stop, drain=command.get("drainMs", 30_000) / 1000)
+            loop.call_soon_threadsafe(done.set)
+
+        done = asyncio.Event()
+        threading.Thread(target=work, daemon=True).start()
+        await done.wait()
+
     async def do_guard(self, command: dict[str, Any]) -> None:
         async with self.clients[command["client"]].lock(command["lock"]) as held:
             await self.function(command["as"])(held)
 
     async def do_lead(self, command: dict[str, Any]) -> None:
-        election = self.clients[command["client"]].election(command["election"])
-        await election.run_while_leading(command["value"], self.function(command["as"]))
+        hf = self.clients[command["client"]]
+
+        async def write(_leadership: Any) -> None:
+            await hf.kv.put("a", "1")
+
+        lead = write if command.get("writes") else self.function(command["as"])
+        await hf.election(command["election"]).run_while_leading(command["value"], lead)
 
     async def do_consume(self, command: dict[str, Any]) -> None:
         name = command["as"]
         stop = self.stops[name] = asyncio.Event()
+        if command.get("unaware"):
+            await self.work_unaware(command, lambda hf: hf.queue(command["queue"]))
+            return
+
+        async def close(_item: Any) -> None:
+            await self.clients[command["client"]].close()
+            self.tell(name, event="closed")
+
         queue = self.clients[command["client"]].queue(command["queue"])
         await queue.work(
-            self.function(name, "attempt", "value"),
+            close if command.get("closes") else self.function(name, "attempt", "value"),
             concurrency=command.get("concurrency", 1),
             stop=stop,
             drain=command.get("drainMs", 30_000) / 1000,
@@ -182,6 +220,11 @@ class Driver:
     async def do_work(self, command: dict[str, Any]) -> None:
         name, drain = command["as"], command.get("drainMs")
         stop = self.stops[name] = asyncio.Event()
+        if command.get("unaware"):
+            await self.work_unaware(
+                command, lambda hf: hf.job(command["job"], cron=command["cron"])
+            )
+            return
         perform = self.function(name, "attempt", "slot")
         job = self.job(
             command, description=command.get("description"), private=command.get("private")

@@ -1,6 +1,6 @@
 // The driver for the TypeScript client. It reads commands and reports results as JSON lines.
 import { createInterface } from "node:readline";
-import { connect, RunStoppedError } from "holdfast-client";
+import { connect, RunStoppedError, StuckError } from "holdfast-client";
 
 /** @type {Map<string, import("holdfast-client").Client>} */
 const clients = new Map();
@@ -21,10 +21,14 @@ const scheduleOf = ({ client, job, cron, everyMs, tz, overlap, onAbandon, ...mor
 const dateOf = ms => (ms === undefined ? undefined : new Date(ms));
 
 /** Returns the function that `guard`, `lead`, `consume` and `work` pass to the client. */
-function functionOf(as, describe = () => ({})) {
+function functionOf({ as, client, unaware, closes, writes }, describe = () => ({})) {
   runs.set(as, []);
+  const hf = clients.get(client);
+  if (closes) return () => hf.close().then(() => tell(as, { event: "closed" }));
+  if (writes) return () => hf.kv.put("a", "1");
   return held => {
-    const { token, signal } = held;
+    const { token } = held;
+    const { signal } = unaware ? new AbortController() : held;
     const interrupted = () => {
       const { by, why } = signal.reason instanceof RunStoppedError ? signal.reason : {};
       tell(as, { event: "interrupted", token, by, why });
@@ -118,16 +122,22 @@ const ACTIONS = {
       tell(as, { event: "leader", value: leader?.value ?? null });
   },
   guard: ({ as, client, lock }, signal) =>
-    clients.get(client).lock(lock).run(functionOf(as), { signal }),
-  lead: ({ as, client, election, value }, signal) =>
-    clients.get(client).election(election).runWhileLeading(value, functionOf(as), { signal }),
-  consume({ as, client, queue, concurrency, drainMs, ttlMs }, signal) {
-    const handle = functionOf(as, ({ attempt, value }) => ({ attempt, value }));
+    clients.get(client).lock(lock).run(functionOf({ as }), { signal }),
+  lead: ({ as, client, election, value, writes }, signal) =>
+    clients
+      .get(client)
+      .election(election)
+      .runWhileLeading(value, functionOf({ as, client, writes }), { signal }),
+  consume({ as, client, queue, concurrency, drainMs, ttlMs, ...how }, signal) {
+    const handle = functionOf({ as, client, ...how }, ({ attempt, value }) => ({ attempt, value }));
     const options = { signal, concurrency, drainMs, ttlMs, onError() {} };
     return clients.get(client).queue(queue).work(handle, options);
   },
   work({ as, drainMs, ...job }, signal) {
-    const perform = functionOf(as, run => ({ attempt: run.attempt, slot: +run.scheduledAt }));
+    const perform = functionOf({ as, ...job }, run => ({
+      attempt: run.attempt,
+      slot: +run.scheduledAt,
+    }));
     return scheduleOf(job).work(perform, { signal, drain: drainMs, onError() {} });
   },
   once: ({ atMs, ...job }) => scheduleOf(job).claim(atMs),
@@ -154,7 +164,7 @@ async function run(command) {
     const token = result?.token;
     tell(command.as, { ok: token === undefined ? { value: result ?? null } : { token } });
   } catch (error) {
-    const { code, outcome } = error;
+    const { code, outcome } = error instanceof StuckError ? { code: "STUCK" } : error;
     tell(command.as, { error: { code: typeof code === "string" ? code : "CANCELLED", outcome } });
   }
 }

@@ -44,14 +44,14 @@
     - { request: second, op: queue.claim }
     - { untold: queue.ack }
 
-- name: a queue worker marks an item that is not JSON as dead, and continues
-  why: no attempt could decode the item, and it must not stop the items behind it
+- name: a queue worker fails the attempt at an item that it cannot decode, and continues
+  why: during a deployment, a newer worker may be able to decode the item
   hold: [queue.claim, queue.nack]
   steps:
     - { call: worker, do: consume, queue: q, concurrency: 2 }
     - { request: first, op: queue.claim }
     - { answer: first, items: [{ token: 7, value: "{" }, { token: 8 }] }
-    - { request: nack, op: queue.nack, params: { token: 7, outcome: dead } }
+    - { request: nack, op: queue.nack, params: { token: 7 }, not: { outcome: [return, dead] } }
     - { answer: nack }
     - { told: worker, event: run, token: 8 }
     - { untold: worker, token: 7 }

@@ -291,12 +291,14 @@ class ClientImpl implements Client {
     const leases = this.#keepAlive.ids().flatMap(id => this.#keepAlive.find(id) ?? []);
     const closed = closedError("client");
     this.#context.closing = closed;
-    this.#requests.closing();
     const revoked = closeLeases(this.#context, leases, "the client was closed", closed);
+    // Streams are silenced second, so that a function's signal can still end its streams.
+    this.#requests.closing();
     const requesting = [...this.#context.requesting].map(close => close());
     // Wait before closing the connection, because the last releases may still have to be sent.
     await Promise.all([this.#session.close(), ...requesting, revoked]);
     this.#context.released();
+    this.#context.functions.stop();
     this.#keepAlive.stop();
     this.#discovery?.disconnected();
     this.#requests.close(closed);

@@ -7,6 +7,7 @@ import type { Platform } from "./platform.js";
 import { Call, type Decode, type Fields } from "./request/call.js";
 import type { Requests } from "./request/requests.js";
 import type { LeaseKeepAlive } from "./session/keepalive.js";
+import { RunningFunctions } from "./session/running-functions.js";
 import type { CallOptions } from "./types.js";
 
 export class ClientContext {
@@ -14,10 +15,11 @@ export class ClientContext {
   readonly log: ClientLog;
   readonly requests: Requests;
   readonly keepAlive: LeaseKeepAlive;
+  readonly functions: RunningFunctions;
   readonly timeoutMs: number;
   readonly shown: Readonly<Record<string, unknown>>;
   /**
-   * The close functions of job workers, and of sessions that are still requesting a lease. The
+   * The close functions of workers, and of sessions that are still requesting a lease. The
    * client finds all other sessions through their leases when it closes.
    */
   readonly requesting = new Set<() => Promise<void>>();
@@ -42,6 +44,7 @@ export class ClientContext {
     this.platform = platform;
     this.requests = requests;
     this.keepAlive = keepAlive;
+    this.functions = new RunningFunctions(platform);
     this.timeoutMs = timeoutMs;
     this.shown = shown;
   }

@@ -158,6 +158,15 @@ export class RunStoppedError extends Error {
   }
 }
 
+/**
+ * A function is still running although its claim has ended. A worker passes this error to
+ * `onError`, and `queue.work` rejects with it if all handlers stay stuck. Only a restart of the
+ * process can stop such a function.
+ */
+export class StuckError extends Error {
+  override readonly name: string = "StuckError";
+}
+
 /** The call may or may not have taken effect. Check the current state before retrying the call. */
 export class OutcomeUnknownError extends HoldfastError {
   static override readonly kind: string = "OutcomeUnknownError";

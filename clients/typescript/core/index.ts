@@ -10,6 +10,7 @@ export {
   type LossReason,
   OutcomeUnknownError,
   RunStoppedError,
+  StuckError,
   UnavailableError,
   WaitTimeoutError,
   YieldAsked,

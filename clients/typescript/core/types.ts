@@ -108,8 +108,11 @@ export interface Coordination {
    */
   readonly remainingMs: number;
   /**
-   * Closes the session. Its locks are released immediately, and its waiting requests then reject
-   * with `UnavailableError`. Takes up to 2 s if no node responds. Never rejects.
+   * Tells the functions passed to `run`, `runWhileLeading` and `work` to stop, and waits for them
+   * for up to their margin (2 s at least). Then releases the locks, which takes up to 2 s
+   * if no node responds, and rejects the waiting requests with `UnavailableError`. Never rejects.
+   *
+   * A function that awaits this call waits for its whole margin. Use `void close()` to avoid that.
    */
   close(): Promise<void>;
 }

@@ -14,11 +14,13 @@ export class Program {
   readonly #child: ChildProcess;
   readonly #called: string;
 
-  /** `path` is from the root of the repository. */
+  /** `path` is from the root of the repository. An executable's name must end in `.bin`. */
   constructor(path: string, args: readonly string[], env: NodeJS.ProcessEnv) {
     this.#called = [path, ...args].join(" ");
-    const program = path.endsWith(".py") ? pathOf("python") : process.execPath;
-    const child = spawn(program, [join(ROOT, path), ...args], {
+    const interpreter = path.endsWith(".py") ? pathOf("python") : process.execPath;
+    const file = join(ROOT, path);
+    const [program, ...script] = path.endsWith(".bin") ? [file] : [interpreter, file];
+    const child = spawn(program, [...script, ...args], {
       // Python would leave its compiled files beside the program.
       env: { ...process.env, PYTHONDONTWRITEBYTECODE: "1", ...env },
       stdio: ["ignore", "pipe", "pipe"],

@@ -30,7 +30,7 @@ type command struct {
 	Value                                       any
 	Items                                       []command
 	FixedToken                                  string
-	TLS, Settles                                bool
+	TLS, Settles, Unaware, Closes, Writes       bool
 	TZ, OnAbandon                               string
 	EveryMs, AtMs, FromMs, ToMs, ForMs, GraceMs *int64
 	Description, Reason                         string
@@ -59,6 +59,14 @@ func (c *command) pushOptions() []holdfast.PushOption {
 		return nil
 	}
 	return []holdfast.PushOption{holdfast.Group(c.Group)}
+}
+
+// watched returns the context that the command's function consults.
+func (c *command) watched(ctx context.Context) context.Context {
+	if c.Unaware {
+		return context.Background()
+	}
+	return ctx
 }
 
 func (c *command) acquireOptions() []holdfast.AcquireOption {
@@ -300,13 +308,22 @@ func (t *task) executeLasting(ctx context.Context, hf *holdfast.Client, c *comma
 		}, c.acquireOptions()...)
 	case "lead":
 		lead := func(ctx context.Context, l *holdfast.Leadership) error {
+			if c.Writes {
+				_, err := hf.KV.Put(ctx, "a", []byte("1"))
+				return err
+			}
 			return t.perform(ctx, l.Token(), fields{})
 		}
 		return hf.Election(c.Election).Lead(ctx, c.text(), lead)
 	case "consume":
 		handle := func(ctx context.Context, item *holdfast.Item[any]) error {
+			if c.Closes {
+				hf.Close()
+				t.tell(fields{"event": "closed"})
+				return nil
+			}
 			event := fields{"attempt": item.Attempt, "value": item.Value}
-			if err := t.perform(ctx, item.Token(), event); err != errSettles {
+			if err := t.perform(c.watched(ctx), item.Token(), event); err != errSettles {
 				return err
 			}
 			return item.Ack(ctx)
@@ -315,7 +332,7 @@ func (t *task) executeLasting(ctx context.Context, hf *holdfast.Client, c *comma
 	case "work":
 		handle := func(ctx context.Context, run *holdfast.Run) error {
 			event := fields{"attempt": run.Attempt, "slot": run.ScheduledAt.UnixMilli()}
-			if err := t.perform(ctx, run.Token(), event); err != errSettles {
+			if err := t.perform(c.watched(ctx), run.Token(), event); err != errSettles {
 				return err
 			}
 			return run.Finish(nil)
@@ -332,6 +349,8 @@ func (t *task) report(result any, err error) {
 	switch {
 	case errors.As(err, new(*holdfast.LostError)):
 		t.tell(fields{"error": fields{"code": "NOT_HELD", "outcome": "not-applied"}})
+	case errors.Is(err, holdfast.ErrStuck):
+		t.tell(fields{"error": fields{"code": "STUCK"}})
 	case errors.Is(err, errWork):
 		t.tell(fields{"error": fields{"code": "WORK_FAILED"}})
 	case errors.As(err, &failure):

@@ -34,6 +34,7 @@ from .errors import (
     LockLost,
     OutcomeUnknown,
     RunStopped,
+    Stuck,
     Unavailable,
     WaitTimeout,
 )
@@ -76,6 +77,7 @@ __all__ = [
     "RunStopped",
     "Schedule",
     "Session",
+    "Stuck",
     "Tls",
     "Unavailable",
     "WaitTimeout",

@@ -27,7 +27,7 @@ def to_json(value: Any) -> str:
 
 @dataclass(frozen=True)
 class Codec(Generic[V]):
-    """Converts values to text or bytes and back. If `decode` fails, the item is marked dead."""
+    """Converts values to text or bytes and back. If `decode` fails, the attempt has failed."""
 
     encode: Callable[[V], Union[str, bytes]] = to_json
     decode: Callable[[bytes], V] = json.loads

@@ -25,6 +25,7 @@ from .errors import (
     LockLost,
     OutcomeUnknown,
     RunStopped,
+    Stuck,
     Unavailable,
     WaitTimeout,
 )
@@ -67,6 +68,7 @@ __all__ = [
     "Schedule",
     "Sequence",
     "Session",
+    "Stuck",
     "Tls",
     "Unavailable",
     "WaitTimeout",

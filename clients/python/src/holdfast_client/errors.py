@@ -11,6 +11,7 @@ __all__ = [
     "LockLost",
     "OutcomeUnknown",
     "RunStopped",
+    "Stuck",
     "Unavailable",
     "WaitTimeout",
 ]
@@ -120,6 +121,14 @@ class RunStopped(LockLost):
         super().__init__(message, reason="broken")
         self.by = by
         self.why = why
+
+
+class Stuck(RuntimeError):
+    """A handler is still running although its claim has ended.
+
+    A queue worker passes this error to ``on_error``, and raises it if all handlers stay stuck. It
+    is not a :class:`HoldfastError`, because the process must be restarted instead of retrying.
+    """
 
 
 def error_from(wire: Mapping[str, Any]) -> HoldfastError:

@@ -2,7 +2,7 @@
 import { LIMITS } from "holdfast-protocol";
 import { afterAny } from "../base/pause.js";
 import { asIs, type ClientContext } from "../context.js";
-import { HoldfastError, type LockLostError, RunStoppedError } from "../errors.js";
+import { HoldfastError, type LockLostError, RunStoppedError, StuckError } from "../errors.js";
 import { HeldClaim, isLossOf } from "../lock/held.js";
 import { textWithin } from "../protocol/text.js";
 import type { Fields } from "../request/call.js";
@@ -26,6 +26,7 @@ export class HeldRun extends HeldClaim implements JobRun {
   readonly #abort = new AbortController();
   #stopped: Stop | null = null;
   #hasOutcome = false;
+  #isWatched = false;
   #cancelLimit: () => void = () => {};
 
   constructor(context: ClientContext, lease: Lease, granted: Fields, actor: string) {
@@ -40,6 +41,16 @@ export class HeldRun extends HeldClaim implements JobRun {
     // Reading `remainingMs` checks the clocks, which detects a loss that no timer has reported yet.
     void this.remainingMs;
     return this.#abort.signal;
+  }
+
+  override get remainingMs(): number {
+    this.#isWatched = true;
+    return super.remainingMs;
+  }
+
+  override assertHeld(): void {
+    this.#isWatched = true;
+    super.assertHeld();
   }
 
   override toJSON(): Readonly<Record<string, unknown>> {
@@ -72,8 +83,11 @@ export class HeldRun extends HeldClaim implements JobRun {
   }
 
   /** Asks the work to stop because the worker is stopping. The run stays claimed until it does. */
-  interrupt(): void {
-    this.#stop(INTERRUPTION, errorNamed("AbortError", `the worker of job ${this.job} is stopping`));
+  override interrupt(reason?: LockLostError): void {
+    this.#stop(
+      INTERRUPTION,
+      reason ?? errorNamed("AbortError", `the worker of job ${this.job} is stopping`),
+    );
   }
 
   protected override endedWell(): void {
@@ -98,21 +112,24 @@ export class HeldRun extends HeldClaim implements JobRun {
       const error = errorNamed("TimeoutError", message);
       this.#stop({ failure: { error } }, error);
     });
+    const running = this.begin(message => report(new StuckError(message)));
+    this.#isWatched = false;
     const { kind, failure, thrown } = await endingOf(
       () => fn(this),
       () => ({
         isSettled: this.#hasOutcome || (this.isOver && !this.isLost),
         stop: this.#stopped,
+        isWatched: this.#isWatched,
       }),
     );
     this.#cancelLimit();
+    running.end();
     if (kind !== "interrupted" && failure !== null) report(failure.error);
     else if (kind === "interrupted" && this.isLost) report(this.loss);
     if (kind === "settled") return;
     if (
       kind === "interrupted" ||
-      this.isLost ||
-      (failure !== null && isLossOf(failure.error, this))
+      (failure !== null && (this.isLost || isLossOf(failure.error, this)))
     ) {
       this.abandon();
       return;
@@ -120,9 +137,12 @@ export class HeldRun extends HeldClaim implements JobRun {
     if (thrown !== null && !isPrivate) this.#attach(thrown.error);
     // The request continues even if the claim is lost during an outage. The cluster may have kept
     // the lease, and the recorded outcome then prevents a second attempt.
+    const recording = this.#record(failure, isPrivate).catch(error => report(this.loss ?? error));
+    running.recording = recording;
+    if (this.isLost) return;
     await new Promise<void>(resolve => {
       this.onLost = resolve;
-      this.#record(failure, isPrivate).catch(report).then(resolve);
+      void recording.then(resolve);
     });
   }
 

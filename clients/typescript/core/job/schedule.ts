@@ -76,12 +76,15 @@ export class ScheduleImpl extends JobControl implements Schedule {
     const claim = await this.claim(slot, options);
     if (claim === null) return null;
     let result: T;
+    const running = claim.begin();
     try {
       result = await fn(claim);
     } catch (error) {
+      running.end();
       await giveUp(claim, error, options?.signal);
       throw claim.errorOfWork(error);
     }
+    running.end();
     if (claim.loss !== null) throw claim.loss;
     // `fn` may have recorded the outcome itself, with a note.
     if (!claim.isOver) await claim.done(undefined, whileClaimed(claim));

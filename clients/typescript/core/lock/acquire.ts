@@ -43,7 +43,7 @@ export class AcquireFlow<H extends HeldGrant> {
   readonly #op: OperationName;
   readonly #release: OperationName;
   readonly #make: MakeHeld<H>;
-  /** For `job.claim`: called with the lease of each request, even if it replaces a lost lease. */
+  /** Called with the lease of each request, even if it replaces a lost lease. */
   onLease: ((lease: string) => void) | null = null;
 
   constructor(
@@ -129,8 +129,8 @@ export class AcquireFlow<H extends HeldGrant> {
     call.firstSending = lease.sendingNow();
     lease.waits += 1;
     call.onDone = () => this.#detach(lease);
-    if (this.#op !== "job.claim") return;
     this.onLease?.(lease.id);
+    if (this.#op !== "job.claim") return;
     // Closing the lease must wait for the response. A run that arrives late is then given back
     // unused, instead of being abandoned by the revocation.
     call.bringsItems = true;

@@ -1,12 +1,21 @@
 /** Implements elections. An election is an exclusive lock whose holder publishes a value. */
 
 import { checkFunction, checkText } from "../arguments.js";
+import { pause } from "../base/pause.js";
+import { detailOf } from "../base/thrown.js";
 import type { ClientContext } from "../context.js";
+import {
+  LockLostError,
+  OutcomeUnknownError,
+  UnavailableError,
+  WaitTimeoutError,
+} from "../errors.js";
 import { declareNormal } from "../expect.js";
 import { beginning, Stream } from "../kv/streams.js";
 import { bytesOf, textOf, type Value } from "../protocol/text.js";
 import type { Fields } from "../request/call.js";
 import type { SessionImpl } from "../session/session.js";
+import { isWorthAnotherTry, RETRY_PAUSE_MS } from "../session/worker-life.js";
 import type { CallOptions } from "../types.js";
 import { AcquireFlow } from "./acquire.js";
 import { HeldLeadership, isLossOf } from "./held.js";
@@ -44,28 +53,65 @@ export class ElectionImpl implements Election {
     options?: CallOptions,
   ): Promise<void> {
     checkFunction(fn);
-    const isNew = !this.#session.isClosed;
-    let waitOptions = options;
-    for (;;) {
-      let leadership: HeldLeadership;
-      try {
-        leadership = await this.#flow.acquire({ name: this.name, value }, waitOptions);
-      } catch (error) {
-        // Closing the session is the normal way to stop campaigning.
-        if (isNew && this.#session.isClosed && options?.signal?.aborted !== true) return;
-        throw error;
-      }
-      // After the first term, keep campaigning through any outage, until the call is aborted or the
-      // session is closed.
-      waitOptions = { ...options, timeoutMs: Number.POSITIVE_INFINITY };
+    for (let isFirst = true; ; isFirst = false) {
+      const leadership = await this.#elected(value, options, isFirst);
+      if (leadership === null) return;
       try {
         return await runHolding(leadership, fn);
       } catch (error) {
-        // Campaign again only if the error was caused by the loss of leadership.
-        if (!isLossOf(error, leadership)) throw error;
+        if (isLossOf(error, leadership)) continue;
+        // In an outage, a call of the function can time out before the leadership is lost.
+        if (this.#session.isClosed || !(leadership.isLost || isOutage(error))) throw error;
+        await this.#beforeRetry("the leader's function", error, options);
       }
-      if (options?.signal?.aborted === true) throw options.signal.reason;
     }
+  }
+
+  /** Campaigns through outages of any length. Returns null if the session is closed meanwhile. */
+  async #elected(
+    value: Value,
+    options: CallOptions | undefined,
+    isFirst: boolean,
+  ): Promise<HeldLeadership | null> {
+    const session = this.#session;
+    const isMisuse = isFirst && session.isClosed;
+    const flow = new AcquireFlow(this.#context, session, "election.campaign", HeldLeadership);
+    let lease = "";
+    flow.onLease = id => {
+      lease = id;
+    };
+    // The first campaign has a timeout, so that a wrong endpoint shows in the log.
+    const patient = { ...options, timeoutMs: Number.POSITIVE_INFINITY };
+    for (let how = isFirst ? options : patient; ; how = patient) {
+      try {
+        return await flow.acquire({ name: this.name, value }, how);
+      } catch (error) {
+        if (options?.signal?.aborted === true) throw options.signal.reason;
+        // Closing the session is the normal way to stop campaigning.
+        if (session.isClosed && !isMisuse) return null;
+        if (!this.#mayRetry(error, lease)) throw error;
+        await this.#beforeRetry("the campaign", error, options);
+      }
+    }
+  }
+
+  /** `lease` is the ID of the lease on which the campaign has failed. */
+  #mayRetry(error: unknown, lease: string): boolean {
+    const session = this.#session;
+    if (!isWorthAnotherTry(error) || error instanceof WaitTimeoutError) return false;
+    if (!session.renews && (error instanceof LockLostError || session.signal.aborted)) return false;
+    // The lease may hold a leadership that no caller knows about, and a retry would wait behind it.
+    return error.outcome !== "unknown" || session.lease?.id !== lease;
+  }
+
+  async #beforeRetry(
+    what: string,
+    error: unknown,
+    options: CallOptions | undefined,
+  ): Promise<void> {
+    const { log, platform } = this.#context;
+    log.incident(`election ${this.name}: ${what} failed; campaigning again`, detailOf(error));
+    await pause(platform, RETRY_PAUSE_MS, options?.signal);
   }
 
   leader(options?: CallOptions): Promise<Leader | null> {
@@ -92,6 +138,9 @@ export class ElectionImpl implements Election {
     return new Stream<Leader | null>(platform, requests, plan, options?.signal);
   }
 }
+
+const isOutage = (error: unknown): boolean =>
+  error instanceof OutcomeUnknownError || (error instanceof UnavailableError && error.retryable);
 
 /** Returns whether the two leaders have the same term and the same value. */
 function isSameLeader(one: Leader | null, other: Leader | null): boolean {

@@ -21,6 +21,7 @@ import { Call, type Fields, RELEASE } from "../request/call.js";
 import { lateOutcome } from "../request/late-outcome.js";
 import { CLOCK_RATE } from "../session/clock.js";
 import type { Lease, LeasedGrant } from "../session/lease.js";
+import { RunningFunction, type WorkedHold } from "../session/running-functions.js";
 import type { CallOptions } from "../types.js";
 import type { Held, Leadership } from "./lock-types.js";
 
@@ -30,7 +31,7 @@ const NOT_TO_THE_END: Released = { heldToTheEnd: false };
 /** A yield request counts as new if it extends the grace period by more than this. */
 const SAME_GRACE_MS = 1000;
 
-export class HeldGrant implements Held, LeasedGrant {
+export class HeldGrant implements Held, LeasedGrant, WorkedHold {
   readonly name: string;
   readonly key: string;
   readonly token: number;
@@ -57,6 +58,7 @@ export class HeldGrant implements Held, LeasedGrant {
   #isSendingProgress = false;
   #lost: LockLostError | null = null;
   #release: Promise<Released> | null = null;
+  #function: RunningFunction | null = null;
   #releaseCall: Call | null = null;
   #onStalled: (() => void) | null = null;
   /**
@@ -90,6 +92,31 @@ export class HeldGrant implements Held, LeasedGrant {
 
   get isLost(): boolean {
     return this.#lost !== null;
+  }
+
+  get isSettled(): boolean {
+    return this.#release !== null;
+  }
+
+  /** Whether `close()` is waiting for the holder. The cluster still considers the lock held. */
+  get isClosing(): boolean {
+    return this.#lease.closing !== null;
+  }
+
+  get description(): string {
+    return `${this.name} (token ${this.token})`;
+  }
+
+  /** Registers the function that is about to run under this grant. */
+  begin(onStuck = (message: string): void => this.context.log.incident(message)): RunningFunction {
+    this.#function = new RunningFunction(this.context.functions, this, this.#lease, message =>
+      this.scope(() => onStuck(message)),
+    );
+    return this.#function;
+  }
+
+  interrupt(reason: LockLostError): void {
+    this.lose(reason);
   }
 
   get allKeys(): readonly string[] {
@@ -247,9 +274,10 @@ export class HeldGrant implements Held, LeasedGrant {
     this.#lost = error;
     const isExpected = this.#lease.wasClosed || this.context.closing !== null;
     this.scope(() => {
-      if (!isExpected) this.context.log.loss(`${this.name} (token ${this.token})`, error);
+      if (!isExpected) this.context.log.loss(this.description, error);
       this.#controller?.abort(error);
     });
+    this.#function?.lost();
   }
 
   reachDeadline(notice: Fields): void {

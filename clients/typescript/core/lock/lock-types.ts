@@ -321,8 +321,8 @@ export interface Election {
   /**
    * Campaigns, and runs `fn` once elected. If `fn` returns or throws while this client is the
    * leader, the client resigns and the call resolves or rejects accordingly. If leadership is lost,
-   * the client campaigns again. After the first term, the client keeps campaigning through outages
-   * of any length.
+   * or if `fn` throws because the cluster is unavailable, the client campaigns again. It continues
+   * through outages of any length, and only logs a warning if `timeoutMs` passes at the start.
    *
    * Resolves when the client or the election's session is closed. Leadership is then lost, and `fn`
    * should stop. The `signal` option takes effect only between terms. During a term, `fn` is

@@ -136,12 +136,15 @@ export async function runHolding<H extends HeldGrant, T>(
   fn: (held: H) => T | Promise<T>,
 ): Promise<T> {
   let result: T;
+  const running = held.begin();
   try {
     result = await fn(held);
   } catch (error) {
+    running.end();
     await end(held);
     throw held.errorOfWork(error);
   }
+  running.end();
   const loss = await end(held);
   if (loss !== null) throw loss;
   return result;
@@ -157,7 +160,8 @@ export async function runHolding<H extends HeldGrant, T>(
 async function end(held: HeldGrant): Promise<HeldGrant["loss"]> {
   // Reading `remainingMs` checks the clocks, and marks the lock as lost if its deadline has passed.
   void held.remainingMs;
-  if (held.loss === null) await held.releaseAfterWork();
+  // During `close()`, the program may exit as soon as it receives the error.
+  if (held.loss === null || held.isClosing) await held.releaseAfterWork();
   else held.abandon();
   return held.loss;
 }

@@ -21,8 +21,8 @@ const FOR_EVER = -1;
 /** The result of one claim request. */
 export interface Claimed<T> {
   readonly items: ClaimedItem<T>[];
-  /** The number of additional items that were claimed but could not be decoded. */
-  readonly unreadable: number;
+  /** The additional items that were claimed but could not be decoded. They have no value. */
+  readonly undecodable: { readonly item: ClaimedItem<T>; readonly error: Error }[];
   /** If only the queue's rate limit prevented a claim, the time until it allows one. Otherwise 0. */
   readonly limitedForMs: number;
 }
@@ -41,14 +41,16 @@ export class QueueClaims<T> {
   /**
    * Claims up to `limit` items. `waitMs` may be Infinity. If the lease is lost during the wait and
    * the session can replace it, the wait continues on the new lease. Items that cannot be decoded
-   * are marked as dead, and the claim is retried. An empty result therefore always means that no
-   * item was claimable.
+   * have failed their attempt and are passed to `onUndecodable`, and the claim is retried. An empty
+   * result therefore always means that no item was claimable.
    */
   async claim(
     session: SessionImpl,
     limit: number,
     waitMs: number,
     options: CallOptions = {},
+    onUndecodable = (error: Error, item: ClaimedItem<T>): void =>
+      this.#context.platform.warn?.(`${item.description} failed: ${error.message}`),
   ): Promise<Claimed<T>> {
     const { platform } = this.#context;
     const sinceMs = platform.monotonicMs();
@@ -58,7 +60,8 @@ export class QueueClaims<T> {
         const claimed = await this.#claimOnce(session, limit, Math.max(leftMs, 0), options, () => {
           hasEnded = true;
         });
-        if (claimed.items.length > 0 || claimed.unreadable === 0) return claimed;
+        for (const { error, item } of claimed.undecodable) onUndecodable(error, item);
+        if (claimed.items.length > 0 || claimed.undecodable.length === 0) return claimed;
       } catch (error) {
         if (!hasEnded || !session.renews) throw error;
       }
@@ -107,24 +110,24 @@ export class QueueClaims<T> {
 
   #itemsOf(ok: Fields, lease: Lease, lost: AbortSignal): Claimed<T> {
     const items: ClaimedItem<T>[] = [];
-    const received = listOf(ok.items, "items");
-    for (const one of received) {
+    const undecodable: Claimed<T>["undecodable"] = [];
+    for (const one of listOf(ok.items, "items")) {
       const claimedOn = { queue: this.#name, lease, lost };
       let value: T;
       try {
         value = this.#codec.decode(bytesOf(one.value));
-      } catch (error) {
-        const item = new ClaimedItem(this.#context, claimedOn, one, null);
-        const why = messageOf(error);
-        item
-          .nack({ outcome: "dead", error: `the value cannot be decoded: ${why}` })
-          .catch(() => {});
+      } catch (cause) {
+        // During a deployment, a newer worker may be able to decode the item.
+        const item = new ClaimedItem(this.#context, claimedOn, one, undefined as T);
+        const error = new Error(`the value cannot be decoded: ${messageOf(cause)}`, { cause });
+        item.nack({ error: error.message }).catch(() => {});
+        undecodable.push({ item, error });
         continue;
       }
       items.push(new ClaimedItem(this.#context, claimedOn, one, value));
     }
     const limitedForMs = Number(ok.limitedForMs ?? 0);
-    return { items, unreadable: received.length - items.length, limitedForMs };
+    return { items, undecodable, limitedForMs };
   }
 
   #giveBack(ok: Fields, lease: string): void {

@@ -15,6 +15,7 @@ import { textOf, textWithin } from "../protocol/text.js";
 import { Call, type Fields, SETTLE } from "../request/call.js";
 import { lateOutcome } from "../request/late-outcome.js";
 import type { Lease, LeasedItem } from "../session/lease.js";
+import { RunningFunction, type WorkedHold } from "../session/running-functions.js";
 import type { CallOptions } from "../types.js";
 import type { AckOptions, Item, NackOptions } from "./queue-types.js";
 
@@ -29,7 +30,7 @@ export interface ClaimedOn {
   readonly lost: AbortSignal;
 }
 
-export class ClaimedItem<T> implements Item<T>, LeasedItem {
+export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
   readonly queue: string;
   readonly id: number;
   readonly token: number;
@@ -54,6 +55,8 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem {
   #missed: LockLostError | null = null;
   /** True if that deadline was the queue's `maxRunMs`. */
   #isOverdue = false;
+  #isWatched = false;
+  #function: RunningFunction | null = null;
   #stopListening: () => void = () => {};
 
   constructor(context: ClientContext, { queue, lease, lost }: ClaimedOn, item: Fields, value: T) {
@@ -76,12 +79,13 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem {
   #listen(): void {
     if (this.isLost) return;
     const lost = this.#lost;
-    this.#stopListening = onAbort(lost, () => this.stop(lost.reason));
-    if (lost.aborted) this.stop(lost.reason);
+    this.#stopListening = onAbort(lost, () => this.#stopAfterLoss(lost.reason));
+    if (lost.aborted) this.interrupt(lost.reason);
     this.#lease.items.set(this.token, this);
   }
 
   get signal(): AbortSignal {
+    this.#isWatched = true;
     this.#lease.deadlines.check(this);
     return this.#controller.signal;
   }
@@ -92,6 +96,7 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem {
   }
 
   get remainingMs(): number {
+    this.#isWatched = true;
     const leftMs = this.#lease.deadlines.check(this);
     const isOver = this.isSettled || this.isLost || this.#lost.aborted;
     return isOver ? 0 : Math.min(this.#lease.remainingMs, leftMs);
@@ -101,8 +106,35 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem {
     return this.#lease.deadlines.marginMsOf(this);
   }
 
+  get description(): string {
+    return `item ${this.id} of queue ${this.queue} (attempt ${this.attempt})`;
+  }
+
+  /** Whether the handler has used a member that reveals an order to stop. */
+  get isWatched(): boolean {
+    return this.#isWatched;
+  }
+
+  /** Registers the handler that is about to process this item. */
+  begin(onStuck: (message: string) => void): RunningFunction {
+    this.#isWatched = false;
+    this.#function = new RunningFunction(this.#context.functions, this, this.#lease, message =>
+      this.#scope(() => onStuck(message)),
+    );
+    return this.#function;
+  }
+
+  #stopAfterLoss(reason: unknown): void {
+    this.#function?.lost();
+    this.interrupt(reason);
+  }
+
+  surrender(): Promise<void> {
+    return this.nack({ outcome: "return" }).catch(nothing);
+  }
+
   /** Aborts the item's signal. */
-  stop(reason: unknown): void {
+  interrupt(reason: unknown): void {
     if (this.#controller.signal.aborted) return;
     const isExpected = this.#lease.wasClosed || this.#context.closing !== null;
     this.#scope(() => {
@@ -133,14 +165,14 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem {
 
   /** The cluster keeps the claim if its user gets the permission back. */
   discard(): void {
-    if (!this.isSettled) this.nack({ outcome: "return" }).catch(nothing);
+    if (!this.isSettled) void this.surrender();
   }
 
   #markLost(error: LockLostError): void {
     this.isLost = true;
     this.#stopListening();
     this.#lease.items.delete(this.token);
-    this.stop(error);
+    this.#stopAfterLoss(error);
   }
 
   async ack(options: AckOptions = {}): Promise<void> {
@@ -181,6 +213,7 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem {
   #assertInTime(): void {
     this.#lease.deadlines.check(this);
     if (this.#missed === null) return;
+    this.#isWatched = true;
     const { message, details } = this.#missed;
     throw new HoldfastError({ code: "NOT_CLAIMED", message, details });
   }

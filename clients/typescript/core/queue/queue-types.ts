@@ -7,7 +7,7 @@ import type { CallOptions } from "../types.js";
 /** Encodes and decodes values. Default: JSON. */
 export interface QueueCodec<T> {
   encode(value: T): Value;
-  /** If `decode` throws, the item is marked as dead, because a retry would fail in the same way. */
+  /** If `decode` throws, the attempt has failed, and another worker may retry the item. */
   decode(bytes: Uint8Array): T;
 }
 
@@ -95,7 +95,7 @@ export interface WorkOptions<T = unknown> {
   readonly untilEmpty?: boolean;
   /**
    * How long running handlers may continue after the worker is stopped. The items' signals then
-   * fire, and items that their handlers do not acknowledge are returned to the queue.
+   * fire, and unfinished items are returned to the queue.
    * Default: 30,000.
    */
   readonly drainMs?: number;
@@ -105,8 +105,9 @@ export interface WorkOptions<T = unknown> {
    */
   readonly ttlMs?: number;
   /**
-   * Called when a handler throws, when it returns without `ack` after its signal has fired, or when
-   * an acknowledgement fails. By default, the client prints a warning at most every 10 s.
+   * Called when a handler throws, is interrupted or is stuck, and when an acknowledgement fails.
+   * Also called for an item that cannot be decoded, whose `value` is then undefined. By default,
+   * the client logs each stuck handler, and other failures at most every 10 s.
    */
   onError?(error: unknown, item: Item<T>): void;
 }
@@ -217,12 +218,12 @@ export interface Queue<T = unknown> {
    * for up to `concurrency` items at a time. If `fn` returns, the item is acknowledged. If `fn`
    * throws, any worker may retry the item later. `fn` may also call `ack` or `nack` itself.
    *
-   * After the item's signal has fired, the item is given back even if `fn` returns. If `fn` did
-   * finish the work, it must call `ack`.
+   * If `fn` has read the item's `signal` or `remainingMs`, it may stop early. Once the signal has
+   * fired, the item is therefore given back even if `fn` returns, unless `fn` has called `ack`.
    *
-   * Rejects only with errors that a retry cannot fix. Closing the client also resolves the call,
-   * but the claims in progress are then lost. Use `signal` instead to let the running handlers
-   * finish.
+   * Rejects with errors that a retry cannot fix, and with a `StuckError` if all handlers stay stuck
+   * for twice `ttlMs`. Closing the client resolves the call, but interrupts the running handlers.
+   * Use `signal` instead to let them finish.
    */
   work(fn: (item: Item<T>) => unknown, options?: WorkOptions<T>): Promise<void>;
   /**

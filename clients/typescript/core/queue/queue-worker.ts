@@ -6,8 +6,8 @@
 import { isSignal } from "../arguments.js";
 import { onAbort } from "../base/callbacks.js";
 import { detailOf, messageOf } from "../base/thrown.js";
-import { HoldfastError, LockLostError } from "../errors.js";
-import type { Platform } from "../platform.js";
+import type { ClientContext } from "../context.js";
+import { HoldfastError, LockLostError, StuckError } from "../errors.js";
 import type { SessionImpl } from "../session/session.js";
 import { SharedSession } from "../session/shared-session.js";
 import { type Ending, endingOf, INTERRUPTION } from "../session/work-ending.js";
@@ -21,6 +21,8 @@ const MAX_ITEMS = 100;
 const MAX_LIMITED_MS = 5_000;
 const DRAIN_MS = 30_000;
 const WARN_EVERY_MS = 10_000;
+/** The worker fails once all of its handlers have been stuck for this many TTLs. */
+const STUCK_TTLS = 2;
 const RETURNED = { outcome: "return" } as const;
 /** The attempt counts, because a handler that stalls its own process would be repeated forever. */
 const UNPROVEN = {
@@ -29,15 +31,19 @@ const UNPROVEN = {
   error: "the worker's lease was not renewed in time",
 } as const;
 
+type Settings<T> = WorkOptions<T> & { readonly ttlMs: number };
+
 export class QueueWorker<T> {
-  readonly #platform: Platform;
+  readonly #context: ClientContext;
   readonly #claims: QueueClaims<T>;
   readonly #newSession: () => SessionImpl;
   readonly #life: WorkerLife;
   #shared: SharedSession;
   readonly #fn: (item: Item<T>) => unknown;
-  readonly #options: WorkOptions<T>;
+  readonly #options: Settings<T>;
   readonly #running = new Set<ClaimedItem<T>>();
+  /** The running items whose handlers have outlived their claims. */
+  readonly #stuck = new Set<ClaimedItem<T>>();
   /**
    * The number of acknowledgements in flight. These acknowledgements do not count towards the
    * concurrency limit.
@@ -48,27 +54,28 @@ export class QueueWorker<T> {
   #unreported = 0;
 
   constructor(
-    platform: Platform,
+    context: ClientContext,
     claims: QueueClaims<T>,
     newSession: () => SessionImpl,
     fn: (item: Item<T>) => unknown,
-    options: WorkOptions<T>,
+    options: Settings<T>,
   ) {
-    this.#platform = platform;
+    this.#context = context;
     this.#claims = claims;
     this.#newSession = newSession;
-    this.#life = new WorkerLife(platform, () => this.#isStopped);
+    this.#life = new WorkerLife(context.platform, () => this.#isStopped);
     this.#shared = new SharedSession(newSession()).enter();
     this.#fn = fn;
     this.#options = options;
   }
 
   async run(): Promise<void> {
+    if (this.#context.closing !== null) throw this.#context.closing;
     const { signal } = this.#options;
     // The first claim rejects a value that is not a signal.
     const stopListening = isSignal(signal) ? onAbort(signal, () => this.#life.notify()) : null;
-    let drainMs = this.#options.drainMs ?? DRAIN_MS;
-    const wasClosed = this.#shared.session.isClosed;
+    const onClose = async (): Promise<void> => this.#life.notify();
+    this.#context.requesting.add(onClose);
     try {
       await this.#life.repeat(
         () => this.#claimAndStart(),
@@ -77,14 +84,10 @@ export class QueueWorker<T> {
           return this.#changed(RETRY_PAUSE_MS);
         },
       );
-    } catch (error) {
-      if (!this.#shared.session.isClosed) throw error;
-      // The claims are lost, so the running handlers can no longer acknowledge their items.
-      drainMs = 0;
-      if (wasClosed) throw error;
     } finally {
       stopListening?.();
-      await this.#drain(drainMs);
+      await this.#drain();
+      this.#context.requesting.delete(onClose);
       await this.#shared.session.close();
     }
   }
@@ -101,7 +104,11 @@ export class QueueWorker<T> {
   }
 
   get #isStopped(): boolean {
-    return this.#options.signal?.aborted === true;
+    return this.#options.signal?.aborted === true || this.#isClosing;
+  }
+
+  get #isClosing(): boolean {
+    return this.#context.closing !== null;
   }
 
   get #isIdle(): boolean {
@@ -111,7 +118,8 @@ export class QueueWorker<T> {
   /** Makes at most one claim. Returns true if the worker has emptied the queue and must return. */
   async #claimAndStart(): Promise<boolean> {
     const { concurrency = 1, signal, untilEmpty = false } = this.#options;
-    while (this.#running.size === concurrency && !this.#isStopped) await this.#changed();
+    while (this.#running.size === concurrency && !this.#isStopped)
+      await (this.#stuck.size < concurrency ? this.#changed() : this.#awaitStuckHandler());
     if (this.#isStopped) return false;
     const free = Math.min(concurrency - this.#running.size, MAX_ITEMS);
     const waitMs = untilEmpty ? 0 : Number.POSITIVE_INFINITY;
@@ -120,7 +128,9 @@ export class QueueWorker<T> {
     const { changes } = this.#life;
     let claimed: Claimed<T>;
     try {
-      claimed = await this.#claims.claim(shared.session, free, waitMs, options);
+      claimed = await this.#claims.claim(shared.session, free, waitMs, options, (error, item) =>
+        this.#report(error, item),
+      );
     } catch (error) {
       // Replacing a session closes it, which fails the claim that was waiting on that session.
       if (shared !== this.#shared) return false;
@@ -133,24 +143,61 @@ export class QueueWorker<T> {
     if (items.length > 0 || !untilEmpty || changes !== this.#life.changes) return false;
     if (limitedForMs > 0) await this.#changed(Math.min(limitedForMs, MAX_LIMITED_MS));
     else if (this.#isIdle) return true;
+    else if (this.#stuck.size === this.#running.size + this.#settling)
+      await this.#awaitStuckHandler();
     else await this.#changed();
     return false;
   }
 
+  /** Waits for one of the stuck handlers to return, and throws if none does. */
+  async #awaitStuckHandler(): Promise<void> {
+    const { size } = this.#stuck;
+    const canContinue = (): boolean => this.#stuck.size < size || this.#isStopped;
+    await this.#life.until(canContinue, STUCK_TTLS * this.#options.ttlMs);
+    if (canContinue()) return;
+    const items = [...this.#stuck];
+    const ids = [...new Set(items.map(({ id }) => id))].join(", ");
+    throw new StuckError(
+      `all handlers of queue ${items[0]?.queue} are stuck, although their claims have ended ` +
+        `(items ${ids}); restart the process`,
+    );
+  }
+
   async #runOne(item: ClaimedItem<T>, shared: SharedSession): Promise<void> {
     this.#running.add(item);
-    let hasStarted = false;
+    if (this.#isClosing) item.interrupt(this.#context.closing);
+    // Do not start the handler if the claim's response arrived so late that another worker may
+    // already have the item.
+    const starts = item.remainingMs > 0 && !this.#isClosing;
+    const running = item.begin(message => {
+      this.#stuck.add(item);
+      this.#report(new StuckError(message), item);
+      this.#life.notify();
+    });
     const ending = await endingOf(
       () => {
-        // Do not start the handler if the claim's response arrived so late that another worker may
-        // already have the item.
-        if (item.remainingMs === 0) throw item.signal.reason;
-        hasStarted = true;
+        if (!starts) throw item.signal.reason;
         return this.#fn(item);
       },
-      () => ({ isSettled: item.isSettled, stop: item.told.aborted ? INTERRUPTION : null }),
+      () => ({
+        isSettled: item.isSettled,
+        stop: item.told.aborted ? INTERRUPTION : null,
+        isWatched: item.isWatched,
+      }),
     );
+    running.end();
     this.#running.delete(item);
+    this.#stuck.delete(item);
+    running.recording = this.#record(item, shared, ending, starts);
+  }
+
+  /** Never rejects. */
+  async #record(
+    item: ClaimedItem<T>,
+    shared: SharedSession,
+    ending: Ending,
+    hasStarted: boolean,
+  ): Promise<void> {
     this.#settling++;
     this.#life.notify();
     if (ending.failure !== null) this.#report(ending.failure.error, item);
@@ -203,15 +250,20 @@ export class QueueWorker<T> {
     try {
       onError(error, item);
     } catch {
-      // An exception in a callback must not stop the processing of other items.
+      // An exception in a callback must neither stop the worker nor hide the failure.
+      this.#warn(error, item);
     }
   }
 
   /** Prints a warning, because without `onError` the user would not learn why items are retried. */
   #warn(error: unknown, { queue, id, attempt }: ClaimedItem<T>): void {
+    if (error instanceof StuckError) {
+      this.#context.platform.warn?.(error.message);
+      return;
+    }
     // Handlers are expected to throw when they are aborted.
-    if (this.#isStopped || this.#shared.session.isClosed) return;
-    const nowMs = this.#platform.monotonicMs();
+    if (this.#isStopped) return;
+    const nowMs = this.#context.platform.monotonicMs();
     if (nowMs < this.#nextWarningMs) {
       this.#unreported += 1;
       return;
@@ -221,21 +273,28 @@ export class QueueWorker<T> {
     this.#unreported = 0;
     this.#nextWarningMs = nowMs + WARN_EVERY_MS;
     const message = `item ${id} of queue ${queue} failed (attempt ${attempt})${more}; pass onError to work() to handle failures`;
-    this.#platform.warn?.(message, detailOf(error));
+    this.#context.platform.warn?.(message, detailOf(error));
   }
 
-  async #drain(drainMs: number): Promise<void> {
+  async #drain(): Promise<void> {
+    const { drainMs = DRAIN_MS, signal } = this.#options;
     await this.#life.drain(
       drainMs,
-      () => this.#isIdle,
-      () => drainMs <= 0,
+      () => this.#running.size + this.#settling === this.#stuck.size,
+      () => drainMs <= 0 || this.#isClosing,
       () => {
         for (const item of this.#running)
-          item.stop(this.#options.signal?.reason ?? new Error("the worker is stopping"));
+          item.interrupt(signal?.reason ?? new Error("the worker is stopping"));
       },
     );
+    // `close()` gives the remaining items back once their margin has passed.
+    if (this.#isClosing) return;
     const left = [...this.#running].filter(({ isSettled }) => !isSettled);
-    await Promise.all(left.map(item => item.nack(RETURNED).catch(() => {})));
+    for (const item of left.filter(one => !this.#stuck.has(one))) {
+      const message = `the function for ${item.description} is stuck: it is still running after the drain time, and the item is given back`;
+      this.#report(new StuckError(message), item);
+    }
+    await Promise.all(left.map(item => item.surrender()));
   }
 
   /** Waits up to `withinMs` until a handler or an acknowledgement finishes, or the signal fires. */

@@ -94,7 +94,7 @@ export class QueueImpl<T> implements Queue<T> {
     // The worker's sessions replace a lost lease automatically.
     const times = leaseTimes(ttlMs, undefined);
     const newSession = (): SessionImpl => new SessionImpl(this.#context, times, true);
-    await new QueueWorker(this.#context.platform, this.#claims, newSession, fn, options).run();
+    await new QueueWorker(this.#context, this.#claims, newSession, fn, { ...options, ttlMs }).run();
   }
 
   async claim(options: ClaimOptions = {}): Promise<readonly Item<T>[]> {

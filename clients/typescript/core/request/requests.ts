@@ -211,14 +211,14 @@ export class Requests {
 
   /**
    * Cancels the requests that wait on `lease`. Returns a function that rejects their callers with
-   * `error`.
+   * `error`. Unless `isRevokedLater` is set, the lease's revocation removes the lock requests.
    */
-  endWaits(lease: string, error: HoldfastError): () => void {
+  endWaits(lease: string, error: HoldfastError, isRevokedLater: boolean): () => void {
     const callers: ((error: unknown) => void)[] = [];
     for (const call of this.#dispatcher.calls.all()) {
       if (call.lease !== lease || !(call.bringsItems || call.policy.isQueued)) continue;
       if (!call.settled) callers.push(call.detachCaller());
-      if (call.bringsItems) this.giveUp(call, error);
+      if (call.bringsItems || isRevokedLater) this.giveUp(call, error);
       else this.fail(call, error);
     }
     return () => {

@@ -6,14 +6,15 @@
 import type { ClientContext } from "../context.js";
 import type { HoldfastError } from "../errors.js";
 import type { Platform } from "../platform.js";
-import type { Lease } from "./lease.js";
+import { type Lease, lost } from "./lease.js";
+import type { RunningFunction } from "./running-functions.js";
 
 /** The maximum time that `close()` waits for the locks and leases to be released. */
 export const CLOSE_WITHIN_MS = 2000;
 
 /**
- * Revokes the leases, and rejects the requests that wait on them with `closed`. Resolves when the
- * cluster has revoked the leases, or after {@link CLOSE_WITHIN_MS}. After a timeout, the revocation
+ * Stops the functions that run on the leases, revokes the leases, and rejects the requests that
+ * wait on them with `closed`. The revocation takes at most {@link CLOSE_WITHIN_MS}, and then
  * continues in the background. Never rejects.
  */
 export async function closeLeases(
@@ -23,9 +24,14 @@ export async function closeLeases(
   closed: HoldfastError,
 ): Promise<void> {
   const own = leases.filter(lease => lease.closing === null && !lease.hasEnded);
-  const closing = closeOwn(context, own, cause, closed);
+  // Mark the leases first, because the holders' abort listeners may call the client.
+  let resolve = (): void => {};
+  const closing = new Promise<void>(done => {
+    resolve = done;
+  });
   for (const lease of own) lease.closing = closing;
-  await Promise.all([closing, ...leases.map(lease => lease.closing)]);
+  const closedOwn = closeOwn(context, own, cause, closed).then(resolve);
+  await Promise.all([closedOwn, ...leases.map(lease => lease.closing)]);
 }
 
 async function closeOwn(
@@ -35,13 +41,18 @@ async function closeOwn(
   closed: HoldfastError,
 ): Promise<void> {
   const { platform, requests, keepAlive } = context;
-  const rejections = leases.map(lease => requests.endWaits(lease.id, closed));
+  const functions = context.functions.on(leases);
+  // Signals fire first, so that they can abort the requests that the functions are waiting for.
+  const stopping = functions.length > 0 ? stopFunctions(context, leases, functions, cause) : null;
+  const rejections = leases.map(lease => requests.endWaits(lease.id, closed, stopping !== null));
+  if (stopping !== null) await stopping;
   // A cancelled claim may still have taken items. Return those items to the queue first. Otherwise
   // the revocation would count a failed attempt for each item, although no worker received it.
   const claiming = leases.filter(lease => lease.claims.size > 0).map(claimsEnded);
   // Held-back acknowledgements must be sent before the revocation. Otherwise other workers would
   // get items that are already done.
   const acknowledging = leases.flatMap(lease => requests.heldBackSettled(lease.id) ?? []);
+  acknowledging.push(...functions.flatMap(({ recording }) => recording ?? []));
   let withinMs = CLOSE_WITHIN_MS;
   if (claiming.length + acknowledging.length > 0) {
     withinMs /= 2;
@@ -54,6 +65,34 @@ async function closeOwn(
   for (const lease of leases) keepAlive.end(lease, "revoked", cause, closed);
   await Promise.all(revoked);
   for (const reject of rejections) context.rejectLast(reject);
+}
+
+/** Tells all holders to stop, and waits for `functions` up to the longest of their margins. */
+async function stopFunctions(
+  { platform, log }: ClientContext,
+  leases: readonly Lease[],
+  functions: readonly RunningFunction[],
+  cause: string,
+): Promise<void> {
+  for (const one of functions) one.silence();
+  for (const lease of leases) {
+    // A lease that its session has replaced would otherwise look unused, and be revoked early.
+    lease.waits += 1;
+    const reason = lost(lease.id, "revoked", cause);
+    for (const grant of lease.grants.all()) grant.interrupt(reason);
+    for (const one of functions) if (one.lease === lease) one.hold.interrupt(reason);
+  }
+  const stopMs = functions.reduce((longest, one) => Math.max(longest, one.stopMs), 0);
+  await within(platform, stopMs, Promise.all(functions.map(one => one.ended())));
+  for (const one of functions) {
+    if (!one.isRunning || one.hold.isSettled) continue;
+    one.recording = one.hold.surrender?.();
+    log.incident(
+      `the function for ${one.hold.description} is still running ${stopMs / 1000} s after ` +
+        "close() told it to stop, so another client may overlap with it; return when the signal " +
+        "fires, and do not await close() inside the function",
+    );
+  }
 }
 
 const claimsEnded = (lease: Lease): Promise<void> =>

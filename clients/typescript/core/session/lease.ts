@@ -41,6 +41,8 @@ export interface LeasedGrant extends Linked<LeasedGrant>, TimedHold {
    */
   onYieldPending(request: Fields): void;
   lose(error: LockLostError): void;
+  /** Tells the holder to stop, because the lease is about to be revoked. */
+  interrupt(reason: LockLostError): void;
   /** Releases the grant at the cluster in the background. */
   abandon(): void;
 }
@@ -290,7 +292,7 @@ export class Lease {
   }
 }
 
-function lost(lease: string, reason: LossReason, cause: string): LockLostError {
+export function lost(lease: string, reason: LossReason, cause: string): LockLostError {
   const message = `the session and its locks are lost: ${cause}; stop the work and acquire again (lease ${lease})`;
   return new LockLostError(reason, { message, details: { lease, cause } });
 }

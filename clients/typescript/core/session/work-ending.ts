@@ -25,12 +25,14 @@ export interface WorkState {
    * that blocked the event loop past the deadline was never told to stop, so it has finished.
    */
   readonly stop: Stop | null;
+  /** Whether the function has used a member that reveals the order, such as `signal`. */
+  readonly isWatched: boolean;
 }
 
 export interface Ending {
   /**
    * - `settled`: Nothing is left to record.
-   * - `done`: The function returned without having been told to stop.
+   * - `done`: The function returned, and cannot have known of an interruption.
    * - `failed`: The function threw, or it exceeded its time limit.
    * - `interrupted`: The work is unfinished, and must be given back.
    */
@@ -49,11 +51,11 @@ export async function endingOf(work: () => unknown, state: () => WorkState): Pro
   } catch (error) {
     failure = { error };
   }
-  const { isSettled, stop } = state();
+  const { isSettled, stop, isWatched } = state();
   const ended = { failure, thrown: failure };
   if (isSettled) return { kind: "settled", ...ended };
   if (stop === null) return { kind: failure === null ? "done" : "failed", ...ended };
-  // Work that was told to stop may return early, so a normal return does not mean success.
-  if (stop.failure === null) return { kind: "interrupted", ...ended };
-  return { kind: "failed", failure: stop.failure, thrown: failure };
+  if (stop.failure !== null) return { kind: "failed", failure: stop.failure, thrown: failure };
+  // Work that watches its signal may return early, so a normal return does not mean success.
+  return { kind: isWatched || failure !== null ? "interrupted" : "done", ...ended };
 }

@@ -22,7 +22,7 @@ const TEMPORARY: ReadonlySet<string> = new Set([
   "REQUEST_EXPIRED",
 ]);
 
-function isWorthAnotherTry(error: unknown): error is HoldfastError {
+export function isWorthAnotherTry(error: unknown): error is HoldfastError {
   if (!(error instanceof HoldfastError)) return false;
   return error.retryable || error instanceof LockLostError || TEMPORARY.has(error.code);
 }

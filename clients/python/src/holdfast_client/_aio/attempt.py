@@ -38,6 +38,13 @@ def reject_generator(parameter: str, work: object) -> None:
         raise invalid(parameter, "an async function without yield")
 
 
+def note_of(error: Exception) -> str:
+    try:
+        return f"{type(error).__name__}: {error}"
+    except Exception:  # The exception's own `__str__` is faulty.
+        return type(error).__name__
+
+
 class Attempt:
     """One call of a worker's function for an item or a run.
 
@@ -52,12 +59,13 @@ class Attempt:
         self._task: asyncio.Task[Ending] | None = None
 
     def cancel(self) -> None:
-        if self._cancels and self._task is not None:
+        if self._cancels and self._task is not None and not self._held.calls_close:
             self._task.cancel()
 
     async def run(self, work: Callable[[Any], Any]) -> Ending:
         """At a shutdown, waits for `work`, gives the claim back and raises `CancelledError`."""
         task = self._task = asyncio.ensure_future(self._call(work))
+        self._held.runs_in = task
         self._held.on_lost(lambda _loss: self.cancel())
         try:
             await asyncio.wait([task])
@@ -68,6 +76,8 @@ class Attempt:
             finally:
                 self._held.abandon()
             raise
+        finally:
+            self._held.runs_in = None
         if task.cancelled():  # The task was cancelled before it started, or as `work` returned.
             return self._ending(asyncio.CancelledError())
         if task.exception() is not None:  # SystemExit or KeyboardInterrupt is stopping the loop.
@@ -87,11 +97,18 @@ class Attempt:
             return self._ending(error)
         return self._ending(None)
 
+    @property
+    def _may_know(self) -> bool:
+        """Whether an order to stop can have reached the function."""
+        return self._cancels or self._held.is_watched
+
     def _ending(self, raised: BaseException | None) -> Ending:
         cause = self._held.stop_cause
         error = raised if isinstance(raised, Exception) else None
         if self._held.is_released:
             return Ending("settled", None if isinstance(error, LockLost) and cause else error)
+        if cause == "interruption" and raised is None and not self._may_know:
+            return Ending("done")
         if cause is None:
             return Ending("done") if raised is None else Ending("failed", as_failure(raised))
         # Work that was told to stop may return early, so a normal return does not mean success.

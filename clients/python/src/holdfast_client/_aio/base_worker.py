@@ -44,6 +44,8 @@ class BaseWorker(ABC, Generic[Work]):
         #: The request or wait that is cancelled when the worker stops.
         self._step: asyncio.Task[Any] | None = None
         self._running: dict[asyncio.Task[None], Work] = {}
+        #: The running tasks whose handlers have outlived their claims. No drain waits for them.
+        self._stuck: set[asyncio.Task[None]] = set()
         self._drained = asyncio.Event()
         self._is_over = asyncio.Event()
 
@@ -71,6 +73,7 @@ class BaseWorker(ABC, Generic[Work]):
 
     async def _close(self) -> None:
         self.stop(0)
+        self._drained.set()
         await self._is_over.wait()
 
     def _cancel_step(self, _cause: object = None) -> None:
@@ -121,9 +124,10 @@ class BaseWorker(ABC, Generic[Work]):
 
     async def _finish_work(self) -> None:
         """Lets the handlers finish, and interrupts them after the drain time."""
-        if not self._running:
+        working = self._running.keys() - self._stuck
+        if not working:
             return
-        finished = self._context.spawn(asyncio.wait(list(self._running)))
+        finished = self._context.spawn(asyncio.wait(working))
         finished.add_done_callback(lambda _task: self._drained.set())
         try:
             await wait_for(self._drained, self.drain)

@@ -12,6 +12,7 @@ from types import TracebackType
 from typing import Any, Callable, Literal, TypeVar, Union
 
 from .._core.failures import closed
+from .._core.platform import FOREVER
 from .._durations import Duration, ms_of
 from .._job_settings import JobSettings
 from .._job_table import JobTable
@@ -33,6 +34,7 @@ from .registry import Registry
 from .schedule import Job, Schedule, drain_of
 from .sequence import Sequence as NumberSequence
 from .session import CLOSE_WITHIN, Session
+from .stopping import exempt, stop_functions, with_functions
 
 R = TypeVar("R", bound=Callable[[Run], Awaitable[Any]])
 
@@ -149,7 +151,7 @@ class Client:
                 if not context.is_closing:
                     if self._made is not None and self._made[0] is context:
                         self._made = None
-                    await _close(context, session)
+                    await _close(context, session, 0)
 
         if not context.is_closing:
             # The context keeps a reference to the generator. Otherwise garbage collection would
@@ -181,7 +183,7 @@ class Client:
             self._made[0].platform.forget_sockets()
 
     def _lost(self, error: LockLost) -> None:
-        if self._made is not None:  # Otherwise the client is closing.
+        if self._made is not None and not self._made[0].is_closing:
             for callback in self._on_lost:
                 self._made[0].notify(callback, error)
 
@@ -405,14 +407,38 @@ class Client:
                 raise
 
     async def close(self) -> None:
-        """Releases everything that the client holds. Returns within seconds and never raises."""
-        made, self._made = self._made, None
-        self._is_closed = True
-        if made is not None and made[0].platform.is_bound and not made[0].loop.is_closed():
-            self._closing = asyncio.ensure_future(_close_for_good(*made))
+        """Stops the running functions, and releases everything that the client holds.
+
+        Handlers, leaders and `async with` blocks are cancelled, and get up to their margin to
+        return, or 2 seconds if that is longer. The calling task is exempt. Never raises.
+        """
+        await self.close_from(asyncio.current_task())
+
+    async def close_from(self, caller: object, within: float = FOREVER) -> None:
+        """Like `close`, for the task or thread `caller`. `within` limits the functions' time."""
+        self._start_closing(caller, within)
         if self._closing is not None and not self._closing.done():
             # Cancelling the caller must not leave locks held.
             await asyncio.shield(self._closing)
+
+    def _start_closing(self, caller: object, within: float) -> None:
+        made = self._made
+        if made is not None and made[0].platform.is_bound and not made[0].loop.is_closed():
+            leases = made[0].engine.keepalive.leases()
+            exempt(leases, caller)
+            if self._closing is None:
+                self._closing = asyncio.ensure_future(self._close_for_good(*made, within))
+            if with_functions(leases):
+                return  # The functions may need the client to save their progress.
+        self._made, self._is_closed = None, True
+
+    async def _close_for_good(self, context: Context, session: Session, within: float) -> None:
+        try:
+            await _close(context, session, within)
+        finally:
+            self._made, self._is_closed = None, True
+        if context.guard is not None:
+            await context.guard.aclose()
 
     def close_then(self, done: Callable[[], None]) -> None:
         """Closes the client and calls `done`. Used by signal handlers, which cannot await."""
@@ -420,9 +446,15 @@ class Client:
         if context is None or not context.platform.is_bound or not context.loop.is_running():
             done()
             return
-        context.loop.call_soon_threadsafe(
-            lambda: context.spawn(self.close()).add_done_callback(lambda _task: done())
-        )
+
+        def start() -> None:
+            self._start_closing(None, FOREVER)
+            if self._closing is None:
+                done()
+            else:
+                self._closing.add_done_callback(lambda _task: done())
+
+        context.loop.call_soon_threadsafe(start)
 
     async def start_jobs(self) -> None:
         """Stores the definitions of the :meth:`job` functions, and starts their workers.
@@ -497,18 +529,20 @@ async def _advance(generator: AsyncGenerator[None, None]) -> None:
         return
 
 
-async def _close_for_good(context: Context, session: Session) -> None:
-    await _close(context, session)
-    if context.guard is not None:
-        await context.guard.aclose()
-
-
-async def _close(context: Context, session: Session) -> None:
-    ending = [asyncio.ensure_future(close()) for close in list(context.closing)]
-    if ending:
-        await asyncio.wait(ending, timeout=CLOSE_WITHIN)
+async def _close(context: Context, session: Session, within: float) -> None:
     context.is_closing = True
-    sessions = [session, *context.sessions]
-    await asyncio.gather(*(one.close() for one in sessions), return_exceptions=True)
-    context.engine.close()
-    await context.platform.sockets_closed()
+    try:
+        leases = context.engine.keepalive.leases()
+        for lease in leases:
+            context.engine.requests.end_waits(lease.id, closed("session"))
+        ending = [context.spawn(close()) for close in list(context.closing)]
+        have_stopped = await stop_functions(context, leases, "the client was closed", within)
+        if ending and have_stopped:
+            await asyncio.wait(ending, timeout=CLOSE_WITHIN)
+    finally:
+        # If the main task was one of the functions, `asyncio.run` has cancelled this task.
+        context.is_closed = True
+        sessions = [session, *context.sessions]
+        await asyncio.gather(*(one.close() for one in sessions), return_exceptions=True)
+        context.engine.close()
+        await context.platform.sockets_closed()

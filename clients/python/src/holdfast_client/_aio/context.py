@@ -51,7 +51,10 @@ class Context:
         self.platform = AsyncioPlatform(settings)
         self.timeouts = Timeouts(self.platform)
         self.on_state: Callable[[str], None] = lambda _state: None
+        #: True once `close` has started. Nothing can be acquired afterwards.
         self.is_closing = False
+        #: True once the running functions have had their time to stop, and to make last requests.
+        self.is_closed = False
         #: Closes the client when the event loop shuts down.
         self.guard: AsyncGenerator[None, None] | None = None
         #: Callbacks that stop background work before the leases are revoked.
@@ -148,7 +151,7 @@ class Context:
                 future.set_exception(problem)
 
         call.done = done
-        if self.is_closing and not call.policy.until_answered:
+        if self.is_closed and not call.policy.until_answered:
             raise closed("client")
         self.engine.requests.run(call, timeout_ms)
         try:

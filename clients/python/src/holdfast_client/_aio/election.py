@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Awaitable
 from dataclasses import dataclass
 from typing import Callable, TypeVar
@@ -9,8 +10,10 @@ from typing import Callable, TypeVar
 from .._core.platform import FOREVER, Fields
 from .._core.wire import Text, bytes_of, text_of
 from .._durations import Duration, ms_of
-from ..errors import HoldfastError
+from ..errors import HoldfastError, LockLost, OutcomeUnknown, Unavailable
+from .base_worker import PAUSE, is_temporary
 from .cancellations import observably
+from .context import log
 from .expect import declare_normal
 from .held import Leadership
 from .lock import run_holding
@@ -45,6 +48,16 @@ def _leader(event: Fields) -> Leader | None:
     )
 
 
+def ends_only_term(leadership: Leadership, error: Exception) -> bool:
+    """Whether the candidate continues after its function has raised `error`."""
+    if leadership.is_stopped:  # No campaign follows `close`, so the caller gets its own errors.
+        return isinstance(error, HoldfastError)
+    if leadership.loss is not None:
+        return True
+    # In an outage, a call of the function can time out before the leadership is lost.
+    return isinstance(error, OutcomeUnknown) or (isinstance(error, Unavailable) and error.retryable)
+
+
 class Election:
     def __init__(self, session: Session, name: str) -> None:
         self.name = name
@@ -71,30 +84,42 @@ class Election:
     ) -> T | None:
         """Runs `work` while this client is the leader, and campaigns again if leadership is lost.
 
+        The call continues through outages of any length, even if an outage makes `work` raise.
         Returns the result of `work`, or None if the client is closed.
         """
         return await observably(self._lead(value, work))
 
     async def _lead(self, value: Text, work: Callable[[Leadership], Awaitable[T]]) -> T | None:
-        timeout = self._session.context.settings.timeout
-        while True:
-            try:
-                leadership = await self._campaign(value, FOREVER, timeout)
-                # After the first term, keep campaigning through outages of any length.
-                timeout = FOREVER
-            except HoldfastError:
-                if self._session.context.is_closing:
-                    return None
-                raise
+        failure: Exception | None = None
+        while (leadership := await self.next_term(value, failure)) is not None:
             try:
                 return await run_holding(leadership, work)
-            except HoldfastError:
-                if self._session.context.is_closing:
-                    return None
-                # The error may also come from a write that was rejected because leadership was
-                # lost.
-                if leadership.loss is None:
+            except Exception as error:
+                if not ends_only_term(leadership, error):
                     raise
+                failure = error
+        return None
+
+    async def next_term(self, value: Text, failure: Exception | None) -> Leadership | None:
+        """Campaigns through outages of any length. Returns None if the client is closed.
+
+        `failure` is the error that has ended the previous term.
+        """
+        session, context = self._session, self._session.context
+        while not context.is_closing:
+            if failure is not None and not isinstance(failure, LockLost):
+                log.warning("election %s: campaigning again", self.name, exc_info=failure)
+                await asyncio.sleep(PAUSE)
+            # The first campaign has a timeout, so that a wrong endpoint shows in the log.
+            timeout = context.settings.timeout if failure is None else FOREVER
+            try:
+                return await self._campaign(value, FOREVER, timeout)
+            except HoldfastError as error:
+                is_over = session.is_closed or (session.loss is not None and not session.renews)
+                if not context.is_closing and (is_over or not is_temporary(error)):
+                    raise
+                failure = error
+        return None
 
     async def leader(self, timeout: Duration | None = None) -> Leader | None:
         params = {"name": self.name}

@@ -41,7 +41,6 @@ class Item(Tenancy, Generic[V]):
         self.age = float(wire.get("ageMs") or 0) / 1000
         #: The error that the previous attempt reported.
         self.last_error: str | None = text_of(wire, "error") or None
-        self.is_stopped = False
         #: True once a worker has passed the item to its handler.
         self.is_started = False
         if not lease.has_ended:
@@ -49,13 +48,6 @@ class Item(Tenancy, Generic[V]):
 
     def __repr__(self) -> str:
         return f"<Item {self.id} of {self.queue} token={self.token}>"
-
-    def stop(self) -> None:
-        """Asks the handler to stop, as if the item were lost. The item stays claimed."""
-        self.is_stopped = True
-        self.lose(
-            LockLost(f"{self.queue}: the worker is stopping; stop the work", reason="revoked")
-        )
 
     @property
     def is_settled(self) -> bool:
@@ -142,6 +134,7 @@ class Item(Tenancy, Generic[V]):
 
     def _check_deadline(self) -> None:
         if self._until_deadline_ms() == 0:
+            self.is_watched = True
             self.check()
 
     def abandon(self) -> None:

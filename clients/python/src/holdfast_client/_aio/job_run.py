@@ -11,7 +11,7 @@ from .._core.call import Call
 from .._core.lease import Lease
 from .._core.platform import FOREVER, Fields
 from ..errors import HoldfastError, LockLost, OutcomeUnknown, RunStopped, blame
-from .attempt import Attempt
+from .attempt import Attempt, note_of
 from .context import Context, log
 from .held import Run
 from .tenancy import StopCause
@@ -83,6 +83,9 @@ class JobRun(Run):
         cause: StopCause = "max_run" if is_failure else "interruption"
         self._interrupt(LockLost(why, reason="revoked"), cause)
 
+    def stop(self, error: LockLost) -> None:
+        self._interrupt(error, "interruption")
+
     def _interrupt(self, error: LockLost, cause: StopCause) -> None:
         if self.is_over or self.interruption is not None:
             return
@@ -109,7 +112,7 @@ class JobRun(Run):
             if error is not None:
                 log.error("%r raised an exception after it was finished", self, exc_info=error)
             return
-        if kind == "interrupted" or self.loss is not None:
+        if kind == "interrupted" or (kind == "failed" and self.loss is not None):
             self.abandon()
             return
         note = None
@@ -118,7 +121,7 @@ class JobRun(Run):
             note = str(self.interruption) if self.stop_cause == "max_run" else None
             log.error("%r has failed: %s", self, self.interruption)
         elif error is not None:
-            note = _PRIVATE_NOTE if is_private else _note_of(error)
+            note = _PRIVATE_NOTE if is_private else note_of(error)
             log.error("%r has failed", self, exc_info=error)
         if error is not None and error is not self.interruption and not is_private:
             self._attach(error)
@@ -156,10 +159,3 @@ class JobRun(Run):
                 log.warning("%r: the outcome could not be recorded: %s", self, error)
                 self.abandon()
             return
-
-
-def _note_of(error: Exception) -> str:
-    try:
-        return f"{type(error).__name__}: {error}"
-    except Exception:  # The exception's own `__str__` is faulty.
-        return type(error).__name__

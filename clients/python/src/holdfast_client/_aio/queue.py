@@ -17,7 +17,7 @@ from .._durations import Duration, ms_of
 from .._values import JSON, Codec, V
 from ..errors import HoldfastError, invalid, reason_of
 from .attempt import reject_generator
-from .context import Context
+from .context import Context, log
 from .expect import declare_normal
 from .item import Item
 from .kv import HeldBy, conditions
@@ -148,7 +148,8 @@ class Queue(Generic[V]):
         indefinitely for an item. With ``wait=0``, the call returns immediately.
         """
         wait_ms = FOREVER if wait is None else ms_of("wait", wait)
-        return await self.take(self._session, limit, wait_ms, self._context.timeout_ms(timeout))
+        timeout_ms = self._context.timeout_ms(timeout)
+        return await self.take(self._session, limit, wait_ms, timeout_ms, _log_undecodable)
 
     async def work(
         self,
@@ -170,7 +171,8 @@ class Queue(Generic[V]):
         even if the handler returns, so a handler that did finish must call `ack`.
 
         If `on_error` is given, it receives the failures of handlers and acknowledgements, which are
-        otherwise logged.
+        otherwise logged. It also receives stuck handlers, and items that cannot be decoded, whose
+        `value` is None. Raises :class:`Stuck` if all handlers stay stuck for twice `ttl`.
         """
         reject_generator("handle", handle)
         worker = self.worker(handle, concurrency, stop or asyncio.Event(), drain, ttl)
@@ -196,7 +198,14 @@ class Queue(Generic[V]):
         seconds = ms_of("drain", drain) / 1000
         return Worker(self._context, self, new_session, handle, concurrency, stop, seconds)
 
-    async def take(self, session: Session, limit: int, wait_ms: float, timeout_ms: float) -> _Items:
+    async def take(
+        self,
+        session: Session,
+        limit: int,
+        wait_ms: float,
+        timeout_ms: float,
+        on_undecodable: Callable[[Exception, Item], None],
+    ) -> _Items:
         """Claims items. If the lease expires during the wait, the wait continues on a new lease."""
         end = self._context.now() + wait_ms
         while True:
@@ -228,12 +237,13 @@ class Queue(Generic[V]):
                 if not session.has_ended(lease, error):
                     raise
                 continue
-            if items or not items.burials:
+            for failure, item in items.undecodable.values():
+                on_undecodable(failure, item)
+            if items or not items.undecodable:
                 return items
             # None of the claimed items could be decoded, but the queue may contain more items. Wait
-            # until these items are marked dead, because the next item of a group cannot be claimed
-            # before then.
-            await asyncio.wait(items.burials)
+            # until the failures are recorded, because a dead item may unblock its group.
+            await asyncio.wait(items.undecodable)
 
     def _items(self, lease: Lease, ok: Fields) -> _Items:
         items = _Items()
@@ -242,10 +252,11 @@ class Queue(Generic[V]):
             try:
                 value = self._codec.decode(bytes_of(wire, "value"))
             except Exception as error:
-                # Mark the item as dead, because a retry could not decode the value either.
-                item = Item(self._context, lease, self.name, wire, None)
-                why = f"the value cannot be decoded: {error}"
-                items.burials.append(self._context.spawn(_bury(item, why)))
+                # During a deployment, a newer worker may be able to decode the item.
+                item: Item = Item(self._context, lease, self.name, wire, None)
+                failure = ValueError(f"the value cannot be decoded: {error}")
+                failure.__cause__ = error
+                items.undecodable[self._context.spawn(_fail(item, str(failure)))] = failure, item
             else:
                 items.append(Item(self._context, lease, self.name, wire, value))
         return items
@@ -428,7 +439,8 @@ def _ids(parameter: str, ids: object, expected: str) -> list[int]:
 class _Items(list[Item]):
     def __init__(self) -> None:
         super().__init__()
-        self.burials: list[asyncio.Task[None]] = []
+        #: The items that could not be decoded, by the task that records their failure.
+        self.undecodable: dict[asyncio.Task[None], tuple[Exception, Item]] = {}
         #: If only the queue's rate limit prevented a claim, the seconds until it allows one.
         self.limited_for: float = 0
 
@@ -437,9 +449,13 @@ class _Items(list[Item]):
             item.abandon()
 
 
-async def _bury(item: Item, why: str) -> None:
+def _log_undecodable(error: Exception, item: Item) -> None:
+    log.warning("%r: attempt %d has failed: %s", item, item.attempt, error)
+
+
+async def _fail(item: Item, why: str) -> None:
     try:
-        await item.nack(why, outcome="dead")
+        await item.nack(why)
     except HoldfastError:
         pass
 

@@ -289,7 +289,8 @@ async def perform(claim: Run, work: Callable[[Run], Awaitable[T]], *, cancels: b
         scope.leave(None)
     if claim.is_released:  # The job has already called `done` or `fail` itself.
         return result
-    claim.check()
+    if claim.lost:
+        await claim.finish()  # Abandons the run, and raises the loss.
     await claim.done()
     return result
 

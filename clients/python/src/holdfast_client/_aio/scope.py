@@ -20,6 +20,8 @@ class Scope:
         #: None once the scope has been left. The type is `Any` because it depends on the version.
         self._task: Any = asyncio.current_task()
         self._has_cancelled = False
+        self._tenancy = tenancy
+        tenancy.runs_in = self._task
         #: Whether another source has cancelled the task. Valid after `leave`.
         self.is_cancelled_from_outside = False
         self._observed: Cancellations | None = None
@@ -33,7 +35,7 @@ class Scope:
         tenancy.on_lost(self._lose)
 
     def _lose(self, _error: LockLost) -> None:
-        if self._task is None:
+        if self._task is None or self._tenancy.calls_close:
             return
         self._has_cancelled = True
         if self._observed is None:
@@ -46,6 +48,7 @@ class Scope:
     def leave(self, error: BaseException | None) -> bool:
         """Returns True if `error` is a cancellation that only this scope requested."""
         task, self._task = self._task, None
+        self._tenancy.runs_in = None
         if task is None:
             return False
         if self._observed is None:

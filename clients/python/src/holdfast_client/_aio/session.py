@@ -14,6 +14,7 @@ from .._core.platform import FOREVER, Fields
 from ..errors import HoldfastError, LockLost, OutcomeUnknown, Unavailable, invalid
 from .context import Context
 from .held import Held
+from .stopping import exempt, stop_functions
 from .waiting import result_within, wait_for
 
 H = TypeVar("H", bound=Held)
@@ -153,16 +154,24 @@ class Session:
         self.context.engine.requests.run(call, self.ttl)
 
     async def close(self) -> None:
-        """Releases all locks and cancels all waits. Returns within seconds and never raises."""
+        """Cancels all waits, stops running functions and releases all locks. Never raises."""
+        await self.close_from(asyncio.current_task())
+
+    async def close_from(self, caller: object) -> None:
+        """Like `close`, on behalf of the task or thread `caller`."""
+        leases = [one for one in self._leases if not one.has_ended]
+        exempt(leases, caller)
         if self.is_closed:
             return
         self.is_closed = True
         if self._granting is not None:
             self._granting.cancel()
-        ended = []
-        for lease in [one for one in self._leases if not one.has_ended]:
+        for lease in leases:
             self.context.engine.requests.end_waits(lease.id, closed("session"))
-            ended.append(asyncio.ensure_future(self._end(lease)))
+        try:
+            await stop_functions(self.context, leases, "the session was closed")
+        finally:
+            ended = [self.context.spawn(self._end(lease)) for lease in leases]
         if ended:
             await asyncio.wait(ended, timeout=CLOSE_WITHIN)
 
@@ -280,6 +289,7 @@ class Session:
         try:
             await result_within(proven, None if within_ms == FOREVER else within_ms / 1000)
             held.check()
+            held.stop_cause = None  # Only this method has seen the missed deadline.
         except asyncio.TimeoutError:
             held.give_back_unused()
             message = "the lock was granted, but released because no keep-alive succeeded in time"

@@ -9,11 +9,13 @@ from typing import Callable, Literal
 from .._core.hold_deadlines import Deadline
 from .._core.lease import Lease
 from .._core.platform import FOREVER
-from ..errors import LockLost, blame
+from ..errors import LockLost, Stuck, blame
 from .context import Context, bound, log
 
 #: Why work was told to stop. An interruption comes from a stopping worker or from a loss.
 StopCause = Literal["interruption", "max_run", "operator"]
+#: A function gets this many seconds to stop even if its margin is shorter.
+MIN_STOP = 2.0
 
 
 class Tenancy:
@@ -21,6 +23,16 @@ class Tenancy:
 
     _what = "the lock"
     _lost_code = "NOT_HELD"
+    #: The task or thread in which a function or a `with` block is running under this hold.
+    runs_in: object = None
+    #: True if that function has called `close` itself.
+    calls_close = False
+    #: True if a thread has used a member that reveals an order to stop, such as `lost`.
+    is_watched = False
+    #: Receives the report that the function has outlived the hold, which is otherwise logged.
+    on_stuck: Callable[[Stuck], None] | None = None
+    #: True if the client has told the holder to stop although the hold is not lost.
+    is_stopped = False
 
     def __init__(self, context: Context, lease: Lease) -> None:
         self._context = context
@@ -42,6 +54,16 @@ class Tenancy:
     @property
     def is_released(self) -> bool:
         return self._is_given_back
+
+    @property
+    def is_claimed(self) -> bool:
+        """Whether the cluster may still count this client as the holder."""
+        return not self._is_given_back and not self._lease.has_ended
+
+    @property
+    def stop_within(self) -> float:
+        """How many seconds a function has to return once it has been told to stop."""
+        return max(self._lease.margin / 1000, MIN_STOP)
 
     @property
     def lost(self) -> bool:
@@ -95,6 +117,33 @@ class Tenancy:
         listeners, self._listeners = self._listeners, []
         for callback in listeners:
             self._context.notify(callback, error)
+        if self.runs_in is not None and not self.is_stopped:
+            self._context.loop.call_later(
+                self.stop_within, self.report_if_running, context=self._variables.copy()
+            )
+
+    def stop(self, error: LockLost) -> None:
+        """Tells the holder to stop as if the hold were lost. The hold stays claimed."""
+        if not self.is_over:
+            self.is_stopped = True
+            self.lose(error)
+
+    def abandon(self) -> None:
+        """Gives the hold back in the background."""
+        raise NotImplementedError
+
+    def report_if_running(self) -> None:
+        """Called when the function's time to stop has passed."""
+        if self.runs_in is None or self._context.is_closing:
+            return
+        error = Stuck(
+            f"the function for {self!r} is stuck: it is still running although it was told to "
+            "stop, and another client may have taken over; give the calls that it makes a timeout"
+        )
+        if self.on_stuck is None:
+            log.warning("%s", error)
+        else:
+            self.on_stuck(error)
 
     def reach_deadline(self) -> None:
         self.lose(self.unproven())

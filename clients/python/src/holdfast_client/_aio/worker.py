@@ -4,19 +4,23 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Iterator
+from functools import partial
 from typing import Any, Callable, Protocol
 
 from .._core.platform import FOREVER
-from ..errors import HoldfastError
-from .attempt import Attempt
+from ..errors import HoldfastError, LockLost, Stuck
+from .attempt import Attempt, note_of
 from .base_worker import STOP_WITHIN, BaseWorker
 from .context import Context, call_safely, log
 from .item import Item
 from .session import Session
+from .waiting import wait_for
 
 MAX_ITEMS = 100
 #: While a rate limit holds items back, other workers may empty the queue, or the limit may change.
 MAX_LIMITED = 5
+#: The worker fails once all of its handlers have been stuck for this many TTLs.
+STUCK_TTLS = 2
 
 
 class Taken(Protocol):
@@ -34,7 +38,12 @@ class Source(Protocol):
     name: str
 
     async def take(
-        self, session: Session, limit: int, wait_ms: float, timeout_ms: float
+        self,
+        session: Session,
+        limit: int,
+        wait_ms: float,
+        timeout_ms: float,
+        on_undecodable: Callable[[Exception, Item], None],
     ) -> Taken: ...
 
 
@@ -64,6 +73,7 @@ class Worker(BaseWorker[tuple[Item, Attempt]]):
         self.cancels = True
         #: The number of handlers that have finished.
         self._ended = 0
+        self._change = asyncio.Event()
 
     async def run(self) -> None:
         self._session = self._new_session()
@@ -78,11 +88,12 @@ class Worker(BaseWorker[tuple[Item, Attempt]]):
         limit = min(self._concurrency - running, MAX_ITEMS)
         wait_ms = 0 if self.until_empty else FOREVER
         # If the step is cancelled, any items that still arrive are returned to the queue.
-        items = await self._queue.take(self._session, limit, wait_ms, 10_000)
+        items = await self._queue.take(self._session, limit, wait_ms, 10_000, self._failed)
         for item in items:
             attempt = Attempt(item, cancels=self.cancels)
             task = asyncio.ensure_future(self._work(item, attempt))
             self._running[task] = item, attempt
+            item.on_stuck = partial(self._on_stuck, task)
             task.add_done_callback(self._done)
         if items or not self.until_empty:
             return True
@@ -97,30 +108,47 @@ class Worker(BaseWorker[tuple[Item, Attempt]]):
     def _done(self, task: asyncio.Task[None]) -> None:
         self._running.pop(task, None)
         self._ended += 1
+        self._change.set()
+
+    def _on_stuck(self, task: asyncio.Task[None], error: Stuck) -> None:
+        if task not in self._stuck:
+            self._stuck.add(task)
+            self._change.set()
+            self._report(error, self._running[task][0], "the handler has outlived its claim")
 
     def _warn_of_retry(self, error: HoldfastError) -> None:
         log.warning("could not claim items from queue %s: %s", self._queue.name, error)
 
     async def _changed(self) -> None:
-        """Waits until a handler finishes."""
-        await asyncio.wait(list(self._running), return_when=asyncio.FIRST_COMPLETED)
+        """Waits until a handler finishes or gets stuck. Raises if all handlers stay stuck."""
+        self._change.clear()
+        if len(self._stuck) < len(self._running):
+            await self._change.wait()
+        elif not await wait_for(self._change, STUCK_TTLS * self._session.ttl / 1000):
+            ids = ", ".join(dict.fromkeys(str(item.id) for item, _ in self._running.values()))
+            raise Stuck(
+                f"all handlers of queue {self._queue.name} are stuck, although their claims have "
+                f"ended (items {ids}); restart the process"
+            )
 
     async def _start(self, item: Item) -> None:
         # The response may have arrived so late that another worker already has the item.
-        item.is_started = not item.lost
+        item.is_started = not item.lost and not self._context.is_closing
         await (self._handle(item) if item.is_started else item.give_back())
 
     async def _work(self, item: Item, attempt: Attempt) -> None:
         kind, error = await attempt.run(self._start)
+        if (task := asyncio.current_task()) in self._stuck:
+            self._stuck.remove(task)
+            self._change.set()
         if item.is_settled:
             if error is not None:
                 self._report(error, item, "the handler failed after settling the item")
         elif kind == "done":
             await self._settle(item, item.ack(timeout=self._patience))
         elif kind == "failed" and error is not None:
-            self._report(error, item, f"attempt {item.attempt} has failed")
-            why = f"{type(error).__name__}: {error}"
-            await self._settle(item, item.nack(why, timeout=self._patience))
+            self._failed(error, item)
+            await self._settle(item, item.nack(note_of(error), timeout=self._patience))
         else:
             # Without `on_error`, the log already contains the loss.
             loss = None if item.is_stopped else item.stop_error
@@ -146,6 +174,9 @@ class Worker(BaseWorker[tuple[Item, Attempt]]):
                 # Otherwise the item could stay claimed for as long as the worker runs.
                 await item.give_back()
 
+    def _failed(self, error: Exception, item: Item) -> None:
+        self._report(error, item, f"attempt {item.attempt} has failed")
+
     def _report(self, error: Exception, item: Item, what: str) -> None:
         if self.on_error is None:
             log.warning("%r: %s", item, what, exc_info=error)
@@ -154,14 +185,20 @@ class Worker(BaseWorker[tuple[Item, Attempt]]):
 
     def _interrupt(self, work: tuple[Item, Attempt]) -> None:
         item, attempt = work
-        if item.is_over:
+        if not item.is_over:
+            why = f"{item.queue}: the worker is stopping; stop the work"
+            item.stop(LockLost(why, reason="revoked"))
+        elif not item.is_stopped:  # A second cancellation would abort the handler's cleanup.
             attempt.cancel()
-        else:
-            item.stop()
 
     async def _leave(self) -> None:
         """Returns the items of the handlers that have not stopped, and closes the session."""
-        left = [item.give_back() for item, _ in self._running.values() if not item.is_settled]
+        left = [item for item, _ in self._running.values() if not item.is_settled]
+        if left and self._context.is_closing:
+            return  # The client does both once the handlers' margin has passed.
+        for item in left:
+            item.report_if_running()
         if left:
-            await asyncio.wait([asyncio.ensure_future(one) for one in left], timeout=STOP_WITHIN)
+            returns = [asyncio.ensure_future(item.give_back()) for item in left]
+            await asyncio.wait(returns, timeout=STOP_WITHIN)
         await self._session.close()

@@ -6,6 +6,7 @@ import functools
 import inspect
 from typing import Any, Callable, TypeVar
 
+from .._threads import current
 from ..errors import HoldfastError
 
 T = TypeVar("T")
@@ -31,9 +32,13 @@ def require_blocking(parameter: str, function: object) -> None:
         raise NotBlocking(parameter)
 
 
-def call_blocking(parameter: str, function: Callable[[Any], T], argument: Any) -> T:
+def call_blocking(parameter: str, function: Callable[[Any], T], holding: Any) -> T:
     """Calls `function`, and rejects an async or generator function behind a wrapper."""
-    result = function(argument)
+    holding.inner.runs_in = current()
+    try:
+        result = function(holding)
+    finally:
+        holding.inner.runs_in = None
     if inspect.iscoroutine(result):
         result.close()
         raise NotBlocking(parameter)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import atexit
+import contextlib
 import contextvars
 import os
 import sys
@@ -14,11 +15,13 @@ from typing import Any, Callable, TypeVar
 from .._aio.client import Client as AioClient
 from .._aio.context import log
 from .._aio.job_worker import Workers
+from .._aio.tenancy import MIN_STOP
 from .._core.failures import closed
+from .._core.platform import FOREVER
 from .._job_table import JobTable
 from .._settings import Settings
-from .._threads import Mutex
-from ..errors import LockLost
+from .._threads import Mutex, current
+from ..errors import LockLost, Unavailable
 from .runner import Runner
 
 T = TypeVar("T")
@@ -129,10 +132,19 @@ class Connection:
         self._reset()
 
     def close(self) -> None:
-        """Releases all locks and leases within a few seconds. Also runs at normal process exit."""
+        """Releases all locks and leases. Also runs at normal process exit.
+
+        Handlers, leaders and `with` blocks in other threads first see ``lost``, and get up to their
+        margin to return, or 2 seconds if that is longer.
+        """
+        self._close(FOREVER)
+
+    def _close(self, within: float) -> None:
+        caller = current()
         self.notice_fork()
         with self._mutex:
-            made, self._made = self._made, None
+            # The running functions may still need the client to save their progress.
+            made, is_first = self._made, not self._is_closed
             self._is_closed = True
         if made is None:
             return
@@ -140,12 +152,15 @@ class Connection:
 
         async def close() -> None:
             try:
-                await client.close()
+                await client.close_from(caller, within)
             finally:
+                self._made = None
                 runner.loop.call_soon(runner.halt)
 
-        runner.run(close(), cancellable=False)
-        runner.stop()
+        with contextlib.suppress(Unavailable):  # Another thread has finished closing the client.
+            runner.run(close(), cancellable=False)
+        if is_first:
+            runner.stop()
 
     def close_then(self, done: Callable[[], None]) -> None:
         try:
@@ -201,7 +216,8 @@ def _close_all() -> None:
                 ", ".join(sorted(connection.unattended)),
             )
         if connection._made is not None:
-            connection.close()
+            # Only daemon threads are left, and a long margin must not delay the exit for them.
+            connection._close(MIN_STOP)
 
 
 def _close_with_child_process() -> None:

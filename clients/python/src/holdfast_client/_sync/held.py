@@ -43,6 +43,11 @@ class Holding(Generic[A]):
     def inner(self) -> A:
         return self._inner
 
+    def _watch(self) -> A:
+        """Returns the hold, and records that its function could notice an order to stop."""
+        self._inner.is_watched = True
+        return self._inner
+
     def __repr__(self) -> str:
         return repr(self._inner)
 
@@ -65,17 +70,17 @@ class Holding(Generic[A]):
         The value becomes true before another client can take over. Reading this property is cheap,
         because it only checks the clock.
         """
-        return not self.is_own or self._inner.lost
+        return not self.is_own or self._watch().lost
 
     @property
     def loss(self) -> LockLost | None:
         """The error that explains the loss, once the loss has been reported."""
-        return self._inner.loss
+        return self._watch().loss
 
     @property
     def remaining(self) -> float:
         """The number of seconds for which ownership is guaranteed without another keep-alive."""
-        return self._inner.remaining if self.is_own else 0
+        return self._watch().remaining if self.is_own else 0
 
     @property
     def guard(self) -> dict[str, Any]:
@@ -96,7 +101,7 @@ class Holding(Generic[A]):
         def told(error: LockLost) -> None:
             self._runner.notify(callback, error)
 
-        self._runner.soon(self._inner.on_lost, told)
+        self._runner.soon(self._watch().on_lost, told)
 
     def _run(self, work: Coroutine[Any, Any, T]) -> T:
         if not self.is_own:
@@ -128,7 +133,7 @@ class Held(Holding[AioHeld]):
     @property
     def is_held(self) -> bool:
         """True until the lock is released or lost."""
-        return self.is_own and self._inner.is_held
+        return self.is_own and self._watch().is_held
 
     @property
     def was_let_go(self) -> bool:
@@ -163,7 +168,7 @@ class Held(Holding[AioHeld]):
         Raises :class:`LockLost` if the lock was lost. This check does not replace a fencing token,
         because the lock can be lost right after the check.
         """
-        self._run(self._inner.confirm(timeout))
+        self._run(self._watch().confirm(timeout))
 
     def release(self, timeout: Duration | None = None) -> bool:
         """Releases the lock. Returns True if the lock was still held.
@@ -189,6 +194,7 @@ class Held(Holding[AioHeld]):
         """Releases the lock after a `with` block. Raises :class:`LockLost` if the lock was lost."""
         if not self.is_own:
             return  # The parent process is still using the lock.
+        self._inner.runs_in = None
         try:
             self._runner.call(self._inner.start_finish)
         except LockLost:
@@ -269,6 +275,7 @@ class JobRun(Run):
 
     def check(self) -> None:
         """Raises :class:`LockLost` if the work must stop."""
+        self._watch()
         if self._inner.interruption is not None:
             raise self._inner.interruption
         super().check()

@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-import math
 from collections.abc import Iterator
 from types import TracebackType
 from typing import Any, Callable, Literal, TypeVar, overload
 
 from .._aio.client import Client as AioClient
 from .._aio.election import Election as AioElection
-from .._aio.election import Leader
+from .._aio.election import Leader, ends_only_term
 from .._aio.held import Held as AioHeld
+from .._aio.held import Leadership as AioLeadership
 from .._aio.lock import Lock as AioLock
 from .._core.wire import Text
 from .._durations import Duration
@@ -113,9 +113,12 @@ class Lock(Bridge[AioLock]):
 
     def __enter__(self) -> Held:
         block = Block.entering(self)
-        return self._acquire(
-            lambda lock: lock.patience(None), lambda hold: self._holds.enter(hold, block)
-        )
+
+        def enter(hold: Hold[Held]) -> None:
+            hold.held.inner.runs_in = current()
+            self._holds.enter(hold, block)
+
+        return self._acquire(lambda lock: lock.patience(None), enter)
 
     @per_block
     def __exit__(
@@ -205,32 +208,34 @@ class Election(Bridge[AioElection]):
         """Runs `work` while this client is the leader, and campaigns again if leadership is lost.
 
         A thread cannot be cancelled, so `work` must check ``leadership.lost`` and return when it is
-        true. Returns the result of `work`, or None if the client is closed.
+        true. The call continues through outages of any length, even if an outage makes `work`
+        raise. Returns the result of `work`, or None if the client is closed.
         """
         require_blocking("work", work)
-        timeout: Duration | None = None
-        while True:
-            try:
-                leadership = self.campaign(value, None, timeout)
-            except HoldfastError:
-                if not self._client.is_open:
-                    return None
-                raise
-            # After the first term, keep campaigning through outages of any length.
-            timeout = math.inf
+        failure: Exception | None = None
+        while (term := self._next_term(value, failure)) is not None:
+            leadership = Leadership(self._client, term)
             try:
                 result = call_blocking("work", work, leadership)
                 leadership.finish()
                 return result
-            except HoldfastError as error:
+            except Exception as error:
                 leadership.finish(error)
-                # The error may also come from a write that was rejected because leadership was
-                # lost.
-                if leadership.loss is None:
+                if not ends_only_term(term, error):
                     raise
+                failure = error
             except BaseException as error:
                 leadership.finish(error)
                 raise
+        return None
+
+    def _next_term(self, value: Text, failure: Exception | None) -> AioLeadership | None:
+        try:
+            return self._run(lambda election: election.next_term(value, failure))
+        except HoldfastError:
+            if self._client.is_open:
+                raise
+            return None
 
     def leader(self, timeout: Duration | None = None) -> Leader | None:
         return self._run(lambda election: election.leader(timeout))

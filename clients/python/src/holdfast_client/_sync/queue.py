@@ -16,6 +16,7 @@ from .._aio.sequence import Sequence as AioSequence
 from .._durations import Duration
 from .._threads import starter
 from .._values import V
+from ..errors import Unavailable
 from .blocking import NotBlocking, call_blocking, require_blocking
 from .bridge import Bridge
 from .held import Item
@@ -121,12 +122,14 @@ class Queue(Bridge[AioQueue[V]]):
         acknowledged, unless `handle` has already called `ack` or `nack`. If `handle` raises, the
         item is retried, possibly by another worker. A thread cannot be cancelled, so long-running
         handlers should check ``item.lost``. After `stop` is set, running handlers may continue for
-        up to `drain`. Once ``item.lost`` is true, the item is given back even if `handle` returns,
-        so a handler that did finish must call `ack`.
+        up to `drain`. Once ``item.lost`` is true, the item of a handler that checks it is given
+        back even if `handle` returns, so such a handler must call `ack` if it did finish. Raises
+        :class:`Stuck` if all handlers stay stuck for twice `ttl` after their claims have ended.
 
         If `on_error` is given, it receives the failures of handlers and acknowledgements, which are
         otherwise logged. Calling ``sys.exit()`` in `handle` fails the attempt and stops the worker,
-        and this method then raises the `SystemExit`.
+        and this method then raises the `SystemExit`. `on_error` also receives stuck handlers, and
+        items that cannot be decoded, whose `value` is None.
         """
         require_blocking("handle", handle)
         require_blocking("on_error", on_error)
@@ -172,6 +175,9 @@ class Queue(Bridge[AioQueue[V]]):
 
         try:
             client.run_until(work, lambda: stop is not None and stop.is_set(), tell)
+        except Unavailable:
+            if client.is_open:
+                raise
         finally:
             pool.close()
         if fatal:

@@ -82,8 +82,8 @@ class Schedule(JobControl):
         outages of any length, and raises if the definition is invalid or access is denied.
 
         After `stop` is set or Ctrl-C is pressed, runs may continue for `drain`, by default without
-        a limit. ``run.lost`` then becomes true, and the runs are abandoned unless `work` calls
-        ``run.done()``.
+        a limit. ``run.lost`` then becomes true, and a run whose `work` checks it is abandoned
+        unless `work` calls ``run.done()``.
         """
         require_blocking("work", work)
         within = drain_of(drain)

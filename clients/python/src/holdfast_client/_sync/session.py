@@ -11,6 +11,7 @@ from .._aio.client import Client as AioClient
 from .._aio.lock import names_of
 from .._aio.own_session import SessionOf
 from .._durations import Duration
+from .._threads import current
 from ..errors import LockLost
 from .blocking import require_blocking
 from .connection import Connection
@@ -78,7 +79,8 @@ class Session:
     def close(self) -> None:
         """Revokes the lease, which releases the session's locks and deletes its keys."""
         if self._pid == os.getpid() and self._client.is_open:
-            self._client.run(lambda _hf: self.inner.close(), cancellable=False)
+            caller = current()
+            self._client.run(lambda _hf: self.inner.close_from(caller), cancellable=False)
 
     def __enter__(self) -> Session:
         return self

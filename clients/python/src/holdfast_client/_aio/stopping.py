@@ -1,0 +1,66 @@
+"""Stops the application's running functions before their leases are revoked."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Sequence
+
+from .._core.lease import Lease
+from .._core.platform import FOREVER
+from ..errors import LockLost
+from .context import Context, log
+from .tenancy import Tenancy
+
+_POLL_INTERVAL = 0.01
+
+
+def with_functions(leases: Sequence[Lease]) -> list[Tenancy]:
+    """Returns the grants and items under which a function or a `with` block is running."""
+    tenants: list[Tenancy] = [one for lease in leases for one in lease.tenants()]
+    return [one for one in tenants if one.runs_in is not None and one.is_claimed]
+
+
+def exempt(leases: Sequence[Lease], caller: object) -> None:
+    """Keeps `close` from cancelling, or waiting for, the task or thread that has called it."""
+    for one in with_functions(leases):
+        if one.runs_in is caller:
+            one.calls_close = True
+
+
+async def stop_functions(
+    context: Context, leases: Sequence[Lease], cause: str, within: float = FOREVER
+) -> bool:
+    """Tells all holders to stop, and waits for their functions up to the longest margin.
+
+    Returns False if a function is still running. Its grant or item has then been given back.
+    """
+    running = with_functions(leases)
+    if not running:
+        return True
+    within = min(within, max(one.stop_within for one in running))
+    end = context.now() + within * 1000
+    for lease in leases:
+        # A lease that its session has replaced would otherwise look unused, and be revoked early.
+        lease.waits += 1
+        details = {"lease": lease.id, "cause": cause}
+        for tenant in lease.tenants():
+            tenant.stop(LockLost(f"{cause}; stop the work", reason="revoked", details=details))
+    try:
+        while context.now() < end:
+            if not any(one.is_claimed and not one.calls_close for one in running):
+                break
+            await asyncio.sleep(_POLL_INTERVAL)
+    finally:
+        for lease in leases:
+            lease.leave()
+        left = [one for one in running if one.is_claimed and one.runs_in is not None]
+        for one in left:
+            one.abandon()
+            if not one.calls_close:
+                log.warning(
+                    "the function for %r is still running after close() told it to stop, so "
+                    "another client may overlap with it; return sooner, or raise the margin",
+                    one,
+                )
+        await asyncio.sleep(0)  # Items are given back in tasks of their own.
+    return not left
