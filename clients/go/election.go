@@ -95,7 +95,8 @@ func (e *Election) Lead(
 			return err
 		}
 		if loss == nil || err != error(loss) && !errors.Is(err, context.Canceled) {
-			e.c.settings.Logger.Warn("holdfast: the leader's function failed; campaigning again",
+			e.c.settings.Logger.WarnContext(ctx,
+				"holdfast: the leader's function failed; campaigning again",
 				"election", e.name, "error", err)
 			sleep(ctx, workerPause)
 		}

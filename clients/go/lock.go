@@ -155,7 +155,8 @@ func (h *Held) run(work func() error) (err error) {
 		switch released := h.releaseAndWait(releaseWithin); {
 		case released == nil:
 		case !errors.As(released, &loss):
-			h.c.settings.Logger.WarnContext(h.logValues(), "holdfast: the release continues in the background",
+			h.c.settings.Logger.WarnContext(h.logValues(),
+				"holdfast: the release continues in the background",
 				"name", h.name, "error", released)
 		case err == nil:
 			err = loss

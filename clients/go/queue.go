@@ -113,7 +113,8 @@ func (q *Queue[T]) decodeItem(h *hold, w *wireItem) *Item[T] {
 	if err == nil {
 		return item
 	}
-	q.c.settings.Logger.Error("holdfast: an item cannot be decoded, so its attempt has failed",
+	q.c.settings.Logger.ErrorContext(h.logValues(),
+		"holdfast: an item cannot be decoded, so its attempt has failed",
 		"queue", q.name, "id", w.ID, "attempt", w.Attempt, "error", err)
 	params := item.nack("retry")
 	params["error"] = remark("the value cannot be decoded: " + err.Error())
