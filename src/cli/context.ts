@@ -72,7 +72,11 @@ export const printJson = (value: unknown): void => print(JSON.stringify(printabl
 /** Throws INVALID_PARAMETER for invalid endpoints. */
 function makeClient(options: CommonOptions, manner: Manner): Client {
   const { ttlMs, marginMs, owner } = manner;
+  const { HOLDFAST_ENDPOINTS, HOLDFAST_PREFERRED_ENDPOINTS = "" } = process.env;
   return connect(options.endpoints, {
+    // The preference refers to the endpoints in the environment, which a flag may have replaced.
+    preferredEndpoints:
+      options.endpoints === HOLDFAST_ENDPOINTS ? HOLDFAST_PREFERRED_ENDPOINTS : [],
     quiet: true,
     timeoutMs: manner.callWithinMs ?? options.timeout ?? DEFAULT_TIMEOUT_MS,
     ...(ttlMs === undefined ? {} : { ttlMs }),

@@ -14,6 +14,7 @@ const keepAlives: (() => void)[] = [];
  * The checks after a minute whether the client has read anything; called by hand, `laterMs` later.
  */
 const stalls: (() => void)[] = [];
+const staleChecks: (() => void)[] = [];
 let laterMs = 0;
 beforeAll(async () => {
   const clock = {
@@ -21,6 +22,7 @@ beforeAll(async () => {
     monotonicMs: () => nodeClock.monotonicMs() + laterMs,
     after: (delayMs: number, callback: () => void) => {
       if (delayMs === 60_000) stalls.push(callback);
+      if (delayMs === 5_000) staleChecks.push(callback);
       if (delayMs !== 15_000) return nodeClock.after(delayMs, callback);
       keepAlives.push(callback);
       return () => {};
@@ -62,6 +64,15 @@ const lastCall = (): FakeCall => node.coordinator.lastCall;
 const CHANGE = { kind: "put", key: "a", createRevision: 3, modRevision: 9, version: 1 } as const;
 
 describe("a watch over HTTP", () => {
+  test("is closed by a node that has stopped serving", async () => {
+    node.coordinator.scripts["watch.start"] = call => call.succeed({ revision: 1 });
+    const reader = await read("/v1/watch?key=a");
+    node.coordinator.serving.isServing = false;
+    for (let check = 0; check < 2; check++) staleChecks.pop()?.();
+    node.coordinator.serving.isServing = true;
+    await expect.poll(() => reader.ended).toBe(true);
+  });
+
   test("that cannot begin now makes a browser's EventSource reconnect, which any other status would end", async () => {
     const asked = { accept: "text/event-stream" };
     const answerWith = async (code: "NO_QUORUM" | "TOO_MANY_WATCHES", headers = asked) => {

@@ -67,8 +67,11 @@ test("a single endpoint is dialled again, ever more slowly, while its first hand
   const { client, nodes } = await holder(false, 1);
   nodes[0].isOverloaded = true;
   nodes[0].connection.cut();
-  await cluster.advance(30_000);
-  expect([dials(), open()]).toEqual([[7], [6]]);
+  await cluster.advance(4000);
+  expect(open()).toEqual([3]);
+  // Further handshakes are at most eight paces apart.
+  await cluster.advance(26_000);
+  expect([dials(), open()]).toEqual([[10], [9]]);
   nodes[0].isOverloaded = false;
   watchFate(client.kv.get("k"));
   await cluster.advance(10_000);

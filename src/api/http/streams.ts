@@ -17,6 +17,7 @@ import type { Cancel } from "../../base/ports.js";
 import { Ring } from "../../base/ring.js";
 import type { Connection, Failure, Outcome } from "../../replica/coordinator/index.js";
 import { plainFailure, RequestError, wireError } from "../calls/failure.js";
+import { StaleStreams } from "../calls/stale-streams.js";
 import type { Params } from "../calls/validation.js";
 import type { ApiContext } from "../context.js";
 import { Backlog } from "../overload/backlog.js";
@@ -114,6 +115,7 @@ class EventStream {
   readonly #reply: FastifyReply;
   readonly #connection: Connection;
   readonly #backlog: Backlog;
+  readonly #stale: StaleStreams;
   #params: Params;
   #callId = 0;
   readonly #beganMs: number;
@@ -131,6 +133,7 @@ class EventStream {
     this.#reply = reply;
     this.#beganMs = context.clock.monotonicMs();
     this.#connection = context.coordinator.connect(event => this.#onEvent(event));
+    this.#stale = new StaleStreams(context, () => this.end());
     this.#backlog = new Backlog(context, {
       account: sourceOf(reply.request.raw).account,
       bufferedBytes: () => reply.raw.writableLength,
@@ -159,6 +162,7 @@ class EventStream {
     if (this.#closed) return;
     this.#closed = true;
     this.#cancelKeepAlive();
+    this.#stale.stop();
     this.#backlog.end();
     this.#waiting.clear();
     this.#connection.close(true);
@@ -202,6 +206,7 @@ class EventStream {
    */
   #finish(): void {
     this.#cancelKeepAlive();
+    this.#stale.stop();
     this.#waiting.clear();
     this.#connection.close(true);
     this.#reply.raw.end();
@@ -224,6 +229,7 @@ class EventStream {
 
   #begin(): void {
     this.#begun = true;
+    this.#stale.streamStarted();
     this.#reply.hijack();
     const { raw } = this.#reply;
     raw.writeHead(200, {

@@ -15,6 +15,7 @@ import { ClientSource } from "../../transport/fairness/source.js";
 import { plainFailure, wireError } from "../calls/failure.js";
 import { decodedBytes } from "../calls/measure.js";
 import { proofOf } from "../calls/proof.js";
+import { StaleStreams } from "../calls/stale-streams.js";
 import { noteCaller } from "../overload/memory.js";
 import {
   type Hello,
@@ -29,7 +30,6 @@ import {
 import { OpenCalls } from "./open-calls.js";
 import { Outgoing } from "./outgoing.js";
 import type { SessionContext, SessionSink } from "./session-context.js";
-import { StaleStreams } from "./stale-streams.js";
 import { greet, greetWithResponse, type Welcome } from "./welcome.js";
 
 export type { SessionContext, SessionSink };

@@ -14,6 +14,8 @@ import { HOP_MS, type Socket } from "./socket.js";
 const CLIENTS = 200;
 /** Linux sends a dropped SYN again after this time, and doubles the time for each further SYN. */
 const SYN_AGAIN_MS = 1_000;
+export const CHECK_EVERY_MS = 100;
+const START_WITHIN_MS = 60_000;
 
 export class FleetCluster implements ListenerHost {
   readonly seed: number;
@@ -46,7 +48,7 @@ export class FleetCluster implements ListenerHost {
     this.seed = seed;
     this.plan = plan;
     this.costs = costsOf({ ...plan, slowness: 0 });
-    this.scale = Math.ceil(sizeOf(plan) / CLIENTS);
+    this.scale = plan.silent !== undefined ? 1 : Math.ceil(sizeOf(plan) / CLIENTS);
     this.clients = Math.round(sizeOf(plan) / this.scale);
     this.nodes = NODE_NAMES.map(name => new FleetNode(this, name));
     this.network.delayBetween = from => HOP_MS + this.#node(from).loop.aheadMs;
@@ -68,7 +70,7 @@ export class FleetCluster implements ListenerHost {
   /** Performs the TCP handshake of `socket` with the kernel of the node `name`. */
   dial(name: string, socket: Socket, afterMs = 0): void {
     this.time.after(afterMs + HOP_MS, () => {
-      if (socket.isClosed) return;
+      if (socket.isClosed || this.#node(name).hasVanished) return;
       const { listener, isRunning } = this.#node(name);
       if (listener === null) socket.reset(0, "connection refused");
       else if (listener.offer(socket)) {
@@ -102,6 +104,13 @@ export class FleetCluster implements ListenerHost {
       if (this.nowMs > this.endsAtMs) throw ENOUGH;
     }
     this.time.advance(Math.max(0, endMs - this.nowMs));
+  }
+
+  async until(what: string, condition: () => boolean): Promise<void> {
+    for (let ranMs = 0; !condition(); ranMs += CHECK_EVERY_MS) {
+      if (ranMs > START_WITHIN_MS) this.truth.fail(`never came: ${what}`);
+      await this.run(CHECK_EVERY_MS);
+    }
   }
 
   #node(name: string): FleetNode {

@@ -32,6 +32,8 @@ export class FleetNode {
   /** Null while the kernel refuses connections. */
   listener: Listener | null = null;
   isRunning = false;
+  /** True if not even the kernel responds. */
+  hasVanished = false;
 
   constructor(cluster: FleetCluster, name: string) {
     this.#cluster = cluster;

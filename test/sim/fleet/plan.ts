@@ -6,10 +6,13 @@
 import type { Random } from "../../../src/base/ports.js";
 
 export const FLEET_FAULTS = ["killLeader", "killFollower", "killOften", "freeze", "reset"] as const;
+export const SILENT_FAULTS = ["vanish", "freeze", "isolate"] as const;
 const WRITES = ["burst", "steady", "none"] as const;
 
 export interface FleetPlan {
   readonly fault: (typeof FLEET_FAULTS)[number];
+  /** Selects a run of silent.ts, which ignores `fault`, `load` and `writes`. */
+  readonly silent?: (typeof SILENT_FAULTS)[number];
   /** The size of the fleet, as a multiple of the capacity. */
   readonly load: number;
   readonly tls: boolean;
@@ -84,6 +87,8 @@ function parseParameter(text: string): Partial<FleetPlan> {
   const [name, value] = text.split("=");
   const fault = FLEET_FAULTS.find(one => one === value);
   const writes = WRITES.find(one => one === value);
+  const silent = SILENT_FAULTS.find(one => one === value);
+  if (name === "silent" && silent !== undefined) return { silent };
   if (name === "fault" && fault !== undefined) return { fault };
   if (name === "writes" && writes !== undefined) return { writes };
   if (name === "tls" && (value === "true" || value === "false")) return { tls: value === "true" };

@@ -3,14 +3,13 @@ import { randomStream, type SeededRandom } from "../../../src/base/random.js";
 import { ENOUGH } from "../cluster.js";
 import type { RunOptions } from "../run.js";
 import { type Broken, brokenBy, cpuMsSince, type Verdict } from "../verdict.js";
-import { FleetCluster } from "./cluster.js";
+import { CHECK_EVERY_MS, FleetCluster } from "./cluster.js";
 import { Holder } from "./holder.js";
 import type { FleetNode } from "./node.js";
 import { costsOf, drawPlan, formatPlan, TTL_MS } from "./plan.js";
 import { Promises } from "./promises.js";
+import { SilentRun } from "./silent.js";
 
-const CHECK_EVERY_MS = 100;
-const START_WITHIN_MS = 60_000;
 /** One client in this many also waits for the lock of another client. */
 const CONTENDS_ONE_IN = 16;
 /** A kernel takes this long to close thousands of sockets. */
@@ -28,7 +27,7 @@ export async function runFleet(seed: number, options: RunOptions): Promise<Verdi
   const cluster = new FleetCluster(seed, plan);
   if (options.untilMs !== undefined) cluster.endsAtMs = options.untilMs;
   if (options.onNote !== undefined) cluster.onNote = options.onNote;
-  const run = new FleetRun(cluster);
+  const run = plan.silent === undefined ? new FleetRun(cluster) : new SilentRun(cluster);
   let violation: Broken | null = null;
   try {
     await run.whole();
@@ -36,7 +35,7 @@ export async function runFleet(seed: number, options: RunOptions): Promise<Verdi
     const context = `at ${cluster.nowMs} ms\n${cluster.notes.slice(-60).join("\n")}`;
     if (error !== ENOUGH) violation = brokenBy(error, context);
   }
-  const { figures } = run.promises;
+  const { figures } = run instanceof FleetRun ? run.promises : run;
   cluster.note(`figures: ${JSON.stringify(figures)}`);
   return {
     seed,
@@ -89,9 +88,9 @@ class FleetRun {
     const { clients, scale, plan } = cluster;
     cluster.note(`fleet of ${clients * scale} (${clients} × ${scale}): ${formatPlan(plan)}`);
     for (const node of cluster.nodes) node.start();
-    await this.#until("a first leader", () => cluster.leader !== undefined);
+    await cluster.until("a first leader", () => cluster.leader !== undefined);
     for (const holder of holders) holder.hold(reason => this.promises.lost(holder, reason));
-    await this.#until("all clients hold", () => holders.every(({ isServed }) => isServed));
+    await cluster.until("all clients hold", () => holders.every(({ isServed }) => isServed));
     cluster.costs = costsOf(plan);
     holders.forEach((holder, at) => {
       if (at % CONTENDS_ONE_IN === 1) holder.contend(holders[at - 1] as Holder);
@@ -103,7 +102,7 @@ class FleetRun {
   async #strike(): Promise<FleetNode> {
     const cluster = this.#cluster;
     const { fault, writes } = cluster.plan;
-    await this.#until("a leader", () => cluster.leader !== undefined);
+    await cluster.until("a leader", () => cluster.leader !== undefined);
     const followers = cluster.nodes.filter(({ serves }) => !serves);
     const candidates =
       fault === "reset" ? cluster.nodes : fault === "killFollower" ? followers : [cluster.leader];
@@ -125,13 +124,6 @@ class FleetRun {
     for (let ranMs = 0; ranMs < ms; ranMs += CHECK_EVERY_MS) {
       await this.#cluster.run(CHECK_EVERY_MS);
       this.promises.check();
-    }
-  }
-
-  async #until(what: string, condition: () => boolean): Promise<void> {
-    for (let ranMs = 0; !condition(); ranMs += CHECK_EVERY_MS) {
-      if (ranMs > START_WITHIN_MS) this.#cluster.truth.fail(`never came: ${what}`);
-      await this.#cluster.run(CHECK_EVERY_MS);
     }
   }
 }

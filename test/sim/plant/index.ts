@@ -18,6 +18,7 @@ import { PAUSES } from "./pauses.js";
 import { QUEUES } from "./queues.js";
 import { RAFT } from "./raft.js";
 import { REPLICA } from "./replica.js";
+import { SILENCE } from "./silence.js";
 import { SLOW } from "./slow.js";
 import { STATE } from "./state.js";
 import { STORAGE } from "./storage.js";
@@ -40,5 +41,6 @@ export const BUGS: readonly Bug[] = [
   ...DEADLINE_BUGS,
   ...SLOW,
   ...OVERLOAD,
+  ...SILENCE,
   ...PAUSES,
 ];

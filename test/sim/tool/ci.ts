@@ -1,6 +1,6 @@
 /** The run of continuous integration: fixed seeds and fleets, and a sample of the injected bugs. */
 import { PLANS, type Plan } from "../defaults.js";
-import { type FleetPlan, formatPlan } from "../fleet/plan.js";
+import { type FleetPlan, formatPlan, SILENT_FAULTS } from "../fleet/plan.js";
 import { BUGS } from "../plant/index.js";
 import type { Options } from "./options.js";
 import { huntAll, lineOf, poolWith } from "./plant.js";
@@ -19,6 +19,9 @@ const FLEETS: readonly Task[] = [
   fleet(1, { fault: "freeze", load: 0.8, tls: true, writes: "burst" }),
   fleet(1, { fault: "reset", load: 0.9, tls: true, writes: "burst" }),
   fleet(2, { fault: "killLeader", load: 2, tls: false, writes: "burst" }),
+  ...SILENT_FAULTS.flatMap(silent =>
+    [1, 2].map(seed => ({ seed, overrides: { fleet: { silent } } })),
+  ),
 ];
 /** The number of further seeds that may be tried for each idle plan, and for the idle faults. */
 const MAX_FURTHER = 100;

@@ -2,7 +2,7 @@
 import { availableParallelism } from "node:os";
 import { parseArgs } from "node:util";
 import { PLANS, type Plan, SLOW_PARTS, type SlowPart } from "../defaults.js";
-import { FLEET_FAULTS, type FleetPlan, parsePlan } from "../fleet/plan.js";
+import { FLEET_FAULTS, type FleetPlan, parsePlan, SILENT_FAULTS } from "../fleet/plan.js";
 import type { Overrides } from "../script.js";
 
 export const HELP = `The simulator: a whole cluster in one thread, under faults drawn from a seed.
@@ -23,6 +23,7 @@ export const HELP = `The simulator: a whole cluster in one thread, under faults 
                  ${SLOW_PARTS.join(",")}
   --operator     membership changes in every seed                 (as drawn)
   --fleet LIST   run fleets under overload instead: any, or some of
+                 silent=${SILENT_FAULTS.join("|")},
                  fault=${FLEET_FAULTS.join("|")},
                  load=N,slowness=N,tls=true|false,writes=burst|steady|none
   --twice        run each seed twice, and compare the digests

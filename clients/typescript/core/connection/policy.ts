@@ -214,7 +214,8 @@ export class Policy {
    */
   gapMs({ pending, accepted, isLoggingIn, isStarting, leaseLeftMs }: Progress): number {
     const unreachedMs = Math.max(this.paceMs / 4, MIN_GAP_MS) * Math.max(pending - 2, 1);
-    const pacedMs = accepted === 0 ? unreachedMs : this.paceMs * 2 ** Math.min(accepted - 1, MAX_DOUBLINGS);
+    const pacedMs =
+      accepted === 0 ? unreachedMs : this.paceMs * 2 ** Math.min(accepted - 1, MAX_DOUBLINGS);
     const wantedMs = Math.max(isStarting ? 0 : pacedMs, isLoggingIn ? PASSWORD_GAP_MS : 0);
     return clamp(Math.min(wantedMs, leaseLeftMs / 2), MIN_GAP_MS, LONGEST_WAIT_MS);
   }

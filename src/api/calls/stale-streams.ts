@@ -1,20 +1,25 @@
 /**
  * Disconnects a client whose streams have gone stale, if the client cannot notice that itself.
- * Clients up to release 0.5.0 send no probes, and would watch a cut-off node forever. Each
- * connection has its own timer, so the clients do not all reconnect at once.
+ * HTTP clients and libraries up to release 0.5.0 send no probes, and would watch a cut-off node
+ * forever. Each connection has its own timer, so the clients do not all reconnect at once.
  */
-import type { Cancel } from "../../base/ports.js";
-import type { SessionContext } from "./session-context.js";
+import type { Cancel, Clock } from "../../base/ports.js";
+import type { Coordinator } from "../../replica/coordinator/index.js";
+
+interface Context {
+  readonly clock: Clock;
+  readonly coordinator: Coordinator;
+}
 
 const CHECK_EVERY_MS = 5_000;
 
 export class StaleStreams {
-  readonly #context: SessionContext;
+  readonly #context: Context;
   readonly #disconnect: () => void;
   #cancel: Cancel | null = null;
   #isStopped = false;
 
-  constructor(context: SessionContext, disconnect: () => void) {
+  constructor(context: Context, disconnect: () => void) {
     this.#context = context;
     this.#disconnect = disconnect;
   }
