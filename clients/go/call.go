@@ -17,21 +17,19 @@ const (
 	// maxWaiting limits the requests that wait in the cluster. A connection allows 10,000 open
 	// requests, and the rest are reserved for other purposes.
 	maxWaiting = 8600
-	// usualAnswerTime is the time after which a missing response makes the connection suspect.
-	usualAnswerTime = 4 * time.Second
 )
 
-// A policy says how the client treats a call.
-type policy uint8
+// A callPolicy says how the client treats a call.
+type callPolicy uint8
 
 const (
-	limited       policy = 1 << iota // The call counts towards maxInFlight.
-	waiting                          // The call waits in the cluster, so it is never overdue.
-	persistent                       // The call continues without its caller while its lease lives.
-	urgent                           // The call overtakes calls that are held back.
-	repeatable                       // Applying the call twice is harmless.
-	perConnection                    // The call fails when its connection closes.
-	undoable                         // The then function undoes a result that has no caller.
+	limited       callPolicy = 1 << iota // The call counts towards maxInFlight.
+	waiting                              // The call waits in the cluster.
+	persistent                           // The call continues without its caller while its lease lives.
+	urgent                               // The call overtakes calls that are held back.
+	repeatable                           // Applying the call twice is harmless.
+	perConnection                        // The call fails when its connection closes.
+	undoable                             // The then function undoes a result that has no caller.
 
 	ordinary  = limited
 	releasing = persistent | urgent | repeatable
@@ -52,7 +50,7 @@ const (
 type call struct {
 	op     string
 	traits traits
-	policy policy
+	policy callPolicy
 	params []byte
 	// wait is the waitMs parameter, which is added to params when the request is sent. It is
 	// omitted if it is 0. waitEnd is the instant at which a limited wait is over.
@@ -74,13 +72,11 @@ type call struct {
 	lastFailure *Error
 	bytes       int // the share of the outbox's bytes in flight
 
-	answerWithin time.Duration
-	sentAt       instant // the stamp of a keep-alive, or a time before the first attempt of a claim
-	deadline     instant // when the caller gives up
-	answerBy     instant // when the response is overdue
-	retryAt      instant
-	retryUntil   instant // when temporary errors are no longer retried
-	deniedAt     instant // when the client's token was first rejected
+	sentAt     instant // the stamp of a keep-alive, or a time before the first attempt of a claim
+	deadline   instant // when the caller gives up
+	retryAt    instant
+	retryUntil instant // when temporary errors are no longer retried
+	deniedAt   instant // when the client's token was first rejected
 
 	done   chan struct{} // closed when result and err are set
 	result json.RawMessage
@@ -89,10 +85,10 @@ type call struct {
 
 // newCall encodes params at once, so later changes to them have no effect. If they cannot be sent,
 // the call fails when it is started.
-func newCall(op string, params fields, p policy) *call {
+func newCall(op string, params fields, p callPolicy) *call {
 	k := &call{
 		op: op, traits: traitsOf(op), policy: p, done: make(chan struct{}),
-		answerWithin: usualAnswerTime, retryUntil: never, deniedAt: never,
+		retryUntil: never, deniedAt: never,
 	}
 	var err error
 	if k.params, err = appendFields(make([]byte, 0, 96), params); err != nil {
@@ -106,9 +102,12 @@ func newCall(op string, params fields, p policy) *call {
 	return k
 }
 
-func (k *call) is(p policy) bool { return k.policy&p != 0 }
+func (k *call) is(p callPolicy) bool { return k.policy&p != 0 }
 
 func (k *call) isWrite() bool { return k.traits&read == 0 }
+
+// isKeepAlive is false for a keep-alive that the user sends with [Client.Call].
+func (k *call) isKeepAlive() bool { return k.is(urgent) && k.op == "lease.keepalive" }
 
 func (k *call) mayHaveEffect() bool { return k.isWrite() && (k.doubt || k.state == inFlight) }
 

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	mathrand "math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -34,6 +35,8 @@ type Client struct {
 	goroutines sync.WaitGroup
 	warned     sync.Map // the messages that warnOnce has logged
 
+	subscriptions atomic.Int64 // the watches and observers, including those between two streams
+
 	// mu guards the fields below, and all mutable state of calls, leases, sessions and streams.
 	// It is never held during I/O or while a function of the user runs. Unexported methods that
 	// do not lock mu themselves require the caller to hold it, unless they take a context.
@@ -41,7 +44,9 @@ type Client struct {
 	calls     callTable
 	outbox    outbox
 	link      link
-	patience  patienceLevel
+	policy    policy
+	round     round
+	addresses addresses
 	placement placement
 	leases    map[string]*lease
 	stampedAt instant // when the newest keep-alive was sent, or the first lease was requested
@@ -69,14 +74,16 @@ func Connect(options Options) (*Client, error) {
 	if _, err := rand.Read(id[:]); err != nil {
 		return nil, err
 	}
+	home := s.preferred[mathrand.N(len(s.preferred))]
 	c := &Client{
 		settings:  s,
 		id:        hex.EncodeToString(id[:]),
 		clock:     newClock(),
 		permits:   make(chan struct{}, maxInFlight),
 		calls:     callTable{open: map[int64]*call{}, low: 1},
-		outbox:    outbox{bytesPerSecond: assumedBandwidth},
-		link:      link{home: mathrand.N(len(s.Endpoints)), last: -1},
+		link:      link{home: home, last: -1, failures: map[int]error{}},
+		policy:    policy{pace: defaultPace},
+		addresses: addresses{},
 		leases:    map[string]*lease{},
 		streams:   map[int64]*stream{},
 		functions: map[*function]struct{}{},
@@ -84,7 +91,6 @@ func Connect(options Options) (*Client, error) {
 		wakeAt:    never,
 	}
 	c.KV = &KV{c}
-	c.patience.clock = c.clock
 	c.session = &session{c: c, ttl: s.TTL, margin: s.Margin}
 	c.closing, c.beginClose = context.WithCancel(context.Background())
 	c.closed, c.endClose = context.WithCancel(context.Background())
@@ -115,8 +121,6 @@ func (c *Client) Call(ctx context.Context, op string, params map[string]any, res
 		return invalid("%s is a stream; use KV.Watch or Election.Observe", op)
 	case k.traits&blocking != 0:
 		k.policy, timeout = waiting, never
-	case k.traits&slow != 0:
-		k.answerWithin = 30 * time.Second
 	}
 	if err := c.do(ctx, k, timeout); err != nil {
 		c.noteEndedLease(k, err)
@@ -254,6 +258,27 @@ func (c *Client) spawn(f func()) {
 	}()
 }
 
+// locked calls f with the lock held, unless ctx is done.
+func (c *Client) locked(ctx context.Context, f func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if ctx.Err() == nil {
+		f()
+	}
+}
+
+// after calls f after d with the lock held, unless ctx is done by then.
+func (c *Client) after(ctx context.Context, d time.Duration, f func()) *time.Timer {
+	return time.AfterFunc(d, func() { c.locked(ctx, f) })
+}
+
+func stopTimer(timer **time.Timer) {
+	if *timer != nil {
+		(*timer).Stop()
+		*timer = nil
+	}
+}
+
 // runTimer performs all timed work of the client. A single timer is cheaper than one for each
 // request, because nearly all requests finish long before any of their deadlines.
 func (c *Client) runTimer() {
@@ -269,7 +294,7 @@ func (c *Client) runTimer() {
 		now := c.clock.now()
 		c.checkLeases(now)
 		c.checkCalls(now)
-		c.checkIdle(now)
+		c.checkLink(now)
 		c.mu.Unlock()
 	}
 }

@@ -24,19 +24,18 @@ func TestOperationsMatchTheProtocol(t *testing.T) {
 		t.Skip("the module is not inside the Holdfast repository")
 	}
 	row := regexp.MustCompile(
-		`"([\w.]+)":\s+(\w+)\("(\w+)",\s+"(\w+)",\s+"(\w+)",\s+"(\w+)"`)
+		`"([\w.]+)":\s+(\w+)\("(\w+)",\s+"(\w+)",\s+"(\w+)"`)
 	rows := row.FindAllStringSubmatch(string(table), -1)
 	if len(rows) < 80 {
 		t.Fatalf("only %d operations were found", len(rows))
 	}
 	for _, r := range rows {
-		op, kind, retry, wait, needs, cost := r[1], r[2], r[3], r[4], r[5], r[6]
+		op, kind, retry, wait, needs := r[1], r[2], r[3], r[4], r[5]
 		var want traits
 		for trait, applies := range map[traits]bool{
 			read: kind != "write" || retry == "safe", once: retry == "once",
 			local:    needs != "quorum",
 			blocking: wait != "prompt" && wait != "longPoll", streamed: kind == "stream",
-			slow: wait == "longPoll" || cost == "hash",
 		} {
 			if applies {
 				want |= trait

@@ -18,17 +18,15 @@ import (
 	"github.com/coder/websocket"
 )
 
-const (
-	maxFrameBytes = 64 << 20
-	// stalledAfter is the time after which an incomplete frame no longer counts as arriving.
-	stalledAfter = 2 * time.Second
-)
+const maxFrameBytes = 64 << 20
+
+type dialFunc = func(ctx context.Context, network, address string) (net.Conn, error)
 
 // A conn is one WebSocket connection to a node. The goroutine that dialled it owns it until the
-// client adopts it.
+// welcome has arrived.
 type conn struct {
 	ws       *websocket.Conn
-	clock    *clock
+	socket   net.Conn
 	endpoint int // index into the client's endpoints
 	token    string
 	buf      []byte // the frame that is being read
@@ -38,11 +36,14 @@ type conn struct {
 	renewal    *call      // the keep-alive in flight, if any
 	renewalErr *wireError // why the last keep-alive failed, if it did
 	welcome    *welcome
+	roundTrip  time.Duration // from the hello to the welcome
+	attempt    *attempt      // set while a search has not decided whether to use the connection
 
-	wake       chan struct{} // tells the writer that the outbox has changed
-	dropped    chan struct{} // closed when the client stops using the connection
-	progressAt atomic.Int64  // when part of an incomplete frame last arrived, or 0
-	burst      atomic.Bool   // the last frame contained several messages
+	wake      chan struct{} // tells the writer that the outbox has changed
+	dropped   chan struct{} // closed when the client stops using the connection
+	receiving atomic.Bool   // more of an unhandled frame has arrived since the last check
+	writing   atomic.Bool   // the writer may be blocked by the network
+	burst     atomic.Bool   // the last frame contained several messages
 }
 
 // A refusal is a connection failure that a retry will not fix.
@@ -50,25 +51,18 @@ type refusal struct{ code, reason string }
 
 func (r *refusal) Error() string { return r.reason }
 
-// dial opens a WebSocket to an endpoint, but does not send the hello. It calls onReached when the
-// host has accepted the connection.
-func (c *Client) dial(ctx context.Context, endpoint int, onReached func()) (*conn, error) {
+// dial opens a WebSocket to an endpoint, but does not send the hello.
+func (c *Client) dial(ctx context.Context, endpoint int, open dialFunc) (*conn, error) {
 	token, err := c.settings.authorization(ctx)
 	if err != nil {
 		return nil, err
 	}
 	url := c.settings.Endpoints[endpoint]
-	dial := c.settings.Dial
-	if dial == nil {
-		dial = new(net.Dialer).DialContext
-	}
+	var socket net.Conn
 	transport := &http.Transport{
 		DisableKeepAlives: true,
-		DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
-			socket, err := dial(ctx, network, address)
-			if err == nil {
-				onReached()
-			}
+		DialContext: func(ctx context.Context, network, address string) (_ net.Conn, err error) {
+			socket, err = open(ctx, network, address)
 			return socket, err
 		},
 	}
@@ -94,7 +88,7 @@ func (c *Client) dial(ctx context.Context, endpoint int, onReached func()) (*con
 	}
 	ws.SetReadLimit(maxFrameBytes)
 	return &conn{
-		ws: ws, clock: c.clock, endpoint: endpoint, token: token,
+		ws: ws, socket: socket, endpoint: endpoint, token: token,
 		wake: make(chan struct{}, 1), dropped: make(chan struct{}),
 	}, nil
 }
@@ -147,9 +141,9 @@ func (cn *conn) read(ctx context.Context) ([]message, int, error) {
 	if err != nil {
 		return nil, 0, err
 	}
-	defer cn.progressAt.Store(0)
 	buf := cn.buf[:0]
 	for {
+		cn.receiving.Store(true)
 		buf = slices.Grow(buf, 4096)
 		n, err := r.Read(buf[len(buf) : len(buf)+4096])
 		buf = buf[:len(buf)+n]
@@ -157,9 +151,6 @@ func (cn *conn) read(ctx context.Context) ([]message, int, error) {
 			break
 		} else if err != nil {
 			return nil, 0, err
-		}
-		if len(buf) >= 4096 {
-			cn.progressAt.Store(int64(cn.clock.now()))
 		}
 	}
 	if cap(buf) <= 4*largeBytes {
@@ -172,11 +163,6 @@ func (cn *conn) read(ctx context.Context) ([]message, int, error) {
 	return messages, len(buf), nil
 }
 
-func (cn *conn) isReceiving(now instant) bool {
-	at := instant(cn.progressAt.Load())
-	return at > 0 && now-at < stalledAfter
-}
-
 func (cn *conn) wakeWriter() {
 	select {
 	case cn.wake <- struct{}{}:
@@ -184,23 +170,29 @@ func (cn *conn) wakeWriter() {
 	}
 }
 
-// serve starts the goroutines of an adopted connection.
-func (c *Client) serve(cn *conn) {
-	c.spawn(func() { c.lost(cn, c.readFrames(cn)) })
-	c.spawn(func() { c.lost(cn, c.writeFrames(cn)) })
+func (c *Client) startReader(cn *conn) { c.spawn(func() { c.lost(cn, c.readFrames(cn)) }) }
+
+func (c *Client) hangUp(cn *conn) {
+	close(cn.dropped)
+	c.goroutines.Add(1)
+	go func() { // Closing a TLS connection can block.
+		defer c.goroutines.Done()
+		cn.ws.CloseNow()
+	}()
 }
 
 // lost handles the failure of a connection's reader or writer.
 func (c *Client) lost(cn *conn, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.link.conn != cn {
-		return
-	}
 	if errors.Is(err, io.EOF) {
 		err = errors.New("the node closed the connection")
 	}
-	c.reconnect(err.Error())
+	if a := cn.attempt; a != nil {
+		a.s.fail(a, err)
+	} else if c.link.conn == cn {
+		c.reconnect(err.Error())
+	}
 }
 
 func (c *Client) readFrames(cn *conn) error {
@@ -211,11 +203,25 @@ func (c *Client) readFrames(cn *conn) error {
 		}
 		cn.burst.Store(len(messages) > 1)
 		c.mu.Lock()
-		for i := 0; i < len(messages) && c.link.conn == cn; i++ {
-			c.link.heard = true
-			c.receive(&messages[i], size/len(messages))
-		}
+		c.receiveFrame(cn, messages, size)
+		cn.receiving.Store(false)
 		c.mu.Unlock()
+	}
+}
+
+func (c *Client) receiveFrame(cn *conn, messages []message, size int) {
+	if a := cn.attempt; a != nil {
+		c.takeRenewal(cn, messages)
+		a.s.judge(a)
+		return
+	}
+	for i := 0; i < len(messages) && c.link.conn == cn; i++ {
+		c.receive(&messages[i], size/len(messages))
+	}
+	if c.link.conn == cn {
+		now := c.clock.now()
+		c.policy.heard(now)
+		c.review(now)
 	}
 }
 
@@ -234,7 +240,9 @@ func (c *Client) writeFrames(cn *conn) error {
 		}
 		c.mu.Lock()
 		if buf = buf[:0]; c.link.conn == cn {
-			buf = c.nextFrame(buf)
+			if buf = c.nextFrame(buf); c.link.doubt != noDoubt {
+				c.review(c.clock.now())
+			}
 			if len(buf) > 0 && len(c.outbox.queue)+len(c.outbox.cancels) > 0 {
 				cn.wakeWriter()
 			}
@@ -243,9 +251,11 @@ func (c *Client) writeFrames(cn *conn) error {
 		if len(buf) == 0 {
 			continue
 		}
+		cn.writing.Store(true)
 		if err := cn.ws.Write(context.Background(), websocket.MessageText, buf); err != nil {
 			return err
 		}
+		cn.writing.Store(false)
 		if cap(buf) > 4*largeBytes {
 			buf = nil
 		}

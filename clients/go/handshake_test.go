@@ -39,7 +39,7 @@ func TestKeepAliveResponseOfAnotherClusterIsIgnored(t *testing.T) {
 		c.mu.Lock()
 		c.settings.Endpoints = append(c.settings.Endpoints, stranger.URL)
 		c.mu.Unlock()
-		cn := must(c.dial(ctx, 1, func() {}))
+		cn := must(c.dial(ctx, 1, c.settings.dialer(0)))
 		check(c.greet(ctx, cn))
 		cn.ws.CloseNow()
 		if err := h.Err(); err != nil {

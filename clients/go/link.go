@@ -13,51 +13,44 @@ const (
 	minLifetime = time.Second
 	// Rejections within tokenRenewalGap of a reconnect are assumed to concern the old token.
 	tokenRenewalGap = 400 * time.Millisecond
-	// The client leaves a node that has had no quorum for longer than an election takes.
-	maxQuorumWait = 1500 * time.Millisecond
-	minQuorumWait = 400 * time.Millisecond
-	// idleInterval is the silence after which the client tests a connection that it depends on.
-	idleInterval = 10 * time.Second
 )
 
 // A link is the state of the client's single connection. The policy is described in
-// docs/reference/client-rules.md, under "Choosing a node" and "When a response is late".
+// docs/reference/client-rules.md, under "Choosing a node" and "Leaving a node".
 type link struct {
 	conn    *conn  // nil while the client is disconnected
 	cluster string // the id of the cluster, once a node has sent a welcome
-	home    int    // the endpoint that the client prefers, which it chose at random
+	home    int    // the endpoint to dial first, chosen at random among the preferred endpoints
 	last    int    // the endpoint of the current or most recent connection, or -1
 
 	// stop cancels the search or move in progress. It is nil if there is none.
-	stop      context.CancelFunc
-	search    *search // nil during a move
-	stuck     bool    // the node is suspect although it answers keep-alives
-	suspected bool    // conn stays in use while a search looks for a replacement
-	paused    bool    // new requests are held back, because a move is about to change conn
+	stop     context.CancelFunc
+	search   *search // nil during a move
+	paused   bool    // new requests are held back, because a move is about to change conn
+	changing bool    // calls are being told of a lost connection, and must not dial yet
 
-	failures    map[int]error // why the last attempt on each endpoint failed
+	probe int64 // the id of the unanswered probe, or 0
+	doubt doubt // a connection in doubt stays in use while a search looks for a better one
+
+	failures    map[int]error // the last failure of each endpoint in the current outage
 	warned      bool          // the current outage has been logged
-	shortLived  int           // the number of consecutive connections that did not last
 	openedAt    instant
-	dialAt      instant // the earliest time to dial after the connection was lost
 	nextRenewal instant // the earliest time for the next reconnect with a new token
-
-	rejectingSince, rejectedAt instant // the current series of temporary errors, or 0
-	heard                      bool    // a message has arrived since the last idle check
-	idleCheckAt                instant
 }
+
+// isBusy reports whether a call, a wait or a stream is open.
+func (c *Client) isBusy() bool { return len(c.calls.open)+len(c.streams) > 0 }
 
 func (c *Client) needsConnection() bool {
-	return len(c.calls.open)+len(c.leases)+len(c.streams) > 0
+	return c.isBusy() || len(c.leases) > 0 || c.subscriptions.Load() > 0
 }
 
-// connect starts a search for a node, unless a search is in progress.
+// connect starts a search for a node, unless a search is already dialling.
 func (c *Client) connect() {
-	if c.link.stop == nil {
-		c.startSearch()
-	} else if s := c.link.search; s != nil {
-		if s.unneeded = false; s.resting {
-			s.restart()
+	if !c.link.changing {
+		s := c.search()
+		if s.unneeded = false; !s.dialling {
+			s.restart(0)
 		}
 	}
 }
@@ -70,15 +63,10 @@ func (c *Client) disconnect() {
 
 func (c *Client) closeConn() {
 	if cn := c.link.conn; cn != nil {
-		c.link.conn = nil
-		close(cn.dropped)
-		c.goroutines.Add(1)
-		go func() { // Closing a TLS connection can block.
-			defer c.goroutines.Done()
-			cn.ws.CloseNow()
-		}()
-		c.outbox = outbox{bytesPerSecond: c.outbox.bytesPerSecond}
+		c.link.conn, c.link.changing, c.outbox = nil, true, outbox{}
+		c.hangUp(cn)
 		c.interruptCalls()
+		c.link.changing = false
 	}
 	c.interruptStreams()
 	c.changed.fire()
@@ -91,7 +79,7 @@ func (c *Client) stopSearch() {
 	if c.link.paused {
 		c.link.conn.wakeWriter()
 	}
-	c.link.stop, c.link.search, c.link.suspected, c.link.paused = nil, nil, false, false
+	c.link.stop, c.link.search, c.link.paused = nil, nil, false
 }
 
 // reconnect gives up the current connection, and looks for another node if the client needs one.
@@ -101,70 +89,29 @@ func (c *Client) reconnect(reason string) {
 	}
 	c.log(slog.LevelDebug, "holdfast: the connection was lost",
 		"endpoint", c.settings.Endpoints[c.link.last], "reason", reason)
-	if c.link.shortLived++; c.clock.now()-c.link.openedAt >= minLifetime {
-		c.link.shortLived = 0
+	c.link.failures[c.link.last] = errors.New(reason)
+	lasted := c.clock.now()-c.link.openedAt >= minLifetime
+	if lasted {
+		c.round.failures = 0
 	}
-	c.link.failures = map[int]error{c.link.last: errors.New(reason)}
-	c.patience.disconnected()
-	c.link.dialAt = c.clock.now() + c.reconnectDelay()
-	// A search for a replacement continues, so that its handshakes keep their places.
-	s := c.link.search
-	if c.link.suspected = false; s == nil {
+	// A move is cancelled, but a search continues, so that its handshakes keep their places.
+	if c.link.search == nil {
 		c.stopSearch()
 	}
-	c.closeConn()
-	switch {
-	case !c.needsConnection():
+	if c.closeConn(); !c.needsConnection() {
 		c.stopSearch()
-	case s != nil && s == c.link.search:
-		s.restart()
-	default:
-		c.connect()
-	}
-}
-
-// suspect reports that the connection is dead or slow, or that its node cannot serve requests.
-//
-// While a lease is valid, a late response may still renew it, and all other nodes may be just as
-// slow. The connection therefore stays in use until another connection has renewed the lease.
-func (c *Client) suspect(reason string) {
-	switch {
-	case c.link.conn == nil:
-	case c.link.suspected: // The search continues even if the last lease has been lost.
-		c.connect()
-	case c.leaseTimeLeft() == never:
-		c.patience.failed()
-		c.reconnect(reason)
-	default:
-		c.stopSearch()
-		c.link.suspected = true
-		c.startSearch()
-	}
-}
-
-// nodeCannotServe handles a temporary error, and leaves a node that keeps returning such errors.
-func (c *Client) nodeCannotServe(k *call, err *Error) {
-	if err.Code == "SHUTTING_DOWN" {
-		c.reconnect(err.Message)
 		return
 	}
-	now := c.clock.now()
-	// The response to a keep-alive resets rejectingSince, but not the series of rejected writes.
-	writesFail := k.demand() == writeDemand && c.patience.rejectedWrite(now)
-	if k.alone && !writesFail {
-		return // The node has a quorum.
-	}
-	if c.link.rejectingSince == 0 || now-c.link.rejectedAt > usualAnswerTime {
-		c.link.rejectingSince = now
-	}
-	c.link.rejectedAt = now
-	wait := c.patience.stretch(maxQuorumWait)
+	s, ttl := c.search(), never
 	for _, l := range c.leases {
-		wait = min(wait, max(l.ttl/3, minQuorumWait))
+		ttl = min(ttl, l.ttl)
 	}
-	if now-c.link.rejectingSince >= wait || writesFail {
-		c.suspect(err.Message)
+	if lasted {
+		s.restart(c.policy.reconnectDelay(c.leaseTimeLeft(), ttl))
+	} else {
+		s.resume()
 	}
+	s.takeWelcomed()
 }
 
 // renewToken reconnects with a new token after the node has rejected the current token.
@@ -174,24 +121,6 @@ func (c *Client) renewToken(reason string) {
 		c.stopSearch() // Pending attempts have obtained the old token.
 		c.reconnect(reason)
 	}
-}
-
-// checkIdle tests a silent connection, so that a watch does not wait on a dead or isolated node.
-func (c *Client) checkIdle(now instant) {
-	if c.link.conn == nil {
-		return
-	}
-	if now >= c.link.idleCheckAt {
-		if !c.link.heard && c.needsConnection() {
-			c.askStatus(func(status *nodeStatus) {
-				if status.Leader == "" {
-					c.suspect("the node has no leader")
-				}
-			})
-		}
-		c.link.heard, c.link.idleCheckAt = false, now+idleInterval
-	}
-	c.wakeBy(c.link.idleCheckAt)
 }
 
 // listsAllLeases reports whether the hello of cn listed every current lease. If it did not, the
@@ -207,24 +136,22 @@ func (c *Client) listsAllLeases(cn *conn) bool {
 
 // adopt makes cn the client's connection, and resends all open calls on it.
 func (c *Client) adopt(cn *conn) {
+	now := c.clock.now()
+	if c.link.conn != nil {
+		c.policy.replaced(now)
+	}
 	c.disconnect()
 	if c.link.cluster != "" && c.link.cluster != cn.welcome.ClusterID {
 		c.leaveCluster()
 	}
-	if c.link.warned {
-		c.log(slog.LevelInfo, "holdfast: connected", "endpoint", c.settings.Endpoints[cn.endpoint])
-	}
 	c.stopSearch() // A call that has just failed may have started another search.
-	now := c.clock.now()
-	c.link = link{
-		conn: cn, cluster: cn.welcome.ClusterID, home: c.link.home, last: cn.endpoint,
-		shortLived: c.link.shortLived, nextRenewal: c.link.nextRenewal,
-		openedAt: now, idleCheckAt: now + idleInterval,
-	}
-	c.wakeBy(c.link.idleCheckAt)
-	c.patience.connected()
+	c.link.conn, c.link.cluster, c.link.last = cn, cn.welcome.ClusterID, cn.endpoint
+	c.link.openedAt, c.link.probe, c.link.doubt = now, 0, noDoubt
+	c.recovered()
+	c.policy.paced(cn.welcome.PaceMs, nil)
+	c.policy.connected(now, cn.roundTrip, cn.welcome.isServing(true))
 	c.planMoves(now)
-	c.serve(cn)
+	c.spawn(func() { c.lost(cn, c.writeFrames(cn)) })
 
 	for _, k := range c.calls.inOrder() {
 		c.send(k)
@@ -233,8 +160,10 @@ func (c *Client) adopt(cn *conn) {
 		c.calls.open[k.id] = k
 		k.deadline = never
 		c.launched(k, now)
+		c.policy.renewing(now, c.leaseTimeLeft())
 	}
 	c.resumeLeases(cn)
+	c.review(now)
 }
 
 // leaveCluster discards all state that refers to the previous cluster. The new cluster could not

@@ -36,6 +36,7 @@ type fakeNode struct {
 
 type request struct {
 	ID     int64
+	Probe  int64
 	Op     string
 	Params fields
 	Hello  fields
@@ -92,7 +93,9 @@ func (n *fakeNode) receive(r *request) {
 	switch {
 	case r.Hello != nil:
 		n.hellos <- r.Hello
-		r.send(fields{"welcome": fields{"clusterId": "c1", "nodeId": "1", "leader": "1"}})
+		r.send(fields{"welcome": fields{"clusterId": "c1", "nodeId": "1", "leader": "1", "paceMs": 60_000}})
+	case r.Probe != 0:
+		r.send(fields{"id": r.Probe, "ok": fields{"serving": true}})
 	case holding:
 		n.held <- r
 	case r.Op != "":

@@ -9,7 +9,6 @@ const (
 	once                        // No node stores the response, so the request is never resent.
 	local                       // A response does not prove that the cluster has a quorum.
 	blocking                    // The request may wait in the cluster indefinitely.
-	slow                        // The response normally takes seconds.
 	streamed                    // Events follow the response.
 )
 
@@ -28,15 +27,12 @@ func traitsOf(op string) traits {
 		return read | streamed
 	case "cluster.status", "cluster.members", "diagnosis.list", "diagnosis.explain",
 		"diagnosis.find", "diagnosis.history", "election.list", "client.list", "activity.lock",
-		"activity.queue":
+		"activity.queue", "live.next":
 		return read | local
-	case "live.next":
-		return read | local | slow
 	case "cluster.add", "cluster.promote", "cluster.remove", "cluster.update", "cluster.transfer":
 		return once | local
-	case "auth.login", "user.add", "user.password":
-		return once | slow
-	case "auth.logout", "auth.configure", "user.remove", "user.grant", "user.revoke", "role.add",
+	case "auth.login", "user.add", "user.password",
+		"auth.logout", "auth.configure", "user.remove", "user.grant", "user.revoke", "role.add",
 		"role.remove", "role.grant", "role.revoke", "token.create", "token.revoke":
 		return once
 	}

@@ -24,6 +24,11 @@ type Options struct {
 	// default is HOLDFAST_ENDPOINTS, or else the nodes of "holdfast dev" on this machine.
 	Endpoints []string
 
+	// PreferredEndpoints lists the endpoints that the client uses whenever it can, such as the nodes
+	// in its own zone. Each must be among the endpoints. If Endpoints is empty, the default is
+	// HOLDFAST_PREFERRED_ENDPOINTS.
+	PreferredEndpoints []string
+
 	// TTL is the time after which the locks of a crashed process expire. It must be between one
 	// second and one day. The default is 15 seconds.
 	TTL time.Duration
@@ -55,7 +60,8 @@ type Options struct {
 	TLS *tls.Config
 
 	// Dial opens the connections to the endpoints, for example through a tunnel. The client adds
-	// TLS itself. The default is the DialContext method of a zero [net.Dialer].
+	// TLS itself. Dial receives the host name unresolved. Without Dial, the client resolves the
+	// name, and treats each of its addresses like an endpoint.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 
 	// Owner and Labels identify this client to operators. The default owner is "user@host:pid".
@@ -77,7 +83,20 @@ var localEndpoints = []string{
 type settings struct {
 	Options
 	// guessed is true if no endpoints were configured, so there may be no cluster at all.
-	guessed bool
+	guessed   bool
+	preferred []int // indexes into Endpoints; all endpoints if the user has no preference
+	// lookup is nil if Dial is set, because a name may exist only at the far end of a tunnel.
+	lookup func(ctx context.Context, host string) ([]net.IPAddr, error)
+}
+
+func (s *settings) prefers(endpoint int) bool { return slices.Contains(s.preferred, endpoint) }
+
+// dialer returns Dial or its default, which divides a nonzero timeout among a name's addresses.
+func (s *settings) dialer(timeout time.Duration) dialFunc {
+	if s.Dial != nil {
+		return s.Dial
+	}
+	return (&net.Dialer{Timeout: timeout}).DialContext
 }
 
 func newSettings(o Options) (settings, error) {
@@ -90,6 +109,9 @@ func newSettings(o Options) (settings, error) {
 		o.Owner = defaultOwner()
 	}
 	s := settings{Options: o}
+	if o.Dial == nil {
+		s.lookup = net.DefaultResolver.LookupIPAddr
+	}
 	switch {
 	case o.TTL < time.Second || o.TTL > maxTTL:
 		return s, invalid("TTL must be between 1s and 24h, not %v", o.TTL)
@@ -120,15 +142,39 @@ func newSettings(o Options) (settings, error) {
 	return s, nil
 }
 
-func (s *settings) resolveEndpoints() error {
-	given := strings.Join(s.Endpoints, ",")
+func (s *settings) resolveEndpoints() (err error) {
+	given, preferred := strings.Join(s.Endpoints, ","), strings.Join(s.PreferredEndpoints, ",")
 	if len(s.Endpoints) == 0 {
 		given = os.Getenv("HOLDFAST_ENDPOINTS")
+		preferred = cmp.Or(preferred, os.Getenv("HOLDFAST_PREFERRED_ENDPOINTS"))
 		if s.guessed = given == ""; s.guessed {
 			given = strings.Join(localEndpoints, ",")
 		}
 	}
-	s.Endpoints = nil
+	if s.Endpoints, err = s.parseEndpoints(given); err != nil {
+		return err
+	}
+	if len(s.Endpoints) == 0 {
+		return invalid("endpoints must contain at least one URL, such as http://127.0.0.1:2379")
+	}
+	wanted, err := s.parseEndpoints(preferred)
+	if err != nil {
+		return err
+	} else if len(wanted) == 0 {
+		wanted = s.Endpoints
+	}
+	for _, endpoint := range wanted {
+		i := slices.Index(s.Endpoints, endpoint)
+		if i < 0 {
+			return invalid("preferred endpoints must be among the endpoints; %q is not", endpoint)
+		}
+		s.preferred = append(s.preferred, i)
+	}
+	return nil
+}
+
+// parseEndpoints parses a comma-separated list, and removes duplicates.
+func (s *settings) parseEndpoints(given string) (endpoints []string, _ error) {
 	for _, text := range strings.Split(given, ",") {
 		if text = strings.TrimSpace(text); text == "" {
 			continue
@@ -139,16 +185,13 @@ func (s *settings) resolveEndpoints() error {
 		}
 		endpoint, ok := parseEndpoint(url)
 		if !ok {
-			return invalid("endpoints must be URLs like http://127.0.0.1:2379, not %q", text)
+			return nil, invalid("endpoints must be URLs like http://127.0.0.1:2379, not %q", text)
 		}
-		if !slices.Contains(s.Endpoints, endpoint) {
-			s.Endpoints = append(s.Endpoints, endpoint)
+		if !slices.Contains(endpoints, endpoint) {
+			endpoints = append(endpoints, endpoint)
 		}
 	}
-	if len(s.Endpoints) == 0 {
-		return invalid("endpoints must contain at least one URL, such as http://127.0.0.1:2379")
-	}
-	return nil
+	return endpoints, nil
 }
 
 // parseEndpoint returns the endpoint in the form "http://host:port" or "https://host:port".

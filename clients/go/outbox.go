@@ -13,18 +13,15 @@ const (
 	// frame of its own, because a node processes only complete frames.
 	largeBytes         = 64 << 10
 	maxCancelsPerFrame = 1000
-
-	assumedBandwidth = 256_000 // bytes per second, until a connection proves to be slower
-	minBandwidth     = 8_000
 )
 
 // An outbox collects the messages for the next frame. Requests that are submitted while the
 // connection's writer is busy share a frame, and therefore a system call on both sides.
 type outbox struct {
-	queue          []*call
-	cancels        []int64
-	bytesInFlight  int
-	bytesPerSecond int
+	queue         []*call
+	cancels       []int64
+	bytesInFlight int
+	probeDue      bool
 }
 
 // send queues k for the current connection, or for the next connection if there is none.
@@ -55,18 +52,14 @@ func (c *Client) landed(k *call) {
 	k.bytes = 0
 }
 
-// slowDown lowers the bandwidth estimate after a timeout that large requests may have caused.
-func (o *outbox) slowDown() {
-	if o.bytesInFlight >= largeBytes {
-		o.bytesPerSecond = max(o.bytesPerSecond/2, minBandwidth)
-	}
-}
-
 // nextFrame appends a frame with the messages that may be sent now to the empty buffer buf. The
 // result is empty if there are no such messages.
 func (c *Client) nextFrame(buf []byte) []byte {
 	o := &c.outbox
 	now := c.clock.now()
+	if o.probeDue {
+		return c.appendProbe(buf, now)
+	}
 	rest := o.queue[:0]
 	for _, k := range o.queue {
 		if k.state != unsent {
@@ -115,19 +108,10 @@ func (c *Client) launched(k *call, now instant) {
 	if k.abandoned && k.is(undoable|waiting) {
 		o.cancels = append(o.cancels, k.id) // The request is resent only to learn its outcome.
 	}
-	if k.is(waiting) {
-		return
+	if !k.isKeepAlive() {
+		c.policy.requested(now)
+		c.wakeBy(c.policy.probeAt())
 	}
-	var transfer time.Duration
-	if o.bytesInFlight >= largeBytes {
-		transfer = time.Duration(o.bytesInFlight) * time.Second / time.Duration(o.bytesPerSecond)
-	}
-	if k.op == "lease.keepalive" {
-		// Enough time must remain to renew the lease over another connection.
-		transfer = min(transfer, k.answerWithin/2)
-	}
-	k.answerBy = now + k.answerWithin + transfer
-	c.wakeBy(k.answerBy)
 }
 
 // appendRequest appends the message for k. It omits low if low is 0.

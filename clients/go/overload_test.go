@@ -20,7 +20,7 @@ import (
 	"github.com/coder/websocket"
 )
 
-// These tests run on a virtual clock, because the client's patience lasts for up to a minute.
+// These tests run on a virtual clock, because the client waits for a node for up to a minute.
 
 type nodeState int
 
@@ -30,6 +30,8 @@ const (
 	overloaded  // The host accepts connections, but the node does not get to them.
 	writeless   // The node answers everything except writes.
 	partitioned // The node sends a welcome, but no responses.
+	isolated    // The node reports that it is not serving, and answers no writes.
+	vanished    // The host responds to nothing, not even to a dial.
 )
 
 // A virtualCluster has three nodes, whose connections are pipes.
@@ -43,6 +45,9 @@ type virtualCluster struct {
 	dials       [3]int
 	connections [3][]*virtualSocket
 	number      int
+	paceMs      int // 0 for nodes of release 0.5.0
+	probeDelay  time.Duration
+	probes      []time.Time
 }
 
 // A virtualSocket is the client's end of a connection.
@@ -60,7 +65,10 @@ func (s *virtualSocket) Close() error {
 
 func inVirtualCluster(t *testing.T, crowded bool, test func(*virtualCluster)) {
 	synctest.Test(t, func(t *testing.T) {
-		v := &virtualCluster{t: t, crowded: crowded, sockets: make(chan net.Conn, 1000)}
+		v := &virtualCluster{t: t, crowded: crowded, sockets: make(chan net.Conn, 1000), paceMs: 500}
+		if crowded {
+			v.paceMs = 5000
+		}
 		go http.Serve(v, v)
 		t.Cleanup(func() { close(v.sockets) })
 		test(v)
@@ -82,12 +90,26 @@ func (v *virtualCluster) locked(f func()) {
 	f()
 }
 
-func nodeOf(address string) int { return int(strings.TrimPrefix(address, "node")[0] - '0') }
+// nodeOf returns the last digit of the host in address.
+func nodeOf(address string) int { return int(address[strings.Index(address, ":")-1] - '0') }
 
-func (v *virtualCluster) dial(_ context.Context, _, address string) (net.Conn, error) {
+// A nodeSocket is a node's end of a connection. Its port is the number of the node.
+type nodeSocket struct {
+	net.Conn
+	node int
+}
+
+func (s nodeSocket) LocalAddr() net.Addr { return &net.TCPAddr{Port: s.node} }
+
+func (v *virtualCluster) dial(ctx context.Context, _, address string) (net.Conn, error) {
 	v.mu.Lock()
-	defer v.mu.Unlock()
 	node := nodeOf(address)
+	if v.states[node] == vanished {
+		v.mu.Unlock()
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}
+	defer v.mu.Unlock()
 	if v.states[node] == down {
 		return nil, errors.New("connection refused")
 	}
@@ -98,7 +120,7 @@ func (v *virtualCluster) dial(_ context.Context, _, address string) (net.Conn, e
 	if v.states[node] == overloaded {
 		go io.Copy(io.Discard, far)
 	} else {
-		v.sockets <- far
+		v.sockets <- nodeSocket{far, node}
 	}
 	return socket, nil
 }
@@ -109,6 +131,7 @@ func (v *virtualCluster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer ws.CloseNow()
+	node := r.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr).Port
 	for {
 		_, frame, err := ws.Read(context.Background())
 		var requests []*request
@@ -117,32 +140,41 @@ func (v *virtualCluster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 		var responses []fields
 		for _, q := range requests {
-			v.locked(func() { responses = append(responses, v.respond(nodeOf(r.Host), q)...) })
+			v.locked(func() { responses = append(responses, v.respond(node, q)...) })
 		}
-		if len(responses) > 0 {
+		if len(responses) > 0 && requests[0].Probe != 0 {
+			v.locked(func() { time.AfterFunc(v.probeDelay, func() { (&request{ws: ws}).send(responses...) }) })
+		} else if len(responses) > 0 {
 			(&request{ws: ws}).send(responses...)
 		}
 	}
 }
 
 func (v *virtualCluster) respond(node int, q *request) []fields {
-	if v.states[node] == overloaded || v.states[node] == writeless && q.Op == "kv.put" {
+	state := v.states[node]
+	if state == overloaded || state == vanished || state != healthy && q.Op == "kv.put" {
 		return nil
 	}
-	id := fmt.Sprint(node)
-	if q.Hello != nil {
-		return []fields{{"welcome": fields{"clusterId": "c1", "nodeId": id, "leader": "2"}}}
+	ok := fields{"clusterId": "c1", "nodeId": fmt.Sprint(node), "leader": "2", "state": "ready"}
+	if v.paceMs > 0 {
+		ok["paceMs"], ok["serving"] = v.paceMs, state != isolated
+	} else if state == isolated {
+		ok["leader"], ok["state"] = nil, "no-quorum"
 	}
-	if v.states[node] == partitioned {
+	switch {
+	case q.Hello != nil:
+		return []fields{{"welcome": ok}}
+	case state == partitioned:
 		return nil
-	}
-	v.number++
-	number := fmt.Sprint(v.number)
-	ok := fields{"lease": number, "name": q.Params["name"], "key": number, "token": v.number}
-	ok["leader"] = "2"
-	if q.Op == "lease.keepalive" {
+	case q.Probe != 0:
+		v.probes, q.ID = append(v.probes, time.Now()), q.Probe
+	case q.Op == "lease.keepalive":
 		lease := fields{"lease": q.Params["leases"].([]any)[0], "remainingMs": 1}
-		ok = fields{"leases": []fields{lease}, "crowded": v.crowded}
+		ok["leases"], ok["crowded"] = []fields{lease}, v.crowded
+	default:
+		v.number++
+		number := fmt.Sprint(v.number)
+		ok["lease"], ok["name"], ok["key"], ok["token"] = number, q.Params["name"], number, v.number
 	}
 	return []fields{{"id": q.ID, "ok": ok}}
 }
@@ -207,7 +239,7 @@ func (v *virtualCluster) expectOpen(want [3]int) {
 	}
 }
 
-// keepWriting repeats a write that times out, so no single request is overdue for long.
+// keepWriting repeats a write that times out.
 func keepWriting(c *Client) {
 	for c.closing.Err() == nil && c.Call(context.Background(), "kv.put", nil, nil) != nil {
 	}
@@ -241,39 +273,9 @@ func TestReplacementKeepsItsHandshakesWhenTheLeaseAndTheConnectionAreLost(t *tes
 		pass(15 * time.Second)
 		v.set(0, down)
 		pass(20 * time.Second)
-		v.expectDials(3)
+		v.expectDials(4) // The search dials each endpoint once, including the endpoint in doubt.
 		v.expectOpen([3]int{0, 1, 1})
 	})
-}
-
-func TestClientWithoutLeaseWaitsLongerOnEachNewConnection(t *testing.T) {
-	inVirtualCluster(t, false, func(v *virtualCluster) {
-		for node := range 3 {
-			v.set(node, writeless)
-		}
-		go keepWriting(v.client(0))
-		pass(11 * time.Second)
-		v.expectDials(2)
-		pass(16 * time.Second)
-		v.expectDials(3)
-	})
-}
-
-func TestNodeThatAnswersOnlyKeepAlivesIsTrustedForALimitedTime(t *testing.T) {
-	for crowded, limit := range map[bool]time.Duration{false: 8 * time.Second, true: 32 * time.Second} {
-		inVirtualCluster(t, crowded, func(v *virtualCluster) {
-			c, held := v.holder()
-			pass(2 * time.Second)
-			v.set(0, writeless)
-			go keepWriting(c)
-			pass(limit - 100*time.Millisecond)
-			v.expectDials(1)
-			pass(2500 * time.Millisecond)
-			if v.open()[0] != 0 || held.Err() != nil {
-				t.Errorf("the connections are %v, and the lock reports %v", v.open(), held.Err())
-			}
-		})
-	}
 }
 
 func TestClientOfACrowdedClusterLeavesAFrozenNodeInTime(t *testing.T) {
@@ -367,34 +369,11 @@ func TestSingleEndpointIsDialledAgainBesideASilentCandidate(t *testing.T) {
 		for v.open()[0] == 1 {
 			pass(100 * time.Millisecond)
 		}
-		pass(3800 * time.Millisecond)
+		pass(300 * time.Millisecond)
 		v.expectOpen([3]int{2, 0, 0})
 		pass(400 * time.Millisecond)
 		v.expectOpen([3]int{3, 0, 0})
 	})
-}
-
-func TestWithoutALeaseASilentCrowdedNodeGetsMoreTimeOnlyAfterAFailover(t *testing.T) {
-	for _, failover := range []bool{false, true} {
-		inVirtualCluster(t, true, func(v *virtualCluster) {
-			c := v.client(0)
-			check(c.Call(context.Background(), "kv.get", nil, nil))
-			c.mu.Lock()
-			c.patience.renewed(true)
-			c.mu.Unlock()
-			pass(6 * time.Second)
-			if failover {
-				v.set(0, down)
-			}
-			pass(2 * time.Second)
-			for node := range 3 {
-				v.set(node, writeless)
-			}
-			go keepWriting(c)
-			pass(5500 * time.Millisecond)
-			v.expectDials(2) // The second connection follows either the failover or the silence.
-		})
-	}
 }
 
 func TestKeptHandshakesAreClosedOnceNoCallNeedsAConnection(t *testing.T) {

@@ -15,19 +15,13 @@ const (
 	quietAfter   = time.Minute
 
 	seekInterval = 10 * time.Second
-	// A quiet client returns home after one to three times this delay, so a fleet returns
-	// gradually.
-	returnDelay = 15 * time.Second
-	// A crowded fleet returns sooner. It is then even again within a minute, in time for the next
-	// restart of a rolling upgrade.
-	crowdedReturnDelay  = 10 * time.Second
-	crowdedReturnSpread = 30 * time.Second
-	// Each move doubles the delay before the next move of its kind, because moves may keep failing.
-	maxDoublings       = 4
-	forgetReturnsAfter = 20 * time.Minute
+	// A quiet client returns home after one to four times this delay. A fleet is then even again
+	// within a minute, in time for the next restart of a rolling upgrade.
+	returnDelay = 10 * time.Second
+	// Each failed move doubles the delay before the next move of its kind.
+	maxMoveDoublings = 4
 
-	// maxMovePause is the longest time for which a move holds back requests, unless the cluster is
-	// crowded.
+	// maxMovePause is the longest time for which a move holds back requests in a small fleet.
 	maxMovePause = 250 * time.Millisecond
 )
 
@@ -41,36 +35,25 @@ type placement struct {
 	seeks, returns int
 	seekAt         instant
 	returnAt       instant
-	returnedAt     instant
 }
 
 // planMoves is called for each new connection.
 func (c *Client) planMoves(now instant) {
 	p := &c.placement
-	if p.seekAt = 0; c.patience.isCrowded() {
-		// Right after a failover, a crowded cluster has no time for optional handshakes.
-		p.seekAt = now + c.returnDelay(0)
-		// Only failed returns slow down a crowded fleet, or repeated restarts would leave it uneven.
-		if c.link.last == c.link.home {
-			p.returns = 0
-		}
+	// Right after a failover, a large fleet has no time for optional handshakes.
+	calm := c.policy.stretch(returnDelay) - returnDelay
+	if p.seekAt = 0; calm > 0 {
+		p.seekAt = now + calm/3 + rand.N(calm)
+	}
+	if c.link.last == c.link.home {
+		p.returns = 0
 	}
 	c.planReturn(now)
 }
 
 func (c *Client) planReturn(now instant) {
-	p := &c.placement
-	if now-p.returnedAt > forgetReturnsAfter {
-		p.returns = 0
-	}
-	p.returnAt = now + c.returnDelay(min(p.returns, maxDoublings))
-}
-
-func (c *Client) returnDelay(doublings int) time.Duration {
-	if c.patience.isCrowded() {
-		return (crowdedReturnDelay + rand.N(crowdedReturnSpread)) << doublings
-	}
-	return (returnDelay + rand.N(2*returnDelay)) << doublings
+	delay := returnDelay << min(c.placement.returns, maxMoveDoublings)
+	c.placement.returnAt = now + delay + rand.N(3*delay)
 }
 
 // considerMove is called for each successful request that needs a quorum.
@@ -84,28 +67,28 @@ func (c *Client) considerMove(k *call) {
 			return
 		}
 	}
-	now := c.clock.now()
+	now, preferred := c.clock.now(), c.settings.prefers(c.link.last)
 	if p.requests >= busyRequests {
 		busy := now-p.countedSince <= busyWindow
 		p.requests, p.countedSince = 0, now
-		if busy {
+		if busy && preferred {
 			p.busyUntil = now + quietAfter
 			c.seekLeader(now)
 		}
 	}
-	if c.link.last != c.link.home && now >= max(p.returnAt, p.busyUntil) && c.mayMove() {
+	stays := c.link.last == c.link.home || preferred && now < p.busyUntil
+	if !stays && now >= p.returnAt && c.mayMove() {
 		p.returns++
-		p.returnedAt = now
 		c.planReturn(now)
-		c.startMove(c.link.home, func(w *welcome) bool { return w.Leader != "" })
+		c.startMove(c.link.home, func(w *welcome) bool { return w.Leader != "" && w.isServing(true) })
 	}
 }
 
 // mayMove is false during a stream, whose history may have been compacted, and with a password,
 // which is expensive for a node to check.
 func (c *Client) mayMove() bool {
-	return c.link.conn != nil && c.link.stop == nil && len(c.streams) == 0 &&
-		len(c.settings.Endpoints) > 1 && c.settings.User == ""
+	return c.link.conn != nil && c.link.stop == nil && c.link.doubt == noDoubt &&
+		len(c.streams) == 0 && len(c.settings.Endpoints) > 1 && c.settings.User == ""
 }
 
 type nodeStatus struct {
@@ -126,7 +109,7 @@ func (c *Client) askStatus(use func(*nodeStatus)) {
 		}
 		return nil
 	}
-	c.start(k, idleInterval)
+	c.start(k, seekInterval)
 }
 
 func (c *Client) seekLeader(now instant) {
@@ -134,10 +117,10 @@ func (c *Client) seekLeader(now instant) {
 	if now < p.seekAt || !c.mayMove() {
 		return
 	}
-	p.seekAt = now + seekInterval<<min(p.seeks, maxDoublings)
+	p.seekAt = now + seekInterval<<min(p.seeks, maxMoveDoublings)
 	c.askStatus(func(status *nodeStatus) {
 		endpoint := status.leaderAmong(c.settings.Endpoints)
-		if endpoint < 0 {
+		if !c.settings.prefers(endpoint) {
 			p.seeks = 0
 			return
 		}
@@ -168,17 +151,18 @@ func (s *nodeStatus) leaderAmong(endpoints []string) int {
 func (c *Client) startMove(endpoint int, wanted func(*welcome) bool) {
 	ctx, cancel := context.WithCancel(c.closed)
 	c.link.stop = cancel
-	timeout, maxPause := c.welcomeTimeout(endpoint), c.patience.pace(maxMovePause)
+	timeout, maxPause := c.handshakeTime(endpoint), c.policy.stretch(maxMovePause)
 	c.spawn(func() {
 		dialling, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
-		cn, err := c.dial(dialling, endpoint, func() {})
+		cn, err := c.dial(dialling, endpoint, c.settings.dialer(timeout))
 		ready := err == nil && c.drainAndGreet(ctx, cn, maxPause) && wanted(cn.welcome)
 
 		c.mu.Lock()
 		moves := ready && ctx.Err() == nil && cn.welcome.ClusterID == c.link.cluster &&
 			c.isDrained() && c.listsAllLeases(cn)
 		if moves {
+			c.startReader(cn)
 			c.adopt(cn)
 		} else if ctx.Err() == nil {
 			c.stopSearch()

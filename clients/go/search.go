@@ -3,365 +3,260 @@ package holdfast
 import (
 	"context"
 	"errors"
-	"fmt"
-	"log/slog"
+	"math/rand/v2"
 	"slices"
-	"strings"
 	"time"
 )
 
-const (
-	// keepHandshakeFor is the longest time for which an accepted handshake is kept.
-	keepHandshakeFor = time.Minute
-	// proofWithin is the time after which a welcomed attempt that has not renewed the leases is
-	// overdue. Its endpoint may be a load balancer, which is dialled again only beside overdue attempts.
-	proofWithin = 4 * time.Second
-	// needCheckInterval is how often a search with overdue attempts checks that it is still needed.
-	needCheckInterval = 2500 * time.Millisecond
-	// startupGrace is the time that a node which starts together with its client needs to listen.
-	startupGrace = time.Second
-)
+// needCheckInterval is how often a search with overdue attempts checks that it is still needed.
+const needCheckInterval = 2500 * time.Millisecond
 
 // A search finds a node, either because the client has no connection or because its connection is
-// suspect. It dials the endpoints in rounds, until the client adopts a connection or no longer
-// needs one.
+// in doubt. It dials all addresses in rounds, at the pace that the policy sets.
 //
 // A handshake that a host has accepted stays open even when it is overdue, because a new handshake
 // would join the end of the same queue. The kernel of a frozen node accepts connections too, so the
-// search still dials other endpoints, but more slowly with each handshake that is pending.
+// search still dials other addresses, but more slowly with each handshake that is pending.
 type search struct {
-	c      *Client
-	ctx    context.Context // done when the search has stopped
-	began  instant
-	failed map[int]error // the latest failure of each endpoint in this search
+	c        *Client
+	ctx      context.Context // done when the search has stopped
+	began    instant
+	failed   map[int]bool // the endpoints at which an attempt has failed or is overdue
+	refusals map[int]*refusal
 
-	attempts []*attempt  // the pending attempts
-	round    []int       // the endpoints that remain to be dialled in this round
-	pauses   int         // the number of rounds that have failed
-	timer    *time.Timer // dials the next endpoint; nil if that depends on an attempt
-	resting  bool        // the client needs no connection, but attempts are still pending
+	attempts []*attempt  // the pending attempts, oldest first
+	timer    *time.Timer // dials the next address; nil if that depends on an attempt
+	dialling bool        // false if no further address will be dialled; attempts may still be pending
 
 	needTimer *time.Timer // nil until an attempt is overdue
 	unneeded  bool        // no connection has been needed since the last check
 }
 
-type attempt struct {
-	endpoint int
-	stage    stage
-	overdue  bool
+// A round outlives its search, because it continues if the connection that it found does not last.
+type round struct {
+	order    []int
+	dials    map[int]int // how many addresses of each endpoint were dialled
+	failures int         // the number of earlier rounds that have failed
 }
 
-type stage uint8
-
-const (
-	dialled stage = iota
-	reached       // The host has accepted the connection.
-	opened        // The node has accepted the WebSocket.
-)
-
-func (c *Client) startSearch() {
-	ctx, cancel := context.WithCancel(c.closed)
-	s := &search{c: c, ctx: ctx, began: c.clock.now(), failed: map[int]error{}}
-	c.link.search = s
-	c.link.stop = func() {
-		cancel()
-		s.stopTimer()
-		if s.needTimer != nil {
-			s.needTimer.Stop()
+// search returns the search in progress, or else a new search that is not dialling yet.
+func (c *Client) search() *search {
+	if c.link.search == nil {
+		ctx, cancel := context.WithCancel(c.closed)
+		s := &search{
+			c: c, ctx: ctx, began: c.clock.now(), failed: map[int]bool{}, refusals: map[int]*refusal{},
+		}
+		c.link.search, c.link.stop = s, func() {
+			cancel()
+			s.dialling = false
+			stopTimer(&s.timer)
+			stopTimer(&s.needTimer)
+			for _, a := range s.attempts {
+				a.drop()
+			}
+			s.attempts = nil
 		}
 	}
-	s.restart()
+	return c.link.search
 }
 
-// restart begins a new round, unless a pending attempt may still succeed in time.
-func (s *search) restart() {
-	if !s.allOverdue() && !s.resting {
-		return
-	}
-	c := s.c
-	s.round, s.resting = nil, false
-	pause := c.link.dialAt - c.clock.now()
-	if rounds := c.link.shortLived / len(c.settings.Endpoints); rounds > 0 && c.link.conn == nil {
-		pause = max(pause, c.roundPause(rounds-1, s.accepted()))
-	}
-	if pause > 0 {
-		s.dialAfter(pause)
-	} else {
-		s.dialNext()
+// restart begins a new round after delay, unless a pending attempt may still succeed in time.
+func (s *search) restart(delay time.Duration) {
+	if !s.dialling || s.allOverdue() {
+		s.dialling, s.c.round.order = true, nil
+		s.dialAfter(delay)
 	}
 }
 
-// locked calls f with the client's lock held, unless the search has stopped.
-func (s *search) locked(f func()) {
-	s.c.mu.Lock()
-	defer s.c.mu.Unlock()
-	if s.ctx.Err() == nil {
-		f()
+// resume continues the previous round, because the connection that it found has not lasted.
+func (s *search) resume() {
+	if !s.dialling {
+		s.dialling = true
+		s.afterFailure(0)
 	}
-}
-
-func (s *search) stopTimer() {
-	if s.timer != nil {
-		s.timer.Stop()
-		s.timer = nil
-	}
-}
-
-func (s *search) dialAfter(d time.Duration) {
-	s.stopTimer()
-	var timer *time.Timer
-	timer = time.AfterFunc(d, func() {
-		s.locked(func() {
-			if s.timer != timer {
-				return
-			}
-			if len(s.round) > 0 || s.c.needsConnection() {
-				s.dialNext()
-			} else {
-				s.rest()
-			}
-		})
-	})
-	s.timer = timer
 }
 
 // rest stops dialling until the client needs a connection again.
 func (s *search) rest() {
-	s.stopTimer()
-	if s.resting = true; len(s.attempts) == 0 {
+	stopTimer(&s.timer)
+	if s.dialling = false; len(s.attempts) == 0 {
 		s.c.stopSearch()
 	}
 }
 
-func (s *search) dialNext() {
-	s.stopTimer()
-	if s.ctx.Err() != nil {
+func (s *search) dialAfter(delay time.Duration) {
+	if stopTimer(&s.timer); delay == 0 {
+		s.dialNext()
 		return
 	}
-	if len(s.round) == 0 {
-		s.round = s.nextRound()
-	}
-	if len(s.round) == 0 {
-		return // The search continues when an attempt fails or becomes overdue.
-	}
-	a := &attempt{endpoint: s.round[0]}
-	s.round, s.attempts = s.round[1:], append(s.attempts, a)
-	s.dialAfter(s.c.dialGap(dialled, s.accepted()))
-	timeout := s.c.welcomeTimeout(a.endpoint)
-	s.c.spawn(func() {
-		if err := s.try(a, timeout); err != nil {
-			s.locked(func() { s.attemptFailed(a, err) })
+	var timer *time.Timer
+	timer = s.c.after(s.ctx, delay, func() {
+		switch {
+		case s.timer != timer: // The timer was stopped while it waited for the lock.
+		case s.untried() >= 0 || s.c.needsConnection():
+			s.dialAfter(0)
+		default:
+			s.rest()
 		}
 	})
+	s.timer = timer
 }
 
-// nextRound gives an endpoint a second handshake only if all endpoints have an overdue handshake.
-// The endpoint may be a load balancer, where only a new connection can reach another node.
-func (s *search) nextRound() []int {
-	free := slices.DeleteFunc(s.c.dialOrder(), func(endpoint int) bool {
-		return slices.ContainsFunc(s.attempts, func(a *attempt) bool { return a.endpoint == endpoint })
-	})
-	if len(free) == 0 && s.allOverdue() {
-		return s.c.dialOrder()
+// dialNext may dial nothing. The search then continues when an attempt fails or becomes overdue.
+func (s *search) dialNext() {
+	r := &s.c.round
+	if s.untried() < 0 {
+		if len(s.attempts) == 0 {
+			clear(s.refusals)
+		}
+		r.order, r.dials = s.c.dialOrder(), map[int]int{}
+		for _, a := range s.attempts {
+			r.dials[a.endpoint]++
+		}
 	}
-	return free
+	if endpoint := s.untried(); endpoint >= 0 {
+		s.dial(endpoint)
+	} else if s.allOverdue() || s.hasOneAddress() && s.count(reached) < balancerAttempts {
+		// An address may be a load balancer, where only a new connection can reach another node.
+		s.dial(slices.MinFunc(r.order, func(a, b int) int { return r.dials[a] - r.dials[b] }))
+	}
+}
+
+// untried returns the first endpoint with an address that this round has not dialled, or -1.
+func (s *search) untried() int {
+	for _, endpoint := range s.c.round.order {
+		if s.c.round.dials[endpoint] < s.c.addresses.countOf(endpoint) {
+			return endpoint
+		}
+	}
+	return -1
+}
+
+func (s *search) hasOneAddress() bool {
+	return len(s.c.settings.Endpoints) == 1 && s.c.addresses.countOf(0) == 1
 }
 
 func (s *search) allOverdue() bool {
 	return !slices.ContainsFunc(s.attempts, func(a *attempt) bool { return !a.overdue })
 }
 
-func (s *search) accepted() (n int) {
+// count returns the number of pending attempts that have come at least to the given stage.
+func (s *search) count(least stage) (n int) {
 	for _, a := range s.attempts {
-		if a.stage != dialled {
+		if a.stage >= least {
 			n++
 		}
 	}
 	return n
 }
 
-func (s *search) progressed(a *attempt, to stage) {
-	s.locked(func() {
-		if a.stage = to; !s.resting && slices.Contains(s.attempts, a) {
-			s.dialAfter(s.c.dialGap(to, s.accepted()))
+func (s *search) pendingAt(endpoint int) (busy []string) {
+	for _, a := range s.attempts {
+		if a.endpoint == endpoint {
+			busy = append(busy, a.address)
 		}
+	}
+	return busy
+}
+
+func (s *search) gap() time.Duration {
+	return s.c.policy.gap(progress{
+		pending: len(s.attempts), accepted: s.count(reached), leaseLeft: s.c.leaseTimeLeft(),
+		isLoggingIn: s.c.settings.User != "" && s.count(opened) > 0,
+		isStarting:  s.c.link.last < 0 && s.untried() >= 0,
 	})
+}
+
+func (s *search) dial(endpoint int) {
+	a := &attempt{s: s, endpoint: endpoint}
+	s.c.round.dials[endpoint]++
+	s.attempts, s.dialling = append(s.attempts, a), true
+	s.dialAfter(s.gap())
+	a.start()
+}
+
+func (s *search) remove(a *attempt) {
+	s.attempts = slices.DeleteFunc(s.attempts, func(other *attempt) bool { return other == a })
+	a.drop()
 }
 
 // watchNeed stops a search that has not been needed for a whole interval, which closes its sockets.
 // A caller that retries sooner keeps its place in the node's queue.
 func (s *search) watchNeed() {
-	s.needTimer = time.AfterFunc(needCheckInterval, func() {
-		s.locked(func() {
-			wasUnneeded := s.unneeded
-			if s.unneeded = !s.c.needsConnection(); wasUnneeded && s.unneeded {
-				s.c.stopSearch()
-			} else {
-				s.watchNeed()
-			}
-		})
+	s.needTimer = s.c.after(s.ctx, needCheckInterval, func() {
+		wasUnneeded := s.unneeded
+		if s.unneeded = !s.c.needsConnection(); wasUnneeded && s.unneeded {
+			s.c.stopSearch()
+		} else {
+			s.watchNeed()
+		}
 	})
 }
 
-func (s *search) attemptOverdue(a *attempt, err error) {
+func (s *search) overdue(a *attempt, err error) {
 	if s.needTimer == nil {
 		s.watchNeed()
 	}
-	a.overdue = true
-	s.c.patience.failed()
-	if s.noteFailure(a.endpoint, err); s.timer == nil && !s.resting {
-		s.dialAfter(0)
+	delete(s.refusals, a.endpoint)
+	if s.noteFailure(a.endpoint, err); s.dialling && s.timer == nil {
+		s.dialAfter(s.gap())
 	}
 }
 
-func (s *search) attemptFailed(a *attempt, err error) {
-	s.attempts = slices.DeleteFunc(s.attempts, func(other *attempt) bool { return other == a })
+func (s *search) fail(a *attempt, err error) {
+	s.remove(a)
 	s.noteFailure(a.endpoint, err)
 	switch {
 	case s.ctx.Err() != nil:
-	case s.resting, len(s.round) == 0 && !s.c.needsConnection():
+	case !s.dialling:
 		s.rest()
-	case len(s.round) > 0:
-		s.dialNext()
+	case a.conn != nil || s.count(reached) > 1:
+		// This handshake has cost the cluster time, or several nodes are already slow.
+		s.afterFailure(s.gap())
 	default:
-		s.dialAfter(s.c.roundPause(s.pauses, s.accepted()))
-		s.pauses++
+		s.afterFailure(0)
 	}
 }
 
-func silentFor(d time.Duration) error {
-	return fmt.Errorf("no response within %v", d.Round(time.Millisecond))
-}
-
-// try performs one attempt. It returns nil if the client has adopted the connection.
-func (s *search) try(a *attempt, timeout time.Duration) (err error) {
+func (s *search) afterFailure(least time.Duration) {
 	c := s.c
-	ctx, cancel := context.WithTimeout(s.ctx, keepHandshakeFor)
-	defer cancel()
-	overdueAfter := func(d time.Duration) *time.Timer {
-		return time.AfterFunc(d, func() {
-			s.locked(func() {
-				if a.stage == dialled {
-					cancel()
-				} else if !a.overdue && slices.Contains(s.attempts, a) {
-					s.attemptOverdue(a, silentFor(d))
-				}
-			})
-		})
-	}
-	defer overdueAfter(timeout).Stop()
-	var cn *conn
-	defer func() {
-		if err != nil && cn != nil {
-			cn.ws.CloseNow()
-		}
-		if err != nil && ctx.Err() == context.DeadlineExceeded {
-			err = silentFor(keepHandshakeFor)
-		} else if err != nil && ctx.Err() != nil {
-			err = silentFor(timeout)
-		}
-	}()
-	if cn, err = c.dial(ctx, a.endpoint, func() { s.progressed(a, reached) }); err != nil {
-		return err
-	}
-	s.progressed(a, opened)
-	if err := c.greet(ctx, cn); err != nil {
-		return err
-	}
-	c.mu.Lock()
-	needsProof := c.needsProof()
-	c.mu.Unlock()
-	if needsProof {
-		defer overdueAfter(proofWithin).Stop()
-		if err := c.awaitRenewal(ctx, cn); err != nil {
-			return err
-		}
-	}
-
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if s.ctx.Err() != nil {
-		return s.ctx.Err()
-	}
-	if !c.listsAllLeases(cn) {
-		return errors.New("a lease was granted during the handshake")
-	}
-	if c.link.conn != nil {
-		c.patience.failed()
-	}
-	c.adopt(cn)
-	return nil
-}
-
-// noteFailure records a failed or overdue attempt, and fails the open calls if waiting is pointless.
-func (s *search) noteFailure(endpoint int, err error) {
-	c := s.c
-	s.failed[endpoint] = err
-	if c.link.conn != nil {
-		return
-	}
-	c.link.failures = s.failed
-	if len(s.failed) < len(c.settings.Endpoints) {
-		return
-	}
-	lasting := c.clock.now()-s.began >= startupGrace
-	if lasting && !c.link.warned {
-		c.link.warned = true
-		c.log(slog.LevelWarn, "holdfast: "+c.outage())
-	}
-	failure := s.refusedByAll()
-	if failure == nil && lasting && c.settings.guessed && c.link.cluster == "" {
-		failure = unavailable("", c.outage())
-	}
-	if failure != nil {
-		for _, k := range c.calls.inOrder() {
-			if !k.mayHaveEffect() && !k.is(persistent) {
-				err := *failure
-				err.Op = k.op
-				c.giveUp(k, &err)
-			}
-		}
+	if s.untried() >= 0 {
+		s.dialAfter(least)
+	} else if c.round.failures++; c.needsConnection() {
+		half := c.policy.pause(c.round.failures, c.leaseTimeLeft()) / 2
+		s.dialAfter(least + half + rand.N(half))
+	} else {
+		s.rest()
 	}
 }
 
-// refusedByAll returns an error if every endpoint has rejected the client permanently.
-func (s *search) refusedByAll() *Error {
-	var r *refusal
-	for _, err := range s.failed {
-		if !errors.As(err, &r) || !s.c.isFinal(r) {
-			return nil
-		}
-	}
-	return &Error{Code: r.code, Message: "no endpoint can be used: " + s.c.dialFailures()}
-}
-
-func (c *Client) isFinal(r *refusal) bool {
-	if r.code == "NOT_AUTHENTICATED" {
-		return c.settings.TokenFunc == nil
-	}
-	// Endpoints that have worked are not wrong. A proxy may answer 404 while it has no route.
-	return c.link.cluster == ""
-}
-
-// outage explains why requests are not being answered.
-func (c *Client) outage() string {
+// judge decides about a welcomed attempt. Any node is better than no connection. To replace a
+// connection, a node must be serving, and must have answered the keep-alive in the hello, because
+// it may be just as slow as the old node.
+func (s *search) judge(a *attempt) {
+	cn, replacing := a.conn, s.c.link.conn != nil
+	// A permanent error, such as an expired token, is handled once the connection is in use.
+	mustRetry := cn.renewalErr != nil && isTransient(cn.renewalErr.Code)
 	switch {
-	case c.link.conn != nil || len(c.link.failures) == 0:
-		return "no node answered in time, possibly because most members are down " +
-			"(see: holdfast status)"
-	case c.settings.guessed && c.link.cluster == "":
-		return "no Holdfast node runs on this machine (" + c.dialFailures() + `); start one with ` +
-			`"holdfast dev", or list your nodes in Options.Endpoints or HOLDFAST_ENDPOINTS`
+	case a.ctx.Err() != nil:
+	case replacing && (mustRetry || !cn.welcome.isServing(cn.welcome.Leader != "")):
+		s.fail(a, errors.New(string(notServing)))
+	case replacing && cn.renewal != nil:
+	case !s.c.listsAllLeases(cn):
+		s.remove(a)
+		s.dial(a.endpoint)
+	default:
+		cn.attempt = nil
+		s.c.adopt(cn)
 	}
-	return "no node can be reached: " + c.dialFailures()
 }
 
-func (c *Client) dialFailures() string {
-	var parts []string
-	for i, endpoint := range c.settings.Endpoints {
-		if err := c.link.failures[i]; err != nil {
-			parts = append(parts, endpoint+": "+err.Error())
+// takeWelcomed uses any node that has sent its welcome, because the old connection has closed.
+func (s *search) takeWelcomed() {
+	for _, a := range slices.Backward(s.attempts) {
+		if a.conn != nil {
+			s.judge(a)
+			return
 		}
 	}
-	return strings.Join(parts, "; ")
 }

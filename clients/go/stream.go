@@ -46,6 +46,8 @@ func (s *stream) notify() {
 
 // follow passes the events of sub to deliver. It returns nil when deliver returns false.
 func (c *Client) follow(ctx context.Context, sub *subscription, deliver func(*message) bool) error {
+	c.subscriptions.Add(1)
+	defer c.subscriptions.Add(-1)
 	for {
 		more, err := c.followStream(ctx, sub, deliver)
 		switch {

@@ -47,6 +47,16 @@ type message struct {
 type welcome struct {
 	ClusterID, NodeID, Leader string
 	Leases                    []leaseStatus
+	PaceMs                    float64
+	Serving                   *bool
+}
+
+// isServing returns assumed for a node up to release 0.5.0, which does not say.
+func (w *welcome) isServing(assumed bool) bool {
+	if w.Serving == nil {
+		return assumed
+	}
+	return *w.Serving
 }
 
 type leaseStatus struct {

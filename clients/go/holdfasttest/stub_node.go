@@ -16,7 +16,10 @@ import (
 
 type fields = map[string]any
 
-const stubLease = "1"
+const (
+	stubLease  = "1"
+	stubPaceMs = 60_000 // A slow test must not make the client doubt its connection.
+)
 
 // A stubNode speaks enough of the WebSocket protocol to grant one lock, run or item. The values of
 // a [Stub] thus come from the real client, and behave as they do in production.
@@ -34,10 +37,10 @@ type stubNode struct {
 }
 
 type stubRequest struct {
-	ID     int64
-	Op     string
-	Hello  *struct{}
-	Params struct{ Outcome, Error, Note, Progress, Value string }
+	ID, Probe int64
+	Op        string
+	Hello     *struct{}
+	Params    struct{ Outcome, Error, Note, Progress, Value string }
 }
 
 func newStubNode(name string, token int64) *stubNode {
@@ -69,7 +72,10 @@ func (n *stubNode) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		n.ws = ws
 		for _, request := range requests {
 			if request.Hello != nil {
-				responses = append(responses, fields{"welcome": fields{"clusterId": "stub"}})
+				welcome := fields{"clusterId": "stub", "serving": true, "paceMs": stubPaceMs}
+				responses = append(responses, fields{"welcome": welcome})
+			} else if request.Probe != 0 {
+				responses = append(responses, fields{"id": request.Probe, "ok": fields{"serving": true}})
 			} else if request.Op != "" {
 				responses = append(responses, n.respond(request))
 			}
@@ -94,7 +100,8 @@ func (n *stubNode) respond(r stubRequest) fields {
 	case "lease.grant", "lease.revoke":
 		return ok(fields{"lease": stubLease})
 	case "lease.keepalive":
-		return ok(fields{"leases": []fields{{"lease": stubLease, "remainingMs": 1}}})
+		leases := []fields{{"lease": stubLease, "remainingMs": 1}}
+		return ok(fields{"leases": leases, "paceMs": stubPaceMs})
 	case "lock.acquire", "election.campaign", "slot.claim":
 		return ok(fields{"name": n.name, "key": n.key, "token": n.token})
 	case "queue.claim":

@@ -22,7 +22,7 @@ type fields = map[string]any
 
 type command struct {
 	Do, As, Client, Of                          string
-	Endpoints                                   []string
+	Endpoints, PreferredEndpoints               []string
 	TokenFile, Op, Overlap, Group               string
 	Lock, Key, Prefix, Queue, Job, Cron         string
 	Election                                    string
@@ -422,7 +422,8 @@ func connect(c *command) (*holdfast.Client, error) {
 	}
 	return holdfast.Connect(holdfast.Options{
 		Token: c.FixedToken, TLS: config,
-		Endpoints: c.Endpoints, TokenFile: c.TokenFile, Timeout: duration(c.TimeoutMs),
+		Endpoints: c.Endpoints, PreferredEndpoints: c.PreferredEndpoints,
+		TokenFile: c.TokenFile, Timeout: duration(c.TimeoutMs),
 		TTL: cmp.Or(duration(c.TTLMs), 6*time.Second), Margin: duration(c.MarginMs),
 	})
 }

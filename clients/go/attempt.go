@@ -1,0 +1,120 @@
+package holdfast
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"time"
+)
+
+// An attempt is one handshake of a search.
+type attempt struct {
+	s        *search
+	endpoint int
+	address  string // the chosen address of the endpoint's name, if any
+	stage    stage
+	overdue  bool
+	conn     *conn // nil until the welcome has arrived
+
+	ctx    context.Context // done when the attempt is no longer pending
+	cancel context.CancelFunc
+	timer  *time.Timer
+}
+
+type stage uint8
+
+const (
+	dialled stage = iota
+	reached       // The host has accepted the connection.
+	opened        // The node has accepted the WebSocket.
+)
+
+func (c *Client) handshakeTime(endpoint int) time.Duration {
+	return c.policy.handshake(c.settings.User != "" || isSecure(c.settings.Endpoints[endpoint]))
+}
+
+func silentFor(d time.Duration) error {
+	return fmt.Errorf("no response within %v", d.Round(time.Millisecond))
+}
+
+func (a *attempt) start() {
+	c := a.s.c
+	a.ctx, a.cancel = context.WithCancel(c.closed)
+	within := c.handshakeTime(a.endpoint)
+	a.timer = c.after(a.ctx, within, func() {
+		if a.stage == dialled {
+			a.s.fail(a, silentFor(within))
+			return
+		}
+		a.overdue = true
+		a.timer = c.after(a.ctx, longestWait-within, func() { a.s.fail(a, silentFor(longestWait)) })
+		a.s.overdue(a, silentFor(within))
+	})
+	c.spawn(a.run)
+}
+
+func (a *attempt) run() {
+	c := a.s.c
+	cn, err := c.dial(a.ctx, a.endpoint, a.open)
+	if err == nil {
+		a.advance(opened)
+		err = c.greet(a.ctx, cn)
+	}
+	c.locked(a.ctx, func() {
+		if err != nil {
+			a.s.fail(a, err)
+			return
+		}
+		a.conn, cn.attempt, cn = cn, a, nil
+		c.startReader(a.conn)
+		a.s.judge(a)
+	})
+	if cn != nil {
+		cn.ws.CloseNow()
+	}
+}
+
+// open connects to one address of the endpoint. TLS and the Host header still use the name.
+func (a *attempt) open(ctx context.Context, network, address string) (net.Conn, error) {
+	c := a.s.c
+	if lookup := c.settings.lookup; lookup != nil {
+		host, port, _ := net.SplitHostPort(address)
+		found, err := lookup(ctx, host)
+		if err != nil {
+			return nil, &net.OpError{Op: "dial", Net: network, Err: err}
+		}
+		var resolved []string
+		for _, ip := range found {
+			resolved = append(resolved, ip.String())
+		}
+		if len(resolved) > 0 {
+			c.locked(a.ctx, func() {
+				a.address = c.addresses.choose(a.endpoint, resolved, a.s.pendingAt(a.endpoint))
+				address = net.JoinHostPort(a.address, port)
+			})
+		}
+	}
+	socket, err := c.settings.dialer(0)(ctx, network, address)
+	if err == nil {
+		a.advance(reached)
+	}
+	return socket, err
+}
+
+func (a *attempt) advance(to stage) {
+	a.s.c.locked(a.ctx, func() {
+		if a.stage = to; a.s.dialling {
+			a.s.dialAfter(a.s.gap())
+		}
+	})
+}
+
+// drop stops the attempt, and closes its connection unless the client has taken the connection.
+func (a *attempt) drop() {
+	a.cancel()
+	a.timer.Stop()
+	if a.conn != nil && a.conn.attempt == a {
+		a.conn.attempt = nil
+		a.s.c.hangUp(a.conn)
+	}
+}
