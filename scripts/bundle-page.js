@@ -23,6 +23,18 @@ const withoutErrorTexts = {
       : null,
 };
 
+/** The parts of the client that the type `PageClient` in src/ui/connection.ts does not offer. */
+const UNUSED =
+  /\/clients\/typescript\/core\/(kv\/kv|kv\/registry|job\/schedule|lock\/election)\.ts$/;
+
+/** Empties those classes, because a bundler keeps whatever any method of the client refers to. */
+const withoutUnusedClasses = {
+  name: "without-unused-classes",
+  enforce: "pre",
+  transform: (code, id) =>
+    UNUSED.test(id) ? code.replace(/^(export class \w+).*?^\}$/gms, "$1 {}") : null,
+};
+
 export async function makePage(root) {
   const { build } = await import("vite");
   const source = join(root, "src/ui");
@@ -33,7 +45,7 @@ export async function makePage(root) {
     root,
     configFile: false,
     logLevel: "warn",
-    plugins: [withoutErrorTexts],
+    plugins: [withoutErrorTexts, withoutUnusedClasses],
     resolve: {
       conditions: ["holdfast-source", "module", "browser", "production"],
       alias: [

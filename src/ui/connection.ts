@@ -13,6 +13,9 @@ import {
 } from "holdfast-client";
 import { clusterIdAt, mayDial } from "./failover.js";
 
+/** The rest of the client is left out of the bundle; see scripts/bundle-page.js. */
+type PageClient = Pick<Client, "call" | "lock" | "queue" | "state" | "onState" | "close">;
+
 export type Credentials =
   | { readonly token: string }
   | { readonly user: string; readonly password: string };
@@ -53,9 +56,9 @@ let current = OWN;
 let waiting: ReturnType<typeof setTimeout> | undefined;
 let client = open();
 
-export const hf = (): Client => client;
+export const hf = (): PageClient => client;
 
-function open(): Client {
+function open(): PageClient {
   const opened = connectAs("");
   opened.onState(state => {
     if (opened !== client) return;
@@ -71,7 +74,7 @@ function failOverSoon(): void {
   waiting = setTimeout(() => void failOver(client), OTHERS_AFTER_MS);
 }
 
-async function failOver(stuck: Client): Promise<void> {
+async function failOver(stuck: PageClient): Promise<void> {
   trouble.value = "The node is not responding. The data below may be out of date.";
   const found = await respondingNode();
   if (stuck !== client || stuck.state !== "connecting") return;
@@ -93,13 +96,13 @@ async function respondingNode(): Promise<string | null> {
 const nodeForSecrets = (): string => (mayDial(current, OWN, true) ? current : OWN);
 
 /** Creates a separate client, which the caller must close. Its calls are attributed to `owner`. */
-export function connectAs(owner: string): Client {
+export function connectAs(owner: string): PageClient {
   const options = { ...(owner === "" ? {} : { owner }), ...credentials };
   return connectOver(platformFor(current), current, { ...options, quiet: true });
 }
 
 /** Creates a separate client for a login or a logout, which the caller must close. */
-export function connectWith(as: Credentials | null): Client {
+export function connectWith(as: Credentials | null): PageClient {
   const node = nodeForSecrets();
   return connectOver(platformFor(node), node, { ...as, quiet: true });
 }
