@@ -15,9 +15,10 @@ async function connected({ size = 3, isOld = false } = {}) {
   if (isOld) cluster.paceMs = undefined;
   cluster.scripts["kv.get"] = request => request.ok({ key: "a", value: "b" });
   cluster.scripts["watch.start"] = request => request.ok({ revision: 1 });
-  const client = cluster.connect({ timeoutMs: 100_000 });
+  const log: string[] = [];
+  const client = cluster.connect({ timeoutMs: 100_000, logger: { warn: line => log.push(line) } });
   await cluster.outcome(client.kv.get("a"));
-  return { client, nodes: cluster.nodes as [FakeNode, FakeNode, FakeNode] };
+  return { client, log, nodes: cluster.nodes as [FakeNode, FakeNode, FakeNode] };
 }
 
 test("a holder whose keep-alives are answered sends no probes", async () => {
@@ -65,7 +66,7 @@ test("a client leaves a node that is not serving although that node answers its 
 });
 
 test("while no node is serving, a watcher stays, backs off and says so", async () => {
-  const { client, nodes } = await connected();
+  const { client, log, nodes } = await connected();
   client.kv.watch({ prefix: "a" });
   for (const node of nodes) node.isServing = false;
   await cluster.advance(60_000);
@@ -74,6 +75,7 @@ test("while no node is serving, a watcher stays, backs off and says so", async (
   nodes[2].isServing = true;
   await cluster.advance(3000);
   expect([open(), client.state]).toEqual([[0, 0, 1], "ready"]);
+  expect(log).toEqual([expect.stringMatching(/has no quorum/), "holdfast: connected again"]);
 });
 
 test("a silent connection is kept for a while if no other node responds", async () => {

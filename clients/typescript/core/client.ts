@@ -333,7 +333,10 @@ class ClientImpl implements Client {
       isBusy: () => this.#requests.isBusy,
       bytesAhead: () => this.#requests.bytesAhead,
       keepAlive: () => this.#keepAlive.forHello(),
-      onState: state => this.#service.become(state),
+      onState: state => {
+        if (state === "ready") this.#context.log.connected();
+        this.#service.become(state);
+      },
       nextRequestId: () => this.#requests.nextId(),
       isDrained: () => this.#requests.isDrained,
       onStay: () => this.#requests.flush(),

@@ -33,7 +33,7 @@ export interface LinkOwner {
   /** Called when an open connection closes. If `isMove` is true, `onOpen` follows immediately. */
   onDown(isMove: boolean): void;
   /**
-   * Called when no endpoint has been reachable for `forMs`. `refusal` is set if all endpoints
+   * Called when no endpoint has been usable for `forMs`. `refusal` is set if all endpoints
    * rejected this client permanently.
    */
   onUnreachable(forMs: number, refusal: HoldfastError | null): void;

@@ -74,7 +74,7 @@ export class Link {
           owner.onState(this.#prober?.doubt === "silent" ? "connecting" : "no-quorum");
       },
       onRoundFailed: refusal => {
-        if (!this.isOpen) owner.onUnreachable(platform.monotonicMs() - this.#sinceMs, refusal);
+        owner.onUnreachable(platform.monotonicMs() - this.#sinceMs, this.isOpen ? null : refusal);
       },
       onFound: (attempt, welcome) => {
         if (this.isOpen) this.#replace(attempt, welcome, false);
@@ -146,7 +146,10 @@ export class Link {
       this.#owner.onState("ready");
       return;
     }
-    if (this.#failures.size === 0) this.#search.forgetFailures();
+    if (this.#failures.size === 0) {
+      this.#sinceMs = this.#platform.monotonicMs();
+      this.#search.forgetFailures();
+    }
     if (isNew) this.#failures.set(endpointOf(attempt), REASONS[doubt]);
     if (this.#owner.isNeeded()) this.#search.start();
     this.stay();
