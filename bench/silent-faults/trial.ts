@@ -96,7 +96,7 @@ const thirds = startDrivers(network, trial, caFile);
 const drivers = [...new Set(thirds)];
 await Promise.all([observer, ...drivers].map(({ ready }) => ready));
 
-// etcd does not resend a write that it has forwarded to a dead leader, so its observer retries soon.
+// etcd does not resend a write that it forwarded to a dead leader, so its observer retries soon.
 const direct = {
   endpoints: [clientUrlOf(healthy)],
   ...(system === "etcd" && hasVictim && { timeoutMs: 250 }),
