@@ -2,7 +2,7 @@
 import { formatDuration, plural } from "holdfast-protocol";
 import type { Access, ApiToken } from "../../state/index.js";
 import { warningPeriodMs } from "../access/expiring-tokens.js";
-import { type Finding, type Moment, stated } from "./finding.js";
+import { type Finding, type Moment, type Sees, stated } from "./finding.js";
 import type { ClusterView } from "./member-findings.js";
 import { shownText } from "./words.js";
 
@@ -29,10 +29,15 @@ function withoutRotated(access: Access, tokens: readonly ApiToken[]): ApiToken[]
   });
 }
 
+/**
+ * Names only the tokens of the users that `sees` accepts. The warning itself is for every caller,
+ * because a notifier is rarely an administrator.
+ */
 export function tokenFindings(
   { bytes, nowMs }: Moment,
   cluster: ClusterView,
   access: Access,
+  sees: Sees = () => false,
 ): Finding[] {
   if (access.mode !== "on") return [];
   const ids = new Set(cluster.members.flatMap(({ report }) => report?.expiringTokens ?? []));
@@ -41,8 +46,11 @@ export function tokenFindings(
   if (tokens.length === 0) return [];
   const leftMs = ({ endsMs }: ApiToken): number => Math.max(0, endsMs - nowMs);
   const [summary = "", ...details] = tokens.slice(0, MAX_NAMED).map(token => {
-    const user = shownText(bytes, access.user(token.user)?.name ?? "");
-    return `Token ${token.id} of the user ${user} is in use, and expires in ${formatDuration(leftMs(token))}.`;
+    const name = access.user(token.user)?.name ?? "";
+    const which = sees({ kind: "user", name })
+      ? `Token ${token.id} of the user ${shownText(bytes, name)}`
+      : "A token";
+    return `${which} is in use, and expires in ${formatDuration(leftMs(token))}.`;
   });
   if (tokens.length > MAX_NAMED)
     details.push(`${plural(tokens.length - MAX_NAMED, "more token")} will expire soon.`);
@@ -54,7 +62,7 @@ export function tokenFindings(
       severity: isCritical ? "critical" : "warning",
       ...stated(summary, details.join(" ")),
       advice:
-        "Create a new token for the user, and give it to all of the old token's clients. Then revoke the old token.",
+        "Create a new token for the user, and give it to all of the old token's clients. Then revoke the old token. Only the user and administrators see the token's ID in holdfast why.",
     },
   ];
 }

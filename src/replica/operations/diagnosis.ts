@@ -17,6 +17,7 @@ import { byUrgency, type Finding, type Sees } from "../diagnosis/finding.js";
 import { reserveOf } from "../diagnosis/member-findings.js";
 import { findNames } from "../diagnosis/names.js";
 import { descriptionOf, presented, presentedPast } from "../diagnosis/presentation.js";
+import { tokenFindings } from "../diagnosis/token-finding.js";
 import { type Handler, isRefusal, type PendingCall, withState, writing } from "./call.js";
 import { inLog, needing, type Operations } from "./operation.js";
 import { type Page, type Place, visiblePage } from "./visible-page.js";
@@ -45,8 +46,10 @@ export function seenBy(call: Pick<AnyCall, "core" | "caller">): Sees {
   const permissions = limitsOf(call);
   if (permissions === null) return () => true;
   if (isRefusal(permissions)) return () => false;
-  return ({ kind, name }) =>
-    kind === "cluster" || kind === "member" || permissions.name(NEED.see, name) === null;
+  return ({ kind, name }) => {
+    if (kind === "user") return permissions.sees(name) === null;
+    return kind === "cluster" || kind === "member" || permissions.name(NEED.see, name) === null;
+  };
 }
 
 /**
@@ -79,13 +82,17 @@ export function withSurvey(call: AnyCall, use: (diagnosed: Diagnosed) => void): 
   });
 }
 
-/** A deadlock involves several names, so its finding is built again for each caller. */
-function visibleFindings(call: AnyCall, { findings, cycles }: Diagnosed): Finding[] {
+/** Findings about deadlocks and tokens involve several names, so they are built for each caller. */
+function visibleFindings(call: AnyCall, { findings, cycles, cluster }: Diagnosed): Finding[] {
   const sees = seenBy(call);
-  const others = findings.filter(one => one.code !== "deadlock" && sees(one));
-  if (cycles.length === 0) return others;
   const { machine, diagnosis } = call.core;
   const moment = diagnosis.moment();
+  const others = findings
+    .filter(one => one.code !== "deadlock" && sees(one))
+    .flatMap(one =>
+      one.code === "token-expires" ? tokenFindings(moment, cluster, machine.access, sees) : one,
+    );
+  if (cycles.length === 0) return others;
   const deadlocks = cycles.map(cycle => deadlockFinding(machine.state, moment, cycle, sees));
   return [...deadlocks.filter(one => one !== null), ...others].sort(byUrgency);
 }

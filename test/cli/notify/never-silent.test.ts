@@ -138,3 +138,33 @@ test("a host's problem is retried, updated, repeated and ended without a cluster
     expect.stringMatching(/^Resolved: host `web1`/),
   ]);
 });
+
+test("only its user and administrators learn which token expires", async () => {
+  const { rig, operator } = await begin(0);
+  const password = "a password";
+  await rig.until(operator.call("role.add", { role: "app" }));
+  await rig.until(operator.call("role.grant", { role: "app", prefix: "a", verbs: ["read"] }));
+  for (const user of ["payroll", "guest"]) {
+    await rig.until(operator.call("user.add", { user, password }));
+    await rig.until(operator.call("user.grant", { user, role: "app" }));
+  }
+  const { client: root } = rig.host(await rig.enableAccessControl(operator, 60 * MINUTE));
+  const created = root.call("token.create", { user: "payroll", ttlMs: 2 * MINUTE });
+  const { token } = await rig.until(created);
+  await rig.advance(95_000);
+  const { client: owner } = rig.host({ token });
+  const { client: guest } = rig.host({ user: "guest", password });
+  const textOf = async (call: Promise<object>) => JSON.stringify(await rig.until(call));
+  for (const client of [owner, root])
+    expect(await textOf(client.call("diagnosis.list", {}))).toContain("of the user payroll");
+  const seen = [
+    await textOf(guest.call("diagnosis.list", {})),
+    await textOf(guest.call("diagnosis.explain", { name: "a" })),
+  ];
+  await rig.advance(MINUTE);
+  seen.push(await textOf(guest.call("diagnosis.history", {})));
+  for (const text of seen) {
+    expect(text).toContain("token-expires");
+    expect(text).not.toMatch(/payroll|Token \d/);
+  }
+});
