@@ -30,6 +30,7 @@ const LAST_LINE_BYTES = 100;
 const MAX_OUTPUT_LINES = 20;
 const MAX_OUTPUT_CHARACTERS = 1_000;
 const MAX_SHOWN_NAME_BYTES = 200;
+const DEAD_ITEMS = "dead-items";
 /** An older message says that it is late, and gives no advice that may be out of date. */
 const LATE_MS = 300_000;
 /** Turns off the automatic links and previews of Slack and Rocket.Chat. */
@@ -126,6 +127,9 @@ function endOf(first: Event, all: readonly Event[]): string {
   if (first.code === TOKEN_EXPIRES)
     return "Closed: the reported tokens have expired, were revoked or are no longer in use.";
   const subject = subjectOf(first);
+  // The warning becomes a notice after a day, even if the items are still dead.
+  if (first.code === DEAD_ITEMS)
+    return `Closed: ${subject} contains no items that died in the last 24 hours. Older dead items may remain.`;
   const problems = all.map(event => code(event.code)).join(" and ");
   switch (first.ending) {
     case "succeeded":
@@ -148,7 +152,7 @@ function textOf(events: Message["events"], ageMs: number, layout: Layout): strin
   const groupOf = (event: Event): string =>
     isOutage(event)
       ? UNREACHABLE
-      : `${[MORE_PROBLEMS, TOKEN_EXPIRES].indexOf(event.code)} ${event.kind} ${event.ending} ${event.name}`;
+      : `${[MORE_PROBLEMS, TOKEN_EXPIRES, DEAD_ITEMS].indexOf(event.code)} ${event.kind} ${event.ending} ${event.name}`;
   const lone = [...ends.values()].filter(({ problem }) => !began.has(problem));
   const isLate = ageMs >= LATE_MS;
   const delay = `Delayed: this message describes the state of ${formatDuration(Math.max(0, ageMs))} ago. ${code("holdfast why")} lists the current problems.`;

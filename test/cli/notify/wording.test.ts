@@ -1,5 +1,7 @@
 /** What a message says about work that is undone, and about problems that are no longer current. */
 import { expect, test } from "vitest";
+import type { Event } from "../../../src/cli/notify/events.js";
+import { messageOf } from "../../../src/cli/notify/message.js";
 import { MINUTE, Rig } from "./rig.js";
 
 async function begin(nodes = 1) {
@@ -58,4 +60,17 @@ test("a member is reported only after it has been away for a minute", async () =
   expect(rig.events).toEqual([]);
   await rig.advance(MINUTE, () => rig.received.length > 0);
   expect(rig.events).toMatchObject([{ code: "member-away" }]);
+});
+
+test("dead items are not called resolved, because their warning also ends with age", () => {
+  const ends = ["no-worker", "dead-items"].map(
+    (code): Event => ({
+      ...{ id: code, problem: code, code, event: "ended", ending: "cleared" },
+      ...{ kind: "queue", name: "mail", severity: "warning", beganAtMs: 0 },
+    }),
+  );
+  expect(messageOf(ends).text.split("\n\n")).toEqual([
+    expect.stringMatching(/^Resolved: queue `mail` no longer reports `no-worker`,/),
+    expect.stringMatching(/^Closed: queue `mail` .*Older dead items may remain/),
+  ]);
 });
