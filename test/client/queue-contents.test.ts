@@ -33,3 +33,12 @@ test("a user who may not list items can requeue all dead items, but not those of
   expect(await contents.requeue()).toBe(3);
   await expect(contents.requeue("dead", { group: "g" })).rejects.toThrow("denied");
 });
+
+test("the calls of release 0.5.0 still accept an object with further properties", async () => {
+  const queue = (await begin()).connect().queue("q");
+  const { id } = await queue.push(1, { delayMs: 9_000 });
+  const context = { signal: new AbortController().signal, requestId: "7" };
+  for await (const item of queue.items(context)) expect(item.id).toBe(id);
+  expect(await queue.requeue(undefined, context)).toBe(0);
+  expect(await queue.requeue([id], context)).toBe(1);
+});

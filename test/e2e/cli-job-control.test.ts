@@ -84,8 +84,10 @@ test("job run says how to start the work of an edited crontab line", async () =>
   await client.call("job.define", { job, cron: "0 0 29 2 *" });
   expect(await repeat()).toMatchObject({ code: 4, err: expect.stringContaining("omit --at") });
   await client.call("job.pause", { job, why: REMOVED_LINE });
-  for (const result of [await repeat(), await run("run", job)])
-    expect(result).toMatchObject({ code: 4, err: expect.stringContaining("the line's new job") });
+  const err = expect.stringContaining("the line's new job");
+  expect(await repeat()).toMatchObject({ code: 4, err });
+  // A deployment may request the run before its hosts have loaded the line again.
+  expect(await run("run", job)).toMatchObject({ code: 0, err });
 });
 
 test.each(["pause", "resume"])("job %s rejects an empty prefix", async command => {

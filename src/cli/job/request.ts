@@ -1,7 +1,7 @@
 /** `job run` starts a run now, repeats one scheduled time, or backfills a range of times. */
 import { createInterface } from "node:readline";
 import { type Command, Option } from "commander";
-import { type Client, HoldfastError } from "holdfast-client";
+import { HoldfastError } from "holdfast-client";
 import {
   LIMITS,
   plural,
@@ -52,16 +52,16 @@ function warnOfNoWorker({ say }: Context, status: Job | null): void {
   if (status?.workers.length === 0) say("the job has no worker, so the run cannot start yet");
 }
 
-/** Rejects for the job of a removed crontab line, whose run would wait forever. */
-async function runnableStatus(client: Client, job: string, runs = 0): Promise<Job | null> {
+/** Warns about a removed crontab line. The request is still valid, because the line may return. */
+async function checkedStatus({ client, say }: Context, job: string, runs = 0): Promise<Job | null> {
   const status = await statusOf(client, job, runs);
   if (status?.paused?.why === REMOVED_LINE && status.workers.length === 0)
-    throw misuseError(printable(`${job}: ${REMOVED_LINE_ADVICE}`));
+    say(printable(`${job}: ${REMOVED_LINE_ADVICE}`));
   return status;
 }
 
 async function runNow(context: Context, job: string): Promise<number> {
-  const status = await runnableStatus(context.client, job, 1);
+  const status = await checkedStatus(context, job, 1);
   const zone = zoneOf(status);
   const result = await context.client.call("job.run", { job });
   if (result.state === "skipped") {
@@ -98,7 +98,7 @@ function whyRejected({ code, message, details }: HoldfastError, slot: number, zo
 
 async function repeat(context: Context, job: string, at: WrittenTime): Promise<number> {
   const { client } = context;
-  const status = await runnableStatus(client, job);
+  const status = await checkedStatus(context, job);
   const zone = zoneOf(status);
   const slot = await scheduledTime(client, job, status, at);
   const result = await client
@@ -145,7 +145,7 @@ function describeOmitted({ say }: Context, preview: WireResultOf<"job.preview">)
 /** Requests exactly the listed times, so that a run that fails meanwhile is not added unseen. */
 async function backfill(context: Context, job: string, from: WrittenTime, options: RunOptions) {
   const { client, json, print, printJson, say } = context;
-  const status = await runnableStatus(client, job);
+  const status = await checkedStatus(context, job);
   const zone = zoneOf(status);
   const { fromMs } = spanOf(from, zone);
   const end = options.to === undefined ? null : { toMs: spanOf(options.to, zone).toMs };

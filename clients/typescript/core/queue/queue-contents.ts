@@ -16,7 +16,6 @@ import type {
 } from "./queue-types.js";
 
 const GROUPS_OPTIONS = callOptions("group", "limit");
-const ITEMS_OPTIONS = callOptions("group", "state");
 const REQUEUE_OPTIONS = callOptions("group");
 const PURGE_OPTIONS = callOptions("group", "by", "reason", "why");
 
@@ -39,18 +38,16 @@ export class QueueContents {
   }
 
   async *items(options: ItemsOptions = {}): AsyncGenerator<StoredItem, void, undefined> {
-    checkOptions(options, ITEMS_OPTIONS);
     const { state, group } = options;
     for await (const page of this.#pages({ state, group }, options)) yield* page;
   }
 
-  async requeue(
-    which: readonly number[] | "dead" = "dead",
-    options: GroupFilter = {},
-  ): Promise<number> {
-    checkOptions(options, REQUEUE_OPTIONS);
-    const group = groupToChange(which, options);
-    if (which !== "dead") return this.#change("queue.requeue", { ids: which }, options);
+  async requeue(which?: readonly number[] | "dead", options: GroupFilter = {}): Promise<number> {
+    // The other forms ignore unknown options, as they did in release 0.5.0.
+    if (which === "dead") checkOptions(options, REQUEUE_OPTIONS);
+    const group = groupToChange(which === undefined ? "dead" : which, options);
+    if (which !== undefined && which !== "dead")
+      return this.#change("queue.requeue", { ids: which }, options);
     try {
       return await this.#changeListed("queue.requeue", { state: "dead", group }, {}, options);
     } catch (error) {
