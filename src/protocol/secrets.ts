@@ -13,6 +13,8 @@ const SECRET_NAME = new RegExp(`${NAME}$`, "i");
 
 const QUOTED = String.raw`"[^"\n]+|'[^'\n]+`;
 const WORD = String.raw`[^ \t\r\n"']+`;
+/** Excludes the next option, which is quoted only in a list of arguments. */
+const NO_OPTION = `(?!-|(?<=, ?)["']-)`;
 
 /** Matches the value of a short option. The case matters, because `-P` is usually the port. */
 function shortOption(programs: string, option: string): RegExp {
@@ -20,7 +22,7 @@ function shortOption(programs: string, option: string): RegExp {
   // The search stops at the next such program, so that no text is scanned twice.
   const between = String.raw`(?:(?!${program})[^\n|;&]){0,512}?(?<=[ \t"'])`;
   const before = `${program}${between}${option}(?:["'], ?| )?`;
-  return new RegExp(`(${before})(?!["']?-)(${QUOTED}|${WORD})`, "g");
+  return new RegExp(`(${before})${NO_OPTION}(${QUOTED}|${WORD})`, "g");
 }
 
 /** Each pattern captures the text before a secret, and then the secret with its opening quote. */
@@ -30,7 +32,7 @@ const PATTERNS = [
   `(${NAME}["']? ?(?::|=>) ?)(${QUOTED})`,
   // "Unexpected token: }" and similar messages must stay readable.
   String.raw`((?:password|[_-](?:key|token|secret)): )(?!YES\)|NO\))(${WORD})`,
-  `(${NAME}(?<=--[a-z-]{1,48})(?:["'], ?| ))(?!["']?-)(${QUOTED}|${WORD})`,
+  `(${NAME}(?<=--[a-z-]{1,48})(?:["'], ?| ))${NO_OPTION}(${QUOTED}|${WORD})`,
   `(authorization["']?: ?["']?[a-z]{1,16} )(${WORD})`,
   `([ "'](?:-u|--user)(?:["'], ?|[ =])["']?[\\w.@-]{1,128}:)(${WORD})`,
   String.raw`([?&](?:key|sig|signature)=)([^ \t\r\n"'&;]+)`,

@@ -153,3 +153,9 @@ test.each([
   record.capture.all.add(output);
   expect(record.errorsAfter({ code: 1, killed: false })).toBe(note);
 });
+
+test("a quoted password that begins with a dash is masked, but the next option of a list is not", () => {
+  expect(maskSecrets('dump --password "-x7"')).toBe('dump --password "***"');
+  expect(maskSecrets("mysql -p'-x7'")).toBe("mysql -p'***'");
+  expect(maskSecrets("['--password', '--all']")).toBe("['--password', '--all']");
+});
