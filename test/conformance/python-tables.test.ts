@@ -33,10 +33,6 @@ test("writes of which no node stores a response", () => {
   expect(tableOf("_core/call.py", "_ONCE")).toEqual(namesWhere(({ retry }) => retry === "once"));
 });
 
-test("operations that hash a password", () => {
-  expect(tableOf("_aio/context.py", "_HASHING")).toEqual(namesWhere(({ cost }) => cost === "hash"));
-});
-
 test("operations whose responses do not prove a quorum", () => {
   expect(tableOf("_core/call.py", "_LOCAL")).toEqual(namesWhere(({ needs }) => needs !== "quorum"));
 });

@@ -131,7 +131,8 @@ def test_a_node_of_release_0_3_0_is_polled_at_most_twice_a_minute():
     world = World("a", refuse=lambda params: "UNKNOWN_FIELD" if params else None)
     world.members = "ab"
     world.pass_time(600_000)
-    assert world.listings == 2 + 19
+    # A probe follows each listing, and such a node is probed with the same request.
+    assert world.listings == 1 + 2 * 20
     world.stop_node()
     assert world.connected_to == "b"
 

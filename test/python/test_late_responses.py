@@ -88,7 +88,7 @@ def test_the_lease_and_the_connection_are_kept_if_no_node_is_better(late):
 def test_open_requests_move_to_the_replacement_and_other_candidates_only_see_keepalives():
     holder = Holder(FOREVER, NO_QUORUM, 0)
     holder.engine.requests.run(Call("kv.put", {"key": "k"}, lambda _ok, _error: None), FOREVER)
-    holder.pass_time(3500)
+    holder.pass_time(2500)
     silent, cut_off, healthy = holder.wires
     assert {request["op"] for request in cut_off.requests} == {"lease.keepalive"}
     assert silent.requests[0]["id"] in [r["id"] for r in healthy.requests if r["op"] == "kv.put"]
@@ -96,14 +96,13 @@ def test_open_requests_move_to_the_replacement_and_other_candidates_only_see_kee
     assert holder.lease.remaining > 3000
 
 
-def test_when_no_node_answers_the_lease_is_lost_on_time_and_the_connection_is_given_up():
+def test_when_no_node_answers_the_lease_is_lost_on_time():
     holder = Holder(FOREVER, FOREVER)
     holder.pass_time(3800)
     assert holder.lease.remaining > 0
     assert holder.open_nodes() == [0, 1, 0]
     holder.pass_time(500)
     assert holder.lease.remaining == 0
-    assert not holder.wires[0].is_open
 
 
 def test_closing_the_client_closes_the_candidates():

@@ -14,7 +14,7 @@ from holdfast_client._core.lease import Lease
 from holdfast_client._core.platform import FOREVER
 
 TTL = 15_000
-WELCOME = {"welcome": {"clusterId": "c", "nodeId": "1", "leader": "2"}}
+WELCOME = {"welcome": {"clusterId": "c", "nodeId": "1", "leader": "2", "paceMs": 1000}}
 
 
 class Wire:
@@ -35,7 +35,7 @@ class Wire:
         self.events.on_frame(json.dumps(messages).encode())
 
     def ops(self):
-        return [one.get("op", "hello") for frame in self.frames for one in frame]
+        return [one.get("op", "hello") for sent in self.frames for one in sent if "probe" not in one]
 
     def renewed(self, **status):
         """Returns the response to the keep-alive that accompanied the hello."""
@@ -123,27 +123,17 @@ def test_the_renewal_reports_a_lease_that_has_ended():
     assert holder.lease.loss.reason == "revoked"
 
 
-def test_a_holder_waits_a_quarter_of_its_remaining_time_before_it_dials_in_parallel():
+def test_a_holder_waits_one_pace_for_a_host_that_has_accepted_the_connection():
     holder = Holder()
-    quarter = holder.lease.remaining / 4
-    holder.reconnect()
-    holder.pass_time(quarter - 1)
-    assert len(holder.wires) == 2
-    holder.pass_time(2)
-    assert len(holder.wires) == 3
-
-
-def test_a_holder_waits_longer_for_a_host_that_has_accepted_the_connection():
-    holder = Holder()
-    holder.first_event, left = "on_reached", holder.lease.remaining
+    holder.first_event = "on_reached"
     busy = holder.reconnect()
     # A handshake is kept only while the client needs a connection, and the lease will be lost.
     holder.engine.requests.run(Call("kv.get", {}, lambda _ok, _error: None), FOREVER)
-    holder.pass_time(left / 2 - 1)
+    holder.pass_time(999)
     assert len(holder.wires) == 2
-    holder.pass_time(left / 4)
+    holder.pass_time(1)
     assert len(holder.wires) > 2
-    holder.pass_time(60_000 - left * 3 / 4)
+    holder.pass_time(58_999)
     assert busy.is_open
     holder.pass_time(2)
     assert not busy.is_open
@@ -162,6 +152,6 @@ def test_a_move_to_a_node_of_another_cluster_does_not_end_the_lease():
 def test_a_move_that_hangs_does_not_delay_the_search_for_a_replacement():
     holder = Holder()
     hanging = holder.move()
-    holder.engine.link.doubt("a request got no response")
+    holder.engine.link.on_verdict("silent", True)
     assert not hanging.is_open
-    assert holder.engine.link.is_in_doubt
+    assert len(holder.wires) == 3

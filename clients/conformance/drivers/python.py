@@ -61,6 +61,7 @@ class Driver:
             "ttl": command.get("ttlMs", 6000) / 1000,
             "timeout": command.get("timeoutMs", 10_000) / 1000,
             "token": command.get("fixedToken"),
+            "preferred_endpoints": command.get("preferredEndpoints"),
             "tls": Tls() if command.get("tls") else None,
         }
         if "marginMs" in command:

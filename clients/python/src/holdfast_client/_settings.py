@@ -15,7 +15,7 @@ from typing import Callable, Union
 
 from ._core.address_rules import AddressRules, HostPattern, patterns_of
 from ._core.discovery import Memory
-from ._core.endpoints import LOCAL, shown, urls_of
+from ._core.endpoints import LOCAL, preferred_among, shown, urls_of
 from ._durations import Duration, ms_of
 from ._files import is_private_ca, read_token
 from .errors import invalid
@@ -57,6 +57,8 @@ class Settings:
     labels: Mapping[str, str] = field(default_factory=dict)
     #: The hosts that the `discover` option lists, or None if discovery is off.
     discover: Sequence[HostPattern] | None = None
+    #: The URLs that the client uses whenever it can.
+    preferred: Sequence[str] = ()
     discovered: Memory = field(default_factory=Memory)
     #: The context of the call to `connect`, in which a token or password function runs.
     variables: Context = field(default_factory=copy_context)
@@ -69,7 +71,9 @@ class Settings:
         """Picks up ``HOLDFAST_ENDPOINTS`` if it was set after `connect`, as test fixtures do."""
         endpoints = os.environ.get("HOLDFAST_ENDPOINTS")
         if self.is_guess and endpoints:
-            return replace(self, urls=urls_of(endpoints, self.tls is not None), is_guess=False)
+            urls = urls_of(endpoints, self.tls is not None)
+            preferred = preferred_among(urls, _preferred(), self.tls is not None)
+            return replace(self, urls=urls, preferred=preferred, is_guess=False)
         return self
 
     def warn_of_plain_text(self) -> None:
@@ -118,6 +122,7 @@ def settings_from(
     owner: str | None,
     labels: Mapping[str, str] | None,
     discover: Union[bool, str, Sequence[str], None] = None,
+    preferred_endpoints: Union[str, Sequence[str], None] = None,
 ) -> Settings:
     told = endpoints or os.environ.get("HOLDFAST_ENDPOINTS")
     if token is None and user is None:
@@ -130,8 +135,13 @@ def settings_from(
         discover = os.environ.get("HOLDFAST_DISCOVER", "")
     if tls is None:
         tls = _tls()
+    if preferred_endpoints is None:
+        # The variable refers to the endpoints in the environment, which the caller may replace.
+        preferred_endpoints = "" if endpoints else _preferred()
+    urls = urls_of(told or LOCAL, tls is not None)
     return Settings(
-        urls=urls_of(told or LOCAL, tls is not None),
+        urls=urls,
+        preferred=preferred_among(urls, preferred_endpoints, tls is not None),
         is_guess=not told,
         ttl=ms_of("ttl", ttl, 1000),
         margin=None if margin is None else ms_of("margin", margin),
@@ -143,6 +153,10 @@ def settings_from(
         labels=labels or {},
         discover=patterns_of(discover),
     )
+
+
+def _preferred() -> str:
+    return os.environ.get("HOLDFAST_PREFERRED_ENDPOINTS", "")
 
 
 def _credentials(

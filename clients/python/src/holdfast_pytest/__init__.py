@@ -42,6 +42,7 @@ def holdfast_cluster(request: pytest.FixtureRequest) -> Iterator[Cluster]:
     command = command_in(told, request.config.rootpath)
     with Cluster(command) as cluster, pytest.MonkeyPatch.context() as patch:
         patch.setenv("HOLDFAST_ENDPOINTS", cluster.endpoints)
+        patch.delenv("HOLDFAST_PREFERRED_ENDPOINTS", raising=False)
         yield cluster
 
 

@@ -28,14 +28,6 @@ T = TypeVar("T")
 Report = Callable[[Any, Optional[BaseException]], None]
 log = logging.getLogger("holdfast")
 
-#: These operations are slow, because a node hashes one password at a time with a deliberately slow
-#: algorithm.
-_HASHING = frozenset({"user.add", "user.password", "auth.login"})
-_HASHED_WITHIN_MS = 30_000
-#: The response timeout for `live.next`, which the node answers after 2.5 seconds if nothing
-#: changes.
-_CHANGED_WITHIN_MS = 9_000
-
 
 def nothing(_ok: Fields) -> None:
     return None
@@ -82,6 +74,7 @@ class Context:
             secrets.token_hex(8),
             has_password=settings.user is not None,
             is_guess=settings.is_guess,
+            preferred=settings.preferred,
         )
         rules = settings.address_rules()
         if rules is not None:
@@ -123,10 +116,6 @@ class Context:
     ) -> Any:
         """Sends a request. `decode` runs on the response before any later event is handled."""
         call = Call(op, params, lambda _ok, _error: None)
-        if op in _HASHING:
-            call.answer_within = _HASHED_WITHIN_MS
-        elif op == "live.next":
-            call.answer_within = _CHANGED_WITHIN_MS
         return await self.run(call, self.timeout_ms(timeout), decode)
 
     async def run(self, call: Call, timeout_ms: float, decode: Callable[[Fields], T]) -> T:

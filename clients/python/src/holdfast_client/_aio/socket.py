@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import asyncio
+import ipaddress
 import json
 import logging
 import socket as sockets
 import ssl
+from contextlib import suppress
 from typing import Any, Union, cast
 
 from websockets.client import ClientProtocol
@@ -22,6 +24,8 @@ from .._settings import Tls
 
 MAX_BYTES = 64 * 1024 * 1024
 CLOSE_WITHIN = 1.0
+#: The time for each address but the last, if a name's addresses are tried in turn.
+NEXT_ADDRESS_AFTER = 0.25
 BUFFER_BYTES = 65_536
 #: Timeouts and rate limits are temporary. Other 4xx responses are permanent.
 _PASSING = (408, 425, 429)
@@ -38,7 +42,6 @@ _UNTRUSTED = (
 class Socket(asyncio.BufferedProtocol):
     def __init__(self, url: str, events: WireEvents, tls: Union[Tls, ssl.SSLContext, None]) -> None:
         self._loop = asyncio.get_running_loop()
-        self._is_standard_loop = isinstance(self._loop, asyncio.BaseEventLoop)
         self._uri = parse_uri(url)
         self._events = events
         self._tls = tls
@@ -59,32 +62,53 @@ class Socket(asyncio.BufferedProtocol):
         self._dialling.add_done_callback(self._dialled)
 
     async def _dial(self) -> None:
+        raw = None
         try:
             context = _context(self._tls) if self._uri.secure else None
             name = self._tls.server_name if isinstance(self._tls, Tls) else None
-            # uvloop does not accept this argument; it tries a host's addresses one at a time.
-            racing: dict[str, Any] = (
-                {"happy_eyeballs_delay": 0.25} if self._is_standard_loop else {}
-            )
+            raw = await self._reach()
+            self._events.on_reached()
             await self._loop.create_connection(
-                self._as_protocol,
-                self._uri.host,
-                self._uri.port,
+                lambda: self,
+                sock=raw,
                 ssl=context,
                 server_hostname=(name or self._uri.host) if context is not None else None,
-                **racing,
             )
+        except asyncio.CancelledError:
+            # uvloop closes the descriptor without telling `raw`, which would close it again.
+            if raw is not None and not isinstance(self._loop, asyncio.BaseEventLoop):
+                raw.detach()
+            raise
         except Exception as error:
             # An unreported error would look like a node that does not answer.
             reason, is_final = _explained(error)
             self._end(reason, {"code": "UNAVAILABLE", "message": reason} if is_final else None)
 
-    def _as_protocol(self) -> Socket:
-        # asyncio asks for the protocol between the TCP and TLS handshakes. uvloop asks before both,
-        # so there `connection_made` is the first sign of the host.
-        if self._is_standard_loop:
-            self._events.on_reached()
-        return self
+    async def _reach(self) -> sockets.socket:
+        """Opens a TCP connection to the address that the core chooses."""
+        host, port = self._uri.host, self._uri.port
+        if _is_address(host):  # The resolver needs a thread, and all threads may be busy.
+            return await self._connect((host, port))
+        resolved = await self._loop.getaddrinfo(host, port, type=sockets.SOCK_STREAM)
+        targets = {str(target[0]): target for *_, target in resolved}
+        chosen = self._events.choose(list(targets))
+        *others, last = targets.values() if chosen is None else [targets[chosen]]
+        for target in others:
+            with suppress(OSError, asyncio.TimeoutError):
+                return await asyncio.wait_for(self._connect(target), NEXT_ADDRESS_AFTER)
+        return await self._connect(last)
+
+    async def _connect(self, target: tuple[Any, ...]) -> sockets.socket:
+        family = sockets.AF_INET6 if ":" in target[0] else sockets.AF_INET
+        # asyncio sets TCP_NODELAY only if the socket names its protocol.
+        raw = sockets.socket(family, sockets.SOCK_STREAM, sockets.IPPROTO_TCP)
+        try:
+            raw.setblocking(False)
+            await self._loop.sock_connect(raw, target)
+        except BaseException:
+            raw.close()
+            raise
+        return raw
 
     def _dialled(self, task: asyncio.Task[None]) -> None:
         """Handles the end of the dialling task.
@@ -129,8 +153,6 @@ class Socket(asyncio.BufferedProtocol):
         if self._is_closed:
             self._transport.abort()
             return
-        if not self._is_standard_loop:
-            self._events.on_reached()
         self._protocol.send_request(self._protocol.connect())
         self._flush()
 
@@ -184,6 +206,14 @@ class Socket(asyncio.BufferedProtocol):
         if not self._is_closed:
             self._is_closed = True
             self._events.on_close(reason, refusal)
+
+
+def _is_address(host: str) -> bool:
+    try:
+        ipaddress.ip_address(host)
+    except ValueError:
+        return False
+    return True
 
 
 def _context(tls: Union[Tls, ssl.SSLContext, None]) -> ssl.SSLContext:

@@ -43,10 +43,6 @@ class AddressBook:
         self._cluster: str | None = None
         self._down_since = platform.now()
 
-    def __len__(self) -> int:
-        """The number of addresses that are dialled in one round."""
-        return len({*self._configured, *self._voters, *self._learners})
-
     def learn(self, members: Members) -> None:
         """Replaces the learned addresses."""
         before = self._configured if self._cluster is None else self._voters

@@ -6,79 +6,73 @@ keep-alive for the valid leases accompanies the hello.
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from typing import Any, Literal, Protocol
+from typing import TYPE_CHECKING, Any, Literal, Protocol
 
 from ..errors import HoldfastError, error_from
-from .address_book import AddressBook
 from .platform import Cancel, Fields, Platform, Wire
+from .policy import LONGEST_WAIT_MS
 from .renewal import Renewal
 from .wire import frame_of, messages_of
 
+if TYPE_CHECKING:
+    from .link import Link
+
 #: How far an attempt has come. The stage "reached" means that the host has accepted it.
 Stage = Literal["dialled", "reached", "open"]
-#: The longest time for which an accepted handshake is kept.
-KEPT_MS = 60_000
+MAX_LEASES_IN_HELLO = 10_000
 
 
 class AttemptOwner(Protocol):
+    def choose(self, attempt: Attempt, addresses: list[str]) -> str | None:
+        """Returns which of the name's addresses to dial, or None to try them in turn."""
+
     def on_progress(self, attempt: Attempt) -> None:
         """Called when the attempt has reached a new stage."""
 
     def on_overdue(self, attempt: Attempt, reason: str) -> None:
         """Called when an attempt that the host has accepted is overdue. The attempt continues."""
 
-    def on_welcome(self, attempt: Attempt, welcome: Fields, rest: list[dict[str, Any]]) -> None: ...
+    def on_welcome(self, attempt: Attempt, welcome: Fields) -> None:
+        """Called when the node's welcome arrives, and after each further frame until `use`."""
+
     def on_failed(self, attempt: Attempt, reason: str, refusal: HoldfastError | None) -> None: ...
 
 
-class Listener(Protocol):
-    """Receives the events of a connection after its welcome message."""
-
-    def on_frame(self, frame: bytes) -> None: ...
-    def on_lost(self, reason: str) -> None: ...
-
-
 class Attempt:
-    def __init__(self, platform: Platform, owner: AttemptOwner, at: int, url: str) -> None:
+    """The attempt of a move sends no hello until its owner calls `greet`."""
+
+    def __init__(
+        self, platform: Platform, link: Link, owner: AttemptOwner, at: int, is_move: bool = False
+    ) -> None:
         self._platform = platform
+        self._link = link
         self._owner = owner
-        self.listener: Listener | None = None
-        self.stage: Stage = "dialled"
-        self.is_overdue = False
-        #: If True, the hello message is not sent until the owner calls `greet`.
-        self.defers_hello = False
+        self._is_move = is_move
         #: The index of this endpoint in the list of endpoints.
         self.at = at
-        self.url = url
-        #: If set, the book decides which clusters the client accepts.
-        self.book: AddressBook | None = None
+        self.url = link.urls[at]
+        self.address: str | None = None
+        self.stage: Stage = "dialled"
+        self.is_overdue = self._is_used = self._is_over = False
         self.wire: Wire | None = None
-        #: The keep-alive that was sent with the hello message. The owner handles its response, so
-        #: that the response has no effect if the owner rejects the node.
+        #: The keep-alive that was sent with the hello message.
         self.renewal: Renewal | None = None
+        self.welcome: Fields | None = None
+        #: The time from the hello to the welcome.
+        self.round_trip = self._greeted_at = 0.0
         self._timer: Cancel | None = None
-        self._kept_until = platform.now() + KEPT_MS
-        self._hello: dict[str, Any] = {}
-        self._leases: Callable[[], list[str]] = list
-        self._make_renewal: Callable[[], Renewal | None] = lambda: None
+        self._hello: dict[str, Any] = {"v": 1, "client": link.client}
         self._leases_in_hello: list[str] = []
-        #: The messages that arrived before the welcome message.
+        #: The messages other than the welcome that have arrived before `use`.
         self._early: list[dict[str, Any]] = []
-        self._is_over = False
 
-    def start(
-        self,
-        within_ms: float,
-        client: str,
-        leases: Callable[[], list[str]],
-        make_renewal: Callable[[], Renewal | None],
-    ) -> None:
-        self._hello = {"v": 1, "client": client}
-        self._leases = leases
-        self._make_renewal = make_renewal
-        self._timer = self._platform.after(within_ms, lambda: self.mark_overdue(within_ms))
+    def start(self) -> None:
+        within = self._link.policy.handshake(self._link.has_password or self.url.startswith("wss:"))
+        self._timer = self._platform.after(within, lambda: self._overdue(within))
         self._platform.token(self._dial)
+
+    def _leases(self) -> list[str]:
+        return self._link.owner.leases()[:MAX_LEASES_IN_HELLO]
 
     @property
     def covers_all_leases(self) -> bool:
@@ -88,26 +82,23 @@ class Attempt:
         """
         return set(self._leases()) <= set(self._leases_in_hello)
 
-    def mark_overdue(self, within_ms: float) -> None:
-        """Reports that the node has not responded in time. Only the first report counts."""
-        if self.is_overdue:
-            return
+    def _overdue(self, within_ms: float) -> None:
         reason = f"no answer within {within_ms:.0f} ms"
         if self.stage == "dialled":
             self.fail(reason)
             return
         self.is_overdue = True
-        self._cancel_timer()
         self._timer = self._platform.after(
-            self._kept_until - self._platform.now(),
-            lambda: self.fail(f"no answer within {KEPT_MS} ms"),
+            LONGEST_WAIT_MS - within_ms, lambda: self.fail(f"no answer within {LONGEST_WAIT_MS} ms")
         )
         self._owner.on_overdue(self, reason)
 
-    def use(self, listener: Listener) -> None:
-        """Starts to use the connection, which ends the time limit of the attempt."""
-        self.listener = listener
+    def use(self) -> list[dict[str, Any]]:
+        """Hands the connection to the link, and returns the messages that have arrived so far."""
+        self._is_used = True
         self._cancel_timer()
+        early, self._early = self._early, []
+        return early
 
     def _cancel_timer(self) -> None:
         if self._timer is not None:
@@ -132,6 +123,10 @@ class Attempt:
             self._hello["token"] = token
         self.wire = self._platform.dial(self.url, self)
 
+    def choose(self, addresses: list[str]) -> str | None:
+        self.address = self._owner.choose(self, addresses)
+        return self.address
+
     def on_reached(self) -> None:
         if not self._is_over:
             self.stage = "reached"
@@ -141,7 +136,7 @@ class Attempt:
         if self._is_over or self.wire is None:
             return
         self.stage = "open"
-        if not self.defers_hello:
+        if not self._is_move:
             self.greet()
         if not self._is_over:
             self._owner.on_progress(self)
@@ -152,46 +147,54 @@ class Attempt:
             return
         leases = self._leases_in_hello = self._leases()
         hello = {**self._hello, "leases": leases} if leases else self._hello
-        self.renewal = self._make_renewal()
+        self._greeted_at = self._platform.now()
+        self.renewal = self._link.owner.renewal()
         following = [] if self.renewal is None else [self.renewal.request]
         self.wire.send(frame_of([{"hello": hello}, *following]))
 
     def on_frame(self, frame: bytes) -> None:
         if self._is_over:
             return
-        if self.listener is not None:
-            self.listener.on_frame(frame)
-            return
         try:
             messages = messages_of(frame)
         except ValueError as error:
-            self.fail(f"the node sent a malformed frame: {error}")
+            self.on_close(f"the node sent a malformed frame: {error}", None)
+            return
+        if self._is_used:
+            self._link.receive(messages)
+            return
+        for message in messages:
+            # Nodes up to version 0.3.0 may answer the keep-alive before they send the welcome.
+            is_greeting = self.renewal is None or "welcome" in message or message.get("id") == 0
+            if self.welcome is None and is_greeting:
+                self._greeted(message)
+            else:
+                self._early.append(message)
+        # Another cluster would report that the leases have ended, so its welcome is checked first.
+        if self.welcome is None or self._is_over:
             return
         if self.renewal is not None:
-            # Nodes up to version 0.3.0 may answer the keep-alive before they send the welcome.
-            while messages and "welcome" not in messages[0] and messages[0].get("id") != 0:
-                self._early.append(messages.pop(0))
-            if not messages:
-                return
-        first: Fields = messages[0] if messages else {}
-        welcome = first.get("welcome")
+            self.renewal.receive(self._early)
+        if not self._is_over:  # The callback of a lost lease may have closed the client.
+            self._owner.on_welcome(self, self.welcome)
+
+    def _greeted(self, message: Fields) -> None:
+        welcome, told, book = message.get("welcome"), message.get("error"), self._link.book
         if not isinstance(welcome, dict):
-            told = first.get("error")
-            reason = error_from(told).message if isinstance(told, dict) else "not a Holdfast node"
-            self.fail(reason)
-            return
-        objection = self.book.objection_to(self.at, welcome.get("clusterId")) if self.book else None
-        if objection is not None:
+            self.fail(error_from(told).message if isinstance(told, dict) else "not a Holdfast node")
+        elif self._is_move and welcome.get("clusterId") != self._link.cluster:
+            self.fail("the node belongs to another cluster")
+        elif book and (objection := book.objection_to(self.at, welcome.get("clusterId"))):
             self.fail(objection)
-            return
-        rest, self._early = [*self._early, *messages[1:]], []
-        self._owner.on_welcome(self, welcome, rest)
+        else:
+            self.welcome = welcome
+            self.round_trip = self._platform.now() - self._greeted_at
 
     def on_close(self, reason: str, refusal: Fields | None) -> None:
         if self._is_over:
             return
-        if self.listener is not None:
-            self.listener.on_lost(reason)
+        if self._is_used:
+            self._link.rotate(reason)
         else:
             self.fail(reason, None if refusal is None else error_from(refusal))
 

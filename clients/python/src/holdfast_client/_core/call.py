@@ -151,8 +151,6 @@ def _ignore(_ok: Fields | None, _error: HoldfastError | None) -> None:
 
 class Call:
     __slots__ = (
-        "answer_by",
-        "answer_within",
         "attempts",
         "bytes",
         "deadline",
@@ -165,7 +163,6 @@ class Call:
         "last_failure",
         "lease",
         "limit",
-        "longest_answer",
         "on_position",
         "on_removed",
         "op",
@@ -208,12 +205,6 @@ class Call:
         self.limit = FOREVER
         #: The time at which the wait in the cluster times out.
         self.wait_end = FOREVER
-        #: If no response arrives within this time, the client suspects that the connection is dead.
-        self.answer_within = 4000.0
-        #: The upper limit for the response timeout, which is extended when large requests are ahead
-        #: of this request.
-        self.longest_answer = FOREVER
-        self.answer_by = FOREVER
         #: The size of the request while it is in flight.
         self.bytes = 0
         self.settled = False

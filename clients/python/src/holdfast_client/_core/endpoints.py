@@ -28,6 +28,18 @@ def urls_of(endpoints: Union[str, Sequence[str]], has_tls_options: bool = False)
     return urls
 
 
+def preferred_among(
+    urls: list[str], preferred: Union[str, Sequence[str]], has_tls_options: bool
+) -> list[str]:
+    """Returns the URLs of the preferred endpoints, each of which must be among `urls`."""
+    known = {url.lower(): url for url in urls}
+    wanted = urls_of(preferred, has_tls_options) if "".join(preferred).strip(", ") else []
+    for url in wanted:
+        if url.lower() not in known:
+            raise invalid("preferred_endpoints", f'among the endpoints; "{shown(url)}" is not')
+    return [known[url.lower()] for url in wanted]
+
+
 def _url(endpoint: str, usual_scheme: str) -> str:
     found = _FORM.fullmatch(endpoint)
     if found is None or int(found[3] or _PORT) > 65_535:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+from collections.abc import Sequence
 from typing import Any
 
 from ..errors import HoldfastError
@@ -14,7 +15,7 @@ from .keepalive import KeepAlive
 from .link import Link
 from .placement import Placement
 from .platform import FOREVER, Fields, Platform
-from .renewal import Probe, Renewal
+from .renewal import Renewal
 from .requests import Requests
 from .service import Service
 from .streams import Streams
@@ -39,12 +40,13 @@ class Engine:
         *,
         has_password: bool = False,
         is_guess: bool = False,
+        preferred: Sequence[str] = (),
     ) -> None:
         self.platform = platform
-        self.link = Link(platform, urls, client, has_password)
+        self.link = Link(platform, urls, client, has_password, preferred)
         self.service = Service(platform, self.link)
         self.requests = Requests(platform, self.link, self.service.on_service)
-        self.keepalive = KeepAlive(platform, self.requests, self.link.patience)
+        self.keepalive = KeepAlive(platform, self.requests, self.link.policy)
         self.streams = Streams(platform, self.requests, self.link)
         self.placement = Placement(
             platform, self.link, self.requests, lambda: len(self.streams) > 0
@@ -53,8 +55,6 @@ class Engine:
         self.link.owner = self
         self.requests.on_event = self.keepalive.on_event
         self.service.requests = self.requests
-        self.service.shortest_ttl = self.shortest_ttl
-        self.service.is_busy = self._is_busy
         self._is_guess = is_guess
         self._cluster: str | None = None
         self._told_unreachable = False
@@ -77,7 +77,7 @@ class Engine:
         self.streams.close(error)
         self.requests.close(error)
         self.link.close()
-        self.service.close()
+        self.service.become("closed")
 
     @property
     def has_found_no_cluster(self) -> bool:
@@ -87,10 +87,15 @@ class Engine:
     # Called by Link.
 
     def is_needed(self) -> bool:
-        return self._is_busy() or (self._discovery is not None and self._discovery.is_active)
+        is_discovering = self._discovery is not None and self._discovery.is_active
+        return self.is_busy() or len(self.keepalive) > 0 or is_discovering
 
-    def _is_busy(self) -> bool:
-        return self.requests.is_busy or len(self.streams) > 0 or len(self.keepalive) > 0
+    def is_busy(self) -> bool:
+        """Returns whether a call, a wait or a stream is open."""
+        return self.requests.is_busy or len(self.streams) > 0
+
+    def bytes_ahead(self) -> int:
+        return self.requests.bytes_ahead
 
     def leases(self) -> list[str]:
         return [lease.id for lease in self.keepalive.leases()]
@@ -103,8 +108,8 @@ class Engine:
     def shortest_ttl(self) -> float:
         return self.keepalive.shortest_ttl
 
-    def probe(self) -> Probe | None:
-        return self.keepalive.probe()
+    def renewal(self) -> Renewal | None:
+        return self.keepalive.for_hello()
 
     def next_request_id(self) -> int:
         return self.requests.next_id()
@@ -116,11 +121,9 @@ class Engine:
             self.requests.doubt_all()
             self.streams.other_cluster()
         self._cluster = cluster
-        if self._told_unreachable:
-            log.warning("connected again")
-            self._told_unreachable = False
-        self.service.connected(welcome.get("leader"))
-        self.placement.connected(welcome)
+        self._log_recovery()
+        self.service.become("no-quorum" if welcome.get("leader") is None else "ready")
+        self.placement.connected()
         self.requests.connected()
         # Restart streams after the resent requests and in the same frame, so that a watch sees
         # earlier writes.
@@ -129,6 +132,16 @@ class Engine:
         if self._discovery is not None and self.link.is_open:
             self._discovery.connected(cluster)
         self.requests.flush()
+
+    def on_state(self, state: str) -> None:
+        if state == "ready":
+            self._log_recovery()
+        self.service.become(state)
+
+    def _log_recovery(self) -> None:
+        if self._told_unreachable:
+            log.warning("connected again")
+            self._told_unreachable = False
 
     def on_messages(self, messages: list[dict[str, Any]]) -> None:
         self.requests.receive(messages)
@@ -145,7 +158,7 @@ class Engine:
         self._stop_discovery()
         self.streams.disconnected()
         self.requests.disconnected()
-        self.service.disconnected()
+        self.service.become("connecting")
 
     def on_unreachable(self, for_ms: float, refusal: HoldfastError | None) -> None:
         failure = self.link.last_failure

@@ -12,12 +12,11 @@ from typing import Callable
 from ..errors import HoldfastError, LockLost, blame, loss_reason
 from .call import KEEPALIVE, RELEASE, STREAM, Call
 from .lease import Lease, Tenant
-from .patience import Patience
 from .platform import FOREVER, DeadlineTimer, Fields, Platform
-from .renewal import Probe, Renewal
+from .policy import Policy
+from .renewal import Renewal
 from .requests import Requests
 
-LONGEST_SILENCE_MS = 4000
 #: The fraction of the TTL after which a failed keep-alive is retried.
 SOON = 1 / 12
 #: Timers may stop during system suspend, so the clock is also polled at this interval.
@@ -34,10 +33,10 @@ _ITEM_LOSSES = {
 
 
 class KeepAlive:
-    def __init__(self, platform: Platform, requests: Requests, patience: Patience) -> None:
+    def __init__(self, platform: Platform, requests: Requests, policy: Policy) -> None:
         self._platform = platform
         self._requests = requests
-        self._patience = patience
+        self._policy = policy
         self._leases: dict[str, Lease] = {}
         self._timer = DeadlineTimer(platform, self._look)
         #: When the newest keep-alive for any lease was sent, or the first lease was requested.
@@ -91,14 +90,17 @@ class KeepAlive:
     def stop(self) -> None:
         self._timer.stop()
 
-    def probe(self) -> Probe | None:
+    def for_hello(self) -> Renewal | None:
         """Builds a keep-alive for the most urgent leases, to be sent on a new connection.
 
         Returns None if no lease is valid.
         """
         valid = [lease for lease in self.leases() if lease.remaining > 0]
         valid.sort(key=lambda lease: lease.deadline)
-        return self._request(valid[:MAX_LEASES], int(self._platform.now())) if valid else None
+        if not valid:
+            return None
+        params, on_answer = self._request(valid[:MAX_LEASES], int(self._platform.now()))
+        return Renewal(self._requests.next_id(), params, on_answer)
 
     # Messages from the cluster.
 
@@ -118,13 +120,11 @@ class KeepAlive:
     def _covered_by(self, renewal: Renewal) -> set[str]:
         """Returns the ids of the leases that need no further keep-alive on a new connection.
 
-        A crowded node gets a moment to answer the keep-alive that accompanied the hello, if the
+        The node gets a moment to answer the keep-alive that accompanied the hello, if the
         lease has time.
         """
         listed = set(renewal.leases)
         covered = set(listed) if renewal.state == "answered" else set()
-        if not self._patience.is_crowded:
-            return covered
         now = self._platform.now()
         for lease in (lease for lease in self.leases() if lease.id in listed):
             # A keep-alive that was due during the handshake has been skipped.
@@ -221,7 +221,7 @@ class KeepAlive:
         for lease in leases:
             lease.check()
             lease.kept_alive_at = stamp
-        if not self._requests.is_connected and self._patience.is_crowded:
+        if not self._requests.is_connected:
             return  # The next connection renews the leases anyway.
 
         params, on_answer = self._request(leases, stamp)
@@ -234,27 +234,21 @@ class KeepAlive:
 
         call = Call("lease.keepalive", params, done, KEEPALIVE)
         shortest = min(lease.ttl for lease in leases)
-        left = min((lease.remaining for lease in leases if lease.remaining > 0), default=0)
-        # If the response is overdue, enough time must remain to renew the leases over another
-        # connection.
-        patience = max(left / 2, shortest / 20)
-        call.answer_within = min(LONGEST_SILENCE_MS, shortest / 4, patience)
-        call.longest_answer = max(left * 0.7, call.answer_within)
+        left = min((lease.remaining for lease in leases if lease.remaining > 0), default=FOREVER)
+        self._policy.renewing(stamp, left)
         # If a node keeps rejecting this keep-alive, stop retrying when the next keep-alive is due.
         # The next keep-alive extends the leases further.
         call.retry_until = stamp + shortest / 3
-        # Accept the response for as long as it can renew a lease, even after the next keep-alive
-        # was sent. While the client is disconnected, the next keep-alive replaces this keep-alive.
-        longest = max(lease.ttl for lease in leases)
-        self._requests.run(call, longest if self._requests.is_connected else shortest / 3)
+        # Accept the response for as long as it can renew a lease, even after the next keep-alive.
+        self._requests.run(call, max(lease.ttl for lease in leases))
 
-    def _request(self, leases: list[Lease], stamp: int) -> Probe:
+    def _request(self, leases: list[Lease], stamp: int) -> tuple[Fields, Callable[[Fields], None]]:
         def on_answer(ok: Fields) -> None:
-            self._patience.renewed(ok.get("crowded") is True)
+            self._policy.paced(ok.get("paceMs"), ok.get("crowded") is True)
             for status in ok.get("leases") or []:
                 self._kept(status, stamp)
 
-        return Probe({"leases": [lease.id for lease in leases], "stamp": stamp}, on_answer)
+        return {"leases": [lease.id for lease in leases], "stamp": stamp}, on_answer
 
     def _kept(self, status: Fields, stamp: float) -> None:
         lease = self._leases.get(str(status.get("lease")))

@@ -1,32 +1,34 @@
 """Manages the client's single connection.
 
 The client looks for a node (search.py) only when a request needs a connection, and placement.py may
-move it later. While a lease is valid, a suspect connection stays in use until the search has found
-a better connection.
+move it later. A connection that is in doubt (prober.py) stays in use until the search has found a
+better connection.
 """
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import Any, Callable, Protocol
 
 from ..errors import HoldfastError
 from .address_book import AddressBook
 from .attempt import Attempt
-from .dialling import Circumstances, reconnect_delay, welcome_within
 from .endpoints import shown
-from .patience import Patience
-from .platform import FOREVER, Fields, Platform
-from .renewal import Probe, Renewal
-from .search import Search
-from .wire import messages_of
+from .platform import Fields, Platform
+from .policy import Doubt, Policy
+from .prober import Prober
+from .renewal import Renewal
+from .search import NOT_SERVING, Search
 
 #: A connection that breaks within this time counts as a failed connection attempt.
 LASTING_MS = 1000
 #: Rejections within this time of a token refresh are assumed to refer to the old token.
 RENEWED_MS = 400
-#: An incomplete frame that makes no progress for this long is considered stalled.
-STALLED_MS = 2000
-SMALL_BYTES = 1024
+_REASONS: dict[Doubt, str] = {
+    "silent": "a request got no response",
+    "not_serving": NOT_SERVING,
+    "not_renewing": "a keep-alive got no response",
+}
 
 
 class LinkOwner(Protocol):
@@ -34,11 +36,14 @@ class LinkOwner(Protocol):
     def leases(self) -> list[str]: ...
     def lease_left(self) -> float: ...
     def shortest_ttl(self) -> float: ...
-    def probe(self) -> Probe | None: ...
+    def is_busy(self) -> bool: ...
+    def bytes_ahead(self) -> int: ...
+    def renewal(self) -> Renewal | None: ...
     def next_request_id(self) -> int: ...
     def on_open(self, welcome: Fields, renewal: Renewal | None) -> None: ...
     def on_messages(self, messages: list[dict[str, Any]]) -> None: ...
     def on_down(self, reason: str) -> None: ...
+    def on_state(self, state: str) -> None: ...
     def on_stay(self) -> None: ...
     def on_moving(self) -> None: ...
     def on_unreachable(self, for_ms: float, refusal: HoldfastError | None) -> None: ...
@@ -46,19 +51,26 @@ class LinkOwner(Protocol):
 
 class Link:
     def __init__(
-        self, platform: Platform, urls: list[str], client: str, has_password: bool
+        self,
+        platform: Platform,
+        urls: list[str],
+        client: str,
+        has_password: bool,
+        preferred: Sequence[str],
     ) -> None:
         self._platform = platform
         self.urls = urls
-        self._client = client
-        self._has_password = has_password
+        self.client = client
+        self.has_password = has_password
         self.owner: LinkOwner
-        self.patience = Patience(platform)
+        self.policy = Policy()
         self._search = Search(platform, self)
         #: In the state "changing", the owner is being told of a lost connection and must not dial.
         self._state = "down"
+        self._preferred = [urls.index(url) for url in preferred]
         # A random start spreads clients with the same list over the nodes.
-        self._home = int(platform.random() * len(urls))
+        homes = self._preferred or range(len(urls))
+        self._home = homes[int(platform.random() * len(homes))]
         #: Set if the client discovers members. `urls` is then the book's list, which grows.
         self.book: AddressBook | None = None
         #: The endpoint of the current or most recent connection.
@@ -66,8 +78,8 @@ class Link:
         self._since = 0.0
         self._opened_at = 0.0
         self._renewed_at = float("-inf")
-        self.heard_at = 0.0
-        self._partial = (0, 0.0)
+        self.cluster: object = None
+        self.prober: Prober | None = None
         self._current: Attempt | None = None
         self._failures: dict[str, str] = {}
         #: Cancels the move that is in progress. None at all other times.
@@ -77,15 +89,15 @@ class Link:
 
     @property
     def home(self) -> int:
-        return self._home if self.book is None else self.book.home
+        return self._home if self.book is None or self._preferred else self.book.home
+
+    def prefers(self, at: int | None) -> bool:
+        """Whether the user prefers this endpoint, or has no preference."""
+        return not self._preferred or at in self._preferred
 
     @property
     def is_open(self) -> bool:
         return self._state == "open"
-
-    @property
-    def has_valid_lease(self) -> bool:
-        return self.owner.lease_left() < FOREVER
 
     @property
     def has_new_tokens(self) -> bool:
@@ -98,14 +110,6 @@ class Link:
         for url, reason in self._failures.items():
             reasons.setdefault(reason, []).append(url)
         return "; ".join(f"{', '.join(urls)}: {reason}" for reason, urls in reasons.items())
-
-    def is_receiving(self, now: float) -> bool:
-        """Returns True if an incomplete frame is still making progress."""
-        wire = self._current.wire if self._current is not None else None
-        size = wire.partial_bytes if wire is not None else 0
-        if size != self._partial[0]:
-            self._partial = (size, now)
-        return size > SMALL_BYTES and now - self._partial[1] < STALLED_MS
 
     def want(self) -> None:
         """Starts connecting, because a request needs a connection."""
@@ -128,54 +132,14 @@ class Link:
                 self._search.stop()  # Pending attempts have obtained the old token.
             self.rotate(reason)
 
-    def rotate(self, reason: str) -> None:
-        """Closes the current connection and dials the next endpoint."""
-        if self.is_open:
-            self._down(reason)
-
     @property
-    def is_in_doubt(self) -> bool:
-        """True while the client is searching for a replacement for the open connection."""
-        return self.is_open and self._search.is_active
-
-    def doubt(self, reason: str) -> None:
-        """Reports that the open connection is dead or slow, or that its node cannot serve requests.
-
-        If a lease is valid, a late response may still renew the lease, so the connection is kept
-        until another connection has renewed the lease. If no lease is valid, the connection is
-        closed immediately, or as soon as a pending handshake is complete. Call this method
-        repeatedly for as long as the problem lasts.
-        """
-        if self._current is None:
-            return
-        if self.stop_move is not None:
-            # The move may be waiting for a dead host, and the leases cannot wait that long.
-            self.stay()
-            self.owner.on_stay()
-        has_lease = self.owner.probe() is not None
-        if not self.is_open:  # The callback of a lost lease has closed the client.
-            return
-        if self.is_in_doubt:
-            self._search.start()
-            if not has_lease:
-                self._search.take_candidate()
-        elif has_lease:
-            self.note_failure(self._current, reason)
-            self._search.failed_rounds = 0
-            self._search.start()
-        else:
-            self.patience.failed()
-            self._down(reason)
-
-    def trust(self) -> None:
-        """Stops the search for a replacement, because the open connection delivered a response."""
-        self._search.stop()
-        self._failures.clear()
+    def doubt(self) -> Doubt | None:
+        return None if self.prober is None else self.prober.doubt
 
     @property
     def may_move(self) -> bool:
-        is_settled = self.is_open and not self.is_in_doubt and self.stop_move is None
-        return is_settled and len(self.urls) > 1 and not self._has_password
+        is_settled = self.is_open and not self.doubt and self.stop_move is None
+        return is_settled and len(self.urls) > 1 and not self.has_password
 
     def stay(self) -> None:
         """Cancels the move that is in progress, if any. The caller must flush the requests."""
@@ -184,15 +148,6 @@ class Link:
         self.stop_move = None
         self.is_holding = False
 
-    def move_to(self, attempt: Attempt, welcome: Fields, rest: list[dict[str, Any]]) -> None:
-        self._drop()
-        self._state = "changing"
-        self.owner.on_moving()
-        if self._state == "changing":
-            self._use(attempt, welcome, rest)
-        else:
-            attempt.drop()
-
     def close(self) -> None:
         self._state = "closed"
         self._search.stop()
@@ -200,14 +155,14 @@ class Link:
 
     def _drop(self) -> None:
         self.stay()
+        if self.prober is not None:
+            self.prober.stop()
+            self.prober = None
         if self._current is not None:
             self._current.drop()
             self._current = None
 
     # Called by Search.
-
-    def is_needed(self) -> bool:
-        return self.owner.is_needed()
 
     def order(self) -> list[int]:
         """After a failure, the order starts at another endpoint and ends with the failed one."""
@@ -218,89 +173,86 @@ class Link:
             order = [(home + n) % count for n in range(count)]
         else:
             others = [(self.at + n) % count for n in range(1, count)]
-            first = int(self._platform.random() * len(others))
-            order = [*others[first:], *others[:first], self.at]
-        # Homes are spread evenly, so a fleet that prefers them also fills a restarted node.
-        if self.at != home and home in order and self.patience.is_crowded:
-            order.sort(key=lambda at: at != home)
-        return order
+            start = int(self._platform.random() * len(others))
+            order = [*others[start:], *others[:start], self.at]
+        # Homes are spread evenly, so a fleet that dials them first also fills a restarted node.
+        first = [home, *(at for at in order if at in self._preferred)]
+        return list(dict.fromkeys([*(at for at in first if at != self.at and at in order), *order]))
 
-    def circumstances(self) -> Circumstances:
-        count = len(self.book or self.urls)
-        tried = self._search.endpoints
-        if self._current is not None:
-            tried.add(self._current.at)
-        return Circumstances(
-            self.patience,
-            is_reconnect=self.at is not None,
-            is_replacing=self.is_open,
-            has_password=self._has_password,
-            has_untried_node=count == 1 or len(tried) < count,
-            lease_left=self.owner.lease_left(),
-        )
-
-    def start(self, attempt: Attempt) -> None:
-        attempt.book = self.book
-        is_slow = self._has_password or attempt.url.startswith("wss:")
-        within_ms = welcome_within(is_slow, self.owner.lease_left(), len(self.urls))
-        attempt.start(within_ms, self._client, lambda: self.owner.leases()[:10_000], self.renewal)
-
-    def renewal(self) -> Renewal | None:
-        probe = self.owner.probe()
-        return None if probe is None else Renewal(self.owner.next_request_id(), probe)
-
-    def note_failure(self, attempt: Attempt, reason: str) -> None:
+    def on_failed(self, attempt: Attempt, reason: str) -> None:
+        """Called when an attempt has failed or is overdue."""
         self._failures[shown(attempt.url)] = reason
+        if self.doubt:
+            self.owner.on_state("connecting" if self.doubt == "silent" else "no-quorum")
 
-    def on_round_failed(self, refusals: list[HoldfastError]) -> None:
-        if not self.is_open:
-            refusal = refusals[0] if len(refusals) == len(self.book or self.urls) else None
-            self.owner.on_unreachable(self._platform.now() - self._since, refusal)
+    def on_round_failed(self, refusal: HoldfastError | None) -> None:
+        """Called when no endpoint has responded in time. `refusal` is set if all have refused."""
+        for_ms = self._platform.now() - self._since
+        self.owner.on_unreachable(for_ms, None if self.is_open else refusal)
 
-    def on_found(self, attempt: Attempt, welcome: Fields, rest: list[dict[str, Any]]) -> None:
+    def use(self, attempt: Attempt, welcome: Fields, is_move: bool = False) -> None:
+        """Takes over the connection of `attempt`, which replaces the open connection, if any."""
+        now, doubt = self._platform.now(), self.doubt
         if self.is_open:
-            self.patience.failed()
+            self.policy.replaced(now)
             self._drop()
             self._state = "changing"
-            self.owner.on_down("another connection responded sooner")
-        self._use(attempt, welcome, rest)
-
-    def _use(self, attempt: Attempt, welcome: Fields, rest: list[dict[str, Any]]) -> None:
-        if self._state != "closed" and attempt.renewal is not None:
-            # The response may end a lease, whose callback must not start another search.
-            self._state = "changing"
-            attempt.renewal.receive(rest)
-        if self._state == "closed":  # A callback has closed the client.
+            if is_move:
+                self.owner.on_moving()
+            else:
+                self.owner.on_down(_REASONS[doubt or "silent"])
+        if self._state == "closed" or attempt.wire is None:  # A callback has closed the client.
             attempt.drop()
             return
-        attempt.use(self)
-        self._current = attempt
-        self.at = attempt.at
-        self._state = "open"
-        self._opened_at = self.heard_at = self._platform.now()
+        early = attempt.use()
+        self._current, self.at, self.cluster = attempt, attempt.at, welcome.get("clusterId")
+        self._state, self._opened_at = "open", now
         self._failures.clear()
-        self.patience.connected()
+        self.policy.paced(welcome.get("paceMs"))
+        self.policy.connected(now, attempt.round_trip, welcome.get("serving") is not False)
+        self.prober = Prober(self._platform, self, attempt.wire, "paceMs" in welcome)
         self.owner.on_open(welcome, attempt.renewal)
-        if self.is_open and rest:
-            self.owner.on_messages(rest)
+        if self.is_open and early:
+            self.owner.on_messages(early)
+        if self.prober is not None:
+            self.prober.review(now)
 
     # The following methods handle the open connection.
 
-    def on_frame(self, frame: bytes) -> None:
-        self.heard_at = self._platform.now()
-        try:
-            messages = messages_of(frame)
-        except ValueError as error:
-            self._down(f"the node sent a malformed frame: {error}")
-            return
+    def receive(self, messages: list[dict[str, Any]]) -> None:
+        if self.prober is not None:
+            self.prober.received(messages)
         if self._current is not None and self._current.renewal is not None:
             self._current.renewal.receive(messages)
         self.owner.on_messages(messages)
+        if self.prober is not None and self.prober.doubt:
+            self.prober.review(self._platform.now())
 
-    def on_lost(self, reason: str) -> None:
-        self._down(reason)
+    def on_verdict(self, doubt: Doubt | None, is_new: bool) -> None:
+        """Called repeatedly while the connection is in doubt, and once when the doubt is over."""
+        if doubt is None:
+            self._search.stop()
+            self._failures.clear()
+            self.owner.on_state("ready")
+            return
+        if not self._failures:
+            self._since = self._platform.now()
+            self._search.failed_rounds = 0
+        if is_new and self._current is not None:
+            self._failures[shown(self._current.url)] = _REASONS[doubt]
+        if self.owner.is_needed():
+            self._search.start()
+        if self.stop_move is not None:
+            self.stay()
+            self.owner.on_stay()
+        if is_new and doubt == "not_serving":
+            self.owner.on_state("no-quorum")
 
-    def _down(self, reason: str) -> None:
+    def on_dead(self) -> None:
+        self.rotate(_REASONS["silent"])
+
+    def rotate(self, reason: str) -> None:
+        """Gives up the open connection, which may have closed already, and dials the next node."""
         if not self.is_open:
             return
         if self._current is not None:
@@ -308,7 +260,6 @@ class Link:
         self._drop()
         self._state = "changing"
         self._since = self._platform.now()
-        self.patience.disconnected()
         has_lasted = self._since - self._opened_at >= LASTING_MS
         if has_lasted:
             self._search.failed_rounds = 0
@@ -321,9 +272,7 @@ class Link:
             self._search.stop()
         elif not has_lasted:
             self._search.resume()
-        elif self.patience.is_crowded:
-            left, ttl = self.owner.lease_left(), self.owner.shortest_ttl()
-            self._search.restart(reconnect_delay(left, ttl))
         else:
-            self._search.restart(0)
-        self._search.take_candidate()
+            left, ttl = self.owner.lease_left(), self.owner.shortest_ttl()
+            self._search.restart(self.policy.reconnect_delay(left, ttl))
+        self._search.take_welcomed()

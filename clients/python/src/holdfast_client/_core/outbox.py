@@ -17,9 +17,6 @@ MAX_BYTES = 1_572_864
 MAX_MESSAGES = 10_000
 #: Requests below this size do not noticeably delay others.
 LARGE_BYTES = 65_536
-#: The assumed bandwidth, 2 Mbit/s, until a connection proves to be slower.
-BYTES_PER_MS = 256.0
-MIN_BYTES_PER_MS = 8.0
 
 
 class Outbox:
@@ -39,8 +36,7 @@ class Outbox:
         self._is_planned = False
         #: True if the last frame contained one request, so the caller is probably not concurrent.
         self._is_sequential = False
-        self._bytes = 0
-        self._bytes_per_ms = BYTES_PER_MS
+        self.bytes = 0
 
     def add(self, call: Call, is_alone: bool = False) -> None:
         """`is_alone` means that the client has no other open request."""
@@ -58,17 +54,12 @@ class Outbox:
         """Discards all unsent requests. Called when the connection has closed."""
         self._queue.clear()
         self._cancels.clear()
-        self._bytes = 0
-
-    def on_silence(self) -> None:
-        """Lowers the bandwidth estimate after a timeout, if much data is in flight."""
-        if self._bytes >= LARGE_BYTES:
-            self._bytes_per_ms = max(self._bytes_per_ms / 2, MIN_BYTES_PER_MS)
+        self.bytes = 0
 
     def settled(self, call: Call) -> None:
         """Stops counting `call` as in flight on this connection."""
         if call.bytes:
-            self._bytes = max(self._bytes - call.bytes, 0)
+            self.bytes = max(self.bytes - call.bytes, 0)
             call.bytes = 0
             if self._queue:
                 self._plan()
@@ -82,29 +73,30 @@ class Outbox:
         self._is_planned = False
         if not self._link.is_open or not (self._queue or self._cancels):
             return
-        before = self._bytes
-        ready = self._ready()
+        now, before = self._platform.now(), self.bytes
+        ready = self._ready(now)
         self._is_sequential = len(ready) == 1
         cancels, self._cancels = self._cancels, []
         # The caller has given up, so cancel the request. Only its outcome still matters.
         cancels += [one.id for one in ready if one.settled and one.undo is not None]
-        if self._bytes - before >= LARGE_BYTES:
+        if self.bytes - before >= LARGE_BYTES:
             # A node processes only complete frames, so a keep-alive must not share a frame with a
             # large value.
             self._send([one for one in ready if one.policy is KEEPALIVE], [])
             ready = [one for one in ready if one.policy is not KEEPALIVE]
         self._send(ready, cancels)
+        if self._link.prober is not None:
+            self._link.prober.review(now)
 
-    def _ready(self) -> list[Call]:
+    def _ready(self, now: float) -> list[Call]:
         """Removes and returns the calls that may be sent now, in order."""
-        now = self._platform.now()
         ready: list[Call] = []
         rest: list[Call] = []
         for call in self._queue:
             if call.state is not State.QUEUED:
                 continue
             size = size_of(call.params) if call.policy.is_limited else 0
-            is_full = self._bytes > 0 and self._bytes + size > MAX_BYTES
+            is_full = self.bytes > 0 and self.bytes + size > MAX_BYTES
             # Releases and keep-alives are always sent. Requests that wait in the cluster do not
             # count towards the limit while they wait.
             is_held = self._link.is_holding and call.policy is not KEEPALIVE
@@ -112,10 +104,10 @@ class Outbox:
                 rest.append(call)
                 continue
             call.bytes = size
-            self._bytes += size
+            self.bytes += size
             call.state = State.IN_FLIGHT
-            transfer = 0 if self._bytes < LARGE_BYTES else self._bytes / self._bytes_per_ms
-            call.answer_by = now + min(call.answer_within + transfer, call.longest_answer)
+            if call.op != "lease.keepalive":
+                self._link.policy.requested(now)
             ready.append(call)
         self._queue = rest
         return ready

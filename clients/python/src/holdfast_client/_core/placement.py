@@ -11,7 +11,7 @@ it lists every lease that those writes have created.
 
 from __future__ import annotations
 
-from typing import Any, Callable
+from typing import Callable
 
 from ..errors import HoldfastError
 from .attempt import Attempt
@@ -27,16 +27,12 @@ BUSY_WITHIN_MS = 10_000
 #: A client counts as quiet again after it has not been busy for this long.
 QUIET_AFTER_MS = 60_000
 SEEK_EVERY_MS = 10_000
-#: A quiet client returns home after one to three times this delay, so a fleet returns gradually.
-RETURN_AFTER_MS = 15_000
-#: The earliest return in a crowded cluster, and the time over which the returns are spread. The
-#: fleet is then even again within a minute, in time for the next restart of a rolling upgrade.
-CROWDED_RETURN_AFTER_MS = 10_000
-CROWDED_RETURN_SPREAD_MS = 30_000
-#: Each move doubles the delay before the next move of its kind, because moves may keep failing.
+#: A quiet client returns home after one to four times this delay. A fleet is then even again within
+#: a minute, in time for the next restart of a rolling upgrade.
+RETURN_AFTER_MS = 10_000
+#: Each failed move doubles the delay before the next move of its kind.
 MAX_DOUBLINGS = 4
-FORGET_RETURNS_MS = 20 * 60_000
-#: The longest time for which a move holds back requests, unless the cluster is crowded.
+#: The longest time for which a move holds back requests, except in a large fleet.
 MAX_HOLD_MS = 250
 
 
@@ -49,23 +45,20 @@ class Placement:
         self.requests = requests
         #: A stream prevents a move, because its history may have been compacted.
         self.has_streams = has_streams
-        self.cluster: object = None
         self._count = self._seeks = self._returns = 0
         self._counted_since = platform.now()
         self._busy_at = -FOREVER
-        self._seek_at = self._return_at = self._returned_at = 0.0
+        self._seek_at = self._return_at = 0.0
 
-    def connected(self, welcome: Fields) -> None:
-        self.cluster = welcome.get("clusterId")
-        now, is_crowded = self.platform.now(), self.link.patience.is_crowded
-        # Right after a failover, a crowded cluster has no time for optional handshakes.
-        self._seek_at = now + self._return_delay() if is_crowded else 0.0
-        if self.link.at != self.link.home:
-            self.plan_return(now)
-        elif is_crowded:
-            # Only failed returns slow down a crowded fleet, or repeated restarts would leave it
-            # uneven.
+    def connected(self) -> None:
+        now = self.platform.now()
+        # Right after a failover, a large fleet has no time for optional handshakes.
+        calm = self.link.policy.stretch(RETURN_AFTER_MS) - RETURN_AFTER_MS
+        self._seek_at = now + calm * (1 / 3 + self.platform.random())
+        if self.link.at == self.link.home:
             self._returns = 0
+        else:
+            self.plan_return(now)
 
     def served(self, call: Call) -> None:
         """Called for each successful response to a request that needs a quorum."""
@@ -79,7 +72,7 @@ class Placement:
         now = self.platform.now()
         is_busy = now - self._counted_since <= BUSY_WITHIN_MS
         self._count, self._counted_since = 0, now
-        if not is_busy:
+        if not is_busy or not self.link.prefers(self.link.at):
             self._return_if_due(now)
             return
         self._busy_at = now
@@ -95,27 +88,22 @@ class Placement:
         if status is None:
             return
         at = leader_among(self.link.urls, status)
-        self._seeks = 0 if at < 0 else self._seeks + 1
-        if at >= 0 and at != self.link.at and self._may_move:
+        is_wanted = at >= 0 and self.link.prefers(at)
+        self._seeks = self._seeks + 1 if is_wanted else 0
+        if is_wanted and at != self.link.at and self._may_move:
             _Move(self, at, to_leader=True)
 
     def plan_return(self, now: float) -> None:
-        if now - self._returned_at > FORGET_RETURNS_MS:
-            self._returns = 0
-        self._return_at = now + self._return_delay() * 2 ** min(self._returns, MAX_DOUBLINGS)
-
-    def _return_delay(self) -> float:
-        if self.link.patience.is_crowded:
-            return CROWDED_RETURN_AFTER_MS + CROWDED_RETURN_SPREAD_MS * self.platform.random()
-        return RETURN_AFTER_MS * (1 + 2 * self.platform.random())
+        after = RETURN_AFTER_MS * 2 ** min(self._returns, MAX_DOUBLINGS)
+        self._return_at = now + after * (1 + 3 * self.platform.random())
 
     def _return_if_due(self, now: float) -> None:
         if self.link.at == self.link.home or now < self._return_at:
             return
-        if now - self._busy_at < QUIET_AFTER_MS or not self._may_move:
+        is_busy = now - self._busy_at < QUIET_AFTER_MS
+        if (is_busy and self.link.prefers(self.link.at)) or not self._may_move:
             return
         self._returns += 1
-        self._returned_at = now
         self.plan_return(now)
         _Move(self, self.link.home, to_leader=False)
 
@@ -129,10 +117,11 @@ class _Move:
         self._to_leader = to_leader
         self._cancel_limit: Cancel = lambda: None
         self._cancel_check: Cancel = lambda: None
-        self._attempt: Attempt | None = Attempt(placement.platform, self, at, self._link.urls[at])
-        self._attempt.defers_hello = True
+        self._attempt: Attempt | None = Attempt(
+            placement.platform, self._link, self, at, is_move=True
+        )
         self._link.stop_move = self._stop
-        self._link.start(self._attempt)
+        self._attempt.start()
 
     def _stop(self) -> None:
         self._cancel_limit()
@@ -147,6 +136,9 @@ class _Move:
     def _is_drained(self) -> bool:
         return self._placement.requests.is_drained and not self._placement.has_streams()
 
+    def choose(self, attempt: Attempt, addresses: list[str]) -> None:
+        return None
+
     def on_overdue(self, attempt: Attempt, reason: str) -> None:
         self._cancel()
 
@@ -154,7 +146,7 @@ class _Move:
         if attempt.stage != "open":
             return
         self._link.is_holding = True
-        limit = self._link.patience.pace(MAX_HOLD_MS)
+        limit = self._link.policy.stretch(MAX_HOLD_MS)
         self._cancel_limit = self._placement.platform.after(limit, self._cancel)
         self._greet_when_drained()
 
@@ -164,14 +156,14 @@ class _Move:
         elif self._attempt is not None:
             self._attempt.greet()
 
-    def on_welcome(self, attempt: Attempt, welcome: Fields, rest: list[dict[str, Any]]) -> None:
+    def on_welcome(self, attempt: Attempt, welcome: Fields) -> None:
         leader = welcome.get("leader")
-        is_wanted = leader == welcome.get("nodeId") if self._to_leader else leader is not None
-        is_same = welcome.get("clusterId") == self._placement.cluster
+        is_serving = leader is not None and welcome.get("serving") is not False
+        is_wanted = leader == welcome.get("nodeId") if self._to_leader else is_serving
         # A node sends events only for the leases in the hello message.
-        if is_wanted and is_same and attempt.covers_all_leases and self._is_drained:
+        if is_wanted and attempt.covers_all_leases and self._is_drained:
             self._attempt = None
-            self._link.move_to(attempt, welcome, rest)
+            self._link.use(attempt, welcome, is_move=True)
         else:
             self._cancel()
 

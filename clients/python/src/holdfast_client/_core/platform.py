@@ -24,6 +24,9 @@ class Wire(Protocol):
 
 
 class WireEvents(Protocol):
+    def choose(self, addresses: list[str]) -> str | None:
+        """Returns which of the name's addresses to dial, or None to try them in turn."""
+
     def on_reached(self) -> None:
         """Called when the node's host has accepted the TCP connection."""
 

@@ -14,15 +14,12 @@ from .failures import out_of_time, outcome_unknown, rejected_in_doubt, wait_over
 from .link import Link
 from .open_calls import OpenCalls
 from .outbox import Outbox
-from .patience import WRITE, demand_of
 from .platform import FOREVER, DeadlineTimer, Fields, Platform
 from .wire import packed
 
 FIRST_RETRY_MS = 20
 #: The maximum delay between retries, which is about as long as a leader election.
 LONGEST_RETRY_MS = 200
-#: The interval between checks while an overdue response may still be in transit.
-LOOK_AGAIN_MS = 250
 #: How long the client waits for a new token. During token rotation, the old token may be rejected
 #: before the new token is available.
 EXCHANGE_MS = 30_000
@@ -79,12 +76,10 @@ class Requests:
         self._stalled = False
         self._stalled_until = 0.0
         #: The write that is sent first to test whether the cluster has recovered.
-        self._probe: Call | None = None
+        self._ahead: Call | None = None
         #: Until this time, `UNAVAILABLE` concerns only the rejected request.
         self._ready_until = -FOREVER
         self._ask_at = -FOREVER
-        #: True while the node is suspect although it answers keep-alives.
-        self._is_stuck = False
         #: Receives the events that concern leases and grants.
         self.on_event: Callable[[Fields], None] = lambda _event: None
         #: Called for each successful response to a keep-alive, or to a call that needs a quorum.
@@ -99,6 +94,11 @@ class Requests:
     @property
     def is_busy(self) -> bool:
         return len(self._calls) > 0
+
+    @property
+    def bytes_ahead(self) -> int:
+        """The size of the requests that may still be on their way to the node."""
+        return self._outbox.bytes
 
     @property
     def is_connected(self) -> bool:
@@ -207,7 +207,7 @@ class Requests:
     def connected(self) -> None:
         self._outbox.clear()
         self._stalled = False
-        self._probe = None
+        self._ahead = None
         self._ready_until = -FOREVER
         for call in self._calls.numbered():
             call.bytes = 0
@@ -277,14 +277,11 @@ class Requests:
     def _put(self, call: Call, is_alone: bool = False) -> None:
         call.state = State.QUEUED
         self._outbox.add(call, is_alone)
-        if not call.policy.is_queued:
-            self._deadlines.add(self._platform.now() + call.answer_within)
 
     # Responses.
 
     def _answered(self, call: Call, ok: Fields) -> None:
-        self._end_doubt(call)
-        self._remove(call)
+        self._finished(call)
         if call.is_write:
             self._served()
         if not call.settled:
@@ -295,25 +292,17 @@ class Requests:
             self._on_service(True)
             self.on_served(call)
 
-    def _end_doubt(self, call: Call) -> None:
-        """Stops the search for a better connection if this response shows that none is needed.
-
-        A response that needs no quorum proves nothing, because a node that is cut off from the
-        cluster can still send such a response.
-        """
-        self._link.patience.answered(call)
-        if not self._link.is_in_doubt:
-            return
-        is_overdue = not call.policy.is_queued and call.answer_by <= self._platform.now()
-        if (call.op == "lease.keepalive" and not self._is_stuck) or (
-            is_overdue and call.needs_quorum
-        ):
-            self._link.trust()
+    def _finished(self, call: Call) -> None:
+        """Removes a call that has its final response."""
+        self._remove(call)
+        if call.op == "lease.keepalive":
+            self._link.policy.renewed()
+        # A node that is cut off from the cluster can still answer a request that needs no quorum.
+        if not self._link.owner.is_busy() and not call.is_local:
+            self._link.policy.rested()
 
     def _refused(self, call: Call, error: HoldfastError) -> None:
         code = error.code
-        if code not in TRANSIENT and code != "OUTCOME_UNKNOWN":
-            self._end_doubt(call)
         if code == "OUTCOME_UNKNOWN" and call.is_write:
             call.doubt = True
         if code in TRANSIENT or (
@@ -328,7 +317,7 @@ class Requests:
             self._park(call, error, DENIED_RETRY_MS if call.attempts else 0)
             self._link.renew_token(error.message)
         else:
-            self._remove(call)
+            self._finished(call)
             if call.needs_quorum and call.is_write:
                 self._served()
             call.settle(None, _final_error(call, error))
@@ -364,21 +353,18 @@ class Requests:
             pause_ms = self._stream_pause_ms(call.attempts)
         elif pause_ms is None:
             longest = min(FIRST_RETRY_MS * 2 ** min(call.attempts, 10), LONGEST_RETRY_MS)
-            pause_ms = self._link.patience.pace(longest * (1 + self._platform.random()) / 2)
+            pause_ms = self._link.policy.stretch(longest * (1 + self._platform.random()) / 2)
             self._on_service(False)
         call.attempts += 1
         call.state = State.PARKED
         call.retry_at = self._platform.now() + pause_ms
-        if call is self._probe:
-            self._probe = None
+        if call is self._ahead:
+            self._ahead = None
         if call.is_write:
             self._hold_back_writes(call, error.code)
         self._deadlines.add(call.retry_at)
-        is_outage = error.code != "NOT_AUTHENTICATED"
         if error.code == "SHUTTING_DOWN":
             self._link.rotate(error.message)
-        elif is_outage and demand_of(call) == WRITE and self._link.patience.rejected_write():
-            self._link.doubt(error.message)
 
     def _hold_back_writes(self, call: Call, code: str) -> None:
         """Makes later writes wait behind a rejected write, unless only that write is affected.
@@ -389,13 +375,13 @@ class Requests:
         was_alone = call.is_rejected_alone
         call.is_rejected_alone = code == "UNAVAILABLE" and (was_alone or now < self._ready_until)
         if call.is_rejected_alone:
-            if not was_alone and self._probe is None:
+            if not was_alone and self._ahead is None:
                 self._served()
         elif code in _CLUSTER_WIDE:
             self._stalled = True
             self._stalled_until = call.retry_at
             if code == "UNAVAILABLE" and call.attempts > 2 and now >= self._ask_at:
-                self._ask_at = now + self._link.patience.pace(READY_FOR_MS)
+                self._ask_at = now + self._link.policy.stretch(READY_FOR_MS)
                 self.run(Call("cluster.status", {}, self._on_status, KEEPALIVE), READY_FOR_MS)
 
     def _on_status(self, ok: Fields | None, _error: HoldfastError | None) -> None:
@@ -414,8 +400,8 @@ class Requests:
         self._outbox.settled(call)
         following = self._calls.remove(call)
         call.state = State.DONE
-        if call is self._probe:
-            self._probe = None
+        if call is self._ahead:
+            self._ahead = None
             self._deadlines.add(self._platform.now())
         if call.on_removed is not None:
             call.on_removed()
@@ -427,8 +413,7 @@ class Requests:
     def _look(self, now: float) -> float:
         """Checks the timeouts of all calls, and returns when to check again."""
         following = FOREVER
-        is_silent = is_due = self._is_stuck = False
-        has_lease = self._link.has_valid_lease
+        is_due = False
         for call in self._calls.all():
             if call.deadline <= now or (call.state is State.PARKED and call.retry_until <= now):
                 if call.settled:
@@ -442,22 +427,8 @@ class Requests:
                 is_due = is_due or call.retry_at <= now
                 if call.retry_at > now:
                     following = min(following, call.retry_at)
-            elif call.state is State.IN_FLIGHT and not call.policy.is_queued:
-                # The response does not count as overdue while a frame is arriving. That frame may
-                # contain the response or may be delaying it.
-                suspect_at = call.answer_by
-                if call.answer_by <= now and not self._link.is_receiving(now):
-                    suspect_at = self._link.patience.suspect_at(call, has_lease)
-                    if suspect_at <= now:
-                        is_silent = True
-                        self._is_stuck |= has_lease and suspect_at != call.answer_by
-                following = min(following, max(suspect_at, now + LOOK_AGAIN_MS))
         if is_due:
             self._retry()
-        if is_silent:
-            if not self._link.is_in_doubt:
-                self._outbox.on_silence()
-            self._link.doubt("a request got no response")
         return following
 
     def _too_late(self, call: Call) -> HoldfastError:
@@ -479,12 +450,12 @@ class Requests:
                 continue
             is_ordered = call.is_write and not (call.policy.overtakes or call.is_rejected_alone)
             if self._stalled and is_ordered:
-                if self._probe is not None:
+                if self._ahead is not None:
                     continue
                 # A lock request may wait for a day, so it cannot show whether the cluster has
                 # recovered. The next write is therefore sent too.
                 if not call.policy.is_queued:
-                    self._probe = call
+                    self._ahead = call
             if call.policy.is_queued:
                 call.shorten_wait(now)
             self._dispatch(call)
@@ -496,5 +467,5 @@ class Requests:
         """
         if self._stalled:
             self._stalled = False
-            self._probe = None
+            self._ahead = None
             self._retry()

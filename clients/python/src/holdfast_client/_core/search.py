@@ -1,56 +1,44 @@
-"""Finds a node, either because the client has no connection or because its connection is suspect.
+"""Finds a node, because the client has no connection or because its connection is in doubt.
 
-The search dials the endpoints in rounds, at the pace that dialling.py sets. A handshake that a host
+The search dials all addresses in rounds, at the pace that policy.py sets. A handshake that a host
 has accepted stays open even when it is overdue, because a new handshake would join the end of the
 same queue. The kernel of a frozen node accepts connections too, so the search still dials other
-endpoints, but more slowly with each handshake that is pending.
+addresses, but more slowly with each handshake that is pending.
 """
 
 from __future__ import annotations
 
-from typing import Any, Protocol
+from typing import TYPE_CHECKING
 
 from ..errors import HoldfastError
+from .addresses import Addresses
 from .attempt import Attempt
-from .candidate import Candidate, CandidateOwner
-from .dialling import Circumstances, next_after, round_pause
-from .platform import FOREVER, Cancel, Fields, Platform
+from .platform import Cancel, Fields, Platform
+from .policy import BALANCER_ATTEMPTS, Progress
 
+if TYPE_CHECKING:
+    from .link import Link
+
+NOT_SERVING = "the node has no quorum or makes no progress"
 #: The interval at which a search with overdue attempts checks that it is still needed.
 NEED_CHECK_MS = 2500
 
 
-class SearchOwner(CandidateOwner, Protocol):
-    urls: list[str]
-
-    def is_needed(self) -> bool: ...
-    def order(self) -> list[int]: ...
-    def circumstances(self) -> Circumstances: ...
-    def start(self, attempt: Attempt) -> None: ...
-    def note_failure(self, attempt: Attempt, reason: str) -> None: ...
-    def on_round_failed(self, refusals: list[HoldfastError]) -> None:
-        """Called when no endpoint has responded in time, with the permanent rejections."""
-
-    def on_found(self, attempt: Attempt, welcome: Fields, rest: list[dict[str, Any]]) -> None:
-        """The owner takes over the connection of `attempt`. The search has stopped."""
-
-
 class Search:
-    def __init__(self, platform: Platform, owner: SearchOwner) -> None:
+    def __init__(self, platform: Platform, link: Link) -> None:
         self._platform = platform
-        self._owner = owner
+        self._link = link
+        self._addresses = Addresses(platform)
         self._attempts: list[Attempt] = []
-        #: The pending attempts that were welcomed while the suspect connection was still in use.
-        self._candidates: dict[Attempt, Candidate] = {}
         self._refusals: dict[int, HoldfastError] = {}
-        #: The endpoints that remain to be dialled in this round.
-        self._round: list[int] = []
+        #: The endpoints of this round in order, with the number of addresses that were dialled.
+        self._round: dict[int, int] = {}
         self.failed_rounds = 0
         self._timer: Cancel | None = None
         self._need_timer: Cancel | None = None
         #: True if no connection has been needed since the last check.
         self._is_unneeded = False
-        #: False if no further endpoint will be dialled. Attempts may still be pending.
+        #: False if no further address will be dialled. Attempts may still be pending.
         self._is_dialling = False
         #: True if a connection was in use during this search, and may have obtained further leases.
         self._had_connection = False
@@ -58,11 +46,6 @@ class Search:
     @property
     def is_active(self) -> bool:
         return self._is_dialling or bool(self._attempts)
-
-    @property
-    def endpoints(self) -> set[int]:
-        """The endpoints of the pending attempts."""
-        return {attempt.at for attempt in self._attempts}
 
     def start(self) -> None:
         """Begins a new round, unless the search is already dialling."""
@@ -74,24 +57,21 @@ class Search:
         """Begins a new round after a delay, unless a pending attempt may still succeed in time."""
         if self._is_dialling and not self._are_all_overdue:
             return
-        self._is_dialling, self._round = True, []
-        self._cancel_timer()
-        if delay_ms > 0:
-            self._dial_after(delay_ms)
-        else:
-            self._dial_next()
+        self._is_dialling, self._round = True, {}
+        self._dial_after(delay_ms)
 
     def resume(self) -> None:
         """Continues the previous round, because the connection that it found has not lasted."""
         if not self._is_dialling:
             self._is_dialling = True
-            self._after_failure()
+            self._after_failure(0)
 
-    def take_candidate(self) -> None:
-        """Uses a candidate without its proof, because the suspect connection is of no more use."""
-        if self._candidates:
-            attempt, candidate = list(self._candidates.items())[-1]
-            self._found(attempt, candidate.welcome, [])
+    def take_welcomed(self) -> None:
+        """Uses any node that has sent its welcome, because the old connection has closed."""
+        for attempt in reversed(self._attempts):
+            if attempt.welcome is not None:
+                self._found(attempt, attempt.welcome)
+                return
 
     def stop(self) -> None:
         """Closes all pending attempts. No further events are delivered."""
@@ -101,9 +81,8 @@ class Search:
             self._need_timer()
             self._need_timer = None
         self._refusals.clear()
-        for attempt in list(self._attempts):
-            self._forget(attempt)
-            attempt.drop()
+        while self._attempts:
+            self._attempts.pop().drop()
 
     @property
     def _are_all_overdue(self) -> bool:
@@ -120,39 +99,60 @@ class Search:
 
     def _dial_after(self, delay_ms: float) -> None:
         self._cancel_timer()
-        self._timer = self._platform.after(delay_ms, self._on_timer)
+        if delay_ms > 0:
+            self._timer = self._platform.after(delay_ms, self._on_timer)
+        else:
+            self._dial_next()
 
     def _on_timer(self) -> None:
         self._timer = None
-        if self._round or self._owner.is_needed():
+        if self._untried or self._link.owner.is_needed():
             self._dial_next()
         else:
             self._is_dialling = False
 
     def _dial_next(self) -> None:
-        self._round = self._round or self._next_round()
-        # Otherwise, the search continues when an attempt fails or becomes overdue.
-        if self._round:
-            self._dial(self._round.pop(0))
+        """If nothing may be dialled, the search continues when an attempt fails or is overdue."""
+        if not self._untried:
+            if not self._attempts:
+                self._refusals.clear()
+            pending = [attempt.at for attempt in self._attempts]
+            self._round = {at: pending.count(at) for at in self._link.order()}
+        is_early = self._has_one_address and self._accepted < BALANCER_ATTEMPTS
+        if self._untried:
+            self._dial(self._untried[0])
+        elif is_early or self._are_all_overdue:
+            # An address may be a load balancer, where only a new connection can reach another node.
+            self._dial(min(self._round, key=lambda at: self._round[at]))
 
-    def _next_round(self) -> list[int]:
-        """An endpoint gets a second handshake only if all endpoints have an overdue handshake.
+    @property
+    def _untried(self) -> list[int]:
+        """The endpoints that have an address which this round has not dialled."""
+        return [at for at, dialled in self._round.items() if dialled < self._addresses.count_of(at)]
 
-        The endpoint may be a load balancer, where only a new connection can reach another node.
-        """
-        if not self._attempts:
-            self._refusals.clear()
-        order, taken = self._owner.order(), self.endpoints
-        free = [at for at in order if at not in taken]
-        return order if not free and self._are_all_overdue else free
+    @property
+    def _has_one_address(self) -> bool:
+        return sum(self._addresses.count_of(at) for at in self._round) == 1
+
+    @property
+    def _gap(self) -> float:
+        link = self._link
+        progress = Progress(
+            pending=len(self._attempts),
+            accepted=self._accepted,
+            is_logging_in=link.has_password and any(one.stage == "open" for one in self._attempts),
+            is_starting=link.at is None and bool(self._untried),
+            lease_left=link.owner.lease_left(),
+        )
+        return link.policy.gap(progress)
 
     def _dial(self, at: int) -> None:
-        circumstances = self._owner.circumstances()
-        attempt = Attempt(self._platform, self, at, self._owner.urls[at])
-        self._had_connection = self._had_connection or circumstances.is_replacing
+        attempt = Attempt(self._platform, self._link, self, at)
+        self._had_connection |= self._link.is_open
+        self._round[at] = self._round.get(at, 0) + 1
         self._attempts.append(attempt)
-        self._dial_after(next_after(circumstances, attempt.stage, self._accepted))
-        self._owner.start(attempt)
+        self._dial_after(self._gap)
+        attempt.start()
 
     def _check_need(self) -> None:
         """Stops a search that has not been needed for a whole interval, which closes its sockets.
@@ -160,7 +160,7 @@ class Search:
         A caller that retries sooner keeps its place in the node's queue.
         """
         self._need_timer = None
-        was_unneeded, self._is_unneeded = self._is_unneeded, not self._owner.is_needed()
+        was_unneeded, self._is_unneeded = self._is_unneeded, not self._link.owner.is_needed()
         if was_unneeded and self._is_unneeded:
             self.stop()
         elif self._attempts:
@@ -168,62 +168,69 @@ class Search:
 
     # Called by Attempt.
 
+    def choose(self, attempt: Attempt, addresses: list[str]) -> str:
+        busy = [one.address for one in self._attempts if one.at == attempt.at]
+        return self._addresses.choose(attempt.at, addresses, busy)
+
     def on_progress(self, attempt: Attempt) -> None:
         if self._is_dialling:
-            self._dial_after(next_after(self._owner.circumstances(), attempt.stage, self._accepted))
+            self._dial_after(self._gap)
 
     def on_overdue(self, attempt: Attempt, reason: str) -> None:
         if self._need_timer is None:
             self._need_timer = self._platform.after(NEED_CHECK_MS, self._check_need)
-        self._owner.patience.failed()
         self._refusals.pop(attempt.at, None)
-        self._owner.note_failure(attempt, reason)
-        if not self._round and self._are_all_overdue:
-            self._owner.on_round_failed([])
+        self._link.on_failed(attempt, reason)
+        if not self._untried and self._are_all_overdue:
+            self._link.on_round_failed(None)
         if self._is_dialling and self._timer is None:
-            self._dial_after(0)
+            self._dial_after(self._gap)
 
     def on_failed(self, attempt: Attempt, reason: str, refusal: HoldfastError | None) -> None:
-        self._forget(attempt)
-        if refusal is None:
-            self._refusals.pop(attempt.at, None)
-        else:
+        self._attempts.remove(attempt)
+        # A rejection explains more than another address of the same name at which nothing listens.
+        if attempt.at not in self._refusals:
+            self._link.on_failed(attempt, reason)
+        if refusal is not None:
             self._refusals[attempt.at] = refusal
-        self._owner.note_failure(attempt, reason)
+        # The next dial must not follow at once if this handshake has cost the cluster time, or if
+        # several nodes are already slow.
+        must_wait = attempt.welcome is not None or self._accepted > 1
         if self._is_dialling:
-            self._after_failure()
+            self._after_failure(self._gap if must_wait else 0)
 
-    def _after_failure(self) -> None:
-        if self._round:
-            self._dial_next()
+    def _after_failure(self, least_ms: float) -> None:
+        if self._untried:
+            self._dial_after(least_ms)
             return
         self.failed_rounds += 1
-        if self._are_all_overdue:
-            self._owner.on_round_failed(list(self._refusals.values()))
-        if not self._is_dialling:  # A callback has closed the client.
-            return
+        refusals = self._refusals.values() if len(self._refusals) == len(self._round) else ()
+        if self._are_all_overdue or self._has_one_address:
+            self._link.on_round_failed(next(iter(refusals), None))
         self._cancel_timer()
-        if self._owner.is_needed():
-            longest = round_pause(self._owner.circumstances(), self.failed_rounds, self._accepted)
-            self._dial_after(longest * (1 + self._platform.random()) / 2)
-        else:
-            self._is_dialling = False
+        # A callback may have closed the client.
+        self._is_dialling = self._is_dialling and self._link.owner.is_needed()
+        if self._is_dialling:
+            longest = self._link.policy.pause(self.failed_rounds, self._link.owner.lease_left())
+            self._dial_after(least_ms + longest * (1 + self._platform.random()) / 2)
 
-    def on_welcome(self, attempt: Attempt, welcome: Fields, rest: list[dict[str, Any]]) -> None:
-        now = self._owner.circumstances()
-        if not now.is_replacing or now.lease_left == FOREVER:
-            self._found(attempt, welcome, rest)
-            return
-        candidate = self._candidates[attempt] = Candidate(
-            self._platform, self._owner, attempt, welcome, lambda: self._found(attempt, welcome, [])
-        )
-        candidate.start(rest)
+    def on_welcome(self, attempt: Attempt, welcome: Fields) -> None:
+        """Any node is better than no connection.
 
-    def _found(self, attempt: Attempt, welcome: Fields, rest: list[dict[str, Any]]) -> None:
-        if attempt in self._candidates:
-            # The candidate has discarded its events, so the leases must be checked again.
-            attempt.renewal = None
-        self._forget(attempt)
+        To replace a connection, a node must be serving, and must have answered the keep-alive in
+        the hello, because it may be just as slow as the old node.
+        """
+        is_serving = welcome.get("serving", welcome.get("leader") is not None)
+        renewal = None if attempt.renewal is None else attempt.renewal.state
+        if not self._link.is_open:
+            self._found(attempt, welcome)
+        elif not is_serving or renewal == "retry":
+            attempt.fail(NOT_SERVING)
+        elif renewal != "pending":
+            self._found(attempt, welcome)
+
+    def _found(self, attempt: Attempt, welcome: Fields) -> None:
+        self._attempts.remove(attempt)
         if self._had_connection and not attempt.covers_all_leases:
             # A lease was granted on the old connection after this attempt sent its hello, so the
             # node would not report the lost locks of that lease on this connection.
@@ -232,9 +239,4 @@ class Search:
             self._dial(attempt.at)
             return
         self.stop()
-        self._owner.on_found(attempt, welcome, rest)
-
-    def _forget(self, attempt: Attempt) -> None:
-        self._attempts.remove(attempt)
-        if attempt in self._candidates:
-            self._candidates.pop(attempt).stop()
+        self._link.use(attempt, welcome)

@@ -1,8 +1,6 @@
-"""Tracks whether the cluster can serve this client and whether the connection is alive.
+"""Tracks whether the cluster can serve this client.
 
-While the node has no quorum, the client polls the node's status. If the quorum does not return in
-time, the client switches to another node. On an idle connection, a small request detects whether
-the connection is dead.
+While the node has no quorum, the client polls the node's status to learn when the quorum returns.
 """
 
 from __future__ import annotations
@@ -12,15 +10,11 @@ from typing import Callable
 from ..errors import HoldfastError
 from .call import KEEPALIVE, Call
 from .link import Link
-from .platform import FOREVER, Cancel, Fields, Platform
+from .platform import Cancel, Fields, Platform
+from .policy import LONGEST_WAIT_MS
 from .requests import Requests
 
 ASK_EVERY_MS = 250
-#: How long the client stays connected to a node that has no quorum. This time is longer than an
-#: election takes. The client switches sooner if a lease would otherwise expire.
-LEAVE_AFTER_MS = 1500
-STAY_MS = 400
-QUIET_MS = 10_000
 
 
 class Service:
@@ -30,35 +24,17 @@ class Service:
         self._platform = platform
         self._link = link
         self.requests: Requests
-        self.shortest_ttl: Callable[[], float] = lambda: FOREVER
-        self.is_busy: Callable[[], bool] = lambda: False
         self.state = "connecting"
         self.listeners: list[Callable[[str], None]] = []
-        self._without_since = 0.0
         self._asking: Cancel | None = None
-        self._listening: Cancel | None = None
-
-    def connected(self, leader: object) -> None:
-        self._without_since = self._platform.now()
-        self._become("no-quorum" if leader is None else "ready")
-        self._listen()
-
-    def disconnected(self) -> None:
-        self._become("connecting")
 
     def on_service(self, is_serving: bool) -> None:
-        if is_serving and self.state == "no-quorum":
-            self._become("ready")
-        elif not is_serving and self.state == "ready":
-            self._without_since = self._platform.now()
-            self._become("no-quorum")
+        """Called when a response shows whether the node can serve requests."""
+        state = "ready" if is_serving else "no-quorum"
+        if state != self.state and self._link.is_open:
+            self.become(state)
 
-    def close(self) -> None:
-        self._become("closed")
-        if self._listening is not None:
-            self._listening()
-
-    def _become(self, state: str) -> None:
+    def become(self, state: str) -> None:
         if self.state in (state, "closed"):
             return
         self.state = state
@@ -71,34 +47,15 @@ class Service:
             listener(state)
 
     def _ask_later(self) -> None:
-        self._asking = self._platform.after(self._link.patience.pace(ASK_EVERY_MS), self._ask)
+        self._asking = self._platform.after(self._link.policy.stretch(ASK_EVERY_MS), self._ask)
 
     def _ask(self) -> None:
         self._asking = None
-        usual = self._link.patience.stretch(LEAVE_AFTER_MS)
-        patience = min(usual, max(STAY_MS, self.shortest_ttl() / 3))
-        if self._platform.now() - self._without_since >= patience:
-            self._link.doubt("the node has no quorum")
-            if not self._link.is_in_doubt:
-                return
 
         def done(ok: Fields | None, _error: HoldfastError | None) -> None:
-            if ok is not None and ok.get("state") == "ready":
+            if ok is not None and ok.get("state") == "ready" and not self._link.doubt:
                 self.on_service(True)
             elif self.state == "no-quorum" and self._asking is None:
                 self._ask_later()
 
-        self.requests.run(Call("cluster.status", {}, done, KEEPALIVE), patience)
-
-    def _listen(self) -> None:
-        if self._listening is not None:
-            self._listening()
-        self._listening = self._platform.after(QUIET_MS, self._check)
-
-    def _check(self) -> None:
-        if self.state in ("connecting", "closed"):
-            return
-        self._listen()
-        if self._platform.now() - self._link.heard_at >= QUIET_MS and self.is_busy():
-            ping = Call("cluster.status", {}, lambda _ok, _error: None, KEEPALIVE)
-            self.requests.run(ping, QUIET_MS)
+        self.requests.run(Call("cluster.status", {}, done, KEEPALIVE), LONGEST_WAIT_MS)

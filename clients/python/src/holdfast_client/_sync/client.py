@@ -45,6 +45,7 @@ def connect(
     labels: Mapping[str, str] | None = None,
     close_on_signal: bool = False,
     discover: Union[bool, str, Sequence[str], None] = None,
+    preferred_endpoints: Union[str, Sequence[str], None] = None,
 ) -> Client:
     """Creates a client for the cluster at `endpoints`, such as ``http://10.0.0.1:2379``.
 
@@ -57,6 +58,9 @@ def connect(
     If this process crashes, its locks expire after `ttl`. If keep-alives fail, the client reports a
     lock as lost `margin` before the lock can expire, which gives the work time to stop. `margin`
     defaults to a fifth of `ttl`.
+
+    The client uses its `preferred_endpoints` whenever it can, such as the nodes in its own zone.
+    The default is ``HOLDFAST_PREFERRED_ENDPOINTS``, unless `endpoints` is given.
 
     With `discover` (default: ``HOLDFAST_DISCOVER``), the client follows the client URLs that the
     members advertise. A list of hosts, such as ``["10.0.0.0/24", "*.db.example"]``, names the hosts
@@ -79,6 +83,7 @@ def connect(
             owner=owner,
             labels=labels,
             discover=discover,
+            preferred_endpoints=preferred_endpoints,
         )
     )
     if close_on_signal:
