@@ -127,7 +127,7 @@ def test_an_idle_client_follows_one_replacement_after_another():
     assert world.connected_to == "a"
 
 
-def test_a_node_of_release_0_3_0_is_polled_at_most_twice_a_minute():
+def test_a_node_of_release_0_3_0_is_asked_for_its_members_at_most_twice_a_minute():
     world = World("a", refuse=lambda params: "UNKNOWN_FIELD" if params else None)
     world.members = "ab"
     world.pass_time(600_000)

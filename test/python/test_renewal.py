@@ -35,7 +35,9 @@ class Wire:
         self.events.on_frame(json.dumps(messages).encode())
 
     def ops(self):
-        return [one.get("op", "hello") for sent in self.frames for one in sent if "probe" not in one]
+        return [
+            one.get("op", "hello") for sent in self.frames for one in sent if "probe" not in one
+        ]
 
     def renewed(self, **status):
         """Returns the response to the keep-alive that accompanied the hello."""
