@@ -75,7 +75,7 @@ class Socket(asyncio.BufferedProtocol):
                 server_hostname=(name or self._uri.host) if context is not None else None,
             )
         except asyncio.CancelledError:
-            # uvloop closes the descriptor without telling `raw`, which would close it again.
+            # uvloop 0.21 closes the descriptor without telling `raw`, which would close it again.
             if raw is not None and not isinstance(self._loop, asyncio.BaseEventLoop):
                 raw.detach()
             raise
