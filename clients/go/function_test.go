@@ -11,13 +11,19 @@ func TestOnlyAHandlerThatHasLookedIsInterrupted(t *testing.T) {
 		look func(*hold)
 		want verdict
 	}{
-		"Value":     {func(h *hold) { h.Context().Value(key{}) }, workDone},
-		"Done":      {func(h *hold) { h.Context().Done() }, workInterrupted},
-		"ctx.Err":   {func(h *hold) { _ = h.Context().Err() }, workInterrupted},
-		"Cause":     {func(h *hold) { _ = context.Cause(h.Context()) }, workInterrupted},
-		"AfterFunc": {func(h *hold) { context.AfterFunc(h.Context(), func() {}) }, workInterrupted},
-		"Err":       {func(h *hold) { _ = h.Err() }, workInterrupted},
-		"Remaining": {func(h *hold) { h.Remaining() }, workInterrupted},
+		"Value":         {func(h *hold) { h.Context().Value(key{}) }, workDone},
+		"Done":          {func(h *hold) { h.Context().Done() }, workInterrupted},
+		"ctx.Err":       {func(h *hold) { _ = h.Context().Err() }, workInterrupted},
+		"Cause":         {func(h *hold) { _ = context.Cause(h.Context()) }, workInterrupted},
+		"AfterFunc":     {func(h *hold) { context.AfterFunc(h.Context(), func() {}) }, workInterrupted},
+		"Err":           {func(h *hold) { _ = h.Err() }, workInterrupted},
+		"Remaining":     {func(h *hold) { h.Remaining() }, workInterrupted},
+		"YieldRequests": {func(h *hold) { (&Held{h}).YieldRequests() }, workInterrupted},
+		"a failed Extend": {func(h *hold) {
+			ctx, cancel := context.WithCancel(context.Background())
+			cancel()
+			_ = (&Item[int]{hold: h}).Extend(ctx)
+		}, workInterrupted},
 	} {
 		n := newFakeNode(t, "queue.claim")
 		h := claimItem(n, n.client()).hold

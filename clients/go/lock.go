@@ -215,6 +215,7 @@ type YieldRequest struct {
 // YieldRequests returns a channel that delivers the latest request to release the lock, including
 // a request that arrived before this call. The channel is never closed.
 func (h *Held) YieldRequests() <-chan YieldRequest {
+	h.watched.Store(true)
 	h.c.mu.Lock()
 	defer h.c.mu.Unlock()
 	if h.yields == nil {

@@ -146,3 +146,66 @@ test("an item that cannot be decoded is logged if onError fails on its missing v
   await t.until(queue.work(() => {}, { untilEmpty: true, onError: (_, { value }) => value.id }));
   expect(log.join()).toContain("cannot be decoded");
 });
+
+test("a handler that close() stops through its own lock is not acknowledged", async () => {
+  const t = await begin();
+  const hf = t.connect();
+  const queue = t.connect().queue("jobs");
+  await queue.push(1);
+  const work = hf.queue("jobs").work(async () => aborted((await hf.lock("a").acquire()).signal));
+  await t.advance(500);
+  await t.until(Promise.all([hf.close(), work]));
+  expect(await queue.inspect()).toMatchObject({ ready: 1 });
+});
+
+test("a leader starts no new term while close() waits for another function", async () => {
+  const t = await begin();
+  const hf = t.connect();
+  let terms = 0;
+  void hf.lock("slow").run(forever);
+  const leading = hf.election("e").runWhileLeading("me", ({ signal }) => {
+    terms += 1;
+    return aborted(signal);
+  });
+  await t.advance(500);
+  await t.until(Promise.all([hf.close(), leading]));
+  expect(terms).toBe(1);
+});
+
+test("a handler that gives up after a failed extension is not acknowledged", async () => {
+  const cluster = new Cluster();
+  const stop = new AbortController();
+  const sent: string[] = [];
+  cluster.scripts["queue.claim"] = request =>
+    request.ok({ items: [{ id: 1, token: 7, attempt: 1, value: "1", ageMs: 0 }] });
+  cluster.scripts["queue.extend"] = () => stop.abort();
+  for (const op of ["queue.ack", "queue.nack"] as const)
+    cluster.scripts[op] = request => {
+      sent.push(op);
+      request.ok({});
+    };
+  const queue = cluster.connect().queue("jobs");
+  const options = { signal: stop.signal, drainMs: 0 };
+  void queue.work(item => item.extend({ timeoutMs: 500 }).catch(String), options);
+  await cluster.advance(2_000);
+  expect(sent).toEqual(["queue.nack"]);
+});
+
+test("close() gives the whole margin to a holder that waited through an outage", async () => {
+  const t = await begin();
+  const other = t.connect().lock("a");
+  const first = await other.acquire();
+  const hf = t.connect({ ttlMs: 6_000, marginMs: 3_000 });
+  void hf.lock("a").run(forever);
+  await t.advance(100);
+  t.loseKeepAlives(hf, true);
+  await t.until(aborted(hf.signal));
+  t.loseKeepAlives(hf, false);
+  await t.advance(4_000);
+  await first.release();
+  await t.advance(100);
+  const closing = hf.close();
+  await t.advance(2_500);
+  expect(await other.tryAcquire()).toBeNull();
+  await t.until(closing);
+});

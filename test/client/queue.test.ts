@@ -109,9 +109,10 @@ test("a stopped worker finishes its items, and claims no more", async () => {
   expect(await jobs.inspect()).toMatchObject({ ready: 1, claimed: 0 });
 });
 
-test("a handler that does not stop in time loses its item to others, without a counted attempt", async () => {
+test("a handler that does not stop in time keeps its item until close(), which counts no attempt", async () => {
   const t = await begin();
-  const jobs = t.connect().queue<Job>("jobs");
+  const hf = t.connect();
+  const jobs = hf.queue<Job>("jobs");
   await jobs.push({ n: 1 });
   const stop = new AbortController();
   let signal: AbortSignal | null = null;
@@ -126,6 +127,8 @@ test("a handler that does not stop in time loses its item to others, without a c
   stop.abort(new Error("SIGTERM"));
   await t.until(work, 10_000);
   expect((signal as AbortSignal | null)?.reason).toEqual(new Error("SIGTERM"));
+  expect(await jobs.inspect()).toMatchObject({ claimed: 1 });
+  await t.until(hf.close(), 10_000);
   const [item] = await t.connect().queue<Job>("jobs").claim();
   expect(item).toMatchObject({ value: { n: 1 }, attempt: 1 });
 });

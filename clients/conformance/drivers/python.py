@@ -177,7 +177,8 @@ class Driver:
             asyncio.run_coroutine_threadsafe(perform(held), loop).result()
 
         def work() -> None:
-            source(hf).work(handle, stop=stop, drain=command.get("drainMs", 30_000) / 1000)
+            more = {"concurrency": command["concurrency"]} if "concurrency" in command else {}
+            source(hf).work(handle, stop=stop, drain=command.get("drainMs", 30_000) / 1000, **more)
             loop.call_soon_threadsafe(done.set)
 
         done = asyncio.Event()

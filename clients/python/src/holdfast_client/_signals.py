@@ -5,6 +5,7 @@ SIGINT needs no handler: Python raises `KeyboardInterrupt`, and the normal clean
 
 from __future__ import annotations
 
+import inspect
 import os
 import signal
 import weakref
@@ -31,6 +32,19 @@ def close_at_signals(client: Closable) -> None:
             except ValueError:
                 raise invalid("close_on_signal", "requested from the main thread") from None
     _clients.add(client)
+
+
+def is_in_signal_handler() -> bool:
+    """Recognises a signal handler by its argument, which is the frame that it has interrupted."""
+    frame = inspect.currentframe()
+    while frame is not None and frame.f_back is not None:
+        names, rest, _, values = inspect.getargvalues(frame)
+        extra = values.get(rest) if rest else None
+        arguments = [*map(values.get, names), *(extra if isinstance(extra, tuple) else ())]
+        frame = frame.f_back
+        if any(one is frame for one in arguments):
+            return True
+    return False
 
 
 def _on_signal(number: int, _frame: object) -> None:

@@ -119,7 +119,7 @@ export class HeldRun extends HeldClaim implements JobRun {
       () => ({
         isSettled: this.#hasOutcome || (this.isOver && !this.isLost),
         stop: this.#stopped,
-        isWatched: this.#isWatched,
+        isWatched: this.#isWatched || this.hasYieldListener || this.context.closing !== null,
       }),
     );
     this.#cancelLimit();

@@ -230,6 +230,7 @@ export class AcquireFlow<H extends HeldGrant> {
    * session, the request is queued again.
    */
   readonly #recover = (error: HoldfastError, call: Call): boolean => {
+    if (error.code === "REQUEST_EXPIRED") this.#retire(call.lease);
     if (!endedWithLease(this.#context, error, call) || !this.#session.renews) return false;
     const { requests } = this.#context;
     this.#obtainAnew(call).then(
@@ -242,6 +243,16 @@ export class AcquireFlow<H extends HeldGrant> {
     );
     return true;
   };
+
+  /** Only a revocation frees a grant whose response the cluster no longer stores. */
+  #retire(id: string): void {
+    const { keepAlive } = this.#context;
+    const lease = keepAlive.find(id);
+    // Job workers replace their sessions themselves, and so does the owner of a separate session.
+    if (lease === undefined || this.#op === "job.claim" || !this.#session.renews) return;
+    lease.retire();
+    keepAlive.tidy(lease);
+  }
 
   /**
    * Obtains a new lease. If the call has a `waitMs`, the remainder of that time limits the attempt.

@@ -131,6 +131,11 @@ export class HeldGrant implements Held, LeasedGrant, WorkedHold {
     return this.#yield.signal;
   }
 
+  /** Whether the holder can learn of a yield request, which announces a break. */
+  protected get hasYieldListener(): boolean {
+    return this.#yield !== null || this.#yieldListeners !== null;
+  }
+
   onYieldAsked(listener: (yieldRequest: YieldAsked) => void): () => void {
     const own = bound(this.context.platform, listener);
     const earlier = this.#yieldRequest;
@@ -272,6 +277,7 @@ export class HeldGrant implements Held, LeasedGrant, WorkedHold {
   lose(error: LockLostError): void {
     if (this.#lost !== null || this.#release !== null) return;
     this.#lost = error;
+    this.#lease.grantLost();
     const isExpected = this.#lease.wasClosed || this.context.closing !== null;
     this.scope(() => {
       if (!isExpected) this.context.log.loss(this.description, error);

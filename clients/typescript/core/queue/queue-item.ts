@@ -201,19 +201,24 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
   async extend(options?: CallOptions): Promise<void> {
     const { queue: name, token } = this;
     const sent = this.#lease.sendingNow();
-    this.#assertInTime();
-    await this.#context.request("queue.extend", { name, token }, options, ok => {
-      this.#lease.deadlines.check(this);
-      if (!this.isSettled && !this.isLost) this.#lease.deadlines.granted(this, ok.deadline, sent);
-    });
-    this.#assertInTime();
+    try {
+      this.#assertInTime();
+      await this.#context.request("queue.extend", { name, token }, options, ok => {
+        this.#lease.deadlines.check(this);
+        if (!this.isSettled && !this.isLost) this.#lease.deadlines.granted(this, ok.deadline, sent);
+      });
+      this.#assertInTime();
+    } catch (error) {
+      // A handler may take any failed extension as the order to stop.
+      this.#isWatched = true;
+      throw error;
+    }
   }
 
   /** A loss is final, although the cluster would extend the claim until its own deadline. */
   #assertInTime(): void {
     this.#lease.deadlines.check(this);
     if (this.#missed === null) return;
-    this.#isWatched = true;
     const { message, details } = this.#missed;
     throw new HoldfastError({ code: "NOT_CLAIMED", message, details });
   }

@@ -95,7 +95,7 @@ export interface WorkOptions<T = unknown> {
   readonly untilEmpty?: boolean;
   /**
    * How long running handlers may continue after the worker is stopped. The items' signals then
-   * fire, and unfinished items are returned to the queue.
+   * fire, and each unfinished item is returned to the queue once its handler has stopped.
    * Default: 30,000.
    */
   readonly drainMs?: number;

@@ -52,6 +52,8 @@ export class QueueWorker<T> {
   #nextWarningMs = Number.NEGATIVE_INFINITY;
   /** The number of failures since the last warning. */
   #unreported = 0;
+  /** True once `run` has given up its session. Handlers may still be running. */
+  #hasLeft = false;
 
   constructor(
     context: ClientContext,
@@ -88,7 +90,10 @@ export class QueueWorker<T> {
       stopListening?.();
       await this.#drain();
       this.#context.requesting.delete(onClose);
-      await this.#shared.session.close();
+      this.#hasLeft = true;
+      // The session must outlive a handler that still has its claim.
+      const mustLast = !this.#isClosing && this.#claimed.length > 0;
+      await (mustLast ? this.#shared.leave() : this.#shared.session.close());
     }
   }
 
@@ -109,6 +114,11 @@ export class QueueWorker<T> {
 
   get #isClosing(): boolean {
     return this.#context.closing !== null;
+  }
+
+  /** The running items that are neither settled nor stuck. */
+  get #claimed(): ClaimedItem<T>[] {
+    return [...this.#running].filter(item => !item.isSettled && !this.#stuck.has(item));
   }
 
   get #isIdle(): boolean {
@@ -182,7 +192,7 @@ export class QueueWorker<T> {
       () => ({
         isSettled: item.isSettled,
         stop: item.told.aborted ? INTERRUPTION : null,
-        isWatched: item.isWatched,
+        isWatched: item.isWatched || this.#isClosing,
       }),
     );
     running.end();
@@ -208,7 +218,7 @@ export class QueueWorker<T> {
       // The item may still be claimed, and would stay claimed for as long as the session lives.
       // Replacing the session frees the item.
       const isOver = error instanceof HoldfastError && error.code === "NOT_CLAIMED";
-      if (!isOver && shared === this.#shared) this.#replaceSession();
+      if (!isOver && shared === this.#shared && !this.#hasLeft) this.#replaceSession();
     }
     this.#settling--;
     void shared.leave();
@@ -289,12 +299,12 @@ export class QueueWorker<T> {
     );
     // `close()` gives the remaining items back once their margin has passed.
     if (this.#isClosing) return;
-    const left = [...this.#running].filter(({ isSettled }) => !isSettled);
-    for (const item of left.filter(one => !this.#stuck.has(one))) {
-      const message = `the function for ${item.description} is stuck: it is still running after the drain time, and the item is given back`;
+    for (const item of this.#claimed) {
+      const message = `the function for ${item.description} is stuck: it is still running after the drain time, and keeps the item until it returns or the client is closed`;
       this.#report(new StuckError(message), item);
     }
-    await Promise.all(left.map(item => item.surrender()));
+    const lost = [...this.#stuck].filter(({ isSettled }) => !isSettled);
+    await Promise.all(lost.map(item => item.surrender()));
   }
 
   /** Waits up to `withinMs` until a handler or an acknowledgement finishes, or the signal fires. */

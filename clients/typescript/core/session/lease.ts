@@ -146,6 +146,11 @@ export class Lease {
     return this.isOrphan ? this.#lostAtMs + this.marginMs : Number.POSITIVE_INFINITY;
   }
 
+  /** A grant that is lost after the lease has recovered gets a margin of its own. */
+  grantLost(): void {
+    if (this.#state === "proven") this.#lostAtMs = this.#platform.monotonicMs();
+  }
+
   get isProven(): boolean {
     this.check();
     return this.#state === "proven";
@@ -229,6 +234,18 @@ export class Lease {
     this.#endedByClose = closed !== undefined;
     this.#settleWaiters(closed ?? error);
     if (wasProven) this.#lose(error);
+  }
+
+  /**
+   * Makes the session replace this lease, which may hold a grant that no caller knows about. Known
+   * grants stay valid. The session's signal fires, because its keys and items end with the lease.
+   */
+  retire(): void {
+    if (this.isOrphan) return;
+    const { onLost } = this;
+    this.onLost = () => {};
+    this.#lostAtMs = this.#platform.monotonicMs();
+    onLost(lost(this.id, "revoked", "it is replaced after a request with an unknown outcome"));
   }
 
   /**

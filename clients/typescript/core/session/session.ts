@@ -119,10 +119,10 @@ export class SessionImpl implements Session {
     return this.#renews && !this.#closed;
   }
 
-  /** The lease, if it is alive. */
+  /** The lease, if it is alive. A lease that `close()` is about to revoke takes no new holders. */
   get lease(): Lease | null {
     const lease = this.#lease;
-    return lease?.isProven === true ? lease : null;
+    return lease?.isProven === true && !this.isClosed ? lease : null;
   }
 
   /**
@@ -132,7 +132,7 @@ export class SessionImpl implements Session {
    */
   leaseFor(actor: string): Lease | null {
     const { lease } = this;
-    if (actor === "") return lease;
+    if (actor === "" || this.isClosed) return lease;
     for (const old of this.#leases)
       if (old !== lease && old.carries(actor) && old.isProven) return old;
     return lease;

@@ -25,7 +25,10 @@ export interface WorkState {
    * that blocked the event loop past the deadline was never told to stop, so it has finished.
    */
   readonly stop: Stop | null;
-  /** Whether the function has used a member that reveals the order, such as `signal`. */
+  /**
+   * Whether the order can have reached the function, either through a member such as `signal`, or
+   * because `close()` also stops the function's own locks, waits and streams.
+   */
   readonly isWatched: boolean;
 }
 

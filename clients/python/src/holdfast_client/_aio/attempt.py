@@ -100,7 +100,7 @@ class Attempt:
     @property
     def _may_know(self) -> bool:
         """Whether an order to stop can have reached the function."""
-        return self._cancels or self._held.is_watched
+        return self._cancels or self._held.may_know_of_stop
 
     def _ending(self, raised: BaseException | None) -> Ending:
         cause = self._held.stop_cause

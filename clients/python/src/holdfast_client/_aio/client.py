@@ -426,6 +426,11 @@ class Client:
             # Cancelling the caller must not leave locks held.
             await asyncio.shield(self._closing)
 
+    async def runs_function_in(self, thread: object) -> bool:
+        """Whether `thread` is inside a function or a `with` block for which `close` would wait."""
+        leases = [] if self._made is None else self._made[0].engine.keepalive.leases()
+        return any(one.runs_in is thread for one in with_functions(leases))
+
     def _start_closing(self, caller: object, within: float) -> None:
         made = self._made
         if made is not None and made[0].platform.is_bound and not made[0].loop.is_closed():

@@ -122,9 +122,13 @@ class Item(Tenancy, Generic[V]):
             if not self._is_given_back:
                 self._lease.deadlines.granted(self, ok.get("deadline"), sent_at)
 
-        self._check_deadline()
-        await self._context.request("queue.extend", params, timeout, extended)
-        self._check_deadline()
+        try:
+            self._check_deadline()
+            await self._context.request("queue.extend", params, timeout, extended)
+            self._check_deadline()
+        except HoldfastError:
+            self.is_watched = True  # A handler may take any failed extension as the order to stop.
+            raise
 
     @property
     def _is_overdue(self) -> bool:
@@ -134,7 +138,6 @@ class Item(Tenancy, Generic[V]):
 
     def _check_deadline(self) -> None:
         if self._until_deadline_ms() == 0:
-            self.is_watched = True
             self.check()
 
     def abandon(self) -> None:

@@ -61,6 +61,11 @@ class Tenancy:
         return not self._is_given_back and not self._lease.has_ended
 
     @property
+    def may_know_of_stop(self) -> bool:
+        """`close` also reaches a thread through the thread's own locks, waits and streams."""
+        return self.is_watched or self._context.is_closing
+
+    @property
     def stop_within(self) -> float:
         """How many seconds a function has to return once it has been told to stop."""
         return max(self._lease.margin / 1000, MIN_STOP)

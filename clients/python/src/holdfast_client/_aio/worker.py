@@ -192,13 +192,22 @@ class Worker(BaseWorker[tuple[Item, Attempt]]):
             attempt.cancel()
 
     async def _leave(self) -> None:
-        """Returns the items of the handlers that have not stopped, and closes the session."""
-        left = [item for item, _ in self._running.values() if not item.is_settled]
+        """A handler that has not stopped keeps its claim, so that no second attempt starts."""
+        left = {task: item for task, (item, _) in self._running.items() if not item.is_settled}
         if left and self._context.is_closing:
-            return  # The client does both once the handlers' margin has passed.
-        for item in left:
-            item.report_if_running()
-        if left:
-            returns = [asyncio.ensure_future(item.give_back()) for item in left]
+            return  # The client returns the items once the handlers' margin has passed.
+        lost = [item for task, item in left.items() if task in self._stuck]
+        working = left.keys() - self._stuck
+        for task in working:
+            left[task].report_if_running()
+        if lost:
+            returns = [asyncio.ensure_future(item.give_back()) for item in lost]
             await asyncio.wait(returns, timeout=STOP_WITHIN)
+        if working:
+            self._context.spawn(self._close_after(working))
+        else:
+            await self._session.close()
+
+    async def _close_after(self, handlers: set[asyncio.Task[None]]) -> None:
+        await asyncio.wait(handlers)
         await self._session.close()

@@ -20,6 +20,7 @@ from .._core.failures import closed
 from .._core.platform import FOREVER
 from .._job_table import JobTable
 from .._settings import Settings
+from .._signals import is_in_signal_handler
 from .._threads import Mutex, current
 from ..errors import LockLost, Unavailable
 from .runner import Runner
@@ -135,12 +136,12 @@ class Connection:
         """Releases all locks and leases. Also runs at normal process exit.
 
         Handlers, leaders and `with` blocks in other threads first see ``lost``, and get up to their
-        margin to return, or 2 seconds if that is longer.
+        margin to return, or 2 seconds if that is longer. In a signal handler that has interrupted
+        such a function, the call returns immediately, and the client closes in the background.
         """
-        self._close(FOREVER)
+        self._close(FOREVER, interrupts=is_in_signal_handler())
 
-    def _close(self, within: float) -> None:
-        caller = current()
+    def _close(self, within: float, *, interrupts: bool = False) -> None:
         self.notice_fork()
         with self._mutex:
             # The running functions may still need the client to save their progress.
@@ -150,7 +151,7 @@ class Connection:
             return
         runner, client = made
 
-        async def close() -> None:
+        async def close(caller: object) -> None:
             try:
                 await client.close_from(caller, within)
             finally:
@@ -158,13 +159,17 @@ class Connection:
                 runner.loop.call_soon(runner.halt)
 
         with contextlib.suppress(Unavailable):  # Another thread has finished closing the client.
-            runner.run(close(), cancellable=False)
+            if interrupts and runner.run(client.runs_function_in(current())):
+                # The function resumes in the middle of its work, so it still needs its lock.
+                runner.start(close(None))
+                return
+            runner.run(close(current()), cancellable=False)
         if is_first:
             runner.stop()
 
     def close_then(self, done: Callable[[], None]) -> None:
         try:
-            self.close()
+            self._close(FOREVER)  # The process exits before the interrupted function can resume.
         finally:
             done()
 

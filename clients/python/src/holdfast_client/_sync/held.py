@@ -124,7 +124,7 @@ class Held(Holding[AioHeld]):
     @property
     def asked(self) -> YieldAsked | None:
         """The most recent request to release the lock, or None if no client has asked."""
-        return self._inner.asked
+        return self._watch().asked
 
     @property
     def is_released(self) -> bool:
@@ -156,7 +156,7 @@ class Held(Holding[AioHeld]):
         def told(asked: YieldAsked) -> None:
             self._runner.notify(callback, asked)
 
-        self._runner.soon(self._inner.on_yield_asked, told)
+        self._runner.soon(self._watch().on_yield_asked, told)
 
     def annotate(self, progress: str) -> None:
         """Attaches a progress note to the lock for operators to see. Does not block."""
@@ -271,6 +271,7 @@ class JobRun(Run):
     @property
     def stopped(self) -> RunStopped | None:
         """Who stopped the run and why, if an operator has stopped it."""
+        self._watch()
         return self._inner.stopped
 
     def check(self) -> None:
