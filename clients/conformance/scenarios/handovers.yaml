@@ -91,3 +91,44 @@
     - { untold: lease.revoke, forMs: 1500 }
     - { call: release, do: release, of: known }
     - { request: revoke, op: lease.revoke, anew: first, same: lease }
+
+- name: no handover of a stopping handler's item on a replaced lease
+  why: the lease is still in use, although all of its handlers were told to stop
+  hold: [queue.claim, queue.nack, lease.revoke]
+  steps:
+    - { call: worker, do: consume, queue: q, concurrency: 3, drainMs: 50 }
+    - { request: first, op: queue.claim }
+    - { answer: first, items: [{ token: 7 }, { token: 8 }] }
+    - { request: second, op: queue.claim }
+    - { cut: true }
+    - { request: resent, op: queue.claim, again: second }
+    - { answer: resent, error: REQUEST_EXPIRED }
+    - { request: third, op: queue.claim, anew: first, differs: lease }
+    - { call: stop, do: drain, of: worker }
+    - { told: worker, event: interrupted }
+    - { call: returns, do: finish, of: worker }
+    - { request: back, op: queue.nack }
+    - { answer: back }
+    - { untold: lease.revoke }
+    - { call: last, do: finish, of: worker }
+    - { request: other, op: queue.nack, params: { outcome: return } }
+
+- name: no handover within the margin of maxRunMs on a replaced lease
+  why: the handler is still stopping, although the lease holds only lost items
+  hold: [queue.claim, queue.nack, lease.revoke]
+  steps:
+    - { call: worker, do: consume, queue: q, concurrency: 2 }
+    - { request: first, op: queue.claim }
+    - answer: first
+      adding: { items: [{ id: 1, token: 7, attempt: 1, value: "1", ageMs: 0 }] }
+      deadline: { reason: overdue, inMs: 15000, afterRequestMs: 15000 }
+    - { request: second, op: queue.claim }
+    - { cut: true }
+    - { request: resent, op: queue.claim, again: second }
+    - { told: worker, event: interrupted }
+    - { answer: resent, error: REQUEST_EXPIRED }
+    - { untold: lease.revoke }
+    - { call: returns, do: finish, of: worker }
+    - { request: back, op: queue.nack }
+    - { answer: back }
+    - { request: revoke, op: lease.revoke, anew: first, same: lease }

@@ -84,7 +84,14 @@ class KeepAlive:
         if not lease.is_orphan or lease.has_ended or not lease.is_vacant:
             return
         # The holders of lost locks first get the safety margin to stop their work.
-        if lease.passes_on_at == FOREVER:
+        if lease.passes_on_at != FOREVER:
+            return
+        now = self._platform.now()
+        deadlines = [one.deadline for one in lease.tenants() if one.deadline is not None]
+        if ends := [one.ends_at for one in deadlines if one.stop_at <= now < one.ends_at]:
+            lease.passes_on_at = max(ends)
+            lease.deadlines.on_due(lease.passes_on_at)
+        else:
             self.revoke(lease, "its session no longer uses it")
 
     def stop(self) -> None:

@@ -24,6 +24,9 @@ STALLED = 0.45
 class Tenant(TimedHold, Protocol):
     """A grant or a claimed item, which is lost with its lease."""
 
+    #: True if the holder was told to stop, but keeps its claim until it has stopped.
+    is_stopped: bool
+
     @property
     def is_over(self) -> bool:
         """True if the grant or item is lost or released."""
@@ -94,7 +97,7 @@ class Lease:
 
     @property
     def is_vacant(self) -> bool:
-        return self.waits == 0 and all(tenant.is_over for tenant in self.tenants())
+        return self.waits == 0 and all(one.is_over and not one.is_stopped for one in self.tenants())
 
     def leave(self) -> None:
         """Records that one of the requests counted in `waits` has finished."""
