@@ -41,7 +41,7 @@ export class FleetCluster implements ListenerHost {
   failure: unknown = null;
   onNote: (atMs: number, what: string) => void = () => {};
   /** Called when a connection enters the accept queue of a running node. */
-  onHandshake: (socket: Socket) => void = () => {};
+  onHandshake: (socket: Socket, node: string) => void = () => {};
   onWastedHandshake: () => void = () => {};
 
   constructor(seed: number, plan: FleetPlan) {
@@ -74,7 +74,7 @@ export class FleetCluster implements ListenerHost {
       const { listener, isRunning } = this.#node(name);
       if (listener === null) socket.reset(0, "connection refused");
       else if (listener.offer(socket)) {
-        if (isRunning) this.onHandshake(socket);
+        if (isRunning) this.onHandshake(socket, name);
         socket.toClient(0, events => events.onReached?.());
       } else this.dial(name, socket, Math.max(SYN_AGAIN_MS, 2 * afterMs));
     });

@@ -30,12 +30,14 @@ export class Promises {
   #isRecovering = false;
   /** The number of further handshakes that the clients displaced by the last fault may make. */
   #handshakesLeft = 0;
+  /** The node that has restarted since the last fault, and the clients that have yet to dial it. */
+  #restarted: { readonly node: string; readonly clients: Set<string> } | null = null;
   readonly figures = { displaced: 0, handshakes: 0, lostLocks: 0, recoveryMs: 0, leaderlessMs: 0 };
 
   constructor(cluster: FleetCluster, holders: readonly Holder[]) {
     this.#cluster = cluster;
     this.#holders = holders;
-    cluster.onHandshake = socket => this.#handshake(socket);
+    cluster.onHandshake = (socket, node) => this.#handshake(socket, node);
     cluster.onWastedHandshake = () =>
       this.#fail("a node serves the handshake of a client that has left");
   }
@@ -60,9 +62,15 @@ export class Promises {
     }
     this.figures.displaced += names.size;
     this.#handshakesLeft = MAX_HANDSHAKES_PER_DISPLACED * names.size;
+    this.#restarted = null;
     this.#faultAtMs = nowMs;
     this.#ledAtMs = nowMs;
     this.#isRecovering = true;
+  }
+
+  /** A client that still waits at both other nodes is right to dial the restarted node once. */
+  restarted(node: string): void {
+    this.#restarted = { node, clients: new Set(this.#displacedAtMs.keys()) };
   }
 
   lost({ name }: Holder, reason: string): void {
@@ -123,13 +131,14 @@ export class Promises {
     });
   }
 
-  #handshake({ client: { name } }: Socket): void {
+  #handshake({ client: { name } }: Socket, node: string): void {
     if (!this.#isRecovering) return;
     const displacedAtMs = this.#displacedAtMs.get(name);
     if (displacedAtMs === undefined) this.#fail(`${name} dialled although its node stayed up`);
     // A client that an earlier fault has displaced may be returning to its first node.
     if (displacedAtMs !== this.#faultAtMs) return;
     this.figures.handshakes += 1;
+    if (node === this.#restarted?.node && this.#restarted.clients.delete(name)) return;
     if (--this.#handshakesLeft < 0) this.#fail("the displaced clients make too many handshakes");
   }
 

@@ -72,7 +72,10 @@ class FleetRun {
     for (let faults = isRepeated ? KILLS : 1; faults > 0; faults -= 1) {
       const victim = await this.#strike();
       await this.#watch(DOWN_MS);
-      if (isRepeated) victim.start();
+      if (isRepeated) {
+        victim.start();
+        promises.restarted(victim.name);
+      }
       await this.#watch(TTL_MS - DOWN_MS);
     }
     while (promises.isRecovering) await this.#watch(CHECK_EVERY_MS);
