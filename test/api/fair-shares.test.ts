@@ -190,6 +190,17 @@ describe("input", () => {
       expect([order.at(-1), holder.paused]).toEqual(["keep-alive", false]);
     });
 
+    test("does not wait for a second turn behind a probe of its connection", () => {
+      const { order, send } = busyInput();
+      const holder = source("b");
+      send(source("b"), "keep-alive that spends the budget", 100, 50);
+      send(holder, "keep-alive lane: probe");
+      send(holder, "keep-alive");
+      send(source("b"), "keep-alive that arrives later");
+      while (iterationEnd.length > 0) iterate();
+      expect(order.slice(1, 3)).toEqual(["keep-alive lane: probe", "keep-alive"]);
+    });
+
     test("has a time budget too, and the excess goes before other queued input", () => {
       const { order, send } = busyInput();
       for (let n = 0; n < 50; n++) send(source("b"), "write", 100, 5);

@@ -175,7 +175,8 @@ export class FairInput {
     while (!this.#keepAliveBudget.isSpent) {
       const keepAlive = this.#keepAlives.take();
       if (keepAlive === undefined) break;
-      this.#runThrough(keepAlive);
+      // Probes share this lane, and must not cost the keep-alive behind them a second turn.
+      this.#runThrough(this.#keepAlives.drop(keepAlive.source).at(-1) ?? keepAlive);
     }
     this.#budget.renew();
     while (!this.#budget.isSpent) {
