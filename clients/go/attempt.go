@@ -89,7 +89,7 @@ func (a *attempt) open(ctx context.Context, network, address string) (net.Conn, 
 		}
 		if len(resolved) > 0 {
 			c.locked(a.ctx, func() {
-				a.address = c.addresses.choose(a.endpoint, resolved, a.s.pendingAt(a.endpoint))
+				a.address = c.addresses.choose(a.endpoint, resolved, a.s.busyAt(a.endpoint))
 				address = net.JoinHostPort(a.address, port)
 			})
 		}
@@ -103,6 +103,7 @@ func (a *attempt) open(ctx context.Context, network, address string) (net.Conn, 
 
 func (a *attempt) advance(to stage) {
 	a.s.c.locked(a.ctx, func() {
+		a.s.reached[a.address] = true
 		if a.stage = to; a.s.dialling {
 			a.s.dialAfter(a.s.gap())
 		}

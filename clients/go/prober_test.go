@@ -213,3 +213,40 @@ func TestClientReturnsToItsPreferredEndpoint(t *testing.T) {
 		v.expectOpen([3]int{0, 1, 0})
 	})
 }
+
+func TestHolderGetsPastTwoFrozenNodesIfTheBalancersNameHasADeadAddress(t *testing.T) {
+	inVirtualCluster(t, false, func(v *virtualCluster) {
+		var turn atomic.Int64
+		dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+			if address == "[::1]:2379" {
+				return nil, net.ErrClosed
+			}
+			return v.dial(ctx, network, fmt.Sprintf("node%d:2379", (turn.Add(1)-1)%3))
+		}
+		c := must(Connect(Options{
+			Endpoints: []string{"localhost"}, TTL: 5 * time.Second, Dial: dial, Logger: quiet,
+		}))
+		defer c.Close()
+		c.settings.lookup = resolvingTo("::1", "127.0.0.1")
+		held := must(c.Lock("a").Acquire(context.Background()))
+		v.set(0, overloaded)
+		v.set(1, overloaded)
+		turn.Store(0)
+		pass(10 * time.Second)
+		wantEqual(v.t, "the lock's error", held.Err(), nil)
+		v.expectOpen([3]int{0, 0, 1})
+	})
+}
+
+func TestWhileNoNodeIsServingHandshakesAreAPaceApart(t *testing.T) {
+	inVirtualCluster(t, true, func(v *virtualCluster) {
+		for node := range 3 {
+			v.set(node, isolated)
+		}
+		v.watcher()
+		pass(4999 * time.Millisecond)
+		v.expectDials(2)
+		pass(time.Millisecond)
+		v.expectDials(3)
+	})
+}

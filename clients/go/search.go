@@ -23,6 +23,7 @@ type search struct {
 	began    instant
 	failed   map[int]bool // the endpoints at which an attempt has failed or is overdue
 	refusals map[int]*refusal
+	reached  map[string]bool // the addresses that have accepted a connection
 
 	attempts []*attempt  // the pending attempts, oldest first
 	timer    *time.Timer // dials the next address; nil if that depends on an attempt
@@ -45,6 +46,7 @@ func (c *Client) search() *search {
 		ctx, cancel := context.WithCancel(c.closed)
 		s := &search{
 			c: c, ctx: ctx, began: c.clock.now(), failed: map[int]bool{}, refusals: map[int]*refusal{},
+			reached: map[string]bool{},
 		}
 		c.link.search, c.link.stop = s, func() {
 			cancel()
@@ -116,7 +118,7 @@ func (s *search) dialNext() {
 	}
 	if endpoint := s.untried(); endpoint >= 0 {
 		s.dial(endpoint)
-	} else if s.allOverdue() || s.hasOneAddress() && s.count(reached) < balancerAttempts {
+	} else if s.allOverdue() || s.mayBeBalancer() && s.count(reached) < balancerAttempts {
 		// An address may be a load balancer, where only a new connection can reach another node.
 		s.dial(slices.MinFunc(r.order, func(a, b int) int { return r.dials[a] - r.dials[b] }))
 	}
@@ -136,6 +138,11 @@ func (s *search) hasOneAddress() bool {
 	return len(s.c.settings.Endpoints) == 1 && s.c.addresses.countOf(0) == 1
 }
 
+// mayBeBalancer allows for a name with further addresses at which nothing listens, such as ::1.
+func (s *search) mayBeBalancer() bool {
+	return s.hasOneAddress() || len(s.c.settings.Endpoints) == 1 && len(s.reached) == 1
+}
+
 func (s *search) allOverdue() bool {
 	return !slices.ContainsFunc(s.attempts, func(a *attempt) bool { return !a.overdue })
 }
@@ -150,9 +157,10 @@ func (s *search) count(least stage) (n int) {
 	return n
 }
 
-func (s *search) pendingAt(endpoint int) (busy []string) {
+// busyAt returns the addresses of an endpoint that need no further attempt.
+func (s *search) busyAt(endpoint int) (busy []string) {
 	for _, a := range s.attempts {
-		if a.endpoint == endpoint {
+		if a.endpoint == endpoint && !s.mayBeBalancer() {
 			busy = append(busy, a.address)
 		}
 	}
@@ -204,14 +212,18 @@ func (s *search) overdue(a *attempt, err error) {
 }
 
 func (s *search) fail(a *attempt, err error) {
+	gapBefore := s.gap()
 	s.remove(a)
 	s.noteFailure(a.endpoint, err)
 	switch {
 	case s.ctx.Err() != nil:
 	case !s.dialling:
 		s.rest()
-	case a.conn != nil || s.count(reached) > 1:
-		// This handshake has cost the cluster time, or several nodes are already slow.
+	case a.conn != nil:
+		// A completed handshake has cost the cluster time, so it still counts for the next gap.
+		s.afterFailure(gapBefore)
+	case s.count(reached) > 1 && !s.mayBeBalancer():
+		// Several nodes are already slow.
 		s.afterFailure(s.gap())
 	default:
 		s.afterFailure(0)

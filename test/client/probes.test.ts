@@ -2,7 +2,7 @@
 import { afterEach, expect, test } from "vitest";
 import { connectOver } from "../../clients/typescript/core/client.js";
 import type { Platform } from "../../clients/typescript/core/index.js";
-import { Cluster, type FakeNode, watchFate } from "./cluster.js";
+import { Cluster, type FakeNode, type FakeRequest, keepAll, watchFate } from "./cluster.js";
 
 let cluster = new Cluster();
 afterEach(() => cluster.close());
@@ -139,4 +139,52 @@ test.each([
   await cluster.advance(10_000);
   expect([held.signal.aborted, open()]).toEqual([false, [0, 0, 1]]);
   void client.close();
+});
+
+test("a holder gets past two frozen nodes if the balancer's name also has a dead address", async () => {
+  cluster = new Cluster(4);
+  Object.assign(cluster.nodes[3] as FakeNode, { isDown: true });
+  let turn = 0;
+  const platform: Platform = {
+    ...cluster.platform,
+    dial: (_url, events) => {
+      const node = events.choose?.(["::1", "127.0.0.1"]) === "::1" ? 3 : turn++ % 3;
+      return cluster.platform.dial(`ws://node${node}:2379/v1/ws`, events);
+    },
+  };
+  const client = connectOver(platform, "localhost:2379", { ttlMs: 5000 });
+  const held = await cluster.outcome(client.lock("x").acquire());
+  for (const node of cluster.nodes.slice(0, 2)) node.isDeaf = true;
+  turn = 0;
+  await cluster.advance(10_000);
+  expect([held.signal.aborted, open()]).toEqual([false, [0, 0, 1, 0]]);
+  void client.close();
+});
+
+test.each([
+  ["a pace", 6000, {}, 6000],
+  ["the time for a password", 500, { user: "a", password: "b" }, 3000],
+])("while no node is serving, handshakes are %s apart", async (_, paceMs, options, gapMs) => {
+  cluster = new Cluster(3);
+  cluster.paceMs = paceMs;
+  for (const node of cluster.nodes) node.isServing = false;
+  cluster.connect(options).kv.watch({ prefix: "a" });
+  await cluster.advance(gapMs - 1);
+  expect(dials()).toEqual([1, 1, 0]);
+  await cluster.advance(1);
+  expect(dials()).toEqual([1, 1, 1]);
+});
+
+test("a late response to the keep-alive in the hello prevents a further search", async () => {
+  const { client, nodes } = await connected();
+  const held = await cluster.outcome(client.lock("x").acquire());
+  for (const node of nodes) node.isDown = true;
+  nodes[0].connection.cut();
+  await cluster.advance(9000);
+  cluster.scripts["lease.keepalive"] = () => {};
+  nodes[1].isDown = false;
+  await cluster.advance(500);
+  keepAll(nodes[1].of("lease.keepalive")[0] as FakeRequest);
+  await cluster.advance(3000);
+  expect([held.signal.aborted, dials()]).toEqual([false, [1, 1, 0]]);
 });

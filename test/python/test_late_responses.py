@@ -88,7 +88,7 @@ def test_the_lease_and_the_connection_are_kept_if_no_node_is_better(late):
 def test_open_requests_move_to_the_replacement_and_other_candidates_only_see_keepalives():
     holder = Holder(FOREVER, NO_QUORUM, 0)
     holder.engine.requests.run(Call("kv.put", {"key": "k"}, lambda _ok, _error: None), FOREVER)
-    holder.pass_time(2500)
+    holder.pass_time(3000)  # One pace each for the probe, its response and the cut-off node.
     silent, cut_off, healthy = holder.wires
     assert {request["op"] for request in cut_off.requests} == {"lease.keepalive"}
     assert silent.requests[0]["id"] in [r["id"] for r in healthy.requests if r["op"] == "kv.put"]

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import json
+
 import pytest
 from fake_cluster import World
 
@@ -174,3 +176,38 @@ def test_the_preferred_endpoints_in_the_environment_must_be_among_its_endpoints(
     aio.connect(preferred_endpoints=["http://B:1"])
     with pytest.raises(HoldfastError, match='"http://c:1" is not'):
         aio.connect()
+
+
+def test_a_holder_gets_past_a_frozen_node_if_the_balancers_name_has_a_dead_address():
+    world, turns = World(), iter([0, 0, 0, 1])
+    world.endpoints, world.states[2] = "localhost:1", "down"
+    world.route = lambda _url, events: (
+        2 if events.choose(["::1", "127.0.0.1"]) == "::1" else next(turns)
+    )
+    _engine, lease = world.add_holder(5000)
+    world.pass_time(1)
+    world.states[0] = "overloaded"
+    world.pass_time(10_000)
+    assert (lease.is_proven, lease.is_orphan, world.open) == (True, False, [0, 1, 0])
+
+
+def test_while_no_node_is_serving_handshakes_are_a_pace_apart():
+    world, _engine = watcher(6000)
+    world.states = ["isolated"] * 3
+    world.pass_time(11_999)
+    assert len(world.connections) == 2
+    world.pass_time(1)
+    assert len(world.connections) == 3
+
+
+def test_a_late_response_to_the_keepalive_in_the_hello_prevents_a_further_search():
+    world, held_back = World(), []
+    world.states = ["down"] * 3
+    _engine, lease = world.add_holder()
+    world.pass_time(9000)
+    reply, world.states[1] = world.reply, "healthy"
+    world.reply = lambda node, one: held_back.append(one) if "op" in one else reply(node, one)
+    world.pass_time(500)
+    world.connections[0].events.on_frame(json.dumps([reply(1, held_back[0])]).encode())
+    world.pass_time(3000)
+    assert (lease.is_proven, len(world.connections)) == (True, 1)

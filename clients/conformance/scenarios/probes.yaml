@@ -84,3 +84,18 @@
     - { hello: 2, renews: true }
     - { call: release, do: release, of: lock }
     - { result: release, ok: { value: true } }
+
+- name: a client waits for a whole pace after a handshake with a node that is not serving
+  why: a fleet would otherwise saturate the nodes with handshakes while they have no quorum
+  nodes: 3
+  client: { timeoutMs: 60000 }
+  paceMs: 2000
+  hold: [kv.put]
+  steps:
+    - { call: write, do: put, key: a, value: "1" }
+    - { request: first, op: kv.put }
+    - { serving: false }
+    - { hello: 2 }
+    - { dials: 1, since: first, withinMs: 3200 }
+    - { answer: first }
+    - { result: write }

@@ -259,7 +259,7 @@ export class Link {
     this.#read(() => {
       const messages = decodeFrame(frame);
       this.#prober?.received(messages);
-      this.#current?.renewal?.receive(messages);
+      if (this.#current?.renewal?.receive(messages)) this.policy.renewed();
       this.#owner.onMessages(messages);
       if (this.isInDoubt) this.review();
       this.#move?.received();

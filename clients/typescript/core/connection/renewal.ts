@@ -35,19 +35,23 @@ export class Renewal {
     return this.#keepAlive.params.leases;
   }
 
-  /** Handles the response if it is among `messages`. Throws MessageError if it is invalid. */
-  receive(messages: readonly unknown[]): void {
-    if (this.state !== "pending") return;
+  /**
+   * Handles the response if it is among `messages`, and returns true if it is a success. Throws
+   * MessageError if the response is invalid.
+   */
+  receive(messages: readonly unknown[]): boolean {
+    if (this.state !== "pending") return false;
     const response = messages
       .map(message => fieldsOf(message, "a message"))
       .find(({ id }) => id === this.#id);
-    if (response === undefined) return;
+    if (response === undefined) return false;
     if (response.ok === undefined) {
       const { code } = errorFrom(fieldsOf(response.error, "an error"));
       this.state = isTransient(code) ? "retry" : "rejected";
-      return;
+      return false;
     }
     this.#keepAlive.onAnswer(fieldsOf(response.ok, "an answer"));
     this.state = "answered";
+    return true;
   }
 }

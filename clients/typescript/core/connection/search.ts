@@ -43,13 +43,15 @@ export class Search {
   /** The pending attempts, oldest first. */
   #attempts: ConnectionAttempt[] = [];
   readonly #refusals = new Map<number, HoldfastError>();
+  /** The addresses that have accepted a connection during this search. */
+  readonly #reached = new Set<string | null>();
   readonly #attemptOwner: AttemptOwner = {
     choose: ({ target: { at } }, resolved) => {
       const busy = this.#attemptsAt(at).map(({ address }) => address);
-      return this.#addresses.choose(at, resolved, busy);
+      return this.#addresses.choose(at, resolved, this.#mayBeBalancer ? [] : busy);
     },
-    onReached: () => this.#progressed(),
-    onOpen: () => this.#progressed(),
+    onReached: attempt => this.#progressed(attempt),
+    onOpen: attempt => this.#progressed(attempt),
     onOverdue: (attempt, reason) => this.#overdue(attempt, reason),
     onWelcome: (attempt, welcome) => this.#judge(attempt, welcome),
     onFailed: (attempt, reason, refusal) => this.#failed(attempt, reason, refusal),
@@ -118,6 +120,7 @@ export class Search {
     this.#needTimer = null;
     this.#isUnneeded = false;
     this.#refusals.clear();
+    this.#reached.clear();
     for (const attempt of this.#attempts.splice(0)) attempt.drop();
   }
 
@@ -157,9 +160,14 @@ export class Search {
    * a load balancer, where only a new connection can reach another node.
    */
   get #repeatable(): number | undefined {
-    const isEarly = this.#hasOneAddress && this.#accepted < BALANCER_ATTEMPTS;
+    const isEarly = this.#mayBeBalancer && this.#accepted < BALANCER_ATTEMPTS;
     if (!isEarly && !this.#areAllOverdue) return undefined;
     return [...this.#round].sort(([, a], [, b]) => a - b)[0]?.[0];
+  }
+
+  /** A balancer's name may have further addresses at which nothing listens, such as `::1`. */
+  get #mayBeBalancer(): boolean {
+    return this.#hasOneAddress || (this.#round.size === 1 && this.#reached.size === 1);
   }
 
   get #hasOneAddress(): boolean {
@@ -198,7 +206,8 @@ export class Search {
     attempt.start();
   }
 
-  #progressed(): void {
+  #progressed({ address }: ConnectionAttempt): void {
+    this.#reached.add(address);
     if (this.#isDialling) this.#dialAfter(this.#gapMs);
   }
 
@@ -226,14 +235,15 @@ export class Search {
 
   #failed(attempt: ConnectionAttempt, reason: string, refusal?: HoldfastError): void {
     const { at } = attempt.target;
+    // A completed handshake has cost the cluster time, so it still counts for the next gap.
+    const costMs = attempt.welcome === null ? 0 : this.#gapMs;
     this.#attempts = this.#attempts.filter(other => other !== attempt);
     // A rejection explains more than another address of the same name at which nothing listens.
     if (!this.#refusals.has(at)) this.#owner.onFailed(attempt, reason);
     if (refusal !== undefined) this.#refusals.set(at, refusal);
-    // The next dial must not follow at once if this handshake has cost the cluster time, or if
-    // several nodes are already slow.
-    const mustWait = attempt.welcome !== null || this.#accepted > 1;
-    if (this.#isDialling) this.#afterFailure(mustWait ? this.#gapMs : 0);
+    // The next dial must not follow at once if several nodes are already slow.
+    const mustWait = this.#accepted > 1 && !this.#mayBeBalancer;
+    if (this.#isDialling) this.#afterFailure(Math.max(costMs, mustWait ? this.#gapMs : 0));
   }
 
   #afterFailure(leastMs: number): void {

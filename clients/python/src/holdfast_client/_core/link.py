@@ -222,8 +222,9 @@ class Link:
     def receive(self, messages: list[dict[str, Any]]) -> None:
         if self.prober is not None:
             self.prober.received(messages)
-        if self._current is not None and self._current.renewal is not None:
-            self._current.renewal.receive(messages)
+        renewal = None if self._current is None else self._current.renewal
+        if renewal is not None and renewal.receive(messages):
+            self.policy.renewed()
         self.owner.on_messages(messages)
         if self.prober is not None and self.prober.doubt:
             self.prober.review(self._platform.now())

@@ -24,13 +24,13 @@ class Renewal:
         self._on_ok = on_ok
         self.leases: list[str] = params["leases"]
 
-    def receive(self, messages: list[dict[str, Any]]) -> None:
-        """Handles the response if it is among `messages`."""
+    def receive(self, messages: list[dict[str, Any]]) -> bool:
+        """Handles the response if it is among `messages`, and returns True if it is a success."""
         if self.state != "pending":
-            return
+            return False
         response = next((one for one in messages if one.get("id") == self._id), None)
         if response is None:
-            return
+            return False
         ok, failure = response.get("ok"), response.get("error")
         if isinstance(ok, dict):
             self.state = "answered"
@@ -39,3 +39,4 @@ class Renewal:
             self.state = "retry"
         else:
             self.state = "rejected"
+        return self.state == "answered"

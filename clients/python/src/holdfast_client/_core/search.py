@@ -31,6 +31,8 @@ class Search:
         self._addresses = Addresses(platform)
         self._attempts: list[Attempt] = []
         self._refusals: dict[int, HoldfastError] = {}
+        #: The addresses that have accepted a connection during this search.
+        self._reached: set[str | None] = set()
         #: The endpoints of this round in order, with the number of addresses that were dialled.
         self._round: dict[int, int] = {}
         self.failed_rounds = 0
@@ -81,6 +83,7 @@ class Search:
             self._need_timer()
             self._need_timer = None
         self._refusals.clear()
+        self._reached.clear()
         while self._attempts:
             self._attempts.pop().drop()
 
@@ -118,7 +121,7 @@ class Search:
                 self._refusals.clear()
             pending = [attempt.at for attempt in self._attempts]
             self._round = {at: pending.count(at) for at in self._link.order()}
-        is_early = self._has_one_address and self._accepted < BALANCER_ATTEMPTS
+        is_early = self._may_be_balancer and self._accepted < BALANCER_ATTEMPTS
         if self._untried:
             self._dial(self._untried[0])
         elif is_early or self._are_all_overdue:
@@ -133,6 +136,11 @@ class Search:
     @property
     def _has_one_address(self) -> bool:
         return sum(self._addresses.count_of(at) for at in self._round) == 1
+
+    @property
+    def _may_be_balancer(self) -> bool:
+        """A balancer's name may have further addresses at which nothing listens, such as `::1`."""
+        return self._has_one_address or len(self._round) == len(self._reached) == 1
 
     @property
     def _gap(self) -> float:
@@ -170,9 +178,10 @@ class Search:
 
     def choose(self, attempt: Attempt, addresses: list[str]) -> str:
         busy = [one.address for one in self._attempts if one.at == attempt.at]
-        return self._addresses.choose(attempt.at, addresses, busy)
+        return self._addresses.choose(attempt.at, addresses, [] if self._may_be_balancer else busy)
 
     def on_progress(self, attempt: Attempt) -> None:
+        self._reached.add(attempt.address)
         if self._is_dialling:
             self._dial_after(self._gap)
 
@@ -187,17 +196,18 @@ class Search:
             self._dial_after(self._gap)
 
     def on_failed(self, attempt: Attempt, reason: str, refusal: HoldfastError | None) -> None:
+        # A completed handshake has cost the cluster time, so it still counts for the next gap.
+        cost = 0 if attempt.welcome is None else self._gap
         self._attempts.remove(attempt)
         # A rejection explains more than another address of the same name at which nothing listens.
         if attempt.at not in self._refusals:
             self._link.on_failed(attempt, reason)
         if refusal is not None:
             self._refusals[attempt.at] = refusal
-        # The next dial must not follow at once if this handshake has cost the cluster time, or if
-        # several nodes are already slow.
-        must_wait = attempt.welcome is not None or self._accepted > 1
+        # The next dial must not follow at once if several nodes are already slow.
+        must_wait = self._accepted > 1 and not self._may_be_balancer
         if self._is_dialling:
-            self._after_failure(self._gap if must_wait else 0)
+            self._after_failure(max(cost, self._gap if must_wait else 0))
 
     def _after_failure(self, least_ms: float) -> None:
         if self._untried:
