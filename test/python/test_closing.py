@@ -59,12 +59,65 @@ def test_close_in_a_signal_handler_keeps_the_interrupted_leadership(holdfast, ho
     assert election.leader() is None
 
 
-def test_a_handler_in_a_thread_closes_its_client(holdfast, holdfast_cluster):
-    hf, queue = connect(holdfast_cluster.endpoints), holdfast.queue("closes")
+@pytest.mark.parametrize("closes", ["client", "session"])
+def test_the_caller_of_close_keeps_its_lock_until_it_returns(holdfast, holdfast_cluster, closes):
+    with connect(holdfast_cluster.endpoints, ttl=LONG_TTL) as hf:
+        owner = hf if closes == "client" else hf.session()
+        owner.lock("other").acquire()
+        with pytest.raises(LockLost), owner.lock("own") as held:
+            owner.close()
+            assert held.lost
+            assert holdfast.lock("own").locked()
+        until(lambda: not holdfast.lock("other").locked())
+
+
+@pytest.mark.parametrize("look", ["lost", "loss", "remaining", "value"])
+@pytest.mark.parametrize("kind", ["threads", "asyncio"])
+def test_a_handler_that_closes_has_finished_unless_it_looks(holdfast, holdfast_cluster, kind, look):
+    name = f"closes-{kind}-{look}"
+    queue = holdfast.queue(name)
     queue.configure(maxAttempts=1)
     queue.push(1)
-    hf.queue("closes").work(lambda _item: hf.close(), ttl=LONG_TTL)
-    assert [item.attempt for item in queue.claim(wait=PATIENCE)] == [1]
+
+    async def main():
+        async def handle(item):
+            await client.close()
+            getattr(item, look)
+
+        client = aio.connect(holdfast_cluster.endpoints)
+        await client.queue(name).work(handle, ttl=LONG_TTL)
+
+    if kind == "asyncio":
+        asyncio.run(main())
+    else:
+        hf = connect(holdfast_cluster.endpoints)
+        hf.queue(name).work(lambda item: (hf.close(), getattr(item, look)), ttl=LONG_TTL)
+    assert [item["state"] for item in queue.items()] == ([] if look == "value" else ["ready"])
+
+
+def test_a_loop_shutdown_during_the_drain_lets_a_handler_clean_up(holdfast, caplog):
+    holdfast.queue("drains").push(1)
+
+    async def main():
+        hf, started = aio.connect(), asyncio.Event()
+
+        async def handle(item):
+            started.set()
+            try:
+                await asyncio.Event().wait()
+            finally:
+                await hf.ready()
+                await hf.kv.put("cleaned", "yes", held_by=item)
+
+        worker = asyncio.ensure_future(hf.queue("drains").work(handle))
+        await started.wait()
+        worker.cancel()
+        await hf.ready()
+
+    asyncio.run(main())
+    assert holdfast.kv.get("cleaned") is not None
+    assert "stuck" not in caplog.text
+    assert [item.attempt for item in holdfast.queue("drains").claim(wait=PATIENCE)] == [1]
 
 
 def test_close_does_not_cancel_its_caller(holdfast, holdfast_cluster):
@@ -101,3 +154,19 @@ def test_only_a_thread_that_has_looked_is_interrupted(holdfast, look):
 
     queue.work(handle, stop=stop, drain=0)
     assert len(list(queue.items())) == (0 if look is None else 1)
+
+
+def test_a_loop_shutdown_finishes_a_close_in_the_background(holdfast):
+    async def main(name, turns):
+        hf = aio.connect(ttl=LONG_TTL)
+        context = hf.context
+        await hf.lock(name).acquire()
+        with pytest.raises(LockLost):
+            async with hf.lock("own"):
+                await hf.close()
+        while not context.is_closed or (turns := turns - 1) >= 0:
+            await asyncio.sleep(0)
+
+    for turns in range(4):
+        asyncio.run(main(f"other-{turns}", turns))
+    until(lambda: not list(holdfast.locks("other-")))

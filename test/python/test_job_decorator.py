@@ -118,7 +118,7 @@ def test_a_time_or_a_duration_is_not_silently_taken_for_a_timeout(holdfast, capl
 
 def test_an_async_client_rejects_a_job_function_that_would_block_its_loop():
     job = aio.connect("http://127.0.0.1:1").job("report", cron=RARELY)
-    with pytest.raises(HoldfastError, match="to_thread"):
+    with pytest.raises(HoldfastError, match="run_blocking"):
         job(lambda _run: None)
     job(functools.partial(asyncio.sleep, 0))
 

@@ -193,6 +193,29 @@ def test_close_on_signal_releases_the_lock_before_the_process_dies(holdfast, kin
     until(lambda: not holdfast.lock("x").locked())
 
 
+def test_close_on_signal_lets_a_leader_in_the_main_thread_stop(holdfast):
+    source = """
+        import time
+        from holdfast_client import connect
+        hf, other = (connect(ttl=600, close_on_signal=True) for _ in range(2))
+        def lead(leadership):
+            print(leadership.lost, flush=True)
+            while not leadership.lost:
+                time.sleep(0.01)
+            hf.kv.put("led", "yes", held_by=leadership)
+            other.kv.put("held", "yes", held_by=held)
+        with other.lock("y") as held:
+            hf.election("x").run_while_leading("me", lead)
+    """
+    with program(source) as leader:
+        assert leader.stdout.readline() == "False\n"
+        leader.terminate()
+        assert leader.wait(30) == -signal.SIGTERM
+    assert holdfast.kv.get("led")
+    assert holdfast.kv.get("held")
+    assert not holdfast.lock("x").locked()
+
+
 def test_close_on_signal_exits_a_process_1_which_its_own_signal_cannot_kill(holdfast):
     as_process_1 = "import os\nos.getpid = lambda: 1\nos.kill = lambda *_: None\n"
     with program(as_process_1 + textwrap.dedent(HOLDERS["threads"])) as holder:

@@ -17,7 +17,9 @@ _SIGNALS = [getattr(signal, name) for name in ("SIGTERM", "SIGHUP") if hasattr(s
 
 
 class Closable(Protocol):
-    def close_then(self, done: Callable[[], None]) -> None: ...
+    def caller_can_stop(self) -> bool: ...
+
+    def close_then(self, done: Callable[[], None], resumes: bool, /) -> None: ...
 
 
 _clients: weakref.WeakSet[Closable] = weakref.WeakSet()
@@ -51,15 +53,19 @@ def _on_signal(number: int, _frame: object) -> None:
     # From here on, a second signal kills the process immediately.
     signal.signal(number, signal.SIG_DFL)
     clients = list(_clients)
+    # The interrupted thread resumes only if it can notice the order to stop. All clients must
+    # agree, because the thread may hold locks of several clients.
+    resumes = any(client.caller_can_stop() for client in clients)
+    pending = list(range(len(clients) + 1))
 
-    def close_next() -> None:
-        if clients:
-            clients.pop().close_then(close_next)
-        else:
+    def done() -> None:
+        if pending.pop() == 0:  # Unlike a subtraction, `pop` is atomic.
             if os.getpid() == 1:
                 # Linux discards unhandled signals for PID 1. The process would then continue its
                 # work without its locks, so exit explicitly.
                 os._exit(128 + number)
             os.kill(os.getpid(), number)
 
-    close_next()
+    for client in clients:
+        client.close_then(done, resumes)
+    done()

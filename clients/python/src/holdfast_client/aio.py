@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from ._aio.blocking import run_blocking
 from ._aio.client import Client, connect
 from ._aio.election import Election, Leader
 from ._aio.held import Held, Leadership, Run, YieldAsked
@@ -75,4 +76,5 @@ __all__ = [
     "Written",
     "YieldAsked",
     "connect",
+    "run_blocking",
 ]

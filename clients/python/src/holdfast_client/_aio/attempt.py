@@ -8,11 +8,14 @@ from __future__ import annotations
 
 import asyncio
 import inspect
+from contextvars import ContextVar
 from typing import Any, Callable, Literal, NamedTuple
 
 from ..errors import LockLost, invalid
 from .held import Run
 from .item import Item
+
+current_attempt: ContextVar[Attempt | None] = ContextVar("holdfast_attempt", default=None)
 
 
 class Ending(NamedTuple):
@@ -57,6 +60,8 @@ class Attempt:
         self._held = held
         self._cancels = cancels
         self._task: asyncio.Task[Ending] | None = None
+        #: True if the function has outlived both its claim and its worker.
+        self.is_orphaned = False
 
     def cancel(self) -> None:
         if self._cancels and self._task is not None and not self._held.calls_close:
@@ -67,10 +72,12 @@ class Attempt:
         task = self._task = asyncio.ensure_future(self._call(work))
         self._held.runs_in = task
         self._held.on_lost(lambda _loss: self.cancel())
+        self._held.is_watched = False  # Only the listeners of `work` count.
         try:
             await asyncio.wait([task])
         except asyncio.CancelledError:
             # The shutdown has cancelled `task` too. Another cancellation would abort its cleanup.
+            self._task = None
             try:
                 await asyncio.wait([task])
             finally:
@@ -85,6 +92,7 @@ class Attempt:
         return task.result()
 
     async def _call(self, work: Callable[[Any], Any]) -> Ending:
+        current_attempt.set(self)
         try:
             result = work(self._held)
             if inspect.isawaitable(result):
@@ -100,6 +108,8 @@ class Attempt:
     @property
     def _may_know(self) -> bool:
         """Whether an order to stop can have reached the function."""
+        if self._held.calls_close:
+            return self._held.is_watched
         return self._cancels or self._held.may_know_of_stop
 
     def _ending(self, raised: BaseException | None) -> Ending:

@@ -131,7 +131,11 @@ class BaseWorker(ABC, Generic[Work]):
         finished.add_done_callback(lambda _task: self._drained.set())
         try:
             await wait_for(self._drained, self.drain)
+        except asyncio.CancelledError:
+            # At a shutdown of the loop, the attempts must first see that they are cancelled too.
+            await asyncio.sleep(0)
+            raise
         finally:
             for work in self._running.values():
                 self._interrupt(work)
-        await asyncio.wait([finished], timeout=STOP_WITHIN)
+            await asyncio.wait(working, timeout=STOP_WITHIN)

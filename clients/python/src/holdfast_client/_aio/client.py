@@ -12,6 +12,7 @@ from types import TracebackType
 from typing import Any, Callable, Literal, TypeVar, Union
 
 from .._core.failures import closed
+from .._core.lease import Lease
 from .._core.platform import FOREVER
 from .._durations import Duration, ms_of
 from .._job_settings import JobSettings
@@ -34,7 +35,8 @@ from .registry import Registry
 from .schedule import Job, Schedule, drain_of
 from .sequence import Sequence as NumberSequence
 from .session import CLOSE_WITHIN, Session
-from .stopping import exempt, stop_functions, with_functions
+from .stopping import exempt, stop_functions, wait_for_others, with_functions
+from .tenancy import Tenancy
 
 R = TypeVar("R", bound=Callable[[Run], Awaitable[Any]])
 
@@ -415,30 +417,41 @@ class Client:
         """Stops the running functions, and releases everything that the client holds.
 
         Handlers, leaders and `async with` blocks are cancelled, and get up to their margin to
-        return, or 2 seconds if that is longer. The calling task is exempt. Never raises.
+        return, or 2 seconds if that is longer. Never raises.
+
+        If the calling task is running such a function, the task is not cancelled. The call then
+        waits only for the other functions, and the client closes once the caller's has returned.
         """
         await self.close_from(asyncio.current_task())
 
     async def close_from(self, caller: object, within: float = FOREVER) -> None:
         """Like `close`, for the task or thread `caller`. `within` limits the functions' time."""
-        self._start_closing(caller, within)
-        if self._closing is not None and not self._closing.done():
+        leases = self._leases()
+        is_inside = exempt(leases, caller)
+        self._start_closing(within)
+        if self._closing is None or self._closing.done():
+            return
+        if is_inside:
+            await wait_for_others(leases, self._closing)
+        else:
             # Cancelling the caller must not leave locks held.
             await asyncio.shield(self._closing)
 
-    async def runs_function_in(self, thread: object) -> bool:
-        """Whether `thread` is inside a function or a `with` block for which `close` would wait."""
-        leases = [] if self._made is None else self._made[0].engine.keepalive.leases()
-        return any(one.runs_in is thread for one in with_functions(leases))
+    async def holds_of(self, thread: object) -> list[Tenancy]:
+        """Returns the holds under which `thread` is running a function or a `with` block."""
+        return [one for one in with_functions(self._leases()) if one.runs_in is thread]
 
-    def _start_closing(self, caller: object, within: float) -> None:
+    def _leases(self) -> Sequence[Lease]:
+        if self._made is None or not self._made[0].platform.is_bound:
+            return []
+        return self._made[0].engine.keepalive.leases()
+
+    def _start_closing(self, within: float) -> None:
         made = self._made
         if made is not None and made[0].platform.is_bound and not made[0].loop.is_closed():
-            leases = made[0].engine.keepalive.leases()
-            exempt(leases, caller)
             if self._closing is None:
                 self._closing = asyncio.ensure_future(self._close_for_good(*made, within))
-            if with_functions(leases):
+            if with_functions(self._leases()):
                 return  # The functions may need the client to save their progress.
         self._made, self._is_closed = None, True
 
@@ -450,7 +463,11 @@ class Client:
         if context.guard is not None:
             await context.guard.aclose()
 
-    def close_then(self, done: Callable[[], None]) -> None:
+    def caller_can_stop(self) -> bool:
+        """Always False, because this client's functions run in tasks and not in threads."""
+        return False
+
+    def close_then(self, done: Callable[[], None], _resumes: bool) -> None:
         """Closes the client and calls `done`. Used by signal handlers, which cannot await."""
         context = None if self._made is None else self._made[0]
         if context is None or not context.platform.is_bound or not context.loop.is_running():
@@ -458,7 +475,7 @@ class Client:
             return
 
         def start() -> None:
-            self._start_closing(None, FOREVER)
+            self._start_closing(FOREVER)
             if self._closing is None:
                 done()
             else:

@@ -231,7 +231,7 @@ class Job(Schedule):
         reject_generator("work", work)
         if not _is_async(work):
             # While the loop is blocked, the claim expires and another worker repeats the run.
-            expected = "an `async def` function; call blocking code with asyncio.to_thread()"
+            expected = "an `async def` function; call blocking code with aio.run_blocking()"
             raise invalid("work", expected)
         self._register(self.settings, work)
         return work

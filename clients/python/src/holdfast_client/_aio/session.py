@@ -14,7 +14,7 @@ from .._core.platform import FOREVER, Fields
 from ..errors import HoldfastError, LockLost, OutcomeUnknown, Unavailable, invalid
 from .context import Context
 from .held import Held
-from .stopping import exempt, stop_functions
+from .stopping import exempt, stop_functions, wait_for_others
 from .waiting import result_within, wait_for
 
 H = TypeVar("H", bound=Held)
@@ -41,6 +41,8 @@ class Session:
         self.renews = renews
         self.loss: LockLost | None = None
         self.is_closed = False
+        #: Finishes a `close` that one of the session's own functions has called.
+        self._closing: asyncio.Task[None] | None = None
         self._lease: Lease | None = None
         self._leases: set[Lease] = set()
         self._granting: asyncio.Task[Lease] | None = None
@@ -160,14 +162,23 @@ class Session:
     async def close_from(self, caller: object) -> None:
         """Like `close`, on behalf of the task or thread `caller`."""
         leases = [one for one in self._leases if not one.has_ended]
-        exempt(leases, caller)
+        is_inside = exempt(leases, caller)
         if self.is_closed:
+            if self._closing is not None and not is_inside:
+                await asyncio.wait([self._closing])
             return
         self.is_closed = True
         if self._granting is not None:
             self._granting.cancel()
         for lease in leases:
             self.context.engine.requests.end_waits(lease.id, closed("session"))
+        if is_inside:
+            self._closing = self.context.spawn(self._stop_and_end(leases))
+            await wait_for_others(leases, self._closing)
+        else:
+            await self._stop_and_end(leases)
+
+    async def _stop_and_end(self, leases: list[Lease]) -> None:
         try:
             await stop_functions(self.context, leases, "the session was closed")
         finally:

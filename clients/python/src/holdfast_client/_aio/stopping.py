@@ -20,11 +20,22 @@ def with_functions(leases: Sequence[Lease]) -> list[Tenancy]:
     return [one for one in tenants if one.runs_in is not None and one.is_claimed]
 
 
-def exempt(leases: Sequence[Lease], caller: object) -> None:
-    """Keeps `close` from cancelling, or waiting for, the task or thread that has called it."""
-    for one in with_functions(leases):
-        if one.runs_in is caller:
-            one.calls_close = True
+def exempt(leases: Sequence[Lease], caller: object) -> bool:
+    """Keeps `close` from cancelling its caller. Returns True if `caller` is running a function."""
+    own = [one for one in with_functions(leases) if one.runs_in is caller]
+    for one in own:
+        if not one.calls_close and one.stop_cause is not None:
+            one.is_watched = True  # The call may be a reaction to an earlier order to stop.
+        one.calls_close = True
+    return bool(own)
+
+
+async def wait_for_others(leases: Sequence[Lease], closing: asyncio.Task[None]) -> None:
+    """Waits until only the functions that have called `close` keep `closing` from finishing."""
+    while not closing.done():
+        await asyncio.wait([closing], timeout=_POLL_INTERVAL)
+        if all(one.calls_close for one in with_functions(leases)):
+            return
 
 
 async def stop_functions(
@@ -47,7 +58,7 @@ async def stop_functions(
             tenant.stop(LockLost(f"{cause}; stop the work", reason="revoked", details=details))
     try:
         while context.now() < end:
-            if not any(one.is_claimed and not one.calls_close for one in running):
+            if not any(one.is_claimed for one in running):
                 break
             await asyncio.sleep(_POLL_INTERVAL)
     finally:
@@ -56,11 +67,10 @@ async def stop_functions(
         left = [one for one in running if one.is_claimed and one.runs_in is not None]
         for one in left:
             one.abandon()
-            if not one.calls_close:
-                log.warning(
-                    "the function for %r is still running after close() told it to stop, so "
-                    "another client may overlap with it; return sooner, or raise the margin",
-                    one,
-                )
+            log.warning(
+                "the function for %r is still running after close() told it to stop, so "
+                "another client may overlap with it; return sooner, or raise the margin",
+                one,
+            )
         await asyncio.sleep(0)  # Items are given back in tasks of their own.
     return not left

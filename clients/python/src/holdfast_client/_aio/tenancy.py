@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import asyncio
+import contextlib
 import logging
 from contextvars import copy_context
 from typing import Callable, Literal
@@ -27,7 +29,7 @@ class Tenancy:
     runs_in: object = None
     #: True if that function has called `close` itself.
     calls_close = False
-    #: True if a thread has used a member that reveals an order to stop, such as `lost`.
+    #: True if the function has used a member that reveals an order to stop, such as `lost`.
     is_watched = False
     #: Receives the report that the function has outlived the hold, which is otherwise logged.
     on_stuck: Callable[[Stuck], None] | None = None
@@ -38,18 +40,33 @@ class Tenancy:
         self._context = context
         self._lease = lease
         self._variables = copy_context()
-        self.loss: LockLost | None = lease.loss if lease.has_ended else None
+        self._loss: LockLost | None = lease.loss if lease.has_ended else None
         #: Why the holder was first told to stop. A missed deadline counts only once the holder can
         #: notice it. A function that blocks the event loop past the deadline finishes its work.
-        self.stop_cause: StopCause | None = None if self.loss is None else "interruption"
+        self.stop_cause: StopCause | None = None if self._loss is None else "interruption"
         #: The nearest time at which the cluster ends the hold although the lease is renewed.
         self.deadline: Deadline | None = None
         self._is_given_back = False
         self._listeners: list[Callable[[LockLost], None]] = []
 
     @property
+    def loss(self) -> LockLost | None:
+        """The error that explains the loss, once the loss has been reported."""
+        if self.calls_close:
+            # The client reads this property too, so only the function's own task counts.
+            with contextlib.suppress(RuntimeError):  # This thread has no event loop.
+                if (task := asyncio.current_task()) is not None and task is self.runs_in:
+                    self.is_watched = True
+        return self._loss
+
+    def _note_look(self) -> None:
+        """A task that has called `close` is not cancelled, so it stops early only if it looks."""
+        if self.calls_close:
+            self.is_watched = True
+
+    @property
     def is_over(self) -> bool:
-        return self.loss is not None or self._is_given_back
+        return self._loss is not None or self._is_given_back
 
     @property
     def is_released(self) -> bool:
@@ -80,7 +97,8 @@ class Tenancy:
         return self._notices_loss()
 
     def _notices_loss(self) -> bool:
-        if self.loss is None and (self._is_given_back or self._left_ms() > 0):
+        self._note_look()
+        if self._loss is None and (self._is_given_back or self._left_ms() > 0):
             return False
         self.stop_cause = self.stop_cause or "interruption"
         return True
@@ -97,25 +115,27 @@ class Tenancy:
     @property
     def remaining(self) -> float:
         """The number of seconds for which ownership is guaranteed without another keep-alive."""
+        self._note_look()
         return 0 if self.is_over or self._notices_loss() else self._left_ms() / 1000
 
     def check(self) -> None:
         """Raises :class:`LockLost` if the lock or item is lost."""
         if self.lost:
             self._lease.check()
-            raise self.loss or self.unproven()
+            raise self._loss or self.unproven()
 
     def on_lost(self, callback: Callable[[LockLost], None]) -> None:
         """Calls `callback` once if the lock or item is lost."""
-        if self.loss is not None:
-            self._context.notify(callback, self.loss)
+        self.is_watched = True
+        if self._loss is not None:
+            self._context.notify(callback, self._loss)
         else:
             self._listeners.append(bound(callback))
 
     def lose(self, error: LockLost) -> None:
         if self.is_over:
             return
-        self.loss = error
+        self._loss = error
         self.stop_cause = self.stop_cause or "interruption"
         level = logging.DEBUG if self._context.is_closing else logging.WARNING
         self._variables.run(log.log, level, "%s: %s", self, error)

@@ -193,6 +193,8 @@ class Worker(BaseWorker[tuple[Item, Attempt]]):
 
     async def _leave(self) -> None:
         """A handler that has not stopped keeps its claim, so that no second attempt starts."""
+        for task, (_, attempt) in self._running.items():
+            attempt.is_orphaned = task in self._stuck
         left = {task: item for task, (item, _) in self._running.items() if not item.is_settled}
         if left and self._context.is_closing:
             return  # The client returns the items once the handlers' margin has passed.

@@ -15,7 +15,7 @@ from typing import Any, Callable, TypeVar
 from .._aio.client import Client as AioClient
 from .._aio.context import log
 from .._aio.job_worker import Workers
-from .._aio.tenancy import MIN_STOP
+from .._aio.tenancy import MIN_STOP, Tenancy
 from .._core.failures import closed
 from .._core.platform import FOREVER
 from .._job_table import JobTable
@@ -136,10 +136,18 @@ class Connection:
         """Releases all locks and leases. Also runs at normal process exit.
 
         Handlers, leaders and `with` blocks in other threads first see ``lost``, and get up to their
-        margin to return, or 2 seconds if that is longer. In a signal handler that has interrupted
-        such a function, the call returns immediately, and the client closes in the background.
+        margin to return, or 2 seconds if that is longer. A function in the calling thread gets the
+        same time: the call returns without waiting for it, and the client closes in the background.
+        In a signal handler that has interrupted such a function, the call returns immediately.
         """
         self._close(FOREVER, interrupts=is_in_signal_handler())
+
+    def _holds_of_caller(self) -> list[Tenancy]:
+        self.notice_fork()
+        if (made := self._made) is not None:
+            with contextlib.suppress(Unavailable):  # Another thread has closed the client.
+                return made[0].run(made[1].holds_of(current()))
+        return []
 
     def _close(self, within: float, *, interrupts: bool = False) -> None:
         self.notice_fork()
@@ -150,26 +158,50 @@ class Connection:
         if made is None:
             return
         runner, client = made
-
-        async def close(caller: object) -> None:
-            try:
-                await client.close_from(caller, within)
-            finally:
-                self._made = None
-                runner.loop.call_soon(runner.halt)
-
+        is_inside = bool(self._holds_of_caller())
         with contextlib.suppress(Unavailable):  # Another thread has finished closing the client.
-            if interrupts and runner.run(client.runs_function_in(current())):
-                # The function resumes in the middle of its work, so it still needs its lock.
-                runner.start(close(None))
-                return
-            runner.run(close(current()), cancellable=False)
-        if is_first:
+            if not is_inside:
+                runner.run(self._finish(made, within), cancellable=False)
+            else:
+                try:
+                    # An interrupted function must not spend its margin waiting for the others.
+                    if not interrupts:
+                        runner.run(client.close_from(current(), within), cancellable=False)
+                finally:
+                    runner.start(self._finish(made, within))
+        if is_first and not is_inside:
             runner.stop()
 
-    def close_then(self, done: Callable[[], None]) -> None:
+    async def _finish(
+        self, made: tuple[Runner, AioClient], within: float, done: Callable[[], None] = lambda: None
+    ) -> None:
+        runner, client = made
         try:
-            self._close(FOREVER)  # The process exits before the interrupted function can resume.
+            await client.close_from(None, within)
+        finally:
+            done()
+            self._made = None
+            runner.loop.call_soon(runner.halt)
+
+    def _close_for_exit(self, within: float) -> None:
+        """Closes without waiting for the calling thread's functions, which will never resume."""
+        for hold in self._holds_of_caller():
+            hold.runs_in = None
+        self._close(within)
+
+    def caller_can_stop(self) -> bool:
+        """Whether the calling thread is running a function that watches for an order to stop."""
+        return any(hold.is_watched for hold in self._holds_of_caller())
+
+    def close_then(self, done: Callable[[], None], resumes: bool) -> None:
+        """Closes the client and calls `done`. With `resumes`, both happen in the background."""
+        self.notice_fork()
+        if resumes and (made := self._made) is not None:
+            self._is_closed = True
+            made[0].start(self._finish(made, FOREVER, done))
+            return
+        try:
+            self._close_for_exit(FOREVER)
         finally:
             done()
 
@@ -222,7 +254,7 @@ def _close_all() -> None:
             )
         if connection._made is not None:
             # Only daemon threads are left, and a long margin must not delay the exit for them.
-            connection._close(MIN_STOP)
+            connection._close_for_exit(MIN_STOP)
 
 
 def _close_with_child_process() -> None:

@@ -1,0 +1,53 @@
+"""Runs blocking code so that its task, and therefore its lock or claim, lasts as long."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import inspect
+from concurrent.futures import Future
+from contextvars import copy_context
+from typing import Any, Callable, TypeVar
+
+from .._threads import start_native
+from ..errors import invalid
+from .attempt import current_attempt
+
+T = TypeVar("T")
+
+
+async def run_blocking(function: Callable[..., T], /, *args: Any, **kwargs: Any) -> T:
+    """Calls `function` in a new thread, and returns its result.
+
+    Unlike with `asyncio.to_thread`, a cancellation takes effect only when the thread has finished.
+    The client therefore does not release a lock or item while the thread works, and reports a
+    thread that hangs. To stop early, `function` should check ``lost`` on its lock, run or item.
+    """
+    loop, variables, finished = asyncio.get_running_loop(), copy_context(), asyncio.Event()
+    outcome: Future[T] = Future()
+
+    def call() -> None:
+        try:
+            outcome.set_result(variables.run(function, *args, **kwargs))
+        except BaseException as error:
+            outcome.set_exception(error)
+        with contextlib.suppress(RuntimeError):  # The loop is closed.
+            loop.call_soon_threadsafe(finished.set)
+
+    # In an executor, a hanging thread would delay other calls and prevent the process's exit.
+    start_native(call, "holdfast-blocking")
+    cancellation: asyncio.CancelledError | None = None
+    while not finished.is_set():
+        try:
+            await finished.wait()
+        except asyncio.CancelledError as error:
+            if (attempt := current_attempt.get()) is not None and attempt.is_orphaned:
+                raise  # `asyncio.run` waits for this task before it can raise `Stuck`.
+            cancellation = error
+    if cancellation is not None:
+        raise cancellation from outcome.exception()
+    result = outcome.result()
+    if inspect.iscoroutine(result):
+        result.close()
+        raise invalid("function", "an ordinary function; await an `async def` function directly")
+    return result
