@@ -71,18 +71,17 @@ def test_the_caller_of_close_keeps_its_lock_until_it_returns(holdfast, holdfast_
         until(lambda: not holdfast.lock("other").locked())
 
 
-@pytest.mark.parametrize("look", ["lost", "loss", "remaining", "value"])
 @pytest.mark.parametrize("kind", ["threads", "asyncio"])
-def test_a_handler_that_closes_has_finished_unless_it_looks(holdfast, holdfast_cluster, kind, look):
-    name = f"closes-{kind}-{look}"
+def test_a_handler_that_closes_is_not_acknowledged(holdfast, holdfast_cluster, kind):
+    """Closing also stops the handler's own locks and waits, so it may have returned early."""
+    name = f"closes-{kind}"
     queue = holdfast.queue(name)
     queue.configure(maxAttempts=1)
     queue.push(1)
 
     async def main():
-        async def handle(item):
+        async def handle(_item):
             await client.close()
-            getattr(item, look)
 
         client = aio.connect(holdfast_cluster.endpoints)
         await client.queue(name).work(handle, ttl=LONG_TTL)
@@ -91,8 +90,8 @@ def test_a_handler_that_closes_has_finished_unless_it_looks(holdfast, holdfast_c
         asyncio.run(main())
     else:
         hf = connect(holdfast_cluster.endpoints)
-        hf.queue(name).work(lambda item: (hf.close(), getattr(item, look)), ttl=LONG_TTL)
-    assert [item["state"] for item in queue.items()] == ([] if look == "value" else ["ready"])
+        hf.queue(name).work(lambda _item: hf.close(), ttl=LONG_TTL)
+    assert [item["state"] for item in queue.items()] == ["ready"]
 
 
 def test_a_loop_shutdown_during_the_drain_lets_a_handler_clean_up(holdfast, caplog):

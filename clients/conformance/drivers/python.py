@@ -205,10 +205,9 @@ class Driver:
             await self.work_unaware(command, lambda hf: hf.queue(command["queue"]))
             return
 
-        async def close(item: Any) -> None:
+        async def close(_item: Any) -> None:
             await self.clients[command["client"]].close()
             self.tell(name, event="closed")
-            item.check()  # The item of a handler that never looks would be acknowledged.
 
         queue = self.clients[command["client"]].queue(command["queue"])
         await queue.work(

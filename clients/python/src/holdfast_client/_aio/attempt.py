@@ -72,7 +72,6 @@ class Attempt:
         task = self._task = asyncio.ensure_future(self._call(work))
         self._held.runs_in = task
         self._held.on_lost(lambda _loss: self.cancel())
-        self._held.is_watched = False  # Only the listeners of `work` count.
         try:
             await asyncio.wait([task])
         except asyncio.CancelledError:
@@ -108,8 +107,6 @@ class Attempt:
     @property
     def _may_know(self) -> bool:
         """Whether an order to stop can have reached the function."""
-        if self._held.calls_close:
-            return self._held.is_watched
         return self._cancels or self._held.may_know_of_stop
 
     def _ending(self, raised: BaseException | None) -> Ending:

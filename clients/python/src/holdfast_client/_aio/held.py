@@ -215,7 +215,7 @@ class Held(Tenancy):
         if ok.get("released") or (call.doubt and ended.get("reason") == "released"):
             return True
         if self.loss is None:
-            self._loss = self._loss_of(ended)
+            self.loss = self._loss_of(ended)
         return False
 
     def _gone(self) -> None:

@@ -51,19 +51,16 @@ class JobRun(Run):
         The claim is lost, `max_run` has passed, an operator has stopped the run, or the worker's
         `drain` time is over.
         """
-        self._note_look()
         return self.interruption is not None or super().lost
 
     def check(self) -> None:
         """Raises :class:`LockLost` if the work must stop."""
-        self._note_look()
         if self.interruption is not None:
             raise self.interruption
         super().check()
 
     def on_lost(self, callback: Callable[[LockLost], None]) -> None:
         """Calls `callback` once if the work must stop."""
-        self._note_look()
         if self.interruption is not None:
             self._context.notify(callback, self.interruption)
         else:

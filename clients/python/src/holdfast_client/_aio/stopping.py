@@ -24,8 +24,6 @@ def exempt(leases: Sequence[Lease], caller: object) -> bool:
     """Keeps `close` from cancelling its caller. Returns True if `caller` is running a function."""
     own = [one for one in with_functions(leases) if one.runs_in is caller]
     for one in own:
-        if not one.calls_close and one.stop_cause is not None:
-            one.is_watched = True  # The call may be a reaction to an earlier order to stop.
         one.calls_close = True
     return bool(own)
 

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
-import contextlib
 import logging
 from contextvars import copy_context
 from typing import Callable, Literal
@@ -40,33 +38,18 @@ class Tenancy:
         self._context = context
         self._lease = lease
         self._variables = copy_context()
-        self._loss: LockLost | None = lease.loss if lease.has_ended else None
+        self.loss: LockLost | None = lease.loss if lease.has_ended else None
         #: Why the holder was first told to stop. A missed deadline counts only once the holder can
         #: notice it. A function that blocks the event loop past the deadline finishes its work.
-        self.stop_cause: StopCause | None = None if self._loss is None else "interruption"
+        self.stop_cause: StopCause | None = None if self.loss is None else "interruption"
         #: The nearest time at which the cluster ends the hold although the lease is renewed.
         self.deadline: Deadline | None = None
         self._is_given_back = False
         self._listeners: list[Callable[[LockLost], None]] = []
 
     @property
-    def loss(self) -> LockLost | None:
-        """The error that explains the loss, once the loss has been reported."""
-        if self.calls_close:
-            # The client reads this property too, so only the function's own task counts.
-            with contextlib.suppress(RuntimeError):  # This thread has no event loop.
-                if (task := asyncio.current_task()) is not None and task is self.runs_in:
-                    self.is_watched = True
-        return self._loss
-
-    def _note_look(self) -> None:
-        """A task that has called `close` is not cancelled, so it stops early only if it looks."""
-        if self.calls_close:
-            self.is_watched = True
-
-    @property
     def is_over(self) -> bool:
-        return self._loss is not None or self._is_given_back
+        return self.loss is not None or self._is_given_back
 
     @property
     def is_released(self) -> bool:
@@ -80,7 +63,7 @@ class Tenancy:
     @property
     def may_know_of_stop(self) -> bool:
         """`close` also reaches a thread through the thread's own locks, waits and streams."""
-        return self.is_watched or self._context.is_closing
+        return self.is_watched or self.calls_close or self._context.is_closing
 
     @property
     def stop_within(self) -> float:
@@ -97,8 +80,7 @@ class Tenancy:
         return self._notices_loss()
 
     def _notices_loss(self) -> bool:
-        self._note_look()
-        if self._loss is None and (self._is_given_back or self._left_ms() > 0):
+        if self.loss is None and (self._is_given_back or self._left_ms() > 0):
             return False
         self.stop_cause = self.stop_cause or "interruption"
         return True
@@ -115,27 +97,25 @@ class Tenancy:
     @property
     def remaining(self) -> float:
         """The number of seconds for which ownership is guaranteed without another keep-alive."""
-        self._note_look()
         return 0 if self.is_over or self._notices_loss() else self._left_ms() / 1000
 
     def check(self) -> None:
         """Raises :class:`LockLost` if the lock or item is lost."""
         if self.lost:
             self._lease.check()
-            raise self._loss or self.unproven()
+            raise self.loss or self.unproven()
 
     def on_lost(self, callback: Callable[[LockLost], None]) -> None:
         """Calls `callback` once if the lock or item is lost."""
-        self.is_watched = True
-        if self._loss is not None:
-            self._context.notify(callback, self._loss)
+        if self.loss is not None:
+            self._context.notify(callback, self.loss)
         else:
             self._listeners.append(bound(callback))
 
     def lose(self, error: LockLost) -> None:
         if self.is_over:
             return
-        self._loss = error
+        self.loss = error
         self.stop_cause = self.stop_cause or "interruption"
         level = logging.DEBUG if self._context.is_closing else logging.WARNING
         self._variables.run(log.log, level, "%s: %s", self, error)
