@@ -16,6 +16,7 @@ const OF_CLIENTS: readonly string[] = [
   "CERT",
   "COMMAND",
   "DISCOVER",
+  "PREFERRED_ENDPOINTS",
   "ENDPOINTS",
   "FENCING_TOKEN",
   "HEARTBEAT_URL",

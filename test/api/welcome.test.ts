@@ -6,7 +6,7 @@ import { VirtualEventLoop } from "../../src/testing/virtual-loop.js";
 test("a welcome does not wait long for the status of leases, since keep-alives wait behind it", () => {
   const clock = new VirtualEventLoop();
   const status = () => ({ clusterId: "c1", nodeId: 1, leader: null });
-  const coordinator = { status } as unknown as Coordinator;
+  const coordinator = { status, serving: {} } as unknown as Coordinator;
   const connection = { leaseStatuses: () => {} } as unknown as Connection;
   const hello = { leases: ["a1"] } as unknown as Parameters<typeof greet>[2];
   const welcomed: unknown[] = [];

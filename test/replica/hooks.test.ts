@@ -48,7 +48,7 @@ test("every hook of every part is called during the life of a cluster", () => {
   s.loop.advance(100);
   s.log(1).jump(s.log(2));
   s.loop.advance(100);
-  for (const replica of s.replicas) replica.stop(() => {});
+  for (const replica of s.replicas) replica.prepareStop(() => replica.stop(() => {}));
   s.loop.advance(100);
 
   expect(new Set(hooks.map(({ name }) => name))).toEqual(new Set(HOOKS));

@@ -240,6 +240,7 @@ describe("lease timers", () => {
     expect(call.outcome).not.toBeNull();
     expect(s.result(call)).toEqual({
       leases: [{ lease: late }, { lease: inTime, ttlMs: TTL, remainingMs: TTL }],
+      paceMs: 500,
     });
     s.loop.advance(TTL - 100);
     s.logs.autoCommit = true;

@@ -87,6 +87,7 @@ describe("keep-alives", () => {
     s.result(client.call("lease.revoke", { lease: revoked }));
     const call = client.call("lease.keepalive", { leases: [alive, revoked, "abc"], stamp: 5 });
     expect(s.result(call)).toEqual({
+      paceMs: 500,
       leases: [
         { lease: alive, ttlMs: TTL, remainingMs: TTL },
         { lease: revoked, ended: { reason: "revoked" } },
