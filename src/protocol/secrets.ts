@@ -16,9 +16,10 @@ const WORD = String.raw`[^ \t\r\n"']+`;
 /** Excludes the next option, which is quoted only in a list of arguments. */
 const NO_OPTION = `(?!-|(?<=, ?)["']-)`;
 
-/** Matches the value of a short option. The case matters, because `-P` is usually the port. */
+/** Matches the value of a short option. Its case matters, because `-P` is usually the port. */
 function shortOption(programs: string, option: string): RegExp {
-  const program = String.raw`\b(?:${programs})[\w-]{0,8}[ "']`;
+  const anyCase = programs.replace(/[a-z]/g, letter => `[${letter}${letter.toUpperCase()}]`);
+  const program = String.raw`\b(?:${anyCase})[\w-]{0,8}[ "']`;
   // The search stops at the next such program, so that no text is scanned twice.
   const between = String.raw`(?:(?!${program})[^\n|;&]){0,512}?(?<=[ \t"'])`;
   const before = `${program}${between}${option}(?:["'], ?| )?`;

@@ -79,6 +79,7 @@ test.each([
   `{"client_secret": "<abc>"} { password: '<abc>' }`,
   "curl -H 'Authorization: Bearer <abc>' -H 'X-Api-Key: <abc>' -u ana:<abc>",
   "mysqldump -u root -p<abc> shop",
+  "MYSQL -P 3306 -p<abc> | Redis-CLI -a <abc>",
   "mysqldump -h db -P 3306 -u backup -p<abc> shop",
   "sshpass -p <abc> ssh db mysql -h mysql -p<abc>",
   "mongodump -u backup -p <abc> && redis-cli -p 6379 -a <abc> bgsave",
@@ -145,13 +146,10 @@ test("a command's arguments are stored only on request", async () => {
   expect((await attached([], {}, true)).command).toBe("./run 'a b'");
 });
 
-test.each([
-  ["ana,42\n  ERROR  login with token=abc\nbob,7\n", "ERROR  login with token=***"],
-  ["ana,42\nbob,7\n", ""],
-])("without standard error, the output %j gives the note %j", (output, note) => {
-  const record = new AttemptRecord({ written: "run", isPrivate: false }, { env: {} });
-  record.capture.all.add(output);
-  expect(record.errorsAfter({ code: 1, killed: false })).toBe(note);
+test("a note contains no standard output, which needs the read permission", () => {
+  const record = new AttemptRecord({ written: "run", isPrivate: false, isStored: false }, {});
+  record.capture.all.add("ana,42,payment failed\n");
+  expect(record.errorsAfter({ code: 1, killed: false })).toBe("");
 });
 
 test("a quoted password that begins with a dash is masked, but the next option of a list is not", () => {

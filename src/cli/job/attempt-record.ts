@@ -10,7 +10,7 @@ import { visible } from "../held/visible.js";
 import { HELD_EXIT } from "../output/exit-codes.js";
 import { Capture, firstBytes, lastBytes, plainText, withoutSecrets } from "./capture.js";
 import { descriptionOf, type JobCommand } from "./describe.js";
-import { lastErrorLine, usefulPart } from "./note.js";
+import { usefulPart } from "./note.js";
 
 /** Leaves room in the note for the exit code. */
 const MAX_ERROR_BYTES = LIMITS.remarkBytes - 64;
@@ -42,10 +42,9 @@ export class AttemptRecord {
     return withoutSecrets(plainText(text), this.#options.env ?? {});
   }
 
-  /** Returns the most useful part of standard error, or else an error on standard output. */
+  /** Returns the most useful part of standard error. Standard output may be private data. */
   errorsAfter({ code }: End): string {
     const { text } = this.capture.errors;
-    if (text.trim() === "") return lastErrorLine(this.#safe(this.capture.all.text));
     // The shell prints the name of a missing command as it is.
     const shown =
       code === HELD_EXIT.notFound

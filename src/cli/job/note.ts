@@ -56,17 +56,3 @@ export function usefulPart(errors: string, maxBytes: number): string {
     error.length <= MAX_LINES ? error : [...error.slice(0, 2), "...", ...error.slice(-2)];
   return firstBytes(joined(shown), maxBytes);
 }
-
-const ERROR_WORD =
-  /(?:error|exception)\b|\b(?:fatal|failed|failure|denied|refused|cannot|could not|unable to|not found|no such|timed out)\b/i;
-const MAX_LINE_BYTES = 300;
-
-/**
- * Returns the last line near the end of standard output that reads like an error, or "". The other
- * lines may be the job's data, which must not reach a chat.
- */
-export function lastErrorLine(output: string): string {
-  const lines = output.split("\n").filter(line => line.trim() !== "" && !FRAME.test(line));
-  const found = lines.slice(-MAX_MESSAGE_LINES).findLast(line => ERROR_WORD.test(line));
-  return firstBytes(joined([found ?? ""]), MAX_LINE_BYTES);
-}
