@@ -279,3 +279,13 @@ test("with --json a worker's own messages are lines of JSON on stderr", async ()
     code: 1,
   });
 });
+
+test("an item's error contains the masked last line of standard error", async () => {
+  await pushItem("cards", "1");
+  const script = "echo out; printf 'first\\ncard expired token=abc\\n\\n' >/dev/stderr; exit 65";
+  const worker = await run("queue", "work", "cards", "--until-empty", "--", "sh", "-c", script);
+  expect(worker).toMatchObject({ code: 0, out: "out\n" });
+  expect(worker.err).toContain("first\ncard expired token=abc\n\n");
+  const { out } = await run("queue", "items", "cards", "--dead", "--json");
+  expect(out).toContain('"CMD exited with 65: card expired token=***"');
+});

@@ -104,7 +104,7 @@ async function workOn(
       void item.remainingMs;
       // After an abort, CMD was told to stop, so its exit code says nothing about the item.
       if (item.signal.aborted || ended === null) throw item.signal.reason;
-      const { code, wasStopped, wasUnwatched } = ended;
+      const { code, wasStopped, wasUnwatched, lastError } = ended;
       if (wasUnwatched) throw unwatched();
       if (code === 0 && !wasStopped) return;
       const error = wasStopped ? UNCERTAIN : `CMD exited with ${code}`;
@@ -114,7 +114,10 @@ async function workOn(
         attempt,
         code,
       });
-      await item.nack({ outcome: code === BAD_DATA && !wasStopped ? "dead" : "retry", error });
+      await item.nack({
+        outcome: code === BAD_DATA && !wasStopped ? "dead" : "retry",
+        error: wasStopped || lastError === "" ? error : `${error}: ${lastError}`,
+      });
     } catch (error) {
       if (!(error instanceof CannotStart)) throw error;
       if (exitCode === EXIT.done) announce("failed", error.message);

@@ -1,15 +1,24 @@
 /** Runs CMD once for one item of `queue work -- CMD`, with the item's value on standard input. */
+import type { Socket } from "node:net";
 import type { Item } from "holdfast-client";
+import { Capture, firstBytes, plainText, withoutSecrets } from "../job/capture.js";
 import { inEnvironment } from "./child.js";
 import { type ClaimedRun, runClaimed } from "./run-claimed.js";
 import type { RunEnd } from "./runner.js";
 
+const MAX_LINE_BYTES = 300;
+
+interface ItemEnd extends RunEnd {
+  /** The masked last line of standard error if CMD has failed, or "". */
+  readonly lastError: string;
+}
+
 /** Resolves and rejects like `runClaimed`. */
-export function runForItem(
+export async function runForItem(
   command: readonly string[],
   item: Item<Uint8Array>,
   worker: Pick<ClaimedRun, "ttlMs" | "announce">,
-): Promise<RunEnd | null> {
+): Promise<ItemEnd | null> {
   const env = {
     ...process.env,
     HOLDFAST_ITEM_ID: String(item.id),
@@ -17,8 +26,23 @@ export function runForItem(
     HOLDFAST_ITEM_GROUP: inEnvironment(item.group ?? ""),
     HOLDFAST_FENCING_TOKEN: String(item.token),
   };
-  return runClaimed(
-    { command, input: item.value, options: { env } },
+  const capture = new Capture();
+  const readErrors = (stderr: Socket): void => {
+    capture.watch(null, stderr);
+    stderr.on("data", (chunk: Buffer) => {
+      // The callback also runs after a failed write, so a closed target never blocks CMD.
+      if (!process.stderr.write(chunk, () => stderr.resume())) stderr.pause();
+    });
+    stderr.on("error", () => {}); // A broken pipe does not change the item's outcome.
+    stderr.unref(); // A background process may keep the pipe open.
+  };
+  const end = await runClaimed(
+    { command, input: item.value, options: { env }, readErrors },
     { ...worker, claim: item, what: "item" },
   );
+  if (end === null) return null;
+  await capture.drain();
+  const errors = end.code === 0 ? "" : withoutSecrets(plainText(capture.errors.text), env);
+  const line = errors.trimEnd().split("\n").at(-1) ?? "";
+  return { ...end, lastError: firstBytes(line.replaceAll("\t", " ").trim(), MAX_LINE_BYTES) };
 }

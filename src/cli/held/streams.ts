@@ -9,6 +9,8 @@ export interface StreamUse {
   readonly input?: Uint8Array | string;
   /** If given, CMD's output goes to pipes, which this function must read. */
   readonly readOutput?: (stdout: Socket, stderr: Socket) => void;
+  /** An alternative to `readOutput`, with which CMD inherits standard output. */
+  readonly readErrors?: (stderr: Socket) => void;
   /** If true, CMD does not get the other descriptors that this process has inherited. */
   readonly isIsolated?: boolean;
 }
@@ -44,6 +46,10 @@ function masksOfInherited(): readonly Stdio[] {
   }
 }
 
+/** Returns the descriptors that CMD does not inherit. */
+const pipedBy = ({ input, readOutput, readErrors }: StreamUse): number[] =>
+  [input, readOutput, readOutput ?? readErrors].flatMap((use, at) => (use === undefined ? [] : at));
+
 export class Streams {
   readonly #use: StreamUse;
   /** The pipes for the streams that CMD does not inherit, in order. Empty once they are in use. */
@@ -57,8 +63,7 @@ export class Streams {
 
   /** Rejects if the system is out of processes, memory or descriptors. */
   static async open(use: StreamUse): Promise<Streams> {
-    const count = (use.input === undefined ? 0 : 1) + (use.readOutput === undefined ? 0 : 2);
-    return new Streams(use, await openPipes(count));
+    return new Streams(use, await openPipes(pipedBy(use).length));
   }
 
   /** The targets of the pipes' links in /proc. */
@@ -67,7 +72,7 @@ export class Streams {
   }
 
   #byDescriptor<T>(ends: readonly T[]): readonly (T | undefined)[] {
-    return this.#use.input === undefined ? [undefined, ...ends] : ends;
+    return [0, 1, 2].map(descriptor => ends[pipedBy(this.#use).indexOf(descriptor)]);
   }
 
   /** The `stdio` option of `spawn`. */
@@ -78,7 +83,7 @@ export class Streams {
     const own: Stdio[] = [
       stdin?.readEnd ?? input,
       stdout?.writeEnd ?? output,
-      stderr?.writeEnd ?? output,
+      stderr?.writeEnd ?? (this.#use.readErrors === undefined ? output : "pipe"),
     ];
     if (this.#use.isIsolated !== true) return own;
     masks ??= masksOfInherited();
@@ -87,7 +92,7 @@ export class Streams {
 
   /** Writes the input and passes on the output of a CMD that has started. */
   connect(child: ChildProcess): void {
-    const { input, readOutput } = this.#use;
+    const { input, readOutput, readErrors } = this.#use;
     const own = this.#pipes.map(({ readEnd, writeEnd }, at) => {
       const isInput = at === 0 && input !== undefined;
       closeSync(isInput ? readEnd : writeEnd);
@@ -101,6 +106,7 @@ export class Streams {
     const [stdin, stdout, stderr] =
       own.length > 0 ? this.#byDescriptor(own) : (child.stdio as unknown as Socket[]);
     if (stdout && stderr) readOutput?.(stdout, stderr);
+    else if (stderr) readErrors?.(stderr);
     if (!stdin || input === undefined) return;
     this.#stdin = stdin;
     stdin.on("error", () => {}); // CMD does not have to read its input.

@@ -76,8 +76,8 @@ export class Capture {
   readonly errors = new Tail();
   readonly #sources: Readable[] = [];
 
-  watch(stdout: Readable, stderr: Readable): void {
-    for (const source of [stdout, stderr]) {
+  watch(stdout: Readable | null, stderr: Readable): void {
+    for (const source of stdout === null ? [stderr] : [stdout, stderr]) {
       const decoder = new StringDecoder("utf8");
       source.on("data", (chunk: Buffer) => {
         const piece = decoder.write(chunk);
