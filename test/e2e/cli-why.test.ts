@@ -22,12 +22,14 @@ test("a paused queue is named with its reason by each of them", async () => {
     out: expect.stringContaining("No problems"),
   });
   await run("queue", "push", "mails", "1");
+  await run("expect", "queue", "mails", "--wait", "1s");
   const why = ["--reason", "deploy", "--owner", "ana"];
   await run("queue", "configure", "mails", "--pause", ...why);
+  await until("the pause is a warning", async () => (await run("why", "mails")).code === 1);
   const { code, out } = await run("why", "mails");
   expect(code).toBe(1);
   expect(out.replace(/\s+/g, " ")).toMatch(
-    /^mails: The queue was paused by ana \d+ m?s ago: "deploy"\. 1 item has been waiting .* holdfast queue configure mails --resume $/,
+    /^mails: The queue was paused by ana [\d.]+ m?s ago: "deploy"\. 1 item has been waiting .* holdfast queue configure mails --resume /,
   );
   await until("the list has it", async () => {
     const all = await run("why");
@@ -35,12 +37,13 @@ test("a paused queue is named with its reason by each of them", async () => {
   });
   const list = await run("queue", "list");
   expect(list.out).toMatch(
-    /^QUEUE .* WORKERS\nmails .* 0\n {2}paused by ana for \d+ m?s: deploy\n$/,
+    /^QUEUE .* WORKERS\nmails .* 0\n {2}paused by ana for [\d.]+ m?s: deploy\n$/,
   );
   expect((await run("who", "mails")).out).toMatch(
     /^mails is free\n\nmails is a queue: The queue has 0 workers and 1 item \(1 ready\)/,
   );
   await run("queue", "configure", "mails", "--resume");
+  await run("expect", "queue", "mails", "--clear");
   expect((await run("queue", "inspect", "mails", "--json")).out).toContain('"workerCount":0');
 });
 

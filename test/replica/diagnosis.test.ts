@@ -186,11 +186,11 @@ describe("queues", () => {
     push(s);
     const pause = { name: "mails", paused: true, by: "ana", why: "deploy" };
     s.result(s.client().call("queue.configure", pause));
-    s.loop.advance(3 * MINUTE);
+    s.loop.advance(6 * MINUTE);
     expect(found(s)).toMatchObject({
       code: "queue-paused",
       severity: "warning",
-      cause: 'The queue was paused by ana 3 min ago: "deploy". 1 item has been waiting for 3 min.',
+      cause: 'The queue was paused by ana 6 min ago: "deploy". 1 item has been waiting for 6 min.',
       action: "resume",
       command: "holdfast queue configure mails --resume",
     });

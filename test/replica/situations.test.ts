@@ -258,6 +258,8 @@ it("reports a warning behind thousands of notices", () => {
   for (let i = 0; i < 5_000; i++) client.call("queue.configure", { name: `q${i}`, paused: true });
   w.do("queue.configure", { name: "z", paused: true });
   w.do("queue.push", { name: "z", value: "" });
+  w.do("diagnosis.expect", { kind: "queue", name: "z", waitMs: 1 });
+  w.pass(1_000);
   expect(w.findings()[0]).toMatchObject({ name: "z", severity: "warning" });
 });
 

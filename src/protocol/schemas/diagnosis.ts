@@ -43,6 +43,7 @@ const Code = Type.Union(
     Type.Literal("no-holder"),
     Type.Literal("progress-stuck"),
     Type.Literal("queue-paused"),
+    Type.Literal("queue-full"),
     Type.Literal("no-worker"),
     Type.Literal("worker-stuck"),
     Type.Literal("backlog-old"),

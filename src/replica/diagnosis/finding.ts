@@ -42,6 +42,7 @@ export const FINDING_CODES: readonly FindingCode[] = [
   "backlog-old",
   "dead-item-blocks",
   "queue-paused",
+  "queue-full",
   "run-failed",
   "run-late",
   "run-long",

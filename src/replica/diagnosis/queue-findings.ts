@@ -3,6 +3,8 @@ import { formatDuration, plural } from "holdfast-protocol";
 import {
   type DeadItems,
   deadItemsOf,
+  expectationOf,
+  filledAtMs,
   type ReadonlyState,
   viewGroup,
   type WorkQueueView,
@@ -12,6 +14,8 @@ import { shownText, waiting } from "./words.js";
 
 /** Dead items may be kept on purpose, so they are a warning only for this long after a death. */
 const RECENT_DEATH_MS = 24 * 3_600_000;
+/** A pause for a deployment, or back-pressure, may last this long without a warning. */
+const BRIEF_MS = 5 * 60_000;
 
 export function queueFindings(
   state: ReadonlyState,
@@ -21,7 +25,8 @@ export function queueFindings(
   const blocking = deadItemsOf(state, queue.name, "blocking");
   const others = deadItemsOf(state, queue.name, "others");
   const found: (Finding | null)[] = [
-    queue.settings.paused ? pausedQueue(moment, queue) : null,
+    queue.settings.paused ? pausedQueue(state, moment, queue) : null,
+    fullQueue(state, moment, queue),
     blocking?.count === 1
       ? blockedGroup(state, moment, queue, blocking)
       : blocking && blockedGroups(moment, queue, blocking),
@@ -32,7 +37,26 @@ export function queueFindings(
 
 const subject = ({ name }: WorkQueueView) => ({ kind: "queue", name }) as const;
 
-function pausedQueue(moment: Moment, queue: WorkQueueView): Finding {
+function fullQueue(state: ReadonlyState, moment: Moment, queue: WorkQueueView): Finding | null {
+  const filledMs = filledAtMs(state, queue.name);
+  if (filledMs === null) return null;
+  const sinceMs = Math.max(0, moment.nowMs - filledMs);
+  return {
+    ...subject(queue),
+    code: "queue-full",
+    severity: sinceMs >= BRIEF_MS ? "warning" : "notice",
+    ...stated(
+      `The queue has reached its limit of ${plural(queue.settings.maxItems, "item")}, and rejects pushes.`,
+      `Its newest item was pushed ${formatDuration(sinceMs)} ago.`,
+    ),
+    sinceMs,
+    waitingCount: queue.counts.ready + queue.counts.blocked,
+    advice: "Process or delete items, or raise the limit. Delayed and dead items count too.",
+    ...command(moment, "queue", "inspect", queue.name),
+  };
+}
+
+function pausedQueue(state: ReadonlyState, moment: Moment, queue: WorkQueueView): Finding {
   const { counts, waitingSinceMs } = queue;
   const { atMs = 0, by = "", why = "" } = queue.pause ?? {};
   const sinceMs = atMs > 0 ? Math.max(0, moment.nowMs - atMs) : null;
@@ -41,6 +65,9 @@ function pausedQueue(moment: Moment, queue: WorkQueueView): Finding {
   const since = sinceMs === null ? "" : ` ${formatDuration(sinceMs)} ago`;
   const reason = why === "" ? "" : `: "${shownText(moment.bytes, why)}"`;
   const oldestMs = waitingSinceMs === null ? 0 : moment.nowMs - waitingSinceMs;
+  const declaredMs = expectationOf(state, "queue", queue.name)?.waitMs ?? 0;
+  const isLate =
+    declaredMs > 0 ? oldestMs > declaredMs : Math.min(oldestMs, sinceMs ?? oldestMs) >= BRIEF_MS;
   const oldest =
     items === 0
       ? "No items are waiting."
@@ -48,7 +75,7 @@ function pausedQueue(moment: Moment, queue: WorkQueueView): Finding {
   return {
     ...subject(queue),
     code: "queue-paused",
-    severity: items > 0 ? "warning" : "notice",
+    severity: items > 0 && isLate ? "warning" : "notice",
     cause: `The queue was paused${who}${since}${reason}. ${oldest}`,
     summary: `The queue was paused${who}${since}.`,
     details: `${why === "" ? "" : `Reason${reason}. `}${oldest}`,

@@ -72,6 +72,19 @@ export function viewWorkQueue(state: ReadonlyState, name: string): WorkQueueView
   return { name, settings, pause, counts: { ...counts }, ...times, hasGroups, rateLimitedUntilMs };
 }
 
+/** Returns the push time of a full queue's newest item, or null if the queue has room. */
+export function filledAtMs({ workQueues }: ReadonlyState, name: string): number | null {
+  const queue = workQueues.get(name);
+  if (queue === undefined || queue.size < queue.settings.maxItems) return null;
+  let found: number | null = null;
+  const [from, to] = [itemKey(queue.number, 0), itemKey(queue.number + 1, 0)];
+  workQueues.items.scanBackward(from, to, (_key, item) => {
+    found = item.pushedMs;
+    return false;
+  });
+  return found;
+}
+
 /** Summarizes the dead items that block their groups, or the others. Null if there are none. */
 export function deadItemsOf(
   { workQueues }: ReadonlyState,
