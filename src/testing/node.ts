@@ -60,6 +60,7 @@ export class TestNode {
   readonly #disk: MemoryDisk;
   #instance: Instance | null = null;
   #starts = 0;
+  #directory = "/data";
 
   constructor(name: string, environment: NodeEnvironment) {
     this.name = name;
@@ -126,12 +127,17 @@ export class TestNode {
     this.#environment.network.crash(this.name);
   }
 
+  /** Makes the next start use an empty data directory. */
+  loseData(): void {
+    this.#directory = `/data${this.#starts}`;
+  }
+
   #makeLog(process: Process): ReplicatedLog {
     const { network, names } = this.#environment;
     const start = this.#starts;
     return createEmbeddedLog({
       disk: this.#disk.mount(),
-      directory: "/data",
+      directory: this.#directory,
       network: network.host(this.name),
       clock: process,
       random: concern => this.#random(`${start}/${concern}`),

@@ -17,6 +17,13 @@ const SIMILAR: Readonly<Record<string, string>> = { "<": "‹", ">": "›", "`":
 const PLAIN_WORD =
   /^(?:[("']?(?:--)?[\p{L}\p{N}](?:[\p{L}\p{N}'-]|(?<=\d)[:.,](?=\d{1,3}Z?\b))*[)"'.,;:?…]*|[+-]\d\d:\d\d[.,]?|%[.,]?)$/u;
 const IP_ADDRESS = /\d\.\d+\.\d/;
+const OPTION = String.raw`--[a-z]\S*(?: \d\S*)?`;
+const COMMAND = String.raw`holdfast (?:job|queue|lease|expect) [a-z]+ (?:\\'|'[^']*'|\S)+`;
+/**
+ * A word, or a command or a list of options that must stay in one piece. A shell would execute a
+ * code span inside a copied command.
+ */
+const PIECE = new RegExp(String.raw`(?:${COMMAND}|${OPTION})(?: ${OPTION})*|\S+`, "g");
 
 const inert = (line: string): string =>
   printable(line)
@@ -53,11 +60,11 @@ function escapedWords(text: string): string {
     parts.push(`${code(words)}${punctuation}`);
     unusual = [];
   };
-  for (const word of text.split(/\s+/).filter(one => one !== "")) {
-    if (PLAIN_WORD.test(word) && !IP_ADDRESS.test(word)) {
+  for (const piece of text.match(PIECE) ?? []) {
+    if (piece.split(" ").every(word => PLAIN_WORD.test(word) && !IP_ADDRESS.test(word))) {
       flush();
-      parts.push(word);
-    } else unusual.push(word);
+      parts.push(piece);
+    } else unusual.push(piece);
   }
   flush();
   return parts.join(" ");

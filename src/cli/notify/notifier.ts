@@ -19,6 +19,7 @@ import { idOf } from "./message.js";
 import { Outage, type Trouble } from "./outage.js";
 import { outputsOf } from "./output.js";
 import { addOutage, composeMessage, interrupt, observe, type Progress } from "./progress.js";
+import { ReplacementWatch } from "./replacement.js";
 import { NOTIFY_PREFIX, Store } from "./store.js";
 import { survey, unavailable } from "./survey.js";
 import { withUnrepeated } from "./unrepeated.js";
@@ -93,6 +94,7 @@ function explained(error: HoldfastError): HoldfastError {
 export class Notifier {
   readonly #options: NotifierOptions;
   readonly #store: Store;
+  readonly #replacement: ReplacementWatch;
   readonly #delivery: Delivery;
   #candidacy: Candidacy | null = null;
   #outage: Outage | null = null;
@@ -110,6 +112,7 @@ export class Notifier {
   constructor(options: NotifierOptions) {
     this.#options = options;
     this.#store = new Store(options.client, options.group);
+    this.#replacement = new ReplacementWatch(this.#store, options.clock);
     this.#delivery = new Delivery(options.channel, options.clock, options.announce);
   }
 
@@ -159,15 +162,17 @@ export class Notifier {
     this.#candidacy ??= this.#campaign();
     const candidacy = this.#candidacy;
     if (isDenial(error)) throw error;
-    const { client, channel } = this.#options;
+    const { client, channel, owner } = this.#options;
     candidacy.clusterId ??= (await client.call("cluster.status", {}, calls)).clusterId;
     channel.clusterId = candidacy.clusterId;
+    await this.#replacement.check(candidacy.clusterId, calls);
     const leader = await client.election(this.#store.election).leader(calls);
     if (candidacy.leadership !== undefined) {
       await this.#lead(candidacy, candidacy.leadership, calls);
     } else {
       // After an outage or a restore, the cluster still lists the term that this notifier has lost.
-      if (leader === null || leader.token === this.#ownToken)
+      // A cluster that has lost its data can give the same token to another notifier.
+      if (leader === null || (leader.token === this.#ownToken && leader.value === owner))
         throw error ?? unavailable("no notifier is elected");
       this.#ownToken = null;
       const outage = this.#outage?.end() ?? null;

@@ -8,6 +8,7 @@
  */
 import { createHash } from "node:crypto";
 import {
+  CLUSTER_REPLACED,
   type Details,
   type Ending,
   type Event,
@@ -320,11 +321,20 @@ export interface PastOutage {
 
 /** Adding the same outage again changes nothing. */
 export function addOutage({ problems }: Progress, outage: PastOutage): void {
-  const { problem: id, code, kind, name, severity, beganAtMs, cause = "" } = outage.began;
+  const {
+    problem: id,
+    code,
+    kind,
+    name,
+    severity,
+    beganAtMs,
+    cause = "",
+    advice = "",
+  } = outage.began;
   if (!outage.wasTold && Object.keys(problems).length >= MAX_PROBLEMS + RESERVED) return;
   problems[hashOf(id)] ??= {
     ...{ id, code, kind, name, severity, beganMs: beganAtMs, returns: 0 },
-    ...(outage.wasTold ? { toldMs: beganAtMs } : { details: { cause } }),
+    ...(outage.wasTold ? { toldMs: beganAtMs } : { details: { cause, advice } }),
     end: { atMs: outage.endedAtMs, ending: "cleared" },
   };
 }
@@ -361,12 +371,14 @@ function tell(problem: Problem, found: Found | undefined, wallMs: number, rules:
   const events: Event[] = [];
   const needsNoFinding = code === MORE_PROBLEMS || problem.details !== undefined;
   const isOpen = found === undefined ? needsNoFinding && !end : found.isMuted !== true;
+  // A loss of data is a single event, which is neither gone nor resolved afterwards.
+  const isSingle = code === CLUSTER_REPLACED;
   if (toldMs === undefined) {
     const details = found?.details ?? problem.details;
     const isGone =
       end !== undefined || (problem.wasListed === true && problem.absentSinceMs !== undefined);
     const { advice, command, ...facts } = details ?? {};
-    const texts = isGone ? { ...facts, gone: true as const } : details;
+    const texts = isGone && !isSingle ? { ...facts, gone: true as const } : details;
     events.push({ id: `${id}-began`, event: "began", ...common, ...texts });
   } else if (isOpen && (problem.isWorse === true || Math.abs(wallMs - toldMs) >= remindMs)) {
     problem.reminders = (problem.reminders ?? 0) + 1;
@@ -382,7 +394,7 @@ function tell(problem: Problem, found: Found | undefined, wallMs: number, rules:
   if (end !== undefined && end.isTold !== true) {
     end.isTold = true;
     const { atMs: endedAtMs, ending } = end;
-    events.push({ id: `${id}-ended`, event: "ended", ...common, endedAtMs, ending });
+    if (!isSingle) events.push({ id: `${id}-ended`, event: "ended", ...common, endedAtMs, ending });
   }
   return events;
 }

@@ -1,5 +1,5 @@
 /** The keys through which the notifiers of one destination and filter share their work. */
-import type { CallOptions, Client, Leadership } from "holdfast-client";
+import { type CallOptions, type Client, HoldfastError, type Leadership } from "holdfast-client";
 import { newProgress, type PastOutage, type Progress } from "./progress.js";
 
 export const NOTIFY_PREFIX = ".holdfast/notify/";
@@ -21,6 +21,7 @@ export class Store {
   readonly election: string;
   readonly #client: Client;
   readonly #progressKey: string;
+  readonly #markerKey: string;
   readonly #outagesPrefix: string;
   /** The value of the progress key, which only the elected notifier writes. */
   #stored = "";
@@ -29,7 +30,25 @@ export class Store {
     this.#client = client;
     this.election = `${NOTIFY_PREFIX}${group}/election`;
     this.#progressKey = `${NOTIFY_PREFIX}${group}/progress`;
+    this.#markerKey = `${NOTIFY_PREFIX}${group}/marker`;
     this.#outagesPrefix = `${NOTIFY_PREFIX}${group}/outages/`;
+  }
+
+  /** Returns the marker, which becomes `initial` if it is missing and the cluster is not full. */
+  async marker(initial: string, calls: CallOptions): Promise<string | undefined> {
+    const { kv } = this.#client;
+    const stored = await kv.get(this.#markerKey, calls);
+    if (stored) return stored.value;
+    try {
+      await kv.put(this.#markerKey, initial, { ifRevision: "absent", ...calls });
+      return initial;
+    } catch (error) {
+      if (error instanceof HoldfastError && error.code === "STATE_FULL") return undefined;
+      // Another notifier may have been faster.
+      const other = await kv.get(this.#markerKey, calls);
+      if (other) return other.value;
+      throw error;
+    }
   }
 
   /** Starts afresh if the key is missing or unreadable, which repeats the open problems. */

@@ -168,3 +168,45 @@ test("only its user and administrators learn which token expires", async () => {
     expect(text).not.toMatch(/payroll|Token \d/);
   }
 });
+
+test.each([1, 3])("%i notifiers report lost data once, and a restart not at all", async count => {
+  const { rig } = await begin(count);
+  for (const losesData of [false, true]) {
+    expect(rig.events).toEqual([]);
+    rig.nodes[0]?.kill();
+    if (losesData) rig.nodes[0]?.loseData();
+    rig.nodes[0]?.start();
+    await rig.advance(losesData ? 7 * MINUTE : MINUTE);
+  }
+  expect(rig.events).toMatchObject([{ code: "cluster-replaced", event: "began" }]);
+  expect(rig.received[0]?.text).toMatch(/^Critical problem: .*\nIf this was not planned/);
+});
+
+test.each([
+  ["queue-full", { maxItems: 1 }, { delayMs: 60 * MINUTE }],
+  ["queue-paused", { paused: true }, {}],
+])("%s is reported only if it lasts", async (code, settings, options) => {
+  const { rig, operator } = await begin();
+  await rig.until(operator.call("queue.configure", { name: "q", ...settings }));
+  await rig.until(operator.queue("q").push(1, options));
+  await rig.advance(4 * MINUTE);
+  expect(rig.events).toEqual([]);
+  await rig.advance(2 * MINUTE);
+  expect(rig.events).toMatchObject([{ code, severity: "warning" }]);
+});
+
+test.each([
+  ["worker-stuck", 60, false],
+  ["backlog-old", 2, true],
+])("a hanging handler causes %s after %i minutes", async (code, minutes, isDeclared) => {
+  const { rig, operator } = await begin();
+  const expectation = { kind: "queue", name: "q", waitMs: minutes * MINUTE } as const;
+  if (isDeclared) await rig.until(operator.call("diagnosis.expect", expectation));
+  const queue = operator.queue("q");
+  for (const value of [1, 2, 3]) await rig.until(queue.push(value, { group: "g" }));
+  void queue.work(() => new Promise(() => {}));
+  await rig.advance((minutes - 1) * MINUTE);
+  expect(rig.events).toEqual([]);
+  await rig.advance(2 * MINUTE);
+  expect(rig.events).toMatchObject([{ code }]);
+});

@@ -117,3 +117,14 @@ test("a mail contains the beginning and the end of a long output, and silence se
     /^-i -f cron a@example.com b\nFrom: .*\n\nfirst\n[x\n]{65530}\n\[holdfast left out 65547 bytes\]\n[x\n]{65531}last\n$/s,
   );
 });
+
+test.each([
+  "holdfast job stop m/hang --at 2026-12-28T08:25:00Z",
+  "holdfast job run report --at 2026-12-28T08:25:00+01:00",
+  "holdfast job run 'a  $b'\\''s c'",
+  "holdfast expect lock a/b --clear",
+  "--at 2026-12-28T08:25:00+01:00 --retry",
+])("a sentence has no backticks inside %s", command => {
+  for (const rest of [".", " if it hangs."])
+    expect(prose(`Use ${command}${rest}`)).toBe(`Use \`${command}\`${rest}`);
+});
