@@ -1,5 +1,6 @@
 /** Where `backup save` writes: what stands there before decides how. */
 import { execFileSync } from "node:child_process";
+import dns from "node:dns/promises";
 import { once } from "node:events";
 import {
   createReadStream,
@@ -152,6 +153,23 @@ test("a token that cannot be read is reported, and no node is asked", async () =
   vi.unstubAllEnvs();
   expect(outcome).toMatchObject({ failure: { code: "INVALID_PARAMETER", exitCode: 2 } });
   expect(requests).toBe(before);
+});
+
+test("each address of a name is tried, with the name in the Host header", async () => {
+  const { port } = server.address() as AddressInfo;
+  // Both addresses lead to the test's server, which rejects only the first request.
+  const address = { address: "127.0.0.1", family: 4 };
+  const lookup = vi.spyOn(dns, "lookup").mockResolvedValue([address, address] as never);
+  refusal = { error: { code: "NO_QUORUM", message: "no leader is known" } };
+  let host: unknown;
+  server.once("request", request => {
+    host = request.headers.host;
+    refusal = null;
+  });
+  const outcome = await saveBackup(at("named"), { endpoints: `localhost:${port}` });
+  lookup.mockRestore();
+  expect(outcome).toMatchObject({ revision: 7, endpoint: `http://localhost:${port}` });
+  expect([requests, host]).toEqual([2, `localhost:${port}`]);
 });
 
 test("without a majority the message names --local", async () => {

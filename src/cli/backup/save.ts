@@ -16,6 +16,7 @@ import { FileError, writeDurably } from "../durable-file.js";
 import { EXIT } from "../output/exit-codes.js";
 import { wantsWholeOutput } from "../output/reader.js";
 import { authorizationIn, completeLogin, hasTlsOptions, readPem } from "../password.js";
+import { Addresses } from "./addresses.js";
 
 export interface SaveOptions {
   readonly endpoints?: string;
@@ -59,7 +60,7 @@ function certificates(): https.RequestOptions {
   };
 }
 
-function ask(url: URL, { timeout = ANSWER_WITHIN_MS, local }: SaveOptions) {
+function ask(url: URL, addresses: Addresses, { timeout = ANSWER_WITHIN_MS, local }: SaveOptions) {
   return new Promise<http.IncomingMessage>((resolve, reject) => {
     const isSecure = url.protocol === "https:";
     const path = `/v1/backup${local === true ? "?local=true" : ""}`;
@@ -68,8 +69,12 @@ function ask(url: URL, { timeout = ANSWER_WITHIN_MS, local }: SaveOptions) {
       ...(authorization === undefined ? {} : { headers: { authorization } }),
       ...(isSecure ? certificates() : {}),
       agent: false,
+      lookup: addresses.lookup,
       timeout,
     });
+    request.on("socket", socket =>
+      socket.once("connect", () => addresses.connected(socket.remoteAddress)),
+    );
     request.on("timeout", () => request.destroy(new Error("the request timed out")));
     request.on("error", reject);
     request.on("response", response => {
@@ -92,7 +97,7 @@ async function refusalIn(response: http.IncomingMessage): Promise<Failure> {
   }
 }
 
-/** Tries the endpoints in order until one of them provides a backup. */
+/** Tries the endpoints in order, and each address of a name, until a node provides a backup. */
 export async function saveBackup(file: string, options: SaveOptions): Promise<SaveOutcome> {
   const { endpoints = process.env.HOLDFAST_ENDPOINTS || DEFAULT_ENDPOINTS.join() } = options;
   const problem = await problemOf(file);
@@ -114,17 +119,25 @@ export async function saveBackup(file: string, options: SaveOptions): Promise<Sa
       return { failure: { code: "INVALID_PARAMETER", message, exitCode: EXIT.usage } };
     }
     const url = new URL(`${parsed.isSecure ? "https" : "http"}://${parsed.authority}`);
-    try {
-      const response = await ask(url, options);
-      if (response.statusCode === 200) return await save(file, response, url.origin);
-      last = await refusalIn(response);
-      if (response.statusCode === 503 && options.local !== true) hint = LOCAL_HINT;
-    } catch (error) {
-      // The output file cannot be written, so trying another node would not help.
-      if (error instanceof FileError) return { failure: notWritten(file, error.message) };
-      last = unreachable((error as Error).message || String((error as { code: unknown }).code));
-    }
-    failures.push(`${url.origin}: ${last.message}`);
+    const addresses = new Addresses();
+    let refusal: Failure | undefined;
+    do {
+      try {
+        const response = await ask(url, addresses, options);
+        if (response.statusCode === 200) return await save(file, response, url.origin);
+        refusal = await refusalIn(response);
+        last = refusal;
+        if (response.statusCode === 503 && options.local !== true) hint = LOCAL_HINT;
+      } catch (error) {
+        // The output file cannot be written, so trying another node would not help.
+        if (error instanceof FileError) return { failure: notWritten(file, error.message) };
+        last = unreachable((error as Error).message || String((error as { code: unknown }).code));
+      }
+      const address = addresses.current === undefined ? "" : ` (${addresses.current})`;
+      failures.push(`${url.origin}${address}: ${last.message}`);
+    } while (addresses.next());
+    // A rejection explains more than another address of the same name at which nothing listens.
+    last = refusal ?? last;
   }
   return {
     failure: { ...last, message: `no node provided a backup: ${failures.join("; ")}${hint}` },
