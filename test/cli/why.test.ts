@@ -1,6 +1,6 @@
 /** What `why` prints about the cluster. */
 import { expect, test } from "vitest";
-import { describeFindings } from "../../src/cli/commands/why.js";
+import { describeFindings, hasProblem } from "../../src/cli/commands/why.js";
 
 type List = Parameters<typeof describeFindings>[0];
 
@@ -17,9 +17,20 @@ test("a lost majority is said once, by the finding if there is one", () => {
   };
   const list = { cluster, total: 1, findings: [finding] } as unknown as List;
   expect(describeFindings(list, 80)).toBe("critical:\n  No majority. Start n2.");
-  expect(describeFindings({ ...list, total: 0, findings: [] }, 80)).toBe(
-    "1 of 3 members is reachable, and no leader is known.\n\nNo problems found.",
+  expect(describeFindings({ ...list, total: 0, findings: [] }, 80)).toContain(
+    "1 of 3 members is reachable, and no leader is known.",
   );
+});
+
+test.each([
+  { reachable: 1, hasLeader: false },
+  { reachable: 3, hasLeader: false },
+  { reachable: 1, hasLeader: true },
+])("a node without a quorum does not call the cluster healthy: %o", seen => {
+  const list = { cluster: { ...cluster, ...seen }, total: 0, findings: [] } as unknown as List;
+  expect(describeFindings(list, 80)).not.toMatch(/No problems|one more failure/);
+  expect(describeFindings(list, 80)).toContain("cannot confirm");
+  expect(hasProblem(list)).toBe(seen.reachable === 1);
 });
 
 test("an incomplete check is reported", () => {

@@ -298,6 +298,16 @@ describe("the cluster", () => {
     });
   });
 
+  it("no claim that the cluster is available from a node that is cut off", () => {
+    const s = upgraded();
+    s.logs.isolate(s.log(3));
+    s.loop.advance(MINUTE);
+    s.logs.isolate(s.log(1));
+    const causes = Array.from({ length: 8 }, () => findings(s).map(({ cause }) => cause)).join();
+    expect(causes).toContain("cannot confirm");
+    expect(causes).not.toContain("is available");
+  });
+
   it("a member that lags", () => {
     const s = upgraded();
     s.log(3).lagging = true;

@@ -61,20 +61,29 @@ function describeFinding(finding: Finding, columns: number): string {
   return `${painted(severity, COLOURS[severity])}:${subject}${mutedText(finding)}\n${wrap(says, columns, INDENT)}${drawCycle(finding)}${commandLine(command)}`;
 }
 
+const reachesMajority = ({ voters, reachable }: List["cluster"]): boolean => reachable > voters / 2;
+
+/** A node reports a lost quorum as a finding only after the time that an election may take. */
+const UNCONFIRMED =
+  "This node cannot confirm that the cluster has a quorum. An election may be in progress; run holdfast why again in a few seconds.";
+
 export function describeCluster({ cluster }: Pick<List, "cluster">): string {
   const { voters, reachable, spare, hasLeader } = cluster;
   if (voters === 1 && hasLeader) return "";
   const seen = `${reachable} of ${voters} members ${reachable === 1 ? "is" : "are"} reachable`;
   if (!hasLeader) return `${seen}, and no leader is known.`;
-  return spare === 0 ? `${seen}; one more failure will stop the cluster.` : `${seen}.`;
+  return spare === 0 && reachesMajority(cluster)
+    ? `${seen}; one more failure will stop the cluster.`
+    : `${seen}.`;
 }
 
 export function describeFindings(list: List, columns = terminalColumns()): string {
-  const { findings, total } = list;
+  const { cluster, findings, total } = list;
   const shown = findings.slice(0, SHOWN).map(one => describeFinding(one, columns));
   const more =
     total > shown.length ? [`… and ${total - shown.length} more; use --json to see them`] : [];
-  const none = total === 0 ? ["No problems found."] : [];
+  const hasQuorum = cluster.hasLeader && reachesMajority(cluster);
+  const none = total === 0 ? [hasQuorum ? "No problems found." : wrap(UNCONFIRMED, columns)] : [];
   // Do not repeat the cluster summary if a finding about the cluster already includes it.
   const isSaid = shown.length > 0 && findings[0]?.code === "no-majority";
   const parts = [isSaid ? "" : describeCluster(list), ...none, ...shown, ...more];
@@ -87,11 +96,15 @@ export function describeFindings(list: List, columns = terminalColumns()): strin
 
 const needsPerson = ({ severity }: Finding): boolean => severity !== "notice";
 
+/** An ordinary election is not a problem, so a script that checks the exit code raises no alarm. */
+export const hasProblem = ({ cluster, findings }: List): boolean =>
+  findings.some(needsPerson) || !reachesMajority(cluster);
+
 async function listAll({ client, json, print, printJson }: Context): Promise<number> {
   const list = await client.call("diagnosis.list", { limit: MOST });
   if (json) printJson(list);
   else print(describeFindings(list));
-  return list.findings.some(needsPerson) ? EXIT.negative : EXIT.done;
+  return hasProblem(list) ? EXIT.negative : EXIT.done;
 }
 
 type Expected = NonNullable<WireResultOf<"diagnosis.explain">["uses"][number]["expected"]>;

@@ -161,7 +161,7 @@ function repeatedElections(moment: Moment, cluster: ClusterView): Finding | null
       "Each election interrupts writes and restarts the TTL of every lease, so dead holders keep their locks for longer.",
     advice:
       "Each new leader logs the reason for its election. Check for crashes, overloaded hosts and an unreliable network. " +
-      `If short stalls are normal, raise --election-timeout (now ${cluster.electionTimeoutMs}) on all members.`,
+      `If short stalls are normal, raise --election-timeout (now ${cluster.electionTimeoutMs} ms) on all members.`,
   };
 }
 
@@ -191,16 +191,22 @@ const about = (moment: Moment, member: MemberView, code: FindingCode, severity: 
     waitingCount: 0,
   }) as const;
 
+function availability(cluster: ClusterView): string {
+  const { voters, reachable, spare, hasLeader } = reserveOf(cluster);
+  if (!hasLeader || reachable <= voters / 2)
+    return "This node cannot confirm that the cluster has a quorum.";
+  return spare === 0
+    ? "The cluster is available, but will lose its majority if one more member fails."
+    : `The cluster is available and can tolerate ${plural(spare, "more failure")}.`;
+}
+
 function away(moment: Moment, cluster: ClusterView, member: MemberView): Finding | null {
   const { awayMs, clientUrls, role } = member;
   if (member.isSelf || awayMs < AWAY_MS) return null;
-  const { spare } = reserveOf(cluster);
   const follows =
     role === "learner"
       ? "It is a learner, so the majority is not affected."
-      : spare === 0
-        ? "The cluster is available, but will lose its majority if one more member fails."
-        : `The cluster is available and can tolerate ${plural(spare, "more failure")}.`;
+      : availability(cluster);
   const isNew = clientUrls.length === 0;
   return {
     ...about(moment, member, "member-away", "warning"),
