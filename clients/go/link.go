@@ -147,7 +147,10 @@ func (c *Client) adopt(cn *conn) {
 	c.stopSearch() // A call that has just failed may have started another search.
 	c.link.conn, c.link.cluster, c.link.last = cn, cn.welcome.ClusterID, cn.endpoint
 	c.link.openedAt, c.link.probe, c.link.doubt = now, 0, noDoubt
-	c.recovered()
+	clear(c.link.failures)
+	if cn.welcome.isServing(cn.welcome.Leader != "") {
+		c.recovered()
+	}
 	c.policy.paced(cn.welcome.PaceMs, nil)
 	c.policy.connected(now, cn.roundTrip, cn.welcome.isServing(true))
 	c.planMoves(now)

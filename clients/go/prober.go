@@ -62,6 +62,9 @@ func (c *Client) probeAnswered(m *message) {
 	c.link.probe = 0
 	c.policy.paced(result.PaceMs, nil)
 	c.policy.answered(c.clock.now(), result.Serving && result.State == "ready")
+	if c.policy.isServing && c.link.doubt == noDoubt {
+		c.recovered() // The welcome of a node up to release 0.5.0 may have named no leader.
+	}
 	if c.leaseTimeLeft() == never {
 		c.policy.renewed()
 	}

@@ -41,7 +41,7 @@ func (c *Client) State() State {
 	return StateReady
 }
 
-// recovered is called when the client has a connection that is not in doubt.
+// recovered is called when the client is connected to a node that is serving.
 func (c *Client) recovered() {
 	clear(c.link.failures)
 	if c.link.warned {

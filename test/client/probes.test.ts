@@ -78,6 +78,25 @@ test("while no node is serving, a watcher stays, backs off and says so", async (
   expect(log).toEqual([expect.stringMatching(/has no quorum/), "holdfast: connected again"]);
 });
 
+test.each([{}, { leader: undefined }])(
+  "a watch that resumes at a node that is not serving is no recovery (welcome: %o)",
+  async welcome => {
+    const { client, log, nodes } = await connected();
+    client.kv.watch({ prefix: "a" });
+    await cluster.advance(100);
+    const states: string[] = [];
+    client.onState(state => states.push(state));
+    for (const node of nodes) Object.assign(node, { isServing: false, welcome });
+    nodes[0].isDeaf = true;
+    await cluster.advance(30_000);
+    expect(states).toEqual(["connecting", "no-quorum"]);
+    expect(log).toHaveLength(1);
+    for (const node of nodes) Object.assign(node, { isServing: true, welcome: {} });
+    await cluster.advance(3000);
+    expect([client.state, ...log.slice(1)]).toEqual(["ready", "holdfast: connected again"]);
+  },
+);
+
 test("a silent connection is kept for a while if no other node responds", async () => {
   const { client, nodes } = await connected({ size: 1 });
   client.kv.watch({ prefix: "a" });

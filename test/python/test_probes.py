@@ -89,6 +89,18 @@ def test_while_no_node_is_serving_a_watcher_stays_backs_off_and_says_so(caplog):
     assert caplog.messages[1:] == ["connected again"]
 
 
+def test_a_connection_to_a_node_that_is_not_serving_is_no_recovery(caplog):
+    world, engine = watcher()
+    states = []
+    engine.service.listeners.append(states.append)
+    world.states = ["down", "isolated", "isolated"]
+    world.pass_time(30_000)
+    assert (states, caplog.messages[1:]) == (["connecting", "no-quorum"], [])
+    world.states = ["healthy"] * 3
+    world.pass_time(3000)
+    assert (engine.service.state, caplog.messages[1:]) == ("ready", ["connected again"])
+
+
 def test_a_silent_connection_is_kept_for_a_while_if_no_other_node_responds():
     world, engine = watcher()
     world.states = ["down"] * 3

@@ -150,6 +150,9 @@ class ClientImpl implements Client {
       ...(labels === undefined ? {} : { labels }),
     };
     const log = new ClientLog(platform, options.quiet === true);
+    this.#service.onState(state => {
+      if (state === "ready" && !this.#link.isInDoubt) log.connected();
+    });
     const context = new ClientContext(
       platform,
       this.#requests,
@@ -352,8 +355,7 @@ class ClientImpl implements Client {
     if (this.#clusterId !== null && this.#clusterId !== clusterId)
       this.#requests.markOutcomesUnknown();
     this.#clusterId = clusterId;
-    this.#context.log.connected();
-    this.#service.connected(welcome.leader);
+    this.#service.connected(welcome);
     this.#placement.connected();
     this.#requests.connected(welcome.leader !== undefined);
     this.#keepAlive.connected(welcome, renewal);

@@ -8,7 +8,7 @@ import type { Cancel, Platform } from "../platform.js";
 import { Call, HEALTH_CHECK } from "../request/call.js";
 import type { Requests } from "../request/requests.js";
 import type { ClientState } from "../types.js";
-import type { Link } from "./link.js";
+import type { Link, Welcome } from "./link.js";
 import { LONGEST_WAIT_MS } from "./policy.js";
 
 const CHECK_EVERY_MS = 250;
@@ -40,8 +40,8 @@ export class Service {
     return () => this.#listeners.delete(own);
   }
 
-  connected(leader: string | undefined): void {
-    this.become(leader === undefined ? "no-quorum" : "ready");
+  connected({ leader, serving }: Welcome): void {
+    this.become(leader === undefined || serving === false ? "no-quorum" : "ready");
   }
 
   disconnected(): void {

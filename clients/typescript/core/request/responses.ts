@@ -133,7 +133,8 @@ export class Responses {
     call.detachSignal();
     if (!call.needsQuorum) return;
     this.#tokens.accepted();
-    this.#watcher.onService(true);
+    // A node resumes a stream from its own history, even without a quorum.
+    if (call.policy !== STREAM) this.#watcher.onService(true);
     this.#watcher.onServed(call);
   }
 

@@ -58,6 +58,7 @@ class Engine:
         self._is_guess = is_guess
         self._cluster: str | None = None
         self._told_unreachable = False
+        self.service.listeners.append(self._log_recovery)
         self._discovery: Discovery | None = None
 
     def discover(self, rules: AddressRules, memory: Memory) -> None:
@@ -121,8 +122,8 @@ class Engine:
             self.requests.doubt_all()
             self.streams.other_cluster()
         self._cluster = cluster
-        self._log_recovery()
-        self.service.become("no-quorum" if welcome.get("leader") is None else "ready")
+        is_serving = welcome.get("leader") is not None and welcome.get("serving") is not False
+        self.on_state("ready" if is_serving else "no-quorum")
         self.placement.connected()
         self.requests.connected()
         # Restart streams after the resent requests and in the same frame, so that a watch sees
@@ -134,12 +135,11 @@ class Engine:
         self.requests.flush()
 
     def on_state(self, state: str) -> None:
-        if state == "ready":
-            self._log_recovery()
+        self._log_recovery(state)
         self.service.become(state)
 
-    def _log_recovery(self) -> None:
-        if self._told_unreachable:
+    def _log_recovery(self, state: str) -> None:
+        if self._told_unreachable and state == "ready" and not self.link.doubt:
             log.warning("connected again")
             self._told_unreachable = False
 
