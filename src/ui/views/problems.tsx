@@ -97,10 +97,11 @@ const CurrentLine = ({ finding }: { readonly finding: Finding }) => (
 
 export const Problems = () => (
   <Shown of={useRead("diagnosis.list", {})}>
-    {({ findings, total, isPartial }) =>
+    {({ findings, total, isPartial, cluster }) =>
       total === 0 ? (
         <p class="lead">
-          <span class="dot ok" /> Nothing needs attention.
+          <span class={cluster.hasLeader ? "dot ok" : "dot bad"} />{" "}
+          {cluster.hasLeader ? "Nothing needs attention." : "This node knows no leader."}
         </p>
       ) : (
         <Card title="Needs attention">
