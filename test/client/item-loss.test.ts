@@ -8,7 +8,8 @@ test.each([
 ])("an item that reaches its %s deadline is lost as %s", (reason, loss) => {
   const lease = { items: new Map(), deadlines: { forget() {} } } as never;
   const on = { queue: "jobs", lease, lost: new AbortController().signal };
-  const item = new ClaimedItem({} as never, on, { id: 1, token: 7, attempt: 1, ageMs: 0 }, 1);
+  const context = { platform: {} } as never;
+  const item = new ClaimedItem(context, on, { id: 1, token: 7, attempt: 1, ageMs: 0 }, 1);
   item.reachDeadline({ reason });
   expect(item.told.reason).toMatchObject({ reason: loss });
 });

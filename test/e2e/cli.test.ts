@@ -155,9 +155,12 @@ test("every reachable member is shown if others are not", async () => {
   const half = await Cluster.plan(3);
   try {
     half.nodes[0]?.start();
+    // The node's start must not count towards the command's timeout.
+    const readiness = async () => (await fetch(`${half.endpoints[0]}/readyz`)).status;
+    await expect.poll(readiness, { timeout: 60_000 }).toBe(503);
     const endpoints = half.endpoints.join(",");
     const shown = await holdfast(["status", "--timeout", "10s"], { endpoints });
-    expect({ code: shown.code, out: shown.out }).toMatchObject({
+    expect({ code: shown.code, out: shown.out }, shown.err).toMatchObject({
       code: 3,
       out: expect.stringMatching(
         /\nn1 .* no-quorum .*\nn2 .* not seen yet\n.*\nn1 is waiting for /,
