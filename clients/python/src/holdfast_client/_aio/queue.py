@@ -149,7 +149,7 @@ class Queue(Generic[V]):
         """
         wait_ms = FOREVER if wait is None else ms_of("wait", wait)
         timeout_ms = self._context.timeout_ms(timeout)
-        return await self.take(self._session, limit, wait_ms, timeout_ms, _log_undecodable)
+        return await self.take(self._session, limit, wait_ms, timeout_ms)
 
     async def work(
         self,
@@ -204,7 +204,7 @@ class Queue(Generic[V]):
         limit: int,
         wait_ms: float,
         timeout_ms: float,
-        on_undecodable: Callable[[Exception, Item], None],
+        on_undecodable: Callable[[Exception, Item], None] | None = None,
     ) -> _Items:
         """Claims items. If the lease expires during the wait, the wait continues on a new lease."""
         end = self._context.now() + wait_ms
@@ -238,7 +238,7 @@ class Queue(Generic[V]):
                     raise
                 continue
             for failure, item in items.undecodable.values():
-                on_undecodable(failure, item)
+                (on_undecodable or _log_undecodable)(failure, item)
             if items or not items.undecodable:
                 return items
             # None of the claimed items could be decoded, but the queue may contain more items. Wait
