@@ -177,6 +177,7 @@ test("the permission that a notifier asks for is sufficient", async () => {
   await succeeds(grant.replace("ROLE", "app"), root);
   await client.queue("app/paused").push("item");
   await succeeds("holdfast queue configure app/paused --pause");
+  await succeeds("holdfast expect queue app/paused --wait 1s", root);
   start(notify);
   await until("a notification", () => existsSync(join(authority.directory, "notified")));
 });
