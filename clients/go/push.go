@@ -78,7 +78,7 @@ type BatchItem[T any] struct {
 	Options []PushOption
 }
 
-// PushBatch adds up to 1,000 items atomically. The options of an item override those of the call.
+// PushBatch adds up to 1,000 items atomically. The options of an item override the call's options.
 func (q *Queue[T]) PushBatch(
 	ctx context.Context, batch []BatchItem[T], options ...PushOption,
 ) ([]Pushed, error) {

@@ -57,7 +57,7 @@ export interface ConnectOptions {
    */
   readonly discover?: boolean | string | readonly string[];
   /**
-   * Those of the endpoints that the client uses whenever it can, such as the nodes in its own zone.
+   * The endpoints that the client uses whenever it can, such as the nodes in its own zone.
    * In Node, the default is `HOLDFAST_PREFERRED_ENDPOINTS`, unless the caller passes endpoints.
    */
   readonly preferredEndpoints?: string | readonly string[];
