@@ -235,7 +235,9 @@ export function describeContract(name: string, start: () => Promise<Subject>): v
 
     test("using keeps the lock while its routine runs, and returns its result", async () => {
       const resource = fresh();
-      const result = await a.using([resource], 2500, async signal => {
+      // With the default threshold, npm's redlock loses the lock if this process stalls for 0.5 s.
+      const early = { automaticExtensionThreshold: 2300 };
+      const result = await a.using([resource], 2500, early, async signal => {
         const beganMs = Date.now();
         await untilMs(beganMs + 3500);
         expect(await isFree(resource)).toBe(false);
