@@ -95,6 +95,32 @@ test("pipelined requests of many connections are parsed in order over many itera
   expect(most).toBeLessThan(500);
 });
 
+test("a body in tiny chunks is parsed in order over many iterations", async () => {
+  const { time, clock } = loop();
+  const slices = new Slices({ clock, endOfTurn: nodeEndOfTurn });
+  let [body, inIteration, most] = ["", 0, 0];
+  const server = createServer((incoming, response) => {
+    incoming.on("end", () => response.end());
+    incoming.on("data", piece => {
+      time.nowMs += 0.1;
+      body += piece;
+      if (inIteration === 0) setImmediate(() => (inIteration = 0));
+      most = Math.max(most, ++inIteration);
+    });
+  });
+  server.on("connection", socket => parseInSlices(socket, sourceOf({ socket }), slices));
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => server.close().closeAllConnections());
+  const sent = "0123456789".repeat(3_000);
+  const client = connect((server.address() as AddressInfo).port, "127.0.0.1").on("error", () => {});
+  client.write("POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n");
+  await once(server, "request");
+  client.write(`${sent.replace(/./g, "1\r\n$&\r\n")}0\r\n\r\n`);
+  await once(client, "data");
+  expect(body).toBe(sent);
+  expect(most).toBeLessThan(2_500);
+});
+
 test("connections with pipelined requests close in separate iterations, without stack traces", () => {
   const { time, iterate, slices } = loop();
   const frames: [number, number][] = [];

@@ -39,13 +39,17 @@ describe.each([0, 1])("with %i socket threads, a heap of 64 MiB survives", threa
   });
   afterAll(() => cluster.close());
 
-  test.each(FLOODS[threads] ?? [])("%s", async (_name, bytes, connections) => {
+  test.each(FLOODS[threads] ?? [])("%s", async (name, bytes, connections) => {
     const lease = (await holder.answered(1)).ok?.["lease"];
     const sent = bytes();
     hogs = times(connections, () => new Hog(Number(new URL(node.url).port), sent));
     await Promise.all(hogs.map(hog => hog.sent));
-    // Each round trip takes at least one iteration of the node, in which it reads from every hog.
-    for (let round = 0; round < 10; round += 1) {
+    // Each round trip takes at least one iteration of the node. Bodies are parsed in slices, so
+    // their flood lasts until the node has rejected most of them.
+    const isParsing = () =>
+      name.startsWith("bodies") &&
+      hogs.filter(hog => hog.received !== "" || hog.socket.closed).length < connections / 2;
+    for (let round = 0; round < 10 || isParsing(); round += 1) {
       id += 1;
       holder.send([{ id, op: "lease.keepalive", params: { lease } }]);
       await expect

@@ -1,7 +1,7 @@
 /**
- * Divides the parsing of pipelined HTTP/1.1 requests among event-loop iterations. Node parses all
- * the bytes of a read at once, and 64 KiB can hold more than 2,000 requests. The connections with
- * such requests also take turns to close, because Node aborts each unanswered request.
+ * Divides the parsing of HTTP/1.1 among event-loop iterations. Node parses all the bytes of a read
+ * at once, and 64 KiB can hold more than 2,000 pipelined requests, or 10,000 chunks of a body. The
+ * connections with such input also take turns to close, because Node aborts each open request.
  */
 
 import type { Slices } from "../fairness/slices.js";
@@ -13,16 +13,23 @@ const PIECE_BYTES = 4 * 1024;
 const EMPTY_LINE = Buffer.from("\r\n\r\n");
 /** An empty line ends the headers of a request, and a second one ends a chunked body. */
 const EMPTY_LINES_OF_ONE = 2;
+const LINE_BREAK = Buffer.from("\r\n");
+/** A single request rarely has more lines. Each chunk of a body takes two lines. */
+const LINES_OF_ONE = 128;
 
-/** Whether the chunk may hold many requests. A body with empty lines is divided too, harmlessly. */
-function isPipelined(chunk: Buffer): boolean {
-  let at = -EMPTY_LINE.length;
-  for (let found = 0; found <= EMPTY_LINES_OF_ONE; found++) {
-    at = chunk.indexOf(EMPTY_LINE, at + EMPTY_LINE.length);
+function occursMoreThan(times: number, pattern: Buffer, chunk: Buffer): boolean {
+  let at = -pattern.length;
+  for (let found = 0; found <= times; found++) {
+    at = chunk.indexOf(pattern, at + pattern.length);
     if (at < 0) return false;
   }
   return true;
 }
+
+/** Whether a read may hold many requests or chunks. Dividing a body of many lines is harmless. */
+const isExpensive = (chunk: Buffer): boolean =>
+  occursMoreThan(EMPTY_LINES_OF_ONE, EMPTY_LINE, chunk) ||
+  (chunk.length > PIECE_BYTES / 4 && occursMoreThan(LINES_OF_ONE, LINE_BREAK, chunk));
 
 const ignore = (): void => {};
 
@@ -55,15 +62,15 @@ export function parseInSlices(socket: ParsedSocket, source: ClientSource, slices
   socket.on("data", ignore).off("data", ignore);
   const emit = socket.emit.bind(socket) as (event: string, ...rest: unknown[]) => boolean;
   const resume = (): void => source.pause("parsing", false);
-  let hasPipelined = false;
+  let wasExpensive = false;
   socket.emit = (event: string, ...rest: unknown[]): boolean => {
-    if (event === "close" && hasPipelined && socket.parser) {
+    if (event === "close" && wasExpensive && socket.parser) {
       slices.run(() => closeWithoutStacks(() => emit(event, ...rest)));
       return true;
     }
     const chunk = rest[0] as Buffer;
-    if (event !== "data" || !socket.parser || !isPipelined(chunk)) return emit(event, ...rest);
-    hasPipelined = true;
+    if (event !== "data" || !socket.parser || !isExpensive(chunk)) return emit(event, ...rest);
+    wasExpensive = true;
     const parsed = slices.isSpent ? 0 : Math.min(PIECE_BYTES, chunk.length);
     // A stream that is not paused would emit the returned bytes immediately, out of order.
     source.pause("parsing", true);
