@@ -67,6 +67,11 @@ export interface WelcomeMessage {
     readonly serving?: boolean;
     /** The unit of the client's probe interval and pauses. Absent if the node takes no probes. */
     readonly paceMs?: number;
+    /**
+     * The optional features that the whole cluster supports, such as `itemLabels`. Absent up to
+     * release 0.5.0.
+     */
+    readonly features?: readonly string[];
     readonly limits: Readonly<Record<keyof typeof LIMITS, number>>;
     /**
      * The status of each lease that the hello listed, in the same order. If both optional fields

@@ -17,6 +17,16 @@
  */
 export const WORK = { record: 1, change: 20, move: 50, endedKey: 40, yieldRequest: 12 } as const;
 
+/** The estimated work of decoding and storing one label of a pushed item. */
+const LABEL_WORK = 8;
+
+export function pushWork(items: readonly { readonly labels?: object }[]): number {
+  let work = items.length * WORK.change;
+  for (const { labels } of items)
+    if (labels !== undefined) work += Object.keys(labels).length * LABEL_WORK;
+  return work;
+}
+
 /** The work that the leader puts into one entry. A larger command gets an entry of its own. */
 export const ENTRY_WORK = 40_000;
 

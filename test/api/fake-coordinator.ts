@@ -50,6 +50,7 @@ export class FakeConnection {
 }
 
 export class FakeCoordinator implements Coordinator {
+  readonly features = ["itemLabels"];
   readonly serving = { paceMs: 500, isServing: true, probe: (): boolean => this.serving.isServing };
   lineTallies: readonly LockGroupMetrics[] = [];
   workQueues: readonly ResultOf<"queue.inspect">[] = [];

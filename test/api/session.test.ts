@@ -14,6 +14,7 @@ describe("a hello", () => {
           clusterId: "00c0ffee00c0ffee",
           nodeId: "a1",
           leader: "a1",
+          features: ["itemLabels"],
           limits: { valueBytes: 1_572_864 },
           leases: [],
         },

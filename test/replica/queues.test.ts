@@ -224,3 +224,21 @@ it("a transaction ends an item, pushes the next and draws a number", () => {
   );
   expect(s.code(client.call("sequence.drop", { name: "s", nextNumber: 4 }))).toBe("ok");
 });
+
+it("an item keeps its labels through a duplicate push, a retry and a requeue", () => {
+  const s = upgraded(3);
+  s.loop.advance(1_000);
+  const [c, labels] = [s.client(), { tenant: "acme" }];
+  const items = [{ value: "a", labels, dedupeKey: "k" }];
+  s.result(c.call("kv.txn", { success: [{ push: { name: Q, items } }] }));
+  s.result(push(c, "a", { labels: { tenant: "other" }, dedupeKey: "k" }));
+  for (const outcome of ["retry", "dead"] as const) {
+    const [item] = s.result(claim(c)).items;
+    expect(item?.labels).toEqual(labels);
+    s.result(c.call("queue.nack", { name: Q, token: item?.token ?? 0, outcome, delayMs: 0 }));
+  }
+  s.result(c.call("queue.requeue", { name: Q }));
+  s.result(push(c, "b", { labels: {} }));
+  const listed = s.result(c.call("queue.items", { name: Q })).items;
+  expect(listed.map(item => item.labels)).toEqual([labels, undefined]);
+});

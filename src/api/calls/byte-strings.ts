@@ -126,8 +126,17 @@ export class FieldCodec {
       } else if (Array.isArray(value)) {
         this.#decodeArray(params, field, value, depth);
       } else if (typeof value === "object" && value !== null) {
-        this.decode(value as Fields, depth + 1);
+        if (field === "labels") this.#decodeLabels(value as Fields);
+        else this.decode(value as Fields, depth + 1);
       }
+    }
+  }
+
+  /** A label is text, even if the caller names it like a byte field, such as `keyBase64`. */
+  #decodeLabels(labels: Fields): void {
+    for (const name of Object.keys(labels)) {
+      const value = labels[name];
+      if (typeof value === "string" && !isAscii(value)) labels[name] = this.asByteString(value);
     }
   }
 

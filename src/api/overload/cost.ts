@@ -83,9 +83,11 @@ function costOfPush(push: ParamsOf<"queue.push">): Cost | null {
 }
 
 function pushedBytes(push: ParamsOf<"queue.push">): number {
-  if (!("items" in push)) return push.value.length;
   let bytes = 0;
-  for (const { value } of push.items) bytes += value.length;
+  for (const { value, labels } of "items" in push ? push.items : [push]) {
+    bytes += value.length;
+    for (const name in labels) bytes += name.length + (labels[name]?.length ?? 0);
+  }
   return bytes;
 }
 

@@ -74,6 +74,7 @@ function welcomeOf(coordinator: Coordinator, leases: Welcome["leases"]): Welcome
     ...(leaderUrls === undefined ? {} : { leaderUrls }),
     serving: coordinator.serving.isServing,
     paceMs: coordinator.serving.paceMs,
+    features: coordinator.features,
     limits: LIMITS,
     leases,
   };

@@ -9,7 +9,7 @@ import * as diagnosis from "./diagnosis.js";
 import { count, record, text } from "./fields.js";
 import { JOB_OPERATIONS as JOB } from "./job.js";
 import * as lock from "./lock.js";
-import * as queue from "./queue.js";
+import * as queue from "./queue-admin.js";
 import * as slot from "./slot.js";
 
 const Version = text("The version of a result. Pass it in the next call.");

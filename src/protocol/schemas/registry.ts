@@ -15,6 +15,8 @@ import { KV_OPERATIONS } from "./kv.js";
 import { LEASE_OPERATIONS } from "./lease.js";
 import { LOCK_OPERATIONS } from "./lock.js";
 import { QUEUE_OPERATIONS } from "./queue.js";
+import { QUEUE_ADMIN_OPERATIONS } from "./queue-admin.js";
+import { SEQUENCE_OPERATIONS } from "./sequence.js";
 import { SLOT_OPERATIONS } from "./slot.js";
 import { TXN_OPERATIONS } from "./txn.js";
 import { WATCH_OPERATIONS } from "./watch.js";
@@ -33,6 +35,8 @@ export const OPERATIONS = {
   ...JOB_OUTPUT_OPERATIONS,
   ...ELECTION_OPERATIONS,
   ...QUEUE_OPERATIONS,
+  ...QUEUE_ADMIN_OPERATIONS,
+  ...SEQUENCE_OPERATIONS,
   ...DIAGNOSIS_OPERATIONS,
   ...ACTIVITY_OPERATIONS,
   ...ADMIN_OPERATIONS,

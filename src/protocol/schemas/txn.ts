@@ -34,14 +34,9 @@ import {
   kept,
 } from "./kv.js";
 import { GUARDED, LEASED, SIZED } from "./operation-errors.js";
-import {
-  QueueAckResult,
-  QueuePushParams,
-  QueuePushResult,
-  SequenceNextParams,
-  SequenceNextResult,
-} from "./queue.js";
+import { QueueAckResult, QueuePushParams, QueuePushResult } from "./queue.js";
 import { txnRule } from "./rules.js";
+import { SequenceNextParams, SequenceNextResult } from "./sequence.js";
 
 const span = {
   key: Type.Optional(Key),

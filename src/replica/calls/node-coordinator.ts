@@ -45,6 +45,10 @@ export class NodeCoordinator implements Coordinator {
     return this.#core.serving;
   }
 
+  get features(): readonly string[] {
+    return this.#core.machine.entryFormat < 7 ? [] : ["itemLabels"];
+  }
+
   connect(
     onEvent: ((event: PushedEvent) => void) | null,
     { numbersRequests = false }: ConnectOptions = {},

@@ -361,6 +361,8 @@ export interface Coordinator {
     /** Like `isServing`, but also tests the node's progress for later calls. */
     probe(): boolean;
   };
+  /** The optional features that every member supports. It is available during a large command too. */
+  readonly features: readonly string[];
   /** Returns the number of keys in a range on this node, as an estimate of the cost of a scan. */
   keysIn(range: KeyRange): number;
   /**

@@ -51,13 +51,14 @@ const numbersView = ({ sequence, first, last }: ItemNumbers) => ({ name: sequenc
 
 function itemView(core: ReplicaCore, item: QueueItem): ResultOf<"queue.items">["items"][number] {
   const nowMs = core.clusterNowMs();
-  const { id, value, group, attempt, error, dueMs, atMs, numbers } = item;
+  const { id, value, group, labels, attempt, error, dueMs, atMs, numbers } = item;
   const owner = ownerOf(core, item);
   return {
     id,
     state: stateOf(item),
     value,
     ...(group === "" ? {} : { group }),
+    ...(labels === null ? {} : { labels }),
     attempt,
     ...(error === "" ? {} : { error }),
     ...(owner === "" ? {} : { owner }),

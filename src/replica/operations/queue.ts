@@ -11,6 +11,7 @@ import {
   muteOf,
   NEED,
   nextInSequence,
+  type PushedItem,
   type PushedResult,
   readSequences,
   viewRate,
@@ -57,8 +58,15 @@ export const push = writing<"queue.push">(
 /** Also used for a push in a transaction. */
 export const pushOf = (params: ParamsOf<"queue.push">) => ({
   name: params.name,
-  items: "items" in params ? params.items : [params],
+  items: ("items" in params ? params.items : [params]).map(withoutEmptyLabels),
 });
+
+/** Empty labels mean the same as no labels, so they do not require format 7. */
+function withoutEmptyLabels(item: PushedItem): PushedItem {
+  if (item.labels === undefined || Object.keys(item.labels).length > 0) return item;
+  const { labels: _, ...rest } = item;
+  return rest;
+}
 
 /** `isList` means that a list was pushed, so the response contains a list too. */
 export function pushResult(

@@ -72,13 +72,14 @@ function earliestDeadline(core: ReplicaCore, items: readonly QueueItem[]): HoldD
 }
 
 function shownItem(item: QueueItem, nowMs: number): ResultOf<"queue.claim">["items"][number] {
-  const { id, token, attempt, value, group, error } = item;
+  const { id, token, attempt, value, group, labels, error } = item;
   return {
     id,
     token,
     attempt,
     value,
     ...(group === "" ? {} : { group }),
+    ...(labels === null ? {} : { labels }),
     ageMs: Math.max(0, nowMs - item.pushedMs),
     ...(error === "" ? {} : { error }),
   };

@@ -1,7 +1,7 @@
 /** Estimates the work of deletes and transactions. See `work.ts`. */
 import type { KeySpan } from "../command/command.js";
 import type { ReadonlyState } from "../replicated-state.js";
-import { ENTRY_WORK, WORK } from "../work.js";
+import { ENTRY_WORK, pushWork, WORK } from "../work.js";
 import type { RangeQuery, Txn, TxnStep } from "./command-types.js";
 import { countEndingWithRecord } from "./foreseen.js";
 import { pageSize, unboundedWork } from "./range.js";
@@ -64,7 +64,7 @@ function stepsWork(state: ReadonlyState, steps: readonly TxnStep[], examined: Ex
   for (const step of steps) {
     if (step.op === "txn") work += branchesWork(state, step.txn, examined);
     else if (step.op === "delete") work += WORK.change + deleteStepWork(state, step.span, examined);
-    else if (step.op === "push") work += step.items.length * WORK.change;
+    else if (step.op === "push") work += pushWork(step.items);
     else if (step.op !== "range") work += WORK.change;
     else work += rangeWork(state, step.query);
   }

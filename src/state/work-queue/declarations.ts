@@ -27,7 +27,7 @@ import {
 import type { Results, ResultTable } from "../command/result.js";
 import * as shape from "../command/shape.js";
 import type { ReadonlyState } from "../replicated-state.js";
-import { WORK } from "../work.js";
+import { pushWork, WORK } from "../work.js";
 import { applyQueueClaim } from "./claim.js";
 import { MAX_CHANGES } from "./due.js";
 import type { ItemState } from "./item.js";
@@ -76,7 +76,7 @@ export const QUEUE = {
       dedupReserve: false,
       imposesDeadline: false,
       permission: onName(NEED.append),
-      work: ({ items }) => items.length * WORK.change,
+      work: ({ items }) => pushWork(items),
     },
   ),
   /**

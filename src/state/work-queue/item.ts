@@ -1,3 +1,5 @@
+import type { Labels } from "../command/command.js";
+
 /** Sequence numbers that are bound to an item, so that every attempt receives the same numbers. */
 export interface ItemNumbers {
   readonly sequence: string;
@@ -21,6 +23,8 @@ export interface QueueItem {
   readonly group: string;
   /** The dedupe key, or "". */
   readonly dedupeKey: string;
+  /** Null if the item has no labels. */
+  readonly labels: Labels | null;
   readonly pushedMs: number;
   /** The item's position in its group, or 0 while its push is delayed. */
   readonly place: number;
@@ -59,13 +63,16 @@ export type ItemState = "ready" | "blocked" | "delayed" | "claimed" | "dead";
 
 const ITEM_BYTES = 240;
 const NUMBERS_BYTES = 80;
+const LABEL_BYTES = 80;
 
 /** The size of an item, as counted against `maxStateBytes`. */
 export function itemBytes(item: QueueItem): number {
-  const { value, group, dedupeKey, error, numbers, next } = item;
+  const { value, group, dedupeKey, error, numbers, next, labels } = item;
   let bytes =
     ITEM_BYTES + value.length + group.length + dedupeKey.length + error.length + next.length;
   for (const one of numbers) bytes += numbersBytes(one);
+  if (labels === null) return bytes;
+  for (const name in labels) bytes += LABEL_BYTES + name.length + (labels[name]?.length ?? 0);
   return bytes;
 }
 

@@ -6,6 +6,7 @@
 import { assert } from "../../base/assert.js";
 import { type Refusal, refuse } from "../command/result.js";
 import { checkValue, invalid } from "../kv/check.js";
+import { checkShown } from "../lease/lease-commands.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { announce, enter, remove, reportBacklog } from "./changes.js";
 import type { ItemAckedResult, PushedResult, SequenceResult } from "./declarations.js";
@@ -225,8 +226,12 @@ function ownNumbers({ first, last }: ItemNumbers, count: number): SequenceResult
 function checkPushed(state: ReplicatedState, items: readonly PushedItem[]): Refusal | null {
   const { maxOwnerBytes } = state.limits;
   if (items.length === 0) return invalid("items");
-  for (const { value, group = "", dedupeKey = "", delayMs = 0, dedupeMs = 0, atMs } of items) {
-    const refused = checkValue(state, value) ?? checkTime(state, atMs, delayMs);
+  for (const item of items) {
+    const { value, group = "", dedupeKey = "", delayMs = 0, dedupeMs = 0, atMs, labels } = item;
+    const refused =
+      checkValue(state, value) ??
+      checkTime(state, atMs, delayMs) ??
+      (labels === undefined ? null : checkShown(state, "", labels));
     if (refused !== null) return refused;
     if (group.length > maxOwnerBytes) return invalid("group");
     if (dedupeKey.length > maxOwnerBytes) return invalid("dedupeKey");
@@ -257,6 +262,7 @@ function newItem({ clusterTimeMs, wallTimeMs }: ReplicatedState, item: PushedIte
     value,
     group,
     dedupeKey,
+    labels: item.labels ?? null,
     pushedMs: clusterTimeMs,
     place: 0,
     turn: 0,

@@ -2,6 +2,7 @@
 
 import type { Reader, Writer } from "../../base/codec.js";
 import { count, list, oneOf, struct } from "../command/field.js";
+import { labels } from "../command/parts.js";
 import { ITEM, readText } from "../snapshot/format.js";
 import type { ReadField, Section } from "../snapshot/section.js";
 import { IndexLoader } from "./index-loader.js";
@@ -61,6 +62,7 @@ function writeQueueItem(into: Writer, item: QueueItem, format: number): void {
   into.string(item.value);
   into.string(item.group);
   into.string(item.dedupeKey);
+  if (format >= 7) labels.write(into, item.labels ?? undefined);
   into.count(item.pushedMs);
   into.count(item.place);
   into.count(item.turn);
@@ -85,13 +87,14 @@ function writeQueueItem(into: Writer, item: QueueItem, format: number): void {
   into.string(item.next);
 }
 
-function readQueueItem(from: Reader, format: number): QueueItem {
+function readQueueItem(from: Reader, format: number, read: ReadField): QueueItem {
   return {
     queue: from.count("queue"),
     id: from.count("id"),
     value: readText(from, "value"),
     group: readText(from, "group"),
     dedupeKey: readText(from, "dedupeKey"),
+    labels: format < 7 ? null : (read(labels, from) ?? null),
     pushedMs: from.count("pushedMs"),
     place: from.count("place"),
     turn: from.count("turn"),
@@ -155,7 +158,7 @@ export const WORK_QUEUES: Section = {
       },
       [ITEM.workQueue]: from => workQueues.add(readWorkQueue(from, state.entryFormat, read)),
       [ITEM.queueItem]: from => {
-        const item = readQueueItem(from, state.entryFormat);
+        const item = readQueueItem(from, state.entryFormat, read);
         if (!workQueues.has(item)) throw from.error("item", "belongs to no queue");
         if (item.token > 0 && !leases.has(item.lease))
           throw from.error("item", "has no live lease");

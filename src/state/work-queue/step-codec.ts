@@ -13,7 +13,18 @@ import {
   type Of,
   struct,
 } from "../command/field.js";
+import { labels } from "../command/parts.js";
 import { STEP_TAG } from "../kv/codes.js";
+
+/** An item without labels has only one encoding, in which the flag is clear. */
+const someLabels: typeof labels = {
+  write: labels.write,
+  read: (from, name, decoding) => {
+    const all = labels.read(from, name, decoding, 0);
+    if (all === undefined) throw from.error(name, "are empty");
+    return all;
+  },
+};
 
 const pushedItem = struct({
   flags,
@@ -27,6 +38,7 @@ const pushedItem = struct({
   dedupeMs: flagged(8, count),
   /** The wall-clock time before which the item cannot be claimed. */
   atMs: flaggedSince(5, 16, count),
+  labels: flaggedSince(7, 32, someLabels),
 });
 export type PushedItem = Of<typeof pushedItem>;
 export const pushedItems = list(pushedItem, 2);

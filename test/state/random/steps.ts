@@ -13,6 +13,7 @@ export function pushedItems({ dice, value }: Subjects): PushedItem[] {
       value: value(),
       ...dice.maybe(2, () => ({ delayMs: dice.one(0, 1_000, 60_000) })),
       ...dice.maybe(4, () => ({ atMs: 1_700_000_000_000 + dice.below(200) * 1_000 })),
+      ...dice.maybe(3, () => ({ labels: { [dice.one("a", "7")]: value(), tenant: "t" } })),
       ...dice.maybe(2, () => ({ dedupeKey: dice.one("k", "l"), dedupeMs: dice.one(0, 80_000) })),
     },
   ];

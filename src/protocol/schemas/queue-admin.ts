@@ -1,0 +1,289 @@
+/** The operations that inspect, configure and repair work queues. */
+
+import * as Type from "typebox";
+import { LIMITS } from "../limits.js";
+import {
+  Consistency,
+  count,
+  flag,
+  Labels,
+  LastKnown,
+  NextName,
+  OnlyVisible,
+  Owner,
+  QueueName,
+  record,
+  remark,
+  text,
+  Value,
+} from "./fields.js";
+import { Group, ItemId, ItemState } from "./queue.js";
+import { First, Last, SequenceName } from "./sequence.js";
+
+const settings = {
+  maxAttempts: count("The number of failed attempts after which an item is dead.", 1, 1000),
+  retryMs: count(
+    "The delay before the second attempt. It doubles with each further attempt.",
+    0,
+    LIMITS.queueDelayMaxMs,
+  ),
+  retryMaxMs: count("The maximum delay between attempts.", 0, LIMITS.queueDelayMaxMs),
+  maxClaimed: count(
+    "The maximum number of items that can be claimed at the same time. 0 means no limit.",
+    0,
+    1_000_000,
+  ),
+  maxRunMs: count(
+    "A claim expires after this time unless it is extended. With 0, a claim lasts as long as its lease.",
+    0,
+    LIMITS.queueDelayMaxMs,
+  ),
+  maxItems: count(
+    "The maximum number of items in the queue, including dead items.",
+    1,
+    LIMITS.queueItems,
+  ),
+  blockOnDead: flag("Whether a dead item blocks its group until the item is requeued or purged."),
+  paused: flag("While the queue is paused, items cannot be claimed."),
+  rateLimit: Type.Optional(
+    count(
+      "The maximum number of items that all workers together can claim in any period of `rateWindowMs`. Set it to 0 to remove the limit.",
+      0,
+      LIMITS.queueRateLimit,
+    ),
+  ),
+  rateWindowMs: Type.Optional(
+    count("The window of `rateLimit`; default 1 minute.", 1, LIMITS.queueDelayMaxMs),
+  ),
+};
+const Settings = record(settings, "The settings of a work queue.");
+export const QueueConfigureParams = record({
+  name: QueueName,
+  maxAttempts: Type.Optional(settings.maxAttempts),
+  retryMs: Type.Optional(settings.retryMs),
+  retryMaxMs: Type.Optional(settings.retryMaxMs),
+  maxClaimed: Type.Optional(settings.maxClaimed),
+  maxRunMs: Type.Optional(settings.maxRunMs),
+  maxItems: Type.Optional(settings.maxItems),
+  blockOnDead: Type.Optional(settings.blockOnDead),
+  paused: Type.Optional(settings.paused),
+  rateLimit: settings.rateLimit,
+  rateWindowMs: settings.rateWindowMs,
+  by: Type.Optional(
+    text("With `paused: true`, a human-readable name of the operator who is pausing the queue."),
+  ),
+  why: Type.Optional(remark("With `paused: true`, the reason for the pause.")),
+});
+export const QueueConfigureResult = record({ settings: Settings });
+
+const queue = {
+  name: QueueName,
+  settings: Settings,
+  ready: count("Items that a worker can claim."),
+  blocked: count("Items that are waiting for an earlier item of their group."),
+  delayed: count("Items whose delay has not passed yet."),
+  claimed: count("Items that workers have claimed."),
+  dead: count("Items that are no longer retried."),
+  oldestMs: Type.Optional(count("How long ago the oldest item that is not dead was pushed.")),
+  waitingMs: Type.Optional(
+    count("The longest current wait of a ready or blocked item, including its wait in its group."),
+  ),
+  blockedGroups: Type.Optional(count("The number of groups that a dead item blocks, if any.", 1)),
+  pause: Type.Optional(
+    record(
+      {
+        sinceMs: count("How long the queue has been paused."),
+        by: Type.Optional(text("Who paused the queue.")),
+        why: Type.Optional(remark("Why.")),
+      },
+      "Present while the queue is paused, unless it was paused by version 0.2.0.",
+    ),
+  ),
+  rate: Type.Optional(
+    record(
+      {
+        used: count("The number of items claimed in the current window."),
+        limitedForMs: count("The time until the limit allows another claim, or 0."),
+      },
+      "Present if the queue has a rate limit.",
+    ),
+  ),
+  workerCount: Type.Optional(
+    count(
+      "With `workers`, the number of workers that hold or are waiting for an item. Up to one second old.",
+    ),
+  ),
+  workers: Type.Optional(
+    Type.Array(text("An owner."), { description: "The owners of the first workers." }),
+  ),
+};
+const WithWorkers = flag("Also count the workers, which requires a request to every node.");
+export const QueueInspectParams = record({
+  name: QueueName,
+  workers: Type.Optional(WithWorkers),
+  consistency: Type.Optional(Consistency),
+});
+export const QueueInspectResult = record({ ...queue, lastKnown: Type.Optional(LastKnown) });
+const Limit = count("The maximum number to return.", 1, LIMITS.rangeRecords);
+export const QueueListParams = record({
+  prefix: Type.Optional(text("Only queues whose names begin with this prefix.")),
+  after: Type.Optional(text("Start after this name. Used for pagination.")),
+  limit: Type.Optional(Limit),
+  workers: Type.Optional(WithWorkers),
+  onlyVisible: Type.Optional(OnlyVisible),
+  consistency: Type.Optional(Consistency),
+});
+export const QueueListResult = record({
+  queues: Type.Array(record(queue)),
+  more: flag("Whether more results are available."),
+  next: Type.Optional(NextName),
+  lastKnown: Type.Optional(LastKnown),
+});
+export const QueueGroupsParams = record({
+  name: QueueName,
+  group: Type.Optional(text("Only this group.", 1)),
+  limit: Type.Optional(count("The maximum number to return; default 100.", 1, LIMITS.rangeRecords)),
+  consistency: Type.Optional(Consistency),
+});
+export const QueueGroupsResult = record({
+  groups: Type.Array(
+    record({
+      group: Group,
+      state: Type.Union(
+        [
+          Type.Literal("blocked"),
+          Type.Literal("retrying"),
+          Type.Literal("claimed"),
+          Type.Literal("ready"),
+          Type.Literal("idle"),
+        ],
+        {
+          description:
+            "The first item is dead (`blocked`), waiting for a retry (`retrying`), `claimed` or `ready`. An `idle` group has only dead items that block nothing.",
+        },
+      ),
+      backlog: count("The number of items that have joined the group and are not dead."),
+      dead: count("The number of dead items."),
+      ageMs: Type.Optional(count("How long ago the first item joined the group.")),
+      itemId: Type.Optional(count("The id of the first item.", 1)),
+      attempt: Type.Optional(count("The number of times that the first item has been claimed.")),
+      owner: Type.Optional(Owner),
+      dueInMs: Type.Optional(count("The time until the first item is retried.")),
+      error: Type.Optional(
+        remark("The error of the first item if it has failed, or else that of the last dead item."),
+      ),
+    }),
+  ),
+  total: count("The number of matching groups, including those that are not listed."),
+});
+export const QueueItemsParams = record({
+  name: QueueName,
+  group: Type.Optional(text("Only items that were pushed with this group.", 1)),
+  state: Type.Optional(
+    Type.Union([Type.Literal("dead"), Type.Literal("delayed")], {
+      description: "Only items in this state.",
+    }),
+  ),
+  afterId: Type.Optional(count("Start after this id. Used for pagination.")),
+  limit: Type.Optional(Limit),
+  consistency: Type.Optional(Consistency),
+});
+export const QueueItemsResult = record({
+  items: Type.Array(
+    record({
+      id: ItemId,
+      state: ItemState,
+      value: Value,
+      group: Type.Optional(Group),
+      labels: Type.Optional(Labels),
+      attempt: count("The number of times that the item has been claimed."),
+      error: Type.Optional(remark("The error message from the last failed attempt.")),
+      owner: Type.Optional(Owner),
+      ageMs: count("How long ago the item was pushed, in cluster time."),
+      sinceMs: count("How long the item has been in this state."),
+      dueInMs: Type.Optional(count("The time until the item's delay or claim expires.")),
+      atMs: Type.Optional(count("The wall-clock time for which a delayed item was pushed.")),
+      numbers: Type.Optional(
+        Type.Array(record({ name: SequenceName, first: First, last: Last }), {
+          description: "The sequence numbers that were allocated to the item.",
+        }),
+      ),
+    }),
+  ),
+  more: flag("Whether more results are available."),
+});
+
+const idsOf = (description: string) =>
+  Type.Array(ItemId, { minItems: 1, maxItems: LIMITS.itemsPerChange, description });
+const Ids = idsOf("The items to delete. Defaults to the first 1000.");
+export const QueueRequeueParams = record({
+  name: QueueName,
+  ids: Type.Optional(
+    idsOf("The dead or delayed items to requeue. Defaults to the first 1000 dead items."),
+  ),
+});
+export const QueueRequeueResult = record({
+  requeued: count("The number of items requeued."),
+  more: flag("Whether there are more dead items."),
+});
+export const QueuePurgeParams = record({
+  name: QueueName,
+  ids: Type.Optional(Ids),
+  state: Type.Optional(
+    Type.Union([Type.Literal("dead"), Type.Literal("delayed")], {
+      description: "Delete only items that are in this state when the deletion is applied.",
+    }),
+  ),
+  by: Type.Optional(text("Who is deleting the items, for the audit log.")),
+  why: Type.Optional(remark("The reason, for the audit log.")),
+});
+export const QueuePurgeResult = record({
+  purged: count("The number of items deleted."),
+  more: flag("Whether more matching items remain."),
+});
+
+export const QUEUE_ADMIN_OPERATIONS = {
+  "queue.inspect": {
+    description: "Returns the settings of a work queue and the number of items in each state.",
+    params: QueueInspectParams,
+    result: QueueInspectResult,
+    errors: [],
+  },
+  "queue.list": {
+    description: "Lists the work queues, by name.",
+    params: QueueListParams,
+    result: QueueListResult,
+    errors: [],
+  },
+  "queue.groups": {
+    description:
+      "Lists the groups of a work queue with their backlog, age and last error, worst first.",
+    params: QueueGroupsParams,
+    result: QueueGroupsResult,
+    errors: [],
+  },
+  "queue.items": {
+    description: "Lists items without claiming them, the oldest first.",
+    params: QueueItemsParams,
+    result: QueueItemsResult,
+    errors: [],
+  },
+  "queue.requeue": {
+    description: "Makes dead items claimable again and resets their attempt counts.",
+    params: QueueRequeueParams,
+    result: QueueRequeueResult,
+    errors: ["NO_SUCH_ITEM", "STATE_FULL"],
+  },
+  "queue.purge": {
+    description: "Deletes items, regardless of their state.",
+    params: QueuePurgeParams,
+    result: QueuePurgeResult,
+    errors: ["NO_SUCH_ITEM", "STATE_FULL"],
+  },
+  "queue.configure": {
+    description: "Changes the settings of a work queue.",
+    params: QueueConfigureParams,
+    result: QueueConfigureResult,
+    errors: ["STATE_FULL"],
+  },
+} as const;

@@ -1,0 +1,70 @@
+/** Sequences of numbers. */
+
+import * as Type from "typebox";
+import { LIMITS } from "../limits.js";
+import { ClaimRef, count, flag, record, text } from "./fields.js";
+
+export const SequenceName = text(
+  "The name of a sequence: 1 to 256 bytes. A sequence starts at 1.",
+  1,
+);
+export const First = count("The first allocated number.", 1);
+export const Last = count("The last allocated number.", 1);
+const Limit = count("The maximum number to return.", 1, LIMITS.rangeRecords);
+
+export const SequenceNextParams = record({
+  name: SequenceName,
+  count: Type.Optional(count("How many numbers to allocate; default 1.", 1, LIMITS.numbersPerDraw)),
+  item: Type.Optional(ClaimRef),
+});
+export const SequenceNextResult = record({ first: First, last: Last });
+export const SequenceGetParams = record({ name: SequenceName });
+const NextNumber = count("The next number that the sequence will allocate.", 1);
+export const SequenceGetResult = record({ nextNumber: NextNumber });
+export const SequenceListParams = record({
+  prefix: Type.Optional(text("Only sequences whose names begin with this prefix.")),
+  after: Type.Optional(text("Start after this name. Used for pagination.")),
+  limit: Type.Optional(Limit),
+});
+export const SequenceListResult = record({
+  sequences: Type.Array(record({ name: SequenceName, nextNumber: NextNumber })),
+  more: flag("Whether more results are available."),
+});
+export const SequenceSetParams = record({ name: SequenceName, nextNumber: NextNumber });
+export const SequenceSetResult = record({});
+export const SequenceDropParams = SequenceSetParams;
+export const SequenceDropResult = SequenceSetResult;
+
+export const SEQUENCE_OPERATIONS = {
+  "sequence.next": {
+    description: "Allocates the next numbers of a sequence. Each number is allocated only once.",
+    params: SequenceNextParams,
+    result: SequenceNextResult,
+    errors: ["NOT_CLAIMED", "STATE_FULL"],
+  },
+  "sequence.get": {
+    description: "Returns the next number of a sequence without allocating it.",
+    params: SequenceGetParams,
+    result: SequenceGetResult,
+    errors: [],
+  },
+  "sequence.list": {
+    description: "Lists sequences, and the next number of each.",
+    params: SequenceListParams,
+    result: SequenceListResult,
+    errors: [],
+  },
+  "sequence.set": {
+    description: "Moves a sequence forward, for example to continue where another system stopped.",
+    params: SequenceSetParams,
+    result: SequenceSetResult,
+    errors: ["SEQUENCE_MISMATCH", "STATE_FULL"],
+  },
+  "sequence.drop": {
+    description:
+      "Deletes a sequence if its next number is the given number. The sequence then restarts at 1.",
+    params: SequenceDropParams,
+    result: SequenceDropResult,
+    errors: ["SEQUENCE_MISMATCH"],
+  },
+} as const;
