@@ -1,9 +1,9 @@
 /**
- * Creates the data directory of a release, once, when it is released:
+ * Records the data directory and the backup of a release. `npm run release` runs it:
  *
  *     node test/compat/make.js PROGRAM NAME
  *
- * PROGRAM is the built `dist/server/main.js` of that release. A node writes some of everything,
+ * PROGRAM is the built `dist/cjs/node.cjs` of that release. A node writes some of everything,
  * and its responses are saved too. `opens.test.ts` opens each directory with the current program.
  */
 import { execFileSync, spawn } from "node:child_process";

@@ -63,10 +63,6 @@ function likeThen(now: unknown, then: unknown): unknown {
   );
 }
 
-test("there is a directory of each release", () => {
-  expect(releases).toEqual(["0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0"]);
-});
-
 describe.each(releases)("the data directory of release %s", release => {
   const content = JSON.parse(readFileSync(new URL(`${release}.json`, RELEASES), "utf8")) as Content;
   let cluster: Cluster;

@@ -3,7 +3,7 @@
  * During an upgrade both programs apply the same log, so the current one must reach the same state.
  */
 import { createHash } from "node:crypto";
-import { readFileSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { gunzipSync, gzipSync } from "node:zlib";
 import { expect, test } from "vitest";
 import { Driver } from "./driver.js";
@@ -35,23 +35,23 @@ test("entries of the first release lead to the state that it recorded", () => {
   expect(driver.machine.entryFormat).toBe(2);
 });
 
-const logsOf = (release: string) =>
-  new URL(`../compat/releases/${release}.entries.gz`, import.meta.url);
+const RELEASES = new URL("../compat/releases/", import.meta.url);
+const logsOf = (release: string) => new URL(`${release}.entries.gz`, RELEASES);
 
 const { RECORD_RELEASE } = process.env;
 // The flag keeps newer code from overwriting the logs of a release.
 if (RECORD_RELEASE !== undefined)
   writeFileSync(logsOf(RECORD_RELEASE), gzipSync(JSON.stringify(recordLogs())), { flag: "wx" });
 
-test.each([
-  [5, "0.4.0", 20],
-  [6, "0.5.0", 40],
-])("random logs in format %i lead to the states that %s recorded", (format, release, count) => {
+const releases = readdirSync(RELEASES).flatMap(file => file.match(/.+(?=\.entries\.gz$)/) ?? []);
+
+test.each(releases)("random logs lead to the states that %s recorded", release => {
   const logs = JSON.parse(gunzipSync(readFileSync(logsOf(release))).toString()) as RecordedLog[];
-  expect(logs).toHaveLength(count);
+  expect(logs.length).toBeGreaterThanOrEqual(20);
   for (const { limits, lines } of logs) {
     const driver = new Driver(limits);
     replay(driver, lines);
+    const [format] = Buffer.from(lines[0] ?? "", "base64");
     expect(driver.machine.entryFormat).toBe(format);
   }
 });

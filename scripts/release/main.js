@@ -1,0 +1,50 @@
+// `npm run release -- VERSION`. See "Making a release" in CONTRIBUTING.md.
+import { ROOT, run } from "../test/commands.js";
+import { moveTo } from "./checkout.js";
+import { isDevelopment } from "./versions.js";
+
+const USAGE = `Usage:
+  npm run release -- X.Y.Z       turn X.Y.Z-dev into a release, and record its data
+  npm run release -- X.Y.Z-dev   after a release, open the next development version
+
+Both forms only change files. They do not commit, tag, push or publish.`;
+
+/** @type {(title: string, args: readonly string[], env?: NodeJS.ProcessEnv) => Promise<void>} */
+async function step(title, args, env = {}) {
+  console.log(`== ${title}`);
+  const { ok } = await run([process.execPath, ...args], { env, isShown: true });
+  if (!ok) throw new Error(`could not ${title}; see the output above`);
+}
+
+/** @param {string} release */
+async function record(release) {
+  const vitest = ["node_modules/vitest/vitest.mjs", "run"];
+  const biome = ["node_modules/@biomejs/biome/bin/biome", "format", "--write"];
+  // The compiler's output may be stale, so the tests must load the sources.
+  const env = { TEST_COMPILED: "0" };
+  await step("build the server", ["scripts/bundle.js", "command"]);
+  await step("record the data", ["test/compat/make.js", "dist/cjs/node.cjs", release]);
+  await step("format the responses", [...biome, `test/compat/releases/${release}.json`]);
+  await step("open the data again", [...vitest, "test/compat/opens", "-t", release], env);
+  await step("record random log entries", [...vitest, "test/state/released"], {
+    ...env,
+    RECORD_RELEASE: release,
+  });
+}
+
+const [version, ...rest] = process.argv.slice(2);
+if (version === undefined || version.startsWith("-") || rest.length > 0) {
+  console.error(USAGE);
+  process.exit(version === "--help" ? 0 : 2);
+}
+// Ctrl-C also stops the running step. This process must outlive that step to restore the files.
+process.on("SIGINT", () => {});
+try {
+  const paths = await moveTo(ROOT, version, record);
+  const subject = `release: ${isDevelopment(version) ? "open" : "make"} version ${version}`;
+  console.log(`The version is now ${version}. Review these files:\n\n  ${paths.join("\n  ")}\n`);
+  console.log(`Then commit them:\n\n  git add --all && git commit -m "${subject}"`);
+} catch (error) {
+  console.error(`npm run release: ${/** @type {Error} */ (error).message}`);
+  process.exitCode = 1;
+}
