@@ -12,6 +12,7 @@ from contextvars import ContextVar
 from typing import Any, Callable, Literal, NamedTuple
 
 from ..errors import LockLost, invalid
+from .executor_calls import ExecutorCalls
 from .held import Run
 from .item import Item
 
@@ -48,6 +49,19 @@ def note_of(error: Exception) -> str:
         return type(error).__name__
 
 
+async def wait_for_thread(finished: asyncio.Event) -> asyncio.CancelledError | None:
+    """Waits even if the task is cancelled, and returns the last cancellation."""
+    cancellation: asyncio.CancelledError | None = None
+    while not finished.is_set():
+        try:
+            await finished.wait()
+        except asyncio.CancelledError as error:
+            if (attempt := current_attempt.get()) is not None and attempt.is_orphaned:
+                raise  # `asyncio.run` waits for this task before it can raise `Stuck`.
+            cancellation = error
+    return cancellation
+
+
 class Attempt:
     """One call of a worker's function for an item or a run.
 
@@ -60,11 +74,14 @@ class Attempt:
         self._held = held
         self._cancels = cancels
         self._task: asyncio.Task[Ending] | None = None
+        self._calls: ExecutorCalls | None = None
         #: True if the function has outlived both its claim and its worker.
         self.is_orphaned = False
 
     def cancel(self) -> None:
         if self._cancels and self._task is not None and not self._held.calls_close:
+            if self._calls is not None:
+                self._calls.search_threads()
             self._task.cancel()
 
     async def run(self, work: Callable[[Any], Any]) -> Ending:
@@ -92,6 +109,8 @@ class Attempt:
 
     async def _call(self, work: Callable[[Any], Any]) -> Ending:
         current_attempt.set(self)
+        calls = self._calls = ExecutorCalls() if self._cancels else None
+        raised: BaseException | None = None
         try:
             result = work(self._held)
             if inspect.isawaitable(result):
@@ -101,8 +120,13 @@ class Attempt:
         except (SystemExit, KeyboardInterrupt, GeneratorExit):
             raise
         except BaseException as error:
-            return self._ending(error)
-        return self._ending(None)
+            raised = error
+        ending = self._ending(raised)
+        is_cancelled = bool(self._held.stop_cause) or isinstance(raised, asyncio.CancelledError)
+        del raised  # Its traceback refers to this frame.
+        if calls is not None and calls.close(was_cancelled=is_cancelled):
+            await wait_for_thread(calls.finished())
+        return ending
 
     @property
     def _may_know(self) -> bool:

@@ -11,7 +11,7 @@ from typing import Any, Callable, TypeVar
 
 from .._threads import start_native
 from ..errors import invalid
-from .attempt import current_attempt
+from .attempt import wait_for_thread
 
 T = TypeVar("T")
 
@@ -36,14 +36,7 @@ async def run_blocking(function: Callable[..., T], /, *args: Any, **kwargs: Any)
 
     # In an executor, a hanging thread would delay other calls and prevent the process's exit.
     start_native(call, "holdfast-blocking")
-    cancellation: asyncio.CancelledError | None = None
-    while not finished.is_set():
-        try:
-            await finished.wait()
-        except asyncio.CancelledError as error:
-            if (attempt := current_attempt.get()) is not None and attempt.is_orphaned:
-                raise  # `asyncio.run` waits for this task before it can raise `Stuck`.
-            cancellation = error
+    cancellation = await wait_for_thread(finished)
     if cancellation is not None:
         raise cancellation from outcome.exception()
     result = outcome.result()

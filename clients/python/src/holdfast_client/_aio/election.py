@@ -14,11 +14,13 @@ from ..errors import HoldfastError, LockLost, OutcomeUnknown, Unavailable
 from .base_worker import PAUSE, is_temporary
 from .cancellations import observably
 from .context import log
+from .executor_calls import ExecutorCalls
 from .expect import declare_normal
 from .held import Leadership
 from .lock import run_holding
 from .reader import Reader
 from .session import Session
+from .waiting import wait_for
 
 T = TypeVar("T")
 
@@ -98,6 +100,10 @@ class Election:
                 if not ends_only_term(leadership, error):
                     raise
                 failure = error
+            if isinstance(calls := leadership.runs_in, ExecutorCalls):
+                finished = calls.finished()
+                while not finished.is_set() and not self._session.context.is_closing:
+                    await wait_for(finished, PAUSE)
         return None
 
     async def next_term(self, value: Text, failure: Exception | None) -> Leadership | None:

@@ -278,7 +278,9 @@ async def perform(claim: Run, work: Callable[[Run], Awaitable[T]], *, cancels: b
         # A `CancelledError` that nobody has requested comes from the work's own code.
         is_stray = scope is not None and not scope.is_cancelled_from_outside
         is_stray = is_stray and isinstance(error, asyncio.CancelledError)
-        if claim.lost or not (isinstance(error, Exception) or is_stray):
+        if scope is not None and scope.is_outlived:
+            pass  # The scope abandons the run.
+        elif claim.lost or not (isinstance(error, Exception) or is_stray):
             claim.abandon()  # Being asked to stop is not a failure.
         elif not claim.is_released:
             await _fail(claim, as_failure(error))
@@ -289,6 +291,8 @@ async def perform(claim: Run, work: Callable[[Run], Awaitable[T]], *, cancels: b
         scope.leave(None)
     if claim.is_released:  # The job has already called `done` or `fail` itself.
         return result
+    if scope is not None and scope.is_outlived:
+        claim.check()
     if claim.lost:
         await claim.finish()  # Abandons the run, and raises the loss.
     await claim.done()

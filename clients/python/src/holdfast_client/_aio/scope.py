@@ -10,6 +10,7 @@ from typing import Any
 
 from ..errors import LockLost
 from .cancellations import TASKS_COUNT, Cancellations, interrupts_a_cancellation
+from .executor_calls import ExecutorCalls
 from .tenancy import Tenancy
 
 
@@ -24,9 +25,13 @@ class Scope:
         tenancy.runs_in = self._task
         #: Whether another source has cancelled the task. Valid after `leave`.
         self.is_cancelled_from_outside = False
+        #: Whether a thread has outlived the cancelled block. Valid after `leave`. The scope then
+        #: gives the hold back when that thread has finished.
+        self.is_outlived = False
         self._observed: Cancellations | None = None
         if self._task is None:
             return
+        self._calls = ExecutorCalls()
         if TASKS_COUNT:
             self._at_entry: int = self._task.cancelling()
         else:
@@ -38,6 +43,7 @@ class Scope:
         if self._task is None or self._tenancy.calls_close:
             return
         self._has_cancelled = True
+        self._calls.search_threads()
         if self._observed is None:
             self._task.cancel()
         else:
@@ -57,8 +63,17 @@ class Scope:
         else:
             self._observed.leave(self)
             self.is_cancelled_from_outside = self._has_observed_another(self._observed, error)
-        is_alone = self._has_cancelled and not self.is_cancelled_from_outside
-        return is_alone and isinstance(error, asyncio.CancelledError)
+        is_cancellation = isinstance(error, asyncio.CancelledError)
+        if self._calls.close(was_cancelled=self._has_cancelled or is_cancellation):
+            # The block does not wait, because the code after it may be what stops the thread.
+            self.is_outlived = True
+            self._tenancy.runs_in = self._calls
+            self._calls.when_finished(self._give_back)
+        return is_cancellation and self._has_cancelled and not self.is_cancelled_from_outside
+
+    def _give_back(self) -> None:
+        self._tenancy.runs_in = None
+        self._tenancy.abandon()
 
     def _has_observed_another(self, observed: Cancellations, error: BaseException | None) -> bool:
         if observed.requested > self._before_loss or any(observed.scopes.values()):
