@@ -20,6 +20,13 @@ export const TIMED_LEASES = 10;
 export const ROLES_PER_USER = 100;
 export const PERMISSIONS_PER_ROLE = 999;
 export const LONG_NAME = padded("", LIMITS.nameBytes);
+export const PARTITION_WORKERS = 4_096;
+/** Partition sets with one worker, with the most workers, and with only a holder that has left. */
+export const SETS = {
+  alone: padded(1, LIMITS.textBytes),
+  crowded: padded(2, LIMITS.textBytes),
+  left: padded(3, LIMITS.textBytes),
+};
 export const timedLock = (lease: number, n: number): string => `t/${lease}/${scattered(n)}`;
 
 const grantLeases = (world: World, from: number, count: number, token?: string) =>
@@ -44,6 +51,29 @@ export const STATES = {
     await world.call("kv.put", { key: "large", value });
     await world.call("election.campaign", { name: LONG_NAME, lease: leaseId(0), value });
     await world.call("sequence.next", { name: TEXT });
+  },
+
+  /** The partition sets in `SETS`, each with the largest count. */
+  partitions: async world => {
+    const count = world.scaled(LIMITS.partitionsPerSet);
+    const workers = world.scaled(PARTITION_WORKERS);
+    const lease = (n: number): string => leaseId(n % workers);
+    await world.each("lease.grant", workers, n => ({
+      lease: lease(n),
+      ttlMs: DAY_MS,
+      owner: TEXT,
+    }));
+    await world.each("partition.join", workers, n => ({
+      name: SETS.crowded,
+      count,
+      lease: lease(n),
+    }));
+    for (const name of [SETS.alone, SETS.left])
+      await world.call("partition.join", { name, count, lease: lease(0) });
+    for (const name of [SETS.alone, SETS.crowded])
+      await world.each("lock.acquire", count, n => ({ name: `${name}/${n}`, lease: lease(n) }));
+    await world.call("lock.acquire", { name: `${SETS.left}/${count - 1}`, lease: lease(0) });
+    await world.call("partition.leave", { name: SETS.left, lease: lease(0) });
   },
 
   /**

@@ -21,9 +21,10 @@ func traitsOf(op string) traits {
 		"lock.inspect", "lock.list", "slot.list", "slot.jobs", "job.get", "job.list", "job.runs",
 		"election.leader", "queue.inspect", "queue.list", "queue.items", "sequence.get",
 		"sequence.list", "auth.status", "auth.whoami", "user.get", "user.list", "role.get",
-		"role.list", "token.list", "job.output", "job.preview", "queue.groups":
+		"role.list", "token.list", "job.output", "job.preview", "queue.groups", "partition.list",
+		"partition.inspect":
 		return read
-	case "watch.start", "election.observe":
+	case "watch.start", "election.observe", "partition.observe":
 		return read | streamed
 	case "cluster.status", "cluster.members", "diagnosis.list", "diagnosis.explain",
 		"diagnosis.find", "diagnosis.history", "election.list", "client.list", "activity.lock",

@@ -39,6 +39,8 @@ export const SHARES_MS = {
   jobDeadlines: 10,
   /** Making runs due. The time suffices for 5,000 jobs with ordinary schedules. */
   dueRuns: 30,
+  /** Planning partition sets. */
+  partitionPlans: 5,
   /** New results and events, with one slice before the log's pass and one slice after it. */
   responses: 8,
   /** The results and events that exceeded the share of `responses`. */

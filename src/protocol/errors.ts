@@ -127,6 +127,19 @@ export const ERRORS = {
     "The grant is an ordinary lock, not a claim on a scheduled run.",
     "key",
   ),
+  // Partition sets.
+  COUNT_MISMATCH: refused(
+    409,
+    "The partition set has a different number of partitions. The count can change only while the " +
+      "set has no workers and none of its partitions is held.",
+    "name, count, requested, workers",
+  ),
+  SET_IN_USE: refused(
+    409,
+    "The partition set has workers, or one of its partitions is held.",
+    "name, workers",
+  ),
+  NO_SUCH_SET: refused(404, "The partition set does not exist.", "name"),
   // Work queues.
   NOT_CLAIMED: refused(
     409,
@@ -166,8 +179,9 @@ export const ERRORS = {
   ),
   LEASE_FULL: refused(
     429,
-    "The lease has reached the maximum number of attached keys or of claimed queue items.",
-    "limit",
+    "The lease has reached the maximum number of attached keys, of claimed queue items, or of " +
+      "joined partition sets.",
+    "limit, of?",
   ),
   // The keyspace.
   NO_SUCH_KEY: refused(404, "The key does not exist.", "key, revision"),
@@ -199,10 +213,11 @@ export const ERRORS = {
     "The replicated state has reached a limit on its size (`limitBytes`, with `jobs` if only the " +
       "share of jobs is full), on the number of " +
       "leases, jobs, users, roles, permissions, tokens or requests in the wait-for graph " +
-      "(`limit`), on the number of `mutes` or `expectations`, or on the work in one log entry " +
+      "(`limit`), on the number of partition sets, partitions or workers of a set (`limit` and " +
+      "`of`), on the number of `mutes` or `expectations`, or on the work in one log entry " +
       "(`looks` for deadlock detection, `work` for keys and items). The limit on size does not " +
       "block deletes, lock releases or lease revocations.",
-    "limitBytes?, jobs? or limit? or mutes? or expectations? or looks? or work?",
+    "limitBytes?, jobs? or limit?, of? or mutes? or expectations? or looks? or work?",
   ),
   TOO_MANY_KEYS: refused(
     400,

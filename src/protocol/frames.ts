@@ -200,6 +200,17 @@ export interface ObserveEvent {
   readonly revision: number;
   readonly leader?: Leader;
 }
+/** Reports a worker's complete share of a partition set. Intermediate shares may be skipped. */
+export interface ShareEvent {
+  readonly event: "share";
+  readonly id: number;
+  /** The revision of the keyspace. A change of a share does not advance it. */
+  readonly revision: number;
+  /** False if the lease is not a worker of the set. The share is then empty. */
+  readonly joined: boolean;
+  /** The indexes of the partitions, in ascending order. */
+  readonly partitions: readonly number[];
+}
 /**
  * The last event of a stream. The event has no error if the client cancelled the stream, and has an
  * error if the node ended the stream.
@@ -230,4 +241,5 @@ export type PushedEvent =
   | PositionEvent
   | WatchEvent
   | ObserveEvent
+  | ShareEvent
   | EndEvent;

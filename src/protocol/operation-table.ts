@@ -42,7 +42,7 @@ export interface OperationProperties {
   /**
    * When a call is expensive. Clients take turns with expensive calls (`costOf` in src/api).
    * - `cheap`: never.
-   * - `search`: always, because it examines all names, or all records of a job or a queue.
+   * - `search`: always, because it examines all names, or all records of a job, queue or set.
    * - `listing`: with a large or absent `limit`, or with a filter that examines every entry.
    * - `value`, `span`, `history`: with a large `value`, a range of keys, or a past `revision`.
    * - `successor`, `items`: with `toKey`, or without `ids`, because many entries change.
@@ -145,6 +145,12 @@ export const OPERATION_TABLE = {
   "election.resign":    write("dedup",    "prompt",   "quorum",  "successor", "user",   "quiet", "release"),
   "election.leader":     read("get",      "prompt",   "quorum",  "cheap",     "user",   "quiet", "normal"),
   "election.observe":  stream("get",      "prompt",   "quorum",  "cheap",     "user",   "quiet", "normal"),
+  "partition.join":     write("dedup",    "prompt",   "quorum",  "cheap",     "user",   "quiet", "normal"),
+  "partition.leave":    write("dedup",    "prompt",   "quorum",  "cheap",     "user",   "quiet", "release"),
+  "partition.observe": stream("get",      "prompt",   "quorum",  "cheap",     "user",   "quiet", "normal"),
+  "partition.list":      read("get",      "prompt",   "quorum",  "search",    "user",   "quiet", "normal"),
+  "partition.inspect":   read("get",      "prompt",   "quorum",  "search",    "user",   "quiet", "normal"),
+  "partition.forget":   write("dedup",    "prompt",   "quorum",  "search",    "user",   "audit", "normal"),
   "queue.push":         write("dedup",    "prompt",   "quorum",  "push",      "user",   "quiet", "normal"),
   "queue.claim":        write("dedup",    "queued",   "quorum",  "cheap",     "user",   "quiet", "normal"),
   "queue.extend":       write("dedup",    "prompt",   "quorum",  "cheap",     "user",   "quiet", "release"),

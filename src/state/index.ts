@@ -48,6 +48,7 @@ export * from "./lock/read.js";
 export type * from "./lock/views.js";
 export { StateMachine } from "./machine.js";
 export * from "./output.js";
+export * from "./partition/read.js";
 export type { ReadonlyState } from "./replicated-state.js";
 export { jobsShare } from "./run-history/budget.js";
 export { CommandFailure, entryOfSkipped, MAX_SKIPPED, withoutSkipSuffix } from "./skipping.js";

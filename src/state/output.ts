@@ -135,6 +135,10 @@ export interface MachineOutput {
   backlogChanged(queue: string, before: number, after: number, outcome: ItemOutcome): void;
   /** The job's schedule or open runs have changed, or the job was forgotten. */
   jobChanged(job: string): void;
+  /** A worker has joined or left this partition set, or the set's `settleMs` has changed. */
+  setChanged(name: string): void;
+  /** This worker of a partition set has joined, has left, or has a different share. */
+  shareChanged(name: string, lease: string): void;
   /**
    * These callers may have lost permissions, so their open streams and waits must be rechecked.
    * `from` lists user and token ids, or is null if any caller may be affected.
@@ -159,6 +163,8 @@ export const SILENT: MachineOutput = {
   claimEnded() {},
   backlogChanged() {},
   jobChanged() {},
+  setChanged() {},
+  shareChanged() {},
   permissionsRevoked() {},
 };
 

@@ -31,6 +31,7 @@ import type { LockQueue } from "./lock/lock-queue.js";
 import { LockQueues } from "./lock/lock-queues.js";
 import type { LockSettings } from "./lock/settings.js";
 import { WaitGraph } from "./lock/wait-graph.js";
+import { PartitionSets } from "./partition/sets.js";
 import { RunLedger } from "./run-history/ledger.js";
 import { NOTHING_POSTPONED } from "./skipping.js";
 import { Slots } from "./slot/slots.js";
@@ -65,6 +66,7 @@ export class ReplicatedState {
   readonly descriptions = new Descriptions();
   readonly outputs = new Outputs();
   readonly reports = new Reports();
+  readonly partitions = new PartitionSets();
   readonly quietTime = new QuietTime();
   /** Set from a restore until the next entry. */
   pendingJump: PendingJump | null = null;
@@ -213,6 +215,7 @@ type Table =
   | "lockQueues"
   | "mutes"
   | "outputs"
+  | "partitions"
   | "reports"
   | "runLedger"
   | "slots"

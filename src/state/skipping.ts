@@ -13,6 +13,7 @@
 import type { Command } from "./command/command.js";
 import { type Refusal, refuse } from "./command/result.js";
 import { postponeJobs } from "./job/due.js";
+import { postponePlans } from "./partition/assign.js";
 import type { ReplicatedState } from "./replicated-state.js";
 import { StateDigest } from "./snapshot/digest.js";
 
@@ -97,6 +98,7 @@ export function skip(state: ReplicatedState, command: Command): Refusal {
   if (command.kind === "lease.expire") postponeExpiry(state, command.leases);
   if (command.kind === "job.due" && state.applying.format >= 6)
     postponeJobs(state, command, POSTPONED_MS);
+  if (command.kind === "partition.assign") postponePlans(state, command.name, POSTPONED_MS);
   if (command.kind === "system.configure")
     state.postponed = { ...state.postponed, limitsMs: state.clusterTimeMs + POSTPONED_MS };
   return refuse("INVALID_PARAMETER", {

@@ -201,6 +201,19 @@ export const EXAMPLES: { readonly [Name in OperationName]: Examples } = {
   ],
   "election.leader": [[{ name: "a" }], [{}]],
   "election.observe": [[{ name: "a", from: 3 }], [{ name: "a", from: "3" }]],
+  "partition.join": [
+    [{ name: "p", count: 8192, lease: "a1", settleMs: 0 }],
+    [
+      { name: "p", count: 0, lease: "a1" },
+      { name: "p", count: 8193, lease: "a1" },
+      { name: "p", count: 1 },
+    ],
+  ],
+  "partition.leave": [[{ name: "p", lease: "a1" }], [{ name: "p" }]],
+  "partition.observe": [[{ name: "p", lease: "a1" }], [{ name: "p", lease: "a1", from: 3 }]],
+  "partition.list": [[{}, { prefix: "p", after: "p1", limit: 5 }], [{ limit: 0 }]],
+  "partition.inspect": [[{ name: "p" }], [{}]],
+  "partition.forget": [[{ name: "p" }], [{ name: "" }]],
   "queue.push": [
     [
       { name: "q", value: "a", group: "g", delayMs: 5, dedupeKey: "k", dedupeMs: 0 },

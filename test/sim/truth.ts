@@ -343,6 +343,8 @@ export class Truth implements MachineOutput, Conditions {
 
   backlogChanged(): void {}
   waitersChanged(): void {}
+  setChanged(): void {}
+  shareChanged(): void {}
 
   jobChanged(job: string): void {
     this.jobs.changed(job);

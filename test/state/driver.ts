@@ -82,6 +82,8 @@ class Recorder implements MachineOutput {
   backlogChanged(): void {}
   waitersChanged(): void {}
   jobChanged(): void {}
+  setChanged(): void {}
+  shareChanged(): void {}
   permissionsRevoked(): void {
     this.permissionsWereRevoked = true;
   }

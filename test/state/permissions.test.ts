@@ -20,6 +20,7 @@ import { jobReportPermissions } from "./examples/job-reports.js";
 import { kvPermissions, steps } from "./examples/kv.js";
 import { leasePermissions } from "./examples/lease.js";
 import { lockPermissions } from "./examples/lock.js";
+import { partitionPermissions } from "./examples/partition.js";
 import { slotPermissions } from "./examples/slot.js";
 import { systemPermissions } from "./examples/system.js";
 import { queuePermissions } from "./examples/work-queue.js";
@@ -63,6 +64,7 @@ const CASES: PermissionCases<CommandKind> = {
   ...jobPermissions(),
   ...jobOutputPermissions({ ana, bo }),
   ...jobReportPermissions(),
+  ...partitionPermissions(),
   ...queuePermissions(),
 };
 const cases = Object.values(CASES).flat() as readonly (readonly [Command, string])[];

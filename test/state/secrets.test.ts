@@ -16,7 +16,7 @@ const STEPS = 100;
 const ROOT: Caller = { user: 2, credential: 0 };
 const ALL_VERBS = 127;
 /** Users cannot send them: only nodes propose them. */
-const OF_NODES = /^(?:lease\.expire|lock\.cancel|lock\.giveBack|system\..*)$/;
+const OF_NODES = /^(?:lease\.expire|lock\.cancel|lock\.giveBack|partition\.assign|system\..*)$/;
 
 const permit = (from: string, to: string, verbs: number): AccessChange => ({
   kind: "role.permit",
@@ -52,6 +52,7 @@ const hidden = (isFirst: boolean): readonly Command[] => {
     { kind: "queue.push", name, items: [{ value: name }] },
     { kind: "queue.claim", name, lease: "1", limit: 1, asksAgain: false },
     { kind: "sequence.next", name, count: 3 },
+    { kind: "partition.join", name, count: 3, lease: "1" },
     { kind: "slot.claim", job: isFirst ? "b/j" : "z", slot: 2, lease: "1", onAbandon: "reclaim" },
   ];
 };

@@ -6,12 +6,14 @@ import { JOB_CASES } from "./jobs.js";
 import { KEY_CASES } from "./keys.js";
 import { LOCK_CASES } from "./locks.js";
 import { NODE_CASES } from "./node.js";
+import { PARTITION_CASES } from "./partitions.js";
 import { QUEUE_CASES } from "./queues.js";
 
 export const CASES: Readonly<Record<OperationName, readonly Case<object>[]>> = {
   ...KEY_CASES,
   ...LOCK_CASES,
   ...JOB_CASES,
+  ...PARTITION_CASES,
   ...QUEUE_CASES,
   ...NODE_CASES,
   ...ACCESS_CASES,

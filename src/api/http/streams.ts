@@ -1,5 +1,5 @@
 /**
- * Server-Sent Events for `watch.start` and `election.observe`. All events of one revision are sent
+ * Server-Sent Events for the operations that are streams. All events of one revision are sent
  * as one message whose id is the revision, so a client can resume with `Last-Event-ID`. The stream
  * pauses if the client is slow. A client that stops reading entirely is disconnected, and can
  * resume from its last id.
@@ -302,6 +302,12 @@ class EventStream {
           ...(event.leader === undefined ? {} : { leader: event.leader }),
         });
         return;
+      case "share": {
+        // The message has no id, because a client that reconnects must start with the current share.
+        const { revision, joined, partitions } = event;
+        this.#message(null, null, { revision, joined, partitions });
+        return;
+      }
       case "end":
         if (event.error === undefined) this.end();
         else this.#failed(event.error);

@@ -9,6 +9,7 @@ import * as diagnosis from "./diagnosis.js";
 import { count, record, text } from "./fields.js";
 import { JOB_OPERATIONS as JOB } from "./job.js";
 import * as lock from "./lock.js";
+import { PARTITION_OPERATIONS as PARTITION } from "./partition.js";
 import * as queue from "./queue-admin.js";
 import * as slot from "./slot.js";
 
@@ -34,6 +35,8 @@ export const LiveNextParams = record({
       read("job.list", JOB["job.list"].params),
       read("job.get", JOB["job.get"].params),
       read("job.runs", JOB["job.runs"].params),
+      read("partition.list", PARTITION["partition.list"].params),
+      read("partition.inspect", PARTITION["partition.inspect"].params),
       read("client.list", client.ClientListParams),
       read("activity.lock", activity.ActivityLockParams),
       read("activity.queue", activity.ActivityQueueParams),
@@ -69,6 +72,8 @@ export const LiveNextResult = record({
       answer("job.list", JOB["job.list"].result),
       answer("job.get", JOB["job.get"].result),
       answer("job.runs", JOB["job.runs"].result),
+      answer("partition.list", PARTITION["partition.list"].result),
+      answer("partition.inspect", PARTITION["partition.inspect"].result),
       answer("client.list", client.ClientListResult),
       answer("activity.lock", activity.ActivityLockResult),
       answer("activity.queue", activity.ActivityQueueResult),

@@ -14,6 +14,7 @@ import { JOB_REQUEST_OPERATIONS } from "./job-requests.js";
 import { KV_OPERATIONS } from "./kv.js";
 import { LEASE_OPERATIONS } from "./lease.js";
 import { LOCK_OPERATIONS } from "./lock.js";
+import { PARTITION_OPERATIONS } from "./partition.js";
 import { QUEUE_OPERATIONS } from "./queue.js";
 import { QUEUE_ADMIN_OPERATIONS } from "./queue-admin.js";
 import { SEQUENCE_OPERATIONS } from "./sequence.js";
@@ -34,6 +35,7 @@ export const OPERATIONS = {
   ...JOB_REQUEST_OPERATIONS,
   ...JOB_OUTPUT_OPERATIONS,
   ...ELECTION_OPERATIONS,
+  ...PARTITION_OPERATIONS,
   ...QUEUE_OPERATIONS,
   ...QUEUE_ADMIN_OPERATIONS,
   ...SEQUENCE_OPERATIONS,

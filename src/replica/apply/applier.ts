@@ -22,6 +22,8 @@ import type {
 import type { ReplicaCore } from "../core.js";
 import type { JobScheduler } from "../jobs/scheduler.js";
 import type { LeaseClock } from "../leases/lease-clock.js";
+import type { PartitionPlanner } from "../partitions/planner.js";
+import { shareTopic } from "../partitions/share-stream.js";
 import type { SliceTimer } from "../pause/slice-timer.js";
 import type { PostponedGrants } from "../waits/postponed-grants.js";
 
@@ -29,17 +31,23 @@ export class Applier implements MachineOutput {
   readonly #core: ReplicaCore;
   readonly #leaseClock: LeaseClock;
   readonly #jobs: JobScheduler;
+  readonly #planner: PartitionPlanner;
   readonly #postponed: PostponedGrants;
   readonly #timer: SliceTimer;
 
   constructor(
     core: ReplicaCore,
-    leader: { readonly leaseClock: LeaseClock; readonly jobs: JobScheduler },
+    leader: {
+      readonly leaseClock: LeaseClock;
+      readonly jobs: JobScheduler;
+      readonly planner: PartitionPlanner;
+    },
     postponed: PostponedGrants,
     timer: SliceTimer,
   ) {
     this.#postponed = postponed;
     this.#jobs = leader.jobs;
+    this.#planner = leader.planner;
     this.#core = core;
     this.#leaseClock = leader.leaseClock;
     this.#timer = timer;
@@ -138,6 +146,14 @@ export class Applier implements MachineOutput {
   jobChanged(job: string): void {
     this.#core.runWaits.jobChanged(job);
     this.#jobs.changed(job);
+  }
+
+  setChanged(name: string): void {
+    this.#planner.changed(name);
+  }
+
+  shareChanged(name: string, lease: string): void {
+    this.#core.watches.topicChanged(shareTopic(name, lease));
   }
 
   claimExecuted(claim: ExecutedClaim): void {

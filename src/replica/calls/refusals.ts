@@ -39,6 +39,10 @@ const MESSAGES: { readonly [Code in StateErrorCode]: (details: Details) => strin
     `run ${shown(d, "slot")} of ${shown(d, "job")} is ${shown(d, "lateMs")} ms late, which exceeds lateMs`,
   NO_SUCH_JOB: d => `job ${shown(d, "job")} has no definition; start a worker for it first`,
   NOT_A_CLAIM: d => `${shown(d, "key")} is not a claim on a run; release it with lock.release`,
+  COUNT_MISMATCH: d =>
+    `partition set ${shown(d, "name")} has ${shown(d, "count")} partitions, not ${shown(d, "requested")}; use the same count, or ${untilUnused(d)} to change the count`,
+  SET_IN_USE: d => `partition set ${shown(d, "name")} is in use; ${untilUnused(d)}`,
+  NO_SUCH_SET: d => `there is no partition set ${shown(d, "name")}; start a worker for it first`,
   NOT_CLAIMED: d =>
     `claim ${shown(d, "token")} on an item of ${shown(d, "name")} has ended; stop working on it`,
   QUEUE_FULL: d =>
@@ -65,7 +69,9 @@ const MESSAGES: { readonly [Code in StateErrorCode]: (details: Details) => strin
   LEASE_FULL: d =>
     d.limit === LIMITS.keysPerLease
       ? `the lease has reached its limit of ${shown(d, "limit")} attached keys; use another lease`
-      : `the lease has reached its limit of ${shown(d, "limit")} claimed queue items; settle some items, or use another lease`,
+      : d.of !== undefined
+        ? `the lease has reached its limit of ${shown(d, "limit")} ${shown(d, "of")}; use another lease`
+        : `the lease has reached its limit of ${shown(d, "limit")} claimed queue items; settle some items, or use another lease`,
   CONDITION_FAILED: d =>
     `a condition is false at revision ${shown(d, "revision")}; details.current contains the current record, if there is one`,
   ENTRY_PROTECTED: d =>
@@ -89,7 +95,7 @@ const MESSAGES: { readonly [Code in StateErrorCode]: (details: Details) => strin
           : d.looks !== undefined
             ? "too many deadlock searches are running at the same time; retry the request"
             : d.limitBytes === undefined
-              ? `the cluster has reached its limit of ${shown(d, "limit")} objects of this kind; release or delete some first`
+              ? tooManyText(d)
               : d.jobs !== undefined
                 ? `${d.jobs} jobs and their latest runs have used up their share of the state, ${shown(d, "limitBytes")} bytes; remove unused jobs with holdfast job forget, or give all nodes a larger heap`
                 : `the state has reached its limit of ${shown(d, "limitBytes")} bytes; delete or release something first`,
@@ -134,6 +140,20 @@ const MESSAGES: { readonly [Code in StateErrorCode]: (details: Details) => strin
       ? `the request would have to scan more than ${shown(d, "limit")} keys; request less data at a time`
       : `the response would be larger than ${shown(d, "limitBytes")} bytes; request less data at a time`,
 };
+
+const untilUnused = ({ workers }: Details): string =>
+  workers === 0
+    ? "wait until all its partitions are released"
+    : `stop all its workers (currently ${workers})`;
+
+function tooManyText(details: Details): string {
+  const limit = shown(details, "limit");
+  if (details.of === "workers")
+    return `the partition set has reached its limit of ${limit} workers; stop some workers first`;
+  return details.of === undefined
+    ? `the cluster has reached its limit of ${limit} objects of this kind; release or delete some first`
+    : `the cluster would exceed its limit of ${limit} ${details.of}; delete unused sets with partition.forget`;
+}
 
 /** Describes the name or the keys for which a permission is missing. */
 function whereOf(details: Details): string {

@@ -1,7 +1,7 @@
 /**
  * The duties of the serving leader, which times leases, advances cluster time, answers keep-alives,
- * expires leases, makes runs of jobs due and switches to the newest log entry format. turns.ts
- * drives these duties.
+ * expires leases, makes runs of jobs due, assigns partitions and switches to the newest log entry
+ * format. turns.ts drives these duties.
  */
 
 import type { NodeId, Term } from "../../base/ids.js";
@@ -24,6 +24,7 @@ import {
 } from "../leases/methods.js";
 import type { UnappliedBreaks } from "../leases/unapplied-breaks.js";
 import type { ReplicaLimits } from "../limits.js";
+import { PartitionPlanner } from "../partitions/planner.js";
 import type { EntryBatcher } from "../proposals/entry-batcher.js";
 import type { EntryFormat } from "../proposals/entry-format.js";
 import type { PeerRpc } from "../rpc/peer-rpc.js";
@@ -67,6 +68,7 @@ export class LeaderDuties {
   readonly leaseClock: LeaseClock;
   readonly keepAlives: KeepAliveService;
   readonly jobs: JobScheduler;
+  readonly planner: PartitionPlanner;
   readonly #parts: LeaderDutiesParts;
   readonly #firstEntry: FirstEntry;
   #servingTerm: Term | null = null;
@@ -98,6 +100,7 @@ export class LeaderDuties {
     );
     this.keepAlives = service;
     this.jobs = new JobScheduler({ ...parts, schedule: () => scheduler.schedule() });
+    this.planner = new PartitionPlanner(core);
     for (const method of [KEEP_ALIVE, KEEP_ALIVE_WITH_DEADLINES])
       rpc.serve(method, (leases, respond) => service.keepAlive(leases, respond));
     rpc.serve(CLUSTER_TIME, (_request, respond) =>
@@ -123,6 +126,7 @@ export class LeaderDuties {
       this.keepAlives.end();
       this.#parts.breaks.end();
       this.jobs.end();
+      this.planner.end();
     }
     if (!serving || this.#servingTerm !== null) return false;
     this.#servingTerm = term;
@@ -130,6 +134,7 @@ export class LeaderDuties {
     this.#quietSinceMs = clusterTime.stampMs();
     this.leaseClock.begin(term, core().machine.state.leases);
     this.jobs.begin(term);
+    this.planner.begin(term);
     return true;
   }
 
@@ -144,7 +149,11 @@ export class LeaderDuties {
     const deadlineMs = nextDeadlineMs(machine.state, wallMs);
     // A deadline by the wall clock is not part of `deadlineMs` until it has passed.
     const wallInMs = machine.state.workQueues.dueByWall.nextDeadline() - wallMs;
-    const dueMs = Math.min(this.leaseClock.nextDueMs, time.nowMs() + wallInMs);
+    const dueMs = Math.min(
+      this.leaseClock.nextDueMs,
+      this.planner.nextDueMs,
+      time.nowMs() + wallInMs,
+    );
     if (deadlineMs === Number.POSITIVE_INFINITY) return dueMs;
     const entryAtMs = Math.min(deadlineMs, machine.clusterTimeMs + TIME_EVERY_MS);
     return Math.min(dueMs, time.nowMs() + entryAtMs - clusterTime.stampMs());
@@ -167,6 +176,7 @@ export class LeaderDuties {
       if (wallMs !== null) batcher.appendTime(term, wallMs);
       return;
     }
+    this.planner.tick();
     this.#bringTime();
     this.#parts.entryFormat.tick(this.#servingTerm);
   }

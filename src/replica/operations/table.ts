@@ -12,6 +12,7 @@ import { LEASE_OPERATIONS } from "./lease.js";
 import { LIVE_OPERATIONS } from "./live.js";
 import { LOCK_OPERATIONS } from "./lock.js";
 import { inLog, type Operation } from "./operation.js";
+import { PARTITION_OPERATIONS } from "./partition.js";
 import { QUEUE_OPERATIONS } from "./queue.js";
 import { SLOT_OPERATIONS } from "./slot.js";
 import { txn } from "./txn.js";
@@ -26,6 +27,7 @@ export const OPERATIONS: { readonly [Name in OperationName]: Operation<Name> } =
   ...SLOT_OPERATIONS,
   ...JOB_OPERATIONS,
   ...ELECTION_OPERATIONS,
+  ...PARTITION_OPERATIONS,
   ...QUEUE_OPERATIONS,
   ...CLUSTER_OPERATIONS,
   ...ACCESS_OPERATIONS,

@@ -87,14 +87,21 @@ export class FanOut {
 
   granted(key: string): void {
     this.#index.each(key, stream => {
-      if (stream.ended || !stream.followsGrants || stream.hasGrant) {
+      if (stream.ended || !stream.followsGrants || stream.isNotified) {
         this.#visited(stream);
         return;
       }
-      stream.hasGrant = true;
+      stream.isNotified = true;
       if (stream.pending.length === 0) this.#touched.push(stream);
     });
     if (this.#leaving.length > 0) this.#dropLeaving();
+  }
+
+  topicChanged(topic: string): void {
+    this.#index.eachExact(topic, stream => {
+      if (!stream.isNotified) this.#touched.push(stream);
+      stream.isNotified = true;
+    });
   }
 
   /** Called when all entries of this event-loop iteration have been applied. */
@@ -111,7 +118,7 @@ export class FanOut {
     stream.pending = [];
     stream.pendingBytes = 0;
     stream.sharedRevision = null;
-    stream.hasGrant = false;
+    stream.isNotified = false;
     return changes;
   }
 

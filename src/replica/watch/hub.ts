@@ -68,6 +68,8 @@ export class WatchHub {
   readonly #behind = new Ring<WatchStream>();
   /** Streams that have ended but are still in the indexes. */
   readonly #ended = new Ring<WatchStream>();
+  /** Collects the topics of an iteration, so that repeated changes visit each stream once. */
+  readonly #changedTopics = new Set<string>();
   /**
    * The size of the changes sent to lagging streams, reduced by one budget in each iteration. A
    * revision is always sent whole, however large it is. If a revision exceeds the budget, the
@@ -161,6 +163,11 @@ export class WatchHub {
     this.#live.granted(key);
   }
 
+  /** Called when data outside the keyspace has changed. Its streams watch `topic` as their key. */
+  topicChanged(topic: string): void {
+    if (this.#streams.size > 0) this.#changedTopics.add(topic);
+  }
+
   /**
    * Sends the changes to live streams, after all entries of this event-loop iteration have been
    * applied.
@@ -168,6 +175,10 @@ export class WatchHub {
   flush(): void {
     this.#revision = this.#core.machine.revision;
     this.#live.turnEnded();
+    if (this.#changedTopics.size > 0) {
+      for (const topic of this.#changedTopics) this.#live.topicChanged(topic);
+      this.#changedTopics.clear();
+    }
     if (this.#live.hasTouched) this.#sendTouched();
   }
 
@@ -186,6 +197,7 @@ export class WatchHub {
       events += stream.pending.length;
       bytes += stream.pendingBytes;
       this.#sendLive(stream);
+      events += stream.extraEvents;
     }
     if (this.#live.hasTouched) this.#wake();
   }
@@ -266,7 +278,7 @@ export class WatchHub {
 
   #sendLive(stream: WatchStream): void {
     if (this.#isRefused(stream)) return;
-    if (stream.pending.length === 0 && !stream.hasGrant) return;
+    if (stream.pending.length === 0 && !stream.isNotified) return;
     if (stream.connection.paused) {
       this.#rewind(stream);
       this.#live.take(stream);
@@ -295,6 +307,10 @@ export class WatchHub {
       return 0;
     }
     if (this.#isRefused(stream)) return 0;
+    if (!stream.needsHistory) {
+      this.#goLive(stream);
+      return 0;
+    }
     return this.#sendShared(stream) + this.#slice(stream);
   }
 

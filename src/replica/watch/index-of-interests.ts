@@ -36,6 +36,11 @@ export class InterestIndex<Stream extends Interested> {
     if (all?.delete(stream) === true && all.size === 0) this.#keys.delete(interest.key);
   }
 
+  /** Like `each`, but omits the streams that watch a range. */
+  eachExact(key: string, visit: (stream: Stream) => void): void {
+    this.#keys.get(key)?.forEach(visit);
+  }
+
   each(key: string, visit: (stream: Stream) => void): void {
     this.#keys.get(key)?.forEach(visit);
     this.#ranges.each(key, visit);

@@ -59,8 +59,10 @@ export abstract class WatchStream implements ConnectionResource, Rechecked {
   sentAtMs = 0;
   /** Whether the stream must be notified of grants that do not change any key. */
   followsGrants = false;
-  /** True if a grant without a key change occurred in this event-loop iteration. */
-  hasGrant = false;
+  /** True if `caughtUp` is due although no key has changed, after a grant or a change of a topic. */
+  isNotified = false;
+  /** False if the stream reports only the current state, and can skip what it has missed. */
+  readonly needsHistory: boolean = true;
   /** Set before the stream is added to the hub. */
   caller: Caller = UNKNOWN;
   /** Returns the denial if the caller has lost the permission to watch, and otherwise null. */
@@ -89,6 +91,11 @@ export abstract class WatchStream implements ConnectionResource, Rechecked {
   abstract caughtUp(revision: number): void;
   /** Called when there is no matching change up to and including `revision`. */
   abstract quiet(revision: number): void;
+
+  /** The cost of the last `caughtUp`, measured in changes of keys. */
+  get extraEvents(): number {
+    return 0;
+  }
 
   push(event: PushedEvent): void {
     this.connection.push(event);

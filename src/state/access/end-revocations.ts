@@ -12,6 +12,7 @@
 import { isActiveRequest } from "../kv/record.js";
 import { removeInSteps } from "../kv/remove.js";
 import { forgetNotice, giveNotice } from "../lock/yield-and-break.js";
+import { leaveForbiddenSets } from "../partition/leave.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import type { Steps } from "../steps.js";
 import { WORK } from "../work.js";
@@ -72,6 +73,7 @@ function* checkSome(state: ReplicatedState, revocation: Revocation, untilWork: n
     // Before format 5, examining a lease without keys, or a claim that the user may keep, did not
     // count as work.
     if (applying.format >= 5) applying.spend((1 + workQueues.countClaims(lease)) * WORK.record);
+    leaveForbiddenSets(state, lease);
     if (!revocation.isAsking) checkClaims(state, lease);
     access.revocations.put({ ...revocation, from: `${lease}\0`, afterKey: "" });
     if (applying.work >= untilWork) return;

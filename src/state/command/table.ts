@@ -12,6 +12,7 @@ import { APPLY_JOB_REPORT, JOB_REPORT } from "../job-reports/declarations.js";
 import { APPLY_KV, KV, KV_RESULTS, KV_STEP_RESULTS } from "../kv/declarations.js";
 import { APPLY_LEASE, LEASE, LEASE_RESULTS } from "../lease/declarations.js";
 import { APPLY_LOCK, LOCK, LOCK_RESULTS } from "../lock/declarations.js";
+import { APPLY_PARTITION, PARTITION, PARTITION_RESULTS } from "../partition/declarations.js";
 import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
 import { APPLY_SLOT, SLOT, SLOT_RESULTS } from "../slot/declarations.js";
 import type { InSteps } from "../steps.js";
@@ -40,6 +41,7 @@ export const COMMANDS = {
   ...JOB,
   ...JOB_OUTPUT,
   ...JOB_REPORT,
+  ...PARTITION,
 };
 const APPLY: Applied<typeof COMMANDS> = {
   ...APPLY_KV,
@@ -49,6 +51,7 @@ const APPLY: Applied<typeof COMMANDS> = {
   ...APPLY_JOB,
   ...APPLY_JOB_OUTPUT,
   ...APPLY_JOB_REPORT,
+  ...APPLY_PARTITION,
   ...APPLY_SYSTEM,
   ...APPLY_QUEUE,
   ...APPLY_ACCESS,
@@ -67,6 +70,7 @@ export const RESULTS = {
   ...QUEUE_RESULTS,
   ...ACCESS_RESULTS,
   ...DIAGNOSIS_RESULTS,
+  ...PARTITION_RESULTS,
 };
 
 export type CommandKind = keyof typeof COMMANDS;

@@ -36,9 +36,9 @@ export function checkValue(state: ReplicatedState, value: string): Refusal | nul
 
 /** The current size of the state, as counted against `maxStateBytes`. */
 export function totalBytes(state: ReadonlyState): number {
-  const { dedup, jobs, slots, workQueues, access, descriptions, reports } = state;
+  const { dedup, jobs, slots, workQueues, access, descriptions, reports, partitions } = state;
   const ofJobs = slots.bytes + jobs.bytes + descriptions.bytes + reports.bytes;
-  return state.bytes + dedup.bytes + ofJobs + workQueues.bytes + access.bytes;
+  return state.bytes + dedup.bytes + ofJobs + workQueues.bytes + access.bytes + partitions.bytes;
 }
 
 /** Returns `STATE_FULL` if the state has no room for this growth. */

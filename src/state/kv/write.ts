@@ -12,6 +12,7 @@ import { ALWAYS, noticeMsOf } from "../lease/timed-holds.js";
 import { type Blame, EndedRequest } from "../lock/ended.js";
 import type { LockQueue } from "../lock/lock-queue.js";
 import type { RequestEnd } from "../output.js";
+import { leaveAllSets } from "../partition/leave.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { closeSlot } from "../slot/close.js";
 import type { Steps } from "../steps.js";
@@ -89,8 +90,8 @@ export function removeForMove(state: ReplicatedState, record: KvRecord, movedTo:
 }
 
 /**
- * Ends a lease and its claims on queue items. The lease's keys and directories must already have
- * been removed.
+ * Ends a lease, its claims on queue items and its membership of partition sets. The lease's keys
+ * and directories must already have been removed.
  */
 export function closeLease(state: ReplicatedState, id: string, { cause }: Removal): void {
   const lease = state.leases.get(id);
@@ -98,6 +99,7 @@ export function closeLease(state: ReplicatedState, id: string, { cause }: Remova
   state.leases.delete(id);
   state.bytes -= leaseBytes(lease);
   if (state.workQueues.countClaims(id) > 0) endClaims(state, id);
+  if (state.partitions.workers.size > 0) leaveAllSets(state, id);
   state.endedLeases.push(new EndedLease(id, cause, state.clusterTimeMs));
   state.dedup.leaseEnded(id, state.clusterTimeMs, state.limits);
   state.applying.out.leaseEnded(lease, cause);

@@ -58,6 +58,9 @@ export const ITEM = {
   jobOutputs: 77,
   droppedOutput: 78,
   jobReports: 81,
+  // Since format 7.
+  partitionSet: 82,
+  partitionWorker: 83,
 } as const;
 
 const MAX_STRING_BYTES = 16 * 1024 * 1024;

@@ -9,6 +9,7 @@ import { JOB_REPORTS } from "../job-reports/snapshot.js";
 import { CLEARINGS, KEYS } from "../kv/snapshot.js";
 import { ENDED_LEASES, LEASES } from "../lease/snapshot.js";
 import { ENDED_REQUESTS, LOCK_SETTINGS } from "../lock/snapshot.js";
+import { PARTITION_SETS } from "../partition/snapshot.js";
 import { SLOTS } from "../slot/snapshot.js";
 import { PENDING_JUMP, QUIET_TIME, SKIPPED } from "../system/snapshot.js";
 import { HISTORY } from "../watch/snapshot.js";
@@ -23,6 +24,7 @@ export const SECTIONS: readonly Section[] = [
   JOBS,
   JOB_OUTPUTS,
   JOB_REPORTS,
+  PARTITION_SETS,
   QUIET_TIME,
   PENDING_JUMP,
   WORK_QUEUES,

@@ -10,6 +10,7 @@ import { jobReportCommands } from "../examples/job-reports.js";
 import { kvCommands } from "../examples/kv.js";
 import { leaseCommands } from "../examples/lease.js";
 import { lockCommands } from "../examples/lock.js";
+import { partitionCommands } from "../examples/partition.js";
 import { slotCommands } from "../examples/slot.js";
 import { systemCommands } from "../examples/system.js";
 import { queueCommands } from "../examples/work-queue.js";
@@ -27,6 +28,7 @@ export function commandsOf(of: Subjects, hasGroups: boolean): () => Command {
     ...jobOutputCommands(of),
     ...jobReportCommands(of),
     ...queueCommands(of),
+    ...partitionCommands(of),
   };
   const all = Object.values(recipes) as (readonly [number, () => Command])[];
   const total = all.reduce((sum, [weight]) => sum + weight, 0);

@@ -54,6 +54,9 @@ _READS = frozenset(
         "live.next",
         "watch.start",
         "election.observe",
+        "partition.observe",
+        "partition.list",
+        "partition.inspect",
     ]
 )
 #: Nodes do not store the responses to these operations, so the client never resends them.

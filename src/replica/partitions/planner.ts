@@ -1,0 +1,130 @@
+/**
+ * The leader's duty to keep partition sets assigned and even. This file decides when a set is
+ * planned, and plan.ts decides what moves. The planner remembers only the sets that are not settled.
+ * A new leader examines every set once, and restarts the settling time of the uneven sets.
+ */
+import { DeadlineHeap } from "../../base/deadline-heap.js";
+import type { Term } from "../../base/ids.js";
+import { partitionHolder } from "../../state/index.js";
+import { OF_CLUSTER } from "../access/caller.js";
+import type { ReplicaCore } from "../core.js";
+import { isEven, planEven, planUnassigned, type Share } from "./plan.js";
+
+/** Limits the wait in units of `settleMs`, so that a crash-looping worker cannot prevent balance. */
+const MAX_SETTLING_TIMES = 6;
+const RETRY_MS = 200;
+
+/** The times are monotonic times of this node. */
+interface Unsettled {
+  /** The first change since the set was last even or was last rebalanced. */
+  firstChangeMs: number;
+  lastChangeMs: number;
+  /** Whether a plan is on its way through the log. The next plan must start from its result. */
+  isProposing: boolean;
+}
+
+export class PartitionPlanner {
+  readonly #core: () => ReplicaCore;
+  readonly #unsettled = new Map<string, Unsettled>();
+  /** When to examine each unsettled set that has no plan in progress. */
+  readonly #due = new DeadlineHeap<string>();
+  #term: Term | null = null;
+
+  constructor(core: () => ReplicaCore) {
+    this.#core = core;
+  }
+
+  begin(term: Term): void {
+    this.#term = term;
+    for (const { name } of this.#core().machine.state.partitions.sets.values("", null))
+      this.changed(name);
+  }
+
+  end(): void {
+    this.#term = null;
+    this.#unsettled.clear();
+    this.#due.clear();
+  }
+
+  /** Called while an entry is applied. All changes until the next tick share one plan. */
+  changed(name: string): void {
+    if (this.#term === null) return;
+    const nowMs = this.#core().time.nowMs();
+    const unsettled = this.#unsettled.get(name) ?? {
+      firstChangeMs: nowMs,
+      lastChangeMs: nowMs,
+      isProposing: false,
+    };
+    unsettled.lastChangeMs = nowMs;
+    this.#unsettled.set(name, unsettled);
+    if (!unsettled.isProposing)
+      this.#due.set(name, Math.min(nowMs, this.#due.deadlineOf(name) ?? nowMs));
+  }
+
+  get nextDueMs(): number {
+    return this.#due.nextDeadline();
+  }
+
+  tick(): void {
+    if (this.#due.size === 0) return;
+    const { time } = this.#core();
+    const nowMs = time.nowMs();
+    const slice = time.budget("partitionPlans");
+    while (this.#due.nextDeadline() <= nowMs && slice.take())
+      this.#examine(this.#due.popDue(nowMs) as string, nowMs);
+  }
+
+  #examine(name: string, nowMs: number): void {
+    const { clusterTime, machine } = this.#core();
+    const { state } = machine;
+    const set = state.partitions.get(name);
+    const unsettled = this.#unsettled.get(name);
+    if (set === undefined || unsettled === undefined) {
+      this.#unsettled.delete(name);
+      return;
+    }
+    const postponedForMs = set.postponedMs - clusterTime.stampMs();
+    if (postponedForMs > 0) {
+      this.#due.set(name, nowMs + postponedForMs);
+      return;
+    }
+    const shares = state.partitions.workersOf(name);
+    const settledMs = Math.min(
+      unsettled.lastChangeMs + set.settleMs,
+      unsettled.firstChangeMs + MAX_SETTLING_TIMES * set.settleMs,
+    );
+    const rebalances = settledMs <= nowMs;
+    const holds = (lease: string, index: number): boolean =>
+      partitionHolder(state, name, index)?.lease === lease;
+    const moves = rebalances
+      ? planEven(set.count, shares, holds)
+      : planUnassigned(set.count, shares);
+    if (moves.length > 0) this.#propose(name, moves, unsettled, rebalances);
+    else if (isEven(shares)) this.#unsettled.delete(name);
+    else this.#due.set(name, settledMs);
+  }
+
+  #propose(name: string, moves: readonly Share[], unsettled: Unsettled, rebalances: boolean): void {
+    const core = this.#core();
+    const finished = (isApplied: boolean): void => {
+      if (this.#unsettled.get(name) !== unsettled) return;
+      const nowMs = core.time.nowMs();
+      unsettled.isProposing = false;
+      if (isApplied && rebalances) unsettled.firstChangeMs = nowMs;
+      this.#due.set(name, isApplied ? nowMs : nowMs + RETRY_MS);
+    };
+    unsettled.isProposing = true;
+    const refused = core.propose(
+      { kind: "partition.assign", name, moves },
+      null,
+      {
+        caller: OF_CLUSTER,
+        applied: result => finished(result.kind !== "refused"),
+        failed: () => finished(false),
+      },
+      true,
+      this.#term,
+    );
+    if (refused !== null) finished(false);
+  }
+}
