@@ -35,6 +35,8 @@ import { RegistryImpl } from "./kv/registry.js";
 import { infoOf } from "./lock/lock.js";
 import type { Election, Lock, LockOptions, LockSummary } from "./lock/lock-types.js";
 import { ClientLog, withLogger } from "./log.js";
+import type { Partitions, PartitionsOptions } from "./partition/partition-types.js";
+import { PartitionsImpl } from "./partition/partitions.js";
 import { type Platform, randomId } from "./platform.js";
 import { type Page, pageOf } from "./protocol/parse.js";
 import { QueueImpl, SequenceImpl } from "./queue/queue.js";
@@ -193,6 +195,11 @@ class ClientImpl implements Client {
 
   sequence(name: string): Sequence {
     return new SequenceImpl(this.#context, name);
+  }
+
+  partitions(name: string, options: PartitionsOptions): Partitions {
+    const times = leaseTimes(this.#ttlMs, this.#marginMs);
+    return new PartitionsImpl(this.#context, times, name, options);
   }
 
   registry<T>(name: string): Registry<T> {

@@ -159,9 +159,26 @@ export class RunStoppedError extends Error {
 }
 
 /**
+ * The abort reason of a partition's signal if the partition is about to pass to another worker. The
+ * lock stays held until the function has returned, but for at most `graceMs`.
+ */
+export class HandOverAsked extends Error {
+  override readonly name: string = "HandOverAsked";
+  /** `moved` if the cluster has reassigned the partition, or `leaving` if the worker is leaving. */
+  readonly reason: "moved" | "leaving";
+  readonly graceMs: number;
+
+  constructor(lock: string, reason: "moved" | "leaving", graceMs: number) {
+    super(`${lock} is being handed over; stop the work`);
+    this.reason = reason;
+    this.graceMs = graceMs;
+  }
+}
+
+/**
  * A function is still running although its claim has ended. A worker passes this error to
- * `onError`, and `queue.work` rejects with it if all handlers stay stuck. Only a restart of the
- * process can stop such a function.
+ * `onError`, and `work` rejects with it if all handlers of a queue, or any function of a partition,
+ * stay stuck. Only a restart of the process can stop such a function.
  */
 export class StuckError extends Error {
   override readonly name: string = "StuckError";

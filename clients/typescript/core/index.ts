@@ -5,6 +5,7 @@ export { connectOver } from "./client.js";
 export type * from "./cluster/cluster-types.js";
 export { judgeAddress } from "./connection/address-rules.js";
 export {
+  HandOverAsked,
   HoldfastError,
   LockLostError,
   type LossReason,
@@ -19,6 +20,8 @@ export type * from "./job/job-types.js";
 export type * from "./kv/kv-types.js";
 export type * from "./lock/lock-types.js";
 export { isSkippedByClocks, tickAt, tickOfCall, zoneNamed } from "./lock/ticks.js";
+export { partitionOf } from "./partition/partition-of.js";
+export type * from "./partition/partition-types.js";
 export type { Cancel, Platform, Wire, WireEvents } from "./platform.js";
 export type * from "./queue/queue-types.js";
 export { type Barrier, barrier } from "./recipes/barrier.js";

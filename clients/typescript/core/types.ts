@@ -8,6 +8,7 @@ import type { Cluster, Leases } from "./cluster/cluster-types.js";
 import type { JobInfo, Schedule, ScheduleOptions } from "./job/job-types.js";
 import type { Kv, Registry } from "./kv/kv-types.js";
 import type { Election, Lock, LockOptions, LockSummary } from "./lock/lock-types.js";
+import type { Partitions, PartitionsOptions } from "./partition/partition-types.js";
 import type { Key, Value } from "./protocol/text.js";
 import type { Queue, QueueCodec, Sequence } from "./queue/queue-types.js";
 
@@ -144,6 +145,8 @@ export interface Client extends Session {
   queue<T = unknown>(name: string, options?: { readonly codec?: QueueCodec<T> }): Queue<T>;
   /** Returns a handle for the sequence with this name, without sending a request. */
   sequence(name: string): Sequence;
+  /** Returns a handle for a set of partitions, without sending a request. */
+  partitions(name: string, options: PartitionsOptions): Partitions;
   /** Returns a handle for the instances of the named service, without sending a request. */
   registry<T = unknown>(name: string): Registry<T>;
   /** The API for tools that manage leases directly. The client does not renew these leases. */

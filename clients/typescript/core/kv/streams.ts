@@ -40,6 +40,8 @@ export interface StreamPlan<Item> {
   readonly from?: number;
   /** True if no event after the start of the stream may be missed. */
   readonly resumesFromStart: boolean;
+  /** True if the operation takes no `from`, and always starts with the current state. */
+  readonly hasNoHistory?: boolean;
   items(event: Fields): readonly Item[];
   /** Returns the approximate size of an item in bytes. Omit this for small items. */
   lengthOf?(item: Item): number;
@@ -192,7 +194,7 @@ export class Stream<Item> implements AsyncIterableIterator<Item>, StreamSink {
     // reconnecting.
     const items = this.#plan.items(event);
     const revision = event.revision;
-    if (typeof revision === "number") {
+    if (typeof revision === "number" && this.#plan.hasNoHistory !== true) {
       // If a node sends an item again, do not deliver the duplicate.
       if (this.#plan.resumesFromStart && revision < this.#next) return;
       this.#next = revision + 1;

@@ -45,6 +45,8 @@ export class AcquireFlow<H extends HeldGrant> {
   readonly #make: MakeHeld<H>;
   /** Called with the lease of each request, even if it replaces a lost lease. */
   onLease: ((lease: string) => void) | null = null;
+  /** Whether a long wait for a lock is reported on the terminal. */
+  noticesWaiting: boolean;
 
   constructor(
     context: ClientContext,
@@ -55,6 +57,7 @@ export class AcquireFlow<H extends HeldGrant> {
     this.#context = context;
     this.#session = session;
     this.#op = op;
+    this.noticesWaiting = op === "lock.acquire";
     this.#release = op === "election.campaign" ? "election.resign" : "lock.release";
     this.#make = make;
   }
@@ -65,7 +68,7 @@ export class AcquireFlow<H extends HeldGrant> {
     const refusal = wrongWait(options) ?? context.refusal(options);
     if (refusal !== null) return Promise.reject(refusal);
     const granted = this.#request(base, options);
-    const isSilent = this.#op === "lock.acquire" && options?.onWaiting === undefined;
+    const isSilent = this.noticesWaiting && options?.onWaiting === undefined;
     if (isSilent && context.platform.notice !== undefined && typeof base.name === "string")
       noticeWaiting(context, base.name, granted);
     return granted;

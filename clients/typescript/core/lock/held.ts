@@ -279,11 +279,16 @@ export class HeldGrant implements Held, LeasedGrant, WorkedHold {
     this.#lost = error;
     this.#lease.grantLost();
     const isExpected = this.#lease.wasClosed || this.context.closing !== null;
+    const isLogged = !isExpected && (this.logsLossOfLease || !this.#lease.isOrphan);
     this.scope(() => {
-      if (!isExpected) this.context.log.loss(this.description, error);
+      if (isLogged) this.context.log.loss(this.description, error);
       this.#controller?.abort(error);
     });
     this.#function?.lost();
+  }
+
+  protected get logsLossOfLease(): boolean {
+    return true;
   }
 
   reachDeadline(notice: Fields): void {

@@ -11,7 +11,7 @@ import { HoldfastError, LockLostError, StuckError } from "../errors.js";
 import type { SessionImpl } from "../session/session.js";
 import { SharedSession } from "../session/shared-session.js";
 import { type Ending, endingOf, INTERRUPTION } from "../session/work-ending.js";
-import { RETRY_PAUSE_MS, WorkerLife } from "../session/worker-life.js";
+import { RETRY_PAUSE_MS, STUCK_TTLS, WorkerLife } from "../session/worker-life.js";
 import type { Claimed, QueueClaims } from "./queue-claims.js";
 import type { ClaimedItem } from "./queue-item.js";
 import type { Item, WorkOptions } from "./queue-types.js";
@@ -21,8 +21,6 @@ const MAX_ITEMS = 100;
 const MAX_LIMITED_MS = 5_000;
 const DRAIN_MS = 30_000;
 const WARN_EVERY_MS = 10_000;
-/** The worker fails once all of its handlers have been stuck for this many TTLs. */
-const STUCK_TTLS = 2;
 const RETURNED = { outcome: "return" } as const;
 /** The attempt counts, because a handler that stalls its own process would be repeated forever. */
 const UNPROVEN = {

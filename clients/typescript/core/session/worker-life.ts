@@ -5,6 +5,8 @@ import type { Platform } from "../platform.js";
 
 /** The pause after a request has failed temporarily. */
 export const RETRY_PAUSE_MS = 1_000;
+/** A worker waits this many TTLs for stuck functions before it fails. */
+export const STUCK_TTLS = 2;
 /** How long handlers have to stop after their signals have fired. */
 const STOP_WITHIN_MS = 5_000;
 

@@ -1,0 +1,94 @@
+/** One grant of a partition's lock: the calls of the worker's function, and the hand-over. */
+import { afterAny, pause } from "../base/pause.js";
+import { HandOverAsked, LockLostError, StuckError } from "../errors.js";
+import { HeldGrant, isLossOf } from "../lock/held.js";
+import type { Cancel } from "../platform.js";
+import type { RunningFunction } from "../session/running-functions.js";
+import type { Partition } from "./partition-types.js";
+
+const FIRST_PAUSE_MS = 1000;
+/** A call of the function that lasts this long also resets the pause. */
+const LONGEST_PAUSE_MS = 30_000;
+
+export class HeldPartition extends HeldGrant implements Partition {
+  readonly index: number = Number(this.name.slice(this.name.lastIndexOf("/") + 1));
+  count = 0;
+  readonly #stop = new AbortController();
+  #running: RunningFunction | null = null;
+  #cancelGrace: Cancel | null = null;
+
+  override get signal(): AbortSignal {
+    // Reading `remainingMs` checks the clocks, which detects a loss that no timer has reported yet.
+    void this.remainingMs;
+    return this.#stop.signal;
+  }
+
+  get lossSignal(): AbortSignal {
+    return super.signal;
+  }
+
+  override lose(error: LockLostError): void {
+    if (this.isOver) return;
+    this.#cancelGrace?.();
+    super.lose(error);
+    this.scope(() => this.#stop.abort(error));
+  }
+
+  /** The worker logs the loss of its lease once, instead of once for each partition. */
+  protected override get logsLossOfLease(): boolean {
+    return false;
+  }
+
+  /** Tells the function to stop, and releases the lock after `graceMs` at the latest. */
+  handOver(reason: HandOverAsked["reason"], graceMs: number): void {
+    if (this.signal.aborted) return;
+    if (this.#running?.isRunning === true)
+      this.#cancelGrace = afterAny(this.context.platform, graceMs, () => this.#endGrace());
+    this.scope(() => this.#stop.abort(new HandOverAsked(this.name, reason, graceMs)));
+  }
+
+  /** `close()` is a hand-over too, but it enforces its own time limit. */
+  override interrupt(): void {
+    const order = new HandOverAsked(this.name, "leaving", this.#running?.stopMs ?? 0);
+    this.scope(() => this.#stop.abort(order));
+  }
+
+  #endGrace(): void {
+    const cause = "the grace period of its hand-over has ended";
+    const message = `${this.description} is no longer held: ${cause}; stop the work`;
+    this.lose(new LockLostError("expired", { message, details: { key: this.key, cause } }));
+    // `lose` has no effect if the function has released the lock itself.
+    this.#running?.lost();
+    this.abandon();
+  }
+
+  /** Calls `fn` repeatedly until it is told to stop or has released the lock. Never rejects. */
+  async keepRunning(
+    fn: (partition: Partition) => unknown,
+    onError: (error: unknown) => void,
+    onStuck: (error: StuckError) => void,
+  ): Promise<void> {
+    const { platform } = this.context;
+    let pauseMs = FIRST_PAUSE_MS;
+    while (!this.signal.aborted && !this.isOver && !this.isClosing) {
+      const sinceMs = platform.monotonicMs();
+      this.#running = this.begin(message => onStuck(new StuckError(message)));
+      try {
+        await fn(this);
+      } catch (error) {
+        if (!this.#repeatsOrderToStop(error)) onError(error);
+      }
+      this.#running.end();
+      this.#cancelGrace?.();
+      if (platform.monotonicMs() - sinceMs >= LONGEST_PAUSE_MS) pauseMs = FIRST_PAUSE_MS;
+      await pause(platform, pauseMs, this.signal);
+      pauseMs = Math.min(2 * pauseMs, LONGEST_PAUSE_MS);
+    }
+  }
+
+  #repeatsOrderToStop(error: unknown): boolean {
+    const { aborted, reason } = this.signal;
+    const isAbort = error === reason || (error instanceof Error && error.name === "AbortError");
+    return aborted && (isAbort || isLossOf(error, this));
+  }
+}

@@ -1,0 +1,234 @@
+/**
+ * Implements `partitions.work`. The cluster decides the share, and the worker takes and releases
+ * the locks. A worker is a member under one lease at a time, and joins again only after all of its
+ * functions have returned, so that a partition never has two functions in one worker.
+ */
+import { onAbort } from "../base/callbacks.js";
+import { pause } from "../base/pause.js";
+import { detailOf, messageOf } from "../base/thrown.js";
+import { asIs, type ClientContext } from "../context.js";
+import { type HandOverAsked, LockLostError, StuckError } from "../errors.js";
+import { Stream } from "../kv/streams.js";
+import { AcquireFlow } from "../lock/acquire.js";
+import type { Cancel } from "../platform.js";
+import type { Fields } from "../request/call.js";
+import type { LeaseTimes } from "../session/lease.js";
+import { SessionImpl } from "../session/session.js";
+import {
+  isWorthAnotherTry,
+  RETRY_PAUSE_MS,
+  STUCK_TTLS,
+  WorkerLife,
+} from "../session/worker-life.js";
+import { HeldPartition } from "./held-partition.js";
+import type { Partition, PartitionsOptions, PartitionWorkOptions } from "./partition-types.js";
+
+const WARN_EVERY_MS = 10_000;
+
+interface Settings extends PartitionWorkOptions {
+  /** The parameters of `partition.join`, except for the lease. */
+  readonly set: PartitionsOptions & { readonly name: string };
+  readonly fn: (partition: Partition) => unknown;
+  readonly graceMs: number;
+  readonly times: LeaseTimes;
+}
+
+/** One request for a partition's lock, and the work under the resulting grant. */
+interface Turn {
+  readonly wait: AbortController;
+  held: HeldPartition | null;
+}
+
+export class PartitionWorker {
+  readonly #context: ClientContext;
+  readonly #settings: Settings;
+  readonly #life: WorkerLife;
+  /** Aborted, with the cause as its reason, to end the current membership. */
+  #membership = new AbortController();
+  #share: ReadonlySet<number> = new Set();
+  readonly #turns = new Map<number, Turn>();
+  /** The partitions whose functions are stuck, each with the timer that fails the worker. */
+  readonly #stuck = new Map<number, Cancel>();
+  #isStopped = false;
+  #failure: unknown = null;
+  readonly #nextWarningMs = new Map<string, number>();
+
+  constructor(context: ClientContext, settings: Settings) {
+    this.#context = context;
+    this.#settings = settings;
+    this.#life = new WorkerLife(context.platform, () => this.#isStopped);
+  }
+
+  async run(): Promise<void> {
+    const { signal } = this.#settings;
+    if (signal?.aborted === true) return;
+    const stop = async (): Promise<void> => this.#stop(null);
+    const stopListening = signal && onAbort(signal, stop);
+    this.#context.requesting.add(stop);
+    while (!this.#isStopped) {
+      await this.#serveOnNewLease();
+      await this.#life.until(() => this.#isStopped, RETRY_PAUSE_MS);
+    }
+    stopListening?.();
+    this.#context.requesting.delete(stop);
+    for (const cancel of this.#stuck.values()) cancel();
+    if (this.#failure !== null) throw this.#failure;
+    if (this.#stuck.size > 0 && this.#context.closing === null) throw this.#stuckError();
+  }
+
+  #stop(failure: unknown): void {
+    if (!this.#isStopped) this.#failure = failure;
+    this.#isStopped = true;
+    this.#membership.abort();
+    this.#life.notify();
+  }
+
+  async #serveOnNewLease(): Promise<void> {
+    const context = this.#context;
+    const { set, times } = this.#settings;
+    const session = new SessionImpl(context, times, false);
+    const membership = new AbortController();
+    const { signal } = membership;
+    this.#membership = membership;
+    onAbort(session.signal, () => membership.abort(session.signal.reason));
+    let member: Fields | null = null;
+    try {
+      const { id: lease } = await session.obtain({ signal });
+      await context.request("partition.join", { ...set, lease }, { signal }, asIs);
+      member = { name: set.name, lease };
+      await this.#followShare(session, member);
+    } catch (thrown) {
+      const error: unknown = signal.aborted ? signal.reason : thrown;
+      if (!signal.aborted && !isWorthAnotherTry(error)) this.#stop(error);
+      if (!this.#isStopped) this.#warnOfRetry("joining again", error);
+    }
+    await this.#leave(session, member);
+  }
+
+  /** Throws when the membership ends. */
+  async #followShare(session: SessionImpl, params: Fields): Promise<never> {
+    const { platform, requests } = this.#context;
+    const plan = {
+      op: "partition.observe" as const,
+      params,
+      resumesFromStart: false,
+      hasNoHistory: true,
+      items: (event: Fields) => (event.event === "share" ? [event] : []),
+    };
+    for await (const share of new Stream(platform, requests, plan, this.#membership.signal)) {
+      if (share.joined !== true) break;
+      this.#setShare(share.partitions as number[], "moved");
+      for (const index of this.#share) if (!this.#turns.has(index)) void this.#own(session, index);
+    }
+    throw new LockLostError("revoked", { message: "the cluster has removed this worker" });
+  }
+
+  #setShare(partitions: readonly number[], reason: HandOverAsked["reason"]): void {
+    this.#share = new Set(partitions);
+    for (const [index, { wait, held }] of this.#turns) {
+      if (this.#share.has(index)) continue;
+      if (held === null) wait.abort();
+      else held.handOver(reason, this.#settings.graceMs);
+    }
+  }
+
+  async #leave(session: SessionImpl, member: Fields | null): Promise<void> {
+    const context = this.#context;
+    const leaving = new AbortController();
+    // The next owners can queue for the locks while the functions are stopping.
+    const patient = { signal: leaving.signal, timeoutMs: Number.POSITIVE_INFINITY };
+    if (member !== null) context.request("partition.leave", member, patient, asIs).catch(() => {});
+    this.#setShare([], "leaving");
+    await this.#life.until(
+      () =>
+        context.closing !== null || this.#turns.size === (this.#isStopped ? this.#stuck.size : 0),
+    );
+    await session.close();
+    leaving.abort();
+  }
+
+  /** Takes turns at a partition for as long as it is assigned. Never rejects. */
+  async #own(session: SessionImpl, index: number): Promise<void> {
+    const flow = new AcquireFlow(this.#context, session, "lock.acquire", HeldPartition);
+    flow.noticesWaiting = false;
+    const name = `${this.#settings.set.name}/${index}`;
+    const isAssigned = (): boolean => this.#share.has(index) && !this.#membership.signal.aborted;
+    while (isAssigned()) {
+      const turn: Turn = { wait: new AbortController(), held: null };
+      const { signal } = turn.wait;
+      this.#turns.set(index, turn);
+      try {
+        turn.held = await flow.acquire({ name }, { signal });
+        if (isAssigned()) await this.#work(turn.held);
+        turn.held.abandon();
+      } catch (error) {
+        if (!signal.aborted && isAssigned()) await this.#recover(error, signal);
+      }
+    }
+    this.#turns.delete(index);
+    this.#life.notify();
+  }
+
+  /** Handles the failure of a lock request. */
+  async #recover(error: unknown, signal: AbortSignal): Promise<void> {
+    if (!isWorthAnotherTry(error)) return this.#stop(error);
+    // Only a revocation frees a grant whose response the cluster no longer stores.
+    if (error.outcome === "unknown") return this.#membership.abort(error);
+    this.#warnOfRetry("requesting a partition again", error);
+    await pause(this.#context.platform, RETRY_PAUSE_MS, signal);
+  }
+
+  async #work(held: HeldPartition): Promise<void> {
+    const { set, fn, times } = this.#settings;
+    const onStuck = (error: StuckError): void => {
+      held.abandon();
+      const fail = (): void => this.#stop(this.#stuckError());
+      this.#stuck.set(held.index, this.#context.platform.after(STUCK_TTLS * times.ttlMs, fail));
+      this.#report(error, held);
+      this.#life.notify();
+    };
+    held.count = set.count;
+    await held.keepRunning(fn, error => this.#report(error, held), onStuck);
+    this.#stuck.get(held.index)?.();
+    this.#stuck.delete(held.index);
+  }
+
+  #stuckError(): StuckError {
+    const indexes = [...this.#stuck.keys()].sort((a, b) => a - b).join(", ");
+    return new StuckError(
+      `functions of ${this.#settings.set.name} are stuck, although their partitions are no longer ` +
+        `held (partitions ${indexes}); restart the process`,
+    );
+  }
+
+  #report(error: unknown, held: HeldPartition): void {
+    const { onError } = this.#settings;
+    const { platform } = this.#context;
+    try {
+      onError?.(error, held);
+      if (onError !== undefined) return;
+    } catch {
+      // An exception in a callback must neither stop the worker nor hide the failure.
+    }
+    if (error instanceof StuckError) platform.warn?.(error.message);
+    else if (this.#mayWarn("failure"))
+      platform.warn?.(
+        `the function for ${held.description} failed; pass onError to work() to see every failure`,
+        detailOf(error),
+      );
+  }
+
+  #warnOfRetry(what: string, error: unknown): void {
+    const { name } = this.#settings.set;
+    if (this.#mayWarn(what))
+      this.#context.log.incident(`partitions of ${name}: ${what}: ${messageOf(error)}`);
+  }
+
+  /** Thousands of partitions can fail for the same cause. */
+  #mayWarn(kind: string): boolean {
+    const nowMs = this.#context.platform.monotonicMs();
+    if (nowMs < (this.#nextWarningMs.get(kind) ?? nowMs)) return false;
+    this.#nextWarningMs.set(kind, nowMs + WARN_EVERY_MS);
+    return true;
+  }
+}
