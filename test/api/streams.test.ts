@@ -267,6 +267,18 @@ test("an election is observed as an event stream, and no leader counts as seen b
   reader.close();
 });
 
+test("a share is sent without an event id, so that a reconnecting client starts again", async () => {
+  node.coordinator.scripts["partition.observe"] = call => call.succeed({ revision: 3 });
+  const reader = await read("/v1/partition/observe?name=p&lease=a1");
+  const share = { revision: 3, joined: true, partitions: [0, 2] };
+  await expect.poll(() => reader.text).not.toBe("");
+  lastCall().connection.push({ event: "share", id: 1, ...share });
+  await expect
+    .poll(() => reader.text)
+    .toBe(`: here from now on\n\ndata: ${JSON.stringify(share)}\n\n`);
+  reader.close();
+});
+
 test("a node that stops ends its streams and answers no more", async () => {
   const own = await startNode();
   own.coordinator.scripts["watch.start"] = call => call.succeed({ revision: 8 });

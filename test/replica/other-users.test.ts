@@ -8,7 +8,7 @@ import type { CallContext } from "../../src/replica/coordinator/index.js";
 import { ADMIN_TOKEN, type Client, Cluster } from "./cluster.js";
 
 const TTL_MS = 600_000;
-const [LOCK, JOB, QUEUE] = ["app/lock", "app/job", "app/queue"];
+const [LOCK, JOB, QUEUE, SET] = ["app/lock", "app/job", "app/queue", "app/set"];
 const WAITING = { name: LOCK, ttlMs: TTL_MS, waitMs: 500_000 };
 const SAME_KEY: CallContext = { idempotencyKey: "order-42" };
 
@@ -55,6 +55,7 @@ class World extends Cluster {
     own("job.define", { job: JOB, cron: "0 3 29 2 *" });
     own("job.run", { job: JOB });
     const run = own("job.claim", { job: JOB, lease, waitMs: 5_000 });
+    own("partition.join", { name: SET, count: 2, lease });
     own("queue.push", { name: QUEUE, value: "mail" });
     const [item] = own("queue.claim", { name: QUEUE, lease }).items;
     const [waiter] = own("lock.inspect", { name: LOCK }).waiters;
@@ -78,6 +79,7 @@ class World extends Cluster {
         return { key, asked, progress };
       }),
       claimed: this.do("queue.inspect", { name: QUEUE }).claimed,
+      workers: this.do("partition.inspect", { name: SET }).workers,
       events: this.ana.events.length,
       wait: wait.outcome,
     };
@@ -126,6 +128,10 @@ const DENIED: Partial<Record<OperationName, Attempts>> = {
   "election.campaign": ({ lease }) => [{ name: "app/other", lease }],
   "election.proclaim": of => each(of.grants, { value: "x" }),
   "election.resign": of => of.grants,
+  "partition.join": ({ lease }) =>
+    each([{ name: SET }, { name: "app/other" }], { count: 2, lease }),
+  "partition.leave": ({ lease }) => [{ name: SET, lease }],
+  "partition.forget": () => [{ name: SET }],
   "queue.claim": ({ lease }) => [{ name: QUEUE, lease }],
   "queue.extend": of => [of.claim],
   "queue.ack": of => [of.claim],

@@ -1,6 +1,7 @@
 /** The planner, the share stream and the reads of partition sets, on replicas in virtual time. */
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { PartitionSets } from "../../src/state/partition/sets.js";
+import { Skipping } from "../../src/state/skipping.js";
 import { ADMIN_TOKEN, type Client, Cluster } from "./cluster.js";
 
 const name = "feeds";
@@ -156,6 +157,22 @@ describe("the planner", () => {
     s.logs.autoCommit = true;
     s.logs.elect(s.log(1));
     s.loop.advance(1_000);
+    expect(s.sizes()).toEqual([3, 3]);
+  });
+
+  test("waits for an hour after an operator has skipped its plan", () => {
+    const s = new Fleet(1, { tickMs: 500 });
+    const options = { settleMs: 1_000, ttlMs: 7_200_000 };
+    s.worker(options);
+    s.loop.advance(1_000);
+    s.worker(options);
+    vi.spyOn(Skipping.prototype, "next").mockImplementationOnce(function (this: Skipping) {
+      this.isRefused = true;
+      return true;
+    });
+    s.loop.advance(3_590_000);
+    expect([s.sizes(), s.plans()]).toEqual([[0, 6], 2]);
+    s.loop.advance(20_000);
     expect(s.sizes()).toEqual([3, 3]);
   });
 

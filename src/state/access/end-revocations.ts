@@ -7,7 +7,8 @@
  *     12:00:00  `role revoke`: ana may no longer lock "jobs/" and is asked to release jobs/42
  *     12:00:40  `role grant`: she has the permission again and keeps the lock
  *
- * Without this grace period, one wrong command could break all the locks of a fleet.
+ * Without this grace period, one wrong command could break all the locks of a fleet. The user's
+ * workers leave their partition sets immediately, because their waits are cancelled.
  */
 import { isActiveRequest } from "../kv/record.js";
 import { removeInSteps } from "../kv/remove.js";

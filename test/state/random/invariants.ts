@@ -25,6 +25,16 @@ export function wrongLock(machine: StateMachine, name: string, hasGroups: boolea
   return holderCount === 0 && waiterCount > 0 && !mayWait ? "nobody holds it, and some wait" : null;
 }
 
+export function wrongPartitions({ state }: StateMachine, name: string): string | null {
+  const workers = state.partitions.workersOf(name);
+  const count = state.partitions.get(name)?.count ?? 0;
+  if (count === 0 && workers.length > 0) return "has workers but no set";
+  if (workers.some(({ lease }) => !state.leases.has(lease))) return "has a worker without a lease";
+  const assigned = workers.flatMap(({ partitions }) => partitions);
+  if (assigned.some(index => index >= count)) return "assigns a partition beyond its count";
+  return new Set(assigned).size < assigned.length ? "assigns a partition twice" : null;
+}
+
 export function wrongQueue(machine: StateMachine, name: string): string | null {
   const { items } = listQueueItems(machine.state, name, 0, ALL, false);
   const counts = { ready: 0, blocked: 0, delayed: 0, claimed: 0, dead: 0 };

@@ -17,7 +17,7 @@ import { Driver, type Event, restored, type Step } from "../driver.js";
 import { FIRST_CHANGES } from "./access-changes.js";
 import { commandsOf } from "./commands.js";
 import { Dice } from "./dice.js";
-import { wrongLock, wrongQueue } from "./invariants.js";
+import { wrongLock, wrongPartitions, wrongQueue } from "./invariants.js";
 import { NAMES, SEMAPHORE, Subjects } from "./subjects.js";
 
 const TIGHT: Partial<StateLimits> = {
@@ -134,6 +134,7 @@ export class RandomRun {
     const { machine } = this.#live;
     for (const name of [...NAMES, SEMAPHORE]) {
       expect(wrongLock(machine, name, this.#hasGroups), name).toBeNull();
+      expect(wrongPartitions(machine, name), name).toBeNull();
       expect(wrongQueue(machine, name), name).toBeNull();
     }
     const changed = events.flatMap(one =>
