@@ -150,7 +150,7 @@ export const OPERATION_TABLE = {
   "partition.observe": stream("get",      "prompt",   "quorum",  "cheap",     "user",   "quiet", "normal"),
   "partition.list":      read("get",      "prompt",   "quorum",  "search",    "user",   "quiet", "normal"),
   "partition.inspect":   read("get",      "prompt",   "quorum",  "search",    "user",   "quiet", "normal"),
-  "partition.forget":   write("dedup",    "prompt",   "quorum",  "search",    "user",   "audit", "normal"),
+  "partition.forget":   write("dedup",    "prompt",   "quorum",  "cheap",     "user",   "audit", "normal"),
   "queue.push":         write("dedup",    "prompt",   "quorum",  "push",      "user",   "quiet", "normal"),
   "queue.claim":        write("dedup",    "queued",   "quorum",  "cheap",     "user",   "quiet", "normal"),
   "queue.extend":       write("dedup",    "prompt",   "quorum",  "cheap",     "user",   "quiet", "release"),

@@ -303,7 +303,7 @@ class EventStream {
         });
         return;
       case "share": {
-        // The message has no id, because a client that reconnects must start with the current share.
+        // The message has no id, because a reconnecting client must start with the current share.
         const { revision, joined, partitions } = event;
         this.#message(null, null, { revision, joined, partitions });
         return;

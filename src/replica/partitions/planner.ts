@@ -1,6 +1,6 @@
 /**
  * The leader's duty to keep partition sets assigned and even. This file decides when a set is
- * planned, and plan.ts decides what moves. The planner remembers only the sets that are not settled.
+ * planned, and plan.ts decides what moves. The planner remembers only the unsettled sets.
  * A new leader examines every set once, and restarts the settling time of the uneven sets.
  */
 import { DeadlineHeap } from "../../base/deadline-heap.js";
