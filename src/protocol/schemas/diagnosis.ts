@@ -64,7 +64,7 @@ const Code = Type.Union(
     Type.Literal("workers-differ"),
     Type.Literal("job-paused"),
   ],
-  { description: "The kind of finding. See stuck-lock.md and failed-job.md in docs/operating." },
+  { description: "The kind of finding. See docs/reference/findings.md." },
 );
 const Kind = Type.Union([
   Type.Literal("cluster"),
