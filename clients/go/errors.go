@@ -46,9 +46,13 @@ var (
 	// handler's context, which is a [*StoppedError].
 	ErrStopped = errors.New("holdfast: the run was stopped")
 
-	// ErrStuck means that the handlers of a queue's worker are still running long after their
-	// claims have ended. Only a restart of the process can stop them.
+	// ErrStuck means that all handlers of a queue's worker, or any handler of a partition, are
+	// still running long after their claims have ended. Only a restart of the process can stop them.
 	ErrStuck = errors.New("holdfast: all handlers are stuck")
+
+	// ErrHandOver is the [context.Cause] of a handler's context if its partition is about to pass to
+	// another worker. The partition is still held, so the handler can save its progress.
+	ErrHandOver = errors.New("holdfast: the partition is being handed over; stop the work")
 
 	// ErrClosed means that the client was closed.
 	ErrClosed = errors.New("holdfast: the client is closed")

@@ -136,6 +136,8 @@ func (h *hold) markLost(loss LostError) {
 // lose tells the holder that the hold is lost.
 func (h *hold) lose(loss LostError) {
 	h.markLost(loss)
+	// A partition's worker logs the loss of its lease once, instead of once for each partition.
+	h.lossLogged = h.lossLogged || h.lease.session.onSpent != nil && !h.lease.proven
 	// The holder may have found the loss first, by reading the clock.
 	if first := h.loss.Load(); !h.lossLogged && first.cause != ErrClosed {
 		h.lossLogged = true

@@ -25,6 +25,8 @@ type subscription struct {
 	latest  bool
 	next    int64  // the first revision that has not been received, or 0 for the current revision
 	cluster string // the cluster to which next refers
+	// noHistory is true if the operation takes no from, and always starts with the current state.
+	noHistory bool
 }
 
 // A stream receives the events of one request on one connection.
@@ -115,7 +117,7 @@ func (c *Client) followStream(
 
 func (c *Client) newStreamCall(sub *subscription, s *stream) *call {
 	params := maps.Clone(sub.params)
-	if sub.next > 0 {
+	if sub.next > 0 && !sub.noHistory {
 		params["from"] = sub.next
 	}
 	k := newCall(sub.op, params, perConnection)

@@ -42,6 +42,9 @@ type message struct {
 	Revision int64
 	Changes  []wireChange
 	Leader   *wireLeader
+
+	Joined     bool
+	Partitions []int
 }
 
 type welcome struct {

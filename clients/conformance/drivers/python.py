@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import itertools
 import json
 import os
 import sys
@@ -145,12 +146,13 @@ class Driver:
             self.tell(command["as"], event="leader", value=leader and leader.value)
 
     def function(self, name: str, *fields: str) -> Callable[[Any], Awaitable[None]]:
-        """Returns the function that `guard`, `lead`, `consume` and `work` pass to the client."""
+        """Returns the function for `guard`, `lead`, `consume`, `work` and `own`."""
         runs = self.runs[name] = []
+        calls = itertools.count(1)
 
         async def perform(held: Any) -> None:
             described = {field: getattr(held, field) for field in fields}
-            self.tell(name, event="run", token=held.token, **described)
+            self.tell(name, event="run", token=held.token, call=next(calls), **described)
             finished = asyncio.get_running_loop().create_future()
             runs.append(finished)
             while not finished.done():
@@ -161,6 +163,8 @@ class Driver:
                         raise
                     stop = getattr(held, "stopped", None)
                     blame = {} if stop is None else {"by": stop.by, "why": stop.why}
+                    if isinstance(held, aio.Partition):
+                        blame["handOver"] = held.is_held
                     self.tell(name, event="interrupted", token=held.token, **blame)
             if finished.result():
                 await (held.ack() if isinstance(held, aio.Item) else held.done())
@@ -232,6 +236,21 @@ class Driver:
             command, description=command.get("description"), private=command.get("private")
         )
         await job.work(perform, stop=stop, drain=None if drain is None else drain / 1000)
+
+    async def do_own(self, command: dict[str, Any]) -> None:
+        def seconds(field: str) -> Any:
+            return command[field] / 1000 if field in command else None
+
+        name, hf = command["as"], self.clients[command["client"]]
+        stop = self.stops[name] = asyncio.Event()
+        shared = hf.partitions(command["set"], count=command["count"], settle=seconds("settleMs"))
+        await shared.work(
+            self.function(name, "index"),
+            stop=stop,
+            grace=command.get("graceMs", 30_000) / 1000,
+            ttl=seconds("ttlMs"),
+            on_error=lambda _error, _partition: None,
+        )
 
     async def do_once(self, command: dict[str, Any]) -> Any:
         return await self.job(command).claim(command["atMs"])

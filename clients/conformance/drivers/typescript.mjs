@@ -1,6 +1,6 @@
 // The driver for the TypeScript client. It reads commands and reports results as JSON lines.
 import { createInterface } from "node:readline";
-import { connect, RunStoppedError, StuckError } from "holdfast-client";
+import { connect, HandOverAsked, RunStoppedError, StuckError } from "holdfast-client";
 
 /** @type {Map<string, import("holdfast-client").Client>} */
 const clients = new Map();
@@ -20,7 +20,7 @@ const scheduleOf = ({ client, job, cron, everyMs, tz, overlap, onAbandon, ...mor
 };
 const dateOf = ms => (ms === undefined ? undefined : new Date(ms));
 
-/** Returns the function that `guard`, `lead`, `consume` and `work` pass to the client. */
+/** Returns the function that `guard`, `lead`, `consume`, `work` and `own` pass to the client. */
 function functionOf({ as, client, unaware, closes, writes }, describe = () => ({})) {
   runs.set(as, []);
   const hf = clients.get(client);
@@ -31,7 +31,8 @@ function functionOf({ as, client, unaware, closes, writes }, describe = () => ({
     const { signal } = unaware ? new AbortController() : held;
     const interrupted = () => {
       const { by, why } = signal.reason instanceof RunStoppedError ? signal.reason : {};
-      tell(as, { event: "interrupted", token, by, why });
+      const handOver = signal.reason instanceof HandOverAsked;
+      tell(as, { event: "interrupted", token, by, why, handOver });
     };
     tell(as, { event: "run", token, ...describe(held) });
     if (signal.aborted) interrupted();
@@ -139,6 +140,12 @@ const ACTIONS = {
       slot: +run.scheduledAt,
     }));
     return scheduleOf(job).work(perform, { signal, drain: drainMs, onError() {} });
+  },
+  own({ as, client, set, count, settleMs, graceMs, ttlMs }, signal) {
+    let calls = 0;
+    const handle = functionOf({ as }, ({ index }) => ({ index, call: ++calls }));
+    const options = { signal, graceMs, ttlMs, onError() {} };
+    return clients.get(client).partitions(set, { count, settleMs }).work(handle, options);
   },
   once: ({ atMs, ...job }) => scheduleOf(job).claim(atMs),
   repeat: ({ atMs, ...job }) => scheduleOf(job).repeat(dateOf(atMs)),

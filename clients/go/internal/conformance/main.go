@@ -12,6 +12,7 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 	_ "time/tzdata"
 
@@ -38,6 +39,10 @@ type command struct {
 	Params                                      fields
 	Length, Concurrency                         int
 	TTLMs, MarginMs, TimeoutMs, WaitMs, DrainMs *int64
+
+	Set      string
+	Count    int
+	SettleMs *int64
 }
 
 func duration(ms *int64) time.Duration {
@@ -80,6 +85,9 @@ func (c *command) workOptions() []holdfast.WorkOption {
 	options := []holdfast.WorkOption{holdfast.WorkerTTL(duration(c.TTLMs))}
 	if c.DrainMs != nil {
 		options = append(options, holdfast.Drain(duration(c.DrainMs)))
+	}
+	if c.GraceMs != nil {
+		options = append(options, holdfast.Grace(duration(c.GraceMs)))
 	}
 	if c.Concurrency > 0 {
 		options = append(options, holdfast.Concurrency(c.Concurrency))
@@ -159,7 +167,7 @@ func (t *task) tell(what fields) {
 	json.NewEncoder(os.Stdout).Encode(what)
 }
 
-// perform is the function that guard, lead, consume and work pass to the client.
+// perform is the function that guard, lead, consume, work and own pass to the client.
 func (t *task) perform(ctx context.Context, token int64, event fields) error {
 	finish := make(chan error, 1)
 	t.mu.Lock()
@@ -172,6 +180,7 @@ func (t *task) perform(ctx context.Context, token int64, event fields) error {
 		return err
 	case <-ctx.Done():
 		event := fields{"event": "interrupted", "token": token}
+		event["handOver"] = errors.Is(context.Cause(ctx), holdfast.ErrHandOver)
 		if stop := new(holdfast.StoppedError); errors.As(context.Cause(ctx), &stop) {
 			event["by"], event["why"] = stop.By, stop.Why
 		}
@@ -329,6 +338,16 @@ func (t *task) executeLasting(ctx context.Context, hf *holdfast.Client, c *comma
 			return item.Ack(ctx)
 		}
 		return holdfast.NewQueue[any](hf, c.Queue).Work(ctx, handle, c.workOptions()...)
+	case "own":
+		var options []holdfast.PartitionsOption
+		if c.SettleMs != nil {
+			options = append(options, holdfast.Settle(duration(c.SettleMs)))
+		}
+		var calls atomic.Int64
+		handle := func(ctx context.Context, p *holdfast.Partition) error {
+			return t.perform(ctx, p.Token(), fields{"index": p.Index, "call": calls.Add(1)})
+		}
+		return hf.Partitions(c.Set, c.Count, options...).Work(ctx, handle, c.workOptions()...)
 	case "work":
 		handle := func(ctx context.Context, run *holdfast.Run) error {
 			event := fields{"attempt": run.Attempt, "slot": run.ScheduledAt.UnixMilli()}

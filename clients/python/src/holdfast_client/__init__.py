@@ -13,6 +13,7 @@ from . import aio
 from ._aio.election import Leader
 from ._aio.held import YieldAsked
 from ._aio.kv import Written
+from ._aio.partitions import partition_of
 from ._aio.queue import Pushed
 from ._aio.records import Change, Entry
 from ._aio.registry import Member
@@ -22,6 +23,7 @@ from ._sync.held import Held, Item, JobRun, Leadership, Run
 from ._sync.kv import Kv, Listing
 from ._sync.live import LiveMap, Members
 from ._sync.lock import Election, Lock
+from ._sync.partitions import Partition, Partitions
 from ._sync.queue import NumberSequence, Queue
 from ._sync.recipes import Barrier, Counter, DoubleBarrier, Latch, Round
 from ._sync.registry import Registration, Registry
@@ -68,6 +70,8 @@ __all__ = [
     "Members",
     "NumberSequence",
     "OutcomeUnknown",
+    "Partition",
+    "Partitions",
     "Pushed",
     "Queue",
     "Registration",
@@ -85,4 +89,5 @@ __all__ = [
     "YieldAsked",
     "aio",
     "connect",
+    "partition_of",
 ]

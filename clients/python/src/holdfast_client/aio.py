@@ -6,12 +6,14 @@ from ._aio.blocking import run_blocking
 from ._aio.client import Client, connect
 from ._aio.election import Election, Leader
 from ._aio.held import Held, Leadership, Run, YieldAsked
+from ._aio.held_partition import Partition
 from ._aio.item import Item
 from ._aio.job_run import JobRun
 from ._aio.kv import Kv, Listing, Written
 from ._aio.live import LiveMap
 from ._aio.lock import Lock
 from ._aio.own_session import SessionOf as Session
+from ._aio.partitions import Partitions, partition_of
 from ._aio.queue import Pushed, Queue
 from ._aio.recipes import Barrier, Counter, DoubleBarrier, Latch, Round
 from ._aio.records import Change, Entry
@@ -59,6 +61,8 @@ __all__ = [
     "Member",
     "Members",
     "OutcomeUnknown",
+    "Partition",
+    "Partitions",
     "Pushed",
     "Queue",
     "Registration",
@@ -76,5 +80,6 @@ __all__ = [
     "Written",
     "YieldAsked",
     "connect",
+    "partition_of",
     "run_blocking",
 ]

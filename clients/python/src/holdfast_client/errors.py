@@ -126,8 +126,9 @@ class RunStopped(LockLost):
 class Stuck(RuntimeError):
     """A handler is still running although its claim has ended.
 
-    A queue worker passes this error to ``on_error``, and raises it if all handlers stay stuck. It
-    is not a :class:`HoldfastError`, because the process must be restarted instead of retrying.
+    A worker passes this error to ``on_error``, and raises it if all handlers of a queue, or any
+    function of a partition, stay stuck. It is not a :class:`HoldfastError`, because the process
+    must be restarted instead of retrying.
     """
 
 

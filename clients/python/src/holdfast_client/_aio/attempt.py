@@ -13,7 +13,7 @@ from typing import Any, Callable, Literal, NamedTuple
 
 from ..errors import LockLost, invalid
 from .executor_calls import ExecutorCalls
-from .held import Run
+from .held import Held
 from .item import Item
 
 current_attempt: ContextVar[Attempt | None] = ContextVar("holdfast_attempt", default=None)
@@ -63,13 +63,13 @@ async def wait_for_thread(finished: asyncio.Event) -> asyncio.CancelledError | N
 
 
 class Attempt:
-    """One call of a worker's function for an item or a run.
+    """One call of a worker's function for an item, a run or a partition.
 
     The function runs in a task of its own. Its code can therefore cancel anything within its reach
     without cancelling the task that awaits `run`, which only a shutdown of the event loop cancels.
     """
 
-    def __init__(self, held: Item | Run, *, cancels: bool) -> None:
+    def __init__(self, held: Item | Held, *, cancels: bool) -> None:
         """`cancels` is false for work in threads, which cannot be cancelled."""
         self._held = held
         self._cancels = cancels

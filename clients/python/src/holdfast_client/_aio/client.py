@@ -29,6 +29,7 @@ from .job_worker import JobWorker, Workers
 from .kv import Kv
 from .lock import Lock
 from .own_session import SessionOf, lock_on, semaphore_on
+from .partitions import Partitions
 from .queue import Queue
 from .recipes import Barrier, Counter, DoubleBarrier, Latch
 from .registry import Registry
@@ -334,6 +335,14 @@ class Client:
 
     def sequence(self, name: str) -> NumberSequence:
         return NumberSequence(self._open()[0], name)
+
+    def partitions(self, name: str, *, count: int, settle: Duration | None = None) -> Partitions:
+        """Returns the named set of `count` partitions. All workers must pass the same count.
+
+        `settle` is how long the set's workers must stay the same before the cluster takes
+        partitions from a live worker. A new set starts with 5 seconds.
+        """
+        return Partitions(self._open()[1], name, count, settle)
 
     def barrier(self, name: str) -> Barrier:
         """Returns a barrier, which blocks clients while it is closed."""

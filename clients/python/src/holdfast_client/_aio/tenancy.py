@@ -23,6 +23,7 @@ class Tenancy:
 
     _what = "the lock"
     _lost_code = "NOT_HELD"
+    _logs_loss_of_lease = True
     #: The task or thread in which a function or a `with` block is running under this hold.
     runs_in: object = None
     #: True if that function has called `close` itself.
@@ -117,7 +118,8 @@ class Tenancy:
             return
         self.loss = error
         self.stop_cause = self.stop_cause or "interruption"
-        level = logging.DEBUG if self._context.is_closing else logging.WARNING
+        is_quiet = error is self._lease.loss and not self._logs_loss_of_lease
+        level = logging.DEBUG if is_quiet or self._context.is_closing else logging.WARNING
         self._variables.run(log.log, level, "%s: %s", self, error)
         listeners, self._listeners = self._listeners, []
         for callback in listeners:

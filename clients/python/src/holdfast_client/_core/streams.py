@@ -85,6 +85,7 @@ class Stream:
     """One event stream.
 
     If `begins_anew` is true, only the newest event matters, so a gap in the history is harmless.
+    Without `has_history`, the operation takes no `from`, and always starts with the current state.
     """
 
     def __init__(
@@ -95,6 +96,7 @@ class Stream:
         *,
         start: int = 0,
         begins_anew: bool = False,
+        has_history: bool = True,
         denied_ms: float = 60_000,
     ) -> None:
         self._streams = streams
@@ -103,6 +105,7 @@ class Stream:
         #: The first revision that has not been delivered, or 0 to start at the current revision.
         self.next = start
         self._begins_anew = begins_anew
+        self._has_history = has_history
         #: How long to keep retrying with new tokens after a token is rejected.
         self._denied_ms = denied_ms
         self._denied_at = FOREVER
@@ -157,7 +160,7 @@ class Stream:
         revision = int(event.get("revision") or 0)
         if revision < self.next and not self._begins_anew:
             return  # The event was already delivered.
-        self.next = revision + 1
+        self.next = revision + 1 if self._has_history else 0
         self._unread += 1
         self._unread_bytes += size_of(event)
         self.on_item(event)

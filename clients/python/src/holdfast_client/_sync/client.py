@@ -23,6 +23,7 @@ from .bridge import Bridge
 from .connection import Connection
 from .kv import Kv
 from .lock import Election, Lock
+from .partitions import Partitions
 from .queue import Event, NumberSequence, Queue
 from .recipes import Barrier, Counter, DoubleBarrier, Latch
 from .registry import Registry
@@ -224,6 +225,14 @@ class Client(Connection):
 
     def sequence(self, name: str) -> NumberSequence:
         return NumberSequence(self, lambda hf: hf.sequence(name))
+
+    def partitions(self, name: str, *, count: int, settle: Duration | None = None) -> Partitions:
+        """Returns the named set of `count` partitions. All workers must pass the same count.
+
+        `settle` is how long the set's workers must stay the same before the cluster takes
+        partitions from a live worker. A new set starts with 5 seconds.
+        """
+        return Partitions(self, name, count, settle)
 
     def barrier(self, name: str) -> Barrier:
         """Returns a barrier, which blocks clients while it is closed."""

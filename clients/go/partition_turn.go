@@ -1,0 +1,100 @@
+package holdfast
+
+import (
+	"context"
+	"errors"
+	"strconv"
+	"time"
+)
+
+const (
+	firstRestartPause = time.Second
+	// A call of the handler that lasts for longestRestartPause also resets the pause.
+	longestRestartPause = 30 * time.Second
+)
+
+// takeTurn requests a partition's lock, and works until the lock is lost or turn is done.
+func (w *partitionWorker) takeTurn(turn context.Context, index int) {
+	lock := fields{"name": w.set.name + "/" + strconv.Itoa(index)}
+	cl := grantClaim(w.working, "lock.acquire", lock, lockHold, new(grant))
+	// After an unknown outcome, attempt gives up the lease, which ends the membership and turn.
+	switch holds, err := w.session.attempt(turn, cl); {
+	case err == nil:
+		w.keepRunning(turn, &Partition{&Held{holds[0]}, index, w.set.count})
+		holds[0].discard()
+	case turn.Err() != nil:
+	case isTemporary(err) || err.Code == "TOO_MANY_REQUESTS":
+		w.warnOfRetry("holdfast: the worker is requesting a partition again", err)
+		sleep(turn, workerPause)
+	default:
+		w.stop(err)
+	}
+}
+
+// keepRunning calls the handler repeatedly until it is told to stop or has released the lock.
+func (w *partitionWorker) keepRunning(turn context.Context, p *Partition) {
+	pause := firstRestartPause
+	for turn.Err() == nil && p.Err() == nil && w.c.closing.Err() == nil {
+		began := w.c.clock.now()
+		if err := w.callHandler(turn, p); err != nil {
+			w.c.settings.Logger.WarnContext(p.logValues(),
+				"holdfast: the handler of a partition has failed", "name", p.name, "error", err)
+		}
+		if w.c.clock.now()-began >= longestRestartPause {
+			pause = firstRestartPause
+		}
+		select {
+		case <-time.After(pause):
+		case <-turn.Done():
+		case <-p.lost:
+		}
+		pause = min(2*pause, longestRestartPause)
+	}
+}
+
+// callHandler supervises one call. It returns nil for an error that only repeats an order to stop.
+func (w *partitionWorker) callHandler(turn context.Context, p *Partition) error {
+	ctx, tell := context.WithCancelCause(p.ctx.Context)
+	defer tell(nil)
+	result, stuck := make(chan error, 1), make(chan struct{}, 1)
+	w.spawn(p.hold,
+		func() error { return w.handle(&holdContext{ctx, p.hold}, p) },
+		func() { stuck <- struct{}{} },
+		func(err error) { result <- err })
+
+	var graceEnd, patienceEnd <-chan time.Time
+	for moved := turn.Done(); ; {
+		select {
+		case <-moved:
+			p.checkDeadline()
+			tell(ErrHandOver)
+			moved, graceEnd = nil, time.After(w.grace)
+		case <-graceEnd:
+			p.endGrace()
+		case <-stuck:
+			p.logStuck()
+			p.discard()
+			w.update(func() { w.stuck[p.Index] = true })
+			patienceEnd = time.After(stuckTTLs * p.lease.ttl)
+		case <-patienceEnd:
+			w.stop(w.stuckError())
+		case err := <-result:
+			if ctx.Err() != nil && (errors.Is(err, context.Canceled) ||
+				errors.Is(err, ErrHandOver) || errors.Is(err, ErrLost)) {
+				return nil
+			}
+			return err
+		}
+	}
+}
+
+// endGrace releases the lock. A lock that is already lost keeps the margin of that loss instead.
+func (p *Partition) endGrace() {
+	p.c.mu.Lock()
+	defer p.c.mu.Unlock()
+	if p.loss.Load() == nil {
+		const why = "the grace period of its hand-over has ended"
+		p.lose(LostError{Reason: Expired, explanation: why})
+		p.giveBack()
+	}
+}

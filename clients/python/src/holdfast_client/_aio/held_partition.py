@@ -1,0 +1,125 @@
+"""One grant of a partition's lock: the calls of the worker's function, and the hand-over."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import Any, Callable
+
+from .._core.lease import Lease
+from .._core.platform import FOREVER, Fields
+from ..errors import HoldfastError, LockLost
+from .attempt import Attempt
+from .context import Context
+from .held import Held
+from .waiting import wait_for
+
+FIRST_PAUSE = 1.0
+#: A call of the function that lasts this long also resets the pause.
+LONGEST_PAUSE = 30.0
+
+
+class Partition(Held):
+    """An owned partition, which is the held lock ``<set>/<index>``. The worker releases it."""
+
+    # The worker logs the loss of its lease once, instead of once for each partition.
+    _logs_loss_of_lease = False
+
+    def __init__(self, count: int, context: Context, lease: Lease, granted: Fields) -> None:
+        super().__init__(context, lease, granted)
+        #: From 0 to ``count - 1``.
+        self.index = int(self.name.rpartition("/")[2])
+        self.count = count
+        self._hand_over: LockLost | None = None
+        self._told = asyncio.Event()
+        self._attempt: Attempt | None = None
+        self._grace: asyncio.TimerHandle | None = None
+
+    @property
+    def lost(self) -> bool:
+        """True if the function must stop, because the partition is lost or being handed over."""
+        return self._hand_over is not None or super().lost
+
+    @property
+    def is_held(self) -> bool:
+        """Stays true during a hand-over, in which the function can still save its progress."""
+        return self.remaining > 0
+
+    @property
+    def stop_error(self) -> LockLost:
+        """The error that `check` raises once `lost` is true."""
+        return self.loss or self._hand_over or self.unproven()
+
+    def check(self) -> None:
+        """Raises :class:`LockLost` if the function must stop."""
+        if self._hand_over is not None:
+            raise self.stop_error
+        super().check()
+
+    def on_lost(self, callback: Callable[[LockLost], None]) -> None:
+        """Calls `callback` once if the current call of the function must stop."""
+        if self._hand_over is not None:
+            self._context.notify(callback, self._hand_over)
+        else:
+            super().on_lost(callback)
+
+    def lose(self, error: LockLost) -> None:
+        if self.is_over:
+            return
+        super().lose(error)
+        self._told.set()
+        self._cancel_grace()
+        if self._hand_over is not None and self._attempt is not None:
+            self._attempt.cancel()  # The function's cleanup is no longer protected by the lock.
+
+    def stop(self, error: LockLost) -> None:
+        if self.lost:
+            return
+        self._hand_over, self.stop_cause = error, "interruption"
+        self._told.set()
+        listeners, self._listeners = self._listeners, []
+        for callback in listeners:
+            self._context.notify(callback, error)
+        if self.is_released and self._attempt is not None:
+            self._attempt.cancel()  # The release has removed the listeners.
+
+    def begin_hand_over(self, grace: float) -> None:
+        """Tells the function to stop, and releases the lock after `grace` seconds at the latest."""
+        if not self.lost and self._attempt is not None and grace < FOREVER:
+            self._grace = self._context.loop.call_later(grace, self._end_grace)
+        self.stop(LockLost(f"{self.name} is being handed over; stop the work", reason="revoked"))
+
+    def _end_grace(self) -> None:
+        if self.is_released:  # The function has released the lock itself.
+            self._context.loop.call_later(self.stop_within, self.report_if_running)
+        cause = "the grace period of its hand-over has ended"
+        self.lose(LockLost(f"{self.name} is no longer held: {cause}; stop the work"))
+        self.abandon()
+
+    def _cancel_grace(self) -> None:
+        if self._grace is not None:
+            self._grace.cancel()
+
+    def orphan(self) -> None:
+        """Records that the worker no longer waits for the function."""
+        if self._attempt is not None:
+            self._attempt.is_orphaned = True
+
+    async def keep_running(
+        self, work: Callable[[Any], Any], report: Callable[[Exception], None], *, cancels: bool
+    ) -> None:
+        """Calls `work` repeatedly until it is told to stop or has released the lock."""
+        pause = FIRST_PAUSE
+        while not (self.lost or self.is_released or self._context.is_closing):
+            since = self._context.now()
+            self._attempt = Attempt(self, cancels=cancels)
+            error = (await self._attempt.run(work)).error
+            # The listeners of finished calls would otherwise accumulate for as long as the grant.
+            self._attempt, self._listeners, self._on_asked = None, [], []
+            self._cancel_grace()
+            is_echo = self.lost and isinstance(error, HoldfastError) and error.code == "NOT_HELD"
+            if error is not None and not is_echo:
+                report(error)
+            if self._context.now() - since >= LONGEST_PAUSE * 1000:
+                pause = FIRST_PAUSE
+            await wait_for(self._told, pause)
+            pause = min(2 * pause, LONGEST_PAUSE)

@@ -1,0 +1,69 @@
+/** What the conformance scenarios cannot see of a partition worker: its times, signals and logs. */
+import { HandOverAsked, type Partition, partitionOf, StuckError } from "holdfast-client";
+import { expect, test } from "vitest";
+import { begin } from "../testing/begin.js";
+import { read } from "../tidy/repository.js";
+
+const untilTold = ({ signal }: Partition): Promise<void> =>
+  new Promise((_, reject) => signal.addEventListener("abort", () => reject(signal.reason)));
+
+test("keys map to the partitions of the published vectors", () => {
+  for (const { key, count, partition } of JSON.parse(read("clients/conformance/partitions.json"))) {
+    expect(partitionOf(key, count), key).toBe(partition);
+    expect(partitionOf(Buffer.from(key), count), key).toBe(partition);
+  }
+  expect(() => partitionOf(42 as never, 8)).toThrow("key must be");
+  expect(() => partitionOf("a", 0)).toThrow("count must be");
+});
+
+test("the pause before a restart doubles up to 30 s, and each failure is reported", async () => {
+  const t = await begin();
+  const errors: unknown[] = [];
+  const set = t.connect().partitions("s", { count: 1 });
+  void set.work(() => Promise.reject(new Error("boom")), { onError: error => errors.push(error) });
+  await t.advance(500);
+  for (const [at, seconds] of [1, 2, 4, 8, 16, 30, 30].entries()) {
+    await t.advance(seconds * 1000);
+    expect(errors).toHaveLength(at + 2);
+  }
+});
+
+test("a function can write during a hand-over, and loses its lock after the grace period", async () => {
+  const t = await begin();
+  const hf = t.connect({ quiet: true });
+  const stop = new AbortController();
+  const owners: Partition[] = [];
+  const errors: unknown[] = [];
+  const hang = (partition: Partition): Promise<void> => new Promise(() => owners.push(partition));
+  const set = hf.partitions("s", { count: 1 });
+  const options = { signal: stop.signal, onError: (error: unknown) => errors.push(error) };
+  const failure = set.work(hang, options).catch(error => error);
+  await t.advance(500);
+  void set.work(partition => owners.push(partition) && untilTold(partition));
+  stop.abort();
+  await t.advance(29_000);
+  const [first] = owners as [Partition];
+  expect(first.signal.reason).toBeInstanceOf(HandOverAsked);
+  expect([owners.length, first.lossSignal.aborted]).toEqual([1, false]);
+  await t.until(hf.kv.put("position", "1", { heldBy: first }));
+  await t.advance(1500);
+  expect([owners.length, first.lossSignal.aborted]).toEqual([2, true]);
+  expect(await t.until(failure)).toBeInstanceOf(StuckError);
+  expect(errors).toEqual([expect.any(StuckError)]);
+});
+
+test("a lost lease is logged once, and the worker gets its partitions back", async () => {
+  const t = await begin();
+  const warnings: string[] = [];
+  const hf = t.connect({ ttlMs: 5000, logger: { warn: line => warnings.push(line) } });
+  const set = hf.partitions("s", { count: 8 });
+  const work = set.work(untilTold);
+  await t.advance(500);
+  t.loseKeepAlives(hf, true);
+  await t.advance(4000);
+  t.loseKeepAlives(hf, false);
+  await t.advance(5000);
+  expect(await t.until(set.inspect())).toMatchObject({ workers: [{ joined: true }], unowned: [] });
+  await t.until(Promise.all([hf.close(), work]));
+  expect(warnings).toEqual([expect.stringContaining("partitions of s: joining again")]);
+});
