@@ -114,9 +114,9 @@ export const SUITES = [
   {
     name: "languages",
     about: "workers in all three languages together",
-    files: e2e("languages.", "deployment."),
+    files: e2e("languages.", "deployment.", "shared-partitions."),
     needs: ["python", "go"],
-    covers: ["clients/", "bench/languages/", "test/e2e/deployment/"],
+    covers: ["clients/", "bench/languages/", "test/e2e/deployment/", "examples/partitions/"],
   },
   {
     name: "browser",
