@@ -22,6 +22,21 @@ export const FAULTS: readonly Fault[] = [
     step: { processes: 2 },
   },
   {
+    name: "a moved partition gets no grace period",
+    find: /begin_hand_over\(self\._grace\)/,
+    replace: "begin_hand_over(0)",
+    scenario: "a moved partition is released when its function has returned, even if it moves back",
+    step: { untold: "lock.release" },
+  },
+  {
+    name: "a partition worker joins again while a function is running",
+    find: /while len\(self\._turns\) > .*:/,
+    replace: "while False:",
+    scenario:
+      "a partition worker whose lease has ended joins again when its functions have returned",
+    step: { untold: "partition.observe" },
+  },
+  {
     name: "low is the newest id",
     find: /self\._lowest\(\)/,
     replace: 'messages[-1]["id"]',
