@@ -26,7 +26,7 @@ export const FAULTS: readonly Fault[] = [
     find: /begin_hand_over\(self\._grace\)/,
     replace: "begin_hand_over(0)",
     scenario: "a moved partition is released when its function has returned, even if it moves back",
-    step: { untold: "lock.release" },
+    step: { told: "worker", handOver: true },
   },
   {
     name: "a partition worker joins again while a function is running",
