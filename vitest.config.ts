@@ -24,6 +24,7 @@ const PACKAGES: Readonly<Record<string, string>> = {
   "holdfast-protocol": "src/protocol/index.ts",
   "holdfast-protocol/schemas": "src/protocol/schemas/index.ts",
   "holdfast-client": "clients/typescript/node/index.ts",
+  "holdfast-client/opentelemetry": "clients/typescript/opentelemetry/index.ts",
   "holdfast-client/redlock": "clients/typescript/redlock/index.ts",
 };
 

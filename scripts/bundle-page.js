@@ -25,7 +25,7 @@ const withoutErrorTexts = {
 
 /** The parts of the client that the type `PageClient` in src/ui/connection.ts does not offer. */
 const UNUSED =
-  /\/clients\/typescript\/core\/(kv\/kv|kv\/registry|job\/schedule|lock\/election|partition\/partitions)\.ts$/;
+  /\/clients\/typescript\/core\/(hook\/hook|kv\/kv|kv\/registry|job\/schedule|lock\/election|partition\/partitions)\.ts$/;
 
 /** Empties those classes, because a bundler keeps whatever any method of the client refers to. */
 const withoutUnusedClasses = {

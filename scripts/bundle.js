@@ -45,7 +45,11 @@ const commit = () => {
   const { stdout } = spawnSync("git", ["rev-parse", "--short", "HEAD"], { cwd: ROOT });
   return String(stdout ?? "").trim();
 };
-const FOR_NODE = { index: `${CLIENT}/node/index.ts`, redlock: `${CLIENT}/redlock/index.ts` };
+const FOR_NODE = {
+  index: `${CLIENT}/node/index.ts`,
+  redlock: `${CLIENT}/redlock/index.ts`,
+  opentelemetry: `${CLIENT}/opentelemetry/index.ts`,
+};
 const FOR_BROWSERS = { browser: `${CLIENT}/browser/index.ts` };
 
 /** Returns the latest modification time of the files below `path`, ignoring generated files. */
@@ -104,7 +108,7 @@ const importedBuiltins = async () =>
 async function bundle(
   inputs,
   folder,
-  { format = "es", platform = "node", plugins = [], define = {} } = {},
+  { format = "es", platform = "node", plugins = [], define = {}, peers = [] } = {},
 ) {
   const { build } = await import("vite");
   const conditions = ["holdfast-source", "module", platform, "production"];
@@ -124,7 +128,8 @@ async function bundle(
     ssr: {
       target: platform === "browser" ? "webworker" : "node",
       noExternal: true,
-      external: ["bufferutil", "utf-8-validate"], // ws uses these if they are installed.
+      // ws uses the first two if they are installed.
+      external: ["bufferutil", "utf-8-validate", ...peers],
       resolve: { conditions },
     },
     build: {
@@ -221,10 +226,11 @@ function makeTypes() {
 
 async function makeClient() {
   const [esm, cjs] = [`${CLIENT}/dist/esm`, `${CLIENT}/dist/cjs`];
+  const forNode = { define: WITHOUT_NATIVE_PARTS, peers: ["@opentelemetry/api"] };
   const [modules, browserModules, common, browserCommon] = await Promise.all([
-    bundle(FOR_NODE, esm, { define: WITHOUT_NATIVE_PARTS, plugins: [await importedBuiltins()] }),
+    bundle(FOR_NODE, esm, { ...forNode, plugins: [await importedBuiltins()] }),
     bundle(FOR_BROWSERS, esm, { platform: "browser" }),
-    bundle(FOR_NODE, cjs, { format: "cjs", define: WITHOUT_NATIVE_PARTS }),
+    bundle(FOR_NODE, cjs, { ...forNode, format: "cjs" }),
     bundle(FOR_BROWSERS, cjs, { format: "cjs", platform: "browser" }),
     standalone(),
   ]);

@@ -1,6 +1,6 @@
 // Builds the published types, which are the declarations of each entry point and everything it
 // references. They import each other only by relative paths, so that they resolve with any compiler
-// version and settings, and they need no types from other libraries.
+// version and settings, and they need no types from other libraries except peer dependencies.
 import { execFileSync } from "node:child_process";
 import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join, posix } from "node:path";

@@ -114,7 +114,10 @@ export class Player {
     token: ({ token }) => this.#writeToken(String(token)),
     cancelled: step => this.#cancelled(step),
     cluster: ({ cluster }) => {
-      this.#cluster.welcome = { clusterId: cluster };
+      this.#cluster.welcome = { ...this.#cluster.welcome, clusterId: cluster };
+    },
+    supports: ({ supports }) => {
+      this.#cluster.welcome = { ...this.#cluster.welcome, features: supports };
     },
     pause: ({ pause: ms, since }) => {
       const passedMs = since === undefined ? 0 : performance.now() - this.#named(since).atMs;

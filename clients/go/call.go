@@ -52,6 +52,10 @@ type call struct {
 	traits traits
 	policy callPolicy
 	params []byte
+	// labelled is params with an interceptor's labels. It is sent if the cluster can store them.
+	labelled []byte
+	// onPosition, if set, is called with the lock held while the caller is waiting.
+	onPosition func([]LockHolder)
 	// wait is the waitMs parameter, which is added to params when the request is sent. It is
 	// omitted if it is 0. waitEnd is the instant at which a limited wait is over.
 	wait    time.Duration

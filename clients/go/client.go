@@ -115,10 +115,17 @@ func (c *Client) Ready(ctx context.Context) error {
 // not valid UTF-8 appears in a field with the suffix Base64, such as valueBase64.
 func (c *Client) Call(ctx context.Context, op string, params map[string]any, result any) error {
 	k := newCall(op, params, ordinary)
+	if c.settings.Intercept != nil {
+		return c.interceptPush(ctx, k, params, func() error { return c.call(ctx, k, result) })
+	}
+	return c.call(ctx, k, result)
+}
+
+func (c *Client) call(ctx context.Context, k *call, result any) error {
 	timeout := c.timeout(ctx)
 	switch {
 	case k.traits&streamed != 0:
-		return invalid("%s is a stream; use KV.Watch or Election.Observe", op)
+		return invalid("%s is a stream; use KV.Watch or Election.Observe", k.op)
 	case k.traits&blocking != 0:
 		k.policy, timeout = waiting, never
 	}
@@ -127,7 +134,7 @@ func (c *Client) Call(ctx context.Context, op string, params map[string]any, res
 		return err
 	}
 	if result != nil {
-		if err := decode(op, k.result, result); err != nil {
+		if err := decode(k.op, k.result, result); err != nil {
 			return err
 		}
 	}

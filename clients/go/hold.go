@@ -48,6 +48,10 @@ type hold struct {
 	started atomic.Bool
 	// watched is true once the handler has used a method that reveals an order to stop.
 	watched atomic.Bool
+	// operation is set for a worker's attempt if the client has an interceptor. The observation is
+	// set when the handler starts.
+	operation   *Operation
+	observation atomic.Pointer[observation]
 
 	// The client's lock guards these fields.
 	ending *call  // the release, acknowledgement or outcome that has been sent
@@ -101,6 +105,11 @@ func (c *holdContext) Err() error {
 
 // Value notices context.Cause, which finds the cancellable context as a value.
 func (c *holdContext) Value(key any) any {
+	if o := c.hold.observation.Load(); o != nil {
+		if value := o.values.Value(key); value != nil {
+			return value
+		}
+	}
 	value := c.Context.Value(key)
 	if value == any(c.Context) {
 		c.hold.watched.Store(true)
@@ -329,11 +338,18 @@ func (h *hold) releaseAndWait(timeout time.Duration) error {
 // The request is sent even if ctx is already done, because the client would otherwise keep renewing
 // a hold that its holder has given up.
 func (h *hold) settle(ctx context.Context, op string, params fields, timeout time.Duration) error {
+	k := newCall(op, params, settling)
+	if h.c.settings.Intercept != nil {
+		return h.c.interceptPush(ctx, k, params, func() error { return h.settleWith(ctx, k, timeout) })
+	}
+	return h.settleWith(ctx, k, timeout)
+}
+
+func (h *hold) settleWith(ctx context.Context, k *call, timeout time.Duration) error {
 	c, l := h.c, h.lease
 	if ctx.Err() != nil {
 		ctx, timeout = context.WithoutCancel(ctx), min(timeout, releaseWithin)
 	}
-	k := newCall(op, params, settling)
 	k.lease = l
 	if left, err := c.admit(ctx, k, timeout); err == nil {
 		timeout = left

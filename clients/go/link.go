@@ -20,8 +20,10 @@ const (
 type link struct {
 	conn    *conn  // nil while the client is disconnected
 	cluster string // the id of the cluster, once a node has sent a welcome
-	home    int    // the endpoint to dial first, chosen at random among the preferred endpoints
-	last    int    // the endpoint of the current or most recent connection, or -1
+	// features lists the optional features of the whole cluster, according to the connected node.
+	features []string
+	home     int // the endpoint to dial first, chosen at random among the preferred endpoints
+	last     int // the endpoint of the current or most recent connection, or -1
 
 	// stop cancels the search or move in progress. It is nil if there is none.
 	stop     context.CancelFunc
@@ -147,6 +149,7 @@ func (c *Client) adopt(cn *conn) {
 	c.stopSearch() // A call that has just failed may have started another search.
 	c.link.conn, c.link.cluster, c.link.last = cn, cn.welcome.ClusterID, cn.endpoint
 	c.link.openedAt, c.link.probe, c.link.doubt = now, 0, noDoubt
+	c.link.features = cn.welcome.Features
 	clear(c.link.failures)
 	if cn.welcome.isServing(cn.welcome.Leader != "") {
 		c.recovered()

@@ -59,6 +59,11 @@ func Actor(name string) AcquireOption {
 	return func(cl *claim) { cl.params["actor"] = name }
 }
 
+// LockLabels sets labels that are displayed with a lock request, besides [Options.Labels].
+func LockLabels(labels map[string]string) AcquireOption {
+	return func(cl *claim) { cl.params["labels"] = joinLabels(nil, labels) }
+}
+
 // Acquire waits for the lock and returns its holder, which the caller must release. The client
 // keeps the lock until then. Cancelling ctx ends the wait, but does not affect a returned holder.
 //
@@ -97,6 +102,13 @@ func (l *Lock) acquire(ctx, parent context.Context, options []AcquireOption) (*H
 	cl := grantClaim(parent, "lock.acquire", maps.Clone(l.params), lockHold, new(grant))
 	for _, option := range options {
 		option(&cl)
+	}
+	if own, ok := cl.params["labels"].(map[string]string); ok {
+		// A request's labels replace those of its lease.
+		cl.params["labels"] = joinLabels(l.c.settings.Labels, own)
+	}
+	if l.c.settings.Intercept != nil {
+		return l.c.interceptAcquire(ctx, cl)
 	}
 	holds, err := l.c.session.acquire(ctx, cl)
 	if err != nil {

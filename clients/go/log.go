@@ -24,4 +24,9 @@ func (c *Client) warnOnce(ctx context.Context, msg string, args ...any) {
 
 // logValues returns the context for a record about h. It omits the cancellation, because the hold
 // has usually ended and a handler might drop the record.
-func (h *hold) logValues() context.Context { return context.WithoutCancel(h.ctx.Context) }
+func (h *hold) logValues() context.Context {
+	if o := h.observation.Load(); o != nil {
+		return o.values
+	}
+	return context.WithoutCancel(h.ctx.Context)
+}

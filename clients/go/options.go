@@ -71,6 +71,10 @@ type Options struct {
 	// Logger receives reports of outages, lost locks and failed handlers. The default is
 	// [slog.Default].
 	Logger *slog.Logger
+
+	// Intercept observes lock requests, pushes and the attempts of workers. The module holdfastotel
+	// provides an interceptor for OpenTelemetry.
+	Intercept Interceptor
 }
 
 const maxTTL = 24 * time.Hour

@@ -1,6 +1,7 @@
 package holdfast
 
 import (
+	"slices"
 	"strconv"
 	"time"
 )
@@ -65,7 +66,11 @@ func (c *Client) nextFrame(buf []byte) []byte {
 		if k.state != unsent {
 			continue
 		}
-		size := len(k.params)
+		params := k.params
+		if k.labelled != nil && slices.Contains(c.link.features, "itemLabels") {
+			params = k.labelled
+		}
+		size := len(params)
 		frameFull := len(buf) > 0 && len(buf)+size > largeBytes
 		tooMuch := k.is(limited) && o.bytesInFlight > 0 && o.bytesInFlight+size > maxBytesInFlight
 		paused := c.link.paused && k.op != "lease.keepalive"
@@ -73,6 +78,8 @@ func (c *Client) nextFrame(buf []byte) []byte {
 			rest = append(rest, k)
 			continue
 		}
+		// Only the first attempt decides about labels, because a retry must be the same request.
+		k.params, k.labelled = params, nil
 		var low int64
 		if len(buf) == 0 {
 			low = c.calls.lowest()

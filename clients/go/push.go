@@ -36,6 +36,15 @@ func Dedupe(key string, window time.Duration) PushOption {
 	}
 }
 
+// Labels stores up to 16 labels with the item. Each value may have 256 bytes.
+func Labels(labels map[string]string) PushOption {
+	return func(item fields) {
+		if labels != nil {
+			item["labels"] = joinLabels(nil, labels)
+		}
+	}
+}
+
 // PushHeldBy makes a push fail with [ErrLost] unless holder still holds its lock or item.
 func PushHeldBy(holder Holder) PushOption {
 	return func(item fields) { item["heldBy"] = holder.guard() }

@@ -46,6 +46,7 @@ type wireItem struct {
 	ID, Token, AgeMs int64
 	Attempt          int
 	Group, Error     string
+	Labels           map[string]string
 }
 
 // claim also returns the time until the rate limit allows a claim, if only that limit prevented
@@ -104,7 +105,7 @@ func (q *Queue[T]) claim(
 func (q *Queue[T]) decodeItem(h *hold, w *wireItem) *Item[T] {
 	item := &Item[T]{
 		hold: h, ID: w.ID, Attempt: w.Attempt, Group: w.Group, Age: fromMillis(w.AgeMs),
-		LastError: w.Error,
+		LastError: w.Error, Labels: w.Labels,
 	}
 	err := protect(func() (err error) {
 		item.Value, err = q.codec.Decode(w.value())
@@ -137,6 +138,7 @@ type Item[T any] struct {
 	// Attempt is the number of this attempt, starting at 1.
 	Attempt int
 	Group   string
+	Labels  map[string]string
 	// Age is the time between the push and the claim.
 	Age time.Duration
 	// LastError is the error that the previous attempt reported.

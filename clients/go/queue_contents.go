@@ -30,6 +30,7 @@ type StoredItem struct {
 	ID      int64
 	State   string // "ready", "blocked", "delayed", "claimed" or "dead"
 	Group   string
+	Labels  map[string]string
 	Data    []byte        // the encoded value
 	Attempt int           // the number of times that the item has been claimed
 	Error   string        // the error of the last failed attempt

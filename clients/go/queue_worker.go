@@ -3,6 +3,7 @@ package holdfast
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -164,6 +165,12 @@ func (w *queueWorker[T]) start(item *Item[T]) {
 			}
 		})
 	}
+	if w.c.settings.Intercept != nil {
+		item.operation = &Operation{
+			Kind: OperationProcess, Name: item.name, ID: item.ID, Attempt: item.Attempt,
+			Labels: maps.Clone(item.Labels),
+		}
+	}
 	handle := func() error { return w.handle(item.Context(), item) }
 	w.spawn(item.hold, handle, onStuck, func(err error) {
 		w.finish(item, err)
@@ -174,6 +181,7 @@ func (w *queueWorker[T]) start(item *Item[T]) {
 // finish reports the result of the handler to the cluster.
 func (w *queueWorker[T]) finish(item *Item[T], failure error) {
 	warn := func(msg string, err error) {
+		item.noteFailure(err)
 		w.c.settings.Logger.WarnContext(item.logValues(), "holdfast: "+msg,
 			"queue", item.name, "id", item.ID, "attempt", item.Attempt, "error", err)
 	}

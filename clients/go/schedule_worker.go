@@ -172,6 +172,11 @@ func (w *jobWorker) start(run *Run, limit time.Duration) {
 		}
 	}()
 
+	if w.c.settings.Intercept != nil {
+		run.operation = &Operation{
+			Kind: OperationRun, Name: run.Job, ID: run.ScheduledAt.UnixMilli(), Attempt: run.Attempt,
+		}
+	}
 	handle := func() error { return w.handle(run.Context(), run) }
 	w.spawn(run.hold, handle, run.logStuck, func(returned error) {
 		verdict, failure := judge(run.hold, returned)
@@ -190,6 +195,7 @@ func (w *jobWorker) start(run *Run, limit time.Duration) {
 }
 
 func (w *jobWorker) finish(run *Run, verdict verdict, failure error) {
+	run.noteFailure(failure)
 	log := w.c.settings.Logger.With(
 		"job", run.Job, "scheduledAt", run.ScheduledAt, "attempt", run.Attempt)
 	if failure != nil && verdict != workInterrupted {
@@ -201,6 +207,7 @@ func (w *jobWorker) finish(run *Run, verdict verdict, failure error) {
 		run.releaseAndWait(releaseWithin)
 	default:
 		if err := w.record(run, failure); err != nil {
+			run.noteFailure(err)
 			log.WarnContext(run.logValues(), "holdfast: the outcome of a run could not be recorded",
 				"error", err)
 		}

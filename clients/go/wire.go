@@ -42,6 +42,8 @@ type message struct {
 	Revision int64
 	Changes  []wireChange
 	Leader   *wireLeader
+	Holders  []LockHolder
+	Features []string
 
 	Joined     bool
 	Partitions []int
@@ -50,6 +52,7 @@ type message struct {
 type welcome struct {
 	ClusterID, NodeID, Leader string
 	Leases                    []leaseStatus
+	Features                  []string
 	PaceMs                    float64
 	Serving                   *bool
 }

@@ -95,7 +95,17 @@ export interface ErrorMessage {
 }
 /** The events as sent to clients. */
 export type EventMessage = WireForm<PushedEvent>;
-export type ServerMessage = WelcomeMessage | AnswerMessage | ErrorMessage | EventMessage;
+/** The cluster has gained a feature since the welcome. The list replaces that of the welcome. */
+export interface FeaturesEvent {
+  readonly event: "features";
+  readonly features: readonly string[];
+}
+export type ServerMessage =
+  | WelcomeMessage
+  | FeaturesEvent
+  | AnswerMessage
+  | ErrorMessage
+  | EventMessage;
 
 // Events, as represented within a node (where strings are byte strings).
 

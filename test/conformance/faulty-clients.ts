@@ -37,6 +37,20 @@ export const FAULTS: readonly Fault[] = [
     step: { untold: "partition.observe" },
   },
   {
+    name: "a hook's labels are sent to an older node",
+    find: / and "itemLabels" in self\.features/,
+    replace: "",
+    scenario: "the first attempt of a push decides whether it has a hook's labels",
+    step: { request: "first" },
+  },
+  {
+    name: "a retry gains a hook's labels",
+    find: /call\.params, call\.labelled = params, None/,
+    replace: "call.params = params",
+    scenario: "the first attempt of a push decides whether it has a hook's labels",
+    step: { request: "second" },
+  },
+  {
     name: "low is the newest id",
     find: /self\._lowest\(\)/,
     replace: 'messages[-1]["id"]',

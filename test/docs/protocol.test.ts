@@ -258,7 +258,7 @@ describe("the protocol reference", () => {
       ]),
     );
     const known = [...EVENTS].map(([event, fields]) => [event, [...fields].sort()] as const);
-    expect(known.length).toBe(10);
+    expect(known.length).toBe(11);
     for (const [event, fields] of known) expect([event, told.get(event)]).toEqual([event, fields]);
   });
 

@@ -4,7 +4,15 @@
  * file that is missing from the package.
  */
 import { execFile } from "node:child_process";
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
 import { promisify } from "node:util";
@@ -193,6 +201,15 @@ describe("holdfast-client, installed alone,", () => {
       flags,
     });
     expect([modules, common]).toEqual(["function,function", "function,function"]);
+  });
+
+  test("loads its OpenTelemetry adapter with the application's copy of the API", async () => {
+    const code = `const { openTelemetry } = require("holdfast-client/opentelemetry");
+      console.log(typeof openTelemetry());`;
+    await expect(run(installed, ["c.cjs", code])).rejects.toThrow("@opentelemetry/api");
+    const api = "node_modules/@opentelemetry/api";
+    cpSync(join(ROOT, api), join(installed.directory, api), { recursive: true });
+    expect(await run(installed, ["c.cjs", code])).toBe("function");
   });
 
   test("loads where Node lets programs read their own folder only", async () => {

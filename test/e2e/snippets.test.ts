@@ -22,6 +22,7 @@ const PAGES = [
   "docs/guides/partitions.md",
   "docs/guides/queues.md",
   "docs/guides/services.md",
+  "docs/guides/tracing.md",
 ];
 const LIMIT_MS = 180_000;
 

@@ -18,6 +18,7 @@ PAGES = [
     "README.md",
     "clients/python/README.md",
     "docs/guides/celery.md",
+    "docs/guides/tracing.md",
     "docs/guides/migrating-from-redis-py.md",
 ]
 

@@ -29,6 +29,7 @@ const ENTRIES = [
   "clients/conformance/scenario.ts",
   "clients/typescript/browser/index.ts",
   "clients/typescript/node/index.ts",
+  "clients/typescript/opentelemetry/index.ts",
   "clients/typescript/redlock/index.ts",
   "src/cli/held/watchdog.ts",
   "src/cli/main.ts",

@@ -113,6 +113,7 @@ export const PROJECTS: Readonly<Record<string, Project>> = {
     CLIENT_PACKAGES,
   ),
   "clients/typescript/redlock": open(["src/protocol", "clients/typescript/core"]),
+  "clients/typescript/opentelemetry": open(["clients/typescript/core"], ["@opentelemetry/api"]),
   bench: open(
     [...ALL_OF_SRC, "src/server", ...CLIENT],
     ["ioredis", "msgpackr", "redlock", "undici", "ws"],

@@ -8,8 +8,10 @@ import json
 import os
 import sys
 import threading
-from collections.abc import Awaitable
+from collections.abc import Awaitable, Iterator
+from contextlib import contextmanager
 from datetime import datetime, timezone
+from functools import partial
 from typing import Any, Callable
 
 from holdfast_client import HoldfastError, Stuck, Tls, aio, connect
@@ -64,11 +66,37 @@ class Driver:
             "token": command.get("fixedToken"),
             "preferred_endpoints": command.get("preferredEndpoints"),
             "tls": Tls() if command.get("tls") else None,
+            "labels": command.get("labels"),
         }
+        if "hook" in command:
+            how["intercept"] = partial(self.hook, command["as"], command["hook"])
         if "marginMs" in command:
             how["margin"] = command["marginMs"] / 1000
         self.endpoints[command["as"]] = command["endpoints"]
         self.clients[command["as"]] = aio.connect(command["endpoints"], **how)
+
+    @contextmanager
+    def hook(self, client: str, how: dict[str, Any], operation: aio.Operation) -> Iterator[None]:
+        fault, failed = how.get("fault"), False
+        if fault == "before":
+            raise RuntimeError("a faulty hook")
+        if fault == "skips":
+            return
+        seen = {"kind": operation.kind, "name": operation.name, "labels": dict(operation.labels)}
+        operation.labels.update(how.get("adds", {}))
+        try:
+            yield
+        except Exception:
+            failed = True
+            if fault is None:
+                raise
+        finally:
+            holders = [holder["labels"] for holder in operation.holders]
+            self.tell(f"{client}hook", event="observed", failed=failed, holders=holders, **seen)
+        if fault == "twice":
+            yield
+        if fault == "after":
+            raise RuntimeError("a faulty hook")
 
     async def do_ready(self, command: dict[str, Any]) -> None:
         await self.clients[command["client"]].ready()
@@ -81,7 +109,9 @@ class Driver:
     async def do_acquire(self, command: dict[str, Any]) -> aio.Held:
         wait = command.get("waitMs")
         lock = self.clients[command["client"]].lock(
-            command["lock"], wait=None if wait is None else wait / 1000
+            command["lock"],
+            wait=None if wait is None else wait / 1000,
+            labels=command.get("labels"),
         )
         held = await lock.acquire()
         name = command["as"]
@@ -103,7 +133,7 @@ class Driver:
 
     async def do_push(self, command: dict[str, Any]) -> None:
         queue = self.clients[command["client"]].queue(command["queue"])
-        await queue.push(command["value"], group=command.get("group"))
+        await queue.push(command["value"], group=command.get("group"), labels=command.get("labels"))
 
     async def do_batch(self, command: dict[str, Any]) -> None:
         queue = self.clients[command["client"]].queue(command["queue"])

@@ -48,6 +48,22 @@ function functionOf({ as, client, unaware, closes, writes }, describe = () => ({
   };
 }
 
+function hookOf(client, { adds, fault }) {
+  return async (operation, next) => {
+    if (fault === "before") throw new Error("a faulty hook");
+    if (fault === "skips") return;
+    const labels = { ...operation.labels };
+    Object.assign(operation.labels, adds);
+    const error = await next().catch(thrown => thrown);
+    if (fault === "twice") await next().catch(() => {});
+    const { kind, name } = operation;
+    const holders = (operation.holders ?? []).map(holder => holder.labels);
+    tell(`${client}hook`, { event: "observed", kind, name, labels, holders, failed: !!error });
+    if (fault === "after") throw new Error("a faulty hook");
+    if (error && fault !== "swallows") throw error;
+  };
+}
+
 const ACTIONS = {
   connect({
     as,
@@ -59,13 +75,24 @@ const ACTIONS = {
     tokenFile,
     fixedToken,
     tls,
+    labels,
+    hook,
   }) {
     const margin = marginMs === undefined ? {} : { marginMs };
     const security = { token: fixedToken, tls: tls ? {} : undefined };
+    const intercept = hook && hookOf(as, hook);
     process.env.HOLDFAST_AUTH_TOKEN_FILE = tokenFile ?? "";
     clients.set(
       as,
-      connect(endpoints, { ttlMs, timeoutMs, preferredEndpoints, ...margin, ...security }),
+      connect(endpoints, {
+        ttlMs,
+        timeoutMs,
+        preferredEndpoints,
+        ...margin,
+        ...security,
+        labels,
+        intercept,
+      }),
     );
   },
   ready: ({ client }) => clients.get(client).ready(),
@@ -73,7 +100,7 @@ const ACTIONS = {
   async acquire({ as, client, lock, ...how }, signal) {
     const held = await clients
       .get(client)
-      .lock(lock)
+      .lock(lock, { labels: how.labels })
       .acquire({ ...waiting(how), signal });
     const lost = () => tell(as, { event: "lost", reason: held.signal.reason.reason });
     if (held.signal.aborted) lost();
@@ -92,8 +119,8 @@ const ACTIONS = {
   async delete({ client, key, of }) {
     await clients.get(client).kv.delete(key, of === undefined ? {} : { heldBy: results.get(of) });
   },
-  async push({ client, queue, value, group }) {
-    await clients.get(client).queue(queue).push(value, { group });
+  async push({ client, queue, value, group, labels }) {
+    await clients.get(client).queue(queue).push(value, { group, labels });
   },
   async batch({ client, queue, items, group, of }) {
     const options = { group, heldBy: results.get(of) };

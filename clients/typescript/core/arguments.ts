@@ -19,6 +19,13 @@ export function checkText(parameter: string, value: unknown): void {
   if (typeof value !== "string") throw invalid(parameter, "a string");
 }
 
+/** Throws `INVALID_PARAMETER` unless `labels` is an object of strings. */
+export function checkLabels(labels: unknown): void {
+  const isText = (value: unknown): boolean => value === undefined || typeof value === "string";
+  if (typeof labels !== "object" || labels === null || !Object.values(labels).every(isText))
+    throw invalid("labels", "an object of strings");
+}
+
 /**
  * Converts a string or an array of strings to an array. Throws `INVALID_PARAMETER` for anything
  * else, using `expected` in the message.

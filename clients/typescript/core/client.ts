@@ -5,7 +5,7 @@ import {
   type WireParamsOf,
   type WireResultOf,
 } from "holdfast-protocol";
-import { checkOptions, checkText, invalid } from "./arguments.js";
+import { checkLabels, checkOptions, checkText, invalid } from "./arguments.js";
 import { bound, boundSource } from "./base/scope.js";
 import { ClusterImpl } from "./cluster/cluster.js";
 import type { Cluster, Leases } from "./cluster/cluster-types.js";
@@ -27,13 +27,20 @@ import type { Renewal } from "./connection/renewal.js";
 import { Service } from "./connection/service.js";
 import { ClientContext, isTimeLimit } from "./context.js";
 import type { HoldfastError } from "./errors.js";
+import { Hook } from "./hook/hook.js";
 import { listJobs } from "./job/job-control.js";
 import type { JobInfo, Schedule, ScheduleOptions } from "./job/job-types.js";
 import { KvImpl } from "./kv/kv.js";
 import type { Kv, Registry } from "./kv/kv-types.js";
 import { RegistryImpl } from "./kv/registry.js";
 import { infoOf } from "./lock/lock.js";
-import type { Election, Lock, LockOptions, LockSummary } from "./lock/lock-types.js";
+import type {
+  Election,
+  Lock,
+  LockOptions,
+  LockSummary,
+  SemaphoreOptions,
+} from "./lock/lock-types.js";
 import { ClientLog, withLogger } from "./log.js";
 import type { Partitions, PartitionsOptions } from "./partition/partition-types.js";
 import { PartitionsImpl } from "./partition/partitions.js";
@@ -67,6 +74,7 @@ const CONNECT_OPTIONS = new Set([
   "preferredEndpoints",
   "logger",
   "quiet",
+  "intercept",
 ]);
 const SESSION_OPTIONS = new Set(["ttlMs", "marginMs"]);
 
@@ -162,6 +170,7 @@ class ClientImpl implements Client {
       timeoutMs,
       shown,
       log,
+      options.intercept === undefined ? null : new Hook(platform, log, options.intercept),
     );
     this.#context = context;
     this.#session = new SessionImpl(context, times, true);
@@ -177,7 +186,7 @@ class ClientImpl implements Client {
     return this.#session.lock(name, options);
   }
 
-  semaphore(name: string, options: { readonly permits: number }): Lock {
+  semaphore(name: string, options: SemaphoreOptions): Lock {
     return this.#session.semaphore(name, options);
   }
 
@@ -409,10 +418,7 @@ function showsQuorum(error: unknown, hasCredentials: boolean): boolean {
  */
 function checkShown({ owner, labels }: ConnectOptions): void {
   if (owner !== undefined) checkText("owner", owner);
-  if (labels === undefined) return;
-  const isText = (value: unknown): boolean => value === undefined || typeof value === "string";
-  if (typeof labels !== "object" || labels === null || !Object.values(labels).every(isText))
-    throw invalid("labels", "an object of strings");
+  if (labels !== undefined) checkLabels(labels);
 }
 
 interface Listed {

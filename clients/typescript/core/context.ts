@@ -2,6 +2,7 @@
 import type { OperationName } from "holdfast-protocol";
 import { invalid, isSignal } from "./arguments.js";
 import type { HoldfastError } from "./errors.js";
+import type { Hook } from "./hook/hook.js";
 import type { ClientLog } from "./log.js";
 import type { Platform } from "./platform.js";
 import { Call, type Decode, type Fields } from "./request/call.js";
@@ -13,6 +14,7 @@ import type { CallOptions } from "./types.js";
 export class ClientContext {
   readonly platform: Platform;
   readonly log: ClientLog;
+  readonly hook: Hook | null;
   readonly requests: Requests;
   readonly keepAlive: LeaseKeepAlive;
   readonly functions: RunningFunctions;
@@ -39,7 +41,9 @@ export class ClientContext {
     /** The `owner` and `labels` options, if the caller gave them. */
     shown: Readonly<Record<string, unknown>>,
     log: ClientLog,
+    hook: Hook | null,
   ) {
+    this.hook = hook;
     this.log = log;
     this.platform = platform;
     this.requests = requests;
@@ -78,7 +82,11 @@ export class ClientContext {
   run(call: Call, options: CallOptions | undefined): Promise<unknown> {
     const refusal = this.refusal(options);
     if (refusal !== null) return this.requests.refuse(call, refusal);
-    return this.requests.run(call, options?.timeoutMs ?? this.timeoutMs, options?.signal);
+    const { hook, requests } = this;
+    const timeoutMs = options?.timeoutMs ?? this.timeoutMs;
+    if (hook === null) return requests.run(call, timeoutMs, options?.signal);
+    // A closure would allocate its variables even for a client without a hook.
+    return hook.request(call, requests.run.bind(requests, call, timeoutMs, options?.signal));
   }
 
   /** Returns `options` with the timeout reduced by the time spent since `sinceMs`. */

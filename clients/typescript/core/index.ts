@@ -16,6 +16,7 @@ export {
   WaitTimeoutError,
   YieldAsked,
 } from "./errors.js";
+export type * from "./hook/hook-types.js";
 export type * from "./job/job-types.js";
 export type * from "./kv/kv-types.js";
 export type * from "./lock/lock-types.js";

@@ -5,9 +5,16 @@
  */
 import type { OperationName, WireParamsOf, WireResultOf } from "holdfast-protocol";
 import type { Cluster, Leases } from "./cluster/cluster-types.js";
+import type { Interceptor } from "./hook/hook-types.js";
 import type { JobInfo, Schedule, ScheduleOptions } from "./job/job-types.js";
 import type { Kv, Registry } from "./kv/kv-types.js";
-import type { Election, Lock, LockOptions, LockSummary } from "./lock/lock-types.js";
+import type {
+  Election,
+  Lock,
+  LockOptions,
+  LockSummary,
+  SemaphoreOptions,
+} from "./lock/lock-types.js";
 import type { Partitions, PartitionsOptions } from "./partition/partition-types.js";
 import type { Key, Value } from "./protocol/text.js";
 import type { Queue, QueueCodec, Sequence } from "./queue/queue-types.js";
@@ -69,6 +76,11 @@ export interface ConnectOptions {
   readonly logger?: Logger;
   /** Omits losses and outages from the log, for a program that reports them. Default: false. */
   readonly quiet?: boolean;
+  /**
+   * Observes lock requests, pushes and the attempts of workers. For tracing, pass `openTelemetry()`
+   * from `holdfast-client/opentelemetry`.
+   */
+  readonly intercept?: Interceptor;
 }
 
 export interface CallOptions {
@@ -92,7 +104,7 @@ export interface Coordination {
    * number fails with `RULE_MISMATCH`. The holders of a semaphore are not ordered, so their tokens
    * cannot be used for fencing. Guard writes with `heldBy` instead.
    */
-  semaphore(name: string, options: { readonly permits: number }): Lock;
+  semaphore(name: string, options: SemaphoreOptions): Lock;
   /**
    * Returns the election with this name. An election and a lock with the same name are the same
    * resource.

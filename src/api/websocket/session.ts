@@ -68,6 +68,8 @@ export class FrameSession {
   /** Queues the welcome. Set only while the welcome waits for the response to a keep-alive. */
   #greetNow: (() => void) | null = null;
   #open = true;
+  /** The number of features that the client knows. No event may precede the welcome. */
+  #announced = Number.POSITIVE_INFINITY;
 
   constructor(context: SessionContext, sink: SessionSink) {
     this.#context = context;
@@ -191,6 +193,7 @@ export class FrameSession {
     }
     const { op, cancel, hello } = message;
     if (op !== undefined) {
+      if (op === "queue.push" || op === "kv.txn") this.#announceFeatures();
       this.#calls.start(readRequest(message), this.#hello.client, nowMs);
       return;
     }
@@ -212,6 +215,14 @@ export class FrameSession {
     const { serving } = this.#context.coordinator;
     this.#staleStreams.stop();
     this.#queue({ id, ok: { serving: serving.probe(), paceMs: serving.paceMs } }, 0);
+  }
+
+  /** A connection that outlasts a rolling upgrade would otherwise never trace its pushes. */
+  #announceFeatures(): void {
+    const { features } = this.#context.coordinator;
+    if (features.length <= this.#announced) return;
+    this.#announced = features.length;
+    this.#queue({ event: "features", features }, 0);
   }
 
   #isOutdated(): boolean {
@@ -246,6 +257,7 @@ export class FrameSession {
     if (hello.leases.length > 0) this.#connection.attachLeases(hello.leases);
     const send = (welcome: Welcome): void => {
       this.#greetNow = null;
+      this.#announced = welcome.features?.length ?? 0;
       if (this.#open) this.#queue({ welcome: this.#context.codec.encode(welcome) }, 0);
     };
     const isRenewing = isRecord(next) && next.op === "lease.keepalive";

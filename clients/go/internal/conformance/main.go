@@ -30,6 +30,8 @@ type command struct {
 	Error                                       *string
 	Value                                       any
 	Items                                       []command
+	Labels                                      map[string]string
+	Hook                                        *hook
 	FixedToken                                  string
 	TLS, Settles, Unaware, Closes, Writes       bool
 	TZ, OnAbandon                               string
@@ -60,10 +62,11 @@ func (c *command) text() string {
 }
 
 func (c *command) pushOptions() []holdfast.PushOption {
-	if c.Group == "" {
-		return nil
+	options := []holdfast.PushOption{holdfast.Labels(c.Labels)}
+	if c.Group != "" {
+		options = append(options, holdfast.Group(c.Group))
 	}
-	return []holdfast.PushOption{holdfast.Group(c.Group)}
+	return options
 }
 
 // watched returns the context that the command's function consults.
@@ -74,11 +77,14 @@ func (c *command) watched(ctx context.Context) context.Context {
 	return ctx
 }
 
-func (c *command) acquireOptions() []holdfast.AcquireOption {
-	if c.WaitMs == nil {
-		return nil
+func (c *command) acquireOptions() (options []holdfast.AcquireOption) {
+	if c.WaitMs != nil {
+		options = append(options, holdfast.Wait(duration(c.WaitMs)))
 	}
-	return []holdfast.AcquireOption{holdfast.Wait(duration(c.WaitMs))}
+	if c.Labels != nil {
+		options = append(options, holdfast.LockLabels(c.Labels))
+	}
+	return options
 }
 
 func (c *command) workOptions() []holdfast.WorkOption {
@@ -440,7 +446,7 @@ func connect(c *command) (*holdfast.Client, error) {
 		config = new(tls.Config)
 	}
 	return holdfast.Connect(holdfast.Options{
-		Token: c.FixedToken, TLS: config,
+		Token: c.FixedToken, TLS: config, Labels: c.Labels, Intercept: c.Hook.interceptor(c.As),
 		Endpoints: c.Endpoints, PreferredEndpoints: c.PreferredEndpoints,
 		TokenFile: c.TokenFile, Timeout: duration(c.TimeoutMs),
 		TTL: cmp.Or(duration(c.TTLMs), 6*time.Second), Margin: duration(c.MarginMs),

@@ -17,6 +17,7 @@ from ._aio.partitions import partition_of
 from ._aio.queue import Pushed
 from ._aio.records import Change, Entry
 from ._aio.registry import Member
+from ._hook import Interceptor, Operation
 from ._settings import Tls
 from ._sync.client import Client, connect
 from ._sync.held import Held, Item, JobRun, Leadership, Run
@@ -54,6 +55,7 @@ __all__ = [
     "Entry",
     "Held",
     "HoldfastError",
+    "Interceptor",
     "Item",
     "Job",
     "JobRun",
@@ -69,6 +71,7 @@ __all__ = [
     "Member",
     "Members",
     "NumberSequence",
+    "Operation",
     "OutcomeUnknown",
     "Partition",
     "Partitions",

@@ -18,6 +18,7 @@ from ._core.discovery import Memory
 from ._core.endpoints import LOCAL, preferred_among, shown, urls_of
 from ._durations import Duration, ms_of
 from ._files import is_private_ca, read_token
+from ._hook import Hook, Interceptor
 from .errors import invalid
 
 log = logging.getLogger("holdfast")
@@ -59,6 +60,7 @@ class Settings:
     discover: Sequence[HostPattern] | None = None
     #: The URLs that the client uses whenever it can.
     preferred: Sequence[str] = ()
+    hook: Hook | None = None
     discovered: Memory = field(default_factory=Memory)
     #: The context of the call to `connect`, in which a token or password function runs.
     variables: Context = field(default_factory=copy_context)
@@ -123,6 +125,7 @@ def settings_from(
     labels: Mapping[str, str] | None,
     discover: Union[bool, str, Sequence[str], None] = None,
     preferred_endpoints: Union[str, Sequence[str], None] = None,
+    intercept: Interceptor | None = None,
 ) -> Settings:
     told = endpoints or os.environ.get("HOLDFAST_ENDPOINTS")
     if token is None and user is None:
@@ -151,6 +154,7 @@ def settings_from(
         tls=tls,
         owner=owner,
         labels=labels or {},
+        hook=None if intercept is None else Hook(intercept),
         discover=patterns_of(discover),
     )
 

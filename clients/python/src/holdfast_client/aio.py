@@ -20,6 +20,7 @@ from ._aio.records import Change, Entry
 from ._aio.registry import Member, Members, Registration, Registry
 from ._aio.schedule import Job, Schedule
 from ._aio.sequence import Sequence
+from ._hook import Interceptor, Operation
 from ._settings import Tls
 from ._values import JSON, RAW, Codec
 from .errors import (
@@ -46,6 +47,7 @@ __all__ = [
     "Entry",
     "Held",
     "HoldfastError",
+    "Interceptor",
     "Item",
     "Job",
     "JobRun",
@@ -60,6 +62,7 @@ __all__ = [
     "LockLost",
     "Member",
     "Members",
+    "Operation",
     "OutcomeUnknown",
     "Partition",
     "Partitions",

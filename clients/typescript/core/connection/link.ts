@@ -35,6 +35,8 @@ const REASONS: Readonly<Record<Doubt, string>> = {
 type State = "down" | "open" | "changing" | "closed";
 
 export class Link {
+  /** Whether the connected node has reported that the whole cluster can store item labels. */
+  hasItemLabels = false;
   readonly policy: Policy = new Policy();
   readonly #platform: Platform;
   readonly #options: LinkOptions;
@@ -236,6 +238,7 @@ export class Link {
     this.#wire = wire;
     this.#at = attempt.target.at;
     this.#clusterId = welcome.clusterId;
+    this.hasItemLabels = welcome.features?.includes("itemLabels") === true;
     this.#state = "open";
     this.#openedAtMs = this.#platform.monotonicMs();
     this.#failures.clear();

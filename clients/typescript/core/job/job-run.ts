@@ -102,7 +102,26 @@ export class HeldRun extends HeldClaim implements JobRun {
   }
 
   /** Calls `fn` and records the outcome. Passes failures to `report`, and never rejects. */
-  async perform(
+  perform(
+    fn: (run: JobRun) => unknown,
+    isPrivate: boolean,
+    report: (error: unknown) => void,
+  ): Promise<void> {
+    const { hook } = this.context;
+    if (hook === null) return this.#perform(fn, isPrivate, report);
+    const { job: name, scheduledAt, attempt } = this;
+    return hook.attempt({ kind: "run", name, id: +scheduledAt, attempt, labels: {} }, async () => {
+      let failure: Failure | null = null;
+      await this.#perform(fn, isPrivate, error => {
+        failure ??= { error };
+        report(error);
+      });
+      const { aborted, reason } = this.#abort.signal;
+      return failure ?? (aborted && !this.#hasOutcome ? { error: reason } : null);
+    });
+  }
+
+  async #perform(
     fn: (run: JobRun) => unknown,
     isPrivate: boolean,
     report: (error: unknown) => void,

@@ -45,8 +45,8 @@ export class AcquireFlow<H extends HeldGrant> {
   readonly #make: MakeHeld<H>;
   /** Called with the lease of each request, even if it replaces a lost lease. */
   onLease: ((lease: string) => void) | null = null;
-  /** Whether a long wait for a lock is reported on the terminal. */
-  noticesWaiting: boolean;
+  /** Only a lock that the caller has requested is shown to the hook and on the terminal. */
+  isCallersLock: boolean;
 
   constructor(
     context: ClientContext,
@@ -57,7 +57,7 @@ export class AcquireFlow<H extends HeldGrant> {
     this.#context = context;
     this.#session = session;
     this.#op = op;
-    this.noticesWaiting = op === "lock.acquire";
+    this.isCallersLock = op === "lock.acquire";
     this.#release = op === "election.campaign" ? "election.resign" : "lock.release";
     this.#make = make;
   }
@@ -67,8 +67,11 @@ export class AcquireFlow<H extends HeldGrant> {
     const context = this.#context;
     const refusal = wrongWait(options) ?? context.refusal(options);
     if (refusal !== null) return Promise.reject(refusal);
-    const granted = this.#request(base, options);
-    const isSilent = this.noticesWaiting && options?.onWaiting === undefined;
+    const granted =
+      context.hook === null || !this.isCallersLock
+        ? this.#request(base, options)
+        : context.hook.acquire(base, context.shown.labels, options, this.#request.bind(this));
+    const isSilent = this.isCallersLock && options?.onWaiting === undefined;
     if (isSilent && context.platform.notice !== undefined && typeof base.name === "string")
       noticeWaiting(context, base.name, granted);
     return granted;

@@ -79,6 +79,12 @@ export interface LockOptions {
    * wait that would deadlock fails with `DEADLOCK`.
    */
   readonly actor?: string;
+  /** Labels that are displayed with the requests of this handle, besides the client's labels. */
+  readonly labels?: Readonly<Record<string, string>>;
+}
+
+export interface SemaphoreOptions extends Pick<LockOptions, "labels"> {
+  readonly permits: number;
 }
 
 /**

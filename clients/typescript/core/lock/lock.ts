@@ -40,7 +40,7 @@ export class LockImpl implements Lock {
   readonly #flow: AcquireFlow<HeldGrant>;
   readonly #base: Readonly<Record<string, unknown>>;
 
-  /** `how` contains the optional `mode`, `permits` and `actor` parameters. */
+  /** `how` contains the optional `mode`, `permits`, `actor` and `labels` parameters. */
   constructor(
     context: ClientContext,
     session: SessionImpl,

@@ -150,7 +150,7 @@ export class PartitionWorker {
   /** Takes turns at a partition for as long as it is assigned. Never rejects. */
   async #own(session: SessionImpl, index: number): Promise<void> {
     const flow = new AcquireFlow(this.#context, session, "lock.acquire", HeldPartition);
-    flow.noticesWaiting = false;
+    flow.isCallersLock = false;
     const name = `${this.#settings.set.name}/${index}`;
     const isAssigned = (): boolean => this.#share.has(index) && !this.#membership.signal.aborted;
     while (isAssigned()) {

@@ -37,6 +37,7 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
   readonly attempt: number;
   declare readonly group?: string;
   readonly value: T;
+  declare readonly labels?: Readonly<Record<string, string>>;
   readonly ageMs: number;
   declare readonly lastError?: string;
   /** True once `ack` or `nack` has been called, unless the call was rejected. */
@@ -70,6 +71,7 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
     this.value = value;
     this.ageMs = Number(item.ageMs);
     if (item.group !== undefined) this.group = textOf(item.group);
+    if (item.labels !== undefined) this.labels = item.labels as Record<string, string>;
     if (item.error !== undefined) this.lastError = textOf(item.error);
     this.#lost = lost;
     this.#listen();

@@ -12,7 +12,7 @@ import type {
   QueueCodec,
 } from "./queue-types.js";
 
-const SHARED_OPTIONS = ["group", "delayMs", "at", "dedupeMs"];
+const SHARED_OPTIONS = ["group", "delayMs", "at", "dedupeMs", "labels"];
 const PUSH_OPTIONS = callOptions(...SHARED_OPTIONS, "dedupeKey", "heldBy");
 const PUSH_ALL_OPTIONS = callOptions(...SHARED_OPTIONS, "heldBy");
 const PUSHED_ITEM = new Set([...SHARED_OPTIONS, "dedupeKey", "value"]);
@@ -55,14 +55,15 @@ export class QueuePushes<T> {
   }
 
   #itemOf(value: T, own: PushOptions, shared: PushAllOptions): Fields {
-    const { group = shared.group, dedupeKey } = own;
+    const { group = shared.group, labels = shared.labels, dedupeKey } = own;
     const { dedupeMs = dedupeKey === undefined ? undefined : shared.dedupeMs } = own;
     // `delayMs` and `at` exclude each other, so an item that has either one overrides both.
     const { delayMs, at } = own.delayMs === undefined && own.at === undefined ? shared : own;
     if (group === "") this.#warnOfEmpty("group", "ordered");
     if (dedupeKey === "") this.#warnOfEmpty("dedupeKey", "deduplicated");
     const atMs = at === undefined ? undefined : msOfTime(at);
-    return { value: this.#codec.encode(value), group, delayMs, atMs, dedupeKey, dedupeMs };
+    const item = { value: this.#codec.encode(value), group, delayMs, atMs, dedupeKey, dedupeMs };
+    return labels === undefined ? item : { ...item, labels };
   }
 
   #warnOfEmpty(option: string, effect: string): void {

@@ -58,6 +58,8 @@ export interface PushOptions {
    * the item. Default: 600,000.
    */
   readonly dedupeMs?: number;
+  /** Up to 16 labels that are stored with the item. Each value may have 256 bytes. */
+  readonly labels?: Readonly<Record<string, string>>;
 }
 
 /** With `heldBy`, the push fails unless that lock, leadership or item is still held. */
@@ -125,6 +127,8 @@ export interface Item<T> {
   readonly attempt: number;
   readonly group?: string;
   readonly value: T;
+  /** Absent if the item has no labels. */
+  readonly labels?: Readonly<Record<string, string>>;
   /** The age of the item when it was claimed. */
   readonly ageMs: number;
   /** The error message of the last failed attempt. */
@@ -191,6 +195,7 @@ export interface StoredItem {
   readonly state: "ready" | "blocked" | "delayed" | "claimed" | "dead";
   /** The value as a string. Invalid UTF-8 is replaced with U+FFFD. */
   readonly text: string;
+  readonly labels?: Readonly<Record<string, string>>;
   readonly group?: string;
   readonly attempt: number;
   readonly error?: string;

@@ -8,9 +8,10 @@ import { onAbort } from "../base/callbacks.js";
 import { detailOf, messageOf } from "../base/thrown.js";
 import type { ClientContext } from "../context.js";
 import { HoldfastError, LockLostError, StuckError } from "../errors.js";
+import type { RunningFunction } from "../session/running-functions.js";
 import type { SessionImpl } from "../session/session.js";
 import { SharedSession } from "../session/shared-session.js";
-import { type Ending, endingOf, INTERRUPTION } from "../session/work-ending.js";
+import { type Ending, endingOf, type Failure, INTERRUPTION } from "../session/work-ending.js";
 import { RETRY_PAUSE_MS, STUCK_TTLS, WorkerLife } from "../session/worker-life.js";
 import type { Claimed, QueueClaims } from "./queue-claims.js";
 import type { ClaimedItem } from "./queue-item.js";
@@ -42,6 +43,8 @@ export class QueueWorker<T> {
   readonly #running = new Set<ClaimedItem<T>>();
   /** The running items whose handlers have outlived their claims. */
   readonly #stuck = new Set<ClaimedItem<T>>();
+  /** The first error of each attempt, which is its outcome for the hook. */
+  readonly #failures = new WeakMap<ClaimedItem<T>, Failure>();
   /**
    * The number of acknowledgements in flight. These acknowledgements do not count towards the
    * concurrency limit.
@@ -145,7 +148,7 @@ export class QueueWorker<T> {
       throw error;
     }
     const { items, limitedForMs } = claimed;
-    for (const item of items) void this.#runOne(item, shared.enter());
+    for (const item of items) this.#start(item, shared.enter());
     // If an item finished while the claim request was in flight, the next item of its group may
     // have become claimable, so claim again.
     if (items.length > 0 || !untilEmpty || changes !== this.#life.changes) return false;
@@ -171,7 +174,20 @@ export class QueueWorker<T> {
     );
   }
 
-  async #runOne(item: ClaimedItem<T>, shared: SharedSession): Promise<void> {
+  #start(item: ClaimedItem<T>, shared: SharedSession): void {
+    const { hook } = this.#context;
+    if (hook === null) {
+      void this.#runOne(item, shared);
+      return;
+    }
+    const { queue: name, id, attempt, labels } = item;
+    void hook.attempt({ kind: "process", name, id, attempt, labels: { ...labels } }, async () => {
+      await (await this.#runOne(item, shared)).recording;
+      return this.#failures.get(item) ?? null;
+    });
+  }
+
+  async #runOne(item: ClaimedItem<T>, shared: SharedSession): Promise<RunningFunction> {
     this.#running.add(item);
     if (this.#isClosing) item.interrupt(this.#context.closing);
     // Do not start the handler if the claim's response arrived so late that another worker may
@@ -197,6 +213,7 @@ export class QueueWorker<T> {
     this.#running.delete(item);
     this.#stuck.delete(item);
     running.recording = this.#record(item, shared, ending, starts);
+    return running;
   }
 
   /** Never rejects. */
@@ -250,6 +267,7 @@ export class QueueWorker<T> {
   }
 
   #report(error: unknown, item: ClaimedItem<T>): void {
+    if (!this.#failures.has(item)) this.#failures.set(item, { error });
     const { onError } = this.#options;
     if (onError === undefined) {
       this.#warn(error, item);

@@ -159,7 +159,10 @@ export class Outbox {
     const { isHolding } = this.#link;
     for (const call of this.#queue) {
       if (call.state !== "queued") continue;
-      const bytes = sizeOf(call.params);
+      // Only the first attempt decides, because a retry must be the same request.
+      if (call.labelled !== null && call.sentOrder === 0 && !this.#link.hasItemLabels)
+        call.labelled = null;
+      const bytes = sizeOf(call.labelled ?? call.params);
       const before = this.bytesInTransfer;
       const fits = before === 0 || before + bytes <= MAX_BYTES_IN_FLIGHT;
       if (call.policy.overtakes !== true && (isHolding || rest.length > 0 || !fits)) {
@@ -180,10 +183,11 @@ export class Outbox {
 
   #send(calls: readonly Call[], cancels: readonly number[]): void {
     const low = this.#owner.lowestId();
-    const messages: object[] = calls.map(({ id, op, params }, at) =>
+    const messages: object[] = calls.map(({ id, op, params: plain, labelled }, at) => {
+      const params = labelled ?? plain;
       // Only the first request needs to carry `low`, the lowest unanswered request id.
-      at === 0 ? { id, op, params, low } : { id, op, params },
-    );
+      return at === 0 ? { id, op, params, low } : { id, op, params };
+    });
     for (const cancel of cancels) messages.push({ cancel });
     this.#sendAll(messages);
   }

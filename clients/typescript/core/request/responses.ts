@@ -103,6 +103,8 @@ export class Responses {
       this.onLost(message);
       return;
     }
+    if (event === "features" && Array.isArray(message.features))
+      this.#dispatcher.link.hasItemLabels = message.features.includes("itemLabels");
     if (event === "membersChanged") this.#watcher.onMembersChanged?.();
     if (typeof id !== "number") return;
     const { calls, sinks } = this.#dispatcher;

@@ -4,7 +4,7 @@
  */
 
 import { LIMITS } from "holdfast-protocol";
-import { checkOptions, invalid } from "../arguments.js";
+import { checkLabels, checkOptions, invalid } from "../arguments.js";
 import { emptyScope } from "../base/scope.js";
 import type { ClientContext } from "../context.js";
 import { type HoldfastError, LockLostError, UnavailableError } from "../errors.js";
@@ -13,14 +13,14 @@ import { ScheduleImpl } from "../job/schedule.js";
 import { WorkerSessions } from "../job/worker-sessions.js";
 import { ElectionImpl } from "../lock/election.js";
 import { LockImpl } from "../lock/lock.js";
-import type { Election, Lock, LockOptions } from "../lock/lock-types.js";
+import type { Election, Lock, LockOptions, SemaphoreOptions } from "../lock/lock-types.js";
 import type { CallOptions, Session } from "../types.js";
 import { CLOSE_WITHIN_MS, closeLeases } from "./close-leases.js";
 import type { Lease, LeaseTimes } from "./lease.js";
 import { LeaseRequest } from "./lease-request.js";
 
-const SEMAPHORE_OPTIONS = new Set(["permits"]);
-const LOCK_OPTIONS = new Set(["mode", "actor"]);
+const SEMAPHORE_OPTIONS = new Set(["permits", "labels"]);
+const LOCK_OPTIONS = new Set(["mode", "actor", "labels"]);
 
 export class SessionImpl implements Session {
   readonly #context: ClientContext;
@@ -49,15 +49,23 @@ export class SessionImpl implements Session {
     return new LockImpl(this.#context, this, name, {
       ...(mode === undefined ? {} : { mode }),
       ...(actor === undefined ? {} : { actor }),
+      ...this.#labelsOf(options),
     });
   }
 
-  semaphore(name: string, options: { readonly permits: number }): Lock {
+  semaphore(name: string, options: SemaphoreOptions): Lock {
     this.#context.log.ignoredOptions("semaphore", options, SEMAPHORE_OPTIONS);
     const permits: unknown = options?.permits;
     if (!(Number.isInteger(permits) && Number(permits) > 0 && Number(permits) <= LIMITS.permitsMax))
       throw invalid("permits", `an integer from 1 to ${LIMITS.permitsMax}`);
-    return new LockImpl(this.#context, this, name, { permits });
+    return new LockImpl(this.#context, this, name, { permits, ...this.#labelsOf(options) });
+  }
+
+  /** A request's labels replace those of its lease, so the request repeats the client's labels. */
+  #labelsOf({ labels }: Pick<LockOptions, "labels">): object | undefined {
+    if (labels === undefined) return undefined;
+    checkLabels(labels);
+    return { labels: { ...(this.#context.shown.labels as object | undefined), ...labels } };
   }
 
   schedule(job: string, options: ScheduleOptions = {}): Schedule {

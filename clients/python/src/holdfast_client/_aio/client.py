@@ -15,6 +15,7 @@ from .._core.failures import closed
 from .._core.lease import Lease
 from .._core.platform import FOREVER
 from .._durations import Duration, ms_of
+from .._hook import Interceptor
 from .._job_settings import JobSettings
 from .._job_table import JobTable
 from .._settings import Secret, Settings, Tls, settings_from
@@ -57,6 +58,7 @@ def connect(
     close_on_signal: bool = False,
     discover: Union[bool, str, Sequence[str], None] = None,
     preferred_endpoints: Union[str, Sequence[str], None] = None,
+    intercept: Interceptor | None = None,
 ) -> Client:
     """Creates a client for the cluster at `endpoints`, such as ``http://10.0.0.1:2379``.
 
@@ -94,6 +96,7 @@ def connect(
             labels=labels,
             discover=discover,
             preferred_endpoints=preferred_endpoints,
+            intercept=intercept,
         )
     )
     if close_on_signal:
@@ -220,6 +223,7 @@ class Client:
         wait: Duration | None = None,
         shared: bool = False,
         actor: str | None = None,
+        labels: Mapping[str, str] | None = None,
         on_lost: Callable[[LockLost], None] | None = None,
         on_waiting: Callable[[Mapping[str, Any]], None] | None = None,
     ) -> Lock:
@@ -229,15 +233,22 @@ class Client:
         most `wait`, or indefinitely by default. `shared` requests a read lock. `actor` identifies
         the task, so that the cluster can reject a request that would deadlock.
         """
-        return lock_on(self._open()[1], name, wait, shared, actor, on_lost, on_waiting)
+        return lock_on(self._open()[1], name, wait, shared, actor, labels, on_lost, on_waiting)
 
-    def semaphore(self, name: str, permits: int, *, wait: Duration | None = None) -> Lock:
+    def semaphore(
+        self,
+        name: str,
+        permits: int,
+        *,
+        wait: Duration | None = None,
+        labels: Mapping[str, str] | None = None,
+    ) -> Lock:
         """Returns a semaphore that allows up to `permits` holders at a time.
 
         Several holders are active at once, so a semaphore's tokens cannot be used for fencing.
         Guard writes with `held_by` instead.
         """
-        return semaphore_on(self._open()[1], name, permits, wait)
+        return semaphore_on(self._open()[1], name, permits, wait, labels)
 
     def election(self, name: str) -> Election:
         """Returns the named election, which is the same resource as the lock of that name."""

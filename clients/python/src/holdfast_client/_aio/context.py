@@ -7,7 +7,8 @@ import inspect
 import logging
 import secrets
 import weakref
-from collections.abc import AsyncGenerator, Awaitable, Mapping
+from collections.abc import AsyncGenerator, Awaitable, Coroutine, Mapping
+from contextlib import nullcontext
 from contextvars import copy_context
 from functools import cached_property
 from typing import Any, Callable, Optional, Protocol, TypeVar, overload
@@ -15,9 +16,11 @@ from typing import Any, Callable, Optional, Protocol, TypeVar, overload
 from .._core.call import Call
 from .._core.engine import Engine
 from .._core.failures import closed
+from .._core.labels import labelled_pushes, queue_of
 from .._core.platform import FOREVER, Fields
 from .._core.timeouts import Timeouts
 from .._durations import Duration, ms_of
+from .._hook import Hook, Interception, Operation, entered_push
 from .._settings import Settings
 from ..errors import HoldfastError
 from .platform import AsyncioPlatform
@@ -118,8 +121,25 @@ class Context:
         call = Call(op, params, lambda _ok, _error: None)
         return await self.run(call, self.timeout_ms(timeout), decode)
 
-    async def run(self, call: Call, timeout_ms: float, decode: Callable[[Fields], T]) -> T:
+    def run(
+        self, call: Call, timeout_ms: float, decode: Callable[[Fields], T]
+    ) -> Coroutine[Any, Any, T]:
         """Like `request`, but for an existing `Call` object."""
+        hook = self.settings.hook
+        if hook is None or (name := queue_of(call.op, call.params)) is None:
+            return self._run(call, timeout_ms, decode)
+        return self._push(hook, name, call, timeout_ms, decode)
+
+    async def _push(
+        self, hook: Hook, name: str, call: Call, timeout_ms: float, decode: Callable[[Fields], T]
+    ) -> T:
+        entered = entered_push.get()
+        operation = entered or Operation("push", name)
+        with nullcontext() if entered else Interception(hook, operation):
+            call.labelled = labelled_pushes(call.op, call.params, operation.labels)
+            return await self._run(call, timeout_ms, decode)
+
+    async def _run(self, call: Call, timeout_ms: float, decode: Callable[[Fields], T]) -> T:
         future: asyncio.Future[T] = self.loop.create_future()
         # `decode` calls codecs and creates holds, which belong to the caller's context.
         variables = copy_context()

@@ -36,6 +36,7 @@ class Item(Tenancy, Generic[V]):
         #: The attempt number, starting at 1.
         self.attempt = int(wire.get("attempt") or 1)
         self.value = value
+        self.labels: Mapping[str, str] = wire.get("labels") or {}
         self.group: str | None = text_of(wire, "group") or None
         #: The number of seconds between the push and the claim.
         self.age = float(wire.get("ageMs") or 0) / 1000

@@ -5,15 +5,18 @@ from __future__ import annotations
 import asyncio
 import traceback
 from datetime import datetime, timedelta, timezone
+from functools import partial
 from typing import Any, Callable
 
 from .._core.call import Call
 from .._core.lease import Lease
 from .._core.platform import FOREVER, Fields
+from .._hook import Operation
 from ..errors import HoldfastError, LockLost, OutcomeUnknown, RunStopped, blame
 from .attempt import Attempt, note_of
 from .context import Context, log
 from .held import Run
+from .observed import ObservedAttempt
 from .tenancy import StopCause
 
 _EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc)
@@ -99,6 +102,16 @@ class JobRun(Run):
         self, work: Callable[[JobRun], Any], *, cancels: bool, is_private: bool
     ) -> None:
         """Calls `work` and records the outcome. With `cancels`, an interruption cancels `work`."""
+        perform = partial(self._perform, work, cancels, is_private)
+        if (hook := self._context.settings.hook) is None:
+            await perform()
+        else:
+            operation = Operation("run", self.job, id=self.slot, attempt=self.attempt)
+            await ObservedAttempt(hook, operation, self).run(perform, in_thread=not cancels)
+
+    async def _perform(
+        self, work: Callable[[JobRun], Any], cancels: bool, is_private: bool
+    ) -> None:
         limit = None
         if self._max_run < FOREVER:
             why = f"the run exceeded its time limit (max_run) of {self._max_run:g} s"
@@ -108,6 +121,9 @@ class JobRun(Run):
         finally:
             if limit is not None:
                 limit.cancel()
+        self.note_failure(error)
+        if kind in ("failed", "interrupted"):
+            self.note_failure(self.interruption or self.loss or self.unproven())
         if kind == "settled":
             if error is not None:
                 log.error("%r raised an exception after it was finished", self, exc_info=error)
@@ -129,6 +145,8 @@ class JobRun(Run):
         # kept the lease, and the recorded outcome then prevents a second attempt.
         recording = self._context.spawn(self._record(kind, note))
         await asyncio.wait([recording, self.claim_lost], return_when=asyncio.FIRST_COMPLETED)
+        if not recording.done():
+            self.note_failure(self.loss)
 
     def _attach(self, error: Exception) -> None:
         """Stores the traceback as the attempt's output.
@@ -153,9 +171,11 @@ class JobRun(Run):
                 await self._finish(outcome, note, FOREVER)
             except HoldfastError as error:
                 if self._context.is_closing:
+                    self.note_failure(error)
                     return
                 if isinstance(error, OutcomeUnknown) and self.loss is None:
                     continue
+                self.note_failure(error)
                 log.warning("%r: the outcome could not be recorded: %s", self, error)
                 self.abandon()
             return

@@ -8,9 +8,11 @@ from types import TracebackType
 from typing import Any, Callable, Literal, TypeVar, Union, overload
 
 from .._core.call import ORDINARY, QUEUED, Call
+from .._core.labels import merged, valid_labels
 from .._core.platform import FOREVER, Fields
 from .._durations import Duration, ms_of
 from .._holds import Block, Hold, Holds, per_block
+from .._hook import Hook, Interception, Operation
 from ..errors import HoldfastError, LockLost, WaitTimeout, invalid, reason_of
 from .context import bound, nothing
 from .expect import declare_normal
@@ -144,21 +146,46 @@ class Lock:
             return self._wait_ms
         return ms_of("timeout", timeout)
 
-    async def grant(self, wait_ms: float) -> Held:
+    async def grant(self, wait_ms: float, operation: Operation | None = None) -> Held:
+        """`operation` is given if the caller has already entered the hook."""
         session = self._session
+        if operation is None and (hook := session.context.settings.hook) is not None:
+            return await self._grant_through(hook, wait_ms)
         timeout = session.context.settings.timeout
         notify = session.context.notify
         callback = None if self._on_waiting is None else bound(self._on_waiting)
 
         def on_waiting(event: Fields) -> None:
+            if operation is not None:
+                operation.holders = event.get("holders") or []
             if callback is not None:
                 place = {"position": event.get("position"), "holders": event.get("holders") or []}
                 notify(callback, place)
 
         told = None if callback is None else on_waiting
-        held = await session.acquire("lock.acquire", self._base, wait_ms, timeout, Held, told)
+        base = self._base
+        if operation is not None and (added := valid_labels(operation.labels)):
+            own = base.get("labels", session.context.settings.labels)
+            base, told = {**base, "labels": merged(own, added)}, on_waiting
+        try:
+            held = await session.acquire("lock.acquire", base, wait_ms, timeout, Held, told)
+        except WaitTimeout as error:
+            if operation is not None:
+                operation.holders = error.holders
+            raise
         if self._on_lost is not None:
             held.on_lost(self._on_lost)
+        return held
+
+    async def _grant_through(self, hook: Hook, wait_ms: float) -> Held:
+        held = None
+        try:
+            with Interception(hook, Operation("acquire", self.name)) as operation:
+                held = await self.grant(wait_ms, operation)
+        except BaseException:
+            if held is not None:
+                held.give_back_unused()
+            raise
         return held
 
     async def inspect(self, timeout: Duration | None = None) -> dict[str, Any]:

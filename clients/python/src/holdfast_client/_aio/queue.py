@@ -58,6 +58,7 @@ class Queue(Generic[V]):
         at: datetime | float | None = None,
         dedupe_key: str | None = None,
         dedupe: Duration | None = None,
+        labels: Mapping[str, str] | None = None,
         held_by: HeldBy | None = None,
         timeout: Duration | None = None,
     ) -> Pushed:
@@ -69,9 +70,10 @@ class Queue(Generic[V]):
         With `at`, an aware datetime or seconds since 1970, the item cannot be claimed until the
         leader's wall clock reaches that time. Unlike `delay`, it is not postponed by downtime.
 
-        With `held_by`, the push fails unless that lock or item is still held.
+        With `held_by`, the push fails unless that lock or item is still held. Up to 16 `labels`
+        are stored with the item.
         """
-        item = self._item(value, group, delay, at, dedupe_key, dedupe)
+        item = self._item(value, group, delay, at, dedupe_key, dedupe, labels)
         return _pushed(await self._push(item, held_by, timeout))
 
     async def push_all(
@@ -83,13 +85,14 @@ class Queue(Generic[V]):
         at: Union[datetime, float, Callable[[V], datetime | float | None], None] = None,
         dedupe_key: Callable[[V], str | None] | None = None,
         dedupe: Union[Duration, Callable[[V], Duration | None], None] = None,
+        labels: Union[Mapping[str, str], Callable[[V], Mapping[str, str] | None], None] = None,
         held_by: HeldBy | None = None,
         timeout: Duration | None = None,
     ) -> list[Pushed]:
         """Pushes up to 1,000 items atomically. An item option may be a function of the value."""
         if dedupe_key is not None and not callable(dedupe_key):
             raise invalid("dedupe_key", "a function of the value, since each item has its own key")
-        options: list[Any] = [group, delay, at, dedupe_key, dedupe]
+        options: list[Any] = [group, delay, at, dedupe_key, dedupe, labels]
         items = [
             self._item(value, *(one(value) if callable(one) else one for one in options))
             for value in values
@@ -114,6 +117,7 @@ class Queue(Generic[V]):
         at: datetime | float | None,
         dedupe_key: str | None,
         dedupe: Duration | None,
+        labels: Mapping[str, str] | None,
     ) -> dict[str, Any]:
         if group == "":
             self._warn_of_empty("group", "ordered")
@@ -122,6 +126,7 @@ class Queue(Generic[V]):
         return {
             "value": self._codec.encode(value),
             "group": group,
+            "labels": labels,
             "delayMs": None if delay is None else int(ms_of("delay", delay)),
             "atMs": None if at is None else _ms_of_time(at),
             "dedupeKey": dedupe_key,

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+from contextlib import AbstractContextManager
 from contextvars import copy_context
 from typing import Callable, Literal
 
@@ -34,6 +35,10 @@ class Tenancy:
     on_stuck: Callable[[Stuck], None] | None = None
     #: True if the client has told the holder to stop although the hold is not lost.
     is_stopped = False
+    #: The first error of a worker's attempt, which is the attempt's outcome for the hook.
+    first_failure: BaseException | None = None
+    #: The hook, if a thread must enter it around a worker's function.
+    around: AbstractContextManager[None] | None = None
 
     def __init__(self, context: Context, lease: Lease) -> None:
         self._context = context
@@ -134,6 +139,11 @@ class Tenancy:
         if not self.is_over:
             self.is_stopped = True
             self.lose(error)
+
+    def note_failure(self, error: BaseException | None) -> None:
+        # The traceback refers to this object, and such a cycle is slow to collect.
+        if self.first_failure is None and self._context.settings.hook is not None:
+            self.first_failure = error
 
     def abandon(self) -> None:
         """Gives the hold back in the background."""

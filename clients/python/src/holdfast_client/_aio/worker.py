@@ -3,16 +3,19 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Iterator
+from collections.abc import Awaitable, Coroutine, Iterator
 from functools import partial
 from typing import Any, Callable, Protocol
 
+from .._core.failures import closed
 from .._core.platform import FOREVER
+from .._hook import Operation
 from ..errors import HoldfastError, LockLost, Stuck
 from .attempt import Attempt, note_of
 from .base_worker import STOP_WITHIN, BaseWorker
 from .context import Context, call_safely, log
 from .item import Item
+from .observed import ObservedAttempt
 from .session import Session
 from .waiting import wait_for
 
@@ -91,7 +94,7 @@ class Worker(BaseWorker[tuple[Item, Attempt]]):
         items = await self._queue.take(self._session, limit, wait_ms, 10_000, self._failed)
         for item in items:
             attempt = Attempt(item, cancels=self.cancels)
-            task = asyncio.ensure_future(self._work(item, attempt))
+            task = asyncio.ensure_future(self._observed(item, attempt))
             self._running[task] = item, attempt
             item.on_stuck = partial(self._on_stuck, task)
             task.add_done_callback(self._done)
@@ -134,7 +137,16 @@ class Worker(BaseWorker[tuple[Item, Attempt]]):
     async def _start(self, item: Item) -> None:
         # The response may have arrived so late that another worker already has the item.
         item.is_started = not item.lost and not self._context.is_closing
+        if not item.is_started:
+            item.note_failure(item.stop_error or closed("client"))
         await (self._handle(item) if item.is_started else item.give_back())
+
+    def _observed(self, item: Item, attempt: Attempt) -> Coroutine[Any, Any, None]:
+        if (hook := self._context.settings.hook) is None:
+            return self._work(item, attempt)
+        operation = Operation("process", item.queue, dict(item.labels), item.id, item.attempt)
+        work = partial(self._work, item, attempt)
+        return ObservedAttempt(hook, operation, item).run(work, in_thread=not self.cancels)
 
     async def _work(self, item: Item, attempt: Attempt) -> None:
         kind, error = await attempt.run(self._start)
@@ -150,6 +162,7 @@ class Worker(BaseWorker[tuple[Item, Attempt]]):
             self._failed(error, item)
             await self._settle(item, item.nack(note_of(error), timeout=self._patience))
         else:
+            item.note_failure(error or item.stop_error)
             # Without `on_error`, the log already contains the loss.
             loss = None if item.is_stopped else item.stop_error
             if loss is not None and self.on_error is not None:
@@ -178,6 +191,7 @@ class Worker(BaseWorker[tuple[Item, Attempt]]):
         self._report(error, item, f"attempt {item.attempt} has failed")
 
     def _report(self, error: Exception, item: Item, what: str) -> None:
+        item.note_failure(error)
         if self.on_error is None:
             log.warning("%r: %s", item, what, exc_info=error)
         else:

@@ -125,6 +125,7 @@ class Engine:
         is_serving = welcome.get("leader") is not None and welcome.get("serving") is not False
         self.on_state("ready" if is_serving else "no-quorum")
         self.placement.connected()
+        self.requests.note_features(welcome)
         self.requests.connected()
         # Restart streams after the resent requests and in the same frame, so that a watch sees
         # earlier writes.

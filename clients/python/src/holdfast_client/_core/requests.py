@@ -204,6 +204,10 @@ class Requests:
 
     # The connection.
 
+    def note_features(self, message: Fields) -> None:
+        """Takes the cluster's features from a welcome or an event."""
+        self._outbox.features = message.get("features") or ()
+
     def connected(self) -> None:
         self._outbox.clear()
         self._stalled = False
@@ -242,6 +246,8 @@ class Requests:
             if event == "position":
                 if call is not None and call.on_position is not None:
                     call.on_position(message)
+            elif event == "features":
+                self.note_features(message)
             elif event == "membersChanged":
                 self.on_members_changed()
             elif event is not None:

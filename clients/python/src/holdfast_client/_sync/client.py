@@ -13,6 +13,7 @@ from .._aio.client import Client as AioClient
 from .._aio.context import bound
 from .._aio.schedule import drain_of
 from .._durations import Duration
+from .._hook import Interceptor
 from .._job_settings import JobSettings
 from .._settings import Secret, Tls, settings_from
 from .._signals import close_at_signals
@@ -47,6 +48,7 @@ def connect(
     close_on_signal: bool = False,
     discover: Union[bool, str, Sequence[str], None] = None,
     preferred_endpoints: Union[str, Sequence[str], None] = None,
+    intercept: Interceptor | None = None,
 ) -> Client:
     """Creates a client for the cluster at `endpoints`, such as ``http://10.0.0.1:2379``.
 
@@ -85,6 +87,7 @@ def connect(
             labels=labels,
             discover=discover,
             preferred_endpoints=preferred_endpoints,
+            intercept=intercept,
         )
     )
     if close_on_signal:
@@ -122,6 +125,7 @@ class Client(Connection):
         wait: Duration | None = None,
         shared: bool = False,
         actor: str | None = None,
+        labels: Mapping[str, str] | None = None,
         on_lost: Callable[[LockLost], None] | None = None,
         on_waiting: Callable[[Mapping[str, Any]], None] | None = None,
     ) -> Lock:
@@ -131,16 +135,23 @@ class Client(Connection):
         `wait`, or indefinitely by default. `shared` requests a read lock. `actor` identifies the
         thread, so that the cluster can reject a request that would deadlock.
         """
-        how = {"wait": wait, "shared": shared, "actor": actor}
+        how = {"wait": wait, "shared": shared, "actor": actor, "labels": labels}
         return lock_of(self, lambda hf: hf, name, on_lost, on_waiting, **how)
 
-    def semaphore(self, name: str, permits: int, *, wait: Duration | None = None) -> Lock:
+    def semaphore(
+        self,
+        name: str,
+        permits: int,
+        *,
+        wait: Duration | None = None,
+        labels: Mapping[str, str] | None = None,
+    ) -> Lock:
         """Returns a semaphore that allows up to `permits` holders at a time.
 
         Several holders are active at once, so a semaphore's tokens cannot be used for fencing.
         Guard writes with `held_by` instead.
         """
-        return Lock(self, lambda hf: hf.semaphore(name, permits, wait=wait), name)
+        return Lock(self, lambda hf: hf.semaphore(name, permits, wait=wait, labels=labels), name)
 
     def election(self, name: str) -> Election:
         """Returns the named election, which is the same resource as the lock of that name."""
@@ -221,7 +232,7 @@ class Client(Connection):
 
     def queue(self, name: str, codec: Codec[V] = JSON) -> Queue[V]:
         """Returns the named work queue. Values are encoded with `codec`, JSON by default."""
-        return Queue(self, lambda hf: hf.queue(name, codec))
+        return Queue(self, lambda hf: hf.queue(name, codec), name)
 
     def sequence(self, name: str) -> NumberSequence:
         return NumberSequence(self, lambda hf: hf.sequence(name))
@@ -277,7 +288,7 @@ class Client(Connection):
         The operation is applied at most once. Text parameters also accept bytes. In the response, a
         field that is not valid UTF-8 is base64-encoded and its name has the suffix ``Base64``.
         """
-        return self.run(lambda hf: hf.call(op, params, timeout))
+        return self.pushing(op, params, lambda: self.run(lambda hf: hf.call(op, params, timeout)))
 
     def locks(self, prefix: str = "", owner: str | None = None) -> Iterator[dict[str, Any]]:
         """Yields the locks that have holders or waiters, sorted by name."""

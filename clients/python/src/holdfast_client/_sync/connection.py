@@ -9,7 +9,8 @@ import os
 import sys
 import threading
 import weakref
-from collections.abc import Awaitable, Coroutine
+from collections.abc import Awaitable, Coroutine, Mapping
+from contextvars import copy_context
 from typing import Any, Callable, TypeVar
 
 from .._aio.client import Client as AioClient
@@ -17,7 +18,9 @@ from .._aio.context import log
 from .._aio.job_worker import Workers
 from .._aio.tenancy import MIN_STOP, Tenancy
 from .._core.failures import closed
+from .._core.labels import queue_of
 from .._core.platform import FOREVER
+from .._hook import Interception, Operation, entered_push
 from .._job_table import JobTable
 from .._settings import Settings
 from .._signals import is_in_signal_handler
@@ -35,6 +38,7 @@ class Connection:
 
     def __init__(self, settings: Settings) -> None:
         self._settings = settings
+        self.hook = settings.hook
         self._pid = os.getpid()
         self._mutexes: dict[int, Mutex] = {}
         self._made: tuple[Runner, AioClient] | None = None
@@ -92,6 +96,18 @@ class Connection:
     def run(self, work: Callable[[AioClient], Awaitable[T]], *, cancellable: bool = True) -> T:
         runner, client = self._open()
         return runner.run(_called(work, client), cancellable=cancellable)
+
+    def pushing(self, op: str, params: Mapping[str, Any] | None, send: Callable[[], T]) -> T:
+        """Calls `send`, through the hook if the request pushes items.
+
+        The hook runs in the caller's thread, because it could delay keep-alives in the event loop.
+        """
+        if self.hook is None or (name := queue_of(op, params)) is None:
+            return send()
+        with Interception(self.hook, Operation("push", name)) as operation:
+            variables = copy_context()
+            variables.run(entered_push.set, operation)
+            return variables.run(send)
 
     def run_until(
         self,

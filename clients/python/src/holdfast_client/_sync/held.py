@@ -293,6 +293,7 @@ class Item(Holding[AioItem[V]]):
         self.attempt = inner.attempt
         self.value: V = inner.value
         self.group = inner.group
+        self.labels = inner.labels
         #: The number of seconds between the push and the claim.
         self.age = inner.age
         #: The error that the previous attempt reported.
@@ -311,7 +312,11 @@ class Item(Holding[AioItem[V]]):
         is unknown and the request continues in the background, so the item may still be
         acknowledged. Do not reassign the work in that case.
         """
-        self._run(self._inner.ack(put, also=also, timeout=timeout))
+        self._client.pushing(
+            "kv.txn",
+            {"success": also},
+            lambda: self._run(self._inner.ack(put, also=also, timeout=timeout)),
+        )
 
     def nack(
         self,

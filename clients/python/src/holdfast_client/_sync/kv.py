@@ -144,8 +144,12 @@ class Kv(Bridge[AioKv]):
 
         Comparisons and steps are described under ``kv.txn`` in docs/reference/protocol.md.
         """
-        return self._run(
-            lambda kv: kv.txn(
-                success, compare=compare, failure=failure, held_by=held_by, timeout=timeout
+
+        def send() -> dict[str, Any]:
+            return self._run(
+                lambda kv: kv.txn(
+                    success, compare=compare, failure=failure, held_by=held_by, timeout=timeout
+                )
             )
-        )
+
+        return self._client.pushing("kv.txn", {"success": success, "failure": failure}, send)

@@ -15,6 +15,7 @@ from .._aio.lock import Lock as AioLock
 from .._core.wire import Text
 from .._durations import Duration
 from .._holds import Block, Hold, Holds, per_block
+from .._hook import Interception, Operation
 from .._threads import current
 from ..errors import HoldfastError, WaitTimeout, reason_of
 from .blocking import call_blocking, require_blocking
@@ -32,9 +33,16 @@ class Lock(Bridge[AioLock]):
     lost in the meantime, leaving the block raises :class:`LockLost`.
     """
 
-    def __init__(self, client: Connection, make: Callable[[AioClient], AioLock], name: str) -> None:
+    def __init__(
+        self,
+        client: Connection,
+        make: Callable[[AioClient], AioLock],
+        name: str,
+        first_name: str = "",
+    ) -> None:
         super().__init__(client, make)
         self.name = name
+        self._first_name = first_name or name
         self._holds: Holds[Held] = Holds(name)
         #: The counterpart and its client. A forked process has another client.
         self._made: tuple[AioClient, AioLock] | None = None
@@ -79,16 +87,22 @@ class Lock(Bridge[AioLock]):
         # The event loop stores the grant in this list, so that the grant can be found no matter
         # when an interrupt arrives.
         granted: list[AioHeld] = []
+        operation: Operation | None = None
 
         async def grant(hf: AioClient) -> AioHeld:
             if self._made is None or self._made[0] is not hf:
                 self._made = hf, self._make(hf)
             lock = self._made[1]
-            granted.append(await lock.grant(patience(lock)))
+            granted.append(await lock.grant(patience(lock), operation))
             return granted[0]
 
         try:
-            held = Held(self._client, self._client.run(grant))
+            if (hook := self._client.hook) is None:
+                inner = self._client.run(grant)
+            else:
+                with Interception(hook, Operation("acquire", self._first_name)) as operation:
+                    inner = self._client.run(grant)
+            held = Held(self._client, inner)
             record(Hold(held, current()))
             return held
         except BaseException:

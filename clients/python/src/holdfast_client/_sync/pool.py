@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import math
 from collections import deque
+from contextlib import AbstractContextManager
 from contextvars import copy_context
 from functools import partial
 from typing import Any, Callable, TypeVar
@@ -20,6 +21,11 @@ class Exited(Exception):
     def __init__(self, error: BaseException) -> None:
         super().__init__(repr(error))
         self.error = error
+
+
+def _within(around: AbstractContextManager[None], job: Callable[[], None]) -> None:
+    with around:
+        job()
 
 
 class Pool:
@@ -73,9 +79,16 @@ class Pool:
                     raise
 
     def call(
-        self, loop: asyncio.AbstractEventLoop, work: Callable[..., T], *args: Any
+        self,
+        loop: asyncio.AbstractEventLoop,
+        work: Callable[..., T],
+        *args: Any,
+        around: AbstractContextManager[None] | None = None,
     ) -> asyncio.Future[T]:
-        """Runs `work`. A `BaseException` that is not an `Exception` becomes :class:`Exited`."""
+        """Runs `work`. A `BaseException` that is not an `Exception` becomes :class:`Exited`.
+
+        The thread enters `around` before `work`, and leaves it after passing on the result.
+        """
         done: asyncio.Future[T] = loop.create_future()
 
         def settle(method: Callable[[Any], None], value: Any) -> None:
@@ -96,7 +109,7 @@ class Pool:
             except RuntimeError:
                 pass  # The client was closed in the meantime.
 
-        self.submit(job)
+        self.submit(job if around is None else partial(_within, around, job))
         return done
 
     def close(self) -> None:

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Awaitable, Iterable, Iterator, Mapping, Sequence
 from datetime import datetime
-from typing import Any, Callable, Literal, Protocol, Union
+from typing import Any, Callable, Literal, Protocol, TypeVar, Union
 
 from .._aio.client import Client as AioClient
 from .._aio.item import Item as AioItem
@@ -19,8 +19,11 @@ from .._values import V
 from ..errors import Unavailable
 from .blocking import NotBlocking, call_blocking, require_blocking
 from .bridge import Bridge
+from .connection import Connection
 from .held import Item
 from .pool import Exited, Pool
+
+T = TypeVar("T")
 
 
 class Event(Protocol):
@@ -32,6 +35,15 @@ class Event(Protocol):
 class Queue(Bridge[AioQueue[V]]):
     """A stateless handle for a named work queue."""
 
+    def __init__(
+        self, client: Connection, make: Callable[[AioClient], AioQueue[V]], name: str = ""
+    ) -> None:
+        super().__init__(client, make)
+        self._name = name
+
+    def _push(self, push: Callable[[AioQueue[V]], Awaitable[T]]) -> T:
+        return self._client.pushing("queue.push", {"name": self._name}, lambda: self._run(push))
+
     def push(
         self,
         value: V,
@@ -41,6 +53,7 @@ class Queue(Bridge[AioQueue[V]]):
         at: datetime | float | None = None,
         dedupe_key: str | None = None,
         dedupe: Duration | None = None,
+        labels: Mapping[str, str] | None = None,
         held_by: HeldBy | None = None,
         timeout: Duration | None = None,
     ) -> Pushed:
@@ -52,9 +65,10 @@ class Queue(Bridge[AioQueue[V]]):
         With `at`, an aware datetime or seconds since 1970, the item cannot be claimed until the
         leader's wall clock reaches that time. Unlike `delay`, it is not postponed by downtime.
 
-        With `held_by`, the push fails unless that lock or item is still held.
+        With `held_by`, the push fails unless that lock or item is still held. Up to 16 `labels`
+        are stored with the item.
         """
-        return self._run(
+        return self._push(
             lambda queue: queue.push(
                 value,
                 group=group,
@@ -62,6 +76,7 @@ class Queue(Bridge[AioQueue[V]]):
                 at=at,
                 dedupe_key=dedupe_key,
                 dedupe=dedupe,
+                labels=labels,
                 held_by=held_by,
                 timeout=timeout,
             )
@@ -76,12 +91,13 @@ class Queue(Bridge[AioQueue[V]]):
         at: Union[datetime, float, Callable[[V], datetime | float | None], None] = None,
         dedupe_key: Callable[[V], str | None] | None = None,
         dedupe: Union[Duration, Callable[[V], Duration | None], None] = None,
+        labels: Union[Mapping[str, str], Callable[[V], Mapping[str, str] | None], None] = None,
         held_by: HeldBy | None = None,
         timeout: Duration | None = None,
     ) -> list[Pushed]:
         """Pushes up to 1,000 items atomically. An item option may be a function of the value."""
         items = list(values)
-        return self._run(
+        return self._push(
             lambda queue: queue.push_all(
                 items,
                 group=group,
@@ -89,6 +105,7 @@ class Queue(Bridge[AioQueue[V]]):
                 at=at,
                 dedupe_key=dedupe_key,
                 dedupe=dedupe,
+                labels=labels,
                 held_by=held_by,
                 timeout=timeout,
             )
@@ -143,7 +160,14 @@ class Queue(Bridge[AioQueue[V]]):
 
         async def in_thread(item: AioItem[V]) -> None:
             try:
-                await pool.call(runner.loop, call_blocking, "handle", handle, Item(client, item))
+                await pool.call(
+                    runner.loop,
+                    call_blocking,
+                    "handle",
+                    handle,
+                    Item(client, item),
+                    around=item.around,
+                )
             except NotBlocking as error:
                 fatal.append(error)
                 tell()

@@ -155,7 +155,9 @@ class Schedule(JobControl):
         self._client.unattended.discard(job)
         loop = self._client.runner.loop
         try:
-            await loop.application.call(loop, call_blocking, "work", work, run)
+            await loop.application.call(
+                loop, call_blocking, "work", work, run, around=run.inner.around
+            )
         except Exited as exited:
             failure = _as_failure(exited.error)
             if failure is not None:

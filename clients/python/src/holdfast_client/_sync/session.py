@@ -34,7 +34,7 @@ def lock_of(
 
     how = {**how, "on_lost": other_thread(on_lost), "on_waiting": other_thread(on_waiting)}
     names = names_of(name)
-    return Lock(client, lambda hf: session(hf).lock(names, **how), ", ".join(names))
+    return Lock(client, lambda hf: session(hf).lock(names, **how), ", ".join(names), names[0])
 
 
 class Session:
@@ -57,16 +57,28 @@ class Session:
         wait: Duration | None = None,
         shared: bool = False,
         actor: str | None = None,
+        labels: Mapping[str, str] | None = None,
         on_lost: Callable[[LockLost], None] | None = None,
         on_waiting: Callable[[Mapping[str, Any]], None] | None = None,
     ) -> Lock:
         """See :meth:`Client.lock`."""
-        how = {"wait": wait, "shared": shared, "actor": actor}
+        how = {"wait": wait, "shared": shared, "actor": actor, "labels": labels}
         return lock_of(self._client, self.own, name, on_lost, on_waiting, **how)
 
-    def semaphore(self, name: str, permits: int, *, wait: Duration | None = None) -> Lock:
+    def semaphore(
+        self,
+        name: str,
+        permits: int,
+        *,
+        wait: Duration | None = None,
+        labels: Mapping[str, str] | None = None,
+    ) -> Lock:
         """See :meth:`Client.semaphore`."""
-        return Lock(self._client, lambda hf: self.own(hf).semaphore(name, permits, wait=wait), name)
+        return Lock(
+            self._client,
+            lambda hf: self.own(hf).semaphore(name, permits, wait=wait, labels=labels),
+            name,
+        )
 
     def election(self, name: str) -> Election:
         return Election(self._client, lambda hf: self.own(hf).election(name))
