@@ -171,9 +171,54 @@ async function defineJob(job) {
   ];
 }
 
-const jobReads = await defineJob("in-snapshot");
+/** Writes a balanced partition set, so that the program that opens it has nothing to move. */
+async function dividePartitions(name) {
+  for (const { lease } of [session, other, third])
+    await write("partition/join", { name, count: 6, lease, settleMs: 0 });
+  // This worker leaves but keeps a partition, for which the next owner waits.
+  await write("lock/acquire", { name: `${name}/0`, lease: third.lease, waitMs: 0 });
+  await write("partition/leave", { name, lease: third.lease });
+  const workers = async () => (await done("partition/inspect", { name })).workers;
+  await until(async () => (await workers()).every(one => !one.joined || one.assigned.length === 3));
+  for (const { lease, assigned } of await workers())
+    for (const index of assigned.slice(0, 2)) {
+      const request = { name: `${name}/${index}`, lease };
+      if (index === 0) await wait("lock/acquire", request);
+      else await write("lock/acquire", { ...request, waitMs: 0 });
+    }
+  return [
+    ["partition/inspect", { name }],
+    ["partition/list", { prefix: name }],
+    ["lock/inspect", { name: `${name}/0` }],
+  ];
+}
+
+async function labelItems(name) {
+  const items = [{ value: "first", labels: { tenant: "Müller", zone: "a" } }, { value: "second" }];
+  await write("queue/push", { name, items });
+  return [["queue/items", { name }]];
+}
+
+/** Only a second request with the same key shows that the sequence remembers the key. */
+async function numberOrders(name) {
+  const requests = [
+    { name, key: "order-a7" },
+    { name, key: "Bestellung-ü", count: 3, keepMs: 86_400_000 },
+  ];
+  for (const request of requests) await write("sequence/next", request);
+  return requests.map(request => ["sequence/next", request]);
+}
+
+/** Snapshots and log entries have separate encodings, so both must contain these features. */
+const writeFeatures = async place => [
+  ...(await defineJob(place)),
+  ...(await dividePartitions(`feeds-${place}`)),
+  ...(await labelItems(`labelled-${place}`)),
+  ...(await numberOrders(`orders-${place}`)),
+];
+const featureReads = await writeFeatures("in-snapshot");
 await fill("between");
-jobReads.push(...(await defineJob("in-log")));
+featureReads.push(...(await writeFeatures("in-log")));
 
 const claims = [];
 for (const [slot, outcome] of [
@@ -289,7 +334,7 @@ for (const [path, body, fields] of [
   ["role/list", {}],
   ["role/get", { role: "ops" }],
   ["token/list", { user: "ana" }],
-  ...jobReads,
+  ...featureReads,
 ]) {
   const { status, body: all } = await call(path, body);
   const answer = fields ? Object.fromEntries(fields.map(field => [field, all[field]])) : all;

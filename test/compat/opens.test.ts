@@ -168,8 +168,7 @@ describe.each(releases)("the data directory of release %s", release => {
 const BACKUPS = readdirSync(RELEASES).filter(file => file.endsWith(".backup.gz"));
 
 /** What a restore keeps as it was; revisions and leases go on from later numbers. */
-const KEPT =
-  /^(kv.range (?!.*countOnly)|queue.items|sequence.list|job.get|user.list|role|token.list)/;
+const KEPT = /^(kv.range (?!.*countOnly)|queue.items|sequence|job.get|user.list|role|token.list)/;
 
 test.each(BACKUPS)("the backup %s is restored with everything in it", async name => {
   const content = JSON.parse(
