@@ -7,7 +7,7 @@
  * and its responses are saved too. `opens.test.ts` opens each directory with the current program.
  */
 import { execFileSync, spawn } from "node:child_process";
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -33,20 +33,21 @@ function freePort() {
 const directory = mkdtempSync(join(tmpdir(), "holdfast-release-"));
 const [client, peer] = [await freePort(), await freePort()];
 const url = `http://127.0.0.1:${client}`;
-const node = spawn(
-  process.execPath,
-  [
-    program,
-    "--name=n1",
-    `--data-dir=${join(directory, "n1")}`,
-    `--listen-client-urls=${url}`,
-    `--listen-peer-urls=http://127.0.0.1:${peer}`,
-    // So that the directory has a snapshot, with log after it.
-    "--snapshot-after-bytes=65536",
-  ],
-  { stdio: "ignore" },
-);
+const flags = [
+  "--name=n1",
+  `--data-dir=${join(directory, "n1")}`,
+  `--listen-client-urls=${url}`,
+  `--listen-peer-urls=http://127.0.0.1:${peer}`,
+];
+const start = (...more) =>
+  spawn(process.execPath, [program, ...flags, ...more], { stdio: "ignore" });
+let node = start("--snapshot-after-bytes=65536");
 process.once("exit", () => node.kill("SIGKILL"));
+
+function stop(signal) {
+  node.kill(signal);
+  return new Promise(resolve => node.once("exit", resolve));
+}
 
 async function call(path, body, key) {
   const headers = key === undefined ? {} : { "idempotency-key": key };
@@ -78,7 +79,8 @@ async function write(path, body) {
 
 const LONG = { ttlMs: 3_600_000 };
 
-await until(async () => (await fetch(`${url}/readyz`)).ok);
+const ready = () => until(async () => (await fetch(`${url}/readyz`)).ok);
+await ready();
 
 // Enough for a snapshot or two before everything else, and again in the middle.
 async function fill(prefix) {
@@ -218,6 +220,10 @@ const writeFeatures = async place => [
 ];
 const featureReads = await writeFeatures("in-snapshot");
 await fill("between");
+// With the default threshold, the node takes no further snapshot, so the rest is only in the log.
+await stop("SIGTERM");
+node = start();
+await ready();
 featureReads.push(...(await writeFeatures("in-log")));
 
 const claims = [];
@@ -345,12 +351,16 @@ const backup = await fetch(`${url}/v1/backup`);
 if (!backup.ok) throw new Error(`no backup: ${await backup.text()}`);
 const saved = Buffer.from(await backup.arrayBuffer());
 
-node.kill("SIGKILL");
-await new Promise(resolve => node.once("exit", resolve));
+await stop("SIGKILL");
 
 const releases = fileURLToPath(new URL("releases/", import.meta.url));
 const files = readdirSync(join(directory, "n1"));
-if (!files.some(file => file.startsWith("snapshot-"))) throw new Error(`no snapshot: ${files}`);
+const isInSnapshot = text =>
+  files
+    .filter(file => file.startsWith("snapshot-"))
+    .some(file => readFileSync(join(directory, "n1", file)).includes(text));
+if (!isInSnapshot("between/") || isInSnapshot("in-log"))
+  throw new Error(`the last snapshot must be taken before the writes for the log: ${files}`);
 const archive = ["--sparse", "--owner=0", "--group=0", "-C", directory, "-cf", "-", "n1"];
 const tar = execFileSync("tar", archive, { maxBuffer: 2 ** 30 });
 writeFileSync(
