@@ -11,6 +11,7 @@ const JOBS = 10_000;
 /** Slightly fewer items, or queues with one item, than fit in the work queues' share of the state. */
 const ITEMS = 180_000;
 const QUEUES = 60_000;
+const SEQUENCE_KEYS = 60_000;
 /** Locks need more heap than most objects, so the node lowers its limit shortly above this number. */
 const LOCKS = 100_000;
 const DAY_MS = 24 * HOUR_MS;
@@ -152,6 +153,9 @@ export const STATES = {
     );
   },
 
+  /** The sequence `s`, with slightly fewer keys than fit in their share of the state. */
+  "sequence keys": fillSequence,
+
   /** Many queues and many sequences under `n/`. */
   names: world =>
     world.fill(QUEUES, 10_000, async (from, count) => {
@@ -217,6 +221,11 @@ export const STATES = {
 } satisfies Record<string, (world: World) => Promise<unknown>>;
 
 export type StateName = keyof typeof STATES;
+
+export function fillSequence(world: World): Promise<unknown> {
+  const draw = (n: number) => ({ name: "s", key: `${scattered(n)}` });
+  return world.each("sequence.next", world.scaled(SEQUENCE_KEYS), draw);
+}
 
 const WAITS = { waits: true };
 

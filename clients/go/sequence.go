@@ -1,6 +1,9 @@
 package holdfast
 
-import "context"
+import (
+	"context"
+	"time"
+)
 
 // A Sequence issues increasing numbers, starting at 1, and never issues a number twice.
 type Sequence struct {
@@ -25,6 +28,31 @@ func (s *Sequence) NextN(ctx context.Context, n int) (int64, error) {
 // number, so a crash leaves no gap.
 func (s *Sequence) NextFor(ctx context.Context, item Holder) (int64, error) {
 	return s.next(ctx, fields{"name": s.name, "item": item.guard()})
+}
+
+// A NumberOption configures [Sequence.NextForKey].
+type NumberOption struct {
+	name  string
+	value int64
+}
+
+// KeepKey sets how long after the call the key is remembered. The default is 30 days.
+func KeepKey(d time.Duration) NumberOption { return NumberOption{"keepMs", millis(d)} }
+
+// Numbers allocates n consecutive numbers for the key. The call returns the first.
+func Numbers(n int) NumberOption { return NumberOption{"count", int64(n)} }
+
+// NextForKey allocates a number for a key, such as the ID of an order. Calls with the same key
+// return the same number, so a retry after a crash leaves no gap. The key must not be empty.
+func (s *Sequence) NextForKey(ctx context.Context, key string, opts ...NumberOption) (int64, error) {
+	if key == "" {
+		return 0, invalid("the key must not be empty")
+	}
+	params := fields{"name": s.name, "key": key}
+	for _, option := range opts {
+		params[option.name] = option.value
+	}
+	return s.next(ctx, params)
 }
 
 // NextStep returns a step that allocates the next number as part of a transaction.

@@ -60,6 +60,8 @@ const HELP: Readonly<Record<string, string>> = {
   state_keys: "Keys.",
   state_leases: "Leases.",
   state_lines: "Lock queues.",
+  state_sequence_key_bytes: "The size of the keys that sequences remember.",
+  state_max_sequence_key_bytes: "The size above which new sequence keys are rejected.",
   state_max_job_reserved_bytes: "The reserved size above which new jobs are rejected.",
   state_max_run_history_bytes: "The size above which the oldest records of runs are dropped.",
   state_max_state_bytes: "The maximum size of the state.",

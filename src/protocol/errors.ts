@@ -210,14 +210,14 @@ export const ERRORS = {
   REVISION_IN_FUTURE: refused(400, "The requested revision does not exist yet.", "revision"),
   STATE_FULL: refused(
     429,
-    "The replicated state has reached a limit on its size (`limitBytes`, with `jobs` if only the " +
-      "share of jobs is full), on the number of " +
+    "The replicated state has reached a limit on its size (`limitBytes`, with `jobs` or " +
+      "`sequenceKeys` if only their share is full), on the number of " +
       "leases, jobs, users, roles, permissions, tokens or requests in the wait-for graph " +
       "(`limit`), on the number of partition sets, partitions or workers of a set (`limit` and " +
       "`of`), on the number of `mutes` or `expectations`, or on the work in one log entry " +
       "(`looks` for deadlock detection, `work` for keys and items). The limit on size does not " +
       "block deletes, lock releases or lease revocations.",
-    "limitBytes?, jobs? or limit?, of? or mutes? or expectations? or looks? or work?",
+    "limitBytes?, jobs?, sequenceKeys? or limit?, of? or mutes? or expectations? or looks? or work?",
   ),
   TOO_MANY_KEYS: refused(
     400,

@@ -81,6 +81,8 @@ export const LIMITS = {
   jobRequests: 1000,
   /** The maximum count of numbers that one request may allocate from a sequence. */
   numbersPerDraw: 1_000_000,
+  /** The longest time for which a sequence remembers a key, which is 366 days. */
+  sequenceKeepMaxMs: 31_622_400_000,
   /** The maximum number of peer URLs per member. */
   peerUrls: 16,
   /**

@@ -2,6 +2,7 @@
 import { totalBytes } from "./kv/check.js";
 import type { ReadonlyState } from "./replicated-state.js";
 import { budgetBytes, jobsShare } from "./run-history/budget.js";
+import { maxSequenceKeyBytes } from "./work-queue/sequence-keys.js";
 
 export interface StateCounters {
   readonly keys: number;
@@ -28,6 +29,8 @@ export interface StateCounters {
   readonly jobReservedBytes: number;
   readonly maxJobReservedBytes: number;
   readonly sequences: number;
+  readonly sequenceKeyBytes: number;
+  readonly maxSequenceKeyBytes: number;
   /** The number of locks that have their own settings. */
   readonly configuredLocks: number;
 }
@@ -54,6 +57,8 @@ export function stateCounters(state: ReadonlyState): StateCounters {
     jobReservedBytes: share.usedBytes,
     maxJobReservedBytes: share.maxBytes,
     sequences: state.workQueues.sequences.size,
+    sequenceKeyBytes: state.sequenceKeys.bytes,
+    maxSequenceKeyBytes: maxSequenceKeyBytes(state.limits),
     configuredLocks: state.lockSettings.size,
   };
 }

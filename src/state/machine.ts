@@ -28,7 +28,7 @@ import { STATE_LIMITS, type StateLimits } from "./limits.js";
 import type { MachineOutput, StateStop } from "./output.js";
 import { type ReadonlyState, ReplicatedState } from "./replicated-state.js";
 import { Responses } from "./responses.js";
-import { forgetEnded, forgetExcess, hasExcess } from "./retention.js";
+import { forgetEnded, forgetExcess, forgetSequenceKeys, hasExcess } from "./retention.js";
 import { updateRanking } from "./run-history/ranking.js";
 import { trimAfterCommand } from "./run-history/trim.js";
 import { settle, settleInSteps } from "./settle.js";
@@ -208,6 +208,7 @@ export class StateMachine {
     if (now >= postponed.forgettingMs) {
       if (hasExcess(state)) yield* forgetExcess(state);
       forgetEnded(state);
+      forgetSequenceKeys(state);
       state.dedup.expire(now, limits, this.#responses.isLive, state.applying.format);
     }
     if (now >= postponed.deadlinesMs) yield* doWhatIsDue(state);

@@ -40,6 +40,7 @@ import type { PendingJump } from "./system/jump.js";
 import { QuietTime } from "./system/quiet-time.js";
 import { NEVER, Timestamp } from "./timestamp.js";
 import { History } from "./watch/history.js";
+import { SequenceKeys } from "./work-queue/sequence-keys.js";
 import { WorkQueues } from "./work-queue/work-queues.js";
 
 export class ReplicatedState {
@@ -71,6 +72,7 @@ export class ReplicatedState {
   /** Set from a restore until the next entry. */
   pendingJump: PendingJump | null = null;
   readonly workQueues = new WorkQueues();
+  readonly sequenceKeys = new SequenceKeys();
   readonly access = new Access();
   /** The data of the diagnosis. These tables have their own limits and are not part of `bytes`. */
   readonly expectations = { lock: new KeyMap<Expectation>(), queue: new KeyMap<Expectation>() };
@@ -218,6 +220,7 @@ type Table =
   | "partitions"
   | "reports"
   | "runLedger"
+  | "sequenceKeys"
   | "slots"
   | "timedGrants"
   | "workQueues";

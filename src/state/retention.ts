@@ -1,7 +1,8 @@
-/** Drops the records of ended leases and lock requests once they are too old or too many. */
+/** Drops expired sequence keys, and old or excess records of ended leases and lock requests. */
 import { maxEndedTextBytes } from "./lock/ended.js";
 import type { ReplicatedState } from "./replicated-state.js";
 import type { Steps } from "./steps.js";
+import { WORK } from "./work.js";
 
 /** The number of records that one step drops. */
 const BLOCK = 32;
@@ -10,6 +11,11 @@ export function forgetEnded(state: ReplicatedState): void {
   const { limits, clusterTimeMs: now } = state;
   state.endedLeases.forget(now - limits.endedLeaseKeptMs, limits.endedLeasesKept);
   forgetRequests(state, now - limits.endedEntryKeptMs, limits.endedEntriesKept);
+}
+
+/** Expiry is not a deadline, because a pending deadline makes an idle leader write to the log. */
+export function forgetSequenceKeys(state: ReplicatedState): void {
+  state.applying.spend(state.sequenceKeys.forget(state.clusterTimeMs) * WORK.change);
 }
 
 /** Whether a large command has left far more records than are kept. */

@@ -228,6 +228,15 @@ test("a sequence counts on, is set forward, and dropped", async () => {
   expect((await run("seq", "invoices")).out).toBe("1\n");
 });
 
+test("seq prints the same number for the same key, as HTTP does", async () => {
+  expect((await run("seq", "keyed", "--key", "é")).out).toBe("1\n");
+  expect(await post("/v1/sequence/next", { name: "keyed", key: "é" })).toMatchObject({ first: 1 });
+  expect((await run("seq", "keyed", "--for-key", "é", "--keep", "90d")).out).toBe("1\n");
+  expect(await run("seq", "keyed", "--key", "")).toMatchObject({ code: 2, out: "" });
+  const tls = await run("seq", "keyed", "--cert", "none.crt", "--key", "none.key");
+  expect(tls.err).toContain("with the key in none.key");
+});
+
 test("an item whose group has a zero byte is worked on", async () => {
   await cluster.nodes[0]?.post("/v1/queue/push", { name: "zero", value: "1", group: "a\0b" });
   const args = ["queue", "work", "zero", "--until-empty", "--", "printenv", "HOLDFAST_ITEM_GROUP"];

@@ -33,6 +33,20 @@ function start(path: string, args: readonly string[], env: NodeJS.ProcessEnv = {
   return program;
 }
 
+test("an order keeps its invoice number after the server is killed", async () => {
+  const numbers: number[] = [];
+  for (const orders of ["ab", "bca"]) {
+    const server = start("invoices/server.js", ["0"]);
+    const url = await server.says(/listening at (\S+)\n/);
+    for (const order of orders) {
+      const response = await fetch(`${url}orders/${order}/invoice`, { method: "PUT" });
+      numbers.push(((await response.json()) as { number: number }).number);
+    }
+    await server.kill();
+  }
+  expect(numbers).toEqual([1, 2, 2, 3, 1]);
+});
+
 interface Account {
   readonly total: number;
   readonly orders: readonly string[];

@@ -57,6 +57,26 @@ describe("while the log has format 6", () => {
     expect(s.code(s.caller().call("lock.acquire", request))).toBe("ok");
   });
 
+  test("sequence keys and item labels are rejected, never ignored", () => {
+    const s = new Cluster(3);
+    const client = s.client();
+    const draw = { name: "s", key: "k" };
+    const push = { name: "q", value: "", labels: { a: "b" } };
+    s.loop.advance(1_000);
+    expect(s.replicas[0]?.coordinator.features).toEqual([]);
+    for (const asked of [
+      client.call("sequence.next", draw),
+      client.call("queue.push", push),
+      client.call("kv.txn", { success: [{ txn: { success: [{ draw }] } }] }),
+      client.call("kv.txn", { success: [{ push }] }),
+    ]) {
+      expect(s.code(asked)).toBe("UNAVAILABLE");
+      expect(JSON.stringify(asked.outcome)).toMatch(/(key|labels) requires all members/);
+    }
+    expect(s.result(client.call("sequence.next", { name: "s" })).first).toBe(1);
+    expect(s.code(client.call("queue.push", { ...push, labels: {} }))).toBe("ok");
+  });
+
   test("a node that doubts its clock serves claims", () => {
     const s = new JobWorld({}, 1);
     s.wallAheadMs[0] = 8 * 3_600_000;

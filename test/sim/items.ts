@@ -1,7 +1,8 @@
 /**
  * An independent model of work queues, fed with the results of the log's commands: one valid claim
  * at a time for an item and for its group, groups in the order of their pushes, and no item lost.
- * Numbers of sequences have no gap, and an item always has the same.
+ * Numbers of sequences have no gap, and an item or a remembered key always has the same number.
+ * An item is claimed with the labels with which it was pushed.
  */
 import {
   type ClaimRef,
@@ -24,6 +25,8 @@ export const MAX_ATTEMPTS = 6;
 interface Known {
   readonly id: number;
   readonly group: string;
+  /** The labels as JSON. */
+  readonly labels: string;
   readonly isDelayed: boolean;
   attempts: number;
   state: "waiting" | "claimed" | "done" | "dead";
@@ -37,6 +40,8 @@ interface Draw {
   readonly name: string;
   readonly count: number;
   readonly item?: ClaimRef;
+  readonly key?: string;
+  readonly keepMs?: number;
 }
 
 export class Items {
@@ -48,6 +53,8 @@ export class Items {
   #lastToken = 0;
   /** The next number of each sequence. */
   readonly #next = new Map<string, number>();
+  readonly #keys = new Map<string, { readonly first: number; readonly untilMs: number }>();
+  #nowMs = 0;
 
   constructor(fail: (what: string) => never) {
     this.#fail = fail;
@@ -67,6 +74,7 @@ export class Items {
     result: CommandResult,
     again: boolean,
   ): void {
+    this.#nowMs = machine.clusterTimeMs;
     if (command?.kind === "queue.push" && result.kind === "pushed") {
       if (command.name !== DELAYING) this.#allPushed(command.items, result);
     } else if (command?.kind === "sequence.next" && result.kind === "sequence") {
@@ -122,7 +130,17 @@ export class Items {
     });
   }
 
-  #drawn({ name, count, item: claim }: Draw, first: number): void {
+  /** Records the use of a key. Returns true if the key was still remembered. */
+  #usedKey(key: string, keepMs: number, first: number): boolean {
+    const known = this.#keys.get(key) ?? { first: 0, untilMs: 0 };
+    if (known.untilMs > this.#nowMs && known.first !== first)
+      this.#fail(`key ${key} has number ${known.first}, and got ${first}`);
+    this.#keys.set(key, { first, untilMs: Math.max(known.untilMs, this.#nowMs + keepMs) });
+    return known.first === first;
+  }
+
+  #drawn({ name, count, item: claim, key, keepMs = 0 }: Draw, first: number): void {
+    if (key !== undefined && this.#usedKey(`${name}/${key}`, keepMs, first)) return;
     const item = claim === undefined ? undefined : this.#claims.get(claim.token);
     const own = item?.numbers.get(name);
     if (own !== undefined) {
@@ -143,7 +161,7 @@ export class Items {
     });
   }
 
-  #pushed(id: number, item: { value: string; group?: string; delayMs?: number }): void {
+  #pushed(id: number, item: PushedItem): void {
     const known = this.#ids.get(item.value);
     if (known === id) return;
     if (known !== undefined) this.#fail(`${item.value} was pushed twice, as ${known} and ${id}`);
@@ -151,13 +169,15 @@ export class Items {
     const { group = "", delayMs = 0 } = item;
     const isDelayed = delayMs > 0;
     const rest = { attempts: 0, state: "waiting", token: 0, lease: "" } as const;
-    this.#items.set(id, { id, group, isDelayed, ...rest, numbers: new Map() });
+    const labels = JSON.stringify(item.labels ?? null);
+    this.#items.set(id, { id, group, labels, isDelayed, ...rest, numbers: new Map() });
   }
 
-  #claimed({ id, token, lease }: QueueItem): void {
+  #claimed({ id, token, lease, labels }: QueueItem): void {
     if (this.#claims.has(token)) return;
     const item = this.#items.get(id);
     if (item === undefined) this.#fail(`item ${id} was claimed, and never pushed`);
+    if (JSON.stringify(labels) !== item.labels) this.#fail(`item ${id} lost its labels`);
     if (token <= this.#lastToken) this.#fail(`token ${token} comes after ${this.#lastToken}`);
     if (item.state !== "waiting") this.#fail(`item ${id} was claimed, and is ${item.state}`);
     for (const other of this.#items.values()) {

@@ -11,7 +11,7 @@ import { MAX_ATTEMPTS } from "./items.js";
 import { isCode, isStuck, tolerateLockErrors } from "./lock-kinds.js";
 import { endWhen, pick, type Work, type Workload } from "./work.js";
 
-const NAME = "work";
+export const NAME = "work";
 const GROUPS = ["", "a", "a", "b"] as const;
 const TTL_MS = 3_000;
 /** What follows an item has this behind its value, and is followed by nothing. */
@@ -31,7 +31,21 @@ export const workers: Workload = (me, work) => pushAndWork(me, work, false);
 /** Pushes only into an empty queue, so that no later item wakes a worker that has missed one. */
 export const idleWorkers: Workload = (me, work) => pushAndWork(me, work, true);
 
-async function pushAndWork(me: SimClient, work: Work, isIdle: boolean): Promise<void> {
+async function pushItem(me: SimClient, work: Work): Promise<void> {
+  const queue = me.client.queue<string>(NAME);
+  const group = pick(me, GROUPS);
+  const delayMs = me.random.below(4) === 0 ? me.random.below(300) : 0;
+  await queue.push(`item:${me.name}:${work.nextNumber()}`, { group, delayMs });
+  work.count("item pushed");
+  if (me.random.below(4) === 0) await me.client.sequence("numbers").next();
+}
+
+export async function pushAndWork(
+  me: SimClient,
+  work: Work,
+  isIdle: boolean,
+  produce = () => pushItem(me, work),
+): Promise<void> {
   const { truth } = me.cluster;
   const queue = me.client.queue<string>(NAME);
   if (!(await isConfigured(me, work, NAME))) return;
@@ -91,11 +105,7 @@ async function pushAndWork(me: SimClient, work: Work, isIdle: boolean): Promise<
   );
   while (!work.isOver()) {
     try {
-      const group = pick(me, GROUPS);
-      const delayMs = me.random.below(4) === 0 ? me.random.below(300) : 0;
-      await queue.push(`item:${me.name}:${work.nextNumber()}`, { group, delayMs });
-      work.count("item pushed");
-      if (me.random.below(4) === 0) await me.client.sequence("numbers").next();
+      await produce();
     } catch (error) {
       tolerateLockErrors(error, me, work, WORKING);
     }

@@ -17,6 +17,7 @@ import { hauls, searches } from "./expensive-requests.js";
 import { foreignReleases } from "./foreign-releases.js";
 import { frequentRuns } from "./frequent-runs.js";
 import { lockCycles } from "./holders.js";
+import { invoices } from "./invoices.js";
 import { jobOperators } from "./job-operators.js";
 import { jobAdministrators, jobWorkers } from "./job-workers.js";
 import { multiLocks } from "./multi-locks.js";
@@ -75,6 +76,7 @@ const RARE = {
   etcd: { oneIn: 4, parts: times(2, "etcd", etcdLocks) },
   etcdRetries: { oneIn: 6, parts: times(3, "retrier", etcdRetries) },
   workers: { oneIn: 8, parts: times(3, "worker", workers) },
+  invoices: { oneIn: 16, parts: times(2, "invoice", invoices) },
   idleWorkers: { oneIn: 16, parts: times(2, "idle", idleWorkers) },
   paced: { oneIn: 16, parts: times(2, "paced", pacedWorkers) },
   oneLease: { oneIn: 8, parts: times(2, "one", oneLease) },

@@ -123,7 +123,8 @@ class Pair {
     switch (act.act) {
       case "push": {
         const { group, delayMs, key: dedupeKey, keyMs: dedupeMs } = act;
-        const pushed = { value: "v", group, delayMs, dedupeKey, dedupeMs };
+        const labels = { push: String(this.ids.length) };
+        const pushed = { value: "v", group, delayMs, dedupeKey, dedupeMs, labels };
         const result = this.#do({ kind: "queue.push", name: Q, items: [pushed] });
         const id = model.push(group, delayMs, dedupeKey, dedupeMs);
         expect(result).toMatchObject({ kind: "pushed", ids: [id] });
@@ -138,6 +139,8 @@ class Pair {
         const items = claimedItems(driver.machine.state, result);
         const got = items.map(({ id, token, attempt }) => ({ id, token, attempt }));
         expect(got).toEqual(model.claim(lease, limit));
+        for (const { id, labels } of items)
+          expect(labels).toEqual({ push: String(this.ids.indexOf(id)) });
         for (const { token } of got) this.tokens.push(token);
         return;
       }

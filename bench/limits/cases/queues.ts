@@ -1,5 +1,6 @@
 /** The cases for work queues and sequences. */
 import { LIMITS } from "holdfast-protocol";
+import { fillSequence } from "../states.js";
 import { HOUR_MS, leaseId, padded, REMARK, TEXT, times, type World } from "../world.js";
 import { type Cases, inState } from "./case.js";
 import { page } from "./keys.js";
@@ -16,8 +17,18 @@ const claims = {
   },
 };
 
+/** Label names that all differ are the most expensive for V8. */
+const labelled = (world: World) => ({
+  name: "labelled",
+  items: times(world.scaled(LIMITS.itemsPerPush), () => ({
+    value: "",
+    labels: Object.fromEntries(times(LIMITS.labels, () => [`l${world.unique()}`, ""])),
+  })),
+});
+
 export const QUEUE_CASES: Cases<"queue" | "sequence"> = {
   "queue.push": [
+    inState("small", "most labels", labelled),
     inState("small", "most items", world => ({
       name: TEXT,
       items: times(world.scaled(LIMITS.itemsPerPush), () => {
@@ -67,6 +78,9 @@ export const QUEUE_CASES: Cases<"queue" | "sequence"> = {
   "queue.list": [inState("names", "longest page", world => ({ ...page(world), workers: true }))],
   "queue.groups": [inState("items", "longest page", world => ({ ...QUEUE, ...page(world) }))],
   "queue.items": [
+    inState("small", "most labels", world => ({ name: "labelled", ...page(world) }), {
+      prepare: async world => void (await world.each("queue.push", 3, () => labelled(world))),
+    }),
     inState("items", "rare group", () => ({ ...QUEUE, group: "none", limit: 1 })),
     inState("items", "longest page", world => ({ ...QUEUE, ...page(world) })),
     inState("items", "rare state", () => ({ ...QUEUE, state: "dead", limit: 1 })),
@@ -88,6 +102,11 @@ export const QUEUE_CASES: Cases<"queue" | "sequence"> = {
     })),
   ],
   "sequence.next": [
+    inState("sequence keys", "longest keys that expire", world => ({
+      name: "s",
+      key: padded(world.unique(), LIMITS.textBytes),
+      keepMs: 1_000,
+    })),
     inState("names", "new names", world => ({
       name: padded(world.unique(), LIMITS.textBytes),
       count: LIMITS.numbersPerDraw,
@@ -96,5 +115,14 @@ export const QUEUE_CASES: Cases<"queue" | "sequence"> = {
   "sequence.get": [inState("small", "longest name", () => ({ name: TEXT }))],
   "sequence.list": [inState("names", "longest page", world => page(world))],
   "sequence.set": [inState("small", "longest name", w => ({ name: TEXT, nextNumber: w.unique() }))],
-  "sequence.drop": [inState("small", "unknown name", () => ({ name: "unknown", nextNumber: 1 }))],
+  "sequence.drop": [
+    inState("sequence keys", "most keys", world => ({ name: "s", nextNumber: world.number(0) }), {
+      oneTransport: true,
+      async prepare(world) {
+        await fillSequence(world);
+        world.numbers = [(await world.call("sequence.get", { name: "s" })).nextNumber];
+      },
+    }),
+    inState("small", "unknown name", () => ({ name: "unknown", nextNumber: 1 })),
+  ],
 };

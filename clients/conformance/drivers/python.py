@@ -141,6 +141,11 @@ class Driver:
         held = self.results[command["of"]] if "of" in command else None
         await queue.push_all(list(groups), group=groups.get, held_by=held)
 
+    async def do_number(self, command: dict[str, Any]) -> Any:
+        keep = command["keepMs"] / 1000 if "keepMs" in command else None
+        sequence = self.clients[command["client"]].sequence(command["sequence"])
+        return await sequence.next(key=command["key"], keep=keep)
+
     async def do_requeue(self, command: dict[str, Any]) -> Any:
         return await self.clients[command["client"]].queue(command["queue"]).requeue()
 

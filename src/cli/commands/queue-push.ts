@@ -5,12 +5,13 @@ import { noteOnValue, readInput } from "../kv/input.js";
 import { EXIT } from "../output/exit-codes.js";
 import { action, clusterCommand, durationMs } from "../program.js";
 import { itemsIn, type Lines } from "./queue-lines.js";
-import { wallTimeMs } from "./queue-values.js";
+import { type Labels, label, wallTimeMs } from "./queue-values.js";
 
 interface PushOptions extends CommonOptions {
   readonly file?: string;
   readonly lines?: boolean;
   readonly group?: string;
+  readonly label?: Labels;
   readonly delay?: number;
   readonly at?: number;
   readonly dedupe?: string;
@@ -21,8 +22,8 @@ interface PushOptions extends CommonOptions {
 const MAX_ITEMS = 1_000;
 const MAX_BYTES = 1_048_576;
 
-/** Splits the items into batches that each fit in one request. */
-function* portionsOf(items: readonly Uint8Array[]): Generator<Uint8Array[]> {
+/** Splits the items into batches that each fit in one request. Each item carries `extraBytes`. */
+function* portionsOf(items: readonly Uint8Array[], extraBytes: number): Generator<Uint8Array[]> {
   let portion: Uint8Array[] = [];
   let bytes = 0;
   for (const item of items) {
@@ -33,14 +34,15 @@ function* portionsOf(items: readonly Uint8Array[]): Generator<Uint8Array[]> {
       bytes = 0;
     }
     portion.push(item);
-    bytes += item.length;
+    bytes += item.length + extraBytes;
   }
   if (portion.length > 0) yield portion;
 }
 
 /** The request fields that apply to every pushed value. */
-const fieldsOf = ({ group, delay, at, dedupe, dedupeFor }: PushOptions) => ({
+const fieldsOf = ({ group, label: labels, delay, at, dedupe, dedupeFor }: PushOptions) => ({
   ...(group === undefined ? {} : { group }),
+  ...(labels === undefined ? {} : { labels }),
   ...(delay === undefined ? {} : { delayMs: delay }),
   ...(at === undefined ? {} : { atMs: at }),
   ...(dedupe === undefined ? {} : { dedupeKey: dedupe }),
@@ -54,9 +56,11 @@ async function pushLines(
   options: PushOptions,
 ): Promise<number> {
   for (const note of lines.notes) say(note);
+  const labelBytes =
+    options.label === undefined ? 0 : Buffer.byteLength(JSON.stringify(options.label));
   let pushed = 0;
   try {
-    for (const portion of portionsOf(lines.items)) {
+    for (const portion of portionsOf(lines.items, labelBytes)) {
       const items = portion.map(value => ({ value, ...fieldsOf(options) }));
       await client.call("queue.push", { name, items });
       pushed += items.length;
@@ -98,6 +102,7 @@ export function push(): Command {
         "between JSON lines",
     )
     .option("--group <text>", "items in the same group are processed one at a time, in order")
+    .option("--label <name=value>", "attach a label to the item; can be repeated", label)
     .option("--delay <duration>", "do not deliver the item until this time has passed", durationMs)
     .option(
       "--at <time>",

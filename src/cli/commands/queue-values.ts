@@ -47,3 +47,16 @@ export function rate(input: string): Rate {
     throw new InvalidArgumentError("the window must be between 1ms and 366d.");
   return { rateLimit, rateWindowMs };
 }
+
+export type Labels = Readonly<Record<string, string>>;
+
+/** Adds `NAME=VALUE` to the labels of the earlier options. */
+export function label(text: string, earlier: Labels = {}): Labels {
+  const [, name, value = ""] = /^([A-Za-z0-9][\w./-]{0,63})=(.*)$/s.exec(text) ?? [];
+  if (name === undefined)
+    throw new InvalidArgumentError(
+      "use NAME=VALUE. A name starts with a letter or digit, and has up to 64 characters from A-Z a-z 0-9 . _ / -",
+    );
+  if (Object.hasOwn(earlier, name)) throw new InvalidArgumentError(`${name} is given twice.`);
+  return { ...earlier, [name]: value };
+}

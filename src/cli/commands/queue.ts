@@ -1,8 +1,8 @@
-/** The `queue` commands, and `seq`. */
+/** The `queue` commands. */
 import { type Command, Option } from "commander";
 import { type Client, HoldfastError, type QueueSettings } from "holdfast-client";
 import { formatDuration, type WireResultOf } from "holdfast-protocol";
-import { type CommonOptions, type Context, complain, withContext } from "../context.js";
+import { type CommonOptions, withContext } from "../context.js";
 import { defaultAsker } from "../held/owner.js";
 import { consistencyOf, LAST_KNOWN } from "../last-known.js";
 import { EXIT } from "../output/exit-codes.js";
@@ -14,6 +14,7 @@ import { groups, items, purge, requeue } from "./queue-contents.js";
 import { push } from "./queue-push.js";
 import { type Rate, rate } from "./queue-values.js";
 import { work } from "./queue-work.js";
+import { seq } from "./seq.js";
 import type { MakeCommand } from "./table.js";
 
 type Shown = WireResultOf<"queue.list">["queues"][number];
@@ -269,71 +270,5 @@ const queue: MakeCommand = command =>
     purge(),
     configure(),
   ]);
-
-interface SeqOptions extends CommonOptions {
-  readonly count?: number;
-  readonly peek?: boolean;
-  readonly set?: number;
-  readonly drop?: number;
-  readonly list?: boolean;
-}
-
-async function listSequences({ client, json, print, printJson, say }: Context): Promise<number> {
-  const sequences = await allPages(
-    async place => {
-      const { sequences: items, more } = await client.call("sequence.list", place);
-      return { items, more };
-    },
-    ({ name }) => name,
-  );
-  const rows = sequences.map(({ name, nextNumber }) => [textOf(name), String(nextNumber)]);
-  if (json) printJson(sequences);
-  else if (rows.length > 0) print(table(["SEQUENCE", "NEXT"], rows));
-  else say("there are no sequences");
-  return EXIT.done;
-}
-
-function seq(): Command {
-  const command = clusterCommand("seq", "Print the next number of a sequence.")
-    .argument("[name]")
-    .option("--count <n>", "allocate this many numbers and print one per line", wholeNumber)
-    .option("--peek", "print the next number without allocating it")
-    .option("--set <n>", "set the next number, which can only be increased", wholeNumber)
-    .option("--drop <n>", "delete the sequence if this is its next number", wholeNumber)
-    .option("--list", "list all sequences");
-  return action<SeqOptions>(command, async ([name], options) => {
-    const { count, peek, set, drop } = options;
-    // Listing requires --list, so that a script that accidentally omits the name fails instead of
-    // receiving a table as its result.
-    if ((name === undefined) !== (options.list === true))
-      return complain("specify either a sequence name or --list", options);
-    const asked = [count, peek, set, drop, options.list].filter(one => one !== undefined);
-    if (asked.length > 1)
-      return complain("only one of --count, --peek, --set, --drop and --list can be used", options);
-    if (name === undefined) return withContext(options, listSequences);
-    return withContext(options, async ({ client, json, print, printJson }) => {
-      const sequence = client.sequence(name);
-      if (set !== undefined || drop !== undefined) {
-        if (set !== undefined) await sequence.set(set);
-        else if (drop !== undefined) await sequence.drop(drop);
-        if (json) printJson({});
-        return EXIT.done;
-      }
-      if (peek === true) {
-        const nextNumber = await sequence.get();
-        if (json) printJson({ nextNumber });
-        else print(String(nextNumber));
-        return EXIT.done;
-      }
-      const { first, last } = await client.call("sequence.next", {
-        name,
-        count: count ?? 1,
-      });
-      if (json) printJson({ first, last });
-      else for (let number = first; number <= last; number++) print(String(number));
-      return EXIT.done;
-    });
-  });
-}
 
 export const queueCommands: readonly MakeCommand[] = [queue, seq];

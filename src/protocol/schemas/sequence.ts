@@ -2,7 +2,7 @@
 
 import * as Type from "typebox";
 import { LIMITS } from "../limits.js";
-import { ClaimRef, count, flag, record, text } from "./fields.js";
+import { bytes, ClaimRef, count, flag, record, text } from "./fields.js";
 
 export const SequenceName = text(
   "The name of a sequence: 1 to 256 bytes. A sequence starts at 1.",
@@ -16,6 +16,20 @@ export const SequenceNextParams = record({
   name: SequenceName,
   count: Type.Optional(count("How many numbers to allocate; default 1.", 1, LIMITS.numbersPerDraw)),
   item: Type.Optional(ClaimRef),
+  key: Type.Optional(
+    bytes(
+      "Requests with the same key, such as the id of an order, receive the same numbers. Cannot be combined with `item`.",
+      LIMITS.textBytes,
+      1,
+    ),
+  ),
+  keepMs: Type.Optional(
+    count(
+      "The minimum time after this request for which `key` is remembered; default 30 days.",
+      1000,
+      LIMITS.sequenceKeepMaxMs,
+    ),
+  ),
 });
 export const SequenceNextResult = record({ first: First, last: Last });
 export const SequenceGetParams = record({ name: SequenceName });

@@ -96,9 +96,7 @@ const MESSAGES: { readonly [Code in StateErrorCode]: (details: Details) => strin
             ? "too many deadlock searches are running at the same time; retry the request"
             : d.limitBytes === undefined
               ? tooManyText(d)
-              : d.jobs !== undefined
-                ? `${d.jobs} jobs and their latest runs have used up their share of the state, ${shown(d, "limitBytes")} bytes; remove unused jobs with holdfast job forget, or give all nodes a larger heap`
-                : `the state has reached its limit of ${shown(d, "limitBytes")} bytes; delete or release something first`,
+              : tooLargeText(d),
   TOO_MANY_KEYS: d =>
     d.holderCount !== undefined
       ? `${shown(d, "holderCount")} clients hold the lock, too many for one call; address each holder by its key`
@@ -206,4 +204,12 @@ function firstHolder({ holders }: Details): Holder | undefined {
 function claimedText(holder: Holder | undefined): string {
   if (holder === undefined) return "is claimed by another client";
   return holder.shutForMs === undefined ? `is claimed by ${holderText(holder)}` : heldText(holder);
+}
+
+function tooLargeText(d: Details): string {
+  if (d.jobs !== undefined)
+    return `${d.jobs} jobs and their latest runs have used up their share of the state, ${shown(d, "limitBytes")} bytes; remove unused jobs with holdfast job forget, or give all nodes a larger heap`;
+  if (d.sequenceKeys !== undefined)
+    return `${d.sequenceKeys} keys of sequences have used up their share of the state, ${shown(d, "limitBytes")} bytes, so no number was allocated; give all nodes a larger heap, or wait until keys expire and use a shorter keepMs`;
+  return `the state has reached its limit of ${shown(d, "limitBytes")} bytes; delete or release something first`;
 }

@@ -10,9 +10,11 @@ const LARGER_HEAP = "increase the heap of every node with NODE_OPTIONS=--max-old
 const percentOf = (bytes: number, maxBytes: number): number => Math.floor((100 * bytes) / maxBytes);
 
 export function stateFindings(clusterId: string, machine: StateMachine): Finding[] {
-  const { stateBytes, maxStateBytes, jobReservedBytes, maxJobReservedBytes } = machine.counters();
+  const counters = machine.counters();
+  const { stateBytes, maxStateBytes, jobReservedBytes, maxJobReservedBytes } = counters;
   const state = percentOf(stateBytes, maxStateBytes);
   const jobs = percentOf(jobReservedBytes, maxJobReservedBytes);
+  const keys = percentOf(counters.sequenceKeyBytes, counters.maxSequenceKeyBytes);
   const subject = { kind: "cluster", name: clusterId, waitingCount: 0 } as const;
   const found: Finding[] = [];
   if (state >= NEARLY_FULL_PERCENT)
@@ -22,6 +24,14 @@ export function stateFindings(clusterId: string, machine: StateMachine): Finding
       severity: state >= FULL_PERCENT ? "critical" : "warning",
       cause: `The state uses ${state} % of its size limit. At the limit, new locks and writes fail with STATE_FULL.`,
       advice: `Delete keys, queue items or jobs that are no longer needed, or ${LARGER_HEAP}.`,
+    });
+  else if (keys >= NEARLY_FULL_PERCENT)
+    found.push({
+      ...subject,
+      code: "state-full",
+      severity: keys >= FULL_PERCENT ? "critical" : "warning",
+      cause: `The keys of sequences use ${keys} % of their share of the state. At the limit, new keys fail with STATE_FULL.`,
+      advice: `Request numbers with a shorter keepMs, or ${LARGER_HEAP}.`,
     });
   if (jobs >= NEARLY_FULL_PERCENT)
     found.push({

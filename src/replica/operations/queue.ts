@@ -188,8 +188,7 @@ export const nextNumbers = writing<"sequence.next">(
 );
 
 /** Also used for an allocation in a transaction. */
-export const drawOf = ({ name, count = 1, item }: ParamsOf<"sequence.next">) =>
-  item === undefined ? { name, count } : { name, count, item };
+export const drawOf = ({ count = 1, ...rest }: ParamsOf<"sequence.next">) => ({ ...rest, count });
 
 export const getSequence = reading<"sequence.get">(({ core }, { name }) => ({
   nextNumber: nextInSequence(core.machine.state, name),

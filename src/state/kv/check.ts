@@ -38,7 +38,15 @@ export function checkValue(state: ReplicatedState, value: string): Refusal | nul
 export function totalBytes(state: ReadonlyState): number {
   const { dedup, jobs, slots, workQueues, access, descriptions, reports, partitions } = state;
   const ofJobs = slots.bytes + jobs.bytes + descriptions.bytes + reports.bytes;
-  return state.bytes + dedup.bytes + ofJobs + workQueues.bytes + access.bytes + partitions.bytes;
+  return (
+    state.bytes +
+    dedup.bytes +
+    ofJobs +
+    workQueues.bytes +
+    state.sequenceKeys.bytes +
+    access.bytes +
+    partitions.bytes
+  );
 }
 
 /** Returns `STATE_FULL` if the state has no room for this growth. */

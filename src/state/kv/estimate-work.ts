@@ -65,6 +65,7 @@ function stepsWork(state: ReadonlyState, steps: readonly TxnStep[], examined: Ex
     if (step.op === "txn") work += branchesWork(state, step.txn, examined);
     else if (step.op === "delete") work += WORK.change + deleteStepWork(state, step.span, examined);
     else if (step.op === "push") work += pushWork(step.items);
+    else if (step.op === "draw" && step.key !== undefined) work += 2 * WORK.change;
     else if (step.op !== "range") work += WORK.change;
     else work += rangeWork(state, step.query);
   }

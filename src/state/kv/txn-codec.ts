@@ -15,7 +15,7 @@ import {
   trailingSince,
 } from "../command/field.js";
 import { grant, guardOrNone, readSpan, writeGrant, writeSpan } from "../command/parts.js";
-import { newerInPush, readQueueStep, writeQueueStep } from "../work-queue/step-codec.js";
+import { newerInQueueStep, readQueueStep, writeQueueStep } from "../work-queue/step-codec.js";
 import {
   COMPARE_OPERATORS,
   COMPARE_TARGETS,
@@ -41,8 +41,9 @@ export const txn: Field<TxnCommand> = {
 function newerInTxn({ success, failure }: Txn, format: number): string | null {
   for (const steps of [success, failure])
     for (const step of steps) {
-      if (step.op !== "push" && step.op !== "txn") continue;
-      const newer = step.op === "push" ? newerInPush(step, format) : newerInTxn(step.txn, format);
+      if (step.op !== "push" && step.op !== "draw" && step.op !== "txn") continue;
+      const newer =
+        step.op === "txn" ? newerInTxn(step.txn, format) : newerInQueueStep(step, format);
       if (newer !== null) return newer;
     }
   return null;

@@ -61,6 +61,7 @@ export const ITEM = {
   // Since format 7.
   partitionSet: 82,
   partitionWorker: 83,
+  sequenceKey: 92,
 } as const;
 
 const MAX_STRING_BYTES = 16 * 1024 * 1024;

@@ -13,7 +13,7 @@ import { PARTITION_SETS } from "../partition/snapshot.js";
 import { SLOTS } from "../slot/snapshot.js";
 import { PENDING_JUMP, QUIET_TIME, SKIPPED } from "../system/snapshot.js";
 import { HISTORY } from "../watch/snapshot.js";
-import { WORK_QUEUES } from "../work-queue/snapshot.js";
+import { SEQUENCE_KEYS, WORK_QUEUES } from "../work-queue/snapshot.js";
 import type { Section } from "./section.js";
 
 export const SECTIONS: readonly Section[] = [
@@ -28,6 +28,7 @@ export const SECTIONS: readonly Section[] = [
   QUIET_TIME,
   PENDING_JUMP,
   WORK_QUEUES,
+  SEQUENCE_KEYS,
   ACCESS_CONTROL,
   SKIPPED,
   CLEARINGS,

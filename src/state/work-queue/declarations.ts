@@ -44,7 +44,7 @@ import {
 } from "./queue-commands.js";
 import type { QueueSettings } from "./settings.js";
 import { queueSettings } from "./settings-codec.js";
-import { claimOrNone, pushedItems } from "./step-codec.js";
+import { draw, pushedItems } from "./step-codec.js";
 
 function itemWork(
   { name, ids }: { readonly name: string; readonly ids: readonly number[] },
@@ -173,9 +173,9 @@ export const QUEUE = {
   }),
   /**
    * Allocates the next `count` numbers. With `item`, the numbers are bound to that item, so every
-   * attempt to process the item receives the same numbers.
+   * attempt to process the item receives the same numbers. With `key`, they are bound to that key.
    */
-  "sequence.next": command(48, 3, struct({ name: byteString, count, item: claimOrNone }), {
+  "sequence.next": command(48, 3, draw, {
     dedupReserve: false,
     imposesDeadline: false,
     permission: sequencePermission,
@@ -260,7 +260,7 @@ export const APPLY_QUEUE: Applied<typeof QUEUE> = {
   "queue.configure": applyQueueConfigure,
   "queue.requeue": applyQueueRequeue,
   "queue.purge": applyQueuePurge,
-  "sequence.next": (state, draw) => applyQueueStep(state, { op: "draw", ...draw }),
+  "sequence.next": (state, next) => applyQueueStep(state, { op: "draw", ...next }),
   "sequence.set": applySequenceSet,
   "sequence.drop": applySequenceDrop,
 };

@@ -20,8 +20,9 @@ import {
   numbersBytes,
   type QueueItem,
 } from "./item.js";
+import { checkKeyed, checkSameCount, KeyPlan } from "./key-plan.js";
 import { DEFAULT_SETTINGS } from "./settings.js";
-import type { ClaimRef, PushedItem, QueueStep } from "./step-codec.js";
+import type { ClaimRef, Draw, PushedItem, QueueStep } from "./step-codec.js";
 import type { WorkQueue } from "./work-queue.js";
 
 // These limits affect the results of commands, so they are part of the log entry format.
@@ -38,7 +39,6 @@ const QUEUES_SHARE = 1 / 2;
 
 type Push = Extract<QueueStep, { readonly op: "push" }>;
 type Ack = Extract<QueueStep, { readonly op: "ack" }>;
-type Draw = Omit<Extract<QueueStep, { readonly op: "draw" }>, "op">;
 
 export function checkQueueName({ limits }: ReplicatedState, name: string): Refusal | null {
   return name === "" || name.length > limits.maxOwnerBytes ? invalid("name") : null;
@@ -59,15 +59,21 @@ export class QueuePlan {
    * The sequence numbers that will be bound to each item, indexed by the token of the item's claim.
    */
   readonly #numbers = new Map<number, readonly ItemNumbers[]>();
+  #keys: KeyPlan | null = null;
   #pushed = 0;
   /** The number of items and sequences that change. */
   changes = 0;
-  /** The number of bytes by which the state will grow. */
-  growth = 0;
+  /** The growth of the work queues' share of the state, in bytes. */
+  #growth = 0;
 
   constructor(state: ReplicatedState, doubtedMs: number) {
     this.#state = state;
     this.#doubtedMs = doubtedMs;
+  }
+
+  /** The number of bytes by which the state will grow. */
+  get growth(): number {
+    return this.#growth + (this.#keys?.growth ?? 0);
   }
 
   step(step: QueueStep): PushedResult | ItemAckedResult | SequenceResult | Refusal {
@@ -77,8 +83,23 @@ export class QueuePlan {
       case "ack":
         return this.#ack(step);
       case "draw":
-        return this.next(step);
+        return checkKeyed(this.#state, step) ?? this.#draw(step);
     }
+  }
+
+  #draw(draw: Draw): SequenceResult | Refusal {
+    const { name: sequence, count, key, keepMs } = draw;
+    if (key === undefined) return this.next(draw);
+    this.#keys ??= new KeyPlan(this.#state);
+    const known = this.#keys.get(sequence, key);
+    const result =
+      known === undefined
+        ? this.next(draw)
+        : (checkSameCount(known, count) ?? ownNumbers(known, count));
+    if (result.kind === "refused") return result;
+    this.#keys.keep(key, { sequence, first: result.first, last: result.last }, keepMs);
+    this.changes++;
+    return result;
   }
 
   #push({ name, items }: Push): PushedResult | Refusal {
@@ -107,12 +128,12 @@ export class QueuePlan {
     const { workQueues } = this.#state;
     const queue = workQueues.get(name);
     const before = this.#sizes.get(name);
-    if (before === undefined) this.growth += workQueues.growth(name);
+    if (before === undefined) this.#growth += workQueues.growth(name);
     let added = 0;
     for (const item of items) {
       const { dedupeKey = "" } = item;
       if (workQueues.takenKey(queue, dedupeKey) !== undefined) continue;
-      this.growth += itemBytes(newItem(this.#state, item)) + workQueues.keyGrowth(dedupeKey);
+      this.#growth += itemBytes(newItem(this.#state, item)) + workQueues.keyGrowth(dedupeKey);
       added++;
     }
     this.#sizes.set(name, (before ?? 0) + added);
@@ -125,7 +146,7 @@ export class QueuePlan {
     this.#acked.add(token);
     this.changes++;
     this.#sizes.set(name, (this.#sizes.get(name) ?? 0) - 1);
-    this.growth -= itemBytes(item);
+    this.#growth -= itemBytes(item);
     this.#steps.push(() => {
       const claimed = workQueues.claimed(token);
       assert(claimed !== undefined, "a claim stands until it is acknowledged");
@@ -160,7 +181,7 @@ export class QueuePlan {
     const first = this.#next.get(name) ?? workQueues.sequences.get(name)?.next ?? 1;
     const next = first + count;
     if (!Number.isSafeInteger(next)) return invalid("count");
-    if (!this.#next.has(name)) this.growth += workQueues.sequenceGrowth(name);
+    if (!this.#next.has(name)) this.#growth += workQueues.sequenceGrowth(name);
     this.#next.set(name, next);
     this.changes++;
     this.#steps.push(() => workQueues.setSequence({ name, next }));
@@ -173,7 +194,7 @@ export class QueuePlan {
     const before = this.#numbers.get(token) ?? workQueues.claimed(token)?.numbers ?? NO_NUMBERS;
     const numbers = [...before, drawn];
     this.#numbers.set(token, numbers);
-    this.growth += numbersBytes(drawn);
+    this.#growth += numbersBytes(drawn);
     this.#steps.push(() => {
       const item = workQueues.claimed(token);
       assert(item !== undefined, "an item has its numbers before it is acknowledged");
@@ -181,7 +202,7 @@ export class QueuePlan {
     });
   }
 
-  /** Checks that the plan as a whole does not overfill a queue. */
+  /** Checks that the plan as a whole does not overfill a queue or a share of the state. */
   check(): Refusal | null {
     const { workQueues, limits } = this.#state;
     let name = "";
@@ -193,13 +214,14 @@ export class QueuePlan {
       if (added > 0) name = one;
     }
     const limitBytes = Math.floor(limits.maxStateBytes * QUEUES_SHARE);
-    if (name !== "" && this.growth > 0 && workQueues.bytes + this.growth > limitBytes)
+    if (name !== "" && this.#growth > 0 && workQueues.bytes + this.#growth > limitBytes)
       return refuse("QUEUE_FULL", { name, limitBytes });
-    return null;
+    return this.#keys?.check() ?? null;
   }
 
   commit(): void {
     for (const step of this.#steps) step();
+    this.#keys?.commit();
   }
 
   /**

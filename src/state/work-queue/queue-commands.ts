@@ -302,12 +302,14 @@ export function applySequenceSet(
 }
 
 export function applySequenceDrop(
-  { workQueues }: ReplicatedState,
+  { workQueues, sequenceKeys }: ReplicatedState,
   { name, next }: CommandOf<"sequence.drop">,
 ): CommandResult {
   const sequence = workQueues.sequences.get(name);
   const present = sequence?.next ?? 1;
   if (next !== present) return refuse("SEQUENCE_MISMATCH", { name, nextNumber: present });
   if (sequence !== undefined) workQueues.dropSequence(sequence);
+  // The sequence restarts at 1, so a remembered key would share its number with a new key.
+  sequenceKeys.delete(name);
   return { kind: "sequenceChanged" };
 }

@@ -8,6 +8,7 @@ import type { ReadField, Section } from "../snapshot/section.js";
 import { IndexLoader } from "./index-loader.js";
 import { type ItemNumbers, MAX_SEQUENCES_PER_ITEM, NO_NUMBERS, type QueueItem } from "./item.js";
 import { batchRecord, MAX_BATCHES, NO_RATE } from "./rate.js";
+import type { KeyedNumbers } from "./sequence-keys.js";
 import { COUNTED_SETTINGS, DEFAULT_SETTINGS, type QueueSettings } from "./settings.js";
 import { pauseRecord, type QueueRecord } from "./work-queue.js";
 import { sequenceRecord, type TakenKey } from "./work-queues.js";
@@ -175,4 +176,27 @@ export const WORK_QUEUES: Section = {
       finish: () => index.finish(),
     };
   },
+};
+
+function writeKeyed(into: Writer, record: KeyedNumbers): void {
+  into.string(record.sequence);
+  into.string(record.key);
+  into.count(record.first);
+  into.count(record.last);
+  into.count(record.untilMs);
+}
+
+function readKeyed(from: Reader): KeyedNumbers {
+  return {
+    sequence: readText(from, "sequence"),
+    key: readText(from, "key"),
+    first: from.count("first"),
+    last: from.count("last"),
+    untilMs: from.count("untilMs"),
+  };
+}
+
+export const SEQUENCE_KEYS: Section = {
+  parts: ({ sequenceKeys }, out) => [out.all(sequenceKeys.records, ITEM.sequenceKey, writeKeyed)],
+  load: ({ sequenceKeys }) => ({ [ITEM.sequenceKey]: from => sequenceKeys.set(readKeyed(from)) }),
 };

@@ -49,23 +49,21 @@ export interface ClaimRef {
   readonly token: number;
 }
 
-export const claimOrNone: Field<ClaimRef | undefined> = {
-  write: (into, claim) => {
-    into.boolean(claim !== undefined);
-    if (claim === undefined) return;
-    into.string(claim.queue);
-    into.count(claim.token);
-  },
-  read: (from, name, decoding) => {
-    if (!from.boolean(name)) return undefined;
-    return { queue: byteString.read(from, "queue", decoding, 0), token: from.count("token") };
-  },
-};
+/** Before format 7, the flags byte was a boolean for `item`, which has the same encoding. */
+export const draw = struct({
+  name: byteString,
+  count,
+  flags,
+  item: flagged<ClaimRef>(1, struct({ queue: byteString, token: count })),
+  key: flaggedSince(7, 2, byteString),
+  keepMs: flaggedSince(7, 4, count),
+});
+export type Draw = Of<typeof draw>;
 
 const STEPS = {
   push: struct({ name: byteString, items: pushedItems }),
   ack: struct({ name: byteString, token: count }),
-  draw: struct({ name: byteString, count, item: claimOrNone }),
+  draw,
 };
 
 /** `queue.push`, `queue.ack` or `sequence.next` as a step of a transaction. */
@@ -78,8 +76,8 @@ export const writeQueueStep = (into: Writer, step: QueueStep): void =>
   (STEPS[step.op] as Field<QueueStep>).write(into, step);
 
 /** Returns the name of a parameter of the step that this entry format does not support, or null. */
-export const newerInPush = (step: Of<typeof STEPS.push>, format: number): string | null =>
-  STEPS.push.newer?.(step, format, "push") ?? null;
+export const newerInQueueStep = (step: QueueStep, format: number): string | null =>
+  (STEPS[step.op] as Field<QueueStep>).newer?.(step, format, step.op) ?? null;
 
 /** Reads a queue step. Returns null if the tag does not identify a queue step. */
 export function readQueueStep(from: Reader, tag: number, decoding: Decoding): QueueStep | null {

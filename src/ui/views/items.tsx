@@ -47,6 +47,13 @@ const ItemRow = ({
           group <GroupLink name={name} group={item.group} />
         </div>
       )}
+      {Object.entries(item.labels ?? {}).map(([label, text]) => (
+        <div key={label} class="soft">
+          <code>
+            <UserText text={`${label}=${text}`} />
+          </code>
+        </div>
+      ))}
       {item.error !== undefined && (
         <div class="bad">
           <UserText text={item.error} />

@@ -3,9 +3,30 @@ import type { Bug } from "./bug.js";
 
 const WORKERS = { workloads: Array(6).fill("worker") } as const;
 const PACED = { workloads: Array(3).fill("paced") } as const;
+const INVOICES = { workloads: Array(3).fill("invoice") } as const;
 const STATE = "dist/state/work-queue";
 
 export const QUEUES: readonly Bug[] = [
+  {
+    name: "a repeated sequence key shortens its retention",
+    file: `${STATE}/key-plan.js`,
+    find: "before?.untilMs ?? 0",
+    replace: "0",
+    withinSeeds: 10,
+    why: "a key is forgotten early, and an order receives a second number",
+    by: /key .* has number/,
+    overrides: INVOICES,
+  },
+  {
+    name: "a failed item loses its labels",
+    file: `${STATE}/changes.js`,
+    find: "workQueues.put(queue, item, waiting);",
+    replace: "workQueues.put(queue, item, { ...waiting, labels: null });",
+    withinSeeds: 10,
+    why: "a trace stops at the first retry",
+    by: /lost its labels/,
+    overrides: INVOICES,
+  },
   {
     name: "the time of an item is turned into a delay",
     file: `${STATE}/plan.js`,

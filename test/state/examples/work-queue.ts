@@ -1,6 +1,6 @@
 /** Examples of work queue and sequence commands. */
 
-import { pushedItems } from "../random/steps.js";
+import { pushedItems, sequenceKey } from "../random/steps.js";
 import type { Subjects } from "../random/subjects.js";
 import { LEASE, type PermissionCases, type Recipes } from "./example.js";
 
@@ -93,6 +93,7 @@ export function queueCommands(of: Subjects): Recipes<Kind> {
         name: of.name(),
         count: 1 + dice.below(3),
         ...dice.maybe(2, () => ({ count: 1, item: of.claim() })),
+        ...dice.maybe(3, () => sequenceKey(of)),
       }),
     ],
     "sequence.set": [
@@ -117,7 +118,10 @@ export const queuePermissions = (): PermissionCases<Kind> => ({
   "queue.configure": [[{ kind: "queue.configure", name: "q", settings: {} }, "configure"]],
   "queue.requeue": [[{ kind: "queue.requeue", name: "q", ids: [] }, "write"]],
   "queue.purge": [[{ kind: "queue.purge", name: "q", ids: [], onlyDead: true }, "write"]],
-  "sequence.next": [[{ kind: "sequence.next", name: "s", count: 1 }, "append write"]],
+  "sequence.next": [
+    [{ kind: "sequence.next", name: "s", count: 1 }, "append write"],
+    [{ kind: "sequence.next", name: "s", count: 1, key: "k" }, "append write"],
+  ],
   "sequence.set": [[{ kind: "sequence.set", name: "s", next: 2 }, "write"]],
   "sequence.drop": [[{ kind: "sequence.drop", name: "s", next: 1 }, "write"]],
 });

@@ -19,6 +19,11 @@ export function pushedItems({ dice, value }: Subjects): PushedItem[] {
   ];
 }
 
+export const sequenceKey = ({ dice }: Subjects) => ({
+  key: dice.one("k", "l"),
+  ...dice.maybe(2, () => ({ keepMs: dice.one(0, 1_000, 60_000) })),
+});
+
 export function transaction(of: Subjects, depth = 0): Txn {
   const { dice } = of;
   const steps = stepsOf(of, depth);
@@ -63,6 +68,7 @@ function stepsOf(of: Subjects, depth: number): Steps {
       name: of.name(),
       count: 1 + dice.below(2),
       ...dice.maybe(2, () => ({ item: of.claim() })),
+      ...dice.maybe(4, () => sequenceKey(of)),
     }),
   };
 }

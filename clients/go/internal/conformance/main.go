@@ -27,6 +27,8 @@ type command struct {
 	TokenFile, Op, Overlap, Group               string
 	Lock, Key, Prefix, Queue, Job, Cron         string
 	Election                                    string
+	Sequence                                    string
+	KeepMs                                      *int64
 	Error                                       *string
 	Value                                       any
 	Items                                       []command
@@ -274,6 +276,12 @@ func (t *task) execute(
 		}
 		_, err := holdfast.NewQueue[any](hf, c.Queue).PushBatch(ctx, batch, options...)
 		return nil, err
+	case "number":
+		var options []holdfast.NumberOption
+		if c.KeepMs != nil {
+			options = append(options, holdfast.KeepKey(duration(c.KeepMs)))
+		}
+		return hf.Sequence(c.Sequence).NextForKey(ctx, c.Key, options...)
 	case "requeue":
 		return holdfast.NewQueue[any](hf, c.Queue).Requeue(ctx, holdfast.DeadItems())
 	case "purge":

@@ -264,6 +264,15 @@ export interface Queue<T = unknown> {
   purge(which: readonly number[] | "dead" | "all", options?: PurgeOptions): Promise<number>;
 }
 
+export interface NextOptions extends CallOptions {
+  readonly count?: number;
+  readonly item?: ClaimRef;
+  /** Calls with the same key, such as the id of an order, return the same number. */
+  readonly key?: string;
+  /** How long after this call `key` is remembered. Defaults to 30 days. */
+  readonly keepMs?: number;
+}
+
 /** A sequence that starts at 1 and allocates each number only once. */
 export interface Sequence {
   readonly name: string;
@@ -272,9 +281,7 @@ export interface Sequence {
    * and returns the first. With `item`, the numbers are tied to that queue item, so every attempt
    * to process the item gets the same numbers.
    */
-  next(
-    options?: CallOptions & { readonly count?: number; readonly item?: ClaimRef },
-  ): Promise<number>;
+  next(options?: NextOptions): Promise<number>;
   /** Returns the next number without allocating it. */
   get(options?: CallOptions): Promise<number>;
   /**

@@ -13,11 +13,11 @@ import { QueueContents } from "./queue-contents.js";
 import { QueuePushes } from "./queue-pushes.js";
 import type {
   ClaimOptions,
-  ClaimRef,
   GroupFilter,
   GroupsOptions,
   Item,
   ItemsOptions,
+  NextOptions,
   PurgeOptions,
   PushAllOptions,
   PushCallOptions,
@@ -37,7 +37,7 @@ import { QueueWorker } from "./queue-worker.js";
 
 const QUEUE_OPTIONS = new Set(["codec"]);
 const CLAIM_OPTIONS = callOptions("limit", "waitMs");
-const NEXT_OPTIONS = callOptions("count", "item");
+const NEXT_OPTIONS = callOptions("count", "item", "key", "keepMs");
 const WORK_OPTIONS = new Set([
   "concurrency",
   "signal",
@@ -153,13 +153,13 @@ export class SequenceImpl implements Sequence {
     this.#context = context;
   }
 
-  async next(
-    options: CallOptions & { readonly count?: number; readonly item?: ClaimRef } = {},
-  ): Promise<number> {
+  async next(options: NextOptions = {}): Promise<number> {
     checkOptions(options, NEXT_OPTIONS);
-    const { count, item } = options;
+    const { count, item, key, keepMs } = options;
+    if (key !== undefined) checkText("key", key);
+    if (key === "") throw invalid("key", "a non-empty string");
     const owner = item === undefined ? {} : { item: { queue: item.queue, token: item.token } };
-    const params = { name: this.name, count, ...owner };
+    const params = { name: this.name, count, key, keepMs, ...owner };
     return this.#context.request("sequence.next", params, options, ok => Number(ok.first));
   }
 

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from .._durations import Duration
+from .._durations import Duration, ms_of
+from ..errors import invalid
 from .context import Context, nothing
 from .kv import Guard
 
@@ -19,15 +20,27 @@ class Sequence:
         count: int = 1,
         *,
         item: Guard | None = None,
+        key: str | None = None,
+        keep: Duration | None = None,
         timeout: Duration | None = None,
     ) -> int:
         """Allocates `count` consecutive numbers and returns the first.
 
         With `item`, the numbers are tied to that queue item, so every attempt gets the same
         numbers.
+
+        Calls with the same `key`, such as the id of an order, also get the same numbers. The key is
+        remembered for the time `keep` after the last call, which defaults to 30 days.
         """
-        owner = None if item is None else item.guard
-        params = {"name": self.name, "count": count if count != 1 else None, "item": owner}
+        if key is not None and (not isinstance(key, str) or key == ""):
+            raise invalid("key", "a non-empty string")
+        params = {
+            "name": self.name,
+            "count": count if count != 1 else None,
+            "item": None if item is None else item.guard,
+            "key": key,
+            "keepMs": None if keep is None else int(ms_of("keep", keep)),
+        }
         return int((await self._context.request("sequence.next", params, timeout))["first"])
 
     async def get(self, timeout: Duration | None = None) -> int:

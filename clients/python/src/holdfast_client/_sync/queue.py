@@ -280,14 +280,25 @@ class NumberSequence(Bridge[AioSequence]):
     """A sequence of numbers that starts at 1 and never issues a number twice."""
 
     def next(
-        self, count: int = 1, *, item: Guard | None = None, timeout: Duration | None = None
+        self,
+        count: int = 1,
+        *,
+        item: Guard | None = None,
+        key: str | None = None,
+        keep: Duration | None = None,
+        timeout: Duration | None = None,
     ) -> int:
         """Allocates `count` consecutive numbers and returns the first.
 
         With `item`, the numbers are tied to that queue item, so every attempt gets the same
         numbers.
+
+        Calls with the same `key`, such as the id of an order, also get the same numbers. The key is
+        remembered for the time `keep` after the last call, which defaults to 30 days.
         """
-        return self._run(lambda sequence: sequence.next(count, item=item, timeout=timeout))
+        return self._run(
+            lambda sequence: sequence.next(count, item=item, key=key, keep=keep, timeout=timeout)
+        )
 
     def get(self, timeout: Duration | None = None) -> int:
         """Returns the next number without allocating it."""

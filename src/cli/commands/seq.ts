@@ -1,0 +1,111 @@
+/** `seq` allocates numbers, and shows, sets, deletes and lists sequences. */
+import type { Command } from "commander";
+import { type CommonOptions, type Context, complain, withContext } from "../context.js";
+import { EXIT } from "../output/exit-codes.js";
+import { table, textOf } from "../output/table.js";
+import { allPages } from "../pages.js";
+import { action, clusterCommand, durationWithin, wholeNumber } from "../program.js";
+
+interface SeqOptions extends CommonOptions {
+  readonly count?: number;
+  readonly forKey?: string;
+  readonly keep?: number;
+  readonly peek?: boolean;
+  readonly set?: number;
+  readonly drop?: number;
+  readonly list?: boolean;
+}
+
+async function listSequences({ client, json, print, printJson, say }: Context): Promise<number> {
+  const sequences = await allPages(
+    async place => {
+      const { sequences: items, more } = await client.call("sequence.list", place);
+      return { items, more };
+    },
+    ({ name }) => name,
+  );
+  const rows = sequences.map(({ name, nextNumber }) => [textOf(name), String(nextNumber)]);
+  if (json) printJson(sequences);
+  else if (rows.length > 0) print(table(["SEQUENCE", "NEXT"], rows));
+  else say("there are no sequences");
+  return EXIT.done;
+}
+
+/**
+ * Returns the value of `--key` if it is a sequence key. With a client certificate, `--key` names
+ * the private key, as in every other command.
+ */
+function takeKeyOption(command: Command): string | undefined {
+  const hasCertificate =
+    command.getOptionValueSource("cert") === "cli" || Boolean(process.env.HOLDFAST_CERT);
+  if (hasCertificate || command.getOptionValueSource("key") !== "cli") return undefined;
+  delete process.env.HOLDFAST_KEY;
+  return command.getOptionValue("key");
+}
+
+function problemOf(
+  name: string | undefined,
+  key: string | undefined,
+  { count, peek, set, drop, list, keep }: SeqOptions,
+): string | null {
+  // Listing requires --list, so that a script that accidentally omits the name fails instead of
+  // receiving a table as its result.
+  if ((name === undefined) !== (list === true)) return "specify either a sequence name or --list";
+  if ([count, peek, set, drop, list].filter(one => one !== undefined).length > 1)
+    return "only one of --count, --peek, --set, --drop and --list can be used";
+  if (key === undefined) return keep === undefined ? null : "--keep needs --for-key KEY";
+  if (key === "") return "the key must not be empty";
+  return (peek ?? set ?? drop ?? list) === undefined
+    ? null
+    : "a key cannot be used with --peek, --set, --drop or --list";
+}
+
+export function seq(): Command {
+  const command = clusterCommand("seq", "Print the next number of a sequence.")
+    .argument("[name]")
+    .option("--count <n>", "allocate this many numbers and print one per line", wholeNumber)
+    .option(
+      "--for-key <key>",
+      "print the same number each time for this key; without a client certificate, --key does the same",
+    )
+    .option(
+      "--keep <duration>",
+      "how long the key is remembered (default 30d)",
+      durationWithin("1s", "366d"),
+    )
+    .option("--peek", "print the next number without allocating it")
+    .option("--set <n>", "set the next number, which can only be increased", wholeNumber)
+    .option("--drop <n>", "delete the sequence if this is its next number", wholeNumber)
+    .option("--list", "list all sequences");
+  return action<SeqOptions>(command, async ([name], options) => {
+    const { count, peek, set, drop, keep } = options;
+    const key = options.forKey ?? takeKeyOption(command);
+    const problem = problemOf(name, key, options);
+    if (problem !== null) return complain(problem, options);
+    if (name === undefined) return withContext(options, listSequences);
+    return withContext(options, async ({ client, json, print, printJson }) => {
+      const sequence = client.sequence(name);
+      if (set !== undefined || drop !== undefined) {
+        if (set !== undefined) await sequence.set(set);
+        else if (drop !== undefined) await sequence.drop(drop);
+        if (json) printJson({});
+        return EXIT.done;
+      }
+      if (peek === true) {
+        const nextNumber = await sequence.get();
+        if (json) printJson({ nextNumber });
+        else print(String(nextNumber));
+        return EXIT.done;
+      }
+      const { first, last } = await client.call("sequence.next", {
+        name,
+        count: count ?? 1,
+        ...(key === undefined ? {} : { key }),
+        ...(keep === undefined ? {} : { keepMs: keep }),
+      });
+      if (json) printJson({ first, last });
+      else for (let number = first; number <= last; number++) print(String(number));
+      return EXIT.done;
+    });
+  });
+}

@@ -1,0 +1,73 @@
+/** The part of a `QueuePlan` that binds sequence numbers to keys. */
+import { type Refusal, refuse } from "../command/result.js";
+import { invalid } from "../kv/check.js";
+import type { ReplicatedState } from "../replicated-state.js";
+import type { ItemNumbers } from "./item.js";
+import {
+  DEFAULT_KEEP_MS,
+  type KeyedNumbers,
+  keyedBytes,
+  MAX_KEEP_MS,
+  maxSequenceKeyBytes,
+  storageKey,
+} from "./sequence-keys.js";
+import type { Draw } from "./step-codec.js";
+
+const reject = (parameter: string, problem: string): Refusal =>
+  refuse("INVALID_PARAMETER", { parameter, problem });
+
+export function checkKeyed(
+  { limits }: ReplicatedState,
+  { key, keepMs, item }: Draw,
+): Refusal | null {
+  if (key === undefined)
+    return keepMs === undefined
+      ? null
+      : reject("keepMs", "it applies only to a key; also give key");
+  if (key === "" || key.length > limits.maxOwnerBytes) return invalid("key");
+  if (item !== undefined) return reject("key", "give either key or item, not both");
+  return keepMs === 0 || (keepMs ?? 0) > MAX_KEEP_MS ? invalid("keepMs") : null;
+}
+
+export function checkSameCount({ first, last }: ItemNumbers, count: number): Refusal | null {
+  const original = last - first + 1;
+  if (count === original) return null;
+  return reject("count", `the key was first used with a count of ${original}; use the same count`);
+}
+
+export class KeyPlan {
+  readonly #state: ReplicatedState;
+  readonly #planned = new Map<string, KeyedNumbers>();
+  /** The size of the new keys. */
+  growth = 0;
+
+  constructor(state: ReplicatedState) {
+    this.#state = state;
+  }
+
+  get(sequence: string, key: string): KeyedNumbers | undefined {
+    return (
+      this.#planned.get(storageKey(sequence, key)) ?? this.#state.sequenceKeys.get(sequence, key)
+    );
+  }
+
+  /** A later request can extend the retention of a key, but cannot shorten it. */
+  keep(key: string, { sequence, first, last }: ItemNumbers, keepMs = DEFAULT_KEEP_MS): void {
+    const before = this.get(sequence, key);
+    const untilMs = Math.max(before?.untilMs ?? 0, this.#state.clusterTimeMs + keepMs);
+    const record = { sequence, key, first, last, untilMs };
+    if (before === undefined) this.growth += keyedBytes(record);
+    this.#planned.set(storageKey(sequence, key), record);
+  }
+
+  check(): Refusal | null {
+    const { sequenceKeys, limits } = this.#state;
+    const limitBytes = maxSequenceKeyBytes(limits);
+    if (this.growth === 0 || sequenceKeys.bytes + this.growth <= limitBytes) return null;
+    return refuse("STATE_FULL", { limitBytes, sequenceKeys: sequenceKeys.records.size });
+  }
+
+  commit(): void {
+    for (const record of this.#planned.values()) this.#state.sequenceKeys.set(record);
+  }
+}
