@@ -23,6 +23,7 @@ const OF_CLIENTS: readonly string[] = [
   "ITEM_ATTEMPT",
   "ITEM_GROUP",
   "ITEM_ID",
+  "ITEM_LABELS",
   "JOB",
   "KEY",
   "LOCK_KEY",

@@ -237,6 +237,32 @@ test("seq prints the same number for the same key, as HTTP does", async () => {
   expect(tls.err).toContain("with the key in none.key");
 });
 
+test("CMD receives the labels and trace of its item, and never the worker's trace", async () => {
+  await run(
+    "queue",
+    "push",
+    "traced",
+    "1",
+    "--label",
+    "traceparent=p",
+    "--label",
+    "tracestate=a=b",
+  );
+  await pushItem("traced", "2", { labels: { keyBase64: "é" } });
+  expect((await run("queue", "items", "traced")).out).toContain("traceparent=p,tracestate=a=b");
+  const script = 'echo "$TRACEPARENT|$TRACESTATE|$HOLDFAST_ITEM_LABELS"';
+  const worker = new Holdfast(
+    ["queue", "work", "traced", "--until-empty", "--", "sh", "-c", script],
+    {
+      endpoints: cluster.endpoints.join(),
+      environment: { TRACEPARENT: "worker", TRACESTATE: "worker" },
+    },
+  );
+  expect((await worker.ended).out).toBe(
+    'p|a=b|{"traceparent":"p","tracestate":"a=b"}\n||{"keyBase64":"é"}\n',
+  );
+});
+
 test("an item whose group has a zero byte is worked on", async () => {
   await cluster.nodes[0]?.post("/v1/queue/push", { name: "zero", value: "1", group: "a\0b" });
   const args = ["queue", "work", "zero", "--until-empty", "--", "printenv", "HOLDFAST_ITEM_GROUP"];

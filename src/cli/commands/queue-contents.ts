@@ -68,7 +68,12 @@ function stateText({ state, atMs, dueInMs }: StoredItem): string {
     : `delayed until ${isoTime(atMs)}`;
 }
 
-const itemRow = (item: StoredItem): string[] => [
+const labelsText = ({ labels = {} }: StoredItem): string =>
+  Object.entries(labels)
+    .map(([name, value]) => `${name}=${value}`)
+    .join(",");
+
+const itemRow = (item: StoredItem, withLabels: boolean): string[] => [
   String(item.id),
   stateText(item),
   String(item.attempt),
@@ -76,8 +81,16 @@ const itemRow = (item: StoredItem): string[] => [
   item.group ?? "",
   item.owner ?? "",
   item.error ?? "",
+  ...(withLabels ? [labelsText(item)] : []),
   item.text,
 ];
+
+function itemsTable(found: readonly StoredItem[]): string {
+  const withLabels = found.some(item => item.labels !== undefined);
+  const head = ["ID", "STATE", "ATTEMPTS", "AGE", "GROUP", "OWNER", "ERROR"];
+  const rows = found.map(item => itemRow(item, withLabels));
+  return table([...head, ...(withLabels ? ["LABELS"] : []), "VALUE"], rows);
+}
 
 interface ItemsOptions extends GroupOptions {
   readonly dead?: boolean;
@@ -101,9 +114,8 @@ export function items(): Command {
         if (more) break;
         found.push(item);
       }
-      const head = ["ID", "STATE", "ATTEMPTS", "AGE", "GROUP", "OWNER", "ERROR", "VALUE"];
       if (json) printJson(found);
-      else if (found.length > 0) print(table(head, found.map(itemRow)));
+      else if (found.length > 0) print(itemsTable(found));
       else say(`${printable(name)} has no ${dead === true ? "dead " : ""}items${inGroup(options)}`);
       if (more && !json) say(`only the first ${limit} are shown; raise --limit to see more`);
       return found.length > 0 ? EXIT.done : EXIT.negative;

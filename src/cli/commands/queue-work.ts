@@ -49,6 +49,8 @@ CMD receives the item's value on standard input, and the environment variables
 HOLDFAST_ITEM_ID, HOLDFAST_ITEM_ATTEMPT, HOLDFAST_ITEM_GROUP and
 HOLDFAST_FENCING_TOKEN. If CMD exits with 0, the item is done. If it exits with
 ${BAD_DATA}, the item is marked as dead. With any other code, the item is retried later.
+HOLDFAST_ITEM_LABELS contains the item's labels as JSON. TRACEPARENT and
+TRACESTATE are set from the labels traceparent and tracestate, or else unset.
 
 After SIGTERM or Ctrl-C, no more items are claimed and CMD has the --drain time
 to finish. CMD and its children are killed before another worker can claim the

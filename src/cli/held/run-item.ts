@@ -13,17 +13,28 @@ interface ItemEnd extends RunEnd {
   readonly lastError: string;
 }
 
+function traceVariables({ traceparent, tracestate }: Readonly<Record<string, string>>) {
+  if (traceparent === undefined) return {};
+  const state = tracestate === undefined ? {} : { TRACESTATE: inEnvironment(tracestate) };
+  return { TRACEPARENT: inEnvironment(traceparent), ...state };
+}
+
 /** Resolves and rejects like `runClaimed`. */
 export async function runForItem(
   command: readonly string[],
   item: Item<Uint8Array>,
   worker: Pick<ClaimedRun, "ttlMs" | "announce">,
 ): Promise<ItemEnd | null> {
+  const { labels = {} } = item;
+  // With the worker's trace context, all items would join one endless trace.
+  const { TRACEPARENT: _parent, TRACESTATE: _state, ...inherited } = process.env;
   const env = {
-    ...process.env,
+    ...inherited,
+    ...traceVariables(labels),
     HOLDFAST_ITEM_ID: String(item.id),
     HOLDFAST_ITEM_ATTEMPT: String(item.attempt),
     HOLDFAST_ITEM_GROUP: inEnvironment(item.group ?? ""),
+    HOLDFAST_ITEM_LABELS: JSON.stringify(labels),
     HOLDFAST_FENCING_TOKEN: String(item.token),
   };
   const capture = new Capture();
