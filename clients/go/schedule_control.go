@@ -35,7 +35,7 @@ func (s *Schedule) Resume(ctx context.Context) (changed bool, err error) {
 }
 
 // A RunState is the state of a scheduled time or of an attempt, such as "done", "failed" or
-// "missed". docs/guides/scheduled-jobs.md lists the states.
+// "missed". docs/reference/job-rules.md lists the states.
 type RunState string
 
 // A ScheduledTime identifies a run, and gives its state.

@@ -5,7 +5,7 @@
  *   node examples/scheduler/scheduler.js sales --cron '0 3 * * 1-5' --tz Europe/Berlin
  *
  * Start any number of replicas. If a replica dies during a run, another one takes over after
- * `--ttl-ms`. docs/guides/scheduled-jobs.md describes the settings.
+ * `--ttl-ms`. docs/reference/job-rules.md describes the settings.
  */
 import { parseArgs } from "node:util";
 import { connect } from "holdfast/client";

@@ -1,6 +1,6 @@
 /**
  * Runs the same crontabs under Debian's cron and under `holdfast cron`, and compares what each
- * command observes. Every difference must be listed in the guide.
+ * command observes. Every difference must be listed in the reference.
  */
 import { readFileSync } from "node:fs";
 import { connect } from "holdfast-client";
@@ -127,9 +127,9 @@ describe.runIf(canIsolate())("beside Debian's cron, which needs root and namespa
   });
 });
 
-test("the guide lists exactly the known differences in commands and syntax", () => {
-  const guide = readFileSync(new URL("../../docs/guides/cron.md", import.meta.url), "utf8");
-  const [, compared = ""] = /^### What a command sees$(.*?)^## /ms.exec(guide) ?? [];
+test("the reference lists exactly the known differences in commands and syntax", () => {
+  const reference = readFileSync(new URL("../../docs/reference/crontab.md", import.meta.url), "utf8");
+  const [, compared = ""] = /^### What a command sees$(.*)/ms.exec(reference) ?? [];
   const items = [...compared.matchAll(/^- .*(\n {2}.*)*/gm)].map(([item]) =>
     item.replace(/\s+/g, " "),
   );

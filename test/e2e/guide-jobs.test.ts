@@ -1,4 +1,4 @@
-/** Runs the TypeScript of docs/guides/scheduled-jobs.md. `test_docs.py` runs its Python. */
+/** Runs the TypeScript of the guides to scheduled jobs. `test_docs.py` runs their Python. */
 import { relative } from "node:path";
 import { type Client, connect, type JobRun } from "holdfast-client";
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test, vi } from "vitest";
@@ -8,6 +8,7 @@ import { blocksOf, PageFiles } from "./harness/page-files.js";
 import { Program } from "./harness/program.js";
 
 const PAGE = "docs/guides/scheduled-jobs.md";
+const [provider = "", ...untested] = blocksOf("docs/guides/other-schedulers.md", "ts");
 
 let cluster: Cluster;
 let files: PageFiles;
@@ -18,7 +19,7 @@ beforeAll(async () => {
   cluster = await Cluster.start(1);
   env = { HOLDFAST_ENDPOINTS: cluster.endpoints.join() };
   hf = connect(cluster.endpoints);
-  files = await PageFiles.of(PAGE);
+  files = await PageFiles.of(PAGE, { "report.service.ts": provider });
 });
 afterEach(() => {
   vi.unstubAllEnvs();
@@ -34,7 +35,8 @@ const hasWorker = async (): Promise<boolean> =>
   (await hf.schedule("report").inspect())?.workers.length === 1;
 
 test("every TypeScript block is a file that these tests run", () => {
-  expect(files.names).toEqual(["worker.ts", "control.ts", "save.ts", "report.service.ts"]);
+  expect(files.names).toEqual(["worker.ts", "control.ts", "save.ts"]);
+  expect(untested).toEqual([]);
   expect(blocksOf(PAGE, "ts")).toHaveLength(files.names.length);
 });
 

@@ -1,6 +1,6 @@
 /**
  * Estimates whether the other members could take over this node's clients before their leases run
- * out, if this node failed. docs/operating/cluster.md, "Large fleets", states the rule.
+ * out, if this node failed. See "Capacity for a failover" in docs/reference/limits.md.
  */
 
 /**
