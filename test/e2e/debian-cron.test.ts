@@ -128,7 +128,10 @@ describe.runIf(canIsolate())("beside Debian's cron, which needs root and namespa
 });
 
 test("the reference lists exactly the known differences in commands and syntax", () => {
-  const reference = readFileSync(new URL("../../docs/reference/crontab.md", import.meta.url), "utf8");
+  const reference = readFileSync(
+    new URL("../../docs/reference/crontab.md", import.meta.url),
+    "utf8",
+  );
   const [, compared = ""] = /^### What a command sees$(.*)/ms.exec(reference) ?? [];
   const items = [...compared.matchAll(/^- .*(\n {2}.*)*/gm)].map(([item]) =>
     item.replace(/\s+/g, " "),
