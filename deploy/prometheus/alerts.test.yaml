@@ -189,6 +189,22 @@ tests:
     promql_expr_test:
       - { expr: 'ALERTS{alertstate="firing"}', eval_time: 19m, exp_samples: [] }
 
+  - name: partitions without an owner raise an alert until their finding is muted
+    interval: 30s
+    input_series:
+      - { series: 'holdfast_partitions_unowned{job="holdfast",set="feeds"}', values: "13x20" }
+      - { series: 'holdfast_partitions_unowned{job="holdfast",set="tenants"}', values: "0x20" }
+      - { series: 'holdfast_findings{job="holdfast",code="no-owner",severity="warning"}', values: "1x6 0x13" }
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: HoldfastPartitionsUnowned
+        exp_alerts:
+          - exp_labels: { severity: warning, job: holdfast, set: feeds }
+            exp_annotations:
+              summary: "Partitions of feeds without an owner: 13"
+              description: No worker is running these partitions. Run holdfast why with the set's name.
+      - { eval_time: 8m, alertname: HoldfastPartitionsUnowned }
+
   - name: jobs that need attention are named
     interval: 30s
     input_series:

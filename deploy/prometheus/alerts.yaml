@@ -162,6 +162,16 @@ groups:
           summary: "A problem needs attention: {{ $labels.code }}"
           description: Run holdfast why to see the cause and the remedy.
 
+      - alert: HoldfastPartitionsUnowned
+        expr: >-
+          max by (job, set) (holdfast_partitions_unowned) > 0
+          unless on (job) sum by (job) (holdfast_findings{code="no-owner"}) == 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "Partitions of {{ $labels.set }} without an owner: {{ $value }}"
+          description: No worker is running these partitions. Run holdfast why with the set's name.
+
       - alert: HoldfastItemsWait
         expr: >-
           max by (job, queue) (holdfast_queue_waiting_seconds) > 300

@@ -11,6 +11,7 @@ import { jobMetrics } from "./jobs.js";
 import type { Latencies } from "./latency.js";
 import { lockMetrics } from "./locks.js";
 import { nodeMetrics } from "./node.js";
+import { partitionMetric } from "./partitions.js";
 import { collectProcessMetrics } from "./process.js";
 import { attemptMetric, queueMetrics } from "./queues.js";
 
@@ -88,6 +89,7 @@ export class Metrics {
       ...lockMetrics(coordinator.lockMetrics(), jsonCodec),
       ...queueMetrics(coordinator.queueMetrics(), jsonCodec),
       attemptMetric(coordinator.queueAttempts(), jsonCodec),
+      partitionMetric(coordinator.partitionMetrics(), jsonCodec),
       ...jobMetrics(coordinator.jobMetrics(), jsonCodec),
       gauge(
         "holdfast_findings",

@@ -21,6 +21,7 @@ const LABELS: Readonly<Record<List, string>> = {
   locks: "Locks",
   queues: "Queues",
   jobs: "Jobs",
+  sets: "Partitions",
   elections: "Elections",
   clients: "Clients",
   members: "Members",

@@ -38,6 +38,9 @@ export const Rest = ({ ms }: { readonly ms: number }) => <>{durationText(ms - us
 interface LinkProps {
   readonly to: Place;
   readonly class?: string;
+  readonly title?: string;
+  readonly tabIndex?: number;
+  readonly style?: Record<string, number> | undefined;
   readonly children: ComponentChildren;
   readonly isCurrent?: boolean;
 }

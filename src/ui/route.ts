@@ -6,12 +6,13 @@
 import { signal } from "@preact/signals";
 import { fromHex, type Text, toHex } from "./words.js";
 
-export const THINGS = ["lock", "queue", "job"] as const;
+export const THINGS = ["lock", "queue", "job", "set"] as const;
 export type Thing = (typeof THINGS)[number];
 export const LISTS = [
   "locks",
   "queues",
   "jobs",
+  "sets",
   "elections",
   "clients",
   "members",
@@ -31,7 +32,7 @@ export const listOf = (view: List, search = "", skip = 0): Place => ({ view, sea
 export const thing = (kind: string, name: Text): Place =>
   kind === "member" || kind === "cluster"
     ? listOf("members")
-    : { view: kind === "queue" || kind === "job" ? kind : "lock", name };
+    : { view: kind === "partitions" ? "set" : (THINGS.find(one => one === kind) ?? "lock"), name };
 
 function parse(query: string): Place {
   const fields = new URLSearchParams(query);

@@ -12,6 +12,8 @@ import { MembersView } from "./views/members.js";
 import { Overview } from "./views/overview.js";
 import { QueueView } from "./views/queue.js";
 import { QueuesView } from "./views/queues.js";
+import { SetView } from "./views/set.js";
+import { SetsView } from "./views/sets.js";
 import { shown } from "./words.js";
 
 export function View({ place }: { readonly place: Place }) {
@@ -26,6 +28,10 @@ export function View({ place }: { readonly place: Place }) {
       return <QueueView key={shown(place.name)} name={place.name} />;
     case "job":
       return <JobView key={shown(place.name)} name={place.name} />;
+    case "set":
+      return <SetView key={shown(place.name)} name={place.name} />;
+    case "sets":
+      return <SetsView {...place} />;
     case "locks":
       return <LocksView {...place} />;
     case "queues":

@@ -177,6 +177,10 @@ export class FakeCoordinator implements Coordinator {
     read();
   }
 
+  partitionMetrics(): ReturnType<Coordinator["partitionMetrics"]> {
+    return [];
+  }
+
   jobMetrics(): ReturnType<Coordinator["jobMetrics"]> {
     return this.jobs;
   }

@@ -85,6 +85,33 @@ test("a search leads to the page of a lock, which the back button leaves", async
   expect(await page.evaluate("violations")).toEqual([]);
 });
 
+test("a partition set shows its owners, a move and a partition without an owner", async () => {
+  const name = "feeds";
+  const leases: string[] = [];
+  for (const owner of ["web1", "web2"]) {
+    const { lease } = await holder.call("lease.grant", { ttlMs: 600_000, owner });
+    await holder.call("lock.acquire", { name: `${name}/${leases.length}`, lease });
+    leases.push(lease);
+  }
+  await holder.call("partition.join", { name, count: 3, lease: leases[0] ?? "" });
+  await open("?list=sets");
+  await shows("table", name);
+  await page.evaluate('document.querySelector("td a").click()');
+  await shows(".owners", "Owns 0; waits for 1-2");
+  await shows(".cells .moving", "1");
+  await shows(".cells .unowned", "2");
+  const colors =
+    '[...document.querySelectorAll(".cells a")].map(a => getComputedStyle(a).backgroundColor)';
+  expect(new Set(await page.evaluate<string[]>(colors)).size).toBe(3);
+  await type("main [type=search]", "WEB2");
+  await shows(".cells .dim", "0");
+  await page.evaluate('document.querySelector(".cells .moving").click()');
+  await shows(".holder", "web2");
+  expect(await page.evaluate("violations")).toEqual([]);
+  for (const lease of leases) await holder.call("lease.revoke", { lease });
+  await holder.call("partition.forget", { name });
+});
+
 test("the actions in the view of a group leave the other groups unchanged", async () => {
   const queue = holder.queue("events");
   await queue.configure({ blockOnDead: true });

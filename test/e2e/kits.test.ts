@@ -33,11 +33,12 @@ afterAll(() => cluster.close());
 
 const METRIC = /\b(?:holdfast|nodejs|process)_[a-z0-9_]+/g;
 
-/** Only nodes with TLS have the first metric, and the others come with the first finding. */
+/** Only nodes with TLS have the first metric, and the others come with the first finding or set. */
 const ABSENT = [
   "holdfast_certificate_expiry_timestamp_seconds",
   "holdfast_findings",
   "holdfast_job_finding",
+  "holdfast_partitions_unowned",
 ];
 
 const missing = (expressions: readonly string[]): string[] => {

@@ -120,3 +120,16 @@ it("paging with `next` returns exactly the names that the caller may inspect", (
     { numRuns: 12 },
   );
 });
+
+it("findings and searches omit a hidden partition set", () => {
+  const s = new Cluster();
+  s.loop.advance(5_000);
+  const { lease } = s.result(s.client().call("lease.grant", { ttlMs: 10_000 }));
+  for (const name of ["open", "secret"])
+    s.result(s.client().call("partition.join", { name, count: 2, lease }));
+  s.loop.advance(150_000);
+  const ana = restricted(s, { prefix: "open/" });
+  const visible = [{ kind: "partitions", name: "open" }];
+  expect(s.result(ana.call("diagnosis.list", {})).findings).toMatchObject(visible);
+  expect(s.result(ana.call("diagnosis.find", { text: "e" })).matches).toEqual(visible);
+});

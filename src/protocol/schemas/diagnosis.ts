@@ -41,6 +41,7 @@ const Code = Type.Union(
     Type.Literal("wait-long"),
     Type.Literal("hold-long"),
     Type.Literal("no-holder"),
+    Type.Literal("no-owner"),
     Type.Literal("progress-stuck"),
     Type.Literal("queue-paused"),
     Type.Literal("queue-full"),
@@ -73,9 +74,10 @@ const Kind = Type.Union([
   Type.Literal("election"),
   Type.Literal("queue"),
   Type.Literal("job"),
+  Type.Literal("partitions"),
 ]);
 const Subject = bytes(
-  "The name of the lock, election, queue, job or member, or the id of the cluster.",
+  "The name of the lock, election, queue, job, partition set or member, or the id of the cluster.",
 );
 
 const Severity = Type.Union(
@@ -239,7 +241,7 @@ const Use = record({
 });
 const Match = record({ kind: Kind, name: Subject, description: Type.Optional(Description) });
 export const DiagnosisExplainParams = record({
-  name: bytes("A lock, election, work queue or job.", LIMITS.nameBytes, 1),
+  name: bytes("A lock, election, work queue, job or partition set.", LIMITS.nameBytes, 1),
 });
 export const DiagnosisExplainResult = record({
   name: Subject,
@@ -251,7 +253,8 @@ export const DiagnosisExplainResult = record({
     "Whether an operator must act, which is the case if a finding is more severe than a notice.",
   ),
   uses: Type.Array(Use, {
-    description: "The locks, elections, queues and jobs with this name. Empty if none is known.",
+    description:
+      "The locks, elections, queues, jobs and sets with this name. Empty if none is known.",
   }),
   findings: Type.Array(Finding, {
     description: "The findings for this name and for the cluster, most severe first.",

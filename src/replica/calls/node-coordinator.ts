@@ -114,6 +114,10 @@ export class NodeCoordinator implements Coordinator {
     return queueMetrics(this.#core);
   }
 
+  partitionMetrics() {
+    return this.#core.starting ? [] : (this.#core.diagnosis.last?.sets ?? []);
+  }
+
   jobMetrics() {
     const { diagnosis } = this.#core;
     const findings = this.#core.starting ? [] : (diagnosis.last?.findings ?? []);

@@ -288,6 +288,11 @@ export interface QueueAttempts {
   readonly dead: number;
 }
 
+export interface MeasuredSet {
+  readonly name: string;
+  readonly unowned: number;
+}
+
 export interface JobMetrics {
   /** The number of jobs with a definition, which may exceed the length of `jobs`. */
   readonly defined: number;
@@ -375,6 +380,8 @@ export interface Coordinator {
   queueMetrics(): readonly MeasuredQueue[];
   queueAttempts(): readonly QueueAttempts[];
   jobMetrics(): JobMetrics;
+  /** Returns the partition sets as of the last diagnosis. */
+  partitionMetrics(): readonly MeasuredSet[];
   /**
    * Returns the number of findings of each kind in the last diagnosis, or an empty list before the
    * first diagnosis. Also starts a new diagnosis if the last diagnosis is stale.

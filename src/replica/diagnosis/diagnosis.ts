@@ -305,6 +305,7 @@ export class Diagnosis {
       silent: answers.silent,
       mustYield: () => this.#budget.isSpent,
       observations: this.#last?.observations,
+      sets: this.#last?.sets,
       waiting: [...answers.reports.values()].flatMap(({ workers }) => workers),
     });
     this.#continue(steps, answers, moment);

@@ -7,6 +7,7 @@ import { formatDuration, jobOfLock, type ResultOf } from "holdfast-protocol";
 import {
   holdingsOf,
   lockFacts,
+  type ReadonlyState,
   type StateMachine,
   scanLocks,
   viewWorkQueue,
@@ -26,8 +27,9 @@ import { jobUse } from "./jobs.js";
 import { lockFinding, missingHolder, silentHolder } from "./lock-findings.js";
 import { similarNames } from "./names.js";
 import { presented } from "./presentation.js";
+import { examineSet, isJudgedAsSet } from "./set-findings.js";
 import { findingsOfQueue, type Survey } from "./survey.js";
-import { lockUse, queueUse } from "./uses.js";
+import { lockUse, queueUse, setUse } from "./uses.js";
 import { shownText } from "./words.js";
 
 type Explained = ResultOf<"diagnosis.explain">;
@@ -112,6 +114,7 @@ function usesOf(
 ) {
   const workers = diagnosed.workers.get(name);
   const uses = [
+    setUse(machine.state, name),
     lockUse(machine, moment, name, lastKeepAlives, sees),
     queueUse(machine.state, moment, viewWorkQueue(machine.state, name), workers),
     jobUse(machine.state, moment, name) ?? returnedRun(machine, name),
@@ -150,7 +153,7 @@ function ownFindings(
     links.some(({ holds }) => (holds.request.extra.claim?.job ?? holds.request.name) === name),
   );
   const ofCycle = cycle && deadlockFinding(state, moment, cycle, sees);
-  const ofHolder = lockFinding(state, moment, facts);
+  const ofHolder = isJudgedAsSet(state, name) ? null : lockFinding(state, moment, facts);
   // A cycle that is only a notice must not hide a warning about the holder.
   const isOutranked = ofCycle?.severity === "notice" && ofHolder?.severity === "warning";
   const ofLock = isSilent
@@ -162,15 +165,29 @@ function ownFindings(
   const surveyed = diagnosed.findings.filter(
     ({ code, key, kind, ...one }) =>
       one.name === name &&
+      kind !== "partitions" &&
       (code === "holder-silent" || (code === "progress-stuck" && kind === "job")) &&
       (key === undefined || (key !== ofLock?.key && state.kv.has(key))),
   );
   return [
     ...(ofLock === null ? [] : [ofLock]),
     ...surveyed,
+    ...setFindings(state, moment, name, diagnosed),
     ...findingsOfQueue(machine, moment, viewWorkQueue(state, name), isClaimed ? claims : undefined),
     ...examineJob(state, moment, name, diagnosed.observations.get(name), true).findings,
   ];
+}
+
+function setFindings(
+  state: ReadonlyState,
+  moment: Moment,
+  name: string,
+  { sets, silent }: Survey,
+): Finding[] {
+  const set = state.partitions.get(name);
+  const before = sets.find(one => one.name === name);
+  const finding = set && examineSet(state, moment, set, silent, before).finding;
+  return finding ? [finding] : [];
 }
 
 /**
@@ -188,6 +205,7 @@ function waitsItself(
   const awaited = holdingsOf(machine.state, holder.lease, 100)
     // Tasks that share a lease may take turns at this lock itself.
     .filter(one => !one.isHeld && one.name !== name && one.request?.request.actor === actor)
+    .filter(one => !isJudgedAsSet(machine.state, one.name))
     .filter(one => !hasStandbys(machine.state, lockFacts(machine.state, one.name)));
   if (awaited.length === 0) return null;
   const waits = awaited.find(one => sees({ kind: "lock", name: one.name }));
@@ -203,7 +221,7 @@ function waitsItself(
 function unusedText({ bytes }: Moment, similar: Explained["similar"]): string {
   const names = similar.map(({ kind, name }) => `${shownText(bytes, name)} (${kind})`).join(", ");
   const alike = names === "" ? "" : ` Similar names: ${names}.`;
-  return `No lock, election, queue or job has this name. The name was never used, or was last used too long ago to be remembered.${alike}`;
+  return `No lock, election, queue, job or partition set has this name. The name was never used, or was last used too long ago to be remembered.${alike}`;
 }
 
 function nextCommand(
@@ -214,7 +232,10 @@ function nextCommand(
 ): string | undefined {
   if (use === undefined)
     return alike === undefined ? undefined : command(moment, "why", alike.name).command;
-  const words = { queue: ["queue", "items"], job: ["job", "show"] } as const;
-  const next = use.kind === "queue" || use.kind === "job" ? words[use.kind] : ["who"];
-  return command(moment, ...next, name).command;
+  const words: Partial<Record<Use["kind"], string[]>> = {
+    queue: ["queue", "items"],
+    job: ["job", "show"],
+    partitions: ["partitions", "show"],
+  };
+  return command(moment, ...(words[use.kind] ?? ["who"]), name).command;
 }

@@ -35,6 +35,7 @@ export const FINDING_CODES: readonly FindingCode[] = [
   "wait-long",
   "hold-long",
   "no-holder",
+  "no-owner",
   "schedule-unknown",
   "no-worker",
   "definition-stale",

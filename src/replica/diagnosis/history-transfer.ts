@@ -17,7 +17,7 @@ const ASK_EVERY_MS = 1_000;
 const MAX_ATTEMPTS = 5;
 /** A reply omits the findings that do not fit. */
 const MAX_REPLY_BYTES = 1024 * 1024;
-const KINDS = ["cluster", "member", "lock", "election", "queue", "job"] as const;
+const KINDS = ["cluster", "member", "lock", "election", "queue", "job", "partitions"] as const;
 
 function writeCopy(to: Writer, { startWallMs, past, open }: HistoryCopy): void {
   to.count(startWallMs);

@@ -2,6 +2,10 @@
 import { muteOf, type ReadonlyState } from "../../state/index.js";
 import { byUrgency, type Finding } from "./finding.js";
 
+/** A set consists of locks and has the permissions of a lock, so its mutes are stored as a lock's. */
+export const mutedAs = (kind: Finding["kind"]): Exclude<Finding["kind"], "partitions"> =>
+  kind === "partitions" ? "lock" : kind;
+
 /**
  * Turns each muted finding into a notice. Exit codes and alerts ignore notices, even in clients
  * that predate mutes. `findings` must be sorted by urgency, and so is the result.
@@ -13,8 +17,8 @@ export function withMutes(
 ): readonly Finding[] {
   if (state.mutes.size === 0) return findings;
   const marked = findings.map((finding): Finding => {
-    const { kind: subject, name, code, severity } = finding;
-    const mute = muteOf(state, { subject, name, code }, wallMs);
+    const { kind, name, code, severity } = finding;
+    const mute = muteOf(state, { subject: mutedAs(kind), name, code }, wallMs);
     if (mute === undefined) return finding;
     const muted = {
       severity,

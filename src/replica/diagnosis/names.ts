@@ -1,7 +1,7 @@
-/** Searches the names of locks, elections, queues and jobs. */
+/** Searches the names of locks, elections, sets, queues and jobs. */
 import { jobOfLock, type ResultOf } from "holdfast-protocol";
 import { editDistance } from "../../base/edit-distance.js";
-import type { ReadonlyState } from "../../state/index.js";
+import { partitionOfLock, type ReadonlyState } from "../../state/index.js";
 import type { Survey } from "./survey.js";
 
 type Match = ResultOf<"diagnosis.find">["matches"][number];
@@ -36,7 +36,11 @@ export function findNames(
     const isMatch =
       at >= 0 ||
       (kind === "job" && state.descriptions.get(name)?.description.toLowerCase().includes(wanted));
-    if (isMatch && found.length < limit && sees({ kind, name })) found.push({ kind, name });
+    if (!isMatch || found.length >= limit) continue;
+    // A set that matches stands for all of its partitions.
+    const set = kind === "lock" ? partitionOfLock(state, name)?.set : undefined;
+    if (set?.name.toLowerCase().includes(wanted) && sees({ kind, name: set.name })) continue;
+    if (sees({ kind, name })) found.push({ kind, name });
     if (first.length >= limit) break;
   }
   return [...first, ...later].slice(0, limit);

@@ -1,5 +1,5 @@
 /**
- * Examines all locks, work queues and jobs in small steps. Examining 10,000 locks takes a few
+ * Examines all locks, sets, work queues and jobs in small steps. Examining 10,000 locks takes a few
  * milliseconds, spread over many event-loop iterations. Lists, findings and searches use the
  * resulting survey. All requests within one second share a single survey.
  */
@@ -23,6 +23,7 @@ import type { Observation, Observations } from "./job-observation.js";
 import { isElection, lockFinding, missingHolder, silentHolder } from "./lock-findings.js";
 import type { WaitingWorker } from "./node-report.js";
 import { queueFindings } from "./queue-findings.js";
+import { type ExaminedSet, examineSet, isJudgedAsSet } from "./set-findings.js";
 import { silentWorker } from "./silent-worker.js";
 import { type Claims, workerFindings } from "./worker-findings.js";
 
@@ -51,7 +52,7 @@ export interface LockRow {
 }
 
 export interface NamedRow {
-  readonly kind: "queue" | "job";
+  readonly kind: "queue" | "job" | "partitions";
   readonly name: string;
 }
 
@@ -61,7 +62,7 @@ export type Workers = ReadonlyMap<string, string>;
 export interface Survey {
   /** Sorted most severe first. */
   readonly findings: readonly Finding[];
-  /** Locks with the longest wait come first, followed by held locks, oldest grant first. */
+  /** Sorted by longest wait, then by oldest grant. Partitions without waiters come last. */
   readonly locks: readonly LockRow[];
   /** The names of locks that were held recently and are now free. */
   readonly free: readonly string[];
@@ -72,6 +73,8 @@ export interface Survey {
   /** The cycles behind the `deadlock` findings, which show names that a caller may not see. */
   readonly cycles: readonly Cycle[];
   readonly observations: Observations;
+  readonly sets: readonly ExaminedSet[];
+  readonly silent: ReadonlyMap<string, SilentLease>;
   /** True if the survey reached a limit and did not examine everything. */
   readonly isPartial: boolean;
 }
@@ -84,6 +87,7 @@ export interface SurveyInput {
   readonly waiting: readonly WaitingWorker[];
   /** The observations of the previous survey, if there was one. */
   readonly observations?: Observations | undefined;
+  readonly sets?: readonly ExaminedSet[] | undefined;
   /** Whether the time of the current event-loop iteration is used up. */
   readonly mustYield: () => boolean;
 }
@@ -92,6 +96,7 @@ class Collected {
   findings: Finding[] = [];
   readonly awaited: LockRow[] = [];
   readonly idle: LockRow[] = [];
+  readonly partitions: LockRow[] = [];
   readonly free: string[] = [];
   readonly others: NamedRow[] = [];
   readonly workers = new Map<string, Map<string, string>>();
@@ -129,6 +134,7 @@ class Collected {
 /** Whether a survey could find anything. */
 export const hasSubjects = (state: ReadonlyState): boolean =>
   state.lockQueues.occupied + state.workQueues.records.size + state.expectations.lock.size > 0 ||
+  state.partitions.sets.size > 0 ||
   listJobNames(state, "", "", 1).names.length > 0;
 
 /** Each call of the generator's `next` performs one step of the survey. */
@@ -138,6 +144,8 @@ export function* takeSurvey(input: SurveyInput): Generator<void, Survey, undefin
   yield* locks(input, all);
   const cycles = yield* deadlocks(input, all);
   yield* permanentLocks(input, all);
+  const silent = new Map(input.silent.map(one => [one.lease, one]));
+  const sets = yield* partitionSets(input, all, silent);
   yield* workers(input, all);
   yield* queues(input, all);
   yield* jobs(input, all);
@@ -149,12 +157,14 @@ export function* takeSurvey(input: SurveyInput): Generator<void, Survey, undefin
   yield;
   return {
     findings: all.findings.sort(byUrgency),
-    locks: [...all.awaited, ...all.idle],
+    locks: [...all.awaited, ...all.idle, ...all.partitions],
     free: all.free,
     others: all.others,
     workers: all.workers,
     claims: all.claims,
     cycles,
+    sets,
+    silent,
     observations: all.observations,
     isPartial: all.isPartial,
   };
@@ -171,7 +181,7 @@ function* silentLeases({ machine, moment, silent }: SurveyInput, all: Collected)
     )) {
       if (!isHeld) continue;
       if (request === null) queues.set(name, (queues.get(name) ?? 0) + 1);
-      else {
+      else if (!isJudgedAsSet(machine().state, request.request.name)) {
         const lock = request.request.name;
         all.explained.add(lock);
         const facts = { ...lockFacts(machine().state, lock), holder: request };
@@ -211,10 +221,12 @@ function lock(machine: StateMachine, moment: Moment, facts: LockFacts, all: Coll
     waitingSinceMs: waiter?.request?.enteredMs ?? Number.POSITIVE_INFINITY,
     heldSinceMs: holder?.request?.grantedMs ?? Number.POSITIVE_INFINITY,
   };
+  const isPartition = isJudgedAsSet(machine.state, name);
   if (isAwaited) all.awaited.push(row);
+  else if (isPartition) all.partitions.push(row);
   else if (all.idle.length < MAX_IDLE) all.idle.push(row);
   else all.isPartial = true;
-  if (holderCount === 0 || all.explained.has(name)) return;
+  if (holderCount === 0 || isPartition || all.explained.has(name)) return;
   all.add(lockFinding(machine.state, moment, facts));
   if (isAwaited) all.waits.add(machine.state, moment, facts);
 }
@@ -254,6 +266,26 @@ function* permanentLocks({ machine, moment }: SurveyInput, all: Collected) {
       all.add(missingHolder(state, moment, lockFacts(state, name)));
     if (from !== null) yield;
   }
+}
+
+function* partitionSets(
+  { machine, moment, sets = [] }: SurveyInput,
+  all: Collected,
+  silent: Survey["silent"],
+) {
+  const before = new Map(sets.map(one => [one.name, one]));
+  const examined: ExaminedSet[] = [];
+  for (const { name } of machine().state.partitions.sets.values("", null)) {
+    yield;
+    const { state } = machine();
+    const set = state.partitions.get(name);
+    if (set === undefined) continue;
+    const found = examineSet(state, moment, set, silent, before.get(name));
+    examined.push(found);
+    all.others.push({ kind: "partitions", name });
+    all.add(found.finding);
+  }
+  return examined;
 }
 
 function* workers({ machine, waiting }: SurveyInput, all: Collected) {

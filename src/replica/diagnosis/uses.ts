@@ -1,4 +1,4 @@
-/** Describes the lock, election or queue with a given name in one sentence. */
+/** Describes the lock, election, set or queue with a given name in one sentence. */
 import { formatDuration, plural, type ResultOf } from "holdfast-protocol";
 import {
   type Expectation,
@@ -11,6 +11,7 @@ import {
   type ReadonlyState,
   type StateMachine,
   stateOf,
+  summarizePartitions,
   type Usual,
   usualOf,
   type WorkQueueView,
@@ -109,6 +110,18 @@ function keepAliveText(lastKeepAlive: LastKeepAlive | undefined): string {
   return lastKeepAlive.isKnown
     ? `; the last keep-alive was ${formatDuration(lastKeepAlive.silentMs)} ago, and ${ends}`
     : `; ${ends}`;
+}
+
+export function setUse(state: ReadonlyState, name: string): Use | null {
+  const set = state.partitions.get(name);
+  if (set === undefined) return null;
+  const { count, workers, unowned, moving } = summarizePartitions(state, set);
+  const are = (n: number): string => `${plural(n, "partition")} ${n === 1 ? "is" : "are"}`;
+  const owners =
+    unowned === 0 ? "Every partition has an owner" : `${are(unowned)} without an owner`;
+  const moves = moving === 0 ? "" : `, and ${are(moving)} moving`;
+  const size = `${plural(count, "partition")} and ${plural(workers, "worker")}`;
+  return { kind: "partitions", state: `The set has ${size}. ${owners}${moves}.` };
 }
 
 export function queueUse(

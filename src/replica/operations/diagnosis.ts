@@ -15,6 +15,7 @@ import type { Diagnosed } from "../diagnosis/diagnosis.js";
 import { explain } from "../diagnosis/explain.js";
 import { byUrgency, type Finding, type Sees } from "../diagnosis/finding.js";
 import { reserveOf } from "../diagnosis/member-findings.js";
+import { mutedAs } from "../diagnosis/muting.js";
 import { findNames } from "../diagnosis/names.js";
 import { descriptionOf, presented, presentedPast } from "../diagnosis/presentation.js";
 import { tokenFindings } from "../diagnosis/token-finding.js";
@@ -169,7 +170,7 @@ const expect = writing<"diagnosis.expect">(
 const mute = writing<"diagnosis.mute">(
   ({ kind, code = "", by = "", ...rest }) => ({
     kind: "diagnosis.mute",
-    subject: kind,
+    subject: mutedAs(kind),
     code,
     by,
     ...rest,
@@ -178,7 +179,7 @@ const mute = writing<"diagnosis.mute">(
 );
 
 const unmute = writing<"diagnosis.unmute">(
-  ({ kind, name, code = "" }) => ({ kind: "diagnosis.unmute", subject: kind, name, code }),
+  ({ kind, name, code = "" }) => ({ kind: "diagnosis.unmute", subject: mutedAs(kind), name, code }),
   result => (result.kind === "unmuted" ? { unmuted: result.count } : null),
 );
 

@@ -41,6 +41,7 @@ export const KINDS = {
   election: "Election",
   queue: "Queue",
   job: "Job",
+  partitions: "Partitions",
 } as const;
 
 export const SEVERITIES = {
@@ -102,7 +103,7 @@ export const Subject = ({
 );
 
 /** The web UI shows the same information as these commands. */
-const READS_JOB = /^holdfast job (?:show|logs|list)\b/;
+const ONLY_READS = /^holdfast (?:job|partitions) (?:show|logs|list)\b/;
 
 export const FindingBody = ({
   finding,
@@ -114,7 +115,7 @@ export const FindingBody = ({
   const { severity, kind, cause, summary = cause, details, advice, command } = finding;
   const offered = actionOf(finding);
   const job = { name: finding.name, tz: finding.tz };
-  const isCommandShown = offered === null && command !== undefined && !READS_JOB.test(command);
+  const isCommandShown = offered === null && command !== undefined && !ONLY_READS.test(command);
   // A button replaces the advice, unless the advice says what to check before pressing it.
   const isAdviceShown =
     offered === null || finding.action === "break" || finding.code === "run-missed";

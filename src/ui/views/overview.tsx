@@ -3,13 +3,16 @@ import type { ComponentChildren } from "preact";
 import { useRead } from "../live.js";
 import { Card, Command, Link, Shown } from "../parts.js";
 import { type List, listOf } from "../route.js";
+import { shown } from "../words.js";
 import { ElectionTable } from "./elections.js";
 import { JobTable } from "./jobs.js";
 import { LockTable } from "./locks.js";
 import { PastProblems, Problems } from "./problems.js";
 import { QueueTable } from "./queues.js";
+import { SetTable } from "./sets.js";
 
 const FEW = 8;
+const PARTITION = /^(.*)\/\d+$/;
 
 interface PartProps {
   readonly view: List;
@@ -44,12 +47,16 @@ export function Overview() {
   const queues = useRead("queue.list", { limit: FEW, workers: true, onlyVisible: true });
   const jobs = useRead("job.list", { limit: FEW, runs: 12, onlyVisible: true });
   const elections = useRead("election.list", { limit: FEW });
-  // An election is also a lock, and should appear only once.
+  const sets = useRead("partition.list", { limit: FEW, onlyVisible: true }).result?.sets ?? [];
+  // Elections and partitions are also locks, and should appear only once.
   const elected = new Set(elections.result?.elections.map(({ name }) => JSON.stringify(name)));
   const plainLocks = (locks.result?.locks ?? []).filter(
-    ({ name }) => !elected.has(JSON.stringify(name)),
+    ({ name }) =>
+      !elected.has(JSON.stringify(name)) &&
+      !sets.some(set => set.name === PARTITION.exec(shown(name))?.[1]),
   );
   const isEmpty =
+    sets.length === 0 &&
     locks.result?.locks.length === 0 &&
     queues.result?.queues.length === 0 &&
     jobs.result?.jobs.length === 0 &&
@@ -81,6 +88,9 @@ export function Overview() {
           </Part>
         )}
       </Shown>
+      <Part view="sets" title="Partitions" isEmpty={sets.length === 0}>
+        <SetTable sets={sets} />
+      </Part>
       <Shown of={elections}>
         {({ elections: found }) => (
           <Part view="elections" title="Elections" isEmpty={found.length === 0}>

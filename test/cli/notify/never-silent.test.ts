@@ -210,3 +210,17 @@ test.each([
   await rig.advance(2 * MINUTE);
   expect(rig.events).toMatchObject([{ code }]);
 });
+
+test("a partition set causes one message when its last worker has stopped", async () => {
+  const { rig, operator } = await begin();
+  const set = operator.partitions("feeds", { count: 16 });
+  const stops = [new AbortController(), new AbortController()];
+  for (const { signal } of stops) void set.work(() => {}, { signal });
+  for (const stop of stops) {
+    await rig.advance(2 * MINUTE);
+    expect(rig.events).toEqual([]);
+    stop.abort();
+  }
+  await rig.advance(2 * MINUTE);
+  expect(rig.events).toMatchObject([{ code: "no-owner", kind: "partitions", name: "feeds" }]);
+});
