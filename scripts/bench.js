@@ -19,6 +19,7 @@ const BENCHMARKS = {
   limits: node("dist/bench/limits/main.js"),
   security: node("dist/bench/security/main.js"),
   jobs: node("dist/bench/jobs/timing.js"),
+  partitions: node("dist/bench/partitions/main.js"),
   languages: node("dist/bench/languages/main.js"),
   "job-history": node("dist/bench/jobs/history.js"),
   "job-kills": node("dist/bench/jobs/kill-run.js"),
