@@ -17,7 +17,7 @@ const COMMON: ReadonlyMap<string, boolean> = new Map([
 ]);
 /** Commands with subcommands. */
 const FAMILIES: ReadonlySet<string> = new Set([
-  ...["backup", "config", "job", "lease", "member", "queue"],
+  ...["backup", "config", "job", "lease", "member", "partitions", "queue"],
   ...["auth", "user", "role", "token"],
 ]);
 /** The options of `watch` that take a value. */
@@ -85,7 +85,7 @@ export function split(argv: readonly string[]): CommandLine {
   const own = argv.slice(0, dashes);
   const isRunner =
     RUNNERS.has(argv[0]) ||
-    ((argv[0] === "queue" || argv[0] === "job") && argv[1] === "work") ||
+    (["queue", "job", "partitions"].includes(argv[0] ?? "") && argv[1] === "work") ||
     (argv[0] === "watch" && hasKey(own));
   if (dashes < 0 || !isRunner) return { own: argv, afterDashes: [] };
   return { own, afterDashes: argv.slice(dashes + 1) };

@@ -29,6 +29,8 @@ const OF_CLIENTS: readonly string[] = [
   "LOCK_KEY",
   "LOCK_NAME",
   "OUTER_RUN_IDS",
+  "PARTITION",
+  "PARTITION_COUNT",
   "PASSWORD",
   "RUN_ID",
   "SCHEDULED_AT",

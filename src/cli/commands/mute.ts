@@ -32,7 +32,7 @@ const usage = (message: string): HoldfastError =>
 
 const subjectCommand = (name: string, description: string): Command =>
   clusterCommand(name, description)
-    .argument("<kind>", "lock, election, queue, job, member or cluster")
+    .argument("<kind>", "lock, election, queue, job, partitions, member or cluster")
     .argument("[name]", "the name that holdfast why shows; omit it for the cluster")
     .option("--code <code>", "only findings with this code (see holdfast why --json)");
 
@@ -50,6 +50,7 @@ function report({ json, print, printJson }: Context, result: object, text: strin
 
 /** A lock and an election with the same name are one object. */
 const objectKind = (kind: string): string => (kind === "election" ? "lock" : kind);
+const mutedKind = (kind: string): string => (kind === "partitions" ? "lock" : objectKind(kind));
 
 /** Says what a mute covers now, because a mute with a mistyped name or kind succeeds too. */
 function coverageText(
@@ -58,7 +59,7 @@ function coverageText(
 ): string {
   const { length } = findings.filter(
     one =>
-      objectKind(one.kind) === objectKind(kind) &&
+      mutedKind(one.kind) === mutedKind(kind) &&
       (kind === "cluster" || one.name === name) &&
       (code === undefined || one.code === code),
   );

@@ -26,6 +26,11 @@ export const OTHERS = "Other commands:";
 export const COMMAND_MODULES: readonly CommandModule[] = [
   { names: ["lock"], group: LOCKS, load: async () => [(await import("./lock.js")).lockCommand] },
   { names: ["elect"], group: LOCKS, load: async () => [(await import("./elect.js")).electCommand] },
+  {
+    names: ["partitions"],
+    group: LOCKS,
+    load: async () => [(await import("./partitions.js")).partitionsCommand],
+  },
   { names: ["who"], group: LOCKS, load: async () => [(await import("./who.js")).who] },
   { names: ["locks"], group: LOCKS, load: async () => [(await import("./locks.js")).locks] },
   {

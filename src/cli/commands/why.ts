@@ -149,9 +149,9 @@ async function listPast(context: Context, name: string | undefined): Promise<num
 }
 
 const HELP = `
-NAME is a lock, an election, a work queue or a scheduled job. The output
-ends with a suggested next command. If no endpoint has a quorum, the diagnosis
-is based on the last known state of one node.
+NAME is a lock, an election, a work queue, a scheduled job or a partition set.
+The output ends with a suggested next command. If no endpoint has a quorum, the
+diagnosis is based on the last known state of one node.
 Exit codes: 0 no problem was found; 1 there is a problem or the name is unknown.
 Notices do not count as problems, because they may be temporary or intended.
 Neither do muted findings; see holdfast mute and holdfast expect.

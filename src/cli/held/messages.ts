@@ -16,7 +16,8 @@ import { problemOfCommand } from "./script-check.js";
  * and failed. Workers of jobs also use ready, run-started, run-done, run-failed, run-abandoned,
  * run-stopped, run-skipped, run-missed, run-made-up, run-cancelled, draining, warning, changed,
  * reloaded, not-reloaded, removed, forgotten, zone and not-mailed. Notifiers use elected, standby,
- * sent and not-sent.
+ * sent and not-sent. `partitions work` uses partition-started, partition-stopped and
+ * partition-exited.
  */
 export type Announce = (
   event: string,

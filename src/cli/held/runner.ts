@@ -1,7 +1,7 @@
 /**
- * The one way to run CMD while a lock or a claim is held, for `lock`, `elect`, `once`, `job work`,
- * `cron` and `queue work`. If CMD exits normally, the processes that it leaves behind live on. In
- * every other case, the run finishes only when all of its processes have exited.
+ * The one way to run CMD while a lock or a claim is held, for `lock`, `elect`, `once`, `cron` and
+ * the `work` commands. If CMD exits normally, the processes that it leaves behind live on. In every
+ * other case, the run finishes only when all of its processes have exited.
  */
 import type { SpawnOptions } from "node:child_process";
 import { once } from "node:events";

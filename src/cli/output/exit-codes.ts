@@ -41,6 +41,7 @@ const NEGATIVE_CODES = new Set([
   "NOT_HELD",
   "NO_SUCH_GRANT",
   "NO_SUCH_JOB",
+  "NO_SUCH_SET",
   "NO_SUCH_LEASE",
   "LEASE_ENDED",
   "NO_SUCH_MEMBER",
