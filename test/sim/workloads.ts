@@ -23,6 +23,7 @@ import { jobAdministrators, jobWorkers } from "./job-workers.js";
 import { multiLocks } from "./multi-locks.js";
 import { oneLease } from "./one-lease.js";
 import { pacedWorkers } from "./paced-workers.js";
+import { partitionWorkers } from "./partition-workers.js";
 import { lateRenewals } from "./paused-failover.js";
 import { pausedHolders, suspendedHolders } from "./paused-holders.js";
 import { permits } from "./permits.js";
@@ -108,6 +109,7 @@ const RARE = {
     oneIn: 12,
     parts: [...times(2, "declarer", declarations), ...times(2, "timed", timedHolders)],
   },
+  partitions: { oneIn: 8, parts: times(3, "shard", partitionWorkers) },
 } as const;
 const RARE_KINDS = Object.keys(RARE) as readonly (keyof typeof RARE)[];
 

@@ -14,6 +14,7 @@ import { JOB_BUGS } from "./jobs.js";
 import { LOCKS } from "./locks.js";
 import { MEMBERSHIP } from "./membership.js";
 import { OVERLOAD } from "./overload.js";
+import { PARTITION_BUGS } from "./partitions.js";
 import { PAUSES } from "./pauses.js";
 import { QUEUES } from "./queues.js";
 import { RAFT } from "./raft.js";
@@ -43,4 +44,5 @@ export const BUGS: readonly Bug[] = [
   ...OVERLOAD,
   ...SILENCE,
   ...PAUSES,
+  ...PARTITION_BUGS,
 ];

@@ -1,0 +1,45 @@
+/** Bugs in the division of partitions among workers. */
+
+import { PLAIN } from "../defaults.js";
+import type { Bug } from "./bug.js";
+
+const FLEET = {
+  workloads: ["shard", "shard", "shard"],
+  operator: false,
+  settings: { maxStateBytes: PLAIN.maxStateBytes, maxRequestClients: PLAIN.maxRequestClients },
+} as const;
+const CALM = { ...FLEET, calm: true } as const;
+
+export const PARTITION_BUGS: readonly Bug[] = [
+  {
+    name: "partitions stay assigned to a lease that has ended",
+    file: "dist/state/partition/leave.js",
+    find: "for (const name of state.partitions.joinedBy(lease))\n        leaveSet(state, name, lease);",
+    replace: "",
+    withinSeeds: 8,
+    why: "the partitions of a crashed worker never run again",
+    by: /stay unbalanced/,
+    overrides: { ...FLEET, calm: false },
+  },
+  {
+    name: "partitions are not planned after the settling time",
+    file: "dist/replica/partitions/planner.js",
+    find: "this.#due.set(name, settledMs)",
+    replace: "this.#unsettled.delete(name)",
+    withinSeeds: 3,
+    why: "a new worker gets nothing until another worker leaves",
+    by: /stay unbalanced/,
+    overrides: CALM,
+  },
+  {
+    name: "partitions are released before their functions return",
+    file: "clients/typescript/dist/core/partition/partition-worker.js",
+    find: "held.handOver(reason, this.#settings.graceMs);",
+    replace:
+      '{ held.handOver(reason, this.#settings.graceMs); this.#context.request("lock.release", { key: held.key }, {}, asIs).catch(() => {}); }',
+    withinSeeds: 3,
+    why: "the next owner starts while the former owner is still working",
+    by: /believes it holds/,
+    overrides: CALM,
+  },
+];
