@@ -47,11 +47,12 @@ export interface OperationProperties {
    * - `value`, `span`, `history`: with a large `value`, a range of keys, or a past `revision`.
    * - `successor`, `items`: with `toKey`, or without `ids`, because many entries change.
    * - `range`, `push`, `txn`: depending on the size of the range, the items or the transaction.
+   * - `set`: always, because the command may look up the lock of every partition of a set.
    * - `hash`: it hashes a password. The node limits hashing separately, and clients wait longer.
    */
   readonly cost:
     | ("cheap" | "search" | "listing" | "value" | "span" | "history")
-    | ("successor" | "items" | "range" | "push" | "txn" | "hash");
+    | ("successor" | "items" | "range" | "push" | "txn" | "set" | "hash");
   /**
    * How access control admits a call. The handler or the command names the required permission.
    * - `open`: the caller need not be authenticated.
@@ -145,12 +146,12 @@ export const OPERATION_TABLE = {
   "election.resign":    write("dedup",    "prompt",   "quorum",  "successor", "user",   "quiet", "release"),
   "election.leader":     read("get",      "prompt",   "quorum",  "cheap",     "user",   "quiet", "normal"),
   "election.observe":  stream("get",      "prompt",   "quorum",  "cheap",     "user",   "quiet", "normal"),
-  "partition.join":     write("dedup",    "prompt",   "quorum",  "cheap",     "user",   "quiet", "normal"),
+  "partition.join":     write("dedup",    "prompt",   "quorum",  "set",       "user",   "quiet", "normal"),
   "partition.leave":    write("dedup",    "prompt",   "quorum",  "cheap",     "user",   "quiet", "release"),
   "partition.observe": stream("get",      "prompt",   "quorum",  "cheap",     "user",   "quiet", "normal"),
   "partition.list":      read("get",      "prompt",   "quorum",  "search",    "user",   "quiet", "normal"),
   "partition.inspect":   read("get",      "prompt",   "quorum",  "search",    "user",   "quiet", "normal"),
-  "partition.forget":   write("dedup",    "prompt",   "quorum",  "cheap",     "user",   "audit", "normal"),
+  "partition.forget":   write("dedup",    "prompt",   "quorum",  "set",       "user",   "audit", "normal"),
   "queue.push":         write("dedup",    "prompt",   "quorum",  "push",      "user",   "quiet", "normal"),
   "queue.claim":        write("dedup",    "queued",   "quorum",  "cheap",     "user",   "quiet", "normal"),
   "queue.extend":       write("dedup",    "prompt",   "quorum",  "cheap",     "user",   "quiet", "release"),

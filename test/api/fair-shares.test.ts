@@ -353,6 +353,8 @@ describe("expensive calls", () => {
     expect(costOf("kv.txn", mutex, () => 101)).toEqual({ isRead: false, bytes: 1 });
     expect(costOf("kv.range", { ...newest, revision: 5 }, () => 1)).not.toBe(null);
     expect(costOf("kv.range", { prefix: "u/" }, () => 1)).not.toBe(null);
+    for (const name of ["partition.join", "partition.forget"] as const)
+      expect(costOf(name, { name: "p" })).toEqual({ isRead: false, bytes: 0 });
     expect(costOf("kv.put", { key: "a", value: VALUE })).toEqual({ isRead: false, bytes: 1e6 });
     expect(isCostly("kv.range", { prefix: "u/" })).toBe(true);
     expect(isCostly("kv.get", { key: "a", revision: 5 })).toBe(true);

@@ -63,6 +63,8 @@ export function costOf(name: OperationName, params: Params, keysIn: KeysIn = MAN
       return (params.ids as readonly number[] | undefined) === undefined
         ? { isRead: false, bytes: 0 }
         : null;
+    case "set":
+      return { isRead: false, bytes: 0 };
     case "txn":
       return costOfTxn(params as TxnBranches, keysIn);
     case "range":

@@ -18,6 +18,8 @@ export const PARTITION_LIMITS = {
   setsPerLease: 16,
 } as const;
 const DEFAULT_SETTLE_MS = 5_000;
+/** Looking up a partition's lock also builds and hashes the lock's name. */
+const LOOKUP_WORK = 4 * WORK.record;
 
 export function applyJoin(
   state: ReplicatedState,
@@ -113,4 +115,4 @@ function checkUnused(
 
 /** The work of checking that a set has neither workers nor lock requests. */
 export const unusedCheckWork = ({ partitions }: ReadonlyState, name: string): number =>
-  partitions.countWorkers(name) > 0 ? 0 : (partitions.get(name)?.count ?? 0) * 2 * WORK.record;
+  partitions.countWorkers(name) > 0 ? 0 : (partitions.get(name)?.count ?? 0) * LOOKUP_WORK;
