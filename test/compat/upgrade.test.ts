@@ -7,6 +7,7 @@ import { BASE_ENTRY_FORMAT, ENTRY_FORMAT, SnapshotLoader } from "../../src/state
 import { Cluster, type Node } from "../e2e/harness/cluster.js";
 import { PATIENT, Workers } from "../e2e/harness/workers.js";
 import { releasedServer } from "./released.js";
+import { TracedPushes } from "./traced-pushes.js";
 
 let cluster: Cluster;
 let released = "";
@@ -41,6 +42,7 @@ test("an upgrade node by node, the leader first, loses nothing", async () => {
     run: "upgrade",
   });
   workers.start();
+  const pushes = new TracedPushes(cluster.endpoints);
   const turns = (count: number) => {
     const goal = workers.holds.count + count;
     return cluster.until(`${count} more turns`, () => workers.holds.count >= goal);
@@ -81,6 +83,7 @@ test("an upgrade node by node, the leader first, loses nothing", async () => {
   const isNew = async () => (await entryFormat(first)) === ENTRY_FORMAT;
   await cluster.until("all members are known to read the newest format", isNew);
 
+  await pushes.stopAndCheck();
   expect(held.signal.aborted).toBe(false);
   await held.release();
   await workers.stop();
