@@ -15,7 +15,7 @@ import { TAKING, tolerate, type Work, type Workload } from "./work.js";
 
 const NAME = "shards";
 const SET = { count: 7, settleMs: 400 };
-/** A sync that began during a fault takes up to 13 s. Then the leases of dead workers must expire. */
+/** A sync that began during a fault takes up to 13 s. Then dead workers' leases must expire. */
 const BALANCED_WITHIN_MS = 30_000;
 
 export const partitionWorkers: Workload = async (me, work) => {

@@ -10,7 +10,7 @@ import { OF_CLUSTER } from "../access/caller.js";
 import type { ReplicaCore } from "../core.js";
 import { isEven, planEven, planUnassigned, type Share } from "./plan.js";
 
-/** Limits the wait in units of `settleMs`, so that a crash-looping worker cannot prevent balance. */
+/** Limits the wait in units of `settleMs`, so that a crash loop cannot prevent balance. */
 const MAX_SETTLING_TIMES = 6;
 const RETRY_MS = 200;
 

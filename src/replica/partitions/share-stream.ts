@@ -13,7 +13,7 @@ import { WatchStream } from "../watch/watch-stream.js";
 /** Encoding this many indexes costs about as much as encoding one change of a key. */
 const INDEXES_PER_EVENT = 32;
 
-/** Returns the topic of a share's streams. No write matches it, because keys never contain U+0100. */
+/** The topic of a share's streams. No write matches it, because keys never contain U+0100. */
 export const shareTopic = (name: string, lease: string): string => `${name}\u0100${lease}`;
 
 class ShareStream extends WatchStream {

@@ -1,4 +1,4 @@
-/** Removes workers from partition sets. A removed worker's share is unassigned until the next plan. */
+/** Removes workers from partition sets. Their shares are unassigned until the next plan. */
 import { missingPermission } from "../access/held-permissions.js";
 import { NEED } from "../access/verbs.js";
 import type { ReplicatedState } from "../replicated-state.js";
