@@ -118,6 +118,7 @@ export class AcquireFlow<H extends HeldGrant> {
     if (waitMs > 0) call.waitEndMs = this.#context.platform.monotonicMs() + waitMs;
     call.undo = this.#undo;
     call.recover = this.#recover;
+    call.onUnknown = this.#onUnknown;
     this.#attach(call, lease);
     if (onWaiting !== undefined)
       call.onPosition = ({ position: place, holders }) =>
@@ -236,7 +237,6 @@ export class AcquireFlow<H extends HeldGrant> {
    * session, the request is queued again.
    */
   readonly #recover = (error: HoldfastError, call: Call): boolean => {
-    if (error.code === "REQUEST_EXPIRED") this.#retire(call.lease);
     if (!endedWithLease(this.#context, error, call) || !this.#session.renews) return false;
     const { requests } = this.#context;
     this.#obtainAnew(call).then(
@@ -250,15 +250,11 @@ export class AcquireFlow<H extends HeldGrant> {
     return true;
   };
 
-  /** Only a revocation frees a grant whose response the cluster no longer stores. */
-  #retire(id: string): void {
-    const { keepAlive } = this.#context;
-    const lease = keepAlive.find(id);
-    // Job workers replace their sessions themselves, and so does the owner of a separate session.
-    if (lease === undefined || this.#op === "job.claim" || !this.#session.renews) return;
-    lease.retire();
-    keepAlive.tidy(lease);
-  }
+  readonly #onUnknown = (call: Call): void => {
+    // A job worker or the owner of a separate session replaces the session if it gets the error.
+    const isOwnersTask = this.#op === "job.claim" || !this.#session.renews;
+    if (call.settled || !isOwnersTask) retireLeaseOf(this.#context, call);
+  };
 
   /**
    * Obtains a new lease. If the call has a `waitMs`, the remainder of that time limits the attempt.
@@ -273,6 +269,14 @@ export class AcquireFlow<H extends HeldGrant> {
       throw waitEndMs - platform.monotonicMs() < 1 ? waitOver(call) : error;
     }
   }
+}
+
+/** Only a revocation frees a grant or an item whose response the client will never receive. */
+export function retireLeaseOf({ keepAlive }: ClientContext, call: Call): void {
+  const lease = keepAlive.find(call.lease);
+  if (lease === undefined) return;
+  lease.retire();
+  keepAlive.tidy(lease);
 }
 
 /** Returns an error if the wait options are invalid. */

@@ -6,7 +6,7 @@
 import { currentScope } from "../base/scope.js";
 import { messageOf } from "../base/thrown.js";
 import type { ClientContext } from "../context.js";
-import { endedWithLease } from "../lock/acquire.js";
+import { endedWithLease, retireLeaseOf } from "../lock/acquire.js";
 import { listOf } from "../protocol/parse.js";
 import { bytesOf } from "../protocol/text.js";
 import { Call, type Fields, ORDINARY, QUEUED, RELEASE } from "../request/call.js";
@@ -31,11 +31,14 @@ export class QueueClaims<T> {
   readonly #context: ClientContext;
   readonly #name: string;
   readonly #codec: QueueCodec<T>;
+  /** The session of the claims that the caller makes without a worker. */
+  readonly #direct: SessionImpl;
 
-  constructor(context: ClientContext, name: string, codec: QueueCodec<T>) {
+  constructor(context: ClientContext, name: string, codec: QueueCodec<T>, direct: SessionImpl) {
     this.#context = context;
     this.#name = name;
     this.#codec = codec;
+    this.#direct = direct;
   }
 
   /**
@@ -98,6 +101,11 @@ export class QueueClaims<T> {
     lease.claims.add(call);
     call.onDone = () => lease.claimEnded(call);
     call.undo = ok => this.#giveBack(ok, lease.id);
+    call.onUnknown = () => {
+      // A worker replaces its own session, which lets the handlers in progress finish.
+      const isDirect = session === this.#direct;
+      if (isDirect && (call.settled || session.renews)) retireLeaseOf(this.#context, call);
+    };
     call.recover = error => {
       if (endedWithLease(this.#context, error, call)) onLeaseEnded();
       return false;

@@ -69,7 +69,7 @@ export class QueueImpl<T> implements Queue<T> {
     this.#session = session;
     const codec = options.codec ?? jsonCodec<T>(context.log, name);
     this.#pushes = new QueuePushes(context, name, codec);
-    this.#claims = new QueueClaims(context, name, codec);
+    this.#claims = new QueueClaims(context, name, codec, session);
     this.#contents = new QueueContents(context, name);
   }
 

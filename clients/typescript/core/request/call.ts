@@ -152,6 +152,8 @@ export class Call {
    * promise.
    */
   recover: ((error: HoldfastError, call: Call) => boolean) | null = null;
+  /** Called if the final response leaves the outcome unknown, even if the caller has given up. */
+  onUnknown: ((call: Call) => void) | null = null;
   /** Called after the call is removed from all lists and before its promise is settled. */
   onDone: ((call: Call) => void) | null = null;
   onPosition: ((event: Fields) => void) | null = null;

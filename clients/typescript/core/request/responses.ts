@@ -187,10 +187,13 @@ export class Responses {
         this.#resend(call, mayRenumber(call));
         this.#dispatcher.link.renewToken(error.message);
         return;
-      case "fail":
+      case "fail": {
         this.#finished(call);
+        const final = finalError(call, error);
+        if (final.outcome === "unknown") call.onUnknown?.(call);
         if (call.settled || call.recover?.(error, call) === true) return;
-        call.settleFailed(finalError(call, error));
+        call.settleFailed(final);
+      }
     }
   }
 

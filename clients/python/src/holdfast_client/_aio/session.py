@@ -268,6 +268,7 @@ class Session:
                 self.context.loop.call_soon(self.context.engine.keepalive.tidy, lease)
 
         call.on_removed = removed
+        call.on_unknown = lambda: self.forsake(lease)
 
     def has_ended(self, lease: Lease, error: HoldfastError) -> bool:
         """Returns True if `error` means that the lease is gone and a retry can use a new lease."""

@@ -169,6 +169,7 @@ class Call:
         "limit",
         "on_position",
         "on_removed",
+        "on_unknown",
         "op",
         "params",
         "pointless_at",
@@ -219,6 +220,8 @@ class Call:
         self.pointless_at = FOREVER
         #: Undoes a result that arrived after the caller gave up, for example by releasing the lock.
         self.undo: Callable[[Fields], None] | None = None
+        #: Called if the final response leaves the outcome unknown, even if the caller has given up.
+        self.on_unknown: Callable[[], None] | None = None
         self.on_removed: Callable[[], None] | None = None
         self.on_position: Callable[[Fields], None] | None = None
         self.last_failure: HoldfastError | None = None

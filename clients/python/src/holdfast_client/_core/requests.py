@@ -326,7 +326,10 @@ class Requests:
             self._finished(call)
             if call.needs_quorum and call.is_write:
                 self._served()
-            call.settle(None, _final_error(call, error))
+            final = _final_error(call, error)
+            if final.outcome == "unknown" and call.on_unknown is not None:
+                call.on_unknown()
+            call.settle(None, final)
 
     def _waits_for_token(self, call: Call) -> bool:
         """Decides whether to retry with a new token.
