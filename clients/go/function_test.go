@@ -30,7 +30,7 @@ func TestOnlyAHandlerThatHasLookedIsInterrupted(t *testing.T) {
 		h.watched.Store(false)
 		test.look(h)
 		h.cancel(errWorkerStopping)
-		got, _ := judge(h, nil)
+		got, _ := judge(h, nil, false)
 		wantEqual(t, "the verdict after "+name, got, test.want)
 	}
 }

@@ -186,7 +186,7 @@ func (w *queueWorker[T]) finish(item *Item[T], failure error) {
 			"queue", item.name, "id", item.ID, "attempt", item.Attempt, "error", err)
 	}
 	var err error
-	switch verdict, failure := judge(item.hold, failure); verdict {
+	switch verdict, failure := judge(item.hold, failure, w.isPastDrain()); verdict {
 	case workSettled:
 		if failure != nil {
 			warn("the handler failed after its item had ended", failure)

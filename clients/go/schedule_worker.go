@@ -16,7 +16,7 @@ import (
 // [MaxRun] has passed, and when an operator stops the run ([ErrStopped]). After that, nil no longer
 // means that the run is done, so a handler that did finish must call [Run.Finish]. Unless the job is
 // [Private], the cluster stores an error, formatted with %+v, as the attempt's output. Only a
-// handler that has never consulted its context is still done after a loss or a drain.
+// handler that has never consulted its context is still done after a loss.
 //
 // When ctx is done, Work claims nothing more, and lets the runs finish for the [Drain] time. It
 // then cancels their contexts and abandons them. Work returns nil once all handlers have returned.
@@ -179,7 +179,7 @@ func (w *jobWorker) start(run *Run, limit time.Duration) {
 	}
 	handle := func() error { return w.handle(run.Context(), run) }
 	w.spawn(run.hold, handle, run.logStuck, func(returned error) {
-		verdict, failure := judge(run.hold, returned)
+		verdict, failure := judge(run.hold, returned, w.isPastDrain())
 		w.mu.Lock()
 		delete(w.running, run)
 		w.mu.Unlock()

@@ -212,8 +212,13 @@ class Driver:
         perform, stop = self.function(name), self.stops[name]
         hf = self.threaded[command["client"]] = connect(self.endpoints[command["client"]])
 
+        async def quit_at_stop(held: Any) -> None:
+            self.tell(name, event="run", token=held.token)
+            await stop.wait()
+
         def handle(held: Any) -> None:
-            asyncio.run_coroutine_threadsafe(perform(held), loop).result()
+            function = quit_at_stop if command.get("quits") else perform
+            asyncio.run_coroutine_threadsafe(function(held), loop).result()
 
         def work() -> None:
             more = {"concurrency": command["concurrency"]} if "concurrency" in command else {}

@@ -21,7 +21,7 @@ const scheduleOf = ({ client, job, cron, everyMs, tz, overlap, onAbandon, ...mor
 const dateOf = ms => (ms === undefined ? undefined : new Date(ms));
 
 /** Returns the function that `guard`, `lead`, `consume`, `work` and `own` pass to the client. */
-function functionOf({ as, client, unaware, closes, writes }, describe = () => ({})) {
+function functionOf({ as, client, unaware, quits, closes, writes }, describe = () => ({})) {
   runs.set(as, []);
   const hf = clients.get(client);
   if (closes) return () => hf.close().then(() => tell(as, { event: "closed" }));
@@ -38,6 +38,7 @@ function functionOf({ as, client, unaware, closes, writes }, describe = () => ({
     if (signal.aborted) interrupted();
     else signal.addEventListener("abort", interrupted);
     return new Promise((resolve, reject) => {
+      if (quits) controllers.get(as).signal.addEventListener("abort", resolve);
       runs.get(as).push(async ({ error, settles }) => {
         signal.removeEventListener("abort", interrupted);
         if (settles) await ("ack" in held ? held.ack() : held.done()).catch(reject);

@@ -110,11 +110,11 @@
     - { request: ack, op: queue.ack }
     - { untold: queue.nack }
 
-- name: an unaware function that returns after the drain time has finished its run
-  why: it cannot have returned early, and another worker would repeat the run
+- name: an unaware function that returns within the drain time has finished its run
+  why: it was not told to stop, and another worker would repeat the run
   hold: [job.claim, slot.finish]
   steps:
-    - { call: worker, do: work, job: j, cron: "0 3 * * *", drainMs: 0, unaware: true }
+    - { call: worker, do: work, job: j, cron: "0 3 * * *", drainMs: 300000, unaware: true }
     - { request: first, op: job.claim }
     - { answer: first }
     - { told: worker, event: run }

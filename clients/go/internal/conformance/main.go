@@ -39,7 +39,7 @@ type command struct {
 	TZ, OnAbandon                               string
 	EveryMs, AtMs, FromMs, ToMs, ForMs, GraceMs *int64
 	Description, Reason                         string
-	Private, DryRun                             bool
+	Private, DryRun, Quits                      bool
 	Params                                      fields
 	Length, Concurrency                         int
 	TTLMs, MarginMs, TimeoutMs, WaitMs, DrainMs *int64
@@ -197,6 +197,12 @@ func (t *task) perform(ctx context.Context, token int64, event fields) error {
 	}
 }
 
+func (t *task) quitAt(stopped <-chan struct{}, token int64) error {
+	t.tell(fields{"event": "run", "token": token})
+	<-stopped
+	return nil
+}
+
 type workError string
 
 func (e workError) Error() string        { return string(e) }
@@ -339,11 +345,15 @@ func (t *task) executeLasting(ctx context.Context, hf *holdfast.Client, c *comma
 		}
 		return hf.Election(c.Election).Lead(ctx, c.text(), lead)
 	case "consume":
+		stopped := ctx.Done()
 		handle := func(ctx context.Context, item *holdfast.Item[any]) error {
 			if c.Closes {
 				hf.Close()
 				t.tell(fields{"event": "closed"})
 				return nil
+			}
+			if c.Quits {
+				return t.quitAt(stopped, item.Token())
 			}
 			event := fields{"attempt": item.Attempt, "value": item.Value}
 			if err := t.perform(c.watched(ctx), item.Token(), event); err != errSettles {
@@ -363,7 +373,11 @@ func (t *task) executeLasting(ctx context.Context, hf *holdfast.Client, c *comma
 		}
 		return hf.Partitions(c.Set, c.Count, options...).Work(ctx, handle, c.workOptions()...)
 	case "work":
+		stopped := ctx.Done()
 		handle := func(ctx context.Context, run *holdfast.Run) error {
+			if c.Quits {
+				return t.quitAt(stopped, run.Token())
+			}
 			event := fields{"attempt": run.Attempt, "slot": run.ScheduledAt.UnixMilli()}
 			if err := t.perform(c.watched(ctx), run.Token(), event); err != errSettles {
 				return err

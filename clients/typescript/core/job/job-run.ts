@@ -125,6 +125,7 @@ export class HeldRun extends HeldClaim implements JobRun {
     fn: (run: JobRun) => unknown,
     isPrivate: boolean,
     report: (error: unknown) => void,
+    isPastDrain: () => boolean,
   ): Promise<void> {
     this.#cancelLimit = afterAny(this.context.platform, this.#maxRunMs, () => {
       const message = `the run exceeded its time limit (maxRun) of ${this.#maxRunMs / 1000} s`;
@@ -139,6 +140,7 @@ export class HeldRun extends HeldClaim implements JobRun {
         isSettled: this.#hasOutcome || (this.isOver && !this.isLost),
         stop: this.#stopped,
         isWatched: this.#isWatched || this.hasYieldListener || this.context.closing !== null,
+        isPastDrain: isPastDrain(),
       }),
     );
     this.#cancelLimit();

@@ -145,7 +145,12 @@ export class JobWorker {
     run.onLost = () => {
       if (this.#hasLostRun) this.#cancel?.abort();
     };
-    await run.perform(this.#fn, this.#declaration.isPrivate, error => this.#report(error, run));
+    await run.perform(
+      this.#fn,
+      this.#declaration.isPrivate,
+      error => this.#report(error, run),
+      () => this.#life.isPastDrain(this.#drainMs),
+    );
     this.#running.delete(run);
     void shared.leave();
     this.#life.notify();

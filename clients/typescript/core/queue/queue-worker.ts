@@ -207,6 +207,7 @@ export class QueueWorker<T> {
         isSettled: item.isSettled,
         stop: item.told.aborted ? INTERRUPTION : null,
         isWatched: item.isWatched || this.#isClosing,
+        isPastDrain: this.#life.isPastDrain(this.#options.drainMs ?? DRAIN_MS),
       }),
     );
     running.end();
@@ -259,7 +260,7 @@ export class QueueWorker<T> {
         timeoutMs,
       });
     }
-    const cause: unknown = item.told.reason;
+    const cause: unknown = item.told.reason ?? this.#options.signal?.reason;
     const isUnproven = cause instanceof LockLostError && cause.reason === "unproven";
     await item.nack({ ...(hasStarted && isUnproven ? UNPROVEN : RETURNED), timeoutMs });
     // The user would otherwise not learn why an item is repeated although its handler returned.

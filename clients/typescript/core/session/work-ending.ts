@@ -30,6 +30,8 @@ export interface WorkState {
    * because `close()` also stops the function's own locks, waits and streams.
    */
   readonly isWatched: boolean;
+  /** Whether the drain time is over. The function may have obeyed the worker's own signal. */
+  readonly isPastDrain: boolean;
 }
 
 export interface Ending {
@@ -54,11 +56,12 @@ export async function endingOf(work: () => unknown, state: () => WorkState): Pro
   } catch (error) {
     failure = { error };
   }
-  const { isSettled, stop, isWatched } = state();
+  const { isSettled, stop, isWatched, isPastDrain } = state();
   const ended = { failure, thrown: failure };
   if (isSettled) return { kind: "settled", ...ended };
-  if (stop === null) return { kind: failure === null ? "done" : "failed", ...ended };
+  const returned = isPastDrain ? "interrupted" : "done";
+  if (stop === null) return { kind: failure === null ? returned : "failed", ...ended };
   if (stop.failure !== null) return { kind: "failed", failure: stop.failure, thrown: failure };
   // Work that watches its signal may return early, so a normal return does not mean success.
-  return { kind: isWatched || failure !== null ? "interrupted" : "done", ...ended };
+  return { kind: isWatched || failure !== null ? "interrupted" : returned, ...ended };
 }

@@ -36,6 +36,7 @@ export class WorkerLife {
   readonly #platform: Platform;
   readonly #isStopped: () => boolean;
   #onChange: () => void = () => {};
+  #hasDrained = false;
 
   constructor(platform: Platform, isStopped: () => boolean) {
     this.#platform = platform;
@@ -91,7 +92,13 @@ export class WorkerLife {
     interrupt: () => void,
   ): Promise<void> {
     await this.until(() => isIdle() || isUrgent(), drainMs);
+    this.#hasDrained = true;
     interrupt();
     await this.until(isIdle, STOP_WITHIN_MS);
+  }
+
+  /** A drain time of 0 is over as soon as the worker is stopped, even before its loop reacts. */
+  isPastDrain(drainMs: number): boolean {
+    return this.#hasDrained || (drainMs <= 0 && this.#isStopped());
   }
 }

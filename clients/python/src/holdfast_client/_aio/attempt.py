@@ -138,6 +138,8 @@ class Attempt:
         error = raised if isinstance(raised, Exception) else None
         if self._held.is_released:
             return Ending("settled", None if isinstance(error, LockLost) and cause else error)
+        if cause in (None, "interruption") and raised is None and self._held.is_past_drain():
+            return Ending("interrupted")
         if cause == "interruption" and raised is None and not self._may_know:
             return Ending("done")
         if cause is None:

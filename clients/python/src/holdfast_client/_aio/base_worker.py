@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from abc import ABC, abstractmethod
-from typing import Any, Generic, TypeVar
+from typing import Any, Callable, Generic, TypeVar
 
 from ..errors import HoldfastError, LockLost
 from .context import Context
@@ -39,6 +39,9 @@ class BaseWorker(ABC, Generic[Work]):
     def __init__(self, context: Context, stopped: asyncio.Event, drain: float) -> None:
         #: How many seconds handlers may continue after the worker has stopped.
         self.drain = drain
+        #: Reads the application's own stop event, which a handler can see before the worker does.
+        self.is_told_to_stop: Callable[[], bool] = lambda: False
+        self._has_drained = False
         self._context = context
         self._stopped = stopped
         #: The request or wait that is cancelled when the worker stops.
@@ -70,6 +73,12 @@ class BaseWorker(ABC, Generic[Work]):
         """Claims nothing more, and lets the handlers continue for up to `drain` seconds."""
         self.drain = drain
         self._stopped.set()
+
+    def _is_past_drain(self) -> bool:
+        """A drain time of 0 is over as soon as the worker is stopped, even before it reacts."""
+        if self._has_drained:
+            return True
+        return self.drain <= 0 and (self._stopped.is_set() or self.is_told_to_stop())
 
     async def _close(self) -> None:
         self.stop(0)
@@ -136,6 +145,7 @@ class BaseWorker(ABC, Generic[Work]):
             await asyncio.sleep(0)
             raise
         finally:
+            self._has_drained = True
             for work in self._running.values():
                 self._interrupt(work)
             await asyncio.wait(working, timeout=STOP_WITHIN)

@@ -535,6 +535,8 @@ class Client:
         workers = self.job_workers()
         if stop is None or not stop.is_set():
             workers.start_registered(self._registered_workers())
+        if stop is not None and within == 0:
+            workers.skips_drain = stop.is_set
         is_closed = asyncio.Event()
         remove = self.on_state(lambda state: is_closed.set() if state == "closed" else None)
         events = [is_closed, workers.has_failed, *([] if stop is None else [stop])]

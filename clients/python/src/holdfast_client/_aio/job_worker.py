@@ -70,6 +70,8 @@ class Workers:
         self._shared: SharedSession | None = None
         self._next_warning = -FOREVER
         self._stop_count = 0
+        #: Reads the stop event of a `run_forever` whose drain time is 0.
+        self.skips_drain: Callable[[], bool] | None = None
 
     @cached_property
     def has_failed(self) -> asyncio.Event:
@@ -88,6 +90,9 @@ class Workers:
         if self.context.now() >= self._next_warning:
             self._next_warning = self.context.now() + _WARN_EVERY_MS
             log.warning("the worker of job %s cannot claim runs and keeps retrying: %s", job, error)
+
+    def is_past_drain(self, worker: JobWorker) -> bool:
+        return self.skips_drain is not None and self.skips_drain() and worker in self._background
 
     def start(self, worker: JobWorker) -> None:
         """Runs `worker` in the background."""
@@ -146,7 +151,7 @@ class Workers:
 
     async def stop(self, drain: float) -> None:
         """Stops the background workers, and raises the error if one of them has failed."""
-        self.registered = None
+        self.registered = self.skips_drain = None
         self._stop_count += 1
         for worker in self._background:
             worker.stop(drain)
@@ -191,6 +196,9 @@ class JobWorker(BaseWorker[JobRun]):
         elif drain < FOREVER and self._running:
             self._drain_timers.append(self._context.loop.call_later(drain, self._drained.set))
         self._cancel_step()
+
+    def _is_past_drain(self) -> bool:
+        return super()._is_past_drain() or self._workers.is_past_drain(self)
 
     async def declare(self) -> None:
         self._workers.is_unreachable = False
@@ -260,6 +268,7 @@ class JobWorker(BaseWorker[JobRun]):
         finally:
             shared.claims.discard(step)
         shared.users += 1
+        run.is_past_drain = self._is_past_drain
         task = self._context.spawn(self._perform(run, shared))
         self._running[task] = run
         task.add_done_callback(self._running.pop)

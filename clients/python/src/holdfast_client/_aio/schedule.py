@@ -242,11 +242,18 @@ def drain_of(drain: Duration | None) -> float:
     return FOREVER if drain is None else ms_of("drain", drain) / 1000
 
 
-async def work_until(worker: JobWorker, stop: asyncio.Event | None, drain: float) -> None:
-    """Runs `worker` until `stop` is set."""
+async def work_until(
+    worker: JobWorker,
+    stop: asyncio.Event | None,
+    drain: float,
+    is_stopped: Callable[[], bool] | None = None,
+) -> None:
+    """Runs `worker` until `stop` is set. `is_stopped` reads the threading event behind `stop`."""
     if stop is not None and stop.is_set():
         return
     worker.drain = drain
+    if stop is not None:
+        worker.is_told_to_stop = is_stopped or stop.is_set
 
     async def watch() -> None:
         await (stop or asyncio.Event()).wait()

@@ -50,6 +50,8 @@ class Tenancy:
         self.stop_cause: StopCause | None = None if self.loss is None else "interruption"
         #: The nearest time at which the cluster ends the hold although the lease is renewed.
         self.deadline: Deadline | None = None
+        #: Whether the worker's drain time is over. Its function may have obeyed the stop event.
+        self.is_past_drain: Callable[[], bool] = lambda: False
         self._is_given_back = False
         self._listeners: list[Callable[[LockLost], None]] = []
 

@@ -96,6 +96,7 @@ class Worker(BaseWorker[tuple[Item, Attempt]]):
             attempt = Attempt(item, cancels=self.cancels)
             task = asyncio.ensure_future(self._observed(item, attempt))
             self._running[task] = item, attempt
+            item.is_past_drain = self._is_past_drain
             item.on_stuck = partial(self._on_stuck, task)
             task.add_done_callback(self._done)
         if items or not self.until_empty:

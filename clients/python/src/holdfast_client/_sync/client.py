@@ -347,6 +347,8 @@ class Client(Connection):
         async def start(hf: AioClient) -> None:
             workers = self.workers = hf.job_workers()
             workers.start_registered(registered_workers(self, hf))
+            if stop is not None and within == 0:
+                workers.skips_drain = stop.is_set
 
         within = drain_of(drain)
         self.unattended.clear()

@@ -191,6 +191,8 @@ class Queue(Bridge[AioQueue[V]]):
             worker = self._make(hf).worker(in_thread, concurrency, event, drain, ttl)
             worker.until_empty = until_empty
             worker.cancels = False
+            if stop is not None:
+                worker.is_told_to_stop = stop.is_set
             worker.on_error = None if on_error is None else report
             # If no thread can be started, fail now, before a claim uses up one of an item's
             # attempts.

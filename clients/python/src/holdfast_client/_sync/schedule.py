@@ -97,7 +97,7 @@ class Schedule(JobControl):
 
         async def run(hf: AioClient) -> None:
             stopping.append(asyncio.Event())
-            await work_until(self._worker(self._make(hf), work), stopping[0], within)
+            await work_until(self._worker(self._make(hf), work), stopping[0], within, is_stopped)
 
         was_open = self._client.is_open
         try:
