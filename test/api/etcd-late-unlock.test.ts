@@ -106,3 +106,35 @@ describe.each([
     expect(await Promise.all(grants.map(one => one.isHeld()))).not.toContain(true);
   });
 });
+
+describe("the JSON gateway", () => {
+  function post(path: string, message: object): string {
+    const body = JSON.stringify(message);
+    const headers = `Host: ${new URL(node.url).host}\r\nContent-Length: ${body.length}`;
+    return `POST /v3/${path} HTTP/1.1\r\n${headers}\r\n\r\n${body}`;
+  }
+
+  async function putOnNewSocket(key: string): Promise<Socket> {
+    const socket = connect(Number(new URL(node.url).port), "127.0.0.1").setNoDelay();
+    onTestFinished(() => void socket.destroy());
+    socket.write(post("kv/put", { key }));
+    await new Promise(resolve => socket.once("data", resolve));
+    return socket;
+  }
+
+  test.each(["kv/deleterange", "lock/unlock"])("drops %s after a disconnect", async path => {
+    const key = btoa(path);
+    const socket = await putOnNewSocket(key);
+    await new Promise(resolve => socket.end(post(path, { key })).once("close", resolve));
+    await node.etcd("lease/grant", { TTL: 600 });
+    expect(await node.etcd("kv/range", { key })).toHaveProperty("kvs");
+  });
+
+  test("applies a pipelined put after the delete", async () => {
+    const key = btoa("pipelined");
+    const socket = await putOnNewSocket(key);
+    socket.write(post("kv/deleterange", { key }) + post("kv/put", { key, value: key }));
+    const kvs = [{ value: key, version: "1" }];
+    await expect.poll(() => node.etcd("kv/range", { key })).toMatchObject({ kvs });
+  });
+});

@@ -1,5 +1,6 @@
 /** Calls of etcd's Lock and Election services that share a lease, and therefore a key. */
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
+import type { Caller } from "../../src/replica/coordinator/index.js";
 import { Cluster } from "../replica/cluster.js";
 import { type EtcdCall, type EtcdReply, EtcdServices } from "../sim/etcd-endpoint.js";
 
@@ -8,6 +9,9 @@ const [OTHER, OWN] = ["1", "2"];
 
 class World extends Cluster {
   readonly #services = this.replicas.map(one => new EtcdServices(one.coordinator, this.loop));
+
+  /** The client that inspects the lock. */
+  observer = this.client();
 
   constructor() {
     super(3);
@@ -23,11 +27,15 @@ class World extends Cluster {
     }
   }
 
-  async send(node: number, call: EtcdCall) {
+  async send(node: number, call: EtcdCall, caller?: Caller) {
     const sent = { reply: null as EtcdReply | null, cancel: () => {} };
-    sent.cancel = this.#services[node - 1]!.call(call, reply => {
-      sent.reply = reply;
-    });
+    sent.cancel = this.#services[node - 1]!.call(
+      call,
+      reply => {
+        sent.reply = reply;
+      },
+      caller,
+    );
     await this.pass();
     return sent;
   }
@@ -39,7 +47,7 @@ class World extends Cluster {
 
   /** The leases of the holder and the waiters, in order. */
   get queue() {
-    const { holders, waiters } = this.result(this.client().call("lock.inspect", { name: NAME }));
+    const { holders, waiters } = this.result(this.observer.call("lock.inspect", { name: NAME }));
     return [...holders, ...waiters].map(({ lease }) => lease);
   }
 }
@@ -189,6 +197,70 @@ describe.each(["Lock", "Campaign"] as const)("%s", method => {
       s.result(s.client().call("kv.delete", { key: `${NAME}/${OWN}` }));
       await s.pass();
       for (const { reply } of calls) expect(reply).toEqual({ error: "mutex: session is expired" });
+    });
+  });
+});
+
+const LOCK: EtcdCall = { method: "Lock", request: { name: btoa(NAME), lease: OWN } };
+const key = btoa(`${NAME}/${OWN}`);
+
+describe.each<EtcdCall>([
+  { method: "DeleteRange", request: { key } },
+  { method: "Txn", request: { success: [{ request_delete_range: { key } }] } },
+])("a $method at a node that is cut off", release => {
+  test.each([
+    ["is dropped if its caller has given up", true],
+    ["is applied if its caller is still waiting", false],
+  ])("%s", async (_, givesUp) => {
+    const s = new World();
+    await s.send(1, LOCK);
+    s.logs.isolate(s.log(2));
+    const sent = await s.send(2, release);
+    if (givesUp) sent.cancel();
+    await s.heal(2);
+    expect(s.queue).toEqual(givesUp ? [OWN] : []);
+  });
+});
+
+describe("an Unlock without the read permission", () => {
+  /** The delete is on its way to the leader while the lease acquires the lock again. */
+  async function overtaken(verb: "write" | "lock", givesUp: boolean) {
+    const s = new World();
+    const [root, ana] = ["root", "ana"].map(user => ({ user, password: "a long password" }));
+    for (const user of [root!, ana!]) s.result(s.observer.call("user.add", user));
+    s.result(s.observer.call("role.add", { role: "r" }));
+    s.result(s.observer.call("role.grant", { role: "r", verbs: [verb], prefix: NAME }));
+    s.result(s.observer.call("user.grant", { user: "ana", role: "r" }));
+    s.result(s.observer.call("auth.configure", { mode: "on" }));
+    s.observer = s.known(root!);
+    const { caller } = s.known(ana!, 2).connection;
+    await s.send(1, LOCK);
+    const link = vi.spyOn(s.log(2), "request").mockImplementation(() => {});
+    const sent = await s.send(2, { method: "Unlock", request: { key } }, caller!);
+    if (givesUp) sent.cancel();
+    expect((await s.send(1, LOCK)).reply).toHaveProperty("key");
+    const delayed = [...link.mock.calls];
+    link.mockRestore();
+    for (const request of delayed) s.log(2).request(...request);
+    await s.pass();
+    return { reply: sent.reply, queue: s.queue };
+  }
+
+  test("leaves the next grant alone if its caller has given up", async () => {
+    expect(await overtaken("write", true)).toEqual({ reply: null, queue: [OWN] });
+  });
+
+  test("does not tell a waiting caller that the key was written", async () => {
+    expect(await overtaken("write", false)).toEqual({
+      reply: { header: expect.anything() },
+      queue: [],
+    });
+  });
+
+  test("needs the permission to delete the key", async () => {
+    expect(await overtaken("lock", false)).toEqual({
+      reply: { error: "etcdserver: permission denied" },
+      queue: [OWN],
     });
   });
 });

@@ -1,4 +1,4 @@
-/** Serves the real Lock and Election services of etcd's API, with one call per connection. */
+/** Serves the real KV, Lock and Election services of etcd's API, with one call per connection. */
 import type { ApiContext } from "../../src/api/context.js";
 import { FairCalls } from "../../src/api/overload/calls.js";
 import type { Connection } from "../../src/base/network.js";
@@ -7,6 +7,7 @@ import type { Method, RpcCall } from "../../src/etcd/grpc/method.js";
 import { RpcError } from "../../src/etcd/grpc/status.js";
 import { Backend } from "../../src/etcd/v3/backend.js";
 import { electionService } from "../../src/etcd/v3/election.js";
+import { kvService } from "../../src/etcd/v3/kv.js";
 import { lockService } from "../../src/etcd/v3/lock.js";
 import { localAdminAt } from "../../src/replica/access/caller.js";
 import type { Caller, Coordinator } from "../../src/replica/coordinator/index.js";
@@ -19,7 +20,7 @@ export const PING = "ping";
 
 /** Requests and responses have the form of etcd's JSON gateway. */
 export interface EtcdCall {
-  readonly method: "Lock" | "Unlock" | "Campaign" | "Resign";
+  readonly method: "Lock" | "Unlock" | "Campaign" | "Resign" | "DeleteRange" | "Txn";
   readonly request: object;
 }
 
@@ -37,7 +38,11 @@ export class EtcdServices {
     const calls = new FairCalls({ clock, coordinator });
     const context: Partial<ApiContext> = { coordinator, clock, calls, observe: onPromise };
     const backend = new Backend(context as ApiContext);
-    this.#methods = new Map([...lockService(backend), ...electionService(backend)]);
+    this.#methods = new Map([
+      ...lockService(backend),
+      ...electionService(backend),
+      ...kvService(backend),
+    ]);
   }
 
   /** Returns a function that cancels the call, as a timeout or a disconnect does. */

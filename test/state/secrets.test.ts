@@ -16,7 +16,8 @@ const STEPS = 100;
 const ROOT: Caller = { user: 2, credential: 0 };
 const ALL_VERBS = 127;
 /** Users cannot send them: only nodes propose them. */
-const OF_NODES = /^(?:lease\.expire|lock\.cancel|lock\.giveBack|partition\.assign|system\..*)$/;
+const OF_NODES =
+  /^(?:kv\.deleteUnchanged|lease\.expire|lock\.cancel|lock\.giveBack|partition\.assign|system\..*)$/;
 
 const permit = (from: string, to: string, verbs: number): AccessChange => ({
   kind: "role.permit",

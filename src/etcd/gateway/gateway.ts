@@ -23,6 +23,7 @@ import type { Method, RequestReader, Services, StreamMethod } from "../grpc/meth
 import { RpcError, STATUS } from "../grpc/status.js";
 import { parseAll, parseExactly } from "./exact-json.js";
 import { JsonCall } from "./http-call.js";
+import { unlessLateRelease } from "./late-releases.js";
 import { JSON_PATHS } from "./paths.js";
 import { JsonSocketCall } from "./websocket-call.js";
 
@@ -64,8 +65,10 @@ export class JsonGateway {
       const url = `${ROOT}${path}`;
       app.post(url, { bodyLimit: BODY_BYTES }, (request, reply) => {
         const bytes = (request.body as Buffer | undefined)?.length ?? 0;
-        handleRequest(this.#context.input, request.raw, bytes, () =>
-          this.#serve(method, request, reply),
+        unlessLateRelease(this.#context, name, request.raw.socket, () =>
+          handleRequest(this.#context.input, request.raw, bytes, () =>
+            this.#serve(method, request, reply),
+          ),
         );
       });
       if (method.kind === "unary") continue;

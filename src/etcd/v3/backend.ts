@@ -37,6 +37,13 @@ const CONNECTIONS = 16;
 
 const contextOf = (caller: Caller | null): CallContext => (caller === null ? {} : { caller });
 
+/**
+ * The context of a write that may release a lock. After a timeout, the client may acquire the lock
+ * again with the same key, so the node must not keep the write until it can reach a leader.
+ */
+const releasing = (call: RpcCall): CallContext =>
+  call.caller === null ? { onlyDuring: call } : { caller: call.caller, onlyDuring: call };
+
 /** No client receives this error. It is shared, because thousands of calls may end together. */
 export const ABANDONED = new RpcError(STATUS.cancelled, "context canceled");
 
@@ -108,7 +115,24 @@ export class Backend {
     return new Promise((resolve, reject) => {
       const reads = isRead ? this.#readsOf(call).add(reject) : undefined;
       const done = this.#settling(name, resolve, reject, reads);
-      calls.call(source, this.#connectionOf(source), name, params, contextOf(caller), done);
+      const context =
+        name === "kv.delete" || name === "kv.txn" ? releasing(call) : contextOf(caller);
+      calls.call(source, this.#connectionOf(source), name, params, context, done);
+    });
+  }
+
+  /** Returns the revision of the delete, or null if the key was written after `unchangedSince`. */
+  deleteUnchanged(call: RpcCall, key: string, unchangedSince: number): Promise<number | null> {
+    const { source } = call;
+    const context = { ...releasing(call), unchangedSince };
+    return new Promise((resolve, reject) => {
+      const done = this.#observing("kv.delete", outcome => {
+        if (outcome.ok) resolve(outcome.result.revision);
+        else if (outcome.failure.code === "CONDITION_FAILED") resolve(null);
+        else reject(errorOfCall(outcome.failure));
+      });
+      const connection = this.#connectionOf(source);
+      this.context.calls.call(source, connection, "kv.delete", { key }, context, done);
     });
   }
 

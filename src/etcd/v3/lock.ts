@@ -1,7 +1,7 @@
 /** `v3lockpb.Lock`. */
 import type { Method, RpcCall } from "../grpc/method.js";
 import { RpcError, STATUS } from "../grpc/status.js";
-import type { Backend } from "./backend.js";
+import { ABANDONED, type Backend } from "./backend.js";
 import { enter, leave, withoutCode } from "./queue.js";
 import { unary, waiting } from "./service.js";
 import { byteString, bytesOf } from "./values.js";
@@ -11,10 +11,22 @@ async function unlock(backend: Backend, call: RpcCall, key: string): Promise<num
     return await leave(backend, call, key);
   } catch (error) {
     const isDenied = error instanceof RpcError && error.code === STATUS.permissionDenied;
-    if (isDenied) await call.receiveCancellation?.();
-    if (!isDenied || call.isOver) throw error;
-    // As in etcd, a user who may write a key without reading it can unlock the key.
-    return (await backend.ask(call, "kv.delete", { key })).revision;
+    if (!isDenied) throw error;
+    return leaveUnread(backend, call, key);
+  }
+}
+
+/**
+ * As in etcd, a user who may write a key without reading it can unlock the key. Like `leave`, this
+ * function deletes only a version that existed while the client was still waiting.
+ */
+async function leaveUnread(backend: Backend, call: RpcCall, key: string): Promise<number> {
+  for (;;) {
+    const seen = backend.position.revision;
+    await call.receiveCancellation?.();
+    if (call.isOver) throw ABANDONED;
+    const revision = await backend.deleteUnchanged(call, key, seen);
+    if (revision !== null) return revision;
   }
 }
 

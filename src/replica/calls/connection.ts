@@ -203,6 +203,8 @@ export class ClientConnection implements Connection, Listener, Recipient {
     const numbered: Mutable<CallContext> = { request: identity };
     if (context.caller !== undefined) numbered.caller = context.caller;
     if (context.id !== undefined) numbered.id = context.id;
+    if (context.onlyDuring !== undefined) numbered.onlyDuring = context.onlyDuring;
+    if (context.unchangedSince !== undefined) numbered.unchangedSince = context.unchangedSince;
     return this.#serve(operation, params, numbered, outcome => {
       numbers.answered(identity);
       const isFull = !outcome.ok && outcome.failure.code === "REQUESTS_FULL";

@@ -86,6 +86,17 @@ export interface CallContext {
   readonly idempotencyKey?: string;
   /** The account that is charged for a large result until the result has been delivered. */
   readonly account?: ClientAccount;
+  /**
+   * The client's request. Once it is over, a write that consists of one command is no longer
+   * submitted to a leader, neither for the first time nor again.
+   */
+  readonly onlyDuring?: { readonly isOver: boolean };
+  /**
+   * For `kv.delete` of one key. The call fails with `CONDITION_FAILED` if the key was written after
+   * this revision. This condition needs no `read` permission, so the failure must not reach the
+   * client. The condition is ignored until the log uses format 7.
+   */
+  readonly unchangedSince?: number;
 }
 
 /** An operation's failure, as the error table of the protocol declares it. */

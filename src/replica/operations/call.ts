@@ -162,6 +162,10 @@ class Write<Name extends OperationName> implements Proposer {
     return this.#call.caller;
   }
 
+  get isAbandoned(): boolean {
+    return this.#call.context.onlyDuring?.isOver === true;
+  }
+
   applied(result: CommandResult): void {
     if (result.kind === "refused") {
       this.#call.refuse(result);

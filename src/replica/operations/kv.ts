@@ -75,12 +75,14 @@ export const append = writing<"kv.append">(
 );
 
 export const remove = writing<"kv.delete">(
-  params => {
+  (params, { context: { unchangedSince }, core }) => {
     if (params.key === undefined && params.prefix === undefined) {
       return invalid("key", "specify key or prefix; the empty prefix deletes all keys");
     }
     const span = spanOf(params);
     if (isFailure(span)) return span;
+    if (unchangedSince !== undefined && "key" in span && core.machine.entryFormat >= 7)
+      return { kind: "kv.deleteUnchanged", key: span.key, since: unchangedSince };
     const command: Mutable<CommandOf<"kv.delete">> = { kind: "kv.delete", span };
     if (params.prev === true) command.prev = true;
     setConditions(command, params);

@@ -30,6 +30,8 @@ export interface Proposer {
    * its own command ends.
    */
   readonly connection?: Listener | null;
+  /** True if the command must not be submitted any more, because its caller has given up. */
+  readonly isAbandoned?: boolean;
   applied(result: CommandResult): void;
   /** The failure's code indicates whether the command is certain to have had no effect. */
   failed(failure: Failure): void;

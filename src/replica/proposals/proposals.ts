@@ -324,13 +324,17 @@ export class Proposals implements BatchSource, ForwardingOutcome {
 
   /**
    * Returns whether the waiting proposal can be submitted in this term. Fails the proposal if it is
-   * bound to an earlier term or its deadline has passed. Deadlines are normally checked in `tick`,
-   * but after the process was paused, this method may run before the next tick.
+   * abandoned, bound to an earlier term or past its deadline. Deadlines are normally checked in
+   * `tick`, but after the process was paused, this method may run before the next tick.
    */
   #canSubmit(proposal: Proposal, term: Term, nowMs: number): boolean {
     if (proposal.stage !== STAGE.waiting) return false;
     if (proposal.deadlineMs <= nowMs) {
       this.#failWaiting(proposal, this.#whyNot());
+      return false;
+    }
+    if (proposal.proposer.isAbandoned === true) {
+      this.#failWaiting(proposal, { code: "CANCELLED", message: "the call was cancelled" });
       return false;
     }
     if (proposal.onlyInTerm === null || proposal.onlyInTerm === term) return true;

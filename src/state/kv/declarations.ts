@@ -18,7 +18,7 @@ import * as shape from "../command/shape.js";
 import { WORK } from "../work.js";
 import { WRITE_FLAG } from "./codes.js";
 import { applyCompact, changesBefore } from "./compact.js";
-import { applyDelete } from "./delete.js";
+import { applyDelete, applyDeleteUnchanged } from "./delete.js";
 import { deleteWork, txnWork } from "./estimate-work.js";
 import {
   appendPermission,
@@ -78,6 +78,16 @@ export const KV = {
       work: ({ span }, state) => deleteWork(state, span),
     },
   ),
+  /**
+   * Deletes a key unless it was written after the revision `since`. The command needs no `read`
+   * permission, because only a node chooses the revision and sees the refusal.
+   */
+  "kv.deleteUnchanged": command(120, 7, struct({ key: byteString, since: count }), {
+    dedupReserve: false,
+    imposesDeadline: false,
+    permission: ({ key }, permissions) => deletePermission({ span: { key } }, permissions),
+    work: ({ key }, state) => deleteWork(state, { key }),
+  }),
   "kv.txn": command(4, 2, txn, {
     dedupReserve: false,
     imposesDeadline: false,
@@ -154,6 +164,7 @@ export const APPLY_KV: Applied<typeof KV> = {
   "kv.put": applyPut,
   "kv.append": applyAppend,
   "kv.delete": applyDelete,
+  "kv.deleteUnchanged": applyDeleteUnchanged,
   "kv.txn": applyTxn,
   "kv.compact": applyCompact,
 };

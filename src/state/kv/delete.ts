@@ -4,7 +4,7 @@
  */
 import { overBudget } from "../apply-context.js";
 import type { CommandOf } from "../command/command.js";
-import type { CommandResult } from "../command/result.js";
+import { type CommandResult, refuse } from "../command/result.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { type InSteps, inSteps, type Steps } from "../steps.js";
 import { FREE_CHANGES, WORK } from "../work.js";
@@ -22,6 +22,15 @@ export function applyDelete(
 ): CommandResult | InSteps {
   if ("key" in command.span) return deleteOne(state, command, command.span.key);
   return inSteps(deleteRange(state, command));
+}
+
+export function applyDeleteUnchanged(
+  state: ReplicatedState,
+  { key, since }: CommandOf<"kv.deleteUnchanged">,
+): CommandResult | InSteps {
+  const isChanged = (state.kv.get(key)?.modRevision ?? 0) > since;
+  if (isChanged) return refuse("CONDITION_FAILED", { revision: state.revision });
+  return deleteOne(state, { kind: "kv.delete", span: { key } }, key);
 }
 
 function* deleteRange(

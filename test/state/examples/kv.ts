@@ -46,6 +46,14 @@ export function kvCommands(of: Subjects): Recipes<Kind> {
         ...dice.maybe(10, () => ({ prevValue: of.value() })),
       }),
     ],
+    "kv.deleteUnchanged": [
+      1,
+      () => ({
+        kind: "kv.deleteUnchanged",
+        key: dice.one(of.key(), of.request()),
+        since: of.recent(),
+      }),
+    ],
     "kv.txn": [
       24,
       () => (!dice.in(3) ? directory() : { kind: "kv.txn", ...transaction(of), ...doubt() }),
@@ -77,6 +85,11 @@ export const kvPermissions = ({ ana, bo }: Grants): PermissionCases<Kind> => ({
     [{ kind: "kv.delete", span: { key: "a" } }, "write"],
     [{ kind: "kv.delete", span: { key: ana.key } }, ANYBODY],
     [{ kind: "kv.delete", span: bo }, "write"],
+  ],
+  "kv.deleteUnchanged": [
+    [{ kind: "kv.deleteUnchanged", key: "a", since: 1 }, "write"],
+    [{ kind: "kv.deleteUnchanged", key: ana.key, since: 1 }, ANYBODY],
+    [{ kind: "kv.deleteUnchanged", key: bo.key, since: 1 }, "write"],
   ],
   "kv.compact": [[{ kind: "kv.compact", revision: 1 }, "write"]],
   "kv.txn": [
