@@ -177,7 +177,10 @@ test("a handler that gives up after a failed extension is not acknowledged", asy
   const stop = new AbortController();
   const sent: string[] = [];
   cluster.scripts["queue.claim"] = request =>
-    request.ok({ items: [{ id: 1, token: 7, attempt: 1, value: "1", ageMs: 0 }] });
+    request.ok({
+      items: [{ id: 1, token: 7, attempt: 1, value: "1", ageMs: 0 }],
+      deadline: { reason: "overdue", inMs: 500, afterRequestMs: 500 },
+    });
   cluster.scripts["queue.extend"] = () => stop.abort();
   for (const op of ["queue.ack", "queue.nack"] as const)
     cluster.scripts[op] = request => {
@@ -185,7 +188,7 @@ test("a handler that gives up after a failed extension is not acknowledged", asy
       request.ok({});
     };
   const queue = cluster.connect().queue("jobs");
-  const options = { signal: stop.signal, drainMs: 0 };
+  const options = { signal: stop.signal };
   void queue.work(item => item.extend({ timeoutMs: 500 }).catch(String), options);
   await cluster.advance(2_000);
   expect(sent).toEqual(["queue.nack"]);

@@ -149,9 +149,10 @@ def test_only_a_thread_that_has_looked_is_interrupted(holdfast, look):
         elif look is not None:
             getattr(item, look)
         stop.set()
+        holdfast.runner.soon(lambda: item.inner.stop(LockLost("stop the work", reason="revoked")))
         until(lambda: item.inner.is_stopped)
 
-    queue.work(handle, stop=stop, drain=0)
+    queue.work(handle, stop=stop)
     assert len(list(queue.items())) == (0 if look is None else 1)
 
 
