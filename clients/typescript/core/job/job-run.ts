@@ -106,16 +106,18 @@ export class HeldRun extends HeldClaim implements JobRun {
     fn: (run: JobRun) => unknown,
     isPrivate: boolean,
     report: (error: unknown) => void,
+    isPastDrain: () => boolean,
   ): Promise<void> {
     const { hook } = this.context;
-    if (hook === null) return this.#perform(fn, isPrivate, report);
+    if (hook === null) return this.#perform(fn, isPrivate, report, isPastDrain);
     const { job: name, scheduledAt, attempt } = this;
     return hook.attempt({ kind: "run", name, id: +scheduledAt, attempt, labels: {} }, async () => {
       let failure: Failure | null = null;
-      await this.#perform(fn, isPrivate, error => {
+      const record = (error: unknown): void => {
         failure ??= { error };
         report(error);
-      });
+      };
+      await this.#perform(fn, isPrivate, record, isPastDrain);
       const { aborted, reason } = this.#abort.signal;
       return failure ?? (aborted && !this.#hasOutcome ? { error: reason } : null);
     });
