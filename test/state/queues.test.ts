@@ -1,7 +1,4 @@
-/**
- * Work queues compared with their reference model, through restores; then what the model leaves
- * out.
- */
+/** Work queues compared with their reference model, and the cases that the model leaves out. */
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import {

@@ -127,7 +127,8 @@ const ACTIONS = {
     const options = { group, heldBy: results.get(of) };
     await clients.get(client).queue(queue).pushAll(items, options);
   },
-  number: ({ client, sequence, key, keepMs }) => clients.get(client).sequence(sequence).next({ key, keepMs }),
+  number: ({ client, sequence, key, keepMs }) =>
+    clients.get(client).sequence(sequence).next({ key, keepMs }),
   requeue: ({ client, queue }) => clients.get(client).queue(queue).requeue(),
   purge: ({ client, queue, group }) => clients.get(client).queue(queue).purge("dead", { group }),
   async call({ client, op, params }) {
