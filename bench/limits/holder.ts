@@ -10,7 +10,7 @@ const EVERY_MS = 1_000;
 const RETRY_MS = 100;
 /**
  * A client renews after a third of the TTL, and gives up one margin before 99 % of the TTL (see
- * docs/reference/client-rules.md). A stall may have begun `EVERY_MS` before a keep-alive meets it.
+ * docs/internals/client-rules.md). A stall may have begun `EVERY_MS` before a keep-alive meets it.
  */
 export const PATIENCE_MS = TTL_MS * (0.99 - 1 / 5 - 1 / 3) - EVERY_MS;
 /** No state or case uses this lease. It survives restarts and copies of the data directory. */

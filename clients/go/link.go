@@ -16,7 +16,7 @@ const (
 )
 
 // A link is the state of the client's single connection. The policy is described in
-// docs/reference/client-rules.md, under "Choosing a node" and "Leaving a node".
+// docs/internals/client-rules.md, under "Choosing a node" and "Leaving a node".
 type link struct {
 	conn    *conn  // nil while the client is disconnected
 	cluster string // the id of the cluster, once a node has sent a welcome

@@ -36,7 +36,7 @@ func (s *Schedule) Work(
 	return w.run(ctx, w.claimRuns, w.awaitAll)
 }
 
-// A jobWorker follows "Job workers" in docs/reference/client-rules.md.
+// A jobWorker follows "Job workers" in docs/internals/client-rules.md.
 type jobWorker struct {
 	worker
 	schedule *Schedule

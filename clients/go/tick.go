@@ -2,7 +2,7 @@ package holdfast
 
 import "time"
 
-// This file implements "Ticks" in docs/reference/client-rules.md. All clients must compute the same
+// This file implements "Ticks" in docs/internals/client-rules.md. All clients must compute the same
 // tick, or each of them would run the job.
 
 // slotAt returns the identifier of the run that [Schedule.Claim] claims for the time at.

@@ -1,7 +1,7 @@
 /**
  * Decides which advertised addresses a client may dial. A client presents its credentials before it
  * learns who answers, so this decision is the only protection of the credentials. The rules are
- * specified under "Discovering members" in docs/reference/client-rules.md.
+ * specified under "Discovering members" in docs/internals/client-rules.md.
  */
 import { parseEndpoint } from "holdfast-protocol";
 import { invalid, listFrom } from "../arguments.js";

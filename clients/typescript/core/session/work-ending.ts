@@ -1,6 +1,6 @@
 /**
  * Calls a worker's function, and decides what its result means. Queue workers and job workers share
- * this rule; see "Work that was told to stop" in docs/reference/client-rules.md.
+ * this rule; see "Work that was told to stop" in docs/internals/client-rules.md.
  */
 
 /** An order to stop the work. */

@@ -1,7 +1,7 @@
 """Calls the function of a worker, and decides what its result means.
 
 Queue workers and job workers share this rule; see "Work that was told to stop" in
-docs/reference/client-rules.md.
+docs/internals/client-rules.md.
 """
 
 from __future__ import annotations

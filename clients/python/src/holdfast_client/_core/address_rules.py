@@ -2,7 +2,7 @@
 
 A client presents its credentials before it learns who answers, so this decision is the only
 protection of the credentials. The rules are specified under "Discovering members" in
-docs/reference/client-rules.md.
+docs/internals/client-rules.md.
 """
 
 from __future__ import annotations
