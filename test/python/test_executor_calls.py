@@ -1,4 +1,4 @@
-"""Threads of `asyncio.to_thread` and `run_in_executor`, which outlive a cancelled task."""
+"""Threads of `asyncio.to_thread`, `run_in_executor` and AnyIO, which outlive a cancelled task."""
 
 from __future__ import annotations
 
@@ -8,6 +8,8 @@ import threading
 
 import pytest
 import uvloop
+from fastapi import Depends, FastAPI
+from fastapi.concurrency import run_in_threadpool
 from until import PATIENCE, soon
 
 from holdfast_client import LockLost, Stuck, aio
@@ -71,7 +73,15 @@ async def is_locked(hf):
 
 
 @pytest.mark.parametrize(
-    "call", [asyncio.to_thread, in_executor, gathered, limited(asyncio.to_thread)]
+    "call",
+    [
+        asyncio.to_thread,
+        in_executor,
+        gathered,
+        limited(asyncio.to_thread),
+        run_in_threadpool,
+        limited(run_in_threadpool),
+    ],
 )
 def test_a_cancelled_block_keeps_its_lock_until_the_thread_has_finished(run, call):
     async def main(hf, blocking):
@@ -83,14 +93,52 @@ def test_a_cancelled_block_keeps_its_lock_until_the_thread_has_finished(run, cal
     run(main)
 
 
-def test_the_thread_of_another_task_and_a_name_lookup_keep_no_lock(run, monkeypatch):
+def test_a_block_that_is_cancelled_as_its_thread_starts_keeps_its_lock(run):
+    async def main(hf, blocking):
+        def work():
+            loop, started = asyncio.get_running_loop(), threading.Event()
+            call = loop.run_in_executor(None, lambda: (started.set(), blocking()))
+            started.wait(PATIENCE)
+            loop.call_soon(task.cancel)
+            return call
+
+        task = asyncio.ensure_future(hold(hf, work))
+        await asyncio.wait([task])
+        assert await is_locked(hf)
+
+    run(main)
+
+
+def test_a_fastapi_dependency_keeps_its_lock_for_a_cancelled_synchronous_endpoint(run):
+    async def main(hf, blocking):
+        async def locked():
+            async with hf.lock("x"):
+                yield
+
+        app = FastAPI()
+
+        @app.get("/", dependencies=[Depends(locked)])
+        def endpoint():
+            blocking()
+
+        request = {"type": "http", "method": "GET", "path": "/", "query_string": b"", "headers": []}
+        await cancel(await blocking.started_by(app(request, None, None)))
+        assert await is_locked(hf)
+        blocking.finish.set()
+        await hf.lock("x").acquire(timeout=PATIENCE)
+
+    run(main)
+
+
+@pytest.mark.parametrize("call", [asyncio.to_thread, run_in_threadpool])
+def test_the_thread_of_another_task_and_a_name_lookup_keep_no_lock(run, monkeypatch, call):
     async def main(hf, blocking):
         async def work():
-            others.append(asyncio.ensure_future(asyncio.to_thread(blocking)))
+            others.append(asyncio.ensure_future(call(blocking)))
             monkeypatch.setattr(socket, "getaddrinfo", blocking)
             await in_executor(socket.getaddrinfo)
 
-        others = [asyncio.ensure_future(asyncio.to_thread(blocking))]
+        others = [asyncio.ensure_future(call(blocking))]
         task = asyncio.ensure_future(hold(hf, work))
         await soon(lambda: blocking.calls == 3)
         await cancel(others[0])
@@ -137,7 +185,8 @@ def test_a_deposed_leader_campaigns_only_after_its_thread(run, monkeypatch, capl
     run(main)
 
 
-def test_a_hanging_thread_keeps_its_slot_and_fails_the_worker(run, monkeypatch):
+@pytest.mark.parametrize("call", [limited(in_executor), run_in_threadpool])
+def test_a_hanging_thread_keeps_its_slot_and_fails_the_worker(run, monkeypatch, call):
     monkeypatch.setattr(tenancy.Tenancy, "stop_within", 0.05)
     monkeypatch.setattr(worker, "STUCK_TTLS", 0.001)
 
@@ -146,7 +195,7 @@ def test_a_hanging_thread_keeps_its_slot_and_fails_the_worker(run, monkeypatch):
         await queue.configure(maxRunMs=1000)
         await queue.push(1)
         with pytest.raises(Stuck):
-            await queue.work(lambda _item: limited(in_executor)(blocking), until_empty=True)
+            await queue.work(lambda _item: call(blocking), until_empty=True)
         assert blocking.calls == 1
 
     run(main)

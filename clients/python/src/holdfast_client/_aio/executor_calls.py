@@ -21,6 +21,9 @@ from concurrent.futures import Future
 from contextvars import Context, ContextVar
 from types import FrameType
 from typing import Any, Callable
+from weakref import WeakSet
+
+from .anyio_calls import anyio_calls
 
 _owners: ContextVar[tuple[ExecutorCalls, ...]] = ContextVar("holdfast_executor_calls", default=())
 
@@ -33,6 +36,8 @@ class ExecutorCalls:
         #: Maps each executor's future to the asyncio future that wraps it.
         self._calls: dict[Future[Any], asyncio.Future[Any]] = {}
         self._followed: set[asyncio.Task[Any]] = set()
+        #: The futures that were cancelled before they could be examined.
+        self._missed: WeakSet[asyncio.Future[Any]] = WeakSet()
         self._is_open = True
         _owners.set((*(one for one in _owners.get() if one._is_open), self))
         # Unlike a cancelled `call_soon`, a cancelled timer costs no event-loop iteration.
@@ -44,6 +49,8 @@ class ExecutorCalls:
                 self._followed.add(awaited)
                 self._follow(awaited)
             return
+        if isinstance(awaited, asyncio.Future) and awaited.cancelled():
+            self._missed.add(awaited)
         for child in getattr(awaited, "_children", ()):  # The arguments of `gather`.
             self._examine(child)
         for callback, _context in getattr(awaited, "_callbacks", None) or ():
@@ -79,8 +86,11 @@ class ExecutorCalls:
             contexts.append(getattr(getattr(function, "func", None), "__self__", None))
             if function is socket.getaddrinfo:
                 self._calls.pop(call, None)  # A lookup can hang in an outage, but changes nothing.
-            elif any(isinstance(one, Context) and self in one.get(_owners, ()) for one in contexts):
+            elif wrapper in self._missed or any(map(self._owns, contexts)):
                 self._add(call, wrapper)
+
+    def _owns(self, context: object) -> bool:
+        return isinstance(context, Context) and self in context.get(_owners, ())
 
     def close(self, *, was_cancelled: bool) -> bool:
         """Called when the function has stopped. Returns True if a cancelled call is running."""
@@ -90,6 +100,9 @@ class ExecutorCalls:
             self._calls.clear()
             return False
         self.search_threads()
+        for call in anyio_calls():
+            if call.awaited.cancelled() and self._owns(call.context):
+                self._add(call.watch(), call.awaited)
         return self._next_abandoned() is not None
 
     def _next_abandoned(self) -> Future[Any] | None:
