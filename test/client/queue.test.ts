@@ -332,6 +332,11 @@ test("a sequence returns each number once", async () => {
   expect(await a.next()).toBe(8);
 });
 
+test("a sequence rejects a key that UTF-8 cannot distinguish from other keys", async () => {
+  const invoices = (await begin()).connect().sequence("invoices");
+  await expect(invoices.next({ key: "a\ud83d" })).rejects.toThrow("key must be valid Unicode");
+});
+
 test("an item whose claim was answered too late is not worked on", async () => {
   const t = await begin();
   const worker = t.connect();

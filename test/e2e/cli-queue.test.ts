@@ -237,6 +237,15 @@ test("seq prints the same number for the same key, as HTTP does", async () => {
   expect(tls.err).toContain("with the key in none.key");
 });
 
+test("seq never takes the file of a private key for a sequence key", async () => {
+  const file = join(directory, "client.key");
+  writeFileSync(file, "-----BEGIN PRIVATE KEY-----\n");
+  expect((await run("seq", "unkeyed", "--key", file)).out).toBe("1\n");
+  expect((await run("seq", "unkeyed", "--key", file)).out).toBe("2\n");
+  writeFileSync(file, "an order");
+  expect((await run("seq", "unkeyed", "--key", file, "--keep", "1d")).out).toBe("3\n");
+});
+
 test("CMD receives the labels and trace of its item, and never the worker's trace", async () => {
   await run(
     "queue",

@@ -1,9 +1,11 @@
 /** `seq` allocates numbers, and shows, sets, deletes and lists sequences. */
+import { statSync } from "node:fs";
 import type { Command } from "commander";
 import { type CommonOptions, type Context, complain, withContext } from "../context.js";
 import { EXIT } from "../output/exit-codes.js";
 import { table, textOf } from "../output/table.js";
 import { allPages } from "../pages.js";
+import { readPem } from "../password.js";
 import { action, clusterCommand, durationWithin, wholeNumber } from "../program.js";
 
 interface SeqOptions extends CommonOptions {
@@ -31,6 +33,14 @@ async function listSequences({ client, json, print, printJson, say }: Context): 
   return EXIT.done;
 }
 
+function isPrivateKeyFile(path: string): boolean {
+  try {
+    return statSync(path).isFile() && readPem(path).includes("PRIVATE KEY-----");
+  } catch {
+    return false;
+  }
+}
+
 /**
  * Returns the value of `--key` if it is a sequence key. With a client certificate, `--key` names
  * the private key, as in every other command.
@@ -39,8 +49,11 @@ function takeKeyOption(command: Command): string | undefined {
   const hasCertificate =
     command.getOptionValueSource("cert") === "cli" || Boolean(process.env.HOLDFAST_CERT);
   if (hasCertificate || command.getOptionValueSource("key") !== "cli") return undefined;
+  const key: string = command.getOptionValue("key");
+  // A script that passes an unused private key would receive the same number on every call.
+  if (isPrivateKeyFile(key)) return undefined;
   delete process.env.HOLDFAST_KEY;
-  return command.getOptionValue("key");
+  return key;
 }
 
 function problemOf(

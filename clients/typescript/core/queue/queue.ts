@@ -158,6 +158,8 @@ export class SequenceImpl implements Sequence {
     const { count, item, key, keepMs } = options;
     if (key !== undefined) checkText("key", key);
     if (key === "") throw invalid("key", "a non-empty string");
+    // UTF-8 encodes every unpaired surrogate alike, so different keys would share a number.
+    if (/\p{Surrogate}/u.test(key ?? "")) throw invalid("key", "valid Unicode");
     const owner = item === undefined ? {} : { item: { queue: item.queue, token: item.token } };
     const params = { name: this.name, count, key, keepMs, ...owner };
     return this.#context.request("sequence.next", params, options, ok => Number(ok.first));
