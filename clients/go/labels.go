@@ -25,7 +25,8 @@ func validLabels(labels map[string]string) (valid []label) {
 	for _, name := range slices.Sorted(maps.Keys(labels)) {
 		switch value := labels[name]; {
 		case name == "" || len(name) > maxLabelNameBytes || strings.Trim(name, labelCharacters) != "":
-		case name == "__proto__" || strings.HasSuffix(name, "Base64"): // special to some nodes
+		case strings.ContainsAny(name[:1], "._/-"):
+		case strings.HasSuffix(name, "Base64"): // special to some nodes
 		case len(value) <= maxTextBytes && utf8.ValidString(value):
 			valid = append(valid, label{name, value})
 		}

@@ -4,8 +4,8 @@ import { encodeFrame, packable } from "../protocol/codec.js";
 import { isFields } from "../protocol/parse.js";
 import type { Fields } from "../request/call.js";
 
-/** Some nodes give `__proto__` and the suffix `Base64` a special meaning. */
-const NAME = /^(?!__proto__$|.*Base64$)[\w./-]{1,64}$/;
+/** Some nodes give the suffix `Base64` a special meaning. */
+const NAME = /^(?!.*Base64$)[A-Za-z0-9][\w./-]{0,63}$/;
 /** Both limits leave room below a node's limits on a request. */
 const MAX_BYTES = 1_048_576;
 const MAX_VALUES = 19_000;

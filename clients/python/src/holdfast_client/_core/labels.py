@@ -15,8 +15,8 @@ MAX_LABEL_BYTES = 256
 #: Both limits leave room below a node's limits on a request.
 MAX_BYTES = 1_048_576
 MAX_VALUES = 19_000
-#: Some nodes give `__proto__` and the suffix `Base64` a special meaning.
-_NAME = re.compile(r"(?!__proto__$|.*Base64$)[A-Za-z0-9_./-]{1,64}")
+#: Some nodes give the suffix `Base64` a special meaning.
+_NAME = re.compile(r"(?!.*Base64$)[A-Za-z0-9][A-Za-z0-9_./-]{0,63}")
 
 
 def valid_labels(labels: object) -> list[tuple[str, str]]:
