@@ -72,7 +72,8 @@ export function itemBytes(item: QueueItem): number {
     ITEM_BYTES + value.length + group.length + dedupeKey.length + error.length + next.length;
   for (const one of numbers) bytes += numbersBytes(one);
   if (labels === null) return bytes;
-  for (const name in labels) bytes += LABEL_BYTES + name.length + (labels[name]?.length ?? 0);
+  for (const [name, text] of Object.entries(labels))
+    bytes += LABEL_BYTES + name.length + text.length;
   return bytes;
 }
 
