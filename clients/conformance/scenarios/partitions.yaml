@@ -271,6 +271,33 @@
     - { answer: revoke }
     - { request: again, op: partition.observe, anew: shares, differs: lease }
 
+- name: a partition worker replaces its lease after a cancelled request with an unknown outcome
+  why: the lease may hold the moved partition, and its other partitions would keep it alive forever
+  client: { ttlMs: 300000 }
+  hold: [partition.observe, lock.acquire, lease.revoke]
+  steps:
+    - { call: worker, do: own, set: s, count: 8 }
+    - { request: shares, op: partition.observe }
+    - { answer: shares }
+    - { event: share, stream: shares, revision: 1, joined: true, partitions: [3] }
+    - { request: kept, op: lock.acquire }
+    - { answer: kept, token: 7 }
+    - { told: worker, event: run, token: 7 }
+    - { event: share, stream: shares, revision: 1, joined: true, partitions: [3, 4] }
+    - { request: first, op: lock.acquire }
+    - { cut: true }
+    - { request: resumed, op: partition.observe }
+    - { request: second, op: lock.acquire, again: first }
+    - { answer: resumed }
+    - { event: share, stream: resumed, revision: 1, joined: true, partitions: [3] }
+    - { cancelled: second }
+    - { answer: second, error: REQUEST_EXPIRED }
+    - { told: worker, event: interrupted, token: 7, handOver: true }
+    - { call: returns, do: finish, of: worker }
+    - { request: revoke, op: lease.revoke, anew: first, same: lease }
+    - { answer: revoke }
+    - { request: again, op: partition.observe, anew: shares, differs: lease }
+
 - name: a reconnect interrupts no partition, and the share is observed again
   why: the share may have changed while the client was disconnected
   client: { ttlMs: 300000 }

@@ -103,6 +103,9 @@ class PartitionWorker:
 
     async def _serve(self, session: Session) -> None:
         session.on_lost = self._end_membership
+        # Even a cancelled request may hold a partition, which only the revocation then frees.
+        replaced = LockLost("a request for a partition has an unknown outcome", reason="revoked")
+        session.on_forsaken = partial(self._end_membership, replaced)
         following = self._following = asyncio.ensure_future(self._follow_share(session))
         try:
             await asyncio.wait([following])
@@ -157,7 +160,7 @@ class PartitionWorker:
                 self._change.clear()
                 await self._change.wait()
         finally:
-            session.on_lost = lambda _error: None
+            session.on_lost, session.on_forsaken = lambda _error: None, lambda: None
             await session.close()
 
     def _is_assigned(self, index: int) -> bool:

@@ -50,6 +50,7 @@ class Session:
         self._request: Call | None = None
         self._patience = self._patience_end = 0.0
         self.on_lost: Callable[[LockLost], None] = lambda _error: None
+        self.on_forsaken: Callable[[], None] = lambda: None
         context.sessions.add(self)
 
     @property
@@ -148,6 +149,7 @@ class Session:
         lease.is_orphan = True
         if self._lease is lease:
             self._lease = None
+            self.on_forsaken()
         self.context.loop.call_soon(self.context.engine.keepalive.tidy, lease)
 
     def _revoke(self, lease: str) -> None:
