@@ -34,6 +34,12 @@ class Fleet extends Cluster {
     };
   }
 
+  /** Renews the workers' leases once, and then lets `ms` pass. */
+  renewFor(ms: number, workers: readonly { readonly lease: string }[]): void {
+    this.result(this.root.call("lease.keepalive", { leases: workers.map(({ lease }) => lease) }));
+    this.loop.advance(ms);
+  }
+
   sizes(): number[] {
     const { workers } = this.result(this.root.call("partition.inspect", { name }));
     return workers.map(({ assigned }) => assigned.length).sort();
@@ -125,6 +131,33 @@ describe("the planner", () => {
       return second.share()?.length;
     });
     expect(sizes.slice(-2)).toEqual([0, 3]);
+  });
+
+  test("gives no partitions to the dead leases of a crash loop, and still rebalances", () => {
+    const s = new Fleet();
+    const options = { count: 60, ttlMs: 15_000 };
+    const leaving = s.worker(options);
+    const live = [leaving, s.worker(options)];
+    const sizes = () => live.map(worker => worker.share()?.length ?? 0);
+    for (let restart = 0; restart < 50; restart++) {
+      if (restart === 20) leaving.leave();
+      if (restart === 25) live.push(s.worker(options));
+      s.worker(options);
+      s.renewFor(2_000, live);
+      expect(sizes().reduce((a, b) => a + b)).toBe(60);
+    }
+    expect(sizes()).toEqual([0, 30, 30]);
+  });
+
+  test("leaves a silent worker its share, and includes that worker again when it renews", () => {
+    const s = new Fleet();
+    const [silent, leaving, live] = [s.worker({ ttlMs: 40_000 }), s.worker(), s.worker()];
+    s.renewFor(21_000, [live]);
+    leaving.leave();
+    s.renewFor(10_000, [live]);
+    expect([silent.share()?.length, live.share()?.length]).toEqual([2, 4]);
+    s.renewFor(1_100, [silent]);
+    expect(s.sizes()).toEqual([3, 3]);
   });
 
   test("does not restart the settling time for a repeated join", () => {

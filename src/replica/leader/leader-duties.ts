@@ -100,7 +100,7 @@ export class LeaderDuties {
     );
     this.keepAlives = service;
     this.jobs = new JobScheduler({ ...parts, schedule: () => scheduler.schedule() });
-    this.planner = new PartitionPlanner(core);
+    this.planner = new PartitionPlanner(core, this.leaseClock);
     for (const method of [KEEP_ALIVE, KEEP_ALIVE_WITH_DEADLINES])
       rpc.serve(method, (leases, respond) => service.keepAlive(leases, respond));
     rpc.serve(CLUSTER_TIME, (_request, respond) =>

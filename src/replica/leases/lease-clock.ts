@@ -46,6 +46,7 @@ class LeaseTimer implements Heard {
    * time at which this leader began to serve.
    */
   isAliveKnown: boolean;
+  wasRenewed = false;
   /** The log index of the postponed grant for which the timer has been restarted. */
   grantIndex = 0;
 
@@ -253,7 +254,13 @@ export class LeaseClock {
     timer.deadlineMs = this.#clocks.nowMs(timer.pace) + timer.ttlMs;
     timer.aliveAtMs = this.nowMs;
     timer.isAliveKnown = true;
+    timer.wasRenewed = true;
     return timer.ttlMs;
+  }
+
+  /** Whether this leader has received a keep-alive for the lease. */
+  wasRenewed(id: string): boolean {
+    return this.#timerOf(id)?.wasRenewed === true;
   }
 
   isExpiring(id: string): boolean {

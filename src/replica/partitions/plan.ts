@@ -1,6 +1,7 @@
 /**
  * The policy that divides partitions among workers, as pure functions. Only the resulting moves
- * enter the log, so the policy can change without a new log entry format.
+ * enter the log, so the policy can change without a new log entry format. A plan changes only
+ * `shares`, and leaves the partitions of the `excluded` workers where they are.
  */
 
 /** A worker's lease with partitions. In a plan, these are the partitions that the worker gains. */
@@ -16,8 +17,12 @@ export function isEven(shares: readonly Share[]): boolean {
 }
 
 /** Gives each unassigned partition to the worker with the smallest share, and moves no others. */
-export function planUnassigned(count: number, shares: readonly Share[]): Share[] {
-  const free = unassigned(count, shares);
+export function planUnassigned(
+  count: number,
+  shares: readonly Share[],
+  excluded: readonly Share[] = [],
+): Share[] {
+  const free = unassigned(count, shares.concat(excluded));
   if (free.length === 0 || shares.length === 0) return [];
   const ranked = smallestFirst(shares).map(share => ({ share, gained: [] as number[] }));
   // Each round raises all shares of the lowest size by one.
@@ -40,19 +45,21 @@ export function planEven(
   count: number,
   shares: readonly Share[],
   holds: (lease: string, index: number) => boolean,
+  excluded: readonly Share[] = [],
 ): Share[] {
+  const movable = excluded.reduce((rest, { partitions }) => rest - partitions.length, count);
   // The largest shares keep the remainder, which saves one move each.
-  const firstLarger = shares.length - (count % shares.length);
+  const firstLarger = shares.length - (movable % shares.length);
   const trimmed = smallestFirst(shares).map((share, rank) => {
     const { lease, partitions } = share;
-    const size = Math.floor(count / shares.length) + (rank >= firstLarger ? 1 : 0);
+    const size = Math.floor(movable / shares.length) + (rank >= firstLarger ? 1 : 0);
     if (partitions.length <= size) return share;
     const held: number[] = [];
     const awaited: number[] = [];
     for (const index of partitions) (holds(lease, index) ? held : awaited).push(index);
     return { lease, partitions: held.concat(awaited).slice(0, size) };
   });
-  return planUnassigned(count, trimmed);
+  return planUnassigned(count, trimmed, excluded);
 }
 
 const smallestFirst = (shares: readonly Share[]): Share[] =>

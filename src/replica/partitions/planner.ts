@@ -8,11 +8,14 @@ import type { Term } from "../../base/ids.js";
 import { partitionHolder } from "../../state/index.js";
 import { OF_CLUSTER } from "../access/caller.js";
 import type { ReplicaCore } from "../core.js";
+import type { LeaseClock } from "../leases/lease-clock.js";
 import { isEven, planEven, planUnassigned, type Share } from "./plan.js";
 
 /** Limits the wait in units of `settleMs`, so that a crash loop cannot prevent balance. */
 const MAX_SETTLING_TIMES = 6;
 const RETRY_MS = 200;
+/** The polling interval for excluded workers, because keep-alives do not wake the planner. */
+const RECHECK_MS = 1_000;
 
 /** The times are monotonic times of this node. */
 interface Unsettled {
@@ -25,13 +28,15 @@ interface Unsettled {
 
 export class PartitionPlanner {
   readonly #core: () => ReplicaCore;
+  readonly #leaseClock: LeaseClock;
   readonly #unsettled = new Map<string, Unsettled>();
   /** When to examine each unsettled set that has no plan in progress. */
   readonly #due = new DeadlineHeap<string>();
   #term: Term | null = null;
 
-  constructor(core: () => ReplicaCore) {
+  constructor(core: () => ReplicaCore, leaseClock: LeaseClock) {
     this.#core = core;
+    this.#leaseClock = leaseClock;
   }
 
   begin(term: Term): void {
@@ -96,12 +101,33 @@ export class PartitionPlanner {
     const rebalances = settledMs <= nowMs;
     const holds = (lease: string, index: number): boolean =>
       partitionHolder(state, name, index)?.lease === lease;
+    const eligible = new Set(this.#eligible(shares));
+    const excluded = shares.filter(share => !eligible.has(share));
     const moves = rebalances
-      ? planEven(set.count, shares, holds)
-      : planUnassigned(set.count, shares);
+      ? planEven(set.count, [...eligible], holds, excluded)
+      : planUnassigned(set.count, [...eligible], excluded);
     if (moves.length > 0) this.#propose(name, moves, unsettled, rebalances);
     else if (isEven(shares)) this.#unsettled.delete(name);
-    else this.#due.set(name, settledMs);
+    else if (!rebalances) this.#due.set(name, settledMs);
+    else {
+      unsettled.firstChangeMs = nowMs;
+      this.#due.set(name, nowMs + RECHECK_MS);
+    }
+  }
+
+  /**
+   * Returns the workers whose shares may change. A crash loop leaves a dead member behind at each
+   * restart, and these members would pass most partitions among themselves forever. While any
+   * worker is silent, a new worker must therefore renew its lease first.
+   */
+  #eligible(shares: readonly Share[]): readonly Share[] {
+    const responsive = shares.filter(({ lease }) => {
+      const last = this.#leaseClock.lastKeepAlive(lease);
+      return last !== undefined && last.silentMs < last.ttlMs / 2;
+    });
+    if (responsive.length === shares.length || responsive.length === 0) return shares;
+    const renewed = responsive.filter(({ lease }) => this.#leaseClock.wasRenewed(lease));
+    return renewed.length > 0 ? renewed : responsive;
   }
 
   #propose(name: string, moves: readonly Share[], unsettled: Unsettled, rebalances: boolean): void {
