@@ -20,7 +20,7 @@ import type { World } from "./world.js";
 export interface Load extends Omit<Case<unknown>, "request"> {
   readonly call: string;
   readonly transport: string;
-  send(world: World, target: Target, amount: Amount, report: Report): Sending | Promise<Sending>;
+  send(world: World, target: Target, amount: Amount, report: Report): Promise<Sending>;
 }
 
 type Sender = typeof overHttp1;

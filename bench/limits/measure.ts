@@ -38,6 +38,8 @@ export async function measure(world: World, load: Load, isFlood: boolean): Promi
     answered += 1;
   });
   try {
+    // The CPU time that the node used while the requests were encoded must not shorten the flood.
+    const before = await node.read();
     const patience = waits || (isFlood && !hashes) ? WAITING_POLLS : PATIENT_POLLS;
     const during = await node.watch(
       ({ busyMs }, idlePolls) =>
@@ -50,7 +52,7 @@ export async function measure(world: World, load: Load, isFlood: boolean): Promi
     const seen = new Map(outcomes);
     sending.close();
     const after = await node.watch((_, idlePolls) => idlePolls >= SETTLED_POLLS);
-    return { ...[during, renewed, after].reduce(combined), outcomes: seen };
+    return { ...[before, during, renewed, after].reduce(combined), outcomes: seen };
   } finally {
     sending.close();
   }

@@ -4,6 +4,7 @@
  */
 import { once } from "node:events";
 import { connect } from "node:http2";
+import { setImmediate } from "node:timers/promises";
 import { Packr } from "msgpackr";
 import { WebSocket } from "ws";
 import { framed } from "../mixed/grpc.js";
@@ -46,12 +47,26 @@ const MESSAGES_PER_FRAME = 10_000;
 /** HTTP/1.1 requests are pipelined, and a pipeline runs one request at a time. */
 const PIPELINES = 200;
 
-function encodeAll<T>({ copies, bytes }: Amount, one: (n: number) => T, size: (one: T) => number) {
+const SLICE_MS = 50;
+
+/**
+ * Encoding a flood can take many seconds. It runs in slices because the holder shares this thread,
+ * and a renewal that is delayed here would count against the node.
+ */
+export async function encodeAll<T>(
+  { copies, bytes }: Amount,
+  one: (n: number) => T,
+  size: (one: T) => number,
+): Promise<T[]> {
   const all: T[] = [];
+  let beganMs = performance.now();
   for (let total = 0; all.length < copies && total < bytes; ) {
     const encoded = one(all.length);
     total += size(encoded);
     all.push(encoded);
+    if (performance.now() - beganMs < SLICE_MS) continue;
+    await setImmediate();
+    beganMs = performance.now();
   }
   return all;
 }
@@ -105,7 +120,7 @@ export async function overWebSocket(
   socket.on("message", (data: Buffer) => {
     for (const response of decode(data)) if (response.ok ?? response.error) respond(response);
   });
-  const messages = encodeAll(
+  const messages = await encodeAll(
     amount,
     n => message({ id: n + 1, ...make(n) }),
     one => one.length,
@@ -124,13 +139,13 @@ export async function overWebSocket(
 
 const outcomeOf = (status: unknown): string => (/^2/.test(`${status}`) ? "ok" : `HTTP ${status}`);
 
-export function overHttp1(
+export async function overHttp1(
   { url, token }: Target,
   amount: Amount,
   make: (n: number) => HttpRequest,
   report: Report,
-): Sending {
-  const requests = encodeAll(amount, make, ({ path, body }) => path.length + body.length);
+): Promise<Sending> {
+  const requests = await encodeAll(amount, make, ({ path, body }) => path.length + body.length);
   // A single pipeline would hide the requests that wait behind a stream.
   const length = Math.min(requests.length, Math.ceil(amount.copies / 50), PIPELINES);
   const connections = Array.from({ length }, () => openRaw(url));
@@ -154,13 +169,13 @@ export function overHttp1(
 }
 
 /** Sends each request on a stream of its own. A gRPC request is framed, and has a gRPC status. */
-export function overHttp2(
+export async function overHttp2(
   { url, token }: Target,
   amount: Amount,
   make: (n: number) => HttpRequest,
   report: Report,
-): Sending {
-  const requests = encodeAll(amount, make, ({ path, body }) => path.length + body.length);
+): Promise<Sending> {
+  const requests = await encodeAll(amount, make, ({ path, body }) => path.length + body.length);
   const session = connect(url, { maxSessionMemory: 1_000 }).on("error", () => {});
   for (const { method, path, type, body } of requests) {
     const isGrpc = type === "application/grpc";
@@ -179,13 +194,13 @@ export function overHttp2(
 }
 
 /** Sends all messages on one gRPC stream, which stays open. */
-export function overGrpcStream(
+export async function overGrpcStream(
   { url, token }: Target,
   amount: Amount,
   make: (n: number) => HttpRequest,
   report: Report,
-): Sending {
-  const requests = encodeAll(amount, make, ({ body }) => body.length);
+): Promise<Sending> {
+  const requests = await encodeAll(amount, make, ({ body }) => body.length);
   const session = connect(url, { maxSessionMemory: 1_000 }).on("error", () => {});
   const { path = "", type = "" } = requests[0] ?? {};
   const stream = session.request({ ":method": "POST", ":path": path, "content-type": type, token });
