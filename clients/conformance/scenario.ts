@@ -14,6 +14,7 @@ export interface Scenario {
   readonly why: string;
   readonly nodes?: number;
   readonly startsAtFollower?: boolean;
+  readonly startsSilent?: boolean;
   readonly welcomesLast?: boolean;
   readonly paceMs?: number;
   readonly withoutProbes?: boolean;
@@ -147,6 +148,7 @@ export class Player {
     const cluster = await ScriptedCluster.start(scenario.nodes ?? 1);
     cluster.startsAtFollower = scenario.startsAtFollower === true;
     cluster.welcomesLast = scenario.welcomesLast === true;
+    for (const node of cluster.nodes) node.isSilent = scenario.startsSilent === true;
     cluster.isCrowded = scenario.crowded === true;
     cluster.paceMs = scenario.withoutProbes === true ? undefined : (scenario.paceMs ?? 1000);
     const player = new Player(scenario, driver, prefix, cluster);
@@ -315,7 +317,7 @@ export class Player {
     return this.#driver.told(`${this.#prefix}${of}`);
   }
 
-  async #result({ result, ok, error, outcome }: Fields): Promise<void> {
+  async #result({ result, ok, error, outcome, mentions }: Fields): Promise<void> {
     const told = await this.#until(`the result of ${result}`, () =>
       this.#told(String(result)).find(one => "ok" in one || "error" in one),
     );
@@ -330,6 +332,8 @@ export class Player {
       throw new Error(`the call succeeded unexpectedly: ${JSON.stringify(told.ok)}`);
     if (error !== undefined) expectEqual("the error code", failure.code, error);
     if (outcome !== undefined) expectEqual("the outcome", failure.outcome, outcome);
+    if (mentions !== undefined && !String(failure.message).includes(String(mentions)))
+      throw new Error(`the message does not mention "${mentions}": ${failure.message}`);
   }
 
   /**

@@ -143,6 +143,11 @@ func (s *search) mayBeBalancer() bool {
 	return s.hasOneAddress() || len(s.c.settings.Endpoints) == 1 && len(s.reached) == 1
 }
 
+// isLoggingIn reports whether a node may be verifying the client's password.
+func (s *search) isLoggingIn() bool {
+	return s.c.settings.User != "" && s.count(opened) > 0
+}
+
 func (s *search) allOverdue() bool {
 	return !slices.ContainsFunc(s.attempts, func(a *attempt) bool { return !a.overdue })
 }
@@ -170,7 +175,7 @@ func (s *search) busyAt(endpoint int) (busy []string) {
 func (s *search) gap() time.Duration {
 	return s.c.policy.gap(progress{
 		pending: len(s.attempts), accepted: s.count(reached), leaseLeft: s.c.leaseTimeLeft(),
-		isLoggingIn: s.c.settings.User != "" && s.count(opened) > 0,
+		isLoggingIn: s.isLoggingIn(),
 		isStarting:  s.c.link.last < 0 && s.untried() >= 0,
 	})
 }

@@ -76,7 +76,7 @@ func (s *search) noteFailure(endpoint int, err error) {
 	case len(s.refusals) == len(s.failed) && (s.allOverdue() || s.hasOneAddress()):
 		failure.Code = s.refusals[endpoint].code
 		failure.Message = "no endpoint can be used: " + c.dialFailures()
-	case lasting && c.settings.guessed && c.link.cluster == "":
+	case lasting && c.settings.guessed && c.link.cluster == "" && !s.isLoggingIn():
 		failure = *unavailable("", c.outage())
 	default:
 		return
@@ -101,6 +101,9 @@ func (c *Client) isFinal(r *refusal) bool {
 // outage explains why requests are not being answered.
 func (c *Client) outage() string {
 	switch {
+	case c.link.conn == nil && c.link.search != nil && c.link.search.isLoggingIn():
+		return "a node accepted the connection but has not verified the password yet; " +
+			"it may be busy or have no quorum (increase the timeout, or use a token)"
 	case len(c.link.failures) == 0:
 		return "no node answered in time, possibly because most members are down " +
 			"(see: holdfast status)"

@@ -158,3 +158,21 @@ describe("another response instead of a WebSocket", () => {
     expect(String(error)).toContain("HTTP 503");
   });
 });
+
+test("a slow login is not mistaken for a missing local node", async () => {
+  cluster = new Cluster();
+  cluster.platform.dial = (url, events) => {
+    cluster.loop.defer(() => (url.includes(":2379") ? events.onOpen() : events.onClose("refused")));
+    return { send: () => {}, close: () => {} };
+  };
+  const client = connectOver(cluster.platform, undefined, { user: "ana", password: "x" });
+  open.push(() => client.close());
+  const first = watchFate(client.kv.get("a"));
+  await cluster.advance(9_000);
+  const second = watchFate(client.kv.get("a"));
+  await cluster.advance(10_000);
+  for (const { error } of [first, second]) {
+    expect(String(error)).toContain("has not verified the password");
+    expect(String(error)).not.toContain("no Holdfast node is running");
+  }
+});

@@ -46,7 +46,8 @@ class Driver:
         try:
             result = await getattr(self, f"do_{command['do']}")(command)
         except HoldfastError as error:
-            self.tell(name, error={"code": error.code, "outcome": error.outcome})
+            failure = {"code": error.code, "outcome": error.outcome}
+            self.tell(name, error={**failure, "message": str(error)})
         except Stuck:
             self.tell(name, error={"code": "STUCK"})
         except WorkFailed:
@@ -64,6 +65,8 @@ class Driver:
             "ttl": command.get("ttlMs", 6000) / 1000,
             "timeout": command.get("timeoutMs", 10_000) / 1000,
             "token": command.get("fixedToken"),
+            "user": command.get("user"),
+            "password": command.get("password"),
             "preferred_endpoints": command.get("preferredEndpoints"),
             "tls": Tls() if command.get("tls") else None,
             "labels": command.get("labels"),

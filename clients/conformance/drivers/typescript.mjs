@@ -75,12 +75,14 @@ const ACTIONS = {
     timeoutMs = 10_000,
     tokenFile,
     fixedToken,
+    user,
+    password,
     tls,
     labels,
     hook,
   }) {
     const margin = marginMs === undefined ? {} : { marginMs };
-    const security = { token: fixedToken, tls: tls ? {} : undefined };
+    const security = { token: fixedToken, user, password, tls: tls ? {} : undefined };
     const intercept = hook && hookOf(as, hook);
     process.env.HOLDFAST_AUTH_TOKEN_FILE = tokenFile ?? "";
     clients.set(
@@ -201,8 +203,10 @@ async function run(command) {
     const token = result?.token;
     tell(command.as, { ok: token === undefined ? { value: result ?? null } : { token } });
   } catch (error) {
-    const { code, outcome } = error instanceof StuckError ? { code: "STUCK" } : error;
-    tell(command.as, { error: { code: typeof code === "string" ? code : "CANCELLED", outcome } });
+    const { code, outcome, message } = error instanceof StuckError ? { code: "STUCK" } : error;
+    tell(command.as, {
+      error: { code: typeof code === "string" ? code : "CANCELLED", outcome, message },
+    });
   }
 }
 

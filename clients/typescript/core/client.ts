@@ -389,7 +389,7 @@ class ClientImpl implements Client {
       const error = refusedByAll(refusal, lastFailure);
       this.#requests.unreachable(error, Number.POSITIVE_INFINITY);
       if (!wasConnected) this.#requests.endStreams(error);
-    } else if (this.#isGuess && !wasConnected && forMs >= STARTING_MS) {
+    } else if (this.#isGuess && !wasConnected && forMs >= STARTING_MS && !this.#link.isLoggingIn) {
       this.#requests.unreachable(noLocalNode(lastFailure), DEFAULT_TIMEOUT_MS);
     }
   }

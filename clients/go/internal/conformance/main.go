@@ -34,7 +34,7 @@ type command struct {
 	Items                                       []command
 	Labels                                      map[string]string
 	Hook                                        *hook
-	FixedToken                                  string
+	FixedToken, User, Password                  string
 	TLS, Settles, Unaware, Closes, Writes       bool
 	TZ, OnAbandon                               string
 	EveryMs, AtMs, FromMs, ToMs, ForMs, GraceMs *int64
@@ -469,6 +469,7 @@ func connect(c *command) (*holdfast.Client, error) {
 	}
 	return holdfast.Connect(holdfast.Options{
 		Token: c.FixedToken, TLS: config, Labels: c.Labels, Intercept: c.Hook.interceptor(c.As),
+		User: c.User, Password: c.Password,
 		Endpoints: c.Endpoints, PreferredEndpoints: c.PreferredEndpoints,
 		TokenFile: c.TokenFile, Timeout: duration(c.TimeoutMs),
 		TTL: cmp.Or(duration(c.TTLMs), 6*time.Second), Margin: duration(c.MarginMs),

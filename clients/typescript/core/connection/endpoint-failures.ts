@@ -1,6 +1,10 @@
 /** Explains to the user why the client has no connection. */
 import type { ConnectionAttempt } from "./connection-attempt.js";
 
+export const LOGIN_PENDING =
+  "a node accepted the connection but has not verified the password yet; " +
+  "it may be busy or have no quorum (increase the timeout, or use a token)";
+
 /** The endpoint as given by the user. */
 export const endpointOf = ({ target }: ConnectionAttempt): string =>
   target.url.replace(/^ws/, "http").replace(/\/v1\/ws$/, "");

@@ -11,7 +11,7 @@ import { decodeFrame, FrameError } from "../protocol/codec.js";
 import { MessageError } from "../protocol/parse.js";
 import type { ConnectionAttempt, Welcome } from "./connection-attempt.js";
 import { Dialler } from "./dialler.js";
-import { describeFailures, endpointOf } from "./endpoint-failures.js";
+import { describeFailures, endpointOf, LOGIN_PENDING } from "./endpoint-failures.js";
 import type { LinkOptions, LinkOwner } from "./link-types.js";
 import { Move, type MovePlan } from "./move.js";
 import { type Doubt, Policy } from "./policy.js";
@@ -99,9 +99,13 @@ export class Link {
     return this.#state === "open";
   }
 
-  /** A human-readable explanation of why there is no connection, or "" if no attempt has failed. */
+  get isLoggingIn(): boolean {
+    return !this.isOpen && this.#search.isLoggingIn;
+  }
+
+  /** A human-readable explanation of why there is no connection, or "" if no reason is known. */
   get lastFailure(): string {
-    return describeFailures(this.#failures);
+    return this.isLoggingIn ? LOGIN_PENDING : describeFailures(this.#failures);
   }
 
   /** Starts connecting if the link is idle. */

@@ -79,6 +79,11 @@ export class Search {
     return this.#isDialling || this.#attempts.length > 0;
   }
 
+  /** True if a node may be verifying the client's password. */
+  get isLoggingIn(): boolean {
+    return this.#owner.hasPassword && this.#attempts.some(({ stage }) => stage === "open");
+  }
+
   /** Begins a new round, unless the search is already dialling. */
   start(): void {
     this.#isUnneeded = false;
@@ -191,7 +196,7 @@ export class Search {
     return this.#policy.gapMs({
       pending: this.#attempts.length,
       accepted: this.#accepted,
-      isLoggingIn: this.#owner.hasPassword && this.#attempts.some(({ stage }) => stage === "open"),
+      isLoggingIn: this.isLoggingIn,
       isStarting: !this.#owner.wasConnected() && this.#untried !== undefined,
       leaseLeftMs: this.#owner.leaseLeftMs(),
     });

@@ -68,7 +68,7 @@ export class Requests {
     return this.#link.isOpen;
   }
 
-  /** A human-readable explanation of why there is no connection, or "" if no attempt has failed. */
+  /** A human-readable explanation of why there is no connection, or "" if no reason is known. */
   get linkFailure(): string {
     return this.#link.lastFailure;
   }

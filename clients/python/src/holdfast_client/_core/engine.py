@@ -83,7 +83,8 @@ class Engine:
     @property
     def has_found_no_cluster(self) -> bool:
         """True if no endpoints were configured and no node on this machine has ever answered."""
-        return self._is_guess and self._cluster is None and bool(self.link.last_failure)
+        has_failed = bool(self.link.last_failure) and not self.link.is_logging_in
+        return self._is_guess and self._cluster is None and has_failed
 
     # Called by Link.
 
@@ -174,7 +175,7 @@ class Engine:
             self.requests.unreachable(error, FOREVER)
             if self._cluster is None:
                 self.streams.end_all(error)
-        elif self._is_guess and self._cluster is None and for_ms >= STARTING_MS:
+        elif self.has_found_no_cluster and for_ms >= STARTING_MS:
             self.requests.unreachable(nobody_here(failure), USUAL_TIMEOUT_MS)
 
     def _is_final(self, refusal: HoldfastError) -> bool:

@@ -104,8 +104,17 @@ class Link:
         return self._platform.has_new_tokens
 
     @property
+    def is_logging_in(self) -> bool:
+        return not self.is_open and self._search.is_logging_in
+
+    @property
     def last_failure(self) -> str:
-        """A readable explanation of why there is no connection, or "" if no attempt has failed."""
+        """A readable explanation of why there is no connection, or "" if no reason is known."""
+        if self.is_logging_in:
+            return (
+                "a node accepted the connection but has not verified the password yet; "
+                "it may be busy or have no quorum (increase the timeout, or use a token)"
+            )
         reasons: dict[str, list[str]] = {}
         for url, reason in self._failures.items():
             reasons.setdefault(reason, []).append(url)

@@ -49,6 +49,11 @@ class Search:
     def is_active(self) -> bool:
         return self._is_dialling or bool(self._attempts)
 
+    @property
+    def is_logging_in(self) -> bool:
+        """True if a node may be verifying the client's password."""
+        return self._link.has_password and any(one.stage == "open" for one in self._attempts)
+
     def start(self) -> None:
         """Begins a new round, unless the search is already dialling."""
         self._is_unneeded = False
@@ -148,7 +153,7 @@ class Search:
         progress = Progress(
             pending=len(self._attempts),
             accepted=self._accepted,
-            is_logging_in=link.has_password and any(one.stage == "open" for one in self._attempts),
+            is_logging_in=self.is_logging_in,
             is_starting=link.at is None and bool(self._untried),
             lease_left=link.owner.lease_left(),
         )
