@@ -10,23 +10,34 @@ export type Settings = Readonly<Record<string, string | number | boolean>>;
 const urls = (endpoints: readonly { readonly url: string }[]): string =>
   endpoints.map(({ url }) => url).join(",");
 
+/** The configuration holds all peer URLs as `http://`, which would suggest that TLS is off. */
+function peerSchemeOf(flags: Flags, { peerTls }: Configuration): "http" | "https" {
+  const given = [flags.listenPeerUrls, flags.initialAdvertisePeerUrls, flags.initialCluster];
+  return peerTls !== null && /\bhttps:\/\//i.test(given.join()) ? "https" : "http";
+}
+
 /**
  * Returns the settings in the order in which `--help` lists them. Settings without a value are
  * omitted.
  */
-export function settingsOf(flags: Flags, configuration: Configuration): Settings {
+export function settingsOf(
+  flags: Flags,
+  configuration: Configuration,
+  peerScheme = peerSchemeOf(flags, configuration),
+): Settings {
+  const withScheme = (text: string): string => text.replaceAll("http://", `${peerScheme}://`);
   const given = flags as Readonly<Record<string, string | boolean | undefined>>;
   const { historyBytes, historyRevisions, initialCluster, timing } = configuration;
   const isTuned = (flags.heartbeatInterval ?? flags.electionTimeout) !== undefined;
   const effective: Record<string, string | number | boolean | null | undefined> = {
     name: configuration.name,
     "data-dir": configuration.dataDirectory,
-    "listen-peer-urls": urls(configuration.listenPeer),
-    "initial-advertise-peer-urls": configuration.advertisePeerUrls.join(),
+    "listen-peer-urls": withScheme(urls(configuration.listenPeer)),
+    "initial-advertise-peer-urls": withScheme(configuration.advertisePeerUrls.join()),
     "listen-client-urls": urls(configuration.listenClient),
     "advertise-client-urls": configuration.advertiseClientUrls.join(),
     "initial-cluster": initialCluster
-      .flatMap(({ name, peerUrls }) => peerUrls.map(url => `${name}=${url}`))
+      .flatMap(({ name, peerUrls }) => peerUrls.map(url => `${name}=${withScheme(url)}`))
       .join(),
     "initial-cluster-state": configuration.initialClusterState,
     "initial-cluster-token": configuration.token,

@@ -200,6 +200,7 @@ test("member add prints a command that starts an equally protected member", asyn
   const [port, peerPort] = await freePorts(2);
   const added = start(`holdfast member add n2 --peer-urls https://127.0.0.1:${peerPort}`, root);
   const line = await added.prints(/holdfast serve .*:2379$/m);
+  expect(line).not.toContain("http://");
   start(`${line.replace(/2379$/, `${port}`)} ${nodeFlags("n2")}`);
   await succeeds(await added.prints(/holdfast member promote .*/), root);
   await expectProtected(port);

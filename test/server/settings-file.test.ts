@@ -91,6 +91,19 @@ peer-transport-security:
   });
 });
 
+test.each(["http", "https"])("peer URLs that were given with %s are shown that way", scheme => {
+  const url = `${scheme}://127.0.0.1:2380`;
+  const file = fileOf(`name: n1\npeer-auto-tls: true\nlisten-peer-urls: ${url}\n`);
+  const { flags } = readSources({ configFile: file }, {});
+  expect(settingsOf(flags, configurationFrom(flags))).toMatchObject({
+    "listen-peer-urls": url,
+    "initial-advertise-peer-urls": url,
+    "initial-cluster": `n1=${url}`,
+  });
+  expect(checkConfig(file, false)).toContain(`n1=${url}`);
+  expect(checkConfig(file, true)).toContain("n1=http://127.0.0.1:2380");
+});
+
 test("flags and variables take precedence over the file", () => {
   const configFile = fileOf("name: of-file\nlog-level: warn\n");
   const flags = readSources({ configFile, name: "given" }, {}).flags;

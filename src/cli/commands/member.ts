@@ -65,11 +65,12 @@ function urls(text: string): readonly string[] {
 }
 
 /**
- * Parses peer URLs and normalizes their scheme to http. The scheme has no effect, because each
+ * Replaces the scheme of a member's peer URLs. The cluster stores them as `http://`, because each
  * member's own flags decide whether the member uses TLS.
  */
-const peerUrls = (text: string): readonly string[] =>
-  urls(text).map(url => url.replace(/^https:/, "http:"));
+function withScheme<T extends Pick<ClusterMember, "peerUrls">>(member: T, scheme: string): T {
+  return { ...member, peerUrls: member.peerUrls.map(url => url.replace(/^https?/, scheme)) };
+}
 
 const pauseMs = (ms: number): Promise<void> => new Promise(resolve => setTimeout(resolve, ms));
 
@@ -198,7 +199,7 @@ const nameOf = ({ members }: ClusterMembers, id: string): string =>
 async function addMember(context: Context, name: string, options: AddOptions): Promise<number> {
   const { json, print, printJson, say } = context;
   const { peerUrls, clientUrls = [], promote } = options;
-  const member = { name, peerUrls };
+  const member = withScheme({ name, peerUrls }, "http");
   const added = await persist(timeoutOf(options), PENDING, () =>
     promote === true ? addAsVoter(context, member) : context.client.cluster.add(member),
   );
@@ -208,8 +209,11 @@ async function addMember(context: Context, name: string, options: AddOptions): P
   const write = json ? say : print;
   if (json && promote !== true) printJson({ ...added, start });
   else {
+    const scheme = peerUrls.some(url => url.startsWith("https:")) ? "https" : "http";
+    const members = added.members.map(one => withScheme(one, scheme));
+    const shown = startLine(members, withScheme(member, scheme), clientUrls);
     write(`added ${name} as a learner with the id ${added.member}`);
-    write(`Start it with an empty data directory:\n  ${start.map(shellWord).join(" ")}`);
+    write(`Start it with an empty data directory:\n  ${shown.map(shellWord).join(" ")}`);
     write(
       "Add --data-dir, and the same --initial-cluster-token and TLS flags that the other " +
         "members use, including --trusted-ca-file. Use --insecure only if they do.",
@@ -266,7 +270,7 @@ function add(): Command {
         "--peer-urls <urls>",
         "URLs at which other members will reach the new member (required)",
       )
-        .argParser(peerUrls)
+        .argParser(urls)
         .makeOptionMandatory(),
     )
     .addOption(

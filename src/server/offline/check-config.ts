@@ -61,7 +61,9 @@ export function checkConfig(file: string, isJson: boolean): string {
   rejectEtcdData(configuration);
   for (const tls of [configuration.clientTls, configuration.peerTls])
     if (tls !== null && tls.pair !== null) readCertificates({ ...tls, pair: tls.pair });
-  const shown = { ...settingsOf(flags, configuration), ...shownSource(source) };
+  // Scripts may compare the JSON output with the stored peer URLs.
+  const peerScheme = isJson ? "http" : undefined;
+  const shown = { ...settingsOf(flags, configuration, peerScheme), ...shownSource(source) };
   // The members are unknown until discovery has run.
   if (source !== null) delete shown["initial-cluster"];
   const settings = Object.entries(shown).map(([flag, value]) => {
