@@ -1,5 +1,5 @@
 /**
- * Advice for options that users of etcdctl and flock may type out of habit. docs/guides/shell.md
+ * Advice for options that users of etcdctl and flock may type out of habit. docs/reference/cli.md
  * lists the Holdfast equivalents of those tools' commands.
  */
 

@@ -21,8 +21,10 @@ const PAGES = [
   "docs/concepts/choosing-a-lock.md",
   "docs/guides/partitions.md",
   "docs/guides/queues.md",
+  "docs/guides/sequences.md",
   "docs/guides/services.md",
   "docs/guides/tracing.md",
+  "docs/reference/queue-rules.md",
 ];
 const LIMIT_MS = 180_000;
 
@@ -35,6 +37,9 @@ const STAGE = `
 import { type Client, connect, type Held } from "holdfast/client";
 
 export const called = new Set<string>();
+
+let reportWork = (): void => {};
+export const firstWork = new Promise<void>(resolve => (reportWork = resolve));
 
 export interface Stage {
   readonly hf: Client;
@@ -62,6 +67,7 @@ export async function stage(): Promise<Stage> {
       called.add("work");
       signal.throwIfAborted();
       if (token !== undefined && !(token > 0)) throw new Error("a token is a positive number");
+      reportWork();
     },
     async sql(parts, ...values) {
       called.add("sql");
@@ -72,10 +78,12 @@ export async function stage(): Promise<Stage> {
 `;
 
 const RUNNER = `
-import { called, stage } from "./stage.js";
+import { called, firstWork, stage } from "./stage.js";
 
 const { snippet } = await import(\`./\${process.argv[2]}.js\`);
-await snippet(await stage());
+const finished = snippet(await stage());
+// The README's worker runs forever, so its first item completes the test.
+await (process.argv[3] === "README.md" ? Promise.race([finished, firstWork]) : finished);
 console.log(JSON.stringify([...called]));
 process.exit();
 `;
@@ -150,8 +158,8 @@ afterAll(async () => {
 describe("the TypeScript of", () => {
   test.each(snippets.map(({ path, at, code }, i) => ({ path, at: at + 1, code, i })))(
     "$path, block $at, has the described result",
-    async ({ code, i }) => {
-      const program = [join(folder, "out/run.js"), `snippet${i}`];
+    async ({ path, code, i }) => {
+      const program = [join(folder, "out/run.js"), `snippet${i}`, path];
       const { stdout } = await execute(process.execPath, program, {
         env: environment,
         timeout: LIMIT_MS,

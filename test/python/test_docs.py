@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import re
+import signal
 import subprocess
 import sys
 from contextlib import nullcontext
@@ -15,12 +16,15 @@ from until import until
 
 ROOT = Path(__file__).parents[2]
 PAGES = [
-    "README.md",
     "clients/python/README.md",
     "docs/guides/celery.md",
     "docs/guides/tracing.md",
     "docs/guides/migrating-from-redis-py.md",
 ]
+
+
+def programs_of(page):
+    return re.findall(r"```python\n(.*?)```", (ROOT / page).read_text(encoding="utf-8"), re.DOTALL)
 
 
 @pytest.mark.parametrize("page", PAGES)
@@ -43,8 +47,7 @@ def test_the_blocks_of(page, holdfast, holdfast_cluster, monkeypatch):
         "charge": note,
         "work": work if page.endswith("README.md") else note,
     }
-    text = (ROOT / page).read_text(encoding="utf-8")
-    for block in re.findall(r"```python\n(.*?)```", text, re.DOTALL):
+    for block in programs_of(page):
         here = block.replace("http://10.0.0.1:2379,http://10.0.0.2:2379,http://10.0.0.3:2379", "")
         exec(compile(here, page, "exec"), names)
     if "main" in names:
@@ -58,18 +61,17 @@ def test_the_blocks_of(page, holdfast, holdfast_cluster, monkeypatch):
     names["hf"].close()
 
 
-JOB_GUIDE = (ROOT / "docs/guides/scheduled-jobs.md").read_text(encoding="utf-8")
-
-
 @pytest.mark.parametrize(
-    "program", re.findall(r"```python\n(.*?)```", JOB_GUIDE, re.DOTALL), ids=["threads", "asyncio"]
+    "program",
+    programs_of("docs/guides/scheduled-jobs.md") + programs_of("README.md"),
+    ids=["threads", "asyncio", "readme"],
 )
 def test_the_first_job_performs_a_run_and_exits_after_sigterm(
     program, holdfast, holdfast_cluster, monkeypatch
 ):
     monkeypatch.setenv("HOLDFAST_ENDPOINTS", holdfast_cluster.endpoints)
     job = holdfast.schedule("report")
-    with subprocess.Popen([sys.executable, "-c", program], stdout=subprocess.PIPE) as worker:
+    with subprocess.Popen([sys.executable, "-uc", program], stdout=subprocess.PIPE) as worker:
         try:
             until(lambda: (job.inspect() or {}).get("workers"))
             slot = job.run_now()["slot"]
@@ -78,5 +80,5 @@ def test_the_first_job_performs_a_run_and_exits_after_sigterm(
             output, _ = worker.communicate(timeout=120)
         finally:
             worker.kill()
-    assert worker.returncode == 0
+    assert worker.returncode == (0 if "SIGTERM" in program else -signal.SIGTERM)
     assert b"attempt 1" in output
