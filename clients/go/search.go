@@ -227,21 +227,23 @@ func (s *search) fail(a *attempt, err error) {
 	case a.conn != nil:
 		// A completed handshake has cost the cluster time, so it still counts for the next gap.
 		s.afterFailure(gapBefore)
-	case s.count(reached) > 1 && !s.mayBeBalancer():
-		// Several nodes are already slow.
-		s.afterFailure(s.gap())
 	default:
 		s.afterFailure(0)
 	}
 }
 
-func (s *search) afterFailure(least time.Duration) {
+func (s *search) afterFailure(cost time.Duration) {
 	c := s.c
+	var least time.Duration
+	if s.count(reached) > 1 && !s.mayBeBalancer() {
+		// The next dial must not follow at once if several nodes are already slow.
+		least = s.gap()
+	}
 	if s.untried() >= 0 {
-		s.dialAfter(least)
+		s.dialAfter(max(least, cost))
 	} else if c.round.failures++; c.needsConnection() {
 		half := c.policy.pause(c.round.failures, c.leaseTimeLeft()) / 2
-		s.dialAfter(least + half + rand.N(half))
+		s.dialAfter(max(least, cost+half+rand.N(half)))
 	} else {
 		s.rest()
 	}

@@ -51,6 +51,23 @@ test.each([false, true])(
   },
 );
 
+test.each([30, 33, 36, 39, 42, 45])(
+  "beside two slow nodes, a node that comes back after %i s is found within two paces",
+  async seconds => {
+    const { client, nodes } = await holder(true);
+    for (const node of nodes.slice(1)) node.isOverloaded = true;
+    const read = (): void =>
+      void client.kv.get("k").catch(() => client.state === "closed" || read());
+    nodes[0].isDown = true;
+    nodes[0].connection.cut();
+    read();
+    await cluster.advance(seconds * 1000);
+    nodes[0].isDown = false;
+    await cluster.advance(2 * FLEET_PACE_MS + 100);
+    expect(open()).toEqual([1, 0, 0]);
+  },
+);
+
 test("a node that comes back is found while a frozen node holds a handshake", async () => {
   const { client, nodes } = await holder(false);
   nodes[1].isOverloaded = true;

@@ -246,14 +246,14 @@ export class Search {
     // A rejection explains more than another address of the same name at which nothing listens.
     if (!this.#refusals.has(at)) this.#owner.onFailed(attempt, reason);
     if (refusal !== undefined) this.#refusals.set(at, refusal);
-    // The next dial must not follow at once if several nodes are already slow.
-    const mustWait = this.#accepted > 1 && !this.#mayBeBalancer;
-    if (this.#isDialling) this.#afterFailure(Math.max(costMs, mustWait ? this.#gapMs : 0));
+    if (this.#isDialling) this.#afterFailure(costMs);
   }
 
-  #afterFailure(leastMs: number): void {
+  #afterFailure(costMs: number): void {
+    // The next dial must not follow at once if several nodes are already slow.
+    const leastMs = this.#accepted > 1 && !this.#mayBeBalancer ? this.#gapMs : 0;
     if (this.#untried !== undefined) {
-      this.#dialAfter(leastMs);
+      this.#dialAfter(Math.max(leastMs, costMs));
       return;
     }
     this.#failedRounds += 1;
@@ -267,7 +267,8 @@ export class Search {
     );
     this.#cancelTimer();
     this.#isDialling = this.#owner.isNeeded();
-    if (this.#isDialling) this.#dialAfter(leastMs + halfMs + this.#platform.below(halfMs));
+    if (this.#isDialling)
+      this.#dialAfter(Math.max(leastMs, costMs + halfMs + this.#platform.below(halfMs)));
   }
 
   /**

@@ -209,14 +209,14 @@ class Search:
             self._link.on_failed(attempt, reason)
         if refusal is not None:
             self._refusals[attempt.at] = refusal
-        # The next dial must not follow at once if several nodes are already slow.
-        must_wait = self._accepted > 1 and not self._may_be_balancer
         if self._is_dialling:
-            self._after_failure(max(cost, self._gap if must_wait else 0))
+            self._after_failure(cost)
 
-    def _after_failure(self, least_ms: float) -> None:
+    def _after_failure(self, cost: float) -> None:
+        # The next dial must not follow at once if several nodes are already slow.
+        least = self._gap if self._accepted > 1 and not self._may_be_balancer else 0
         if self._untried:
-            self._dial_after(least_ms)
+            self._dial_after(max(least, cost))
             return
         self.failed_rounds += 1
         refusals = self._refusals.values() if len(self._refusals) == len(self._round) else ()
@@ -227,7 +227,7 @@ class Search:
         self._is_dialling = self._is_dialling and self._link.owner.is_needed()
         if self._is_dialling:
             longest = self._link.policy.pause(self.failed_rounds, self._link.owner.lease_left())
-            self._dial_after(least_ms + longest * (1 + self._platform.random()) / 2)
+            self._dial_after(max(least, cost + longest * (1 + self._platform.random()) / 2))
 
     def on_welcome(self, attempt: Attempt, welcome: Fields) -> None:
         """Any node is better than no connection.
