@@ -85,6 +85,23 @@ describe("the planner", () => {
     expect([s.sizes(), s.plans()]).toEqual([[2, 2, 2], 2]);
   });
 
+  test("moves many partitions in waves, but assigns those without a worker at once", () => {
+    const s = new Fleet();
+    const options = { count: 4_096, settleMs: 0 };
+    const [first, second] = [s.worker(options), s.worker(options)];
+    s.loop.advance(500);
+    expect(second.share()).toHaveLength(512);
+    for (const index of second.share()?.slice(0, 256) ?? []) second.acquire(index);
+    s.loop.advance(100);
+    expect(second.share()).toHaveLength(1_024);
+    // No partition of the second wave arrives.
+    s.loop.advance(3_000);
+    expect(second.share()).toHaveLength(1_536);
+    first.leave();
+    s.loop.advance(100);
+    expect(second.share()).toHaveLength(4_096);
+  });
+
   test("leaves a worker the partitions that it already holds", () => {
     const s = new Fleet();
     const first = s.worker({ settleMs: 0 });

@@ -62,6 +62,24 @@ export function planEven(
   return planUnassigned(count, trimmed, excluded);
 }
 
+/**
+ * Limits a plan to `limit` partitions that a worker must hand over, and keeps all moves of
+ * unassigned partitions. Returns null if the plan is within the limit.
+ */
+export function firstWave(
+  moves: readonly Share[],
+  shares: readonly Share[],
+  limit: number,
+): Share[] | null {
+  const assigned = new Set(shares.flatMap(({ partitions }) => partitions));
+  let handOvers = 0;
+  const wave = moves.map(({ lease, partitions }) => ({
+    lease,
+    partitions: partitions.filter(index => !assigned.has(index) || ++handOvers <= limit),
+  }));
+  return handOvers <= limit ? null : wave.filter(({ partitions }) => partitions.length > 0);
+}
+
 const smallestFirst = (shares: readonly Share[]): Share[] =>
   [...shares].sort((a, b) => a.partitions.length - b.partitions.length);
 

@@ -9,13 +9,18 @@ import { partitionHolder } from "../../state/index.js";
 import { OF_CLUSTER } from "../access/caller.js";
 import type { ReplicaCore } from "../core.js";
 import type { LeaseClock } from "../leases/lease-clock.js";
-import { isEven, planEven, planUnassigned, type Share } from "./plan.js";
+import { firstWave, isEven, planEven, planUnassigned, type Share } from "./plan.js";
 
 /** Limits the wait in units of `settleMs`, so that a crash loop cannot prevent balance. */
 const MAX_SETTLING_TIMES = 6;
 const RETRY_MS = 200;
 /** The polling interval for excluded workers, because keep-alives do not wake the planner. */
 const RECHECK_MS = 1_000;
+/** Thousands of simultaneous hand-overs would delay the workers' keep-alives. */
+const MOVES_PER_WAVE = 512;
+/** The next wave starts after this time even if the functions are slow to stop. */
+const LONGEST_WAVE_MS = 3_000;
+const WAVE_RECHECK_MS = 50;
 
 /** The times are monotonic times of this node. */
 interface Unsettled {
@@ -24,6 +29,8 @@ interface Unsettled {
   lastChangeMs: number;
   /** Whether a plan is on its way through the log. The next plan must start from its result. */
   isProposing: boolean;
+  /** The latest rebalancing plan, if it was only a part of the necessary moves. */
+  wave: { readonly moves: readonly Share[]; readonly endsMs: number } | null;
 }
 
 export class PartitionPlanner {
@@ -59,6 +66,7 @@ export class PartitionPlanner {
       firstChangeMs: nowMs,
       lastChangeMs: nowMs,
       isProposing: false,
+      wave: null,
     };
     unsettled.lastChangeMs = nowMs;
     this.#unsettled.set(name, unsettled);
@@ -98,16 +106,21 @@ export class PartitionPlanner {
       unsettled.lastChangeMs + set.settleMs,
       unsettled.firstChangeMs + MAX_SETTLING_TIMES * set.settleMs,
     );
-    const rebalances = settledMs <= nowMs;
     const holds = (lease: string, index: number): boolean =>
       partitionHolder(state, name, index)?.lease === lease;
+    const isWaveMoving = isMoving(unsettled.wave, holds, nowMs);
+    const rebalances = settledMs <= nowMs && !isWaveMoving;
     const eligible = new Set(this.#eligible(shares));
     const excluded = shares.filter(share => !eligible.has(share));
     const moves = rebalances
       ? planEven(set.count, [...eligible], holds, excluded)
       : planUnassigned(set.count, [...eligible], excluded);
-    if (moves.length > 0) this.#propose(name, moves, unsettled, rebalances);
+    const wave = firstWave(moves, shares, MOVES_PER_WAVE);
+    if (rebalances) unsettled.wave = wave && { moves: wave, endsMs: nowMs + LONGEST_WAVE_MS };
+    if (moves.length > 0)
+      this.#propose(name, wave ?? moves, unsettled, rebalances && wave === null);
     else if (isEven(shares)) this.#unsettled.delete(name);
+    else if (isWaveMoving) this.#due.set(name, nowMs + WAVE_RECHECK_MS);
     else if (!rebalances) this.#due.set(name, settledMs);
     else {
       unsettled.firstChangeMs = nowMs;
@@ -153,4 +166,17 @@ export class PartitionPlanner {
     );
     if (refused !== null) finished(false);
   }
+}
+
+/** Whether the next wave must wait, because less than half of this wave has arrived. */
+function isMoving(
+  wave: Unsettled["wave"],
+  holds: (lease: string, index: number) => boolean,
+  nowMs: number,
+): boolean {
+  if (wave === null || wave.endsMs <= nowMs) return false;
+  const awaited = wave.moves.flatMap(({ lease, partitions }) =>
+    partitions.filter(index => !holds(lease, index)),
+  );
+  return awaited.length > MOVES_PER_WAVE / 2;
 }
