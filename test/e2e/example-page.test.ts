@@ -1,9 +1,12 @@
 /** The commands of `examples/README.md`, and the types of the programs. */
 import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { GO_BUILD } from "../../scripts/test/installers.js";
+import { pathOf } from "../../scripts/test/programs.js";
 import { PATHS, ROOT } from "../tidy/repository.js";
 import { Cluster } from "./harness/cluster.js";
 import { blocksOf } from "./harness/page-files.js";
@@ -17,18 +20,21 @@ beforeAll(async () => {
   cluster = await Cluster.start(1);
   // What `pip install` and npx would find.
   const programs = ["clients/python/.venv/bin", "node_modules/.bin"].map(path => join(ROOT, path));
-  const PATH = [...programs, process.env.PATH].join(":");
+  const PATH = [...programs, process.env.PATH, dirname(pathOf("go"))].join(":");
   env = {
     ...process.env,
+    ...GO_BUILD,
     PATH,
+    PYTHONUNBUFFERED: "1",
     PYTHONDONTWRITEBYTECODE: "1",
     HOLDFAST_ENDPOINTS: cluster.endpoints.join(),
   };
 });
 afterAll(() => cluster?.close());
 
+// If its input is a socket, bash reads ~/.bashrc, which may change the PATH.
 const shell = async (command: string): Promise<string> =>
-  (await execute("bash", ["-c", command], { cwd: ROOT, env, timeout: 60_000 })).stdout;
+  (await execute("bash", ["--norc", "-c", command], { cwd: ROOT, env, timeout: 60_000 })).stdout;
 
 /** A process that runs until it is stopped. */
 function start(command: string): { readonly child: ChildProcess; said: string } {
@@ -50,9 +56,18 @@ const SERVING: readonly (readonly [RegExp, RegExp])[] = [
   [/worker-fleet\/worker\.js/, /leads/],
   [/orders\/worker\.js/, /ready/],
   [/python\/worker\.py/, /ready/],
+  [/follower/, /continues at/],
   [/instance\.js/, /ready/],
   [/caller\.js/, /hello from/],
 ];
+
+/** Compiles the program of a `go run` command, because `go run` does not forward SIGTERM. */
+async function compiled(command: string, output: string): Promise<string> {
+  const [, go, source, rest] = /^(go .*) run (\S+)(.*)$/.exec(command) ?? [];
+  if (go === undefined) return command;
+  await execute("bash", ["--norc", "-c", `${go} build -o ${output} ${source}`], { cwd: ROOT, env });
+  return `${output}${rest}`;
+}
 
 test("the commands have the described results, in their order", async () => {
   const commands = blocksOf("examples/README.md", "sh")
@@ -61,14 +76,16 @@ test("the commands have the described results, in their order", async () => {
     .map(command => command.replace(/^npx /, ""));
   const said = new Map<string, string>();
   const running: ReturnType<typeof start>[] = [];
+  const folder = mkdtempSync(join(tmpdir(), "holdfast-examples-"));
   try {
-    for (const command of commands) {
+    for (const [at, command] of commands.entries()) {
+      const runnable = await compiled(command, join(folder, `program-${at}`));
       const [, isReady] = SERVING.find(([program]) => program.test(command)) ?? [];
       if (isReady === undefined) {
-        said.set(command, await shell(command));
+        said.set(command, await shell(runnable));
         continue;
       }
-      const program = start(command);
+      const program = start(runnable);
       running.push(program);
       await cluster.until(`${command} to work`, () => isReady.test(program.said));
     }
@@ -80,12 +97,14 @@ test("the commands have the described results, in their order", async () => {
     expect(of("yield fleet/leader")).toContain("asked");
     expect(of("shop.js")).toContain("ada has bought for 210");
     expect(of("range accounts/")).toContain("edsger-20");
+    expect(of("holdfastotel")).toContain("for acme in trace");
     expect(of("cron.sh")).toBe("hello\n");
     const ends = running.map(({ child }) => new Promise(resolve => child.once("exit", resolve)));
     for (const { child } of running) child.kill("SIGTERM");
     expect(await Promise.all(ends)).toEqual(running.map(() => 0));
   } finally {
     for (const { child } of running) child.kill("SIGKILL");
+    rmSync(folder, { recursive: true, force: true });
   }
 });
 

@@ -177,8 +177,15 @@ describe("holdfast, installed alone,", () => {
     const { exports } = JSON.parse(readFileSync(manifest, "utf8")) as { exports: object };
     const entries = Object.keys(exports).filter(name => !name.endsWith(".json"));
     expect(entries.length).toBeGreaterThan(4);
-    const code = entries.map(name => `await import("${join("holdfast", name)}");`).join("\n");
-    expect(await run(installed, ["entries.mjs", code])).toBe("");
+    const load = (names: string[]): Promise<string> => {
+      const code = names.map(name => `await import("${join("holdfast", name)}");`).join("\n");
+      return run(installed, ["entries.mjs", code]);
+    };
+    // Only the adapter may need the optional peer dependency.
+    expect(await load(entries.filter(name => !name.endsWith("opentelemetry")))).toBe("");
+    const api = "node_modules/@opentelemetry/api";
+    cpSync(join(ROOT, api), join(installed.directory, api), { recursive: true });
+    expect(await load(entries)).toBe("");
   });
 });
 

@@ -24,7 +24,7 @@ const results = new Map(
   [...operations.keys()].map(name => [name, Compile(OPERATIONS[name as "kv.get"].result)]),
 );
 const EVENTS = [
-  ...["watch", "observe", "end", "lost", "yield", "itemLost", "leaseEnded", "position"],
+  ...["watch", "observe", "end", "lost", "yield", "itemLost", "leaseEnded", "position", "share"],
 ];
 const CLOSE_CODES: readonly number[] = Object.values(CLOSE);
 
