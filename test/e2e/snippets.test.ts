@@ -82,8 +82,9 @@ import { called, firstWork, stage } from "./stage.js";
 
 const { snippet } = await import(\`./\${process.argv[2]}.js\`);
 const finished = snippet(await stage());
-// The README's worker runs forever, so its first item completes the test.
-await (process.argv[3] === "README.md" ? Promise.race([finished, firstWork]) : finished);
+// The workers of these pages run forever, so their first work completes the test.
+const isEndless = ["README.md", "docs/guides/partitions.md"].includes(process.argv[3] ?? "");
+await (isEndless ? Promise.race([finished, firstWork]) : finished);
 console.log(JSON.stringify([...called]));
 process.exit();
 `;

@@ -297,7 +297,7 @@ function describeUses(name: string, { answer, uses }: Explained): string {
   // Leave out jobs, because a job's last run is shown separately.
   const others = uses.filter(({ kind }) => kind !== "job");
   const states = others.map(({ kind, state }) => {
-    const text = `${shown} is a ${kind}: ${printable(state)}`;
+    const text = `${shown} is a ${kind === "partitions" ? "partition set" : kind}: ${printable(state)}`;
     return `\n\n${wrap(text, terminalColumns())}`;
   });
   return `${shown} is free${states.join("")}`;
