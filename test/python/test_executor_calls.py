@@ -93,13 +93,17 @@ def test_a_cancelled_block_keeps_its_lock_until_the_thread_has_finished(run, cal
     run(main)
 
 
-def test_a_block_that_is_cancelled_as_its_thread_starts_keeps_its_lock(run):
+@pytest.mark.parametrize("is_immediate", [False, True])
+def test_a_block_that_is_cancelled_as_its_thread_starts_keeps_its_lock(run, is_immediate):
     async def main(hf, blocking):
         def work():
             loop, started = asyncio.get_running_loop(), threading.Event()
             call = loop.run_in_executor(None, lambda: (started.set(), blocking()))
             started.wait(PATIENCE)
-            loop.call_soon(task.cancel)
+            if is_immediate:
+                task.cancel()
+            else:
+                loop.call_soon(task.cancel)
             return call
 
         task = asyncio.ensure_future(hold(hf, work))

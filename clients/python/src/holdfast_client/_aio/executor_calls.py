@@ -39,11 +39,13 @@ class ExecutorCalls:
         #: The futures that were cancelled before they could be examined.
         self._missed: WeakSet[asyncio.Future[Any]] = WeakSet()
         self._is_open = True
+        self._has_examined = False
         _owners.set((*(one for one in _owners.get() if one._is_open), self))
         # Unlike a cancelled `call_soon`, a cancelled timer costs no event-loop iteration.
         self._start = self._loop.call_at(0, self._examine, asyncio.current_task())
 
     def _examine(self, awaited: Any) -> None:
+        self._has_examined = True
         if isinstance(awaited, asyncio.Task):
             if awaited not in self._followed:
                 self._followed.add(awaited)
@@ -86,8 +88,14 @@ class ExecutorCalls:
             contexts.append(getattr(getattr(function, "func", None), "__self__", None))
             if function is socket.getaddrinfo:
                 self._calls.pop(call, None)  # A lookup can hang in an outage, but changes nothing.
-            elif wrapper in self._missed or any(map(self._owns, contexts)):
+            elif self._may_have_missed(wrapper) or any(map(self._owns, contexts)):
                 self._add(call, wrapper)
+
+    def _may_have_missed(self, wrapper: asyncio.Future[Any]) -> bool:
+        if self._has_examined:
+            return wrapper in self._missed
+        # The function was cancelled in its first iteration, so any cancelled call may be its own.
+        return wrapper.cancelled() and wrapper.get_loop() is self._loop
 
     def _owns(self, context: object) -> bool:
         return isinstance(context, Context) and self in context.get(_owners, ())
