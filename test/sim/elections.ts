@@ -57,9 +57,6 @@ export const observers: Workload = async (me, work) => {
   }
 };
 
-/** How many revisions may follow a change of leader before an observer reports it. */
-const ON_THE_WAY = 100;
-
 /** Compares what one observer reports with the actual leaders. */
 class Observation {
   readonly #me: SimClient;
@@ -67,8 +64,6 @@ class Observation {
   readonly #newestThen: number;
   /** The newest grant when the first report came: every later one must be reported. */
   #newestAtFirst: number | null = null;
-  /** The latest revision when the last report came. */
-  #heardAt: number | null = null;
   #reign = -1;
   #valueAt = -1;
   /** The present leader by the last report; null: none. */
@@ -83,7 +78,6 @@ class Observation {
     const isAnew = this.#mayBeginAnew;
     if (isAnew) this.#newestAtFirst = this.#reigns.length - 1;
     this.#newestAtFirst ??= this.#reigns.length - 1;
-    this.#heardAt = this.#me.cluster.truth.revision;
     this.#present = leader?.key ?? null;
     if (leader === null) return;
     const { cluster, name } = this.#me;
@@ -109,11 +103,13 @@ class Observation {
 
   /**
    * The revision at which it resumes may be compacted: then it continues with the present leader,
-   * and skips the leaders in between.
+   * and skips the leaders in between. A suspended client reads its reports late, so that revision
+   * is only known to follow the last reported grant.
    */
   get #mayBeginAnew(): boolean {
     const { oldestRevision } = this.#me.cluster.truth.machine;
-    return this.#heardAt !== null && oldestRevision > this.#heardAt - ON_THE_WAY;
+    const { token = 0 } = this.#reigns[Math.max(this.#reign, this.#newestThen)] ?? {};
+    return this.#newestAtFirst !== null && oldestRevision > token + 1;
   }
 
   /** The observation runs, has the present leader, and has missed none since its first report. */
