@@ -110,8 +110,9 @@ func (c *Client) outage() string {
 	case c.link.conn != nil:
 		return "no serving node was found (see: holdfast status): " + c.dialFailures()
 	case c.settings.guessed && c.link.cluster == "":
-		return "no Holdfast node runs on this machine (" + c.dialFailures() + `); start one with ` +
-			`"holdfast dev", or list your nodes in Options.Endpoints or HOLDFAST_ENDPOINTS`
+		return "cannot connect to a node on this machine (" + c.dialFailures() + "); " +
+			"set your cluster's URLs in HOLDFAST_ENDPOINTS or Options.Endpoints, " +
+			`or start a test cluster with "holdfast dev"`
 	}
 	return "no node can be reached: " + c.dialFailures()
 }

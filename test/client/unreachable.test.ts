@@ -173,6 +173,6 @@ test("a slow login is not mistaken for a missing local node", async () => {
   await cluster.advance(10_000);
   for (const { error } of [first, second]) {
     expect(String(error)).toContain("has not verified the password");
-    expect(String(error)).not.toContain("no Holdfast node is running");
+    expect(String(error)).not.toContain("a node on this machine");
   }
 });

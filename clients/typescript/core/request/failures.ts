@@ -110,13 +110,13 @@ export function refusedByAll(refusal: HoldfastError, linkFailure: string): Holdf
 }
 
 /**
- * Creates the error for the case that no endpoints were given and no node is running on this
+ * Creates the error for the case that no endpoints were given and no node is usable on this
  * machine.
  */
 export function noLocalNode(linkFailure: string): UnavailableError {
   const message =
-    `no Holdfast node is running on this machine (${linkFailure}): start one with "npx holdfast dev", ` +
-    "or pass your cluster's endpoints to connect() or set HOLDFAST_ENDPOINTS";
+    `cannot connect to a node on this machine (${linkFailure}): set your cluster's URLs in ` +
+    'HOLDFAST_ENDPOINTS or connect(), or start a test cluster with "npx holdfast dev"';
   return new UnavailableError({ code: "UNAVAILABLE", message, outcome: "not-applied" });
 }
 

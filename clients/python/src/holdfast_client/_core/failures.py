@@ -67,8 +67,8 @@ def refused_by_all(refusal: HoldfastError, link_failure: str) -> HoldfastError:
 
 def nobody_here(link_failure: str) -> Unavailable:
     return Unavailable(
-        f'no Holdfast node runs on this machine ({link_failure}): start one with "holdfast dev", '
-        "or name the nodes of your cluster in connect() or in HOLDFAST_ENDPOINTS",
+        f"cannot connect to a node on this machine ({link_failure}): set your cluster's URLs in "
+        'HOLDFAST_ENDPOINTS or connect(), or start a test cluster with "holdfast dev"',
         code="UNAVAILABLE",
         retryable=True,
     )
