@@ -37,3 +37,12 @@ test("an incomplete check is reported", () => {
   const list = { cluster, total: 0, findings: [], isPartial: true } as unknown as List;
   expect(describeFindings(list, 80)).toContain("Only some locks");
 });
+
+test("a missing member or the quiet time after a restore is not called free of problems", () => {
+  const whole = { voters: 3, reachable: 3, spare: 1, hasLeader: true };
+  const shown = (fields: object): string =>
+    describeFindings({ cluster: whole, total: 0, findings: [], ...fields } as unknown as List, 200);
+  expect(shown({})).toContain("No problems found.");
+  expect(shown({ cluster: { ...whole, reachable: 2, spare: 0 } })).toContain("No other problems");
+  expect(shown({ quietForMs: 9_000 })).toMatch(/no locks for another 9.*\n\nNo other problems/);
+});

@@ -21,6 +21,7 @@ test("a lock is granted when the time is over, and a run cannot be claimed befor
   ]);
   const info = s.result(client.call("lock.inspect", { name: "a" }));
   expect(info).toMatchObject({ holderCount: 0, waiterCount: 1, quietForMs: expect.any(Number) });
+  expect(s.result(client.call("diagnosis.list", {})).quietForMs).toBeGreaterThan(0);
   expect(waits.outcome).toBeNull();
   s.loop.advance(QUIET_MS);
   expect(s.result(waits)).toMatchObject({ name: "a" });

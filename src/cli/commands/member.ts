@@ -216,7 +216,7 @@ async function addMember(context: Context, name: string, options: AddOptions): P
     write(`Start it with an empty data directory:\n  ${shown.map(shellWord).join(" ")}`);
     write(
       "Add --data-dir, and the same --initial-cluster-token and TLS flags that the other " +
-        "members use, including --trusted-ca-file. Use --insecure only if they do.",
+        "members use, including any --trusted-ca-file. Use --insecure only if they do.",
     );
   }
   if (promote !== true) {

@@ -5,6 +5,7 @@ import { formatDuration, type WireResultOf } from "holdfast-protocol";
 import { isoTime, wholeSecond } from "../../cron/index.js";
 import { type CommonOptions, type Context, withContext } from "../context.js";
 import { EXIT } from "../output/exit-codes.js";
+import { describeQuiet } from "../output/holders.js";
 import { printable, terminalColumns, textOf } from "../output/table.js";
 import { type Colour, painted, wrap } from "../output/terminal.js";
 import { preferringQuorum } from "../prefer-quorum.js";
@@ -78,15 +79,19 @@ export function describeCluster({ cluster }: Pick<List, "cluster">): string {
 }
 
 export function describeFindings(list: List, columns = terminalColumns()): string {
-  const { cluster, findings, total } = list;
+  const { cluster, findings, total, quietForMs } = list;
   const shown = findings.slice(0, SHOWN).map(one => describeFinding(one, columns));
   const more =
     total > shown.length ? [`… and ${total - shown.length} more; use --json to see them`] : [];
   const hasQuorum = cluster.hasLeader && reachesMajority(cluster);
-  const none = total === 0 ? [hasQuorum ? "No problems found." : wrap(UNCONFIRMED, columns)] : [];
+  const quiet =
+    quietForMs === undefined ? "" : wrap(`Note: ${describeQuiet(quietForMs)}.`, columns);
+  const isImpaired = quiet !== "" || cluster.reachable < cluster.voters;
+  const fine = isImpaired ? "No other problems found." : "No problems found.";
+  const none = total === 0 ? [hasQuorum ? fine : wrap(UNCONFIRMED, columns)] : [];
   // Do not repeat the cluster summary if a finding about the cluster already includes it.
   const isSaid = shown.length > 0 && findings[0]?.code === "no-majority";
-  const parts = [isSaid ? "" : describeCluster(list), ...none, ...shown, ...more];
+  const parts = [isSaid ? "" : describeCluster(list), quiet, ...none, ...shown, ...more];
   if (list.isPartial === true)
     parts.push(
       "Only some locks, queues and jobs were checked; run holdfast why NAME for any other.",

@@ -214,6 +214,7 @@ export const DiagnosisListResult = record({
       "True if there were too many locks, queues or jobs to check them all. The other findings are complete.",
     ),
   ),
+  quietForMs: Type.Optional(count("After a restore, the time until the cluster grants locks.")),
   lastKnown: Type.Optional(LastKnown),
 });
 

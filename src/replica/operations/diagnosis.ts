@@ -102,6 +102,7 @@ export const list: Handler<"diagnosis.list"> = (call, { limit = DEFAULT_SHOWN })
   withSurvey(call, diagnosed => {
     const { core } = call;
     const { takenMs, isPartial } = diagnosed;
+    const quietForMs = core.quietForMs();
     const seen = core.diagnosis.withMutes(visibleFindings(call, diagnosed));
     const cluster = core.diagnosis.cluster();
     const unreachable = cluster.members.filter(({ awayMs }) => awayMs > 0);
@@ -114,6 +115,7 @@ export const list: Handler<"diagnosis.list"> = (call, { limit = DEFAULT_SHOWN })
         : {}),
       checkedMs: Math.max(0, core.time.nowMs() - takenMs),
       ...(isPartial ? { isPartial } : {}),
+      ...(quietForMs === 0 ? {} : { quietForMs }),
       ...core.diagnosis.lastKnown(),
     });
   });
