@@ -79,6 +79,7 @@ export class Run {
         // On a loaded machine, a call of the preparation may time out.
         if (cause instanceof NodeExited || attempt > 1)
           return { verdict: "FAILED", one: NOTHING, flood: null, note: cause.message };
+        console.warn(`retrying the next row on a new node: ${cause.message}`);
       }
     }
   }

@@ -16,6 +16,7 @@ import { optimizeEarly } from "./early-optimization.js";
 import { describeIgnored } from "./etcd-flags.js";
 import { etcdVariableOf } from "./etcd-variables.js";
 import { type Flags, parseServe } from "./flags.js";
+import { heapBytes } from "./heap.js";
 import { fileWriterTo, LogWriter, writerTo } from "./log-writer.js";
 import { EMPTY_MEMBER_LIST, rejectLostSettings, rejectMovedDirectory } from "./lost-settings.js";
 import { rejectMisplacedMember } from "./misplaced-member.js";
@@ -26,6 +27,7 @@ import { namesMembers, readSources, type Sources, withOrigin } from "./sources.j
 import { asError, isJournal, notifyStarted, withPriority } from "./systemd.js";
 import { unusedPeerCrl } from "./tls/settings.js";
 import { dropEmpty } from "./variables.js";
+import { limitYoungGeneration } from "./young-generation.js";
 
 /** Read before `dropEmpty` deletes the variable. */
 const hasEmptyVariable = process.env.HOLDFAST_INITIAL_CLUSTER?.trim() === "";
@@ -167,6 +169,7 @@ async function run(sources: Sources): Promise<void> {
   if (isNew && hasEmptyVariable && !namesMembers(given)) logger.warn(EMPTY_MEMBER_LIST);
   for (const variable of sources.unknownVariables)
     logger.warn({ variable }, `unknown environment variable ${variable}`);
+  limitYoungGeneration(heapBytes());
   try {
     node = await startNode(configuration, logger);
   } catch (error) {
