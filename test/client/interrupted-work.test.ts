@@ -147,6 +147,18 @@ test("an item that cannot be decoded is logged if onError fails on its missing v
   expect(log.join()).toContain("cannot be decoded");
 });
 
+test("an item that cannot be decoded is logged if an async onError rejects", async () => {
+  const t = await begin();
+  const log: string[] = [];
+  const hf = t.connect({ logger: { warn: line => log.push(line) } });
+  await hf.call("queue.push", { name: "jobs", value: "{" });
+  const queue = hf.queue<{ id: string }>("jobs");
+  await t.until(
+    queue.work(() => {}, { untilEmpty: true, onError: async (_, { value }) => value.id }),
+  );
+  expect(log.join()).toContain("cannot be decoded");
+});
+
 test("a handler that close() stops through its own lock is not acknowledged", async () => {
   const t = await begin();
   const hf = t.connect();

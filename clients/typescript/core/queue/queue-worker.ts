@@ -274,12 +274,8 @@ export class QueueWorker<T> {
       this.#warn(error, item);
       return;
     }
-    try {
-      onError(error, item);
-    } catch {
-      // An exception in a callback must neither stop the worker nor hide the failure.
-      this.#warn(error, item);
-    }
+    // A callback that throws or rejects must neither stop the worker nor hide the failure.
+    new Promise(resolve => resolve(onError(error, item))).catch(() => this.#warn(error, item));
   }
 
   /** Prints a warning, because without `onError` the user would not learn why items are retried. */
