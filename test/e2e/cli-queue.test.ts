@@ -333,3 +333,12 @@ test("an item's error contains the masked last line of standard error", async ()
   const { out } = await run("queue", "items", "cards", "--dead", "--json");
   expect(out).toContain('"CMD exited with 65: card expired token=***"');
 });
+
+test("an item's error contains the message of a stack trace", async () => {
+  await post("/v1/queue/configure", { name: "traces", maxAttempts: 1 });
+  await pushItem("traces", "1");
+  const program = [process.execPath, "-e", "throw new Error('card expired')"];
+  await run("queue", "work", "traces", "--until-empty", "--", ...program);
+  const { out } = await run("queue", "items", "traces", "--dead", "--json");
+  expect(out).toContain('"CMD exited with 1: Error: card expired"');
+});

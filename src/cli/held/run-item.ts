@@ -1,7 +1,8 @@
 /** Runs CMD once for one item of `queue work -- CMD`, with the item's value on standard input. */
 import type { Socket } from "node:net";
 import type { Item } from "holdfast-client";
-import { Capture, firstBytes, plainText, withoutSecrets } from "../job/capture.js";
+import { Capture, plainText, withoutSecrets } from "../job/capture.js";
+import { usefulPart } from "../job/note.js";
 import { inEnvironment } from "./child.js";
 import { type ClaimedRun, runClaimed } from "./run-claimed.js";
 import type { RunEnd } from "./runner.js";
@@ -9,7 +10,7 @@ import type { RunEnd } from "./runner.js";
 const MAX_LINE_BYTES = 300;
 
 interface ItemEnd extends RunEnd {
-  /** The masked last line of standard error if CMD has failed, or "". */
+  /** The masked last line or exception message of standard error if CMD has failed, or "". */
   readonly lastError: string;
 }
 
@@ -54,6 +55,5 @@ export async function runForItem(
   if (end === null) return null;
   await capture.drain();
   const errors = end.code === 0 ? "" : withoutSecrets(plainText(capture.errors.text), env);
-  const line = errors.trimEnd().split("\n").at(-1) ?? "";
-  return { ...end, lastError: firstBytes(line.replaceAll("\t", " ").trim(), MAX_LINE_BYTES) };
+  return { ...end, lastError: usefulPart(errors, MAX_LINE_BYTES, 1) };
 }

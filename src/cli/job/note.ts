@@ -43,13 +43,16 @@ function fromLastError(lines: readonly string[]): string[] {
 const joined = (lines: readonly string[]): string =>
   lines.map(line => line.replaceAll("\t", " ").trim()).join(" | ");
 
-/** Returns one line of at most `maxBytes` in UTF-8. `errors` contains no control characters. */
-export function usefulPart(errors: string, maxBytes: number): string {
+/**
+ * Returns one line of at most `maxBytes` in UTF-8. `errors` contains no control characters. If
+ * `errors` contains no stack trace, the result consists of its last `lastLines` lines.
+ */
+export function usefulPart(errors: string, maxBytes: number, lastLines = MAX_LINES): string {
   const lines = errors.split("\n").filter(line => line.trim() !== "");
   const error = fromLastError(lines);
   if (error.length === 0) {
     const own = lines.filter(line => !NOISE.test(line));
-    return lastBytes(joined((own.length > 0 ? own : lines).slice(-MAX_LINES)), maxBytes);
+    return lastBytes(joined((own.length > 0 ? own : lines).slice(-lastLines)), maxBytes);
   }
   // The program may have survived that error, so its last lines are kept too.
   const shown =
