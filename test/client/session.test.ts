@@ -498,3 +498,19 @@ describe("closing while the lease is still requested", () => {
     expect(cluster.loop.turn(Number.MAX_SAFE_INTEGER)).toBe(false);
   });
 });
+
+test("a release that fails after its retry has timed out causes no unhandled rejection", async () => {
+  const client = connect();
+  const releases: FakeRequest[] = [];
+  cluster.scripts["lock.release"] = request => void releases.push(request);
+  const held = await cluster.outcome(client.lock("x").acquire());
+  for (const _attempt of [1, 2]) {
+    const fate = watchFate(held.release({ timeoutMs: 100 }));
+    await cluster.advance(200);
+    expect(fate.error).toMatchObject({ outcome: "unknown" });
+  }
+  releases[0]?.fail("PERMISSION_DENIED");
+  await cluster.advance(100);
+  await new Promise(setImmediate);
+  expect([releases.length, unhandled]).toEqual([1, []]);
+});

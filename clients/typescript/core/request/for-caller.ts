@@ -15,8 +15,8 @@ import {
 
 /**
  * Returns a promise that rejects with a copy of `error`. Return it, or pass it to the `resolve` of
- * a pending promise. Do not attach other handlers, because V8 only follows a promise with a single
- * successor.
+ * a pending promise; otherwise the rejection is unhandled. Do not attach other handlers, because V8
+ * only follows a promise with a single successor.
  */
 export async function rejectionOf(error: unknown): Promise<never> {
   // `resolve` links the two promises in a microtask that runs between these two awaits.

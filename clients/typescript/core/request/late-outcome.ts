@@ -23,7 +23,11 @@ export function lateOutcome(
   return new Promise(resolve => {
     const reject = (error: unknown): void => resolve(rejectionOf(error));
     const stops: (() => void)[] = [];
+    let isOver = false;
     const end = (settle: () => void): void => {
+      // A settled promise ignores `rejectionOf`, whose rejection would then be unhandled.
+      if (isOver) return;
+      isOver = true;
       for (const stop of stops) stop();
       settle();
     };
