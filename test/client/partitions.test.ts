@@ -67,3 +67,13 @@ test("a lost lease is logged once, and the worker gets its partitions back", asy
   await t.until(Promise.all([hf.close(), work]));
   expect(warnings).toEqual([expect.stringContaining("partitions of s: joining again")]);
 });
+
+test("a failure is logged if an async onError rejects", async () => {
+  const t = await begin();
+  const warnings: string[] = [];
+  const hf = t.connect({ logger: { warn: line => warnings.push(line) } });
+  const fail = (): Promise<void> => Promise.reject(new Error("boom"));
+  void hf.partitions("s", { count: 1 }).work(fail, { onError: fail });
+  await t.advance(500);
+  expect(warnings).toEqual([expect.stringContaining("boom")]);
+});

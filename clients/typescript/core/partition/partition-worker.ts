@@ -3,7 +3,7 @@
  * the locks. A worker is a member under one lease at a time, and joins again only after all of its
  * functions have returned, so that a partition never has two functions in one worker.
  */
-import { onAbort } from "../base/callbacks.js";
+import { callOr, onAbort } from "../base/callbacks.js";
 import { pause } from "../base/pause.js";
 import { detailOf, messageOf } from "../base/thrown.js";
 import { asIs, type ClientContext } from "../context.js";
@@ -203,13 +203,16 @@ export class PartitionWorker {
 
   #report(error: unknown, held: HeldPartition): void {
     const { onError } = this.#settings;
+    if (onError === undefined) this.#warn(error, held);
+    else
+      callOr(
+        () => onError(error, held),
+        () => this.#warn(error, held),
+      );
+  }
+
+  #warn(error: unknown, held: HeldPartition): void {
     const { platform } = this.#context;
-    try {
-      onError?.(error, held);
-      if (onError !== undefined) return;
-    } catch {
-      // An exception in a callback must neither stop the worker nor hide the failure.
-    }
     if (error instanceof StuckError) platform.warn?.(error.message);
     else if (this.#mayWarn("failure"))
       platform.warn?.(

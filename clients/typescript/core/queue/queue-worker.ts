@@ -4,7 +4,7 @@
  */
 
 import { isSignal } from "../arguments.js";
-import { onAbort } from "../base/callbacks.js";
+import { callOr, onAbort } from "../base/callbacks.js";
 import { detailOf, messageOf } from "../base/thrown.js";
 import type { ClientContext } from "../context.js";
 import { HoldfastError, LockLostError, StuckError } from "../errors.js";
@@ -270,12 +270,12 @@ export class QueueWorker<T> {
   #report(error: unknown, item: ClaimedItem<T>): void {
     if (!this.#failures.has(item)) this.#failures.set(item, { error });
     const { onError } = this.#options;
-    if (onError === undefined) {
-      this.#warn(error, item);
-      return;
-    }
-    // A callback that throws or rejects must neither stop the worker nor hide the failure.
-    new Promise(resolve => resolve(onError(error, item))).catch(() => this.#warn(error, item));
+    if (onError === undefined) this.#warn(error, item);
+    else
+      callOr(
+        () => onError(error, item),
+        () => this.#warn(error, item),
+      );
   }
 
   /** Prints a warning, because without `onError` the user would not learn why items are retried. */
