@@ -44,6 +44,27 @@ func TestLossIsLoggedWithItsContextEvenIfTheHolderFindsItFirst(t *testing.T) {
 	}
 }
 
+func TestHandlerThatIgnoresTheEndOfTheDrainIsLogged(t *testing.T) {
+	c, ctx, name, warnings := connectWithWarnings(t)
+	queue := NewQueue[int](c, name)
+	must(queue.Push(ctx, 1))
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	finish := make(chan struct{})
+	result := background(func() error {
+		return queue.Work(ctx, func(context.Context, *Item[int]) error {
+			stop()
+			<-finish
+			return nil
+		}, Drain(0), WorkerTTL(15*time.Second))
+	})
+	func() {
+		defer close(finish)
+		wantEqual(t, "the request ID of the record", receive[any](t, warnings), "A")
+	}()
+	wantEqual(t, "the result of Work", receive(t, result), nil)
+}
+
 func TestEmptyPushOptionsCauseOneWarningEach(t *testing.T) {
 	c, ctx, name, warnings := connectWithWarnings(t)
 	must(NewQueue[int](c, name).PushAll(ctx, []int{1, 2, 3}, Group(""), Dedupe("", time.Hour)))

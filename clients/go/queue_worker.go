@@ -96,12 +96,33 @@ func (w *queueWorker[T]) claimItems() error {
 }
 
 func (w *queueWorker[T]) drainItems() error {
+	drained, stop := context.WithCancel(w.c.closing) // Close reports the remaining handlers itself.
+	defer stop()
+	defer context.AfterFunc(w.working, func() {
+		if sleep(drained, max(w.session.margin, closeWithin)) {
+			w.logUndrained()
+		}
+	})()
 	for running := w.count(); running > 0; running = w.count() {
 		if err := w.awaitHandler(context.Background(), running); err != nil {
 			return err
 		}
 	}
 	return w.awaitAll()
+}
+
+// logUndrained names the items whose handlers have ignored the end of the drain time.
+func (w *queueWorker[T]) logUndrained() {
+	w.mu.Lock()
+	running := maps.Clone(w.running)
+	w.mu.Unlock()
+	for item, stuck := range running {
+		if !stuck {
+			w.c.settings.Logger.ErrorContext(item.logValues(), "holdfast: a function is stuck: it is "+
+				"still running after the drain time, and keeps its item until it returns or the "+
+				"client is closed", "queue", item.name, "id", item.ID, "attempt", item.Attempt)
+		}
+	}
 }
 
 func (w *queueWorker[T]) count() int {
