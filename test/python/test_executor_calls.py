@@ -190,7 +190,7 @@ def test_a_deposed_leader_campaigns_only_after_its_thread(run, monkeypatch, capl
 
 
 @pytest.mark.parametrize("call", [limited(in_executor), run_in_threadpool])
-def test_a_hanging_thread_keeps_its_slot_and_fails_the_worker(run, monkeypatch, call):
+def test_a_hanging_thread_keeps_its_slot_and_fails_the_worker(run, monkeypatch, caplog, call):
     monkeypatch.setattr(tenancy.Tenancy, "stop_within", 0.05)
     monkeypatch.setattr(worker, "STUCK_TTLS", 0.001)
 
@@ -201,5 +201,6 @@ def test_a_hanging_thread_keeps_its_slot_and_fails_the_worker(run, monkeypatch, 
         with pytest.raises(Stuck):
             await queue.work(lambda _item: call(blocking), until_empty=True)
         assert blocking.calls == 1
+        assert "restart the process" in caplog.text
 
     run(main)

@@ -130,10 +130,13 @@ class Worker(BaseWorker[tuple[Item, Attempt]]):
             await self._change.wait()
         elif not await wait_for(self._change, STUCK_TTLS * self._session.ttl / 1000):
             ids = ", ".join(dict.fromkeys(str(item.id) for item, _ in self._running.values()))
-            raise Stuck(
+            error = Stuck(
                 f"all handlers of queue {self._queue.name} are stuck, although their claims have "
                 f"ended (items {ids}); restart the process"
             )
+            # `asyncio.run` waits for hanging executor threads before it lets the error escape.
+            log.error("%s", error)
+            raise error
 
     async def _start(self, item: Item) -> None:
         # The response may have arrived so late that another worker already has the item.
