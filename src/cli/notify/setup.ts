@@ -192,7 +192,11 @@ export function takeDestination(
   if (url !== undefined && file !== undefined)
     throw misuseError("the webhook is given both as a URL and as a file; give only one of them");
   const text = (file === undefined ? url : readUrlFile(file))?.trim();
-  if (text === undefined) return null;
+  if (text === undefined) {
+    if (common.heartbeat !== undefined)
+      announce("warning", `the heartbeat is not sent without a webhook; set ${FILE_VARIABLE}`);
+    return null;
+  }
   const webhook = takeUrl(text, "the webhook's URL", announce);
   const identity = webhook.href;
   const format = options.format === undefined ? formatOf(webhook) : FORMATS[options.format];
