@@ -232,6 +232,7 @@ test("seq prints the same number for the same key, as HTTP does", async () => {
   expect((await run("seq", "keyed", "--key", "é")).out).toBe("1\n");
   expect(await post("/v1/sequence/next", { name: "keyed", key: "é" })).toMatchObject({ first: 1 });
   expect((await run("seq", "keyed", "--for-key", "é", "--keep", "90d")).out).toBe("1\n");
+  expect((await run("seq", "keyed", "--for-key", "M\ufffdller")).err).toContain("not valid UTF-8");
   expect(await run("seq", "keyed", "--key", "")).toMatchObject({ code: 2, out: "" });
   const tls = await run("seq", "keyed", "--cert", "none.crt", "--key", "none.key");
   expect(tls.err).toContain("with the key in none.key");

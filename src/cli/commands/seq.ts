@@ -68,6 +68,9 @@ function problemOf(
     return "only one of --count, --peek, --set, --drop and --list can be used";
   if (key === undefined) return keep === undefined ? null : "--keep needs --for-key KEY";
   if (key === "") return "the key must not be empty";
+  // Node replaces invalid bytes in arguments, so different keys would share a number.
+  if (key.includes("\ufffd"))
+    return "the key is not valid UTF-8; convert it, for example with iconv";
   return (peek ?? set ?? drop ?? list) === undefined
     ? null
     : "a key cannot be used with --peek, --set, --drop or --list";
