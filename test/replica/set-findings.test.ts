@@ -107,6 +107,25 @@ it("a crash loop does not hide partitions without an owner", () => {
   expect(w.findings()).toMatchObject([{ code: "no-owner" }]);
 });
 
+it("owners that crash repeatedly cause a warning until an owner survives", () => {
+  const w = new Fleet();
+  const start = (lease: string): void => {
+    w.do("partition.join", { name, count, lease });
+    for (let index = 0; index < count; index++) w.hold(`feeds/${index}`, lease);
+  };
+  for (let crashes = 0; crashes < 5; crashes++) {
+    expect(w.findings()).toEqual([]);
+    start(w.do("lease.grant", { ttlMs: 15_000, owner: "a" }).lease);
+    while (w.do("partition.inspect", { name }).workers.length > 0) w.pass(5_000);
+  }
+  start(w.alive("b"));
+  expect(w.findings()).toMatchObject([
+    { code: "holder-silent", severity: "warning", summary: expect.stringContaining("crashing") },
+  ]);
+  w.pass(2 * MINUTE);
+  expect(w.findings()).toEqual([]);
+});
+
 it("a client outside the set that keeps partitions causes one finding", () => {
   const w = new Fleet();
   const lease = w.join("a");

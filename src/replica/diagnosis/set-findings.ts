@@ -28,6 +28,11 @@ const BRIEF_HOLD_MS = 10_000;
 const HAND_OVER_MS = 3_600_000;
 /** A silent owner needs no operator if its lease expires within this time. */
 const SOON_MS = 30_000;
+/** A crash loop is this many consecutive expiries of one partition within `CRASH_LOOP_MS`. */
+const CRASHES = 5;
+const CRASH_LOOP_MS = 600_000;
+/** A crash loop is over after this time without an expiry. */
+const RECOVERED_MS = 120_000;
 const MAX_RANGES = 10;
 
 /** Whether the lock is a partition for which nothing is declared. */
@@ -61,11 +66,18 @@ export function examineSet(
   const unowned: number[] = [];
   const ofSilent: SilentOwner[] = [];
   const blocked: Held[] = [];
+  const crashing: number[] = [];
+  let crashingSinceMs = moment.wallMs;
   const firstSeenMs = Math.min(before?.observedWallMs ?? moment.wallMs, moment.wallMs);
   let observedWallMs: number | null = null;
   let freedMs = moment.wallMs;
   for (let index = 0; index < count; index++) {
     const facts = lockFacts(state, partitionLock(name, index));
+    const firstCrashMs = crashLoopStartMs(state, moment, facts.name);
+    if (firstCrashMs !== null) {
+      crashing.push(index);
+      crashingSinceMs = Math.min(crashingSinceMs, firstCrashMs);
+    }
     if (isHeld(facts)) {
       const lastKeepAlive = silent.get(facts.holder.lease);
       if (lastKeepAlive !== undefined) ofSilent.push({ ...lastKeepAlive, facts });
@@ -80,6 +92,7 @@ export function examineSet(
   const sinceMs = moment.wallMs - Math.min(freedMs, observedWallMs ?? freedMs);
   const found = [
     sinceMs < NO_OWNER_MS || moment.isQuiet ? null : noOwner(state, moment, set, unowned, sinceMs),
+    crashingOwners(moment, name, crashing, moment.wallMs - crashingSinceMs),
     silentOwners(moment, name, ofSilent),
     blockedMoves(moment, name, blocked),
   ].filter(one => one !== null);
@@ -91,6 +104,45 @@ export function examineSet(
 function ownedUntilMs(state: ReadonlyState, lock: string): number | null {
   const last = state.lockQueues.get(lock)?.recent()[0];
   return last?.held && last.endedMs - last.sinceMs >= BRIEF_HOLD_MS ? last.endedWallMs : null;
+}
+
+/**
+ * Returns the wall time of the first of the lock's last `CRASHES` expiries, or null if its owners
+ * survive. A dead owner keeps the lock for its TTL, so a crash loop rarely leaves the lock free.
+ */
+function crashLoopStartMs(state: ReadonlyState, { wallMs }: Moment, lock: string): number | null {
+  const grants = state.lockQueues.get(lock)?.recent() ?? [];
+  const last = grants[0];
+  const first = grants[CRASHES - 1];
+  if (last === undefined || first === undefined) return null;
+  if (wallMs - last.endedWallMs >= RECOVERED_MS) return null;
+  if (last.endedWallMs - first.endedWallMs > CRASH_LOOP_MS) return null;
+  const haveExpired = grants.slice(0, CRASHES).every(({ reason }) => reason === "expired");
+  return haveExpired ? first.endedWallMs : null;
+}
+
+function crashingOwners(
+  moment: Moment,
+  name: string,
+  partitions: readonly number[],
+  sinceMs: number,
+): Finding | null {
+  if (partitions.length === 0) return null;
+  return {
+    kind: "partitions",
+    name,
+    code: "holder-silent",
+    severity: "warning",
+    ...stated(
+      `The owners of ${plural(partitions.length, "partition")} keep crashing or freezing.`,
+      `The leases of the last ${CRASHES} owners have expired. Affected: ${formatRanges(partitions, MAX_RANGES)}.`,
+    ),
+    sinceMs,
+    waitingCount: 0,
+    advice:
+      "Check the workers' logs for crashes, and check that the workers can reach the cluster.",
+    ...command(moment, "partitions", "show", name),
+  };
 }
 
 function noOwner(
