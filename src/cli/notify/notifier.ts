@@ -23,6 +23,7 @@ import { ReplacementWatch } from "./replacement.js";
 import { NOTIFY_PREFIX, Store } from "./store.js";
 import { survey, unavailable } from "./survey.js";
 import { withUnrepeated } from "./unrepeated.js";
+import { Visibility } from "./visibility.js";
 
 const POLL_MS = 5_000;
 /** The timeout of each call. A long `--timeout` must not delay the report of an outage. */
@@ -96,6 +97,7 @@ export class Notifier {
   readonly #store: Store;
   readonly #replacement: ReplacementWatch;
   readonly #delivery: Delivery;
+  readonly #visibility: Visibility;
   #candidacy: Candidacy | null = null;
   #outage: Outage | null = null;
   /** The token of this notifier's last term, until another notifier is seen to lead. */
@@ -114,6 +116,7 @@ export class Notifier {
     this.#store = new Store(options.client, options.group);
     this.#replacement = new ReplacementWatch(this.#store, options.clock);
     this.#delivery = new Delivery(options.channel, options.clock, options.announce);
+    this.#visibility = new Visibility(options.announce);
   }
 
   /** Resolves after `signal` has fired and another notifier can take over. */
@@ -162,11 +165,12 @@ export class Notifier {
     this.#candidacy ??= this.#campaign();
     const candidacy = this.#candidacy;
     if (isDenial(error)) throw error;
-    const { client, channel, owner } = this.#options;
+    const { client, channel, owner, only } = this.#options;
     candidacy.clusterId ??= (await client.call("cluster.status", {}, calls)).clusterId;
     channel.clusterId = candidacy.clusterId;
     await this.#replacement.check(candidacy.clusterId, calls);
     const leader = await client.election(this.#store.election).leader(calls);
+    await this.#visibility.check({ client, only, calls });
     if (candidacy.leadership !== undefined) {
       await this.#lead(candidacy, candidacy.leadership, calls);
     } else {
@@ -183,7 +187,6 @@ export class Notifier {
       this.#sayOnce("role", "standby", `standing by, because ${leader.value} sends the messages`);
     }
     this.#said.delete("fault");
-    if (!this.#hasWorked) await this.#warnOfHiddenNames(calls);
     this.#hasWorked = true;
   }
 
@@ -212,19 +215,6 @@ export class Notifier {
   #withdraw(): void {
     void this.#candidacy?.session.close();
     this.#candidacy = null;
-  }
-
-  async #warnOfHiddenNames(calls: CallOptions): Promise<void> {
-    const { client, only, announce } = this.#options;
-    for (const prefix of only) {
-      const error: unknown = await client
-        .call("job.list", { prefix, runs: 0, limit: 1 }, calls)
-        .catch((caught: unknown) => caught);
-      if (!hasCode(error, "PERMISSION_DENIED")) continue;
-      const names = prefix === "" ? "all names" : `all names that begin with ${prefix}`;
-      const effect = "problems with the hidden locks, queues and jobs are not reported";
-      announce("warning", `the user lacks the read permission for ${names}, so ${effect}`);
-    }
   }
 
   async #lead(candidacy: Candidacy, leadership: Leadership, calls: CallOptions): Promise<void> {
@@ -297,7 +287,8 @@ export class Notifier {
       reason: "",
     };
     if (isFault(error)) {
-      const reason = error instanceof HoldfastError ? explained(error).message : String(error);
+      const cause = error instanceof HoldfastError ? explained(error) : error;
+      const reason = cause instanceof Error ? cause.message : String(cause);
       trouble = { kind: "fault", reason };
       this.#sayOnce("fault", "warning", `problems cannot be reported: ${trouble.reason}`);
     }

@@ -5,7 +5,12 @@ afterEach(() => vi.unstubAllEnvs());
 
 test("a heartbeat without a webhook causes a warning that omits its URL", () => {
   const lines: string[] = [];
-  const take = () => takeDestination({}, {}, (_event, text) => void lines.push(text));
+  const take = () =>
+    takeDestination(
+      { url: undefined, file: undefined },
+      {},
+      (_event, text) => void lines.push(text),
+    );
   expect([take(), lines]).toEqual([null, []]);
   vi.stubEnv("HOLDFAST_HEARTBEAT_URL", "https://monitor.invalid/s3cret");
   expect(take()).toBeNull();
