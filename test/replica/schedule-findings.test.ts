@@ -132,6 +132,18 @@ test.each<[string, (s: Story) => unknown, readonly string[], RegExp]>([
     ["run-long"],
     /in progress on web1/,
   ],
+  [
+    "a run that is as long as the slow run a day of hourly runs earlier",
+    s => {
+      const key = s.define().start();
+      s.pass(6 * MINUTE);
+      s.finish(key);
+      for (let n = 0; n < 23; n++) s.run("done");
+      return [s.start(), s.pass(6 * MINUTE)];
+    },
+    [],
+    /in progress/,
+  ],
   ["an external run that has just become due", external, [], /is due/],
   [
     "an external run that started",

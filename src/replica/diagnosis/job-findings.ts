@@ -11,7 +11,7 @@ import { runText } from "./runs.js";
 /** The number of runs needed to predict the next run. */
 const FEWEST_RUNS = 4;
 /** The number of runs that are always examined. Older runs are read only to confirm a silence. */
-export const RECENT_RUNS = 9;
+const RECENT_RUNS = 9;
 const ALL_RUNS = 1_024;
 /**
  * A silence may exceed the longest earlier silence by this fraction or by `MIN_LATE_MS`, whichever

@@ -3,7 +3,7 @@ import { formatDuration, plural } from "holdfast-protocol";
 import { isManual, type JobRun } from "../../state/index.js";
 import { timetableOf } from "../jobs/timetable.js";
 import { type Finding, quotedCommand } from "./finding.js";
-import { FEWEST_SUCCESSES, lastAttempts, longestUsualMs, RECENT_RUNS } from "./job-findings.js";
+import { FEWEST_SUCCESSES, lastAttempts, longestUsualMs } from "./job-findings.js";
 import { type JobSubject, jobFinding, jobTime, noteText, onHost, since } from "./job-subject.js";
 import { runText } from "./runs.js";
 
@@ -11,6 +11,8 @@ const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
 /** A worker has this long after `maxRun` to stop the work and report the failure. */
 const STOPPING_MS = 300_000;
+/** These records cover a day of an hourly job, which may have one slow run each day. */
+const COMPARED_RUNS = 32;
 /** The share of skipped runs is taken from this many records, and needs `FEWEST_SKIPS`. */
 const COUNTED_RUNS = 12;
 const FEWEST_SKIPS = 3;
@@ -25,9 +27,12 @@ export function longRunFinding(subject: JobSubject): Finding | null {
   const { moment, job, runs } = subject;
   const open = job.open.find(({ claimedBy }) => claimedBy !== "nobody");
   if (open === undefined) return null;
-  const [run, ...earlier] = lastAttempts(runs(RECENT_RUNS, open.slot + 1));
+  const [run] = lastAttempts(runs(1, open.slot + 1));
   if (run?.state !== "running" || run.stopping !== undefined) return null;
   const { slot, heldMs = 0 } = run;
+  // No norm is shorter, so most runs need no look at the history.
+  if (heldMs < longestUsualMs([])) return null;
+  const earlier = lastAttempts(runs(COMPARED_RUNS, open.slot));
   const usual = earlier.flatMap(one => (one.state === "done" ? (one.heldMs ?? []) : []));
   const norm = normsOf(subject, slot, usual).find(({ limitMs }) => heldMs >= limitMs);
   if (norm === undefined) return null;
