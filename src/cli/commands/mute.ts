@@ -104,7 +104,11 @@ export function expectCommand(): Command {
     .argument("<kind>", "lock, election or queue")
     .argument("<name>")
     .option("--hold <duration>", "longest normal time to hold the lock or one item", upToAYear)
-    .option("--wait <duration>", "longest normal wait of an item for a worker", upToAYear)
+    .option(
+      "--wait <duration>",
+      "longest normal wait of an item for a worker or its retries",
+      upToAYear,
+    )
     .addOption(
       new Option("--permanent", "the lock should always be held; waiters are standbys").conflicts(
         "hold",

@@ -227,7 +227,9 @@ const expected = {
     flag("For a lock: it should always have a holder, and its waiters are standbys."),
   ),
   waitMs: Type.Optional(
-    DurationMs("For a queue: the longest normal time for which a ready item waits for a worker."),
+    DurationMs(
+      "For a queue: the longest normal time for which an item waits for a worker, or for its retries.",
+    ),
   ),
 };
 const Expected = record(expected, "What users have declared to be normal.");

@@ -5,6 +5,7 @@ import {
   lastWorkedMs,
   type QueueItem,
   type ReadonlyState,
+  retryingSinceMs,
   usualOf,
   type WorkQueueView,
 } from "../../state/index.js";
@@ -37,7 +38,10 @@ export function workerFindings(
   const stuck = claims === undefined ? null : stuckWorker(state, moment, queue, claims);
   if (queue.settings.paused || moment.isQuiet || stuck?.severity === "warning")
     return stuck === null ? [] : [stuck];
-  const slow = withoutWorker(state, moment, queue) ?? oldBacklog(state, moment, queue);
+  const slow =
+    withoutWorker(state, moment, queue) ??
+    longRetries(state, moment, queue) ??
+    oldBacklog(state, moment, queue);
   return [stuck, slow].filter(one => one !== null);
 }
 
@@ -65,6 +69,27 @@ function withoutWorker(state: ReadonlyState, moment: Moment, queue: WorkQueueVie
     advice:
       "Start a worker, or find out why the workers are not running. If the queue is drained on a schedule, use holdfast expect.",
     ...command(moment, "queue", "items", name),
+  };
+}
+
+/** Items that are retried without end never die, and need not have other items behind them. */
+function longRetries(state: ReadonlyState, moment: Moment, queue: WorkQueueView): Finding | null {
+  const { name, counts, hasGroups } = queue;
+  const declaredMs = expectationOf(state, "queue", name)?.waitMs ?? 0;
+  const waitedMs = moment.nowMs - (retryingSinceMs(state, name) ?? moment.nowMs);
+  if (declaredMs === 0 || waitedMs <= declaredMs) return null;
+  return {
+    kind: "queue",
+    name,
+    code: "backlog-old",
+    severity: "warning",
+    cause:
+      `An item keeps failing or being returned. It has waited ${formatDuration(waitedMs)} for ` +
+      `its retries, but at most ${formatDuration(declaredMs)} is expected.`,
+    sinceMs: waitedMs - declaredMs,
+    waitingCount: counts.ready + counts.blocked,
+    advice: "Check the errors, and fix their cause. The items are retried automatically.",
+    ...command(moment, "queue", hasGroups ? "groups" : "items", name),
   };
 }
 

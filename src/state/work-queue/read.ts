@@ -244,3 +244,9 @@ export const nextInSequence = (state: ReadonlyState, name: string): number =>
 /** Returns when a claim of the queue last ended, or 0 if this node does not know. */
 export const lastWorkedMs = (state: ReadonlyState, name: string): number =>
   state.workQueues.get(name)?.lastWorkedMs ?? 0;
+
+/** Returns the start of the longest wait for retries that this node knows, or null if none waits. */
+export function retryingSinceMs({ workQueues }: ReadonlyState, name: string): number | null {
+  const queue = workQueues.get(name);
+  return queue === undefined ? null : workQueues.retryWaits.earliestMs(queue.number);
+}

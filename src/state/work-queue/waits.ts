@@ -5,26 +5,9 @@
 import { KeyMap } from "../kv/key-map.js";
 import { itemKey, joinedMs, type QueueItem, stateOf } from "./item.js";
 
-/** Returns null if the item is not waiting. Reaching the front of a group does not end a wait. */
-function waitingSinceMs(item: QueueItem | null): number | null {
-  if (item === null) return null;
-  const state = stateOf(item);
-  if (state !== "ready" && state !== "blocked") return null;
-  return item.group !== "" && item.attempt === 0 ? joinedMs(item) : item.sinceMs;
-}
-
-export class Waits {
-  /** The number of ready and blocked items, by queue and by the start of their wait. */
+/** The number of items, by queue and by the start of their wait. */
+class WaitStarts {
   readonly #counts = new KeyMap<number>();
-
-  /** `prev` and `item` have the same meaning as in `WorkQueues.put`. */
-  put(queue: number, prev: QueueItem | null, item: QueueItem | null): void {
-    const fromMs = waitingSinceMs(prev);
-    const toMs = waitingSinceMs(item);
-    if (fromMs === toMs) return;
-    if (fromMs !== null) this.#count(itemKey(queue, fromMs), -1);
-    if (toMs !== null) this.#count(itemKey(queue, toMs), 1);
-  }
 
   /** The cluster time at which the longest wait began, or null if no item is waiting. */
   earliestMs(queue: number): number | null {
@@ -35,9 +18,57 @@ export class Waits {
     return ms;
   }
 
-  #count(key: string, by: 1 | -1): void {
+  protected count(queue: number, startMs: number, by: 1 | -1): void {
+    const key = itemKey(queue, startMs);
     const count = (this.#counts.get(key) ?? 0) + by;
     if (count === 0) this.#counts.delete(key);
     else this.#counts.set(key, count);
+  }
+}
+
+/** Returns null if the item is not waiting. Reaching the front of a group does not end a wait. */
+function waitingSinceMs(item: QueueItem | null): number | null {
+  if (item === null) return null;
+  const state = stateOf(item);
+  if (state !== "ready" && state !== "blocked") return null;
+  return item.group !== "" && item.attempt === 0 ? joinedMs(item) : item.sinceMs;
+}
+
+/** The waits of ready and blocked items. */
+export class Waits extends WaitStarts {
+  /** `prev` and `item` have the same meaning as in `WorkQueues.put`. */
+  put(queue: number, prev: QueueItem | null, item: QueueItem | null): void {
+    const fromMs = waitingSinceMs(prev);
+    const toMs = waitingSinceMs(item);
+    if (fromMs === toMs) return;
+    if (fromMs !== null) this.count(queue, fromMs, -1);
+    if (toMs !== null) this.count(queue, toMs, 1);
+  }
+}
+
+/** A delayed push has no place yet, so this excludes items that have never been claimed. */
+const awaitsRetry = (item: QueueItem): boolean => item.place > 0 && stateOf(item) === "delayed";
+
+/**
+ * The waits of items that have failed or were returned with a delay. Such a wait includes the
+ * item's earlier delays, but not its attempts. Snapshots omit the earlier delays, so the result
+ * can differ between nodes, and no command may depend on it.
+ */
+export class RetryWaits extends WaitStarts {
+  /** The total of each item's finished delays, by item id. */
+  readonly #earlierMs = new Map<number, number>();
+
+  /** `prev` and `item` have the same meaning as in `WorkQueues.put`. */
+  put(queue: number, prev: QueueItem | null, item: QueueItem | null): void {
+    const { id } = (item ?? prev) as QueueItem;
+    let earlierMs = this.#earlierMs.get(id) ?? 0;
+    if (prev !== null && awaitsRetry(prev)) {
+      this.count(queue, prev.sinceMs - earlierMs, -1);
+      earlierMs += (item ?? prev).sinceMs - prev.sinceMs;
+    }
+    if (item !== null && awaitsRetry(item)) this.count(queue, item.sinceMs - earlierMs, 1);
+    if (earlierMs === 0) return;
+    if (item === null || item.dead) this.#earlierMs.delete(id);
+    else this.#earlierMs.set(id, earlierMs);
   }
 }

@@ -13,7 +13,7 @@ import { Deaths } from "./deaths.js";
 import { itemBytes, itemKey, type QueueItem, stateOf } from "./item.js";
 import { type ClaimBatch, capacityOf, NO_RATE, rateBytes, rateDeadlineMs } from "./rate.js";
 import { DEFAULT_SETTINGS, isDefault, type QueueSettings } from "./settings.js";
-import { Waits } from "./waits.js";
+import { RetryWaits, Waits } from "./waits.js";
 import { IdQueue, type QueuePause, type QueueRecord, WorkQueue } from "./work-queue.js";
 
 /** A dedupe key that is taken. Immutable. */
@@ -59,6 +59,7 @@ export class WorkQueues {
   readonly dead = new KeyMap<number>();
   readonly deaths = new Deaths();
   readonly waits = new Waits();
+  readonly retryWaits = new RetryWaits();
   /** Ids of delayed items, by the items' keys. */
   readonly delayed = new KeyMap<number>();
   /**
@@ -192,6 +193,7 @@ export class WorkQueues {
     else this.items.set(key, item);
     this.#putClaim(prev, item);
     this.waits.put(queue.number, prev, item);
+    this.retryWaits.put(queue.number, prev, item);
     reschedule(this.due, key, prev?.dueMs, item?.dueMs);
     reschedule(this.dueByWall, key, prev?.atMs, item?.atMs);
     if (item !== null && stateOf(item) === "delayed") this.delayed.set(key, id);

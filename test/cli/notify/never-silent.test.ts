@@ -1,4 +1,5 @@
 /** Whatever goes wrong causes a message or a missed heartbeat. */
+import type { Item } from "holdfast-client";
 import { expect, test } from "vitest";
 import { Channel } from "../../../src/cli/notify/channel.js";
 import { FORMATS } from "../../../src/cli/notify/formats.js";
@@ -223,4 +224,64 @@ test("a partition set causes one message when its last worker has stopped", asyn
   }
   await rig.advance(2 * MINUTE);
   expect(rig.events).toMatchObject([{ code: "no-owner", kind: "partitions", name: "feeds" }]);
+});
+
+test.for<[string, (item: Item<unknown>) => Promise<void>]>([
+  ["keeps failing", () => Promise.reject(new Error("no database"))],
+  ["is always returned", item => item.nack({ outcome: "return", delayMs: 20_000 })],
+])("an item that %s is reported after the declared wait", async ([, handle]) => {
+  const { rig, operator } = await begin();
+  const queue = operator.queue("q");
+  await rig.until(queue.expect({ waitMs: 2 * MINUTE }));
+  await rig.until(queue.configure({ maxAttempts: 100 }));
+  await rig.until(queue.push(1, { group: "g" }));
+  void queue.work(handle, { onError() {} });
+  await rig.advance(100_000);
+  expect(rig.events).toEqual([]);
+  await rig.advance(MINUTE);
+  expect(rig.events).toMatchObject([
+    { code: "backlog-old", cause: expect.stringContaining("retries") },
+  ]);
+});
+
+test("a notifier that loses its permission reports that, and closes no problem", async () => {
+  const { rig, operator } = await begin(0);
+  const [role, user, password] = ["notifier", "notifier", "a password"];
+  await rig.until(operator.call("role.add", { role }));
+  const own = { role, prefix: ".holdfast/notify/", verbs: ["read", "write"] } as const;
+  await rig.until(operator.call("role.grant", own));
+  const grantAll = { role, prefix: "", verbs: ["read"] } as const;
+  await rig.until(operator.call("role.grant", grantAll));
+  await rig.until(operator.call("user.add", { user, password }));
+  await rig.until(operator.call("user.grant", { user, role }));
+  const { client: root } = rig.host(await rig.enableAccessControl(operator, 600 * MINUTE));
+  rig.start({ settleMs: 30_000 }, { user, password });
+  await rig.advance(5_000);
+  await rig.runOnce(root, "report", "failed");
+  await rig.advance(15_000);
+  await rig.until(root.call("role.revoke", { role, prefix: "" }));
+  await rig.advance(5_000);
+  rig.heartbeatsMs.length = 0;
+  await rig.advance(2 * MINUTE);
+  expect(rig.heartbeatsMs).toEqual([]);
+  expect(rig.events).toMatchObject([
+    { code: "run-failed", event: "began" },
+    { code: "unreachable", cause: expect.stringContaining("has lost the read permission") },
+  ]);
+  await rig.until(root.call("role.grant", grantAll));
+  await rig.advance(2 * MINUTE);
+  const ended = rig.events.filter(({ event }) => event === "ended");
+  expect(ended).toMatchObject([{ code: "unreachable" }]);
+  expect(rig.heartbeatsMs).not.toEqual([]);
+});
+
+test("a host whose own messages fail sends no heartbeat", async () => {
+  const { rig } = await begin(0);
+  const hostProblems = { isFailing: true };
+  rig.start({ hostProblems });
+  await rig.advance(MINUTE);
+  expect(rig.heartbeatsMs).toEqual([]);
+  hostProblems.isFailing = false;
+  await rig.advance(10_000);
+  expect(rig.heartbeatsMs).toHaveLength(1);
 });
