@@ -34,6 +34,8 @@ test("the recipe creates a node that serves only its own clients", async () => {
   const [, recipe = ""] =
     /test\/e2e\/tls\.test\.ts runs this -->\s+```sh\n([\s\S]+?)```/.exec(page) ?? [];
   execFileSync("sh", ["-e", "-c", recipe], { cwd: directory, stdio: "pipe" });
+  // Python 3.13 and later verify certificates in this mode.
+  execFileSync("openssl", ["verify", "-x509_strict", "-CAfile", at("ca.crt"), at("n1.crt")]);
 
   const [port, peerPort] = await freePorts(2);
   const url = `https://127.0.0.1:${port}`;
