@@ -17,6 +17,8 @@ const KINDS = [
   "lock settings",
   "scheduled runs",
   "work queues",
+  "partitions",
+  "sequence keys",
 ];
 const GUARANTEES = [...NUMBERED, ...KINDS];
 /** No injected bug removes a limit: the end of each seed checks that nothing is left behind. */
