@@ -245,6 +245,10 @@ function* removePart(
   path: string,
 ): Coroutine<void> {
   if (file === null) return;
-  yield* done(end => file.close(end));
-  yield* done(end => directory.disk.remove(path, end));
+  try {
+    yield* done(end => file.close(end));
+  } finally {
+    // A network file system can report a full disk at the close, when the space is needed most.
+    yield* done(end => directory.disk.remove(path, end));
+  }
 }

@@ -203,6 +203,18 @@ describe("snapshots", () => {
     world.append(storage, { entries: entries(6, 6, 1) });
   });
 
+  it("an aborted snapshot is removed even if closing its file fails", () => {
+    const world = new World();
+    const storage = world.fresh();
+    world.append(storage, { entries: entries(1, 5, 1) });
+    const sink = storage.beginSnapshot(metadata(3, 1));
+    world.ok(done => sink.write(payload(1, 1, 2000), done));
+    world.disk.fault = ({ kind }) => (kind === "close" ? "IO" : null);
+    sink.abort();
+    world.settle();
+    expect([snapshots(world), world.fatal]).toEqual([[], []]);
+  });
+
   it("an own one that ends below a newer installed one is dropped without an error", () => {
     const world = new World();
     const storage = world.fresh();
