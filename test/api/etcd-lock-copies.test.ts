@@ -1,56 +1,7 @@
 /** Calls of etcd's Lock and Election services that share a lease, and therefore a key. */
-import { describe, expect, test, vi } from "vitest";
-import type { Caller } from "../../src/replica/coordinator/index.js";
-import { Cluster } from "../replica/cluster.js";
-import { type EtcdCall, type EtcdReply, EtcdServices } from "../sim/etcd-endpoint.js";
-
-const NAME = "report";
-const [OTHER, OWN] = ["1", "2"];
-
-class World extends Cluster {
-  readonly #services = this.replicas.map(one => new EtcdServices(one.coordinator, this.loop));
-
-  /** The client that inspects the lock. */
-  observer = this.client();
-
-  constructor() {
-    super(3);
-    this.loop.advance(1_000);
-    for (const lease of [OTHER, OWN])
-      this.result(this.client().call("lease.grant", { lease, ttlMs: 600_000 }));
-  }
-
-  async pass(ms = 50) {
-    for (let step = 0; step < 25; step++) {
-      await new Promise(resolve => setImmediate(resolve));
-      this.loop.advance(ms / 25);
-    }
-  }
-
-  async send(node: number, call: EtcdCall, caller?: Caller) {
-    const sent = { reply: null as EtcdReply | null, cancel: () => {} };
-    sent.cancel = this.#services[node - 1]!.call(
-      call,
-      reply => {
-        sent.reply = reply;
-      },
-      caller,
-    );
-    await this.pass();
-    return sent;
-  }
-
-  async heal(node: number) {
-    this.logs.rejoin(this.log(node));
-    await this.pass(10_000);
-  }
-
-  /** The leases of the holder and the waiters, in order. */
-  get queue() {
-    const { holders, waiters } = this.result(this.observer.call("lock.inspect", { name: NAME }));
-    return [...holders, ...waiters].map(({ lease }) => lease);
-  }
-}
+import { describe, expect, test } from "vitest";
+import type { EtcdCall, EtcdReply } from "../sim/etcd-endpoint.js";
+import { NAME, OTHER, OWN, World } from "./etcd-world.js";
 
 describe.each(["Lock", "Campaign"] as const)("%s", method => {
   const enter = (lease: string): EtcdCall => ({ method, request: { name: btoa(NAME), lease } });
@@ -226,23 +177,13 @@ describe("an Unlock without the read permission", () => {
   /** The delete is on its way to the leader while the lease acquires the lock again. */
   async function overtaken(verb: "write" | "lock", givesUp: boolean) {
     const s = new World();
-    const [root, ana] = ["root", "ana"].map(user => ({ user, password: "a long password" }));
-    for (const user of [root!, ana!]) s.result(s.observer.call("user.add", user));
-    s.result(s.observer.call("role.add", { role: "r" }));
-    s.result(s.observer.call("role.grant", { role: "r", verbs: [verb], prefix: NAME }));
-    s.result(s.observer.call("user.grant", { user: "ana", role: "r" }));
-    s.result(s.observer.call("auth.configure", { mode: "on" }));
-    s.observer = s.known(root!);
-    const { caller } = s.known(ana!, 2).connection;
+    const { caller } = s.restrictedUser([verb]).connection;
     await s.send(1, LOCK);
-    const link = vi.spyOn(s.log(2), "request").mockImplementation(() => {});
+    const deliver = s.holdRequests(2);
     const sent = await s.send(2, { method: "Unlock", request: { key } }, caller!);
     if (givesUp) sent.cancel();
     expect((await s.send(1, LOCK)).reply).toHaveProperty("key");
-    const delayed = [...link.mock.calls];
-    link.mockRestore();
-    for (const request of delayed) s.log(2).request(...request);
-    await s.pass();
+    await deliver();
     return { reply: sent.reply, queue: s.queue };
   }
 

@@ -219,6 +219,10 @@ export class FakeCoordinator implements Coordinator {
     return this.keys;
   }
 
+  versionToDelete() {
+    return undefined;
+  }
+
   position(): Position {
     const { revision, term: now, leader } = this.status();
     return { revision, term: now, hasLeader: leader !== null };

@@ -123,12 +123,13 @@ describe("etcd's Go client", () => {
   });
 });
 
-test("the Lock service has one holder at a time under timeouts, retries and partitions", async () => {
+/** Runs a program that retries, and cuts off another node in each round of 1,000 grants. */
+async function expectNoOverlap(name: string, rounds: number, whileCutOff: number): Promise<void> {
   const cluster = await Cluster.start(3, [], { proxied: true });
   const slow = await TcpProxy.open({ targetPort: Number(new URL(cluster.endpoints[0]!).port) });
   slow.set({ forth: { kind: "delay", ms: 40 } });
   const urls = [slow.url, ...cluster.endpoints];
-  const work = new Work("retries", urls.map(url => new URL(url).host).join(","));
+  const work = new Work(name, urls.map(url => new URL(url).host).join(","));
   const counts = async () => JSON.parse(await work.ask());
   const grants = async (more: number): Promise<void> => {
     const goal = (await counts()).Grants + more;
@@ -136,19 +137,25 @@ test("the Lock service has one holder at a time under timeouts, retries and part
   };
   try {
     await work.begun();
-    for (let round = 0; round < 5; round++) {
+    for (let round = 0; round < rounds; round++) {
       cluster.net.around(cluster.nodes[round % 3]!);
-      await grants(300);
+      await grants(whileCutOff);
       cluster.net.heal();
-      await grants(700);
+      await grants(1_000 - whileCutOff);
     }
     const total = await counts();
     expect(total).toEqual({ ...total, Overlaps: 0 });
-    expect(total.Timeouts).toBeGreaterThan(500);
-    expect(total.FailedUnlocks).toBeGreaterThan(100);
+    expect(total.Timeouts).toBeGreaterThan(100 * rounds);
+    expect(total.FailedUnlocks).toBeGreaterThan(20 * rounds);
   } finally {
     work.kill();
     await slow.close();
     await cluster.close();
   }
-});
+}
+
+test("the Lock service has one holder at a time under timeouts, retries and partitions", () =>
+  expectNoOverlap("retries", 5, 300));
+
+test("Go's Mutex and Election have one holder at a time under timeouts, retries and partitions", () =>
+  expectNoOverlap("mutexes", 3, 50));

@@ -24,10 +24,18 @@ export interface EtcdCall {
   readonly request: object;
 }
 
+interface KeyValue {
+  readonly key: string;
+  readonly create_revision: string;
+}
+
 export interface EtcdReply {
   readonly error?: string;
   readonly key?: string;
   readonly leader?: { readonly key: string; readonly rev: string };
+  readonly responses?: readonly {
+    readonly response_range?: { readonly kvs?: readonly KeyValue[] };
+  }[];
 }
 
 export class EtcdServices {

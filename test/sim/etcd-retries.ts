@@ -1,11 +1,12 @@
 /**
- * A workload: clients of etcd's Lock and Election services that time out and retry with the same
- * lease, on any node and sometimes with two calls at once. A client considers the lock held from
- * the first successful response until it unlocks, so no abandoned call may end that grant.
- * The client also keeps its lease after an Unlock or Resign that failed or is still in transit.
+ * A workload: etcd's clients of locks and elections that time out and retry with the same lease,
+ * on any node and sometimes with two calls at once. A client considers the lock held from the first
+ * successful response until it unlocks, so no abandoned call may end that grant. The client also
+ * keeps its lease after a release that failed or is still in transit.
  */
 import type { SimClient } from "./client.js";
 import type { EtcdCall, EtcdReply } from "./etcd-endpoint.js";
+import { LOCKERS, lockerOf } from "./etcd-lockers.js";
 import { pick, resultOf, type Work, type Workload } from "./work.js";
 
 const NAME = "lock/retried";
@@ -34,13 +35,12 @@ async function useLease(
 ): Promise<void> {
   const send = (call: EtcdCall, withinMs: number): Promise<EtcdReply | null> =>
     me.etcdCall(pick(me, me.cluster.names), call, withinMs);
-  const method = pick(me, ["Lock", "Campaign"] as const);
-  const request = { name: btoa(NAME), lease: BigInt(`0x${lease}`).toString() };
-  const attempt = () => send({ method, request }, 1 + me.random.below(pick(me, [20, 300])));
+  const locker = lockerOf(pick(me, LOCKERS), NAME, lease);
+  const attempt = () => send(locker.enter, 1 + me.random.below(pick(me, [20, 300])));
   while (isLive() && !work.isOver()) {
     const replies = await Promise.all(Array.from({ length: pick(me, [1, 1, 2]) }, attempt));
-    const grant = replies.find(isSuccess);
-    if (grant === undefined) {
+    const [leave] = replies.flatMap(reply => (reply && locker.leave(reply)) ?? []);
+    if (leave === undefined) {
       if (me.random.below(2) === 0) await me.sleep(me.random.below(50));
       continue;
     }
@@ -48,18 +48,11 @@ async function useLease(
     const forget = me.believeIn(NAME, `${NAME}/${lease}`, isLive);
     await me.sleep(me.random.below(pick(me, [50, 50, 1_000])));
     forget();
-    const leave: EtcdCall =
-      method === "Lock"
-        ? { method: "Unlock", request: { key: grant.key } }
-        : { method: "Resign", request: { leader: grant.leader } };
     const deliverLate = () => me.lateEtcdCall(pick(me, me.cluster.names), leave, 100);
     if (me.random.below(5) === 0) me.process.after(me.random.below(300), deliverLate);
     else await send(leave, 1 + me.random.below(pick(me, [20, 500, 500])));
   }
 }
-
-const isSuccess = (reply: EtcdReply | null): reply is EtcdReply =>
-  reply !== null && reply.error === undefined;
 
 /** Uses both clocks, because the monotonic clock stops while the machine is suspended. */
 function stopwatch({ process }: SimClient): () => number {

@@ -121,16 +121,21 @@ export class Backend {
     });
   }
 
-  /** Returns the revision of the delete, or null if the key was written after `unchangedSince`. */
-  deleteUnchanged(call: RpcCall, key: string, unchangedSince: number): Promise<number | null> {
+  /** Returns null if the key was written after `unchangedSince`. */
+  deleteUnchanged(
+    call: RpcCall,
+    key: string,
+    unchangedSince: number,
+  ): Promise<ResultOf<"kv.delete"> | null> {
     const { source } = call;
     const context = { ...releasing(call), unchangedSince };
     return new Promise((resolve, reject) => {
-      const done = this.#observing("kv.delete", outcome => {
-        if (outcome.ok) resolve(outcome.result.revision);
-        else if (outcome.failure.code === "CONDITION_FAILED") resolve(null);
-        else reject(errorOfCall(outcome.failure));
-      });
+      const settle = this.#settling("kv.delete", resolve, reject);
+      // The caller retries after a failed condition, so the metrics must not count an error.
+      const done = (outcome: Outcome<"kv.delete">): void =>
+        !outcome.ok && outcome.failure.code === "CONDITION_FAILED"
+          ? resolve(null)
+          : settle(outcome);
       const connection = this.#connectionOf(source);
       this.context.calls.call(source, connection, "kv.delete", { key }, context, done);
     });

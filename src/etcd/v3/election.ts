@@ -4,9 +4,10 @@
 import type { Method, RpcCall } from "../grpc/method.js";
 import { RpcError, STATUS } from "../grpc/status.js";
 import type { Backend } from "./backend.js";
+import { leave } from "./leave.js";
 import type { Message, Reply } from "./messages.js";
 import { leaderOf, Observer } from "./observer.js";
-import { enter, leave, withoutCode, write } from "./queue.js";
+import { enter, withoutCode, write } from "./queue.js";
 import { streaming, unary, waiting } from "./service.js";
 import { byteString, bytesOf, hexOf, int64, keyValueOf, revisionOf } from "./values.js";
 
@@ -76,7 +77,8 @@ export const electionService = (backend: Backend): ReadonlyMap<string, Method> =
       "Resign",
       unary("ResignRequest", "JustHeader", async ({ leader }, call) => {
         const { key, revision: created } = placeOf(leader);
-        return { header: backend.header(await leave(backend, call, key, created)) };
+        const { revision } = await leave(backend, call, key, created);
+        return { header: backend.header(revision) };
       }),
     ],
   ]);

@@ -2,9 +2,11 @@
 import type { Method } from "../grpc/method.js";
 import type { Backend } from "./backend.js";
 import { ERRORS } from "./errors.js";
+import { leaveUnread } from "./leave.js";
 import { putParams, putProblem } from "./put.js";
 import { range } from "./range.js";
 import { rangeStream } from "./range-stream.js";
+import { mayRelease } from "./recipe.js";
 import { unary } from "./service.js";
 import { txn } from "./txn.js";
 import { keyValueOf, safeNumberOf, spanOf } from "./values.js";
@@ -31,6 +33,10 @@ export const kvService = (backend: Backend): ReadonlyMap<string, Method> =>
       unary("DeleteRangeRequest", "DeleteRangeResponse", async (request, call) => {
         if (request.key.length === 0) throw ERRORS.emptyKey();
         const span = spanOf(request);
+        if (!request.prev_kv && mayRelease(call, span)) {
+          const { revision, deleted } = await leaveUnread(backend, call, span.key);
+          return { header: backend.header(revision), deleted };
+        }
         const wanted = request.prev_kv ? { prev: true, ...span } : span;
         const { revision, deleted, prev = [] } = await backend.ask(call, "kv.delete", wanted);
         const former = prev.length === 0 ? {} : { prev_kvs: prev.map(keyValueOf) };

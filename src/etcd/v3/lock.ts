@@ -1,32 +1,20 @@
 /** `v3lockpb.Lock`. */
 import type { Method, RpcCall } from "../grpc/method.js";
 import { RpcError, STATUS } from "../grpc/status.js";
-import { ABANDONED, type Backend } from "./backend.js";
-import { enter, leave, withoutCode } from "./queue.js";
+import type { Backend } from "./backend.js";
+import { type Deletion, leave, leaveUnread } from "./leave.js";
+import { enter, withoutCode } from "./queue.js";
 import { unary, waiting } from "./service.js";
 import { byteString, bytesOf } from "./values.js";
 
-async function unlock(backend: Backend, call: RpcCall, key: string): Promise<number> {
+async function unlock(backend: Backend, call: RpcCall, key: string): Promise<Deletion> {
   try {
     return await leave(backend, call, key);
   } catch (error) {
     const isDenied = error instanceof RpcError && error.code === STATUS.permissionDenied;
     if (!isDenied) throw error;
+    // As in etcd, a user who may write a key without reading it can unlock the key.
     return leaveUnread(backend, call, key);
-  }
-}
-
-/**
- * As in etcd, a user who may write a key without reading it can unlock the key. Like `leave`, this
- * function deletes only a version that existed while the client was still waiting.
- */
-async function leaveUnread(backend: Backend, call: RpcCall, key: string): Promise<number> {
-  for (;;) {
-    const seen = backend.position.revision;
-    await call.receiveCancellation?.();
-    if (call.isOver) throw ABANDONED;
-    const revision = await backend.deleteUnchanged(call, key, seen);
-    if (revision !== null) return revision;
   }
 }
 
@@ -47,7 +35,8 @@ export const lockService = (backend: Backend): ReadonlyMap<string, Method> =>
       "Unlock",
       unary("UnlockRequest", "JustHeader", async ({ key }, call) => {
         if (key.length === 0) throw new RpcError(STATUS.unknown, "etcdserver: key is not provided");
-        return { header: backend.header(await unlock(backend, call, byteString(key))) };
+        const { revision } = await unlock(backend, call, byteString(key));
+        return { header: backend.header(revision) };
       }),
     ],
   ]);

@@ -1,5 +1,5 @@
 /**
- * Joins and leaves the queue of a lock or an election in the same way as etcd's Go client: a
+ * Joins the queue of a lock or an election in the same way as etcd's Go client: a
  * transaction creates the key `<name>/<lease in hex>`. The node treats such a key as a lock
  * request, and reports when the request is granted.
  *
@@ -85,7 +85,7 @@ export async function enter(
 }
 
 /** Returns the record that a transaction's only step has read. */
-const recordIn = ([step]: ResultOf<"kv.txn">["results"]) =>
+export const recordIn = ([step]: ResultOf<"kv.txn">["results"]) =>
   step !== undefined && "range" in step ? step.range.records[0] : undefined;
 
 async function leaseFor(backend: Backend, call: RpcCall, id: Int64): Promise<string> {
@@ -137,39 +137,6 @@ async function granted(
   isSettled = true;
   if (outcome.failure.code === "CANCELLED") return false;
   throw sessionExpired();
-}
-
-/**
- * Deletes the key, if it was created at `created` or if no revision is given. Returns the revision
- * of the response.
- *
- * The request can be held up, in the network or on a node that is cut off, until the client has
- * timed out and acquired the lock again. The delete therefore applies only to a version of the key
- * that this node saw while the client was still waiting. The node's own state usually supplies that
- * version.
- */
-export async function leave(
-  backend: Backend,
-  call: RpcCall,
-  key: string,
-  created?: number,
-): Promise<number> {
-  let [seen] = (await backend.ask(call, "kv.range", { key, consistency: "serializable" })).records;
-  for (;;) {
-    if (seen !== undefined) await call.receiveCancellation?.();
-    if (call.isOver) throw ABANDONED;
-    const { revision, results } = await backend.ask(call, "kv.txn", {
-      compare: [
-        { key, target: "modRevision", op: "=", to: seen?.modRevision ?? 0 },
-        { key, target: "createRevision", op: "=", to: created ?? seen?.createRevision ?? 0 },
-      ],
-      success: [{ delete: { key } }],
-      failure: [{ range: { key, keysOnly: true } }],
-    });
-    seen = recordIn(results);
-    if (seen === undefined || (created !== undefined && seen.createRevision !== created))
-      return revision;
-  }
 }
 
 /** Returns the revision of the write. */

@@ -17,6 +17,7 @@ import type { Int64, Message, Reply } from "./messages.js";
 import { pagedTxn } from "./paged-txn.js";
 import { putParams } from "./put.js";
 import { isOneKey, limitOf, rangeReply, stepParams } from "./range.js";
+import { runTxn } from "./recipe.js";
 import { txnProblem } from "./txn-check.js";
 import {
   byteString,
@@ -38,7 +39,7 @@ export async function txn(
   const branches = branchesOf(request);
   let result: TxnResult;
   try {
-    result = await backend.ask(call, "kv.txn", branches);
+    result = await runTxn(backend, call, branches);
   } catch (error) {
     if (!(error instanceof ResultTooLarge && readsOnly(branches))) throw error;
     result = await pagedTxn(backend, request, branches, call);

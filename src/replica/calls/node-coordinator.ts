@@ -11,6 +11,7 @@ import type {
   Failure,
   KeyRange,
   KeyspaceCopy,
+  KeyVersion,
   LockGroupMetrics,
   Position,
   Proof,
@@ -22,7 +23,7 @@ import type { HealthChecks } from "../monitoring/health-checks.js";
 import { Probe } from "../monitoring/probe.js";
 import { statusOf } from "../monitoring/status.js";
 import { dispatcher } from "../operations/dispatcher.js";
-import { keysIn } from "../operations/kv.js";
+import { keysIn, versionToDelete } from "../operations/kv.js";
 import { queueMetrics } from "../operations/queue.js";
 import { copyKeyspace } from "../snapshots/keyspace-copy.js";
 import { CopyState } from "../snapshots/state-copy.js";
@@ -92,6 +93,10 @@ export class NodeCoordinator implements Coordinator {
 
   keysIn(range: KeyRange): number {
     return keysIn(this.#core.machine, range);
+  }
+
+  versionToDelete(key: string, caller: Caller | null): KeyVersion | undefined {
+    return versionToDelete(this.#core.machine, key, caller ?? UNKNOWN);
   }
 
   whenReadable(read: () => void): void {

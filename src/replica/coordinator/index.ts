@@ -212,6 +212,11 @@ export interface Position {
   readonly hasLeader: boolean;
 }
 
+export interface KeyVersion {
+  readonly modRevision: number;
+  readonly lease?: string;
+}
+
 /** A histogram of durations. */
 export interface Histogram {
   readonly boundsMs: readonly number[];
@@ -381,6 +386,11 @@ export interface Coordinator {
   readonly features: readonly string[];
   /** Returns the number of keys in a range on this node, as an estimate of the cost of a scan. */
   keysIn(range: KeyRange): number;
+  /**
+   * Returns this node's version of a key, as the condition for a delete. The version may be stale.
+   * Returns undefined if the key does not exist, or if the caller may not delete it.
+   */
+  versionToDelete(key: string, caller: Caller | null): KeyVersion | undefined;
   /**
    * Calls `read` now, or once a half-applied entry has been finished. The metrics below may be read
    * only inside `read`.

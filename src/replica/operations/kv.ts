@@ -5,6 +5,7 @@ import type { Mutable } from "../../base/mutable.js";
 import {
   type CommandOf,
   type Conditions,
+  checkPermission,
   type DeleteResult,
   type Keeping,
   type PutCommand,
@@ -17,7 +18,7 @@ import {
 import { readingRange } from "../access/operation-permissions.js";
 import { invalid } from "../calls/failure.js";
 import { recordOf } from "../calls/views.js";
-import type { Failure } from "../coordinator/index.js";
+import type { Caller, Failure, KeyVersion } from "../coordinator/index.js";
 import { startWatching } from "../watch/watcher.js";
 import { isFailure, isRefusal, reading, writing } from "./call.js";
 import { inLog, needing, type Operations } from "./operation.js";
@@ -115,6 +116,18 @@ export function keysIn(machine: StateMachine, range: SpanFields): number {
   if (isFailure(span)) return 0;
   const { kv } = machine.possiblyHalfApplied;
   return "key" in span ? Number(kv.has(span.key)) : kv.count(span.from, span.to);
+}
+
+export function versionToDelete(
+  machine: StateMachine,
+  key: string,
+  caller: Caller,
+): KeyVersion | undefined {
+  const state = machine.possiblyHalfApplied;
+  const isDenied =
+    machine.access.mode === "on" &&
+    checkPermission(state, caller, { kind: "kv.delete", span: { key } }) !== null;
+  return isDenied ? undefined : state.kv.get(key);
 }
 
 /** Whether the read is at a past revision, which requires undoing all later changes. */

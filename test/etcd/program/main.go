@@ -5,6 +5,7 @@
 //	program recipes ENDPOINTS  uses sessions, locks, elections and transactions until its input
 //	                           ends, and prints what went wrong
 //	program retries ENDPOINTS  calls the Lock service with short timeouts, and counts overlaps
+//	program mutexes ENDPOINTS  does the same with concurrency.Mutex and concurrency.Election
 //
 // PROGRAM_USER, as NAME:PASSWORD, is whom it logs in as.
 package main
@@ -40,9 +41,15 @@ func fail(err error) {
 }
 
 func main() {
-	programs := map[string]func(string){"notes": notes, "recipes": recipes, "retries": retries, "steady": steady}
+	programs := map[string]func(string){
+		"mutexes": retrying(goMutex, goElection),
+		"notes":   notes,
+		"recipes": recipes,
+		"retries": retrying(lockService),
+		"steady":  steady,
+	}
 	if len(os.Args) != 3 || programs[os.Args[1]] == nil {
-		fail(fmt.Errorf("usage: program notes|recipes|retries|steady ENDPOINTS"))
+		fail(fmt.Errorf("usage: program mutexes|notes|recipes|retries|steady ENDPOINTS"))
 	}
 	programs[os.Args[1]](os.Args[2])
 }

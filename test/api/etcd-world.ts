@@ -1,0 +1,77 @@
+/** Three nodes in virtual time that serve etcd's KV, Lock and Election services. */
+import { vi } from "vitest";
+import type { Caller } from "../../src/replica/coordinator/index.js";
+import { Cluster } from "../replica/cluster.js";
+import { type EtcdCall, type EtcdReply, EtcdServices } from "../sim/etcd-endpoint.js";
+
+export const NAME = "report";
+export const [OTHER, OWN] = ["1", "2"];
+
+export class World extends Cluster {
+  readonly #services = this.replicas.map(one => new EtcdServices(one.coordinator, this.loop));
+
+  /** The client that inspects the lock. */
+  observer = this.client();
+
+  constructor() {
+    super(3);
+    this.loop.advance(1_000);
+    for (const lease of [OTHER, OWN])
+      this.result(this.client().call("lease.grant", { lease, ttlMs: 600_000 }));
+  }
+
+  async pass(ms = 50) {
+    for (let step = 0; step < 25; step++) {
+      await new Promise(resolve => setImmediate(resolve));
+      this.loop.advance(ms / 25);
+    }
+  }
+
+  async send(node: number, call: EtcdCall, caller?: Caller, ping?: (replied: () => void) => void) {
+    const sent = { reply: null as EtcdReply | null, cancel: () => {} };
+    sent.cancel = this.#services[node - 1]!.call(
+      call,
+      reply => {
+        sent.reply = reply;
+      },
+      caller,
+      ping,
+    );
+    await this.pass();
+    return sent;
+  }
+
+  async heal(node: number) {
+    this.logs.rejoin(this.log(node));
+    await this.pass(10_000);
+  }
+
+  /** Delays a node's requests to the leader, until the returned function is called. */
+  holdRequests(node: number) {
+    const link = vi.spyOn(this.log(node), "request").mockImplementation(() => {});
+    return async () => {
+      const delayed = [...link.mock.calls];
+      link.mockRestore();
+      for (const request of delayed) this.log(node).request(...request);
+      await this.pass();
+    };
+  }
+
+  /** Enables access control, and returns a client of node 2 with these verbs on the lock. */
+  restrictedUser(verbs: ("lock" | "read" | "write")[]) {
+    const [root, ana] = ["root", "ana"].map(user => ({ user, password: "a long password" }));
+    for (const user of [root!, ana!]) this.result(this.observer.call("user.add", user));
+    this.result(this.observer.call("role.add", { role: "r" }));
+    this.result(this.observer.call("role.grant", { role: "r", verbs, prefix: NAME }));
+    this.result(this.observer.call("user.grant", { user: "ana", role: "r" }));
+    this.result(this.observer.call("auth.configure", { mode: "on" }));
+    this.observer = this.known(root!);
+    return this.known(ana!, 2);
+  }
+
+  /** The leases of the holder and the waiters, in order. */
+  get queue() {
+    const { holders, waiters } = this.result(this.observer.call("lock.inspect", { name: NAME }));
+    return [...holders, ...waiters].map(({ lease }) => lease);
+  }
+}
