@@ -2,7 +2,7 @@
 import { describe, expect, test, vi } from "vitest";
 import type { EtcdCall } from "../sim/etcd-endpoint.js";
 import { lockerOf } from "../sim/etcd-lockers.js";
-import { NAME, OWN, World } from "./etcd-world.js";
+import { NAME, OTHER, OWN, World } from "./etcd-world.js";
 
 const KEY = `${NAME}/${OWN}`;
 const key = btoa(KEY);
@@ -28,6 +28,7 @@ describe.each(["Mutex", "Election"] as const)("%s", kind => {
     const s = new World();
     s.log(2).lagging = true;
     const release = leave((await s.send(1, enter)).reply!)!;
+    await s.send(1, enter);
     await s.send(2, release, undefined, silent);
     s.log(2).lagging = false;
     await s.heal(2);
@@ -56,6 +57,33 @@ describe.each(["Mutex", "Election"] as const)("%s", kind => {
     expect(s.queue).toEqual([]);
   });
 
+  test("a delayed release does not mistake a grant for an earlier plain key", async () => {
+    const s = new World();
+    s.result(s.client().call("kv.put", { key: KEY, value: "plain" }));
+    await s.pass();
+    s.log(2).lagging = true;
+    s.result(s.client().call("kv.delete", { key: KEY }));
+    const release = leave((await s.send(1, enter)).reply!)!;
+    await s.send(1, enter);
+    await s.send(2, release, undefined, silent);
+    s.log(2).lagging = false;
+    await s.heal(2);
+    expect(s.queue).toEqual([OWN]);
+  });
+
+  test("a release fails with advice if the key is written during every attempt", async () => {
+    const { s, release } = await held();
+    const put = () => s.client().call("kv.put", { key: KEY, value: "busy", lease: OWN });
+    s.result(put());
+    const sent = await s.send(1, release, undefined, replied => {
+      put();
+      replied();
+    });
+    await s.pass(1_000);
+    expect(sent.reply?.error).toMatch(/stop the writer or revoke the lease/);
+    expect(s.queue).toEqual([OWN]);
+  });
+
   test("a second release deletes nothing", async () => {
     const { s, release } = await held();
     await s.send(1, release);
@@ -75,6 +103,80 @@ describe.each(["Mutex", "Election"] as const)("%s", kind => {
   });
 });
 
+test("a late resignation takes effect if the lease has not campaigned again", async () => {
+  const s = new World();
+  const { enter, leave } = lockerOf("Election", NAME, OWN);
+  await s.send(2, leave((await s.send(1, enter)).reply!)!, undefined, silent);
+  expect(s.queue).toEqual([]);
+});
+
+describe("a request that only resembles the recipe gives the same result as through the gateway", () => {
+  const other = btoa(`${NAME}/${OTHER}`);
+  const range_end = btoa(`${NAME}0`);
+  const remove = (more = {}) => ({ request_delete_range: { key, ...more } });
+  const read = (key: string) => ({ request_range: { key } });
+  const write = { request_put: { key: btoa("note") } };
+  const created = (create_revision: number, more = {}) => ({
+    key,
+    target: "CREATE",
+    create_revision,
+    ...more,
+  });
+  const create = {
+    compare: [created(0)],
+    success: [{ request_put: { key, lease: OWN } }],
+    failure: [read(key)],
+  };
+  const resign = (at: number) => ({ compare: [created(at)], success: [remove()] });
+
+  test.each<[string, (createdAt: number) => object, EtcdCall["method"]?]>([
+    ["a delete with prev_kv", () => ({ key, prev_kv: true }), "DeleteRange"],
+    ["a delete of a range", () => ({ key: other, range_end }), "DeleteRange"],
+    ["a resignation", resign],
+    ["a resignation of an earlier request", at => resign(at - 1)],
+    ["a resignation with prev_kv", at => ({ ...resign(at), success: [remove({ prev_kv: true })] })],
+    ["a resignation of another key", at => ({ ...resign(at), success: [remove({ key: other })] })],
+    ["a resignation with a second step", at => ({ ...resign(at), success: [remove(), write] })],
+    ["a resignation with an else branch", at => ({ ...resign(at - 1), failure: [write] })],
+    ["two comparisons", at => ({ ...resign(at), compare: [created(at), created(0)] })],
+    ["another operator", at => ({ ...resign(at), compare: [created(at, { result: "LESS" })] })],
+    [
+      "a delete of a missing key",
+      () => ({
+        compare: [created(0, { key: btoa("a/b") })],
+        success: [remove({ key: btoa("a/b") })],
+      }),
+    ],
+    ["a creation that reads another key", () => ({ ...create, failure: [read(other)] })],
+    ["a creation that otherwise writes", () => ({ ...create, failure: [read(key), write] })],
+    [
+      "a creation with more steps",
+      () => ({ ...create, success: [...create.success, write, read(key)] }),
+    ],
+    [
+      "a creation of a key with another name",
+      () => ({
+        compare: [created(0, { key: btoa("plain") })],
+        success: [{ request_put: { key: btoa("plain"), lease: OWN } }],
+        failure: [read(btoa("plain"))],
+      }),
+    ],
+  ])("%s", async (_, request, method = "Txn") => {
+    async function outcome(ping?: null) {
+      const s = new World();
+      const put = (key: string, lease: string) =>
+        s.result(s.client().call("kv.put", { key, value: "", lease }));
+      put("plain", OWN);
+      put(`${NAME}/${OTHER}`, OTHER);
+      const { revision } = put(KEY, OWN);
+      const { reply } = await s.send(1, { method, request: request(revision) }, undefined, ping);
+      expect(reply).toHaveProperty("header");
+      return { reply, keys: s.result(s.observer.call("kv.range", { prefix: "" })) };
+    }
+    expect(await outcome()).toEqual(await outcome(null));
+  });
+});
+
 describe("acquiring again", () => {
   const { enter } = lockerOf("Mutex", NAME, OWN);
   const stored = (s: World) => s.result(s.observer.call("kv.get", { key: KEY }));
@@ -91,6 +193,21 @@ describe("acquiring again", () => {
       { response_range: { kvs } },
       { response_range: { kvs } },
     ]);
+  });
+
+  test.each([
+    ["over gRPC writes the key and keeps its value", undefined, 2],
+    ["through the gateway only reads", null, 1],
+  ])("Go's Campaign %s", async (_, ping, version) => {
+    const s = new World();
+    const request = {
+      compare: [{ key, target: "CREATE", create_revision: 0 }],
+      success: [{ request_put: { key, value: btoa("host"), lease: OWN } }],
+      failure: [{ request_range: { key } }],
+    };
+    await s.send(1, { method: "Txn", request });
+    await s.send(1, { method: "Txn", request }, undefined, ping);
+    expect(stored(s)).toMatchObject({ value: "host", version });
   });
 
   test("does not write a key that is not on the lease", async () => {

@@ -27,7 +27,12 @@ export class World extends Cluster {
     }
   }
 
-  async send(node: number, call: EtcdCall, caller?: Caller, ping?: (replied: () => void) => void) {
+  async send(
+    node: number,
+    call: EtcdCall,
+    caller?: Caller,
+    ping?: ((replied: () => void) => void) | null,
+  ) {
     const sent = { reply: null as EtcdReply | null, cancel: () => {} };
     sent.cancel = this.#services[node - 1]!.call(
       call,

@@ -53,12 +53,15 @@ export class EtcdServices {
     ]);
   }
 
-  /** Returns a function that cancels the call, as a timeout or a disconnect does. */
+  /**
+   * Returns a function that cancels the call, as a timeout or a disconnect does. If `ping` is null,
+   * the call is like one of the JSON gateway.
+   */
   call(
     { method: name, request }: EtcdCall,
     done: (reply: EtcdReply) => void,
     caller: Caller = localAdminAt(""),
-    ping: (replied: () => void) => void = replied => replied(),
+    ping: ((replied: () => void) => void) | null = replied => replied(),
   ): () => void {
     const method = this.#methods.get(name);
     if (method?.kind !== "unary") throw new Error(`${name} is not a unary method`);
@@ -69,11 +72,13 @@ export class EtcdServices {
       caller,
       isOver: false as boolean,
       whenOver: (callback): void => void (call.isOver ? callback() : callbacks.push(callback)),
-      receiveCancellation: (): Promise<void> =>
-        new Promise(resolve => {
-          call.whenOver(resolve);
-          if (!call.isOver) ping(resolve);
-        }),
+      ...(ping && {
+        receiveCancellation: (): Promise<void> =>
+          new Promise(resolve => {
+            call.whenOver(resolve);
+            if (!call.isOver) ping(resolve);
+          }),
+      }),
     } satisfies RpcCall;
     const finish = (reply?: EtcdReply): void => {
       if (call.isOver) return;

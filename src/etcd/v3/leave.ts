@@ -4,7 +4,9 @@
  * the lock again. Every acquisition writes the key, so these functions delete only a version of the
  * key that this node saw while the client was still waiting.
  */
+import type { KeyVersion } from "../../replica/coordinator/index.js";
 import type { RpcCall } from "../grpc/method.js";
+import { RpcError, STATUS } from "../grpc/status.js";
 import { ABANDONED, type Backend } from "./backend.js";
 import { recordIn } from "./queue.js";
 
@@ -17,6 +19,15 @@ export interface Deletion {
 export const isNamedAfter = (key: string, lease: string | undefined): boolean =>
   lease !== undefined && lease !== "" && key.endsWith(`/${lease}`);
 
+/** Each attempt costs a log entry, and a writer in a loop would make every attempt fail. */
+const MAX_ATTEMPTS = 10;
+
+const keepsChanging = (): RpcError =>
+  new RpcError(
+    STATUS.failedPrecondition,
+    "holdfast: the lock's key was not deleted because it is written continuously; stop the writer or revoke the lease",
+  );
+
 /** Deletes the key, if it was created at `created` or if no revision is given. */
 export async function leave(
   backend: Backend,
@@ -24,17 +35,22 @@ export async function leave(
   key: string,
   created?: number,
 ): Promise<Deletion> {
-  let [seen] = (await backend.ask(call, "kv.range", { key, consistency: "serializable" })).records;
-  for (;;) {
-    // Any other key may be written so often that no version would last long enough.
+  // A key that is unchanged since `created` has had only the grant that the caller means. Even a
+  // late request may delete it, which matters because Go's election cannot resign a second time.
+  let seen: (KeyVersion & { readonly createRevision: number }) | undefined =
+    created === undefined
+      ? (await backend.ask(call, "kv.range", { key, consistency: "serializable" })).records[0]
+      : { createRevision: created, modRevision: created };
+  for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
     const isRequest = isNamedAfter(key, seen?.lease);
-    const target = isRequest ? "modRevision" : "createRevision";
     if (isRequest) await call.receiveCancellation?.();
     if (call.isOver) throw ABANDONED;
+    // Writes to any other key must not delay its deletion.
+    const target = isRequest || attempt === 0 ? "modRevision" : "createRevision";
     const { revision, succeeded, results } = await backend.ask(call, "kv.txn", {
       compare: [
         { key, target, op: "=", to: seen?.[target] ?? 0 },
-        { key, target: "createRevision", op: "=", to: created ?? seen?.createRevision ?? 0 },
+        { key, target: "createRevision", op: "=", to: seen?.createRevision ?? 0 },
       ],
       success: [{ delete: { key } }],
       failure: [{ range: { key, keysOnly: true } }],
@@ -44,17 +60,19 @@ export async function leave(
     if (seen === undefined || (created !== undefined && seen.createRevision !== created))
       return { revision, deleted: 0 };
   }
+  throw keepsChanging();
 }
 
 /** Like `leave`, but needs no `read` permission, and is not a transaction. */
 export async function leaveUnread(backend: Backend, call: RpcCall, key: string): Promise<Deletion> {
-  for (;;) {
+  for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
+    // The first version may be stale. After a failed attempt, this node has applied that entry.
     const seen = backend.context.coordinator.versionToDelete(key, call.caller);
     if (isNamedAfter(key, seen?.lease)) await call.receiveCancellation?.();
-    else if (seen !== undefined) return backend.ask(call, "kv.delete", { key });
+    else if (seen !== undefined && attempt > 0) return backend.ask(call, "kv.delete", { key });
     if (call.isOver) throw ABANDONED;
-    // If the condition fails, this node has applied the entry and sees the newer version.
     const deletion = await backend.deleteUnchanged(call, key, seen?.modRevision ?? 0);
     if (deletion !== null) return deletion;
   }
+  throw keepsChanging();
 }

@@ -13,12 +13,17 @@ import { isOneKey } from "./range.js";
 import type { Span } from "./values.js";
 
 /**
+ * Go's client uses only gRPC. The JSON gateway cannot ask whether a client is still waiting, and a
+ * second attempt would overtake its pipelined requests.
+ */
+const isGrpc = (call: RpcCall): boolean => call.receiveCancellation !== undefined;
+
+/**
  * Whether deleting the span may release a lock. This node may not know the key yet, so only the
- * key's form counts. The JSON gateway is excluded, because it cannot ask whether the client is
- * still waiting, and its pipelined requests must stay in order.
+ * key's form counts.
  */
 export const mayRelease = (call: RpcCall, span: Partial<Span>): span is { key: string } =>
-  call.receiveCancellation !== undefined &&
+  isGrpc(call) &&
   "key" in span &&
   isOneKey(span) &&
   span.key !== undefined &&
@@ -37,7 +42,7 @@ export async function runTxn(
     return { revision, succeeded: deleted > 0, results };
   }
   const result = await backend.ask(call, "kv.txn", txn);
-  const adoption = result.succeeded ? null : adoptionIn(txn);
+  const adoption = result.succeeded || !isGrpc(call) ? null : adoptionIn(txn);
   if (adoption === null) return result;
   // The first attempt has only read. Adding the write to every attempt would slow down each lock.
   // The write comes first, so that the client reads the key's current version.
@@ -64,12 +69,15 @@ function creationIn({ compare = [] }: TxnBranches): Creation | null {
  */
 function adoptionIn(txn: TxnBranches): TxnOperation | null {
   const creation = creationIn(txn);
-  const { success: [first] = [], failure = [] } = txn;
+  const { success = [], failure = [] } = txn;
+  const [[first], [read]] = [success, failure];
   if (creation?.revision !== 0 || first === undefined || !("put" in first)) return null;
   const { key, lease } = first.put;
   if (key !== creation.key || lease === undefined || !isNamedAfter(key, lease)) return null;
   // Both recipes read the key, and the mutex also reads the holder.
-  const isRecipe = [1, 2].includes(failure.length) && failure.every(step => "range" in step);
+  const readsKey = read !== undefined && "range" in read && read.range.key === key;
+  const isShort = success.length <= 2 && failure.length <= 2;
+  const isRecipe = readsKey && isShort && failure.every(step => "range" in step);
   if (!isRecipe) return null;
   return {
     txn: {

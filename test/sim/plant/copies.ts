@@ -45,7 +45,7 @@ export const COPIES: readonly Bug[] = [
   {
     name: "a delayed delete of Go's mutex releases the next grant",
     file: "dist/etcd/v3/recipe.js",
-    find: "call.receiveCancellation !== undefined",
+    find: 'isLeaseId(span.key.slice(span.key.lastIndexOf("/") + 1))',
     replace: "false",
     withinSeeds: 10,
     why: "a client that locked again with its session keeps working without the lock",
