@@ -84,6 +84,12 @@ describe.each(["Mutex", "Election"] as const)("%s", kind => {
     expect(s.queue).toEqual([OWN]);
   });
 
+  test("a release works before the log uses format 7", async () => {
+    const s = new World(s => s.logs.isolate(s.log(3)));
+    await s.send(2, leave((await s.send(1, enter)).reply!)!);
+    expect([s.replicas[0]!.coordinator.features, s.queue]).toEqual([[], []]);
+  });
+
   test("a second release deletes nothing", async () => {
     const { s, release } = await held();
     await s.send(1, release);
@@ -210,6 +216,20 @@ describe("acquiring again", () => {
     expect(stored(s)).toMatchObject({ value: "host", version });
   });
 
+  test("creates a new request if the key is deleted between the two attempts", async () => {
+    const s = new World();
+    await s.send(1, enter);
+    s.log(2).lagging = true;
+    const sent = await s.send(2, enter);
+    s.result(s.client().call("kv.delete", { key: KEY }));
+    s.log(2).lagging = false;
+    await s.heal(2);
+    expect(sent.reply).toMatchObject({
+      succeeded: true,
+      responses: [{ response_put: {} }, { response_range: {} }],
+    });
+  });
+
   test("does not write a key that is not on the lease", async () => {
     const s = new World();
     s.result(s.client().call("kv.put", { key: KEY, value: "plain" }));
@@ -231,6 +251,15 @@ describe("with access control", () => {
     const own = lockerOf("Mutex", NAME, "a");
     await s.send(2, own.enter, caller!);
     await s.send(2, own.leave((await s.send(2, own.enter, caller!)).reply!)!, caller!);
+    expect(s.queue).toEqual([]);
+  });
+
+  test("in report mode, a user without the permission can release", async () => {
+    const s = new World();
+    const { caller } = s.restrictedUser(["read"]).connection;
+    s.result(s.observer.call("auth.configure", { mode: "report" }));
+    await s.send(1, enter);
+    await s.send(2, remove, caller!);
     expect(s.queue).toEqual([]);
   });
 

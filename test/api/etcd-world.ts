@@ -13,8 +13,9 @@ export class World extends Cluster {
   /** The client that inspects the lock. */
   observer = this.client();
 
-  constructor() {
+  constructor(prepare: (s: Cluster) => void = () => {}) {
     super(3);
+    prepare(this);
     this.loop.advance(1_000);
     for (const lease of [OTHER, OWN])
       this.result(this.client().call("lease.grant", { lease, ttlMs: 600_000 }));

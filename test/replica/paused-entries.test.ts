@@ -164,6 +164,15 @@ test.each([
   },
 );
 
+test("the version of a key is available during the delete, for the release of a lock", () => {
+  const { s, owner, begin } = halfDeleted(LOCKS, s => {
+    s.result(s.client().call("kv.put", { key: "b", value: "" }));
+  });
+  begin();
+  const version = s.replicas[0]!.coordinator.versionToDelete("b", owner.connection.caller);
+  expect(version?.modRevision).toBeGreaterThan(0);
+});
+
 test("a connection that opens and closes during the delete leaves nothing at the gate", () => {
   const { s, lease, deletion, begin } = halfDeleted();
   begin();
