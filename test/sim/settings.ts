@@ -134,6 +134,8 @@ export function nodeLimitsOf(drawn: Drawn): NodeLimits {
     },
     replicaLimits: {
       snapshotAfterBytes,
+      // The check for leaks waits 30 s, so a snapshot that lacked space must be retried sooner.
+      snapshotRetryMs: 20_000,
       snapshotSliceBytes,
       maxCommandsPerEntry,
       maxPendingProposals,

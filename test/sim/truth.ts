@@ -190,7 +190,8 @@ export class Truth implements MachineOutput, Conditions {
     }
     this.locks.entryOver();
     this.jobs.entryOver();
-    this.#runHistory.entryOver();
+    // A new leader's empty entry changes nothing, so it cannot drop records either.
+    if (payload.length > 0) this.#runHistory.entryOver();
     this.#output.entryOver();
     this.pacing.sawTime(this.machine.wallTimeMs);
   }
