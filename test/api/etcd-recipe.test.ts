@@ -24,9 +24,15 @@ describe.each(["Mutex", "Election"] as const)("%s", kind => {
     expect(s.queue).toEqual([OWN]);
   });
 
-  test("a delayed release leaves a grant alone that its node has not applied", async () => {
+  test.each([
+    ["no key", false],
+    ["an earlier plain key", true],
+  ])("a delayed release leaves a grant alone if its node still sees %s", async (_, wasPlain) => {
     const s = new World();
+    if (wasPlain) s.result(s.client().call("kv.put", { key: KEY, value: "plain" }));
+    await s.pass();
     s.log(2).lagging = true;
+    if (wasPlain) s.result(s.client().call("kv.delete", { key: KEY }));
     const release = leave((await s.send(1, enter)).reply!)!;
     await s.send(1, enter);
     await s.send(2, release, undefined, silent);
@@ -55,20 +61,6 @@ describe.each(["Mutex", "Election"] as const)("%s", kind => {
     await s.send(2, leave((await s.send(1, enter)).reply!)!);
     await s.heal(2);
     expect(s.queue).toEqual([]);
-  });
-
-  test("a delayed release does not mistake a grant for an earlier plain key", async () => {
-    const s = new World();
-    s.result(s.client().call("kv.put", { key: KEY, value: "plain" }));
-    await s.pass();
-    s.log(2).lagging = true;
-    s.result(s.client().call("kv.delete", { key: KEY }));
-    const release = leave((await s.send(1, enter)).reply!)!;
-    await s.send(1, enter);
-    await s.send(2, release, undefined, silent);
-    s.log(2).lagging = false;
-    await s.heal(2);
-    expect(s.queue).toEqual([OWN]);
   });
 
   test("a release fails with advice if the key is written during every attempt", async () => {
