@@ -67,7 +67,7 @@ spec:
                 matchLabels: { app.kubernetes.io/name: holdfast }
       containers:
         - name: holdfast
-          image: "holdfast:0.6.0"
+          image: "holdfast:0.7.0"
           env:
             - name: HOLDFAST_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }

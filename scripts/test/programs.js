@@ -25,7 +25,7 @@ import {
  */
 
 /** The last release, which the tests of rolling upgrades build from the git history. */
-export const LAST_RELEASE = "79626b39";
+export const LAST_RELEASE = "ff67a8da";
 
 const firstOf = (/** @type {string[]} */ ...paths) => paths.find(path => existsSync(path));
 

@@ -5,14 +5,14 @@
  */
 
 /** The newest entry format that this program reads. */
-export const ENTRY_FORMAT = 7;
+export const ENTRY_FORMAT = 8;
 
 /**
  * The format that every member can read. It is the format of the oldest release that may share a
  * cluster with this program. A node must stop when it encounters a format that it cannot read, so a
  * leader writes this format until all members have reported support for a newer format.
  */
-export const BASE_ENTRY_FORMAT = 6;
+export const BASE_ENTRY_FORMAT = 7;
 
 /**
  * The format that a new state has until its first entry is applied. The value is the format of the

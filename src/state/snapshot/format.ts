@@ -12,7 +12,7 @@ export const STATE_MAGIC = "HFSTATE";
  * log entry that was applied to it (`ReplicatedState.entryFormat`), so a node that can read the log
  * can also read the snapshot.
  */
-export const STATE_FORMAT = 7;
+export const STATE_FORMAT = 8;
 
 export const ITEM = {
   header: 0,
