@@ -76,12 +76,6 @@ describe.each(["Mutex", "Election"] as const)("%s", kind => {
     expect(s.queue).toEqual([OWN]);
   });
 
-  test("a release works before the log uses format 7", async () => {
-    const s = new World(s => s.logs.isolate(s.log(3)));
-    await s.send(2, leave((await s.send(1, enter)).reply!)!);
-    expect([s.replicas[0]!.coordinator.features, s.queue]).toEqual([[], []]);
-  });
-
   test("a second release deletes nothing", async () => {
     const { s, release } = await held();
     await s.send(1, release);

@@ -29,17 +29,15 @@ export class TracedPushes {
     while (!this.#isStopped) await Promise.all([this.#push(), pause(INTERVAL_MS)]);
   }
 
-  /** Expects that every push was applied once, and that items are traced after the upgrade. */
+  /** Expects that every push was applied once, and that every item is traced. */
   async stopAndCheck(): Promise<void> {
     this.#isStopped = true;
     expect(await this.#pushing).toBeUndefined();
-    // The client's node catches up, then announces the feature, and then receives labels.
-    for (let more = 0; more < 3; more++) await this.#push();
     const items = [];
     for await (const item of this.#client.queue("traced").items()) items.push(item);
     await this.#client.close();
     expect(items.map(({ text }) => Number(text))).toEqual([...Array(this.#count).keys()]);
-    expect(items[0]?.labels).toBeUndefined();
-    expect(items.at(-1)?.labels).toEqual({ traceparent: expect.stringMatching(/^00-/) });
+    for (const { labels } of items)
+      expect(labels).toEqual({ traceparent: expect.stringMatching(/^00-/) });
   }
 }

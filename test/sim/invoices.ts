@@ -14,12 +14,7 @@ async function bill(me: SimClient, work: Work): Promise<void> {
   const draw = { name: "numbers", ...options };
   const value = JSON.stringify(`invoice:${me.name}:${work.nextNumber()}`);
   const push = { name: NAME, value, labels: { order: draw.key } };
-  try {
-    if (random.below(3) === 0) await client.call("kv.txn", { success: [{ draw }, { push }] });
-    else await client.sequence(draw.name).next(options);
-    work.count("number for a key");
-  } catch (error) {
-    const isTooEarly = error instanceof Error && error.message.includes("requires all members");
-    if (!isTooEarly) throw error;
-  }
+  if (random.below(3) === 0) await client.call("kv.txn", { success: [{ draw }, { push }] });
+  else await client.sequence(draw.name).next(options);
+  work.count("number for a key");
 }
