@@ -122,6 +122,30 @@ func (q *Queue[T]) Purge(ctx context.Context, s Selection, reason string) (int, 
 	return q.change(ctx, "queue.purge", s, params)
 }
 
+// DropKeys deletes the queue's dedupe keys and returns their number. The items remain, and a
+// repeated push is accepted again. The reason is recorded in the audit log, and may be empty. After
+// an error, the number covers the keys that are known to have been deleted.
+func (q *Queue[T]) DropKeys(ctx context.Context, reason string) (int, error) {
+	return q.c.dropKeys(ctx, "queue.dropKeys", q.name, reason)
+}
+
+// dropKeys repeats the operation until no keys remain, because a queue deletes its keys in batches.
+func (c *Client) dropKeys(ctx context.Context, op, name, reason string) (dropped int, _ error) {
+	for {
+		params := fields{"name": name, "by": c.settings.Owner, "why": optionalText(reason)}
+		var result struct {
+			Dropped int
+			More    bool
+		}
+		if err := c.Call(ctx, op, params, &result); err != nil {
+			return dropped, err
+		}
+		if dropped += result.Dropped; !result.More {
+			return dropped, nil
+		}
+	}
+}
+
 // change names the items by id, so that an item that dies again meanwhile is not changed twice.
 func (q *Queue[T]) change(
 	ctx context.Context, op string, s Selection, common fields,

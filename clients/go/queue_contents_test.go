@@ -2,7 +2,9 @@ package holdfast
 
 import (
 	"errors"
+	"strconv"
 	"testing"
+	"time"
 )
 
 func TestOneGroupIsListedRequeuedAndPurged(t *testing.T) {
@@ -31,4 +33,20 @@ func TestOneGroupIsListedRequeuedAndPurged(t *testing.T) {
 	wantEqual(t, "requeued", must(queue.Requeue(ctx, DeadItems().InGroup("Zoë"))), 1)
 	wantEqual(t, "purged", must(queue.Purge(ctx, AllItems().InGroup("Zoë"), "a test")), 2)
 	wantEqual(t, "the rest", must(queue.Purge(ctx, AllItems(), "")), 1)
+}
+
+func TestTheKeysOfAQueueAndOfASequenceAreDropped(t *testing.T) {
+	c, ctx, name := connect(t)
+	queue, numbers := NewQueue[int](c, name), c.Sequence(name)
+	items := make([]fields, 1000)
+	for i := range items {
+		items[i] = fields{"value": "0", "dedupeKey": strconv.Itoa(i)}
+	}
+	check(c.Call(ctx, "queue.push", fields{"name": name, "items": items}, nil))
+	must(queue.Push(ctx, 1, Dedupe("last", time.Hour)))
+	wantEqual(t, "the dedupe keys", must(queue.DropKeys(ctx, "a test")), 1001)
+
+	must(numbers.NextForKey(ctx, "a"))
+	wantEqual(t, "the sequence keys", must(numbers.DropKeys(ctx, "")), 1)
+	wantEqual(t, "the new number", must(numbers.NextForKey(ctx, "a")), 2)
 }

@@ -76,3 +76,10 @@ func (s *Sequence) Peek(ctx context.Context) (int64, error) {
 func (s *Sequence) Advance(ctx context.Context, next int64) error {
 	return s.c.Call(ctx, "sequence.set", fields{"name": s.name, "nextNumber": next}, nil)
 }
+
+// DropKeys deletes the keys that [Sequence.NextForKey] has stored, and returns their number. The
+// next number is unchanged, and a repeated key receives a new number. The reason is recorded in the
+// audit log, and may be empty.
+func (s *Sequence) DropKeys(ctx context.Context, reason string) (int, error) {
+	return s.c.dropKeys(ctx, "sequence.dropKeys", s.name, reason)
+}

@@ -272,6 +272,10 @@ export const EXAMPLES: { readonly [Name in OperationName]: Examples } = {
     ],
     [{ name: "q", ids: [0] }],
   ],
+  "queue.dropKeys": [
+    [{ name: "q" }, { name: "q", by: "ana", why: "tests" }],
+    [{}, { name: "" }],
+  ],
   "queue.configure": [
     [{ name: "q", maxAttempts: 3, paused: true }],
     [{ name: "q", maxAttempts: 0 }, { maxAttempts: 3 }],
@@ -287,6 +291,10 @@ export const EXAMPLES: { readonly [Name in OperationName]: Examples } = {
   "sequence.list": [[{}, { prefix: "a", after: "b", limit: 5 }], [{ limit: 0 }]],
   "sequence.set": [[{ name: "s", nextNumber: 5 }], [{ name: "s", nextNumber: 0 }]],
   "sequence.drop": [[{ name: "s", nextNumber: 5 }], [{ name: "s" }]],
+  "sequence.dropKeys": [
+    [{ name: "s" }, { name: "s", by: "ana", why: "tests" }],
+    [{}, { name: "" }],
+  ],
   "election.list": [[{}, { prefix: "a", after: "b", limit: 5 }], [{ limit: 0 }]],
   "client.list": [
     [{}, { name: "a", search: "b", after: "6a1f", limit: 5 }],

@@ -228,6 +228,32 @@ test("a sequence counts on, is set forward, and dropped", async () => {
   expect((await run("seq", "invoices")).out).toBe("1\n");
 });
 
+test("queue drop-keys deletes all batches of dedupe keys, and keeps the items", async () => {
+  const name = "deduped";
+  const items = Array.from({ length: 1_000 }, (_, n) => ({ value: "", dedupeKey: `${n}` }));
+  await post("/v1/queue/push", { name, items });
+  await pushItem(name, "", { dedupeKey: "last" });
+  expect((await run("queue", "inspect", name)).out).toContain("Dedupe keys: 1001\n");
+  const dropped = await run("queue", "drop-keys", name, "--reason", "a test", "--json");
+  expect([dropped.code, JSON.parse(dropped.out)]).toEqual([0, { dropped: 1_001 }]);
+  expect(await queue(name)).toMatchObject({ ready: 1_001 });
+  expect(await queue(name)).not.toHaveProperty("dedupeKeys");
+  expect(await run("queue", "drop-keys", name)).toMatchObject({ code: 1, out: "deleted 0 keys\n" });
+});
+
+test("sequence drop-keys deletes the keys, and keeps the next number", async () => {
+  const peek = async (): Promise<unknown> =>
+    JSON.parse((await run("seq", "orders", "--peek", "--json")).out);
+  await post("/v1/sequence/next", { name: "orders", key: "a" });
+  expect(await peek()).toEqual({ nextNumber: 2, keys: 1 });
+  expect((await run("seq", "--list")).out).toMatch(/NEXT +KEYS\n.*orders +2 +1\n/s);
+  expect(await run("sequence", "drop-keys", "orders")).toMatchObject({
+    code: 0,
+    out: "deleted 1 key\n",
+  });
+  expect(await peek()).toEqual({ nextNumber: 2 });
+});
+
 test("seq prints the same number for the same key, as HTTP does", async () => {
   expect((await run("seq", "keyed", "--key", "é")).out).toBe("1\n");
   expect(await post("/v1/sequence/next", { name: "keyed", key: "é" })).toMatchObject({ first: 1 });

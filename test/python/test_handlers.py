@@ -194,3 +194,14 @@ def test_on_error_receives_the_failures_of_handlers(holdfast):
 def test_a_time_zone_may_be_an_object(holdfast):
     claim = holdfast.schedule("job", every="1d", tz=ZoneInfo("Asia/Kolkata")).claim()
     assert claim.slot % 86_400_000 == 18.5 * 3_600_000
+
+
+def test_the_keys_of_a_queue_and_of_a_sequence_are_dropped(holdfast):
+    queue, numbers = holdfast.queue("keyed"), holdfast.sequence("keyed")
+    queue.push_all(range(1000), dedupe_key=str)
+    queue.push("last", dedupe_key="last")
+    assert queue.drop_keys(reason="a test") == 1001
+    assert queue.inspect()["ready"] == 1001
+    assert numbers.next(key="a") == 1
+    assert numbers.drop_keys(reason="a test") == 1
+    assert numbers.next(key="a") == 2

@@ -263,6 +263,17 @@ describe("a right", () => {
 });
 
 describe("the audit log", () => {
+  it.each(["queue.dropKeys", "sequence.dropKeys"] as const)(
+    "records %s with its reason",
+    operation => {
+      const { s, root } = enforced();
+      s.loop.advance(1_000);
+      const subject = { name: "orders", by: "root@ops1", why: "out of memory" };
+      s.result(root.call(operation, subject));
+      expect(s.audit.at(-1)).toMatchObject({ operation, subject });
+    },
+  );
+
   it("has changes, breaks and refusals, without values and secrets", () => {
     const { s, root } = enforced();
     const ana = s.known(ANA, 2);

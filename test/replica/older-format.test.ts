@@ -8,6 +8,19 @@ afterEach(() => void vi.restoreAllMocks());
 
 const job = "report";
 
+test("a cluster that still writes the older format says so, unless it is a new single node", () => {
+  const messageOf = (nodes: number): string => {
+    const s = new Cluster(nodes);
+    const asked = s.client().call("queue.dropKeys", { name: "q" });
+    expect(s.code(asked)).toBe("UNAVAILABLE");
+    return asked.outcome?.ok === false ? asked.outcome.failure.message : "";
+  };
+  expect(messageOf(3)).toContain(
+    "queue.dropKeys requires all members of the cluster to run this version",
+  );
+  expect(messageOf(1)).not.toContain("other nodes");
+});
+
 test("a job from format 5 keeps its missed times repeatable when a setting changes", () => {
   const format = vi.spyOn(EntryFormat.prototype, "of").mockReturnValue(5);
   const s = new Cluster(3);

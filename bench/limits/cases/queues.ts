@@ -26,6 +26,17 @@ const labelled = (world: World) => ({
   })),
 });
 
+/** Gives the queue `keyed` enough of the longest dedupe keys for many full batches. */
+async function pushKeyed(world: World): Promise<void> {
+  await world.each("queue.push", 20, () => ({
+    name: "keyed",
+    items: times(world.scaled(LIMITS.itemsPerPush), () => ({
+      value: "",
+      dedupeKey: padded(world.unique(), LIMITS.textBytes),
+    })),
+  }));
+}
+
 export const QUEUE_CASES: Cases<"queue" | "sequence"> = {
   "queue.push": [
     inState("small", "most labels", labelled),
@@ -92,6 +103,9 @@ export const QUEUE_CASES: Cases<"queue" | "sequence"> = {
     })),
   ],
   "queue.purge": [inState("items", "most items", () => ({ ...QUEUE, state: "delayed" }))],
+  "queue.dropKeys": [
+    inState("small", "longest keys", () => ({ name: "keyed" }), { prepare: pushKeyed }),
+  ],
   "queue.configure": [
     inState("items", "all settings", (_, n) => ({
       ...QUEUE,
@@ -124,5 +138,10 @@ export const QUEUE_CASES: Cases<"queue" | "sequence"> = {
       },
     }),
     inState("small", "unknown name", () => ({ name: "unknown", nextNumber: 1 })),
+  ],
+  "sequence.dropKeys": [
+    inState("sequence keys", "most keys", () => ({ name: "s" }), {
+      prepare: async world => void (await fillSequence(world)),
+    }),
   ],
 };

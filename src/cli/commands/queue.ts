@@ -10,6 +10,7 @@ import { printable, table, tableRows, terminalColumns, textOf } from "../output/
 import { painted, wrap } from "../output/terminal.js";
 import { allPages } from "../pages.js";
 import { action, clusterCommand, durationMs, familyCommand, wholeNumber } from "../program.js";
+import { dropQueueKeys, dropSequenceKeys } from "./drop-keys.js";
 import { groups, items, purge, requeue } from "./queue-contents.js";
 import { push } from "./queue-push.js";
 import { type Rate, rate } from "./queue-values.js";
@@ -121,7 +122,8 @@ function inspect(): Command {
         if (json) printJson(found);
         else {
           const workers = (found.workers ?? []).map(owner => `\n  ${printable(owner)}`).join("");
-          print(queuesTable([found]) + (workers === "" ? "" : `\n\nWorkers:${workers}`));
+          const keys = found.dedupeKeys === undefined ? "" : `\n\nDedupe keys: ${found.dedupeKeys}`;
+          print(queuesTable([found]) + keys + (workers === "" ? "" : `\n\nWorkers:${workers}`));
         }
         return EXIT.done;
       },
@@ -268,7 +270,12 @@ const queue: MakeCommand = command =>
     items(),
     requeue(),
     purge(),
+    dropQueueKeys(),
     configure(),
   ]);
 
-export const queueCommands: readonly MakeCommand[] = [queue, seq];
+/** `seq` cannot have subcommands, because its first argument is the name of a sequence. */
+const sequence = (): Command =>
+  familyCommand("sequence", "Delete the keys of a sequence; see also seq.", [dropSequenceKeys()]);
+
+export const queueCommands: readonly MakeCommand[] = [queue, seq, sequence];

@@ -26,9 +26,14 @@ async function listSequences({ client, json, print, printJson, say }: Context): 
     },
     ({ name }) => name,
   );
-  const rows = sequences.map(({ name, nextNumber }) => [textOf(name), String(nextNumber)]);
+  const hasKeys = sequences.some(({ keys }) => keys !== undefined);
+  const rows = sequences.map(({ name, nextNumber, keys = 0 }) => [
+    textOf(name),
+    String(nextNumber),
+    ...(hasKeys ? [String(keys)] : []),
+  ]);
   if (json) printJson(sequences);
-  else if (rows.length > 0) print(table(["SEQUENCE", "NEXT"], rows));
+  else if (rows.length > 0) print(table(["SEQUENCE", "NEXT", ...(hasKeys ? ["KEYS"] : [])], rows));
   else say("there are no sequences");
   return EXIT.done;
 }
@@ -108,9 +113,9 @@ export function seq(): Command {
         return EXIT.done;
       }
       if (peek === true) {
-        const nextNumber = await sequence.get();
-        if (json) printJson({ nextNumber });
-        else print(String(nextNumber));
+        const found = await client.call("sequence.get", { name });
+        if (json) printJson(found);
+        else print(String(found.nextNumber));
         return EXIT.done;
       }
       const { first, last } = await client.call("sequence.next", {

@@ -65,7 +65,7 @@ export const COMMAND_MODULES: readonly CommandModule[] = [
   { names: ["watch"], group: KEYS, load: async () => [(await import("../kv/watch.js")).watch] },
   { names: ["lease"], group: KEYS, load: async () => (await import("./lease.js")).leaseCommands },
   {
-    names: ["queue", "seq"],
+    names: ["queue", "seq", "sequence"],
     group: QUEUES,
     load: async () => (await import("./queue.js")).queueCommands,
   },

@@ -89,6 +89,7 @@ const queue = {
     count("The longest current wait of a ready or blocked item, including its wait in its group."),
   ),
   blockedGroups: Type.Optional(count("The number of groups that a dead item blocks, if any.", 1)),
+  dedupeKeys: Type.Optional(count("The number of reserved dedupe keys, if any.", 1)),
   pause: Type.Optional(
     record(
       {
@@ -241,6 +242,15 @@ export const QueuePurgeResult = record({
   purged: count("The number of items deleted."),
   more: flag("Whether more matching items remain."),
 });
+export const QueueDropKeysParams = record({
+  name: QueueName,
+  by: Type.Optional(text("Who is deleting the keys, for the audit log.")),
+  why: Type.Optional(remark("The reason, for the audit log.")),
+});
+export const QueueDropKeysResult = record({
+  dropped: count("The number of dedupe keys deleted."),
+  more: flag("Whether more dedupe keys remain."),
+});
 
 export const QUEUE_ADMIN_OPERATIONS = {
   "queue.inspect": {
@@ -279,6 +289,13 @@ export const QUEUE_ADMIN_OPERATIONS = {
     params: QueuePurgeParams,
     result: QueuePurgeResult,
     errors: ["NO_SUCH_ITEM", "STATE_FULL"],
+  },
+  "queue.dropKeys": {
+    description:
+      "Deletes up to 1000 dedupe keys of a queue, and keeps its items. A repeated push is then accepted again.",
+    params: QueueDropKeysParams,
+    result: QueueDropKeysResult,
+    errors: ["STATE_FULL"],
   },
   "queue.configure": {
     description: "Changes the settings of a work queue.",

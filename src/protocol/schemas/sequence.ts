@@ -2,7 +2,7 @@
 
 import * as Type from "typebox";
 import { LIMITS } from "../limits.js";
-import { bytes, ClaimRef, count, flag, record, text } from "./fields.js";
+import { bytes, ClaimRef, count, flag, record, remark, text } from "./fields.js";
 
 export const SequenceName = text(
   "The name of a sequence: 1 to 256 bytes. A sequence starts at 1.",
@@ -34,20 +34,29 @@ export const SequenceNextParams = record({
 export const SequenceNextResult = record({ first: First, last: Last });
 export const SequenceGetParams = record({ name: SequenceName });
 const NextNumber = count("The next number that the sequence will allocate.", 1);
-export const SequenceGetResult = record({ nextNumber: NextNumber });
+const Keys = count("The number of keys that the sequence remembers, if any.", 1);
+export const SequenceGetResult = record({ nextNumber: NextNumber, keys: Type.Optional(Keys) });
 export const SequenceListParams = record({
   prefix: Type.Optional(text("Only sequences whose names begin with this prefix.")),
   after: Type.Optional(text("Start after this name. Used for pagination.")),
   limit: Type.Optional(Limit),
 });
 export const SequenceListResult = record({
-  sequences: Type.Array(record({ name: SequenceName, nextNumber: NextNumber })),
+  sequences: Type.Array(
+    record({ name: SequenceName, nextNumber: NextNumber, keys: Type.Optional(Keys) }),
+  ),
   more: flag("Whether more results are available."),
 });
 export const SequenceSetParams = record({ name: SequenceName, nextNumber: NextNumber });
 export const SequenceSetResult = record({});
 export const SequenceDropParams = SequenceSetParams;
 export const SequenceDropResult = SequenceSetResult;
+export const SequenceDropKeysParams = record({
+  name: SequenceName,
+  by: Type.Optional(text("Who is deleting the keys, for the audit log.")),
+  why: Type.Optional(remark("The reason, for the audit log.")),
+});
+export const SequenceDropKeysResult = record({ dropped: count("The number of keys deleted.") });
 
 export const SEQUENCE_OPERATIONS = {
   "sequence.next": {
@@ -80,5 +89,12 @@ export const SEQUENCE_OPERATIONS = {
     params: SequenceDropParams,
     result: SequenceDropResult,
     errors: ["SEQUENCE_MISMATCH"],
+  },
+  "sequence.dropKeys": {
+    description:
+      "Deletes the keys of a sequence, and keeps its next number. A repeated key then receives a new number.",
+    params: SequenceDropKeysParams,
+    result: SequenceDropKeysResult,
+    errors: [],
   },
 } as const;

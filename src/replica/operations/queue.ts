@@ -4,6 +4,8 @@ import { isLongListing, type ParamsOf, type ResultOf } from "holdfast-protocol";
 import {
   type CommandResult,
   claimDeadline,
+  countDedupeKeys,
+  countSequenceKeys,
   deadItemsOf,
   expectationOf,
   type HoldDeadline,
@@ -182,6 +184,11 @@ export const purge = writing<"queue.purge">(
   result => (result.kind === "itemsChanged" ? { purged: result.count, more: result.more } : null),
 );
 
+export const dropQueueKeys = writing<"queue.dropKeys">(
+  ({ name }) => ({ kind: "queue.dropKeys", name }),
+  result => (result.kind === "keysDropped" ? { dropped: result.count, more: result.more } : null),
+);
+
 export const nextNumbers = writing<"sequence.next">(
   params => ({ kind: "sequence.next", ...drawOf(params) }),
   result => (result.kind === "sequence" ? { first: result.first, last: result.last } : null),
@@ -190,14 +197,25 @@ export const nextNumbers = writing<"sequence.next">(
 /** Also used for an allocation in a transaction. */
 export const drawOf = ({ count = 1, ...rest }: ParamsOf<"sequence.next">) => ({ ...rest, count });
 
+function keysView(core: ReplicaCore, name: string): { readonly keys?: number } {
+  const keys = countSequenceKeys(core.machine.state, name);
+  return keys === 0 ? {} : { keys };
+}
+
 export const getSequence = reading<"sequence.get">(({ core }, { name }) => ({
   nextNumber: nextInSequence(core.machine.state, name),
+  ...keysView(core, name),
 }));
 
 export const listSequences = reading<"sequence.list">(
   ({ core }, { prefix = "", after = "", limit = DEFAULT_SHOWN }) => {
     const { sequences, more } = readSequences(core.machine.state, prefix, after, limit);
-    return { sequences: sequences.map(({ name, next }) => ({ name, nextNumber: next })), more };
+    const shown = sequences.map(({ name, next }) => ({
+      name,
+      nextNumber: next,
+      ...keysView(core, name),
+    }));
+    return { sequences: shown, more };
   },
 );
 
@@ -209,6 +227,11 @@ export const setSequence = writing<"sequence.set">(
 export const dropSequence = writing<"sequence.drop">(
   ({ name, nextNumber: next }) => ({ kind: "sequence.drop", name, next }),
   result => (result.kind === "sequenceChanged" ? {} : null),
+);
+
+export const dropSequenceKeys = writing<"sequence.dropKeys">(
+  ({ name }) => ({ kind: "sequence.dropKeys", name }),
+  result => (result.kind === "keysDropped" ? { dropped: result.count } : null),
 );
 
 type AnyCall = Pick<PendingCall<"queue.list">, "core" | "caller" | "fail">;
@@ -266,6 +289,7 @@ function viewOf(
   const since = (ms: number): number => Math.max(0, core.clusterNowMs() - ms);
   const blocking = deadItemsOf(core.machine.state, name, "blocking");
   const rate = viewRate(core.machine.state, name, core.clusterNowMs());
+  const dedupeKeys = countDedupeKeys(core.machine.state, name);
   return {
     name,
     settings,
@@ -273,6 +297,7 @@ function viewOf(
     ...(oldestMs === null ? {} : { oldestMs: since(oldestMs) }),
     ...(waitingSinceMs === null ? {} : { waitingMs: since(waitingSinceMs) }),
     ...(blocking === null ? {} : { blockedGroups: blocking.count }),
+    ...(dedupeKeys === 0 ? {} : { dedupeKeys }),
     ...(pause === null ? {} : { pause: { sinceMs: since(pause.atMs), ...saidBy(pause) } }),
     ...(rate === null ? {} : { rate: { used: rate.used, limitedForMs: rate.limitedForMs } }),
     ...(workers === null ? {} : workersView(workers.get(name))),
@@ -323,10 +348,12 @@ export const QUEUE_OPERATIONS: Operations<"queue" | "sequence"> = {
   "queue.items": needing(({ name }, permissions) => permissions.name(NEED.read, name), items),
   "queue.requeue": inLog(requeue),
   "queue.purge": inLog(purge),
+  "queue.dropKeys": inLog(dropQueueKeys),
   "queue.configure": inLog(configure),
   "sequence.next": inLog(nextNumbers),
   "sequence.get": needing(seeing, getSequence),
   "sequence.list": needing(seeingAll, listSequences),
   "sequence.set": inLog(setSequence),
   "sequence.drop": inLog(dropSequence),
+  "sequence.dropKeys": inLog(dropSequenceKeys),
 };

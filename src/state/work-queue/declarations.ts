@@ -29,6 +29,7 @@ import * as shape from "../command/shape.js";
 import type { ReadonlyState } from "../replicated-state.js";
 import { pushWork, WORK } from "../work.js";
 import { applyQueueClaim } from "./claim.js";
+import { applyQueueDropKeys, applySequenceDropKeys, dropKeysWork } from "./drop-keys.js";
 import { MAX_CHANGES } from "./due.js";
 import type { ItemState } from "./item.js";
 import {
@@ -192,6 +193,19 @@ export const QUEUE = {
     imposesDeadline: false,
     permission: onName(NEED.write),
   }),
+  /** Deletes one batch of a queue's dedupe keys, and keeps its items. */
+  "queue.dropKeys": command(51, 8, struct({ name: byteString }), {
+    dedupReserve: true,
+    imposesDeadline: false,
+    permission: onName(NEED.write),
+    work: dropKeysWork,
+  }),
+  /** Deletes all keys of a sequence, and keeps its next number. */
+  "sequence.dropKeys": command(52, 8, struct({ name: byteString }), {
+    dedupReserve: true,
+    imposesDeadline: false,
+    permission: onName(NEED.write),
+  }),
 };
 
 const settingsView: shape.Shape<QueueSettings> = shape.record({
@@ -244,6 +258,8 @@ export const QUEUE_RESULTS = {
   /** If `more` is true, items remain and the command should be sent again. */
   itemsChanged: { count: shape.count, more: shape.flag },
   sequenceChanged: {},
+  /** If `more` is true, keys remain and the command should be sent again. */
+  keysDropped: { count: shape.count, more: shape.flag },
 } satisfies ResultTable;
 
 export type PushedResult = Results<typeof QUEUE_STEP_RESULTS>["pushed"];
@@ -263,4 +279,6 @@ export const APPLY_QUEUE: Applied<typeof QUEUE> = {
   "sequence.next": (state, next) => applyQueueStep(state, { op: "draw", ...next }),
   "sequence.set": applySequenceSet,
   "sequence.drop": applySequenceDrop,
+  "queue.dropKeys": applyQueueDropKeys,
+  "sequence.dropKeys": applySequenceDropKeys,
 };

@@ -5,6 +5,7 @@ import type { DeadItems } from "./deaths.js";
 import type { ClaimedResult } from "./declarations.js";
 import { type ItemState, itemBytes, itemKey, type QueueItem } from "./item.js";
 import { claimsInWindow, countClaims, limitedUntilMs } from "./rate.js";
+import { storageKey } from "./sequence-keys.js";
 import { DEFAULT_SETTINGS, type QueueSettings } from "./settings.js";
 import type { QueuePause, WorkQueue } from "./work-queue.js";
 import type { Sequence } from "./work-queues.js";
@@ -240,6 +241,15 @@ export const claimableItems = (state: ReadonlyState, name: string): number =>
 
 export const nextInSequence = (state: ReadonlyState, name: string): number =>
   state.workQueues.sequences.get(name)?.next ?? 1;
+
+/** Keys are byte strings, so every key sorts before this text. */
+const AFTER_ALL_KEYS = "\u0100";
+
+export const countSequenceKeys = (state: ReadonlyState, name: string): number =>
+  state.sequenceKeys.records.count(storageKey(name, ""), storageKey(name, AFTER_ALL_KEYS));
+
+export const countDedupeKeys = (state: ReadonlyState, name: string): number =>
+  state.workQueues.get(name)?.dedupeKeys ?? 0;
 
 /** Returns when a claim of the queue last ended, or 0 if this node does not know. */
 export const lastWorkedMs = (state: ReadonlyState, name: string): number =>

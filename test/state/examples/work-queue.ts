@@ -104,6 +104,8 @@ export function queueCommands(of: Subjects): Recipes<Kind> {
       1,
       () => ({ kind: "sequence.drop", name: of.name(), next: 1 + dice.below(12) }),
     ],
+    "queue.dropKeys": [1, () => ({ kind: "queue.dropKeys", name: of.name() })],
+    "sequence.dropKeys": [1, () => ({ kind: "sequence.dropKeys", name: of.name() })],
   };
 }
 
@@ -124,4 +126,6 @@ export const queuePermissions = (): PermissionCases<Kind> => ({
   ],
   "sequence.set": [[{ kind: "sequence.set", name: "s", next: 2 }, "write"]],
   "sequence.drop": [[{ kind: "sequence.drop", name: "s", next: 1 }, "write"]],
+  "queue.dropKeys": [[{ kind: "queue.dropKeys", name: "q" }, "write"]],
+  "sequence.dropKeys": [[{ kind: "sequence.dropKeys", name: "s" }, "write"]],
 });

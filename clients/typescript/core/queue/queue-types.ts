@@ -25,6 +25,12 @@ export interface GroupsOptions extends GroupFilter {
   readonly limit?: number;
 }
 
+/** `by` and `reason` are recorded in the audit log. */
+export interface DropKeysOptions extends CallOptions {
+  readonly by?: string;
+  readonly reason?: string;
+}
+
 /** `by` and `reason` record who deleted the items and why. */
 export interface PurgeOptions extends GroupFilter {
   readonly by?: string;
@@ -262,6 +268,11 @@ export interface Queue<T = unknown> {
    * log.
    */
   purge(which: readonly number[] | "dead" | "all", options?: PurgeOptions): Promise<number>;
+  /**
+   * Deletes the queue's dedupe keys and keeps its items. A repeated push is then accepted again.
+   * Resolves with the number of deleted keys.
+   */
+  dropKeys(options?: DropKeysOptions): Promise<number>;
 }
 
 export interface NextOptions extends CallOptions {
@@ -292,6 +303,11 @@ export interface Sequence {
    * Deletes the sequence if `next` is its next number. Otherwise rejects with `SEQUENCE_MISMATCH`.
    */
   drop(next: number, options?: CallOptions): Promise<void>;
+  /**
+   * Deletes the remembered keys and keeps the next number. A repeated key then receives a new
+   * number. Resolves with the number of deleted keys.
+   */
+  dropKeys(options?: DropKeysOptions): Promise<number>;
 }
 
 /** What is normal for a work queue. Exceeding either duration causes a warning. */

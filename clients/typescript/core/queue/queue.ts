@@ -7,12 +7,14 @@ import { textOf } from "../protocol/text.js";
 import { handlerOf } from "../session/handler.js";
 import { leaseTimes, SessionImpl } from "../session/session.js";
 import type { CallOptions } from "../types.js";
+import { dropKeys } from "./drop-keys.js";
 import { jsonCodec } from "./json-codec.js";
 import { QueueClaims } from "./queue-claims.js";
 import { QueueContents } from "./queue-contents.js";
 import { QueuePushes } from "./queue-pushes.js";
 import type {
   ClaimOptions,
+  DropKeysOptions,
   GroupFilter,
   GroupsOptions,
   Item,
@@ -141,6 +143,10 @@ export class QueueImpl<T> implements Queue<T> {
   purge(which: readonly number[] | "dead" | "all", options?: PurgeOptions): Promise<number> {
     return this.#contents.purge(which, options);
   }
+
+  dropKeys(options?: DropKeysOptions): Promise<number> {
+    return dropKeys(this.#context, "queue.dropKeys", this.name, options);
+  }
 }
 
 export class SequenceImpl implements Sequence {
@@ -178,5 +184,9 @@ export class SequenceImpl implements Sequence {
   drop(next: number, options?: CallOptions): Promise<void> {
     const params = { name: this.name, nextNumber: next };
     return this.#context.request("sequence.drop", params, options, () => undefined);
+  }
+
+  dropKeys(options?: DropKeysOptions): Promise<number> {
+    return dropKeys(this.#context, "sequence.dropKeys", this.name, options);
   }
 }

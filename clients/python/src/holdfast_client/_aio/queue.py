@@ -17,6 +17,7 @@ from .._durations import Duration, ms_of
 from .._values import JSON, Codec, V
 from ..errors import HoldfastError, invalid, reason_of
 from .attempt import reject_generator
+from .audit import audit_fields
 from .context import Context, log
 from .expect import declare_normal
 from .item import Item
@@ -369,13 +370,19 @@ class Queue(Generic[V]):
             params["state"] = "dead"
         elif which != "all":
             params["ids"] = _ids("which", which, 'a list of item ids, "dead" or "all"')
-        why = reason_of(reason, why)
-        if why is not None:
-            params.update(by=self._context.settings.shown()["owner"], why=clipped(why))
+        params.update(audit_fields(self._context, reason_of(reason, why)))
         if group is ANY_GROUP:
             return await self._change("queue.purge", "purged", params, timeout)
         only = {"state": params.get("state"), "group": _group(group, params.get("ids"))}
         return await self._change_listed("queue.purge", "purged", only, params, timeout)
+
+    async def drop_keys(self, timeout: Duration | None = None, *, reason: str | None = None) -> int:
+        """Deletes the dedupe keys and keeps the items. Returns the number of deleted keys.
+
+        A repeated push is then accepted again. `reason` is recorded in the audit log.
+        """
+        said = audit_fields(self._context, reason)
+        return await self._change("queue.dropKeys", "dropped", said, timeout)
 
     async def _change_listed(
         self,

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from .._durations import Duration, ms_of
 from ..errors import invalid
+from .audit import audit_fields
 from .context import Context, nothing
 from .kv import Guard
 
@@ -57,3 +58,11 @@ class Sequence:
         """Deletes the sequence if its next number is `number`."""
         params = {"name": self.name, "nextNumber": number}
         await self._context.request("sequence.drop", params, timeout, nothing)
+
+    async def drop_keys(self, timeout: Duration | None = None, *, reason: str | None = None) -> int:
+        """Deletes the remembered keys and keeps the next number. Returns the count.
+
+        A repeated key then receives a new number. `reason` is recorded in the audit log.
+        """
+        params = {"name": self.name, **audit_fields(self._context, reason)}
+        return int((await self._context.request("sequence.dropKeys", params, timeout))["dropped"])

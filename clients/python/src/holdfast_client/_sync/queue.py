@@ -277,6 +277,13 @@ class Queue(Bridge[AioQueue[V]]):
             lambda queue: queue.purge(which, timeout, group=group, reason=reason, why=why)
         )
 
+    def drop_keys(self, timeout: Duration | None = None, *, reason: str | None = None) -> int:
+        """Deletes the dedupe keys and keeps the items. Returns the number of deleted keys.
+
+        A repeated push is then accepted again. `reason` is recorded in the audit log.
+        """
+        return self._run(lambda queue: queue.drop_keys(timeout, reason=reason))
+
 
 class NumberSequence(Bridge[AioSequence]):
     """A sequence of numbers that starts at 1 and never issues a number twice."""
@@ -313,3 +320,10 @@ class NumberSequence(Bridge[AioSequence]):
     def drop(self, number: int, timeout: Duration | None = None) -> None:
         """Deletes the sequence if its next number is `number`."""
         self._run(lambda sequence: sequence.drop(number, timeout))
+
+    def drop_keys(self, timeout: Duration | None = None, *, reason: str | None = None) -> int:
+        """Deletes the remembered keys and keeps the next number. Returns the count.
+
+        A repeated key then receives a new number. `reason` is recorded in the audit log.
+        """
+        return self._run(lambda sequence: sequence.drop_keys(timeout, reason=reason))

@@ -1,0 +1,48 @@
+/**
+ * Applies the commands that delete remembered keys, since format 8. The commands only remove data,
+ * so they need no room in the state.
+ */
+import type { CommandOf } from "../command/command.js";
+import type { CommandResult } from "../command/result.js";
+import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
+import { WORK } from "../work.js";
+import { MAX_CHANGES } from "./due.js";
+import { itemKey } from "./item.js";
+import { countDedupeKeys, countSequenceKeys } from "./read.js";
+import type { TakenKey } from "./work-queues.js";
+
+export function dropKeysWork({ name }: { readonly name: string }, state: ReadonlyState): number {
+  return Math.min(countDedupeKeys(state, name), MAX_CHANGES) * WORK.change;
+}
+
+/**
+ * An item keeps the text of its dedupe key. That is harmless, because an item frees a key only if
+ * the key still refers to that item.
+ */
+export function applyQueueDropKeys(
+  state: ReplicatedState,
+  command: CommandOf<"queue.dropKeys">,
+): CommandResult {
+  const { workQueues, applying } = state;
+  const queue = workQueues.get(command.name);
+  if (queue === undefined) return { kind: "keysDropped", count: 0, more: false };
+  const refused = applying.take(dropKeysWork(command, state));
+  if (refused !== null) return refused;
+  // The map must not change during a scan.
+  const batch: TakenKey[] = [];
+  const [from, to] = [itemKey(queue.number, 0), itemKey(queue.number + 1, 0)];
+  workQueues.takenKeys.scan(from, to, (_name, taken) => batch.push(taken) < MAX_CHANGES);
+  for (const taken of batch) workQueues.freeKey(taken);
+  workQueues.closeIfUnused(queue);
+  return { kind: "keysDropped", count: batch.length, more: queue.dedupeKeys > 0 };
+}
+
+/** No batches are needed, because deleting the keys of a sequence does not visit them. */
+export function applySequenceDropKeys(
+  state: ReplicatedState,
+  { name }: CommandOf<"sequence.dropKeys">,
+): CommandResult {
+  const count = countSequenceKeys(state, name);
+  state.sequenceKeys.delete(name);
+  return { kind: "keysDropped", count, more: false };
+}
