@@ -3,6 +3,7 @@
  * at a time for an item and for its group, groups in the order of their pushes, and no item lost.
  * Numbers of sequences have no gap, and an item or a remembered key always has the same number.
  * An item is claimed with the labels with which it was pushed.
+ * A push is a duplicate while its dedupe key must be remembered, and never after the key is dropped.
  */
 import {
   type ClaimRef,
@@ -36,6 +37,11 @@ interface Known {
   readonly numbers: Map<string, number>;
 }
 
+interface Push {
+  readonly name: string;
+  readonly items: readonly PushedItem[];
+}
+
 interface Draw {
   readonly name: string;
   readonly count: number;
@@ -54,6 +60,7 @@ export class Items {
   /** The next number of each sequence. */
   readonly #next = new Map<string, number>();
   readonly #keys = new Map<string, { readonly first: number; readonly untilMs: number }>();
+  readonly #dedupeKeys = new Map<string, { readonly id: number; readonly untilMs: number }>();
   #nowMs = 0;
 
   constructor(fail: (what: string) => never) {
@@ -76,7 +83,9 @@ export class Items {
   ): void {
     this.#nowMs = machine.clusterTimeMs;
     if (command?.kind === "queue.push" && result.kind === "pushed") {
-      if (command.name !== DELAYING) this.#allPushed(command.items, result);
+      if (command.name !== DELAYING && !again) this.#allPushed(command, result);
+    } else if (result.kind === "keysDropped") {
+      if (!again) this.#keysDropped(command);
     } else if (command?.kind === "sequence.next" && result.kind === "sequence") {
       if (!again) this.#drawn(command, result.first);
     } else if (command?.kind === "kv.txn") {
@@ -125,7 +134,7 @@ export class Items {
       const result = results[at];
       if (step.op === "ack")
         this.#settled({ kind: "queue.ack", token: step.token }, { kind: "itemAcked" }, false);
-      else if (step.op === "push" && result?.kind === "pushed") this.#allPushed(step.items, result);
+      else if (step.op === "push" && result?.kind === "pushed") this.#allPushed(step, result);
       else if (step.op === "draw" && result?.kind === "sequence") this.#drawn(step, result.first);
     });
   }
@@ -155,10 +164,31 @@ export class Items {
     item?.numbers.set(name, first);
   }
 
-  #allPushed(items: readonly PushedItem[], { ids, duplicates }: PushedResult): void {
+  #keysDropped(command: Command | null): void {
+    if (command?.kind !== "queue.dropKeys" && command?.kind !== "sequence.dropKeys") return;
+    // The workload has too few keys for a second batch.
+    const keys = command.kind === "queue.dropKeys" ? this.#dedupeKeys : this.#keys;
+    for (const key of keys.keys()) if (key.startsWith(`${command.name}/`)) keys.delete(key);
+  }
+
+  #allPushed({ name, items }: Push, { ids, duplicates }: PushedResult): void {
     items.forEach((item, at) => {
-      if (!duplicates.includes(at)) this.#pushed(ids[at] ?? 0, item);
+      const [id, isDuplicate] = [ids[at] ?? 0, duplicates.includes(at)];
+      const { dedupeKey, dedupeMs = 0 } = item;
+      if (dedupeKey !== undefined) this.#deduped(`${name}/${dedupeKey}`, dedupeMs, id, isDuplicate);
+      if (!isDuplicate) this.#pushed(id, item);
     });
+  }
+
+  #deduped(key: string, dedupeMs: number, id: number, isDuplicate: boolean): void {
+    const known = this.#dedupeKeys.get(key);
+    if (isDuplicate) {
+      if (known?.id !== id) this.#fail(`item ${id} does not hold the dedupe key ${key}`);
+      return;
+    }
+    if (known !== undefined && known.untilMs > this.#nowMs)
+      this.#fail(`item ${id} was pushed while item ${known.id} held the dedupe key ${key}`);
+    this.#dedupeKeys.set(key, { id, untilMs: this.#nowMs + dedupeMs });
   }
 
   #pushed(id: number, item: PushedItem): void {

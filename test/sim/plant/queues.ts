@@ -18,6 +18,27 @@ export const QUEUES: readonly Bug[] = [
     overrides: INVOICES,
   },
   {
+    name: "dropping the keys restarts the sequence",
+    file: `${STATE}/drop-keys.js`,
+    find: "state.sequenceKeys.delete(name);",
+    replace: "state.sequenceKeys.delete(name); state.workQueues.setSequence({ name, next: 1 });",
+    withinSeeds: 5,
+    why: "two orders receive the same number",
+    by: /gave out \d+ in place of/,
+    overrides: INVOICES,
+  },
+  {
+    name: "dropped dedupe keys stay reserved",
+    file: `${STATE}/drop-keys.js`,
+    find: "workQueues.freeKey(taken);",
+    replace:
+      "if (taken.untilMs === 0) workQueues.freeKey(taken); else return { kind: 'keysDropped', count: 0, more: false };",
+    withinSeeds: 10,
+    why: "the command makes no room, and a repeated push is still ignored",
+    by: /does not hold the dedupe key/,
+    overrides: INVOICES,
+  },
+  {
     name: "a failed item loses its labels",
     file: `${STATE}/changes.js`,
     find: "workQueues.put(queue, item, waiting);",
