@@ -17,7 +17,7 @@ const COMMON: ReadonlyMap<string, boolean> = new Map([
 ]);
 /** Commands with subcommands. */
 const FAMILIES: ReadonlySet<string> = new Set([
-  ...["backup", "config", "job", "lease", "member", "partitions", "queue"],
+  ...["backup", "config", "job", "lease", "member", "partitions", "queue", "sequence"],
   ...["auth", "user", "role", "token"],
 ]);
 /** The options of `watch` that take a value. */

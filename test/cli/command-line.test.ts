@@ -13,6 +13,7 @@ describe("options of all commands", () => {
     ["--endpoints a member list", "member list --endpoints a"],
     ["--endpoints=a --json get k", "get --endpoints=a --json k"],
     ["member --timeout 1s list", "member list --timeout 1s"],
+    ["--json sequence drop-keys s", "sequence drop-keys --json s"],
     ["get k --json", "get k --json"],
     ["lock --ttl 5s x -- lock --json", "lock --ttl 5s x -- lock --json"],
     ["--json --version", "--version --json"],
