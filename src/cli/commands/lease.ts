@@ -7,6 +7,7 @@ import { type CommonOptions, withContext } from "../context.js";
 import { EXIT } from "../output/exit-codes.js";
 import { printable, table } from "../output/table.js";
 import { action, clusterCommand, durationMs, familyCommand } from "../program.js";
+import { revoke } from "./lease-revoke.js";
 
 function grant(): Command {
   const command = clusterCommand("grant", "Create a lease, and print its id.")
@@ -33,22 +34,6 @@ function keepAlive(): Command {
       if (json) printJson(kept);
       else print(`${lease} has ${formatDuration(kept.remainingMs)} left`);
       return EXIT.done;
-    }),
-  );
-}
-
-function revoke(): Command {
-  const command = clusterCommand(
-    "revoke",
-    "Revoke a lease, deleting its keys and releasing its locks.",
-  ).argument("<lease>");
-  return action<CommonOptions>(command, ([lease = ""], options) =>
-    withContext(options, async ({ client, json, print, printJson, say }) => {
-      const result = await client.leases.revoke(lease);
-      if (json) printJson(result);
-      else if (result.revoked) print("revoked");
-      else say(`${lease} had already ended (${result.ended?.reason ?? "forgotten"})`);
-      return result.revoked ? EXIT.done : EXIT.negative;
     }),
   );
 }

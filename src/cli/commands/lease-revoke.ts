@@ -1,0 +1,73 @@
+/** `lease revoke`. */
+import type { Command } from "commander";
+import type { Client } from "holdfast-client";
+import { plural } from "holdfast-protocol";
+import { type CommonOptions, type Context, complain, withContext } from "../context.js";
+import { EXIT } from "../output/exit-codes.js";
+import { action, clusterCommand } from "../program.js";
+
+interface RevokeOptions extends CommonOptions {
+  readonly ownedBy?: string;
+}
+
+/** Concurrent requests share log entries, but too many would delay other clients. */
+const AT_ONCE = 64;
+
+const HELP = `
+Several leases are revoked separately, not atomically. Their holders lose their
+locks and claims. holdfast lease list shows the owners.`;
+
+async function revokeOne(context: Context, lease: string): Promise<number> {
+  const { client, json, print, printJson, say } = context;
+  const result = await client.leases.revoke(lease);
+  if (json) printJson(result);
+  else if (result.revoked) print("revoked");
+  else say(`${lease} had already ended (${result.ended?.reason ?? "forgotten"})`);
+  return result.revoked ? EXIT.done : EXIT.negative;
+}
+
+async function revokeMany(context: Context, leases: readonly string[]): Promise<number> {
+  const { client, json, print, printJson, say } = context;
+  let count = 0;
+  for (let at = 0; at < leases.length; at += AT_ONCE) {
+    const batch = leases.slice(at, at + AT_ONCE);
+    const results = await Promise.allSettled(batch.map(lease => client.leases.revoke(lease)));
+    count += results.filter(one => one.status === "fulfilled" && one.value.revoked).length;
+    const failed = results.find(one => one.status === "rejected");
+    if (failed === undefined) continue;
+    if (count > 0) say(`revoked ${plural(count, "lease")} before the following error`);
+    throw failed.reason;
+  }
+  if (json) printJson({ count });
+  else print(`revoked ${plural(count, "lease")}`);
+  return count > 0 ? EXIT.done : EXIT.negative;
+}
+
+async function leasesOf(client: Client, ownedBy: string): Promise<string[]> {
+  const leases: string[] = [];
+  for await (const { lease, owner } of client.leases.list())
+    if (owner === ownedBy) leases.push(lease);
+  return leases;
+}
+
+export function revoke(): Command {
+  const command = clusterCommand(
+    "revoke",
+    "Revoke a lease, deleting its keys and releasing its locks.",
+  )
+    .argument("[lease...]")
+    .option("--owned-by <owner>", "all leases with exactly this owner")
+    .addHelpText("after", HELP);
+  return action<RevokeOptions>(command, async (leases, options) => {
+    const { ownedBy } = options;
+    if (leases.length > 0 === (ownedBy !== undefined))
+      return complain("specify either leases or --owned-by", options);
+    if (ownedBy === "") return complain("the owner must not be empty", options);
+    return withContext(options, async context => {
+      if (ownedBy !== undefined)
+        return revokeMany(context, await leasesOf(context.client, ownedBy));
+      const [first = ""] = leases;
+      return leases.length === 1 ? revokeOne(context, first) : revokeMany(context, leases);
+    });
+  });
+}
