@@ -36,7 +36,7 @@ export type Page = [prefix: string, after: string, limit: number];
  * is small enough to fit in a response.
  */
 export function pageByName<T>(
-  table: KeyMap<T>,
+  table: Pick<KeyMap<T>, "scan">,
   [prefix, after, limit]: Page,
   maxBytes: number,
   itemBytes: number,

@@ -24,6 +24,7 @@ export type { StateCounters } from "./counters.js";
 export { type Usual, usualOf } from "./diagnosis/durations.js";
 export { type Expectation, expectationOf } from "./diagnosis/expectations.js";
 export { muteOf } from "./diagnosis/mutes.js";
+export { listExpectations, listMutes } from "./diagnosis/read.js";
 export { nextDeadlineMs } from "./due.js";
 export * from "./job/read.js";
 export * from "./job-output/read.js";

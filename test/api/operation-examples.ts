@@ -306,6 +306,8 @@ export const EXAMPLES: { readonly [Name in OperationName]: Examples } = {
     [{}, { name: "" }],
   ],
   "diagnosis.find": [[{ text: "a", limit: 5 }], [{}, { text: "" }]],
+  "diagnosis.mutes": [[{}, { after: "a", limit: 5 }], [{ limit: 0 }]],
+  "diagnosis.expectations": [[{ kind: "lock" }, { kind: "queue", after: "a", limit: 5 }], [{}]],
   "diagnosis.history": [[{}, { name: "a", limit: 5 }], [{ limit: 0 }]],
   "diagnosis.expect": [
     [

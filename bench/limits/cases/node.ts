@@ -38,6 +38,30 @@ export const NODE_CASES: Cases<"diagnosis" | "client" | "live" | "activity" | "c
   "diagnosis.mute": [
     inState("small", "longest name", () => ({ ...MUTED, forMs: HOUR_MS, why: REMARK, by: TEXT })),
   ],
+  "diagnosis.mutes": [
+    inState("small", "longest page", world => page(world), {
+      async prepare(world) {
+        await world.each("diagnosis.mute", world.scaled(999), n => ({
+          ...MUTED,
+          name: padded(n, LIMITS.nameBytes),
+          forMs: HOUR_MS,
+          why: REMARK,
+          by: TEXT,
+        }));
+      },
+    }),
+  ],
+  "diagnosis.expectations": [
+    inState("small", "longest page", world => ({ kind: "lock", ...page(world) }), {
+      async prepare(world) {
+        await world.each(
+          "diagnosis.expect",
+          world.scaled(9_000),
+          n => ({ kind: "lock", name: padded(n, LIMITS.nameBytes), holdMs: HOUR_MS }) as const,
+        );
+      },
+    }),
+  ],
   "diagnosis.unmute": [inState("small", "longest name", () => MUTED)],
   "client.list": [
     inState("leases", "search that matches nothing", () => ({ search: "nx", limit: 1 })),

@@ -7,12 +7,16 @@ import { defaultAsker } from "../held/owner.js";
 import { EXIT } from "../output/exit-codes.js";
 import { printable } from "../output/table.js";
 import { action, clusterCommand, durationWithin } from "../program.js";
+import { listExpectations, listMutes } from "./declared.js";
 import { expectedText } from "./why.js";
 
 type Finding = WireResultOf<"diagnosis.list">["findings"][number];
 
 interface SubjectOptions extends CommonOptions {
   readonly code?: Finding["code"];
+}
+interface UnmuteOptions extends SubjectOptions {
+  readonly list?: boolean;
 }
 interface MuteOptions extends SubjectOptions {
   readonly for: number;
@@ -24,15 +28,16 @@ interface ExpectOptions extends CommonOptions {
   readonly wait?: number;
   readonly permanent?: boolean;
   readonly clear?: boolean;
+  readonly list?: boolean;
 }
 
 const upToAYear = durationWithin("1s", "366d");
 const usage = (message: string): HoldfastError =>
   new HoldfastError({ code: "INVALID_PARAMETER", message });
 
-const subjectCommand = (name: string, description: string): Command =>
+const subjectCommand = (name: string, description: string, kind = "<kind>"): Command =>
   clusterCommand(name, description)
-    .argument("<kind>", "lock, election, queue, job, partitions, member or cluster")
+    .argument(kind, "lock, election, queue, job, partitions, member or cluster")
     .argument("[name]", "the name that holdfast why shows; omit it for the cluster")
     .option("--code <code>", "only findings with this code (see holdfast why --json)");
 
@@ -89,9 +94,14 @@ export function muteCommand(): Command {
 }
 
 export function unmuteCommand(): Command {
-  const command = subjectCommand("unmute", "Remove mutes before they expire.");
-  return action<SubjectOptions>(command, ([kind = "", name = ""], options) =>
+  const command = subjectCommand("unmute", "Remove mutes before they expire.", "[kind]").addOption(
+    new Option("--list", "list all mutes instead of removing any").conflicts("code"),
+  );
+  return action<UnmuteOptions>(command, ([kind, name = ""], options) =>
     withContext(options, async context => {
+      if (options.list === true && kind === undefined) return listMutes(context);
+      if (options.list === true || kind === undefined)
+        throw usage("specify either a kind and a name, or --list");
       const result = await context.client.call("diagnosis.unmute", subjectOf(kind, name, options));
       report(context, result, result.unmuted === 0 ? "nothing was muted" : "unmuted");
       return result.unmuted === 0 ? EXIT.negative : EXIT.done;
@@ -101,8 +111,8 @@ export function unmuteCommand(): Command {
 
 export function expectCommand(): Command {
   const command = clusterCommand("expect", "Tell holdfast why what is normal for a lock or queue.")
-    .argument("<kind>", "lock, election or queue")
-    .argument("<name>")
+    .argument("[kind]", "lock, election or queue")
+    .argument("[name]")
     .option("--hold <duration>", "longest normal time to hold the lock or one item", upToAYear)
     .option(
       "--wait <duration>",
@@ -117,9 +127,20 @@ export function expectCommand(): Command {
     .addOption(
       new Option("--clear", "remove the declaration").conflicts(["hold", "wait", "permanent"]),
     )
+    .addOption(
+      new Option("--list", "list all declarations").conflicts([
+        "hold",
+        "wait",
+        "permanent",
+        "clear",
+      ]),
+    )
     .addHelpText("after", "\nEach call replaces the earlier declaration. Nothing is enforced.");
-  return action<ExpectOptions>(command, ([word = "", name = ""], options) =>
+  return action<ExpectOptions>(command, ([word, name], options) =>
     withContext(options, async context => {
+      if (options.list === true && word === undefined) return listExpectations(context);
+      if (options.list === true || word === undefined || name === undefined)
+        throw usage("specify either a kind and a name, or --list");
       const { hold, wait, permanent, clear } = options;
       const kind = objectKind(word.toLowerCase());
       if (kind !== "lock" && kind !== "queue")

@@ -39,6 +39,12 @@ export const DIAGNOSIS_OPERATIONS = {
     result: diagnosis.DiagnosisExpectResult,
     errors: ["STATE_FULL"],
   },
+  "diagnosis.expectations": {
+    description: "Lists what has been declared as normal for locks or for queues, by name.",
+    params: diagnosis.DiagnosisExpectationsParams,
+    result: diagnosis.DiagnosisExpectationsResult,
+    errors: [],
+  },
   "diagnosis.mute": {
     description:
       "Mutes the findings about a name for a limited time: those with `code`, or all of them if `code` is absent.",
@@ -46,6 +52,12 @@ export const DIAGNOSIS_OPERATIONS = {
     rule: muteRule,
     result: diagnosis.DiagnosisMuteResult,
     errors: ["STATE_FULL"],
+  },
+  "diagnosis.mutes": {
+    description: "Lists the mutes that have not expired, even if they cover no current finding.",
+    params: diagnosis.DiagnosisMutesParams,
+    result: diagnosis.DiagnosisMutesResult,
+    errors: [],
   },
   "diagnosis.unmute": {
     description:

@@ -285,6 +285,16 @@ export const DiagnosisExpectParams = record({
   ...expected,
 });
 export const DiagnosisExpectResult = record({});
+const PageLimit = count("The maximum number to return; default 1000.", 1, LIMITS.rangeRecords);
+export const DiagnosisExpectationsParams = record({
+  kind: DiagnosisExpectParams.properties.kind,
+  after: Type.Optional(bytes("Start after this name. Used for pagination.")),
+  limit: Type.Optional(PageLimit),
+});
+export const DiagnosisExpectationsResult = record({
+  expectations: Type.Array(record({ name: DiagnosisExpectParams.properties.name, ...expected })),
+  more: flag("Whether more results are available."),
+});
 
 const muted = {
   kind: Kind,
@@ -298,6 +308,25 @@ export const DiagnosisMuteParams = record({
   by: Type.Optional(text("A human-readable name for the requester.")),
 });
 export const DiagnosisMuteResult = record({});
+/** A position in the list of mutes contains a kind and a code besides the name. */
+const MUTE_CURSOR_BYTES = LIMITS.nameBytes + 128;
+export const DiagnosisMutesParams = record({
+  after: Type.Optional(bytes("The `next` of the previous page.", MUTE_CURSOR_BYTES)),
+  limit: Type.Optional(PageLimit),
+});
+export const DiagnosisMutesResult = record({
+  mutes: Type.Array(
+    record({
+      ...muted,
+      by: Type.Optional(text("Who muted the findings.")),
+      why: remark("The reason for the mute."),
+      endsInMs: count("The time until the mute expires."),
+    }),
+  ),
+  next: Type.Optional(
+    bytes("The `after` of the next page. Absent on the last page.", MUTE_CURSOR_BYTES),
+  ),
+});
 export const DiagnosisUnmuteParams = record(muted);
 export const DiagnosisUnmuteResult = record({
   unmuted: count("The number of mutes that were removed."),

@@ -20,6 +20,7 @@ import { findNames } from "../diagnosis/names.js";
 import { descriptionOf, presented, presentedPast } from "../diagnosis/presentation.js";
 import { tokenFindings } from "../diagnosis/token-finding.js";
 import { type Handler, isRefusal, type PendingCall, withState, writing } from "./call.js";
+import { DECLARED_OPERATIONS } from "./declared.js";
 import { inLog, needing, type Operations } from "./operation.js";
 import { type Page, type Place, visiblePage } from "./visible-page.js";
 
@@ -195,4 +196,5 @@ export const DIAGNOSIS_OPERATIONS: Operations<"diagnosis"> = {
   "diagnosis.expect": inLog(expect),
   "diagnosis.mute": inLog(mute),
   "diagnosis.unmute": inLog(unmute),
+  ...DECLARED_OPERATIONS,
 };

@@ -35,6 +35,8 @@ _READS = frozenset(
         "queue.items",
         "sequence.get",
         "sequence.list",
+        "diagnosis.mutes",
+        "diagnosis.expectations",
         "auth.status",
         "auth.whoami",
         "user.get",
