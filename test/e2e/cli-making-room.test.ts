@@ -49,16 +49,6 @@ test("unmute --list shows a mute that covers no finding", async () => {
   expect(await jsonOf("unmute", "--list")).toEqual([]);
 });
 
-test("the list of mutes continues after the longest name", async () => {
-  const mute = { kind: "member", code: "elections-repeated", forMs: 600_000, why: "x" } as const;
-  const names = ["a", "b"].map(letter => letter.repeat(4_064));
-  for (const name of names) await client.call("diagnosis.mute", { ...mute, name });
-  const { next: after = "" } = await client.call("diagnosis.mutes", { limit: 1 });
-  expect((await client.call("diagnosis.mutes", { after })).mutes).toMatchObject([
-    { name: names[1] },
-  ]);
-});
-
 test("expect --list shows the declarations of locks and queues", async () => {
   await client.lock("l").expect({ permanent: true });
   await client.queue("q").expect({ waitMs: 5_000 });

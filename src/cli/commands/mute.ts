@@ -2,7 +2,7 @@
 import { type Command, Option } from "commander";
 import { HoldfastError } from "holdfast-client";
 import { formatDuration, plural, type WireResultOf } from "holdfast-protocol";
-import { type CommonOptions, type Context, withContext } from "../context.js";
+import { type CommonOptions, type Context, complain, withContext } from "../context.js";
 import { defaultAsker } from "../held/owner.js";
 import { EXIT } from "../output/exit-codes.js";
 import { printable } from "../output/table.js";
@@ -31,6 +31,7 @@ interface ExpectOptions extends CommonOptions {
   readonly list?: boolean;
 }
 
+const KIND_OR_LIST = "specify either a kind and a name, or --list";
 const upToAYear = durationWithin("1s", "366d");
 const usage = (message: string): HoldfastError =>
   new HoldfastError({ code: "INVALID_PARAMETER", message });
@@ -100,8 +101,7 @@ export function unmuteCommand(): Command {
   return action<UnmuteOptions>(command, ([kind, name = ""], options) =>
     withContext(options, async context => {
       if (options.list === true && kind === undefined) return listMutes(context);
-      if (options.list === true || kind === undefined)
-        throw usage("specify either a kind and a name, or --list");
+      if (options.list === true || kind === undefined) return complain(KIND_OR_LIST, options);
       const result = await context.client.call("diagnosis.unmute", subjectOf(kind, name, options));
       report(context, result, result.unmuted === 0 ? "nothing was muted" : "unmuted");
       return result.unmuted === 0 ? EXIT.negative : EXIT.done;
@@ -140,7 +140,7 @@ export function expectCommand(): Command {
     withContext(options, async context => {
       if (options.list === true && word === undefined) return listExpectations(context);
       if (options.list === true || word === undefined || name === undefined)
-        throw usage("specify either a kind and a name, or --list");
+        return complain(KIND_OR_LIST, options);
       const { hold, wait, permanent, clear } = options;
       const kind = objectKind(word.toLowerCase());
       if (kind !== "lock" && kind !== "queue")
