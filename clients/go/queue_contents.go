@@ -126,7 +126,7 @@ func (q *Queue[T]) Purge(ctx context.Context, s Selection, reason string) (int, 
 // repeated push is accepted again. The reason is recorded in the audit log, and may be empty. After
 // an error, the number covers the keys that are known to have been deleted.
 func (q *Queue[T]) DropKeys(ctx context.Context, reason string) (int, error) {
-	return q.c.dropKeys(ctx, "queue.dropKeys", q.name, reason)
+	return q.c.dropKeys(ctx, "queue.dropkeys", q.name, reason)
 }
 
 // dropKeys repeats the operation until no keys remain, because a queue deletes its keys in batches.

@@ -81,5 +81,5 @@ func (s *Sequence) Advance(ctx context.Context, next int64) error {
 // next number is unchanged, and a repeated key receives a new number. The reason is recorded in the
 // audit log, and may be empty.
 func (s *Sequence) DropKeys(ctx context.Context, reason string) (int, error) {
-	return s.c.dropKeys(ctx, "sequence.dropKeys", s.name, reason)
+	return s.c.dropKeys(ctx, "sequence.dropkeys", s.name, reason)
 }

@@ -272,7 +272,7 @@ export const EXAMPLES: { readonly [Name in OperationName]: Examples } = {
     ],
     [{ name: "q", ids: [0] }],
   ],
-  "queue.dropKeys": [
+  "queue.dropkeys": [
     [{ name: "q" }, { name: "q", by: "ana", why: "tests" }],
     [{}, { name: "" }],
   ],
@@ -291,7 +291,7 @@ export const EXAMPLES: { readonly [Name in OperationName]: Examples } = {
   "sequence.list": [[{}, { prefix: "a", after: "b", limit: 5 }], [{ limit: 0 }]],
   "sequence.set": [[{ name: "s", nextNumber: 5 }], [{ name: "s", nextNumber: 0 }]],
   "sequence.drop": [[{ name: "s", nextNumber: 5 }], [{ name: "s" }]],
-  "sequence.dropKeys": [
+  "sequence.dropkeys": [
     [{ name: "s" }, { name: "s", by: "ana", why: "tests" }],
     [{}, { name: "" }],
   ],

@@ -245,7 +245,7 @@ test("sequence drop-keys deletes the keys, and keeps the next number", async () 
   const peek = async (): Promise<unknown> =>
     JSON.parse((await run("seq", "orders", "--peek", "--json")).out);
   await post("/v1/sequence/next", { name: "orders", key: "a" });
-  expect(await peek()).toEqual({ nextNumber: 2, keys: 1 });
+  expect(await peek()).toEqual({ nextNumber: 2, keyCount: 1 });
   expect((await run("seq", "--list")).out).toMatch(/NEXT +KEYS\n.*orders +2 +1\n/s);
   expect(await run("sequence", "drop-keys", "orders")).toMatchObject({
     code: 0,

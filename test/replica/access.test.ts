@@ -265,7 +265,7 @@ describe("a right", () => {
 });
 
 describe("the audit log", () => {
-  it.each(["queue.dropKeys", "sequence.dropKeys"] as const)(
+  it.each(["queue.dropkeys", "sequence.dropkeys"] as const)(
     "records %s with its reason",
     operation => {
       const { s, root } = enforced();

@@ -11,7 +11,7 @@ const job = "report";
 test("a cluster that still writes the older format says so, unless it is a new single node", () => {
   const messageOf = (nodes: number): string => {
     const s = new Cluster(nodes);
-    const asked = s.client().call("queue.dropKeys", { name: "q" });
+    const asked = s.client().call("queue.dropkeys", { name: "q" });
     expect(s.code(asked)).toBe("UNAVAILABLE");
     return asked.outcome?.ok === false ? asked.outcome.failure.message : "";
   };
@@ -47,7 +47,7 @@ test("sequence keys and item labels work before the log uses format 8", () => {
   expect(s.replicas[0]?.coordinator.features).toEqual(["itemLabels"]);
 });
 
-// After a restart of the whole cluster from 0.5.0, a node has this format until it applies an entry.
+// If a whole cluster restarts from 0.5.0, a node has this format until it applies a new entry.
 describe("while the log has format 6", () => {
   beforeEach(() => void vi.spyOn(EntryFormat.prototype, "of").mockReturnValue(6));
 

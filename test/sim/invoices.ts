@@ -1,6 +1,6 @@
 /**
  * A workload in which workers request numbers for the same few keys, and push items with labels
- * and dedupe keys. Sometimes a worker drops the keys. `items.ts` checks the results against the log.
+ * and dedupe keys. Sometimes a worker drops the keys. `items.ts` checks the results.
  */
 import type { SimClient } from "./client.js";
 import { pick, type Work, type Workload } from "./work.js";

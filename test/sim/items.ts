@@ -3,7 +3,7 @@
  * at a time for an item and for its group, groups in the order of their pushes, and no item lost.
  * Numbers of sequences have no gap, and an item or a remembered key always has the same number.
  * An item is claimed with the labels with which it was pushed.
- * A push is a duplicate while its dedupe key must be remembered, and never after the key is dropped.
+ * A push is a duplicate while its dedupe key must be remembered, unless the key is dropped.
  */
 import {
   type ClaimRef,

@@ -103,7 +103,7 @@ export const QUEUE_CASES: Cases<"queue" | "sequence"> = {
     })),
   ],
   "queue.purge": [inState("items", "most items", () => ({ ...QUEUE, state: "delayed" }))],
-  "queue.dropKeys": [
+  "queue.dropkeys": [
     inState("small", "longest keys", () => ({ name: "keyed" }), { prepare: pushKeyed }),
   ],
   "queue.configure": [
@@ -139,7 +139,7 @@ export const QUEUE_CASES: Cases<"queue" | "sequence"> = {
     }),
     inState("small", "unknown name", () => ({ name: "unknown", nextNumber: 1 })),
   ],
-  "sequence.dropKeys": [
+  "sequence.dropkeys": [
     inState("sequence keys", "most keys", () => ({ name: "s" }), {
       prepare: async world => void (await fillSequence(world)),
     }),

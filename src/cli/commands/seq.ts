@@ -26,11 +26,11 @@ async function listSequences({ client, json, print, printJson, say }: Context): 
     },
     ({ name }) => name,
   );
-  const hasKeys = sequences.some(({ keys }) => keys !== undefined);
-  const rows = sequences.map(({ name, nextNumber, keys = 0 }) => [
+  const hasKeys = sequences.some(({ keyCount }) => keyCount !== undefined);
+  const rows = sequences.map(({ name, nextNumber, keyCount = 0 }) => [
     textOf(name),
     String(nextNumber),
-    ...(hasKeys ? [String(keys)] : []),
+    ...(hasKeys ? [String(keyCount)] : []),
   ]);
   if (json) printJson(sequences);
   else if (rows.length > 0) print(table(["SEQUENCE", "NEXT", ...(hasKeys ? ["KEYS"] : [])], rows));

@@ -290,7 +290,7 @@ export const QUEUE_ADMIN_OPERATIONS = {
     result: QueuePurgeResult,
     errors: ["NO_SUCH_ITEM", "STATE_FULL"],
   },
-  "queue.dropKeys": {
+  "queue.dropkeys": {
     description:
       "Deletes up to 1000 dedupe keys of a queue, and keeps its items. A repeated push is then accepted again.",
     params: QueueDropKeysParams,

@@ -34,8 +34,11 @@ export const SequenceNextParams = record({
 export const SequenceNextResult = record({ first: First, last: Last });
 export const SequenceGetParams = record({ name: SequenceName });
 const NextNumber = count("The next number that the sequence will allocate.", 1);
-const Keys = count("The number of keys that the sequence remembers, if any.", 1);
-export const SequenceGetResult = record({ nextNumber: NextNumber, keys: Type.Optional(Keys) });
+const KeyCount = count("The number of keys that the sequence remembers, if any.", 1);
+export const SequenceGetResult = record({
+  nextNumber: NextNumber,
+  keyCount: Type.Optional(KeyCount),
+});
 export const SequenceListParams = record({
   prefix: Type.Optional(text("Only sequences whose names begin with this prefix.")),
   after: Type.Optional(text("Start after this name. Used for pagination.")),
@@ -43,7 +46,7 @@ export const SequenceListParams = record({
 });
 export const SequenceListResult = record({
   sequences: Type.Array(
-    record({ name: SequenceName, nextNumber: NextNumber, keys: Type.Optional(Keys) }),
+    record({ name: SequenceName, nextNumber: NextNumber, keyCount: Type.Optional(KeyCount) }),
   ),
   more: flag("Whether more results are available."),
 });
@@ -90,7 +93,7 @@ export const SEQUENCE_OPERATIONS = {
     result: SequenceDropResult,
     errors: ["SEQUENCE_MISMATCH"],
   },
-  "sequence.dropKeys": {
+  "sequence.dropkeys": {
     description:
       "Deletes the keys of a sequence, and keeps its next number. A repeated key then receives a new number.",
     params: SequenceDropKeysParams,

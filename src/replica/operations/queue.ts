@@ -184,7 +184,7 @@ export const purge = writing<"queue.purge">(
   result => (result.kind === "itemsChanged" ? { purged: result.count, more: result.more } : null),
 );
 
-export const dropQueueKeys = writing<"queue.dropKeys">(
+export const dropQueueKeys = writing<"queue.dropkeys">(
   ({ name }) => ({ kind: "queue.dropKeys", name }),
   result => (result.kind === "keysDropped" ? { dropped: result.count, more: result.more } : null),
 );
@@ -197,9 +197,9 @@ export const nextNumbers = writing<"sequence.next">(
 /** Also used for an allocation in a transaction. */
 export const drawOf = ({ count = 1, ...rest }: ParamsOf<"sequence.next">) => ({ ...rest, count });
 
-function keysView(core: ReplicaCore, name: string): { readonly keys?: number } {
-  const keys = countSequenceKeys(core.machine.state, name);
-  return keys === 0 ? {} : { keys };
+function keysView(core: ReplicaCore, name: string): { readonly keyCount?: number } {
+  const keyCount = countSequenceKeys(core.machine.state, name);
+  return keyCount === 0 ? {} : { keyCount };
 }
 
 export const getSequence = reading<"sequence.get">(({ core }, { name }) => ({
@@ -229,7 +229,7 @@ export const dropSequence = writing<"sequence.drop">(
   result => (result.kind === "sequenceChanged" ? {} : null),
 );
 
-export const dropSequenceKeys = writing<"sequence.dropKeys">(
+export const dropSequenceKeys = writing<"sequence.dropkeys">(
   ({ name }) => ({ kind: "sequence.dropKeys", name }),
   result => (result.kind === "keysDropped" ? { dropped: result.count } : null),
 );
@@ -348,12 +348,12 @@ export const QUEUE_OPERATIONS: Operations<"queue" | "sequence"> = {
   "queue.items": needing(({ name }, permissions) => permissions.name(NEED.read, name), items),
   "queue.requeue": inLog(requeue),
   "queue.purge": inLog(purge),
-  "queue.dropKeys": inLog(dropQueueKeys),
+  "queue.dropkeys": inLog(dropQueueKeys),
   "queue.configure": inLog(configure),
   "sequence.next": inLog(nextNumbers),
   "sequence.get": needing(seeing, getSequence),
   "sequence.list": needing(seeingAll, listSequences),
   "sequence.set": inLog(setSequence),
   "sequence.drop": inLog(dropSequence),
-  "sequence.dropKeys": inLog(dropSequenceKeys),
+  "sequence.dropkeys": inLog(dropSequenceKeys),
 };

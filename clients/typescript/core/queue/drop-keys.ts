@@ -8,7 +8,7 @@ const OPTIONS = callOptions("by", "reason");
 /** Repeats the operation until no keys remain, because a queue deletes its keys in batches. */
 export async function dropKeys(
   context: ClientContext,
-  op: "queue.dropKeys" | "sequence.dropKeys",
+  op: "queue.dropkeys" | "sequence.dropkeys",
   name: string,
   options: DropKeysOptions = {},
 ): Promise<number> {

@@ -145,7 +145,7 @@ export class QueueImpl<T> implements Queue<T> {
   }
 
   dropKeys(options?: DropKeysOptions): Promise<number> {
-    return dropKeys(this.#context, "queue.dropKeys", this.name, options);
+    return dropKeys(this.#context, "queue.dropkeys", this.name, options);
   }
 }
 
@@ -187,6 +187,6 @@ export class SequenceImpl implements Sequence {
   }
 
   dropKeys(options?: DropKeysOptions): Promise<number> {
-    return dropKeys(this.#context, "sequence.dropKeys", this.name, options);
+    return dropKeys(this.#context, "sequence.dropkeys", this.name, options);
   }
 }

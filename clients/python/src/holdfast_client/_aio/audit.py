@@ -6,7 +6,7 @@ from .._core.wire import clipped
 from .context import Context
 
 
-def audit_fields(context: Context, reason: str | None) -> dict[str, str]:
+def audit_fields(context: Context, reason: str | None) -> dict[str, object]:
     if reason is None:
         return {}
     return {"by": context.settings.shown()["owner"], "why": clipped(reason)}

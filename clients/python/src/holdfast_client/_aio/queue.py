@@ -12,7 +12,7 @@ from typing import Any, Callable, Generic, Literal, Union
 from .._core.call import ORDINARY, QUEUED, RELEASE, Call
 from .._core.lease import Lease
 from .._core.platform import FOREVER, Fields
-from .._core.wire import bytes_of, clipped
+from .._core.wire import bytes_of
 from .._durations import Duration, ms_of
 from .._values import JSON, Codec, V
 from ..errors import HoldfastError, invalid, reason_of
@@ -382,7 +382,7 @@ class Queue(Generic[V]):
         A repeated push is then accepted again. `reason` is recorded in the audit log.
         """
         said = audit_fields(self._context, reason)
-        return await self._change("queue.dropKeys", "dropped", said, timeout)
+        return await self._change("queue.dropkeys", "dropped", said, timeout)
 
     async def _change_listed(
         self,

@@ -65,4 +65,4 @@ class Sequence:
         A repeated key then receives a new number. `reason` is recorded in the audit log.
         """
         params = {"name": self.name, **audit_fields(self._context, reason)}
-        return int((await self._context.request("sequence.dropKeys", params, timeout))["dropped"])
+        return int((await self._context.request("sequence.dropkeys", params, timeout))["dropped"])
