@@ -10,11 +10,17 @@
  * Each checksum is the CRC-32 of all preceding bytes in the file, excluding the other checksums.
  * The checksums therefore reveal missing or reordered pieces. A truncated file is detected because
  * it lacks the final record.
+ *
+ * A node that aborts a download has already sent its HTTP status. In place of the next piece, it
+ * sends `HFABORTED `, the reason in ASCII and a newline, and then breaks the connection.
  */
 import { DecodeError, Reader, Writer } from "./codec.js";
 import type { Bytes, Checksum } from "./ports.js";
 
 const MAGIC = "HFBACKUP";
+const ABORTED = "HFABORTED ";
+/** The first four bytes of `ABORTED`, read as the length of a piece. */
+const ABORTED_LENGTH = 0x42414648;
 const VERSION = 1;
 const MAX_HEADER_BYTES = 1024 * 1024;
 const MAX_PIECE_BYTES = 1024 * 1024;
@@ -84,6 +90,14 @@ export class BackupEncoder {
     this.#writer.u32(0);
     this.#writer.u53(this.#sizeBytes);
     return this.#sealed();
+  }
+
+  /** Replaces the remaining pieces and the end. */
+  aborted(reason: string): Uint8Array {
+    const text = `${ABORTED}${reason}\n`;
+    const notice = this.#bytes.allocate(text.length);
+    this.#bytes.latin1Write(notice, 0, text);
+    return notice;
   }
 
   #sealed(): Uint8Array {
@@ -191,6 +205,8 @@ export class BackupDecoder {
     if (this.#isComplete) throw this.#error("backup", "goes on after its end");
     const reader = new Reader(this.#bytes, this.#rest);
     const length = reader.u32("length");
+    if (length === ABORTED_LENGTH)
+      throw this.#error("download", "was aborted by the node, whose log gives the reason");
     if (length > MAX_PIECE_BYTES) throw this.#error("piece", "is damaged");
     if (reader.remaining < (length === 0 ? 8 : length) + 4) return 0;
     if (length === 0) {

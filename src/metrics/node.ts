@@ -9,6 +9,8 @@ const HELP: Readonly<Record<string, string>> = {
   commands_appended_total: "Commands that this node appended to the log as the leader.",
   commit_index: "The highest log index that this node knows to be committed.",
   connections: "Client sessions inside the node.",
+  copies_aborted_total:
+    "Backups, snapshots and keyspace hashes that were aborted because the heap was nearly full.",
   entries_appended_total: "Log entries that this node appended as the leader.",
   entries_applied_total: "Log entries that this node has applied.",
   failover_capacity_used_ratio:

@@ -51,6 +51,7 @@ import { RPC } from "./rpc/wire.js";
 import { Shutdown } from "./shutdown.js";
 import { recordsInMemory } from "./skipping/records.js";
 import { SkippedCommands } from "./skipping/skipped-commands.js";
+import { HeldCopies } from "./snapshots/held-copies.js";
 import { Snapshots } from "./snapshots/snapshots.js";
 import { FlushScheduler } from "./turns/flush-scheduler.js";
 import { type TurnParts, Turns } from "./turns/turns.js";
@@ -81,9 +82,8 @@ export function assemble(options: ReplicaOptions): Assembly {
   const health = new HealthChecks(core);
   const coordinator = new NodeCoordinator(core, health);
   const machine = (): StateMachine => core.machine;
-  const isCrowded = (): boolean => stateLimits.isCrowded;
   const fatal = (failure: LogFailure): void => shutdown.fatal(failure);
-  const snapshots = new Snapshots(log, limits, machine, isCrowded, () => time.nowMs());
+  const snapshots = new Snapshots(log, limits, machine, core.copies, () => time.nowMs());
   const grants = new PostponedGrants(core, leader.leaseClock, () => scheduler.schedule());
   const skipped = new SkippedCommands({
     log,
@@ -96,7 +96,7 @@ export function assemble(options: ReplicaOptions): Assembly {
     fatal,
   });
   core.machine.skip(skipped.ids);
-  const stateLimits = new StateLimits(core, liveHeap, snapshots);
+  const stateLimits = new StateLimits(core, liveHeap);
   const parts = { core, clock, batcher, leader, health, snapshots, grants, skipped, stateLimits };
   const entries = new Entries({ ...parts, fatal });
   const shutdown = new Shutdown({ ...parts, onFatal });
@@ -173,6 +173,7 @@ function assembleCore(options: ReplicaOptions, life: Life, scheduler: FlushSched
     secrets: gatedSecrets(options.secrets, gate),
     audit: new Audit(options.onAudit ?? (() => {}), () => time.nowMs()),
     rechecks: new Rechecks(() => scheduler.schedule()),
+    copies: heldCopies(options, limits, forLeases.core),
     life,
   };
   const core: ReplicaCore = new ReplicaCore(parts, machine, {
@@ -195,6 +196,17 @@ function gatedPorts(options: ReplicaOptions, limits: ReplicaLimits, scheduler: F
   const room = new WaitingRoom(limits);
   const rpc = new PeerRpc({ log: options.log, bytes: options.bytes, self, gate, room });
   return { time, gate, log, clock: gatedClock(options.clock, gate), self, rpc };
+}
+
+function heldCopies(
+  options: ReplicaOptions,
+  { heapBytes }: ReplicaLimits,
+  core: () => ReplicaCore,
+): HeldCopies {
+  const { liveHeap = () => NEVER_MEASURED, onWarning: warn = () => {} } = options;
+  const { usedHeapBytes = () => liveHeap().bytes } = options;
+  const stateBytes = (): number => core().machine.counters().stateBytes;
+  return new HeldCopies({ heapBytes, liveHeap, usedHeapBytes, stateBytes, warn });
 }
 
 const localLeases = (log: ReplicatedLog, core: () => ReplicaCore): LocalLeases => ({

@@ -49,6 +49,7 @@ import type { Proposer } from "./proposals/proposal.js";
 import type { Proposals } from "./proposals/proposals.js";
 import type { Reads } from "./reads/reads.js";
 import type { PeerRpc } from "./rpc/peer-rpc.js";
+import type { HeldCopies } from "./snapshots/held-copies.js";
 import { GrantEndWaiters } from "./waits/grant-end-waiters.js";
 import type { ItemWaits } from "./waits/item-waits.js";
 import type { PendingWaits } from "./waits/pending-waits.js";
@@ -87,6 +88,7 @@ class IndependentParts {
   readonly secrets!: Secrets;
   readonly audit!: Audit;
   readonly rechecks!: Rechecks;
+  readonly copies!: HeldCopies;
   readonly life!: Life;
 
   constructor(parts: IndependentParts) {

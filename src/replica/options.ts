@@ -47,6 +47,8 @@ export interface ReplicaOptions {
   readonly health?: ReadHealth;
   /** Measures the heap for `limits.heapBytes`. By default the heap is never measured. */
   readonly liveHeap?: () => LiveHeap;
+  /** The current heap usage, including garbage. The default is the last value of `liveHeap`. */
+  readonly usedHeapBytes?: () => number;
   /** The initial state if there is no snapshot. Defaults to an empty `Machine`. */
   readonly machine?: StateMachine;
 }

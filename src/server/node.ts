@@ -42,7 +42,7 @@ import { rejectEtcdData } from "./etcd-data.js";
 import { refuseIfExpected } from "./expected-member.js";
 import { isForcedNow, noteForced } from "./forced-once.js";
 import { healthOf, MemoryShortage } from "./health.js";
-import { containerAdvice, HeapMeter, heapAdvice, heapBytes } from "./heap.js";
+import { containerAdvice, HeapMeter, heapAdvice, heapBytes, oldGeneration } from "./heap.js";
 import { type Api, type ApiTls, Durations, startApi } from "./listeners/index.js";
 import { drawLocalAdminToken, writeLocalAdminToken } from "./local-admin.js";
 import type { NodeLogger } from "./logger.js";
@@ -351,6 +351,7 @@ function replicaSettings(
     electionTimeoutMs: (configuration.timing ?? DEFAULT_ELECTION_TIMING).electionTimeoutMs,
     onInfo: message => logger.info(message),
     isPreferredLeader: configuration.preferredLeader === true,
+    usedHeapBytes: () => oldGeneration().usedBytes,
     limits: { snapshotAfterBytes, historyBytes, historyRevisions, heapBytes, reconnectMs },
   };
 }

@@ -1,7 +1,13 @@
 /** `GET /v1/backup`: a whole file, as fast as it is taken, and not too many at once. */
+import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { get, type IncomingMessage } from "node:http";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { finished } from "node:stream/promises";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { BackupDecoder } from "../../src/base/backup-format.js";
+import { saveBackup } from "../../src/cli/backup/save.js";
+import { copyAborted } from "../../src/replica/snapshots/held-copies.js";
 import { nodeBytes, nodeChecksum } from "../../src/server/ports/index.js";
 import { until } from "../e2e/harness/until.js";
 import { type NodeUnderTest, startNode } from "./node-under-test.js";
@@ -22,15 +28,19 @@ const HEADER = {
   members: [],
 };
 
-/** A state with this many slices, and how many were read. */
-function offer(slices: number, isLocalToo = false): { taken: number } {
-  const state = { taken: 0 };
+/** A state with this many slices, and how many were read. The first `aborts` copies fail. */
+function offer(slices: number, isLocalToo = false, aborts = 0) {
+  const state = { taken: 0, released: 0 };
+  const end = () => (state.released < aborts ? copyAborted("backup") : null);
   node.coordinator.copy = isLocal =>
     isLocal === isLocalToo
       ? {
           ...HEADER,
           next: maxBytes =>
-            state.taken === slices ? null : new Uint8Array(maxBytes).fill(++state.taken),
+            state.taken === slices ? end() : new Uint8Array(maxBytes).fill(++state.taken),
+          release: () => {
+            state.released++;
+          },
         }
       : { code: "NO_QUORUM", message: "it is the other that was wanted" };
   return state;
@@ -71,8 +81,47 @@ test("a client that does not read costs no more than its buffers, and a third on
   const third = await node.ask("GET", "/v1/backup");
   expect([third.status, third.json.error.code]).toEqual([503, "OVERLOADED"]);
   for (const response of responses) response.destroy();
+  await until("both copies to be released", () => state.released === 2);
   offer(1);
   await until("a place", async () => (await node.ask("GET", "/v1/backup")).status === 200);
+});
+
+test("an aborted download breaks off, and its bytes say that it was aborted", async () => {
+  offer(2, false, 1);
+  const response = await open();
+  const parts: Buffer[] = [];
+  response.on("data", (part: Buffer) => parts.push(part));
+  await expect(finished(response)).rejects.toThrow("aborted");
+  const decoder = new BackupDecoder(nodeBytes, nodeChecksum, () => {});
+  expect(() => decoder.add(Buffer.concat(parts))).toThrow("was aborted by the node");
+});
+
+test("`backup save` reports why a download was aborted, and tries the next node", async () => {
+  const directory = mkdtempSync(join(tmpdir(), "holdfast-aborted-"));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const file = join(directory, "backup");
+  const cause = expect.stringContaining(copyAborted("backup").message);
+  offer(3, false, 1);
+  expect(await saveBackup(file, { endpoints: node.url })).toHaveProperty("failure.message", cause);
+  expect(readdirSync(directory)).toEqual([]);
+  offer(3, false, 1);
+  const warnings: string[] = [];
+  const options = { endpoints: `${node.url},${node.url}`, warn: warnings.push.bind(warnings) };
+  expect(await saveBackup(file, options)).toHaveProperty("revision", 12);
+  expect(warnings).toEqual([cause]);
+});
+
+test("a copy is released if its caller has lost the permission in the meantime", async () => {
+  const { coordinator } = node;
+  const state = offer(1);
+  const { copy, refusalOf } = coordinator;
+  coordinator.copy = isLocal => {
+    coordinator.refusalOf = () => ({ code: "PERMISSION_DENIED", message: "revoked" });
+    return copy(isLocal);
+  };
+  const { status } = await node.ask("GET", "/v1/backup");
+  coordinator.refusalOf = refusalOf;
+  expect([status, state.released]).toEqual([403, 1]);
 });
 
 test("who may not have a backup takes no place from those who may", async () => {

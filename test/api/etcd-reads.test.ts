@@ -3,6 +3,7 @@ import { crc32 } from "node:zlib";
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
 import type { Reply } from "../../src/etcd/v3/messages.js";
 import { byteString, bytesOf, numberOf } from "../../src/etcd/v3/values.js";
+import { copyAborted } from "../../src/replica/snapshots/held-copies.js";
 import type { FakeCall } from "./fake-coordinator.js";
 import { GrpcClient } from "./grpc-client.js";
 import { type NodeUnderTest, startNode } from "./node-under-test.js";
@@ -97,6 +98,8 @@ test("an empty range is one part, and what etcd does not stream is refused", asy
   });
 });
 
+/** The node aborts the copy of this revision. */
+const ABORTED = 8;
 /** How many copies are being read, and how many were at most. */
 const reading = { now: 0, most: 0 };
 beforeEach(() => {
@@ -111,9 +114,12 @@ beforeEach(() => {
       next: done =>
         void setImmediate(() => {
           const part = parts.shift() ?? null;
-          if (part === null) reading.now -= 1;
-          done(part === null ? null : Buffer.from(part));
+          if (revision === ABORTED) done(copyAborted("keyspace hash"));
+          else done(part === null ? null : Buffer.from(part));
         }),
+      release: () => {
+        reading.now -= 1;
+      },
     };
   };
 });
@@ -134,6 +140,11 @@ test("a hash covers all bytes of the keyspace, and says of which revision", asyn
   });
   const answer = await node.ask("POST", "/v3/maintenance/hash", { body: "{}" });
   expect(answer.json).toMatchObject({ hash: crc32("abc") });
+});
+
+test("a hash whose copy is aborted fails, and releases the copy", async () => {
+  expect(await hashKv(ABORTED)).toMatchObject({ message: "etcdserver: too many requests" });
+  expect(reading.now).toBe(0);
 });
 
 test("a connection's hashes are made one after the other", async () => {

@@ -196,7 +196,9 @@ describe("the first entry of a restored cluster", () => {
     expect(s.warnings).toEqual([expect.stringContaining("behind the time of the backup")]);
     const copies: BackupFile[] = [];
     s.replicas[0]?.coordinator.copyState(true, copy => {
-      if ("wallMs" in copy) copies.push(saved({ ...copy, appliedIndex: copy.index }, copy.wallMs));
+      if ("code" in copy) return;
+      const next = (maxBytes: number) => copy.next(maxBytes) as Uint8Array | null;
+      copies.push(saved({ next, appliedIndex: copy.index }, copy.wallMs));
     });
     s.loop.advance(100);
     const again = new RestoredCluster(restoredFrom(copies[0]!), s.loop.wallMs(), [0]).elect();

@@ -2,8 +2,19 @@
 import { describe, expect, test } from "vitest";
 import type { ReplicatedLog, SnapshotSink } from "../../src/log/port/index.js";
 import { REPLICA_LIMITS } from "../../src/replica/limits.js";
+import { HeldCopies } from "../../src/replica/snapshots/held-copies.js";
 import { Snapshots } from "../../src/replica/snapshots/snapshots.js";
 import type { StateMachine } from "../../src/state/index.js";
+
+const live = { bytes: 0, collections: 0 };
+const heldCopies = (): HeldCopies =>
+  new HeldCopies({
+    heapBytes: 100,
+    liveHeap: () => live,
+    usedHeapBytes: () => live.bytes,
+    stateBytes: () => 1,
+    warn: () => {},
+  });
 
 test("one that the disk has no space for is tried again after a minute, not at once", () => {
   let begun = 0;
@@ -29,11 +40,12 @@ test("one that the disk has no space for is tried again after a minute, not at o
     },
   } as unknown as StateMachine;
   const limits = { ...REPLICA_LIMITS, snapshotAfterBytes: 100, snapshotRetryMs: 60_000 };
+  const copies = heldCopies();
   const snapshots = new Snapshots(
     log,
     limits,
     () => machine,
-    () => false,
+    copies,
     () => 0,
   );
   for (let nowMs = 0; nowMs < 60_000; nowMs += 200) snapshots.look(nowMs);
@@ -59,11 +71,11 @@ test("one that the disk has no space for is tried again after a minute, not at o
   snapshots.want();
   snapshots.look(65_600);
   expect(begun).toBe(6);
+  expect(copies.retainedBytes).toBe(0);
 });
 
 describe("before an orderly stop", () => {
   const MIB = 1024 * 1024;
-  let isCrowded = false;
   const stopped = (log: number, state: number, writes: (done: () => void) => void) => {
     const counters = { stateBytes: state * MIB, historyBytes: 0 };
     const status = { bytesSinceSnapshot: log * MIB };
@@ -80,18 +92,19 @@ describe("before an orderly stop", () => {
     const slices = [new Uint8Array(1)];
     const machine = { appliedIndex: 1, counters: () => counters, snapshot: () => ({ next }) };
     const next = () => slices.pop() ?? null;
+    const copies = heldCopies();
     const snapshots = new Snapshots(
       { status: () => status, beginSnapshot } as unknown as ReplicatedLog,
       REPLICA_LIMITS,
       () => machine as unknown as StateMachine,
-      () => isCrowded,
+      copies,
       () => 0,
     );
     let isDone = false;
     snapshots.beforeStop(0, () => {
       isDone = true;
     });
-    return { begun, isDone: () => isDone, snapshots };
+    return { begun, isDone: () => isDone, snapshots, copies };
   };
   const atOnce = (done: () => void): void => done();
 
@@ -109,10 +122,11 @@ describe("before an orderly stop", () => {
   });
 
   test("it is given up when the heap is nearly full", () => {
-    const { isDone, snapshots } = stopped(16, 8, () => {});
+    const { isDone, snapshots, copies } = stopped(16, 8, () => {});
     snapshots.look(1);
     expect([isDone(), snapshots.failed]).toEqual([false, 0]);
-    isCrowded = true;
+    Object.assign(live, { bytes: 91, collections: 1 });
+    copies.tick();
     snapshots.look(2);
     expect([isDone(), snapshots.failed]).toEqual([true, 1]);
   });
@@ -137,7 +151,7 @@ test("a busy node writes larger slices, so that the snapshot does not take much 
     log as unknown as ReplicatedLog,
     { ...REPLICA_LIMITS, snapshotSliceBytes: 100 },
     () => machine as unknown as StateMachine,
-    () => false,
+    heldCopies(),
     () => nowMs,
   ).look(0);
   expect(asked).toEqual([100, 100, 200, 400, 100]);

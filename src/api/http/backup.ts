@@ -49,7 +49,7 @@ export function addBackup(
         running.delete(token);
         stream?.close();
       });
-      coordinator.copyState(isLocal, copied =>
+      coordinator.copyState(isLocal, copied => {
         run(() => {
           // The caller may have lost the permission while the request was waiting for the copy. The
           // copy contains all keys, so check the permission again.
@@ -58,8 +58,9 @@ export function addBackup(
           if ("code" in copied) return sendFailure(context, reply, copied);
           stream = new BackupStream(context, copied, begun(reply, copied));
           stream.start();
-        }),
-      );
+        });
+        if (stream === null && !("code" in copied)) copied.release();
+      });
     };
     /**
      * Permissions are checked first, so that only authorized requests count towards
@@ -124,22 +125,23 @@ class BackupStream {
   }
 
   start(): void {
-    const { next: _next, ...header } = this.#copy;
+    const { next: _next, release: _release, ...header } = this.#copy;
     this.#write(this.#encoder.header(header));
   }
 
   close(): void {
     this.#isClosed = true;
+    this.#copy.release();
     this.#cancel();
   }
 
-  /** Writes a piece of the file. The next piece is scheduled shortly after the write completes. */
-  #write(part: Uint8Array): void {
+  /** Writes a part of the file, and calls `then` shortly after the write completes. */
+  #write(part: Uint8Array, then: () => void = () => this.#next()): void {
     const { clock } = this.#context;
     this.#cancel = clock.after(STALLED_AFTER_MS, () => void this.#response.destroy());
     this.#response.write(part, () => {
       this.#cancel();
-      if (!this.#isClosed) this.#cancel = clock.after(PAUSE_MS, () => this.#next());
+      if (!this.#isClosed) this.#cancel = clock.after(PAUSE_MS, then);
     });
   }
 
@@ -147,7 +149,8 @@ class BackupStream {
     try {
       const piece = this.#copy.next(PIECE_BYTES);
       if (piece === null) this.#response.end(this.#encoder.end());
-      else this.#write(this.#encoder.piece(piece));
+      else if (piece instanceof Uint8Array) this.#write(this.#encoder.piece(piece));
+      else this.#write(this.#encoder.aborted(piece.message), () => void this.#response.destroy());
     } catch (error) {
       if (error instanceof AssertionError) throw error;
       this.#context.logger.error({ err: error }, "internal error; the backup was aborted");

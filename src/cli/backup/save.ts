@@ -23,6 +23,8 @@ export interface SaveOptions {
   /** Time limit for the start of the response, in milliseconds. */
   readonly timeout?: number;
   readonly local?: boolean;
+  /** Called if a node aborted its download and a later node provided the backup. */
+  readonly warn?: (message: string) => void;
 }
 
 export interface Failure {
@@ -42,6 +44,13 @@ const ANSWER_WITHIN_MS = 10_000;
  * unreachable.
  */
 const SILENCE_MS = 60_000;
+
+/** The last bytes of a download that the node aborted; see `src/base/backup-format.ts`. */
+const ABORT_NOTICE = /HFABORTED ([ -~]+)\n$/;
+const TAIL_BYTES = 512;
+
+/** The node aborted the download, and gave this reason. */
+class Aborted extends Error {}
 
 const unreachable = (message: string): Failure => ({
   code: "UNAVAILABLE",
@@ -109,6 +118,7 @@ export async function saveBackup(file: string, options: SaveOptions): Promise<Sa
     return { failure: { code: error.code, message: error.message, exitCode: EXIT.usage } };
   }
   const failures: string[] = [];
+  const aborts: string[] = [];
   let hint = "";
   let last = unreachable("no endpoint was given");
   for (const endpoint of endpoints.split(",").map(one => one.trim())) {
@@ -124,7 +134,11 @@ export async function saveBackup(file: string, options: SaveOptions): Promise<Sa
     do {
       try {
         const response = await ask(url, addresses, options);
-        if (response.statusCode === 200) return await save(file, response, url.origin);
+        if (response.statusCode === 200) {
+          const saved = await save(file, response, url.origin);
+          for (const abort of aborts) options.warn?.(abort);
+          return saved;
+        }
         refusal = await refusalIn(response);
         last = refusal;
         if (response.statusCode === 503 && options.local !== true) hint = LOCAL_HINT;
@@ -132,6 +146,7 @@ export async function saveBackup(file: string, options: SaveOptions): Promise<Sa
         // The output file cannot be written, so trying another node would not help.
         if (error instanceof FileError) return { failure: notWritten(file, error.message) };
         last = unreachable((error as Error).message || String((error as { code: unknown }).code));
+        if (error instanceof Aborted) aborts.push(`${url.origin}: ${error.message}`);
       }
       const address = addresses.current === undefined ? "" : ` (${addresses.current})`;
       failures.push(`${url.origin}${address}: ${last.message}`);
@@ -199,9 +214,14 @@ async function copied(
   isPipe: boolean,
 ): Promise<number> {
   let sizeBytes = 0;
+  let tail = "";
+  const remember = (part: Buffer): void => {
+    tail = (tail + part.subarray(-TAIL_BYTES).toString("latin1")).slice(-TAIL_BYTES);
+  };
   async function* counted(parts: AsyncIterable<Buffer>): AsyncIterable<Buffer> {
     for await (const part of parts) {
       sizeBytes += part.length;
+      remember(part);
       yield part;
     }
   }
@@ -214,8 +234,12 @@ async function copied(
     return sizeBytes;
   } catch (error) {
     if (failure === error) throw new FileError((error as Error).message);
-    if (sizeBytes === 0) throw error;
-    const why = "the connection to the node closed during the download";
-    throw isPipe ? new FileError(why) : new Error(why);
+    // The iteration stops as soon as the connection breaks, even if data is still buffered.
+    remember((response.read() as Buffer | null) ?? Buffer.alloc(0));
+    const reason = ABORT_NOTICE.exec(tail)?.[1] ?? null;
+    if (sizeBytes === 0 && reason === null) throw error;
+    const why = reason ?? "the connection to the node closed during the download";
+    if (isPipe && sizeBytes > 0) throw new FileError(why);
+    throw reason === null ? new Error(why) : new Aborted(why);
   }
 }

@@ -30,7 +30,7 @@ function save(): Command {
   describeTimeout(command, "how long a node may be silent (default 10s)");
   return action<SaveOptions>(command, async ([file = ""], options) => {
     if (file === "") return complain("the output file name is empty", options);
-    const outcome = await saveBackup(file, options);
+    const outcome = await saveBackup(file, { ...options, warn: text => say(printable(text)) });
     if (!("failure" in outcome)) {
       const { sizeBytes, revision, endpoint } = outcome;
       if (options.json === true && file !== "-")

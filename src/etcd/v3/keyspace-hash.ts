@@ -39,6 +39,10 @@ export class KeyspaceHashes {
   async #make(revision: number | null, call: RpcCall): Promise<KeyspaceHash> {
     const { coordinator } = this.#backend.context;
     const copy = await settled<KeyspaceCopy>(done => coordinator.copyKeyspace(revision, done));
+    return this.#hash(copy, call).finally(() => copy.release());
+  }
+
+  async #hash(copy: KeyspaceCopy, call: RpcCall): Promise<KeyspaceHash> {
     for (let hash = 0; ; ) {
       // The call has already finished, so no client sees this error. The error only serves to stop
       // the loop.

@@ -320,19 +320,21 @@ type Finding = ResultOf<"diagnosis.list">["findings"][number];
 
 /**
  * A point-in-time copy of the state for a backup. The copied state stays in memory until the copy
- * is dropped.
+ * is released, or until the node aborts the copy because its heap is nearly full.
  */
 export interface StateCopy extends BackupHeader {
   /**
    * Returns the next chunk of at most `maxBytes` bytes, or null at the end. `maxBytes` must be at
-   * least 1.
+   * least 1. Returns a failure if the copy was aborted.
    */
-  next(maxBytes: number): Uint8Array | null;
+  next(maxBytes: number): Uint8Array | Failure | null;
+  /** Must be called when the copy is no longer needed. */
+  release(): void;
 }
 
 /**
  * A copy of the records at one revision, used to compare nodes. The records stay in memory until
- * the copy is dropped.
+ * the copy is released or aborted, as for a {@link StateCopy}.
  */
 export interface KeyspaceCopy {
   readonly revision: number;
@@ -345,6 +347,8 @@ export interface KeyspaceCopy {
    * a long read, which gives priority to other calls. The bytes are identical on all nodes.
    */
   next(done: (part: Uint8Array | Failure | null) => void): void;
+  /** Must be called when the copy is no longer needed. */
+  release(): void;
 }
 
 export interface Coordinator {

@@ -14,7 +14,6 @@ import { OF_CLUSTER } from "../access/caller.js";
 import type { ReplicaCore } from "../core.js";
 import type { Method } from "../rpc/method.js";
 import { RPC } from "../rpc/wire.js";
-import type { Snapshots } from "../snapshots/snapshots.js";
 import { fittingState, isCrowded, type LiveHeap, NEVER_MEASURED } from "./fitting-state.js";
 
 /** The history size is limited to the state size limit divided by this number. */
@@ -51,7 +50,6 @@ const usualHistory = (maxStateBytes: number): number =>
 export class StateLimits {
   readonly #core: ReplicaCore;
   readonly #liveHeap: () => LiveHeap;
-  readonly #snapshots: Pick<Snapshots, "retainedBytes">;
   /** The garbage collection count at the time when `#fitting` was computed. */
   #collections = -1;
   #fitting = 0;
@@ -62,13 +60,8 @@ export class StateLimits {
   #askAtMs = 0;
   #isProposed = false;
 
-  constructor(
-    core: ReplicaCore,
-    liveHeap: () => LiveHeap,
-    snapshots: Pick<Snapshots, "retainedBytes">,
-  ) {
+  constructor(core: ReplicaCore, liveHeap: () => LiveHeap) {
     this.#core = core;
-    this.#snapshots = snapshots;
     this.#liveHeap = liveHeap;
     core.rpc.serve(FITTING, (_, respond) => {
       const isKnown = !this.#isLoading && core.machine.appliedIndex > 0;
@@ -131,9 +124,9 @@ export class StateLimits {
       this.#collections = live.collections;
       const counters = machine.counters();
       const bytes = live.bytes + (this.#leads ? 0 : counters.leases * TIMER_BYTES);
-      // Data that is deleted during a snapshot stays in the heap. If it were not counted, each
+      // Data that is deleted while a copy is held stays in the heap. If it were not counted, each
       // deletion would lower the limit, which would make the run history drop even more.
-      const stateBytes = Math.max(counters.stateBytes, this.#snapshots.retainedBytes);
+      const stateBytes = Math.max(counters.stateBytes, this.#core.copies.retainedBytes);
       const size = { ...counters, stateBytes };
       this.#fitting = fittingState(limits.heapBytes, { ...live, bytes }, size);
     }

@@ -46,6 +46,7 @@ export function countersOf(counted: Counted): Readonly<Record<string, number>> {
     snapshots_written_total: snapshots.written,
     snapshots_failed_total: snapshots.failed,
     snapshot_bytes_total: snapshots.bytes,
+    copies_aborted_total: core.copies.aborted,
     passwords_right_total: passwords.accepted,
     passwords_wrong_total: passwords.wrong,
     calls_denied_total: audit.refused,

@@ -4,6 +4,7 @@ import { starting } from "../calls/failure.js";
 import { failureOf } from "../calls/refusals.js";
 import type { Failure, KeyspaceCopy } from "../coordinator/index.js";
 import type { ReplicaCore } from "../core.js";
+import { copyAborted } from "./held-copies.js";
 
 /** Reading a slice of this size takes about a millisecond. */
 const SLICE_BYTES = 128 * 1024;
@@ -21,11 +22,15 @@ function copyOf(core: ReplicaCore, revision: number | null): KeyspaceCopy | Fail
   const { machine } = core;
   const view = machine.keyspace(revision ?? machine.revision);
   if (isRefusal(view)) return failureOf(view, core.clusterNowMs());
+  const copy = core.copies.hold("keyspace hash", view);
+  const slice = (): Uint8Array | Failure | null =>
+    copy.view === null ? copyAborted("keyspace hash") : copy.view.next(SLICE_BYTES);
   return {
     revision: view.revision,
     compactRevision: view.compactRevision,
     presentRevision: machine.revision,
-    next: taken => readOwn(core, true, () => view.next(SLICE_BYTES), taken),
+    next: taken => readOwn(core, true, slice, taken),
+    release: copy.release,
   };
 }
 

@@ -1,13 +1,14 @@
 /**
  * Writes a snapshot when enough log has accumulated since the last snapshot, or when a lagging
  * follower needs a snapshot. Taking a view of the state takes constant time, and the view is
- * streamed slice by slice as the log accepts the data. Only one snapshot is written at a time. This
- * file also loads a snapshot into a new state machine.
+ * streamed slice by slice as the log accepts the data. Only one snapshot is written at a time. A
+ * snapshot whose view is dropped for lack of heap counts as failed, and is retried later.
  */
 import { logIndex } from "../../base/ids.js";
 import type { ReplicatedLog, SnapshotSink } from "../../log/port/index.js";
 import type { StateMachine, StateView } from "../../state/index.js";
 import type { ReplicaLimits } from "../limits.js";
+import type { HeldCopies, HeldCopy } from "./held-copies.js";
 
 /** A log smaller than this replays quickly, so it does not justify a snapshot. */
 const MIN_LOG_BYTES = 16 * 1024 * 1024;
@@ -24,10 +25,11 @@ export class Snapshots {
   readonly #log: ReplicatedLog;
   readonly #limits: ReplicaLimits;
   readonly #machine: () => StateMachine;
-  readonly #isCrowded: () => boolean;
+  readonly #copies: HeldCopies;
   readonly #nowMs: () => number;
   #sink: SnapshotSink | null = null;
-  #stateBytes = 0;
+  /** The state that `#sink` is being given. */
+  #copy: HeldCopy<StateView> | null = null;
   #wanted = false;
   /** If the last snapshot failed, the time at which it started. Used to delay the next attempt. */
   #failedMs = Number.NEGATIVE_INFINITY;
@@ -37,28 +39,18 @@ export class Snapshots {
   failed = 0;
   bytes = 0;
 
-  /**
-   * `isCrowded` returns true if the heap is nearly full. A snapshot in progress is then abandoned
-   * and retried later. Abandoning the snapshot frees memory, because data that changes during a
-   * snapshot is held in memory twice.
-   */
   constructor(
     log: ReplicatedLog,
     limits: ReplicaLimits,
     machine: () => StateMachine,
-    isCrowded: () => boolean,
+    copies: HeldCopies,
     nowMs: () => number,
   ) {
     this.#log = log;
     this.#limits = limits;
     this.#machine = machine;
-    this.#isCrowded = isCrowded;
+    this.#copies = copies;
     this.#nowMs = nowMs;
-  }
-
-  /** The size of the state that the snapshot in progress keeps in memory, or 0 if there is none. */
-  get retainedBytes(): number {
-    return this.#sink === null ? 0 : this.#stateBytes;
   }
 
   /** Called when the log needs a snapshot soon. */
@@ -68,7 +60,7 @@ export class Snapshots {
 
   /** Called between entries. Starts a snapshot if a snapshot is due. */
   look(nowMs: number): void {
-    if (this.#sink !== null && this.#isCrowded()) {
+    if (this.#copy?.view === null) {
       this.failed++;
       this.abort();
       this.#failedMs = nowMs;
@@ -102,28 +94,29 @@ export class Snapshots {
     this.#wanted = false;
     this.#sink = sink;
     this.#failedMs = nowMs;
-    this.#stateBytes = machine.counters().stateBytes;
-    this.#step(sink, machine.snapshot(), 0);
+    this.#copy = this.#copies.hold("snapshot", machine.snapshot());
+    this.#step(sink, 0);
   }
 
   /** Abandons the snapshot in progress, because the state was replaced or the node is stopping. */
   abort(): void {
     const sink = this.#sink;
-    this.#sink = null;
+    this.#release();
     this.#failedMs = Number.NEGATIVE_INFINITY;
     sink?.abort();
     this.#idle();
   }
 
-  #step(sink: SnapshotSink, view: StateView, lastTookMs: number): void {
-    if (this.#sink !== sink) return;
+  #step(sink: SnapshotSink, lastTookMs: number): void {
+    const view = this.#copy?.view ?? null;
+    if (this.#sink !== sink || view === null) return;
     const factor = Math.min(1 + Math.floor(lastTookMs / SLICE_PERIOD_MS), MAX_SLICE_FACTOR);
     const slice = view.next(factor * this.#limits.snapshotSliceBytes);
     if (slice !== null) {
       this.bytes += slice.length;
       const beganMs = this.#nowMs();
       sink.write(slice, goesOn => {
-        if (goesOn) this.#step(sink, view, this.#nowMs() - beganMs);
+        if (goesOn) this.#step(sink, this.#nowMs() - beganMs);
         else this.#ended(sink, false);
       });
       return;
@@ -134,9 +127,15 @@ export class Snapshots {
   #ended(sink: SnapshotSink, durable: boolean): void {
     if (durable) this.written++;
     else this.failed++;
-    if (this.#sink === sink) this.#sink = null;
+    if (this.#sink === sink) this.#release();
     if (durable) this.#failedMs = Number.NEGATIVE_INFINITY;
     if (this.#sink === null) this.#idle();
+  }
+
+  #release(): void {
+    this.#sink = null;
+    this.#copy?.release();
+    this.#copy = null;
   }
 
   #idle(): void {

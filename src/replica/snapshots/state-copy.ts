@@ -6,6 +6,7 @@
 import type { Failure, StateCopy } from "../coordinator/index.js";
 import type { ReplicaCore } from "../core.js";
 import type { ReadTask } from "../reads/reads.js";
+import { copyAborted } from "./held-copies.js";
 
 export class CopyState implements ReadTask {
   readonly #core: ReplicaCore;
@@ -29,18 +30,19 @@ export class CopyState implements ReadTask {
   }
 }
 
-function copyOf({ machine, log, version, wall }: ReplicaCore): StateCopy {
-  const view = machine.snapshot();
+function copyOf({ copies, machine, log, version, wall }: ReplicaCore): StateCopy {
+  const copy = copies.hold("backup", machine.snapshot());
   const { clusterId, name } = log.status();
   const members = log.members();
   return {
     clusterId,
     node: name,
     version,
-    index: view.appliedIndex,
+    index: machine.appliedIndex,
     revision: machine.revision,
     wallMs: wall.nowMs(),
     members: members.map(({ name: member, peerUrls }) => ({ name: member, peerUrls })),
-    next: maxBytes => view.next(maxBytes),
+    next: maxBytes => (copy.view === null ? copyAborted("backup") : copy.view.next(maxBytes)),
+    release: copy.release,
   };
 }
