@@ -91,3 +91,22 @@ test("data that is deleted during a backup does not lower the limit on the state
   measure(95);
   expect(counter("copies_aborted_total")).toBe(0);
 });
+
+test("the heap that a backup uses does not lower the limit on the state", () => {
+  const { measure, backup, counter } = nodeAt(70);
+  const limit = counter("state_max_state_bytes");
+  backup();
+  measure(85);
+  measure(92);
+  expect([counter("state_max_state_bytes"), counter("copies_aborted_total")]).toEqual([limit, 1]);
+});
+
+test("growth of the state during a backup is not attributed to the backup", () => {
+  let stateBytes = 40;
+  const live = { bytes: 50, collections: 1 };
+  const ports = { heapBytes: 100, liveHeap: () => live, usedHeapBytes: () => 50, warn: () => {} };
+  const copies = new HeldCopies({ ...ports, stateBytes: () => stateBytes });
+  copies.hold("backup", "view");
+  stateBytes = 44;
+  expect([copies.withoutCopies(55), copies.withoutCopies(85)]).toEqual([55, 60]);
+});

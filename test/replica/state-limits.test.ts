@@ -82,6 +82,9 @@ it("does not fall further when data is deleted that a snapshot still holds", () 
   const s = new Cluster(1, { heapBytes: 4 * HEAP, snapshotAfterBytes: 8 * MIB });
   const unfinished = { write: () => {}, finish: () => {}, abort: () => {} };
   const begin = vi.spyOn(s.log(1), "beginSnapshot").mockReturnValue(unfinished);
+  s.loop.advance(ROUNDS_MS);
+  // The heap is this full before the snapshot begins, but has not been measured yet.
+  s.live[0] = { bytes: 0.8 * 4 * HEAP, collections: 0 };
   for (let n = 0; n < 8; n++) s.result(s.client().call("kv.put", { key: `${n}`, value: VALUE }));
   s.loop.advance(ROUNDS_MS);
   expect(begin).toHaveBeenCalledOnce();

@@ -118,15 +118,16 @@ export class StateLimits {
   }
 
   #fittingHere(): number {
-    const { machine, limits } = this.#core;
+    const { copies, machine, limits } = this.#core;
     const live = this.#liveHeap();
     if (live.collections !== this.#collections) {
       this.#collections = live.collections;
       const counters = machine.counters();
-      const bytes = live.bytes + (this.#leads ? 0 : counters.leases * TIMER_BYTES);
+      const timerBytes = this.#leads ? 0 : counters.leases * TIMER_BYTES;
+      const bytes = copies.withoutCopies(live.bytes) + timerBytes;
       // Data that is deleted while a copy is held stays in the heap. If it were not counted, each
       // deletion would lower the limit, which would make the run history drop even more.
-      const stateBytes = Math.max(counters.stateBytes, this.#core.copies.retainedBytes);
+      const stateBytes = Math.max(counters.stateBytes, copies.retainedBytes);
       const size = { ...counters, stateBytes };
       this.#fitting = fittingState(limits.heapBytes, { ...live, bytes }, size);
     }

@@ -14,6 +14,8 @@ import { isCrowded, type LiveHeap } from "../leader/fitting-state.js";
  * nothing, and such a node could never be backed up.
  */
 const NOTABLE_GROWTH = 1 / 4;
+/** The most heap that a counted byte of state uses; see `leader/fitting-state.ts`. */
+const MAX_HEAP_PER_BYTE = 2.5;
 
 export type CopyPurpose = "snapshot" | "backup" | "keyspace hash";
 
@@ -62,6 +64,19 @@ export class HeldCopies {
   get retainedBytes(): number {
     let bytes = 0;
     for (const { stateBytes } of this.#held.values()) bytes = Math.max(bytes, stateBytes);
+    return bytes;
+  }
+
+  /**
+   * Returns the part of `liveBytes` that may be needed for other things than the copies. The rest
+   * is freed on demand, so it must not lower the limit on the state and make writes fail.
+   */
+  withoutCopies(liveBytes: number): number {
+    let bytes = liveBytes;
+    for (const { baseBytes, stateBytes } of this.#held.values()) {
+      const addedBytes = Math.max(0, this.#ports.stateBytes() - stateBytes);
+      bytes = Math.min(bytes, baseBytes + MAX_HEAP_PER_BYTE * addedBytes);
+    }
     return bytes;
   }
 

@@ -172,6 +172,7 @@ export class Turns {
     this.#parts.preferred.tick(nowMs);
     leader.tick();
     stateLimits.tick(leader.servingTerm, nowMs);
+    // The limits come first, because they discount the copies that the last measurement includes.
     core.copies.tick();
     this.#ticks++;
     if (this.#ticks % SNAPSHOT_TICKS === 0) snapshots.look(nowMs);
