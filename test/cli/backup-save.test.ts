@@ -26,6 +26,7 @@ import { saveBackup } from "../../src/cli/backup/save.js";
 const directory = mkdtempSync(join(tmpdir(), "holdfast-save-"));
 const at = (name: string): string => join(directory, name);
 let requests = 0;
+let body = "";
 /** The connection ends in the middle once this has resolved; null: all of the backup comes. */
 let breakOff: Promise<void> | null = null;
 /** The rest of the backup comes when this has resolved. */
@@ -43,7 +44,7 @@ const server = createServer((_, response) => {
   const moment = breakOff;
   const rest = goOn;
   if (rest !== null) response.write("slow", () => void rest.then(() => response.end(" backup")));
-  else if (moment === null) response.end("new backup");
+  else if (moment === null) response.end(body);
   else response.write("new", () => void moment.then(() => response.destroy()));
 });
 
@@ -54,6 +55,7 @@ afterAll(() => {
 });
 beforeEach(() => {
   requests = 0;
+  body = "new backup";
   refusal = null;
   breakOff = null;
   goOn = null;
@@ -124,6 +126,13 @@ test("a backup that breaks off leaves the former one, and nothing beside it", as
   expect(await save(at("kept/file"))).toHaveProperty("failure.code", "UNAVAILABLE");
   expect(readFileSync(at("kept/file"), "utf8")).toBe("old");
   expect(readdirSync(at("kept"))).toEqual(["file"]);
+});
+
+test("an aborted backup is not saved, even if a proxy ends the response normally", async () => {
+  body = "newHFABORTED the heap is full\n";
+  const outcome = await save(at("aborted"));
+  expect(outcome).toHaveProperty("failure.message", expect.stringContaining("the heap is full"));
+  expect(readdirSync(directory).filter(name => name.startsWith("aborted"))).toEqual([]);
 });
 
 test("half a backup in a pipe is a failure: another node is not asked to begin anew", async () => {

@@ -231,6 +231,8 @@ async function copied(
   });
   try {
     await pipeline(response, counted, into, { end: into !== process.stdout });
+    // A proxy that uses HTTP/1.0 takes the broken connection for the end of the response.
+    if (ABORT_NOTICE.test(tail)) throw new Aborted();
     return sizeBytes;
   } catch (error) {
     if (failure === error) throw new FileError((error as Error).message);
