@@ -44,9 +44,14 @@ export interface Unanswered {
 }
 
 class Attachment {
-  readonly listeners: Listener[] = [];
+  readonly listeners: Listener[];
   /** When the last successful renewal arrived, by this process's clock, or null if unknown. */
   extendedAtMs: number | null = null;
+
+  constructor(first: Listener) {
+    // Pushing to an empty array would allocate room for 17 listeners, and most leases have one.
+    this.listeners = [first];
+  }
 }
 
 export class LeaseSubscriptions {
@@ -66,12 +71,9 @@ export class LeaseSubscriptions {
   }
 
   attach(lease: string, listener: Listener): void {
-    let attachment = this.#byLease.get(lease);
-    if (attachment === undefined) {
-      attachment = new Attachment();
-      this.#byLease.set(lease, attachment);
-    }
-    if (!attachment.listeners.includes(listener)) attachment.listeners.push(listener);
+    const attachment = this.#byLease.get(lease);
+    if (attachment === undefined) this.#byLease.set(lease, new Attachment(listener));
+    else if (!attachment.listeners.includes(listener)) attachment.listeners.push(listener);
   }
 
   detach(lease: string, listener: Listener): void {
