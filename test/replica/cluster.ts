@@ -71,6 +71,8 @@ export class Cluster {
   readonly loop = new VirtualEventLoop();
   readonly logs: FakeCluster;
   readonly replicas: Replica[];
+  /** The machine with which each node started. */
+  readonly machines: StateMachine[];
   readonly audit: AuditEvent[] = [];
   /** The warnings that the nodes have logged, each prefixed with the node's name. */
   readonly warnings: string[] = [];
@@ -86,6 +88,9 @@ export class Cluster {
     health: (zones: ReadonlySet<string>, wallMs: number, node: number) => NodeHealth = () => ({}),
   ) {
     this.logs = new FakeCluster(this.loop, nodes);
+    this.machines = this.logs.logs.map(
+      () => new StateMachine(nodeBytes, { ...STATE_LIMITS, ...stateLimits }),
+    );
     this.replicas = this.logs.logs.map((log, i) =>
       createReplica({
         log,
@@ -108,7 +113,7 @@ export class Cluster {
         limits,
         health: (zones, wallMs) => health(zones, wallMs, i + 1),
         liveHeap: () => this.live[i] ?? { bytes: 0, collections: 0 },
-        machine: new StateMachine(nodeBytes, { ...STATE_LIMITS, ...stateLimits }),
+        machine: this.machines[i]!,
       }),
     );
     for (const replica of this.replicas) replica.start(() => {});

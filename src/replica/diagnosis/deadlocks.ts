@@ -25,6 +25,8 @@ import { ownerText, shownText } from "./words.js";
 const STILL_MS = 60_000;
 /** The number of holders, and of waiters, that are examined for each lock. */
 const MAX_REQUESTS = 64;
+/** The number of requests in the whole graph. Each request takes up to 600 bytes of heap. */
+const MAX_EDGES = 10_000;
 const MAX_SHOWN_STEPS = 100;
 const VERTICES_A_STEP = 500;
 
@@ -59,6 +61,12 @@ export const hasStandbys = (state: ReadonlyState, facts: LockFacts): boolean =>
 export class WaitCycles {
   readonly #locks: Vertex[] = [];
   readonly #clients = new Map<string, Vertex>();
+  #edges = 0;
+
+  /** True if no further lock may be added. Omitting a lock can hide a cycle, but not invent one. */
+  get isFull(): boolean {
+    return this.#edges >= MAX_EDGES;
+  }
 
   /** Adds a lock if it has been neither granted nor free of waiters for a minute. */
   add(state: ReadonlyState, moment: Moment, facts: LockFacts): void {
@@ -76,6 +84,7 @@ export class WaitCycles {
       if (moment.nowMs - one.request.enteredMs >= STILL_MS && !holding.has(clientOf(one)))
         this.#client(one).point(lock, one);
     this.#locks.push(lock);
+    this.#edges += lock.edges.length + lock.sources.length;
   }
 
   /** Returns cycles that have no lock in common. It takes linear time, in small steps. */

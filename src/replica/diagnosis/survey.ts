@@ -2,6 +2,9 @@
  * Examines all locks, sets, work queues and jobs in small steps. Examining 10,000 locks takes a few
  * milliseconds, spread over many event-loop iterations. Lists, findings and searches use the
  * resulting survey. All requests within one second share a single survey.
+ *
+ * Nothing accounts for a survey's memory, and the previous survey is kept while the next survey is
+ * taken. The limits below therefore keep each table to a few MiB.
  */
 import {
   holdingsOf,
@@ -34,9 +37,13 @@ const OTHERS_A_STEP = 20;
 const MAX_LOCKS = 100_000;
 const MAX_OTHERS = 20_000;
 /** Notices have their own limit, so that they cannot displace more severe findings. */
-const MAX_FINDINGS = 5_000;
-/** The maximum number of locks without waiters that the survey lists. */
-const MAX_IDLE = 20_000;
+const MAX_FINDING_BYTES = 3 * 1024 * 1024;
+/** The heap that a finding and its entry in the history use, apart from their text. */
+const FINDING_BYTES = 700;
+/** The maximum number of listed locks with waiters, of partitions, and of other locks. */
+const MAX_ROWS = 20_000;
+/** The maximum number of queues whose claims and workers are collected. */
+const MAX_CLAIMED_QUEUES = 10_000;
 /** The maximum number of recently released locks. These locks appear only in search results. */
 const MAX_FREE = 20_000;
 const MAX_CYCLES = 100;
@@ -92,6 +99,10 @@ export interface SurveyInput {
   readonly mustYield: () => boolean;
 }
 
+/** The summary and the details are parts of the cause, and share its memory. */
+const textBytes = ({ name, cause, advice = "", command = "" }: Finding): number =>
+  name.length + cause.length + advice.length + command.length;
+
 class Collected {
   findings: Finding[] = [];
   readonly awaited: LockRow[] = [];
@@ -107,13 +118,17 @@ class Collected {
   readonly waits = new WaitCycles();
   readonly observations = new Map<string, Observation>();
   isPartial = false;
-  readonly #counts = { notices: 0, severe: 0 };
+  readonly #bytes = { notices: 0, severe: 0 };
 
   add(finding: Finding | null): void {
     if (finding === null) return;
     const kind = needsPerson(finding) ? "severe" : "notices";
-    if (this.#counts[kind]++ < MAX_FINDINGS) this.findings.push(finding);
-    else this.isPartial = true;
+    if (this.#bytes[kind] >= MAX_FINDING_BYTES) {
+      this.isPartial = true;
+      return;
+    }
+    this.#bytes[kind] += FINDING_BYTES + textBytes(finding);
+    this.findings.push(finding);
   }
 
   claim(queue: string, item: QueueItem): void {
@@ -222,13 +237,15 @@ function lock(machine: StateMachine, moment: Moment, facts: LockFacts, all: Coll
     heldSinceMs: holder?.request?.grantedMs ?? Number.POSITIVE_INFINITY,
   };
   const isPartition = isJudgedAsSet(machine.state, name);
-  if (isAwaited) all.awaited.push(row);
-  else if (isPartition) all.partitions.push(row);
-  else if (all.idle.length < MAX_IDLE) all.idle.push(row);
+  const unawaited = isPartition ? all.partitions : all.idle;
+  const rows = isAwaited ? all.awaited : unawaited;
+  if (rows.length < MAX_ROWS) rows.push(row);
   else all.isPartial = true;
   if (holderCount === 0 || isPartition || all.explained.has(name)) return;
   all.add(lockFinding(machine.state, moment, facts));
-  if (isAwaited) all.waits.add(machine.state, moment, facts);
+  if (!isAwaited) return;
+  if (all.waits.isFull) all.isPartial = true;
+  else all.waits.add(machine.state, moment, facts);
 }
 
 /**
@@ -294,12 +311,16 @@ function* workers({ machine, waiting }: SurveyInput, all: Collected) {
   });
   let seen = 0;
   for (const [queue, item] of machine().state.workQueues.claims()) {
+    if (++seen % LOCKS_A_STEP === 0) yield;
+    if (seen > MAX_LOCKS) break;
+    if (all.workers.size >= MAX_CLAIMED_QUEUES && !all.workers.has(queue)) {
+      all.isPartial = true;
+      continue;
+    }
     const { lease } = item;
     all.claim(queue, item);
     if (!(all.workers.get(queue)?.has(lease) ?? false))
       all.worker(queue, lease, machine().state.leases.get(lease)?.owner ?? "");
-    if (++seen % LOCKS_A_STEP === 0) yield;
-    if (seen >= MAX_LOCKS) break;
   }
 }
 
