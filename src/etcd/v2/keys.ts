@@ -7,29 +7,34 @@ import { pathOf, V2_KEYS_ROUTE, v2PathOf } from "../../api/http/path.js";
 import { sourceOf } from "../../api/http/socket.js";
 import { sendBug, type UnaryCalls } from "../../api/http/unary-calls.js";
 import { AssertionError } from "../../base/assert.js";
+import { RpcError } from "../grpc/status.js";
+import { type CollectedPages, collectedPages } from "../v3/collected-pages.js";
 import { backendOf } from "./backend.js";
 import { V2Error, v2ErrorOf } from "./errors.js";
 import { eventLine } from "./event-line.js";
 import { type KeyRequest, keyRequestOf, METHODS, type V2Method } from "./form.js";
 import { listingOf } from "./listing.js";
 import type { V2Event } from "./node.js";
-import { read } from "./read.js";
+import { type Keep, read } from "./read.js";
 import { KeyWait } from "./wait.js";
 import { write } from "./write.js";
 
 const JSON_TYPE = "application/json";
+const NO_ROOM = "this node's heap has no room for the listing; retry, or list smaller directories";
 
 export class V2Keys {
   readonly #context: ApiContext;
   readonly #calls: UnaryCalls;
   readonly #inFlight: InFlightRequests;
   readonly #waits = new Set<KeyWait>();
+  readonly #pages: CollectedPages;
   #knownId = "";
 
   constructor(context: ApiContext, calls: UnaryCalls, inFlight: InFlightRequests) {
     this.#context = context;
     this.#calls = calls;
     this.#inFlight = inFlight;
+    this.#pages = collectedPages(context);
   }
 
   /** The number of requests that are waiting for an event. */
@@ -75,7 +80,7 @@ export class V2Keys {
     if (wait && quorum !== true) return this.#wait(asked, reply);
     const backend = backendOf(this.#context, this.#calls, reply);
     if (method === "GET" || method === "HEAD") {
-      const { node, revision } = await read(backend, asked);
+      const { node, revision } = await read(backend, asked, this.#keeperOf(reply));
       if (node.nodes === undefined) this.#send(reply, 200, { action: "get", node }, revision);
       else {
         const body = await backend.run(listingOf(node));
@@ -87,6 +92,18 @@ export class V2Keys {
     const isShort = asked.noValueOnSuccess && method !== "DELETE";
     const shown = isShort ? { action: event.action } : event;
     this.#send(reply, isCreated ? 201 : 200, shown, revision);
+  }
+
+  #keeperOf({ raw }: FastifyReply): Keep {
+    const call = { whenOver: (over: () => void): void => this.#inFlight.whenOver(raw, over) };
+    return (bytes, revision) => {
+      try {
+        this.#pages.add(call, bytes, false);
+      } catch (error) {
+        if (!(error instanceof RpcError)) throw error;
+        throw new V2Error("internal", NO_ROOM, revision);
+      }
+    };
   }
 
   #wait(request: KeyRequest, reply: FastifyReply): void {

@@ -4,6 +4,7 @@ import { LIMITS } from "holdfast-protocol";
 import { RequestError } from "../../api/calls/failure.js";
 import { SHARED_LIMITS } from "../../base/limits.js";
 import type { LeaseStatus } from "../../replica/coordinator/index.js";
+import { JSON_COPIES, RECORD_HEAP_BYTES } from "../v3/collected-pages.js";
 import type { V2Backend } from "./backend.js";
 import { V2Error } from "./errors.js";
 import type { KeyRequest } from "./form.js";
@@ -28,10 +29,13 @@ export interface Found {
   readonly revision: number;
 }
 
-export async function read(backend: V2Backend, request: KeyRequest): Promise<Found> {
+/** Accounts for heap that a listing keeps until it is sent, or throws if there is no room. */
+export type Keep = (bytes: number, revision: number) => void;
+
+export async function read(backend: V2Backend, request: KeyRequest, keep: Keep): Promise<Found> {
   for (let attempt = 1; ; attempt += 1) {
     try {
-      return await readOnce(backend, request);
+      return await readOnce(backend, request, keep);
     } catch (error) {
       const isGone = error instanceof RequestError && error.code === "HISTORY_GONE";
       if (!isGone || attempt === ATTEMPTS) throw error;
@@ -43,7 +47,7 @@ export async function read(backend: V2Backend, request: KeyRequest): Promise<Fou
 const consistencyOf = ({ quorum }: KeyRequest): Consistency =>
   quorum === false ? { consistency: "serializable" } : {};
 
-async function readOnce(backend: V2Backend, request: KeyRequest): Promise<Found> {
+async function readOnce(backend: V2Backend, request: KeyRequest, keep: Keep): Promise<Found> {
   const { path, recursive } = request;
   const consistency = consistencyOf(request);
   const below = directoryKey(path);
@@ -59,7 +63,7 @@ async function readOnce(backend: V2Backend, request: KeyRequest): Promise<Found>
   if (path !== ROOT && head === undefined)
     throw await missing(backend, path, revision, consistency);
   const tree = new Tree(path, recursive);
-  if (first) await fill(backend, tree, request, first, revision);
+  if (first) await fill(backend, tree, request, first, revision, keep);
   const own = head !== undefined && head.key === below ? head.lease : undefined;
   const times = await expirations(backend, [...tree.leases(), ...(own === undefined ? [] : [own])]);
   const nodes = await backend.run(tree.nodes(times));
@@ -95,20 +99,28 @@ async function fill(
   { path, recursive }: KeyRequest,
   first: Range,
   revision: number,
+  keep: Keep,
 ): Promise<void> {
   const below = directoryKey(path);
   const limit = recursive ? LIMITS.rangeRecords : PAGE;
   const max = SHARED_LIMITS.maxConnectionBacklogBytes;
   let bytes = 0;
   for (let page = first; ; ) {
+    let keptBytes = 0;
+    let next = "";
     for (const record of page.records) {
-      bytes += record.key.length + (record.value?.length ?? 0);
+      const size = record.key.length + (record.value?.length ?? 0);
+      bytes += size;
+      // A listing that is not recursive keeps one node for all keys of a subdirectory.
+      if (record.key >= next) keptBytes += RECORD_HEAP_BYTES + JSON_COPIES * size;
+      if (!recursive) next = behind(record.key, below);
       tree.add(record);
     }
     const last = page.records.at(-1)?.key;
     if (!page.more || last === undefined) return;
     if (bytes > max)
       throw new V2Error("internal", `the directory holds more than ${max} bytes`, revision);
+    keep(keptBytes, revision);
     page = await backend.ask("kv.range", {
       key: recursive ? `${last}\0` : behind(last, below),
       rangeEnd: endOf(below),

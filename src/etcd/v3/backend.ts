@@ -1,5 +1,4 @@
 /** The v3 services' access to the node: operations that return promises, and response headers. */
-import { getHeapStatistics } from "node:v8";
 import {
   OPERATION_KINDS,
   type OperationName,
@@ -19,7 +18,7 @@ import type {
 } from "../../replica/coordinator/index.js";
 import type { RpcCall } from "../grpc/method.js";
 import { RpcError, STATUS } from "../grpc/status.js";
-import { CollectedPages } from "./collected-pages.js";
+import { type CollectedPages, collectedPages } from "./collected-pages.js";
 import { ERRORS, errorOf } from "./errors.js";
 import type { Int64, Reply } from "./messages.js";
 import { int64 } from "./values.js";
@@ -62,12 +61,13 @@ export class Backend {
   readonly #ofClients = new WeakMap<object, Connection>();
   /** The functions that reject each call's reads in progress. */
   readonly #reads = new WeakMap<RpcCall, Set<Reject>>();
-  readonly pages = new CollectedPages(getHeapStatistics().heap_size_limit / 4);
+  readonly pages: CollectedPages;
   #next = 0;
   #identity: Identity | null = null;
 
   constructor(context: ApiContext) {
     this.context = context;
+    this.pages = collectedPages(context);
     this.#connections = Array.from({ length: CONNECTIONS }, () =>
       context.coordinator.connect(null, { numbersRequests: true }),
     );

@@ -10,6 +10,7 @@ import { ENCODED_PARTS, type RpcCall, type WithParts } from "../grpc/method.js";
 import { RpcError, STATUS } from "../grpc/status.js";
 import { runSteps, sorted } from "../steps.js";
 import type { Backend } from "./backend.js";
+import { JSON_COPIES, RECORD_HEAP_BYTES } from "./collected-pages.js";
 import { ERRORS } from "./errors.js";
 import { Lists } from "./long-lists.js";
 import type { Message, Reply } from "./messages.js";
@@ -27,9 +28,6 @@ const DESCEND = 2;
  * between pages.
  */
 const ATTEMPTS = 5;
-/** The heap that a record needs until it is encoded, and the copies of its bytes in the gateway. */
-const RECORD_HEAP_BYTES = 600;
-const GATEWAY_COPIES = 3;
 
 /** Returns the error for an invalid request, and otherwise null. */
 export function rangeProblem({ key, sort_order, sort_target }: Request): RpcError | null {
@@ -203,7 +201,7 @@ async function readOn(
   const first = await firstPage(backend, params, limit, call);
   if (!first.more || first.records.length >= limit) return first;
   const all: ListedRecord[] = [];
-  const copies = call.encodePart === undefined ? GATEWAY_COPIES : 1;
+  const copies = call.encodePart === undefined ? JSON_COPIES : 1;
   const more = await eachPage(backend, params, { first, limit }, call, records => {
     let bytes = 0;
     for (const record of records) bytes += RECORD_HEAP_BYTES + copies * bytesOfRecord(record);
