@@ -74,6 +74,7 @@ const shared = {
 };
 
 const WITH_PROCESSES = "test/{e2e,browser,compat,conformance,etcd,redlock}";
+const MEASURING_HEAP = "test/state/heap";
 
 export default defineConfig({
   root: ROOT,
@@ -96,11 +97,26 @@ export default defineConfig({
           ],
           setupFiles: ["test/seed.ts"],
           include: ["test/**/*.test.ts"],
-          exclude: [`${WITH_PROCESSES}/**`],
+          exclude: [`${WITH_PROCESSES}/**`, `${MEASURING_HEAP}/**`],
           // The timeouts only end a test that hangs, and must not fail a test on a busy machine.
           testTimeout: 180_000,
           hookTimeout: 180_000,
           // By default, one core would stay idle.
+          maxWorkers: availableParallelism(),
+          sequence: { groupOrder: 0 },
+        },
+      },
+      {
+        extends: true,
+        test: {
+          ...shared,
+          name: "heap",
+          // A process of its own has no garbage of other tests, and collects its heap quickly.
+          isolate: true,
+          env: { ...TEST_ENVIRONMENT, NODE_OPTIONS: "" },
+          execArgv: ["--expose-gc", "--single-threaded", "--no-flush-bytecode"],
+          include: [`${MEASURING_HEAP}/*.test.ts`],
+          testTimeout: 180_000,
           maxWorkers: availableParallelism(),
           sequence: { groupOrder: 0 },
         },

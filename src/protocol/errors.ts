@@ -150,7 +150,7 @@ export const ERRORS = {
   QUEUE_FULL: refused(
     429,
     "The queue has reached its item limit, or all queues together have reached their size limit.",
-    "name, limit?, limitBytes?",
+    "name, limit?, limitBytes?, budget?",
   ),
   NO_SUCH_ITEM: refused(404, "None of the specified items exists in the required state.", "name"),
   SEQUENCE_MISMATCH: refused(
@@ -216,8 +216,9 @@ export const ERRORS = {
       "(`limit`), on the number of partition sets, partitions or workers of a set (`limit` and " +
       "`of`), on the number of `mutes` or `expectations`, or on the work in one log entry " +
       "(`looks` for deadlock detection, `work` for keys and items). The limit on size does not " +
-      "block deletes, lock releases or lease revocations.",
-    "limitBytes?, jobs?, sequenceKeys? or limit?, of? or mutes? or expectations? or looks? or work?",
+      "block deletes, lock releases or lease revocations. `budget` names the budget, if it is " +
+      "one that all programs share.",
+    "budget?, limitBytes?, jobs?, sequenceKeys? or limit?, of? or mutes? or expectations? or looks? or work?",
   ),
   TOO_MANY_KEYS: refused(
     400,
@@ -243,14 +244,14 @@ export const ERRORS = {
     true,
     "The table of Idempotency-Keys is full. This attempt was not executed, but an earlier " +
       "attempt may have been.",
-    "limit",
+    "limit, budget?",
   ),
   REQUESTS_FULL: uncertain(
     429,
     true,
     "The deduplication table is full. This attempt was not executed, but an earlier attempt " +
       "may have been.",
-    "limit",
+    "limit, budget?",
   ),
   // The cluster.
   UNAVAILABLE: refusedNow(

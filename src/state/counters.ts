@@ -1,8 +1,8 @@
 /** Sizes of the state, for metrics. */
-import { totalBytes } from "./kv/check.js";
+import { shareBytes } from "./budget/shares.js";
+import { totalBytes } from "./budget/size.js";
 import type { ReadonlyState } from "./replicated-state.js";
 import { budgetBytes, jobsShare } from "./run-history/budget.js";
-import { maxSequenceKeyBytes } from "./work-queue/sequence-keys.js";
 
 export interface StateCounters {
   readonly keys: number;
@@ -22,6 +22,8 @@ export interface StateCounters {
   readonly workQueues: number;
   readonly queueItems: number;
   readonly deadItems: number;
+  readonly dedupeKeys: number;
+  readonly dedupeKeyBytes: number;
   readonly jobs: number;
   readonly runHistoryBytes: number;
   readonly maxRunHistoryBytes: number;
@@ -51,6 +53,8 @@ export function stateCounters(state: ReadonlyState): StateCounters {
     workQueues: state.workQueues.records.size,
     queueItems: state.workQueues.items.size,
     deadItems: state.workQueues.dead.size,
+    dedupeKeys: state.workQueues.takenKeys.size,
+    dedupeKeyBytes: state.workQueues.dedupeBytes,
     jobs: state.slots.jobs.size,
     runHistoryBytes: state.runLedger.bytes,
     maxRunHistoryBytes: budgetBytes(state),
@@ -58,7 +62,7 @@ export function stateCounters(state: ReadonlyState): StateCounters {
     maxJobReservedBytes: share.maxBytes,
     sequences: state.workQueues.sequences.size,
     sequenceKeyBytes: state.sequenceKeys.bytes,
-    maxSequenceKeyBytes: maxSequenceKeyBytes(state.limits),
+    maxSequenceKeyBytes: shareBytes(state, "sequenceKeys"),
     configuredLocks: state.lockSettings.size,
   };
 }

@@ -11,6 +11,7 @@ import { assert } from "../base/assert.js";
 import type { Bytes } from "../base/ports.js";
 import type { Access } from "./access/access.js";
 import { withoutHiddenLocks } from "./access/shown-deadlock.js";
+import { admitUpTo } from "./budget/admitted.js";
 import type { Caller, Command } from "./command/command.js";
 import { EntryReader } from "./command/entry.js";
 import { ENTRY_FORMAT } from "./command/number.js";
@@ -53,6 +54,9 @@ export class StateMachine {
   #isPaused = false;
   #indexBefore = 0;
   #revisionBefore = 0;
+  /** The sizes of the history of runs before the current command. */
+  #recordsBefore = 0;
+  #unusedBefore = 0;
 
   /** Creates an empty state with these limits, or wraps a `state` that the loader has built. */
   constructor(bytes: Bytes, limits: StateLimits = STATE_LIMITS, state?: ReplicatedState) {
@@ -152,7 +156,9 @@ export class StateMachine {
     state.appliedIndex = index;
     if (!readable) return null;
     state.applying.begin(entry.format, out);
+    const admittedBytes = state.entryFormat < 8 ? Number.POSITIVE_INFINITY : state.admittedBytes;
     if (entry.format > state.entryFormat) state.upgrade(entry.format);
+    if (admittedBytes > 0) admitUpTo(state, admittedBytes);
     this.#moveTime(entry.clusterTimeMs, entry.wallTimeMs);
     if (state.pendingJump !== null) performJump(state, state.pendingJump);
     this.#skipping.begin(index, state);
@@ -261,28 +267,27 @@ export class StateMachine {
     const caller = state.access.mode === "on" ? this.#entry.caller : null;
     const refused = caller === null ? null : checkPermission(state, caller, command);
     if (refused !== null) return refused;
-    const historyBytes = state.runLedger.bytes;
+    this.#recordsBefore = state.runLedger.bytes;
+    this.#unusedBefore = state.runLedger.unusedBytes;
     const result = execute(state, command);
-    if (result.kind === "steps")
-      return inSteps(this.#settled(result.steps, before, historyBytes, caller));
+    if (result.kind === "steps") return inSteps(this.#settled(result.steps, before, caller));
     settle(state, before);
-    return this.#finished(result, historyBytes, caller);
+    return this.#finished(result, caller);
   }
 
   *#settled(
     steps: Steps<CommandResult>,
     before: number,
-    historyBytes: number,
     caller: Caller | null,
   ): Steps<CommandResult> {
     const state = this.#state;
     const result = yield* steps;
     yield* settleInSteps(state, before);
-    return this.#finished(result, historyBytes, caller);
+    return this.#finished(result, caller);
   }
 
-  #finished(result: CommandResult, historyBytes: number, caller: Caller | null): CommandResult {
-    trimAfterCommand(this.#state, historyBytes);
+  #finished(result: CommandResult, caller: Caller | null): CommandResult {
+    trimAfterCommand(this.#state, this.#recordsBefore, this.#unusedBefore);
     return caller === null ? result : withoutHiddenLocks(this.#state, caller, result);
   }
 

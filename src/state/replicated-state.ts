@@ -48,6 +48,8 @@ export class ReplicatedState {
   limits: StateLimits;
   /** The newest log entry format applied so far. Every member can read it. */
   entryFormat = FIRST_ENTRY_FORMAT;
+  /** The size at which the reserve begins if that is above the limit, or 0. See `budget/`. */
+  admittedBytes = 0;
   appliedIndex = 0;
   revision = 1;
   clusterTimeMs = 0;
@@ -104,6 +106,8 @@ export class ReplicatedState {
    * own sizes.
    */
   bytes = 0;
+  /** The surcharges of lock requests and expectations. */
+  surcharge = 0;
 
   readonly applying = new ApplyContext();
   #now = NEVER;

@@ -40,18 +40,18 @@ export class Responses {
    * another node when there is space again, and that duplicate must not be executed.
    */
   storedResult(): CommandResult | null {
-    const { dedup, limits, clusterTimeMs, access, leases } = this.#state;
+    const { dedup, access, leases } = this.#state;
     const request = this.#entry;
     if (request.client !== "") {
       const { sessionLease } = request;
       const lease = sessionLease !== "" && leases.has(sessionLease) ? sessionLease : "";
-      return dedup.find(request, lease, clusterTimeMs, limits);
+      return dedup.find(this.#state, request, lease);
     }
     this.#givenKey = request.idempotencyKey;
     if (this.#givenKey === "") return null;
     const { own, former } = keysOf(access, request.caller, this.#givenKey);
     request.idempotencyKey = former !== null && dedup.hasKey(former) ? former : own;
-    return dedup.findKey(request, clusterTimeMs, limits);
+    return dedup.findKey(this.#state, request);
   }
 
   /** Reports the result of a command that was executed, and stores the result for retries. */
@@ -64,19 +64,17 @@ export class Responses {
   }
 
   #keepByNumber(command: Command, executed: CommandResult): CommandResult {
-    const { dedup, limits } = this.#state;
     const request = this.#entry;
     const result = markOpen(command, executed);
-    dedup.keep(request, result, limits, this.isLive);
+    this.#state.dedup.keep(this.#state, request, result, this.isLive);
     if (isWaitingClaim(command)) this.#reportClaim(command, result, requestIdOf(request));
     return result;
   }
 
   #keepByKey(command: Command, executed: CommandResult): CommandResult {
-    const { dedup, limits, clusterTimeMs } = this.#state;
     const { idempotencyKey: key, keyFingerprint: fingerprint } = this.#entry;
     const result = markOpen(command, executed);
-    if (!isOpenClaim(result)) dedup.keepKey(key, fingerprint, result, clusterTimeMs, limits);
+    if (!isOpenClaim(result)) this.#state.dedup.keepKey(this.#state, key, fingerprint, result);
     if (isWaitingClaim(command))
       this.#reportClaim(command, result, requestIdOf({ key: this.#givenKey }));
     return result;

@@ -1,5 +1,6 @@
 /** Drops expired sequence keys, and old or excess records of ended leases and lock requests. */
-import { maxEndedTextBytes } from "./lock/ended.js";
+import { shareBytes } from "./budget/shares.js";
+import { isTight } from "./budget/size.js";
 import type { ReplicatedState } from "./replicated-state.js";
 import type { Steps } from "./steps.js";
 import { WORK } from "./work.js";
@@ -7,10 +8,33 @@ import { WORK } from "./work.js";
 /** The number of records that one step drops. */
 const BLOCK = 32;
 
+// These limits affect the results of commands, so they are part of the log entry format.
+/** The heap that an ended request needs, with the queue of a lock that is used only once. */
+const ENDED_REQUEST_BYTES = 800;
+const MIN_ENDED_REQUESTS = 1_024;
+const MIN_ENDED_TEXT_BYTES = 4 * 1024 * 1024;
+
+function maxEndedRequests(state: ReplicatedState): number {
+  const { endedEntriesKept } = state.limits;
+  if (state.endedRequests.size <= MIN_ENDED_REQUESTS || !isTight(state)) return endedEntriesKept;
+  const fitting = Math.floor(shareBytes(state, "endedIfTight") / ENDED_REQUEST_BYTES);
+  return Math.min(endedEntriesKept, Math.max(MIN_ENDED_REQUESTS, fitting));
+}
+
+/**
+ * Ended requests are not counted in the size of the state, and long names would let them fill the
+ * heap. Since format 6, their texts have a limit of their own, which ordinary names do not reach.
+ */
+function maxEndedTextBytes(state: ReplicatedState): number {
+  if (state.applying.format < 6) return Number.POSITIVE_INFINITY;
+  const share = isTight(state) ? "endedIfTight" : "endedTexts";
+  return Math.max(MIN_ENDED_TEXT_BYTES, shareBytes(state, share));
+}
+
 export function forgetEnded(state: ReplicatedState): void {
   const { limits, clusterTimeMs: now } = state;
   state.endedLeases.forget(now - limits.endedLeaseKeptMs, limits.endedLeasesKept);
-  forgetRequests(state, now - limits.endedEntryKeptMs, limits.endedEntriesKept);
+  forgetRequests(state, now - limits.endedEntryKeptMs, maxEndedRequests(state));
 }
 
 /** Expiry is not a deadline, because a pending deadline makes an idle leader write to the log. */
@@ -19,9 +43,9 @@ export function forgetSequenceKeys(state: ReplicatedState): void {
 }
 
 /** Whether a large command has left far more records than are kept. */
-export const hasExcess = ({ endedLeases, endedRequests, limits }: ReplicatedState): boolean =>
-  endedLeases.size > limits.endedLeasesKept + BLOCK ||
-  endedRequests.size > limits.endedEntriesKept + BLOCK;
+export const hasExcess = (state: ReplicatedState): boolean =>
+  state.endedLeases.size > state.limits.endedLeasesKept + BLOCK ||
+  state.endedRequests.size > maxEndedRequests(state) + BLOCK;
 
 /** Drops only records that the next call of `forgetEnded` would drop. */
 export function* forgetExcess(state: ReplicatedState): Steps {
@@ -30,15 +54,15 @@ export function* forgetExcess(state: ReplicatedState): Steps {
     endedLeases.forget(Number.NEGATIVE_INFINITY, endedLeases.size - BLOCK);
     yield;
   }
-  while (endedRequests.size > limits.endedEntriesKept + BLOCK) {
+  while (endedRequests.size > maxEndedRequests(state) + BLOCK) {
     for (let left = BLOCK; left > 0; left--) forgetOldestRequest(state);
     yield;
   }
 }
 
 function forgetRequests(state: ReplicatedState, beforeMs: number, keep: number): void {
-  const { endedRequests, limits, applying } = state;
-  const maxTextBytes = maxEndedTextBytes(limits.maxStateBytes, applying.format);
+  const { endedRequests } = state;
+  const maxTextBytes = maxEndedTextBytes(state);
   for (let ended = endedRequests.first(); ended !== undefined; ended = endedRequests.first()) {
     const fits = endedRequests.size <= keep && endedRequests.textBytes <= maxTextBytes;
     if (ended.endedMs > beforeMs && fits) return;

@@ -2,13 +2,15 @@
  * Checks the budget for the records of runs, by comparing the tables before and after each entry.
  * A record disappears only if the floor passes it, oldest first, and never while its run is open.
  * A job keeps its latest 16 runs while the state has room, and the history stays near its budget.
- * Other data cannot reduce the history below an eighth of the state.
+ * Other data cannot reduce the history below an eighth of the state, but in a full state a new
+ * record replaces an old one.
  * That no dropped run is claimed again is checked by runs-of-jobs.ts and job-model.ts.
  */
 import type { Command, ReadonlyState, StateMachine } from "../../src/state/index.js";
 import { sometimes } from "./coverage.js";
 
 const KEPT_RUNS = 16;
+const MAY_ADD_RECORD = /^(job\.|slot\.|lock\.(release|giveBack|break)|lease\.(revoke|expire))/;
 /** The commands of one entry can free or use this many bytes after records have been dropped. */
 const SLACK_BYTES = 3_000;
 
@@ -44,6 +46,8 @@ export class RunHistory {
   /** Runs whose time has passed in this entry give way only at the start of the next entry. */
   #hasTimePassed = false;
   #hasDropped = false;
+  #wasFull = false;
+  #hasAddedRecord = false;
 
   constructor(machine: StateMachine, fail: (what: string) => never) {
     this.#machine = machine;
@@ -51,6 +55,7 @@ export class RunHistory {
   }
 
   answered(command: Command | null): void {
+    if (command !== null && MAY_ADD_RECORD.test(command.kind)) this.#hasAddedRecord = true;
     if (command?.kind === "job.forget") this.#before.delete(command.job);
     if (command?.kind === "job.due") this.#hasTimePassed = true;
   }
@@ -62,11 +67,14 @@ export class RunHistory {
     if (maxStateBytes > 100_000 || (state.slots.bytes === 0 && state.jobs.bytes === 0)) return;
     const overShare = state.slots.bytes + state.jobs.bytes - maxStateBytes / 2;
     const { stateBytes } = this.#machine.counters();
-    const isTight = overShare > -SLACK_BYTES && stateBytes > 0.9 * maxStateBytes - SLACK_BYTES;
+    const isFull = state.entryFormat >= 8 && stateBytes > maxStateBytes - SLACK_BYTES;
+    const isReplacing = this.#hasAddedRecord && (isFull || this.#wasFull);
+    const isTight =
+      isReplacing || (overShare > -SLACK_BYTES && stateBytes > 0.9 * maxStateBytes - SLACK_BYTES);
     const after = recordsByJob(state);
     for (const [job, records] of this.#before)
       this.#compare(job, records, after.get(job), isTight || this.#wasTight);
-    const isSmall = state.runLedger.bytes < maxStateBytes / 8 - SLACK_BYTES;
+    const isSmall = !isReplacing && state.runLedger.bytes < maxStateBytes / 8 - SLACK_BYTES;
     if (this.#hasDropped && isSmall && overShare < -SLACK_BYTES && state.entryFormat >= 7)
       this.#fail("a run was dropped, although the history is within its guaranteed share");
     this.#hasDropped = false;
@@ -87,6 +95,8 @@ export class RunHistory {
     }
     this.#before = after;
     this.#wasTight = isTight;
+    this.#wasFull = isFull;
+    this.#hasAddedRecord = false;
     this.#hasTimePassed = false;
   }
 

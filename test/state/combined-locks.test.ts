@@ -63,7 +63,9 @@ test("the cost of many names grows with their number, and not with its square", 
     const after = driver.machine.counters();
     // Each record has its own key and the list of all; the others also have the first one's key.
     const most = 64 * (4 * (bytes + 21) + 700);
-    expect(after.stateBytes - before.stateBytes).toBeLessThan(most);
+    const surcharges = driver.machine.state.surcharge;
+    expect(surcharges).toBeLessThan(64 * (bytes + 1_000));
+    expect(after.stateBytes - before.stateBytes - surcharges).toBeLessThan(most);
     expect(after.historyBytes - before.historyBytes).toBeLessThan(most);
     expect(snapshotBytes(driver)).toBeLessThan(2 * most);
     const copy = new Driver();

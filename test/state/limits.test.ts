@@ -1,6 +1,8 @@
 /** Limits: beyond each there is a specific error at once, and no partial effect. */
+
 import { ERRORS, type ErrorCode } from "holdfast-protocol";
 import { expect, test } from "vitest";
+import { SURCHARGE } from "../../src/state/budget/surcharges.js";
 import {
   type Command,
   type CommandResult,
@@ -37,18 +39,18 @@ test("a full state refuses what grows, while deletes, releases and ends of lease
   while (code(driver.do(put(`k${i}`, "x".repeat(100), "a"))) === "put") i++;
   const grows: Command[] = [
     put("new", "x".repeat(100)),
-    put("k0", "x".repeat(300), "a"),
+    put("k0", "x".repeat(400), "a"),
     { kind: "kv.append", prefix: "p", value: "x".repeat(100) },
     own("m", "b3"),
     own("other", "b3"),
-    { kind: "lease.grant", lease: "c", ttlMs: 5_000, owner: "x".repeat(200) },
+    { kind: "lease.grant", lease: "c", ttlMs: 5_000, owner: "x".repeat(256) },
     {
       kind: "kv.txn",
       compare: [],
       success: [{ op: "put", key: "t", value: "x".repeat(100) }],
       failure: [],
     },
-    { kind: "election.proclaim", grant: { name: "m", lease: "b1" }, value: "x".repeat(300) },
+    { kind: "election.proclaim", grant: { name: "m", lease: "b1" }, value: "x".repeat(700) },
   ];
   const hash = driver.machine.revision;
   for (const each of grows) expect(code(driver.do(each)), JSON.stringify(each)).toBe("STATE_FULL");
@@ -140,9 +142,9 @@ test("labels of requests count in the state's bytes, and everything shown in the
     return [after.stateBytes - before.stateBytes, after.historyBytes - before.historyBytes];
   };
   const [state = 0, history = 0] = grown({});
-  expect(grown({ labels })).toEqual([state + 16 * 320, history + 16 * 320]);
+  expect(grown({ labels })).toEqual([state + 16 * 320 + SURCHARGE.labels, history + 16 * 320]);
   const shown = { owner: "o".repeat(256), actor: "a".repeat(200) };
-  expect(grown(shown)).toEqual([state + 456, history + 456]);
+  expect(grown(shown)).toEqual([state + 456 + SURCHARGE.graphRequest, history + 456]);
 });
 
 test("a request without labels shows those of its lease, and counts them", () => {

@@ -99,7 +99,7 @@ test("workers survive a snapshot and a restore, and leave all sets when their le
 });
 
 test("a full state rejects new workers, but neither a repeated join nor a plan", () => {
-  const d = new Sets({ maxStateBytes: 1_000 });
+  const d = new Sets({ maxStateBytes: 1_300 });
   d.join("a");
   expect([d.join("b"), d.join("a")]).toMatchObject([{ code: "STATE_FULL" }, { count: 4 }]);
   d.assign({ a: [0, 1, 2, 3] });

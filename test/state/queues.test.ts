@@ -436,7 +436,7 @@ describe("limits", () => {
     const driver = new Driver({ maxStateBytes: 20_000 });
     let refused: CommandResult | null = null;
     for (let i = 0; i < 100 && refused === null; i++) {
-      const result = driver.do(push(["x".repeat(500)]));
+      const result = driver.do(push(["x".repeat(2_000)]));
       if (result.kind === "refused") refused = result;
     }
     expect(refused).toMatchObject({ code: "QUEUE_FULL", details: { limitBytes: 10_000 } });

@@ -1,8 +1,8 @@
 /** Numbers for keys, compared with a reference model, and their limits. */
+
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { stateFindings } from "../../src/replica/diagnosis/state-findings.js";
-import { nextDeadlineMs, nextInSequence } from "../../src/state/index.js";
+import { budgetsOf, nextDeadlineMs, nextInSequence } from "../../src/state/index.js";
 import { cases } from "../effort.js";
 import { Driver, restored } from "./driver.js";
 
@@ -110,7 +110,7 @@ test("a full share rejects only new keys, and uses no number for them", () => {
   expect(driver.do(keyed("a"))).toMatchObject({ first: 1 });
   expect(driver.do(PLAIN)).toMatchObject({ first: 4 });
   expect(driver.machine.counters().stateBytes).toBeGreaterThan(900);
-  expect(stateFindings("c", driver.machine)).toMatchObject([{ code: "state-full" }]);
+  expect(budgetsOf(driver.machine.state)["sequence-keys"].limit).toBe(1_000);
 });
 
 test("a full state rejects only new keys", () => {

@@ -4,6 +4,7 @@
 import { type Holder, LIMITS } from "holdfast-protocol";
 import type { LockRequestView, Refusal, RuleView, StateErrorCode } from "../../state/index.js";
 import type { Failure } from "../coordinator/index.js";
+import { noRowText, queueFullText, stateFullText } from "./full-texts.js";
 import { heldText, holderOf, holderText } from "./views.js";
 
 type Details = Readonly<Record<string, unknown>>;
@@ -45,10 +46,7 @@ const MESSAGES: { readonly [Code in StateErrorCode]: (details: Details) => strin
   NO_SUCH_SET: d => `there is no partition set ${shown(d, "name")}; start a worker for it first`,
   NOT_CLAIMED: d =>
     `claim ${shown(d, "token")} on an item of ${shown(d, "name")} has ended; stop working on it`,
-  QUEUE_FULL: d =>
-    d.limitBytes === undefined
-      ? `${shown(d, "name")} has reached its limit of ${shown(d, "limit")} items; add workers or raise maxItems`
-      : `the work queues have reached their combined limit of ${shown(d, "limitBytes")} bytes; add workers`,
+  QUEUE_FULL: queueFullText,
   NO_SUCH_ITEM: d => `${shown(d, "name")} contains none of these items in the required state`,
   SEQUENCE_MISMATCH: d =>
     `the next number of ${shown(d, "name")} is ${shown(d, "nextNumber")}; a sequence can only move forward`,
@@ -85,18 +83,7 @@ const MESSAGES: { readonly [Code in StateErrorCode]: (details: Details) => strin
     `${shown(d, "oldestRevision")}; read the current state (revision ${shown(d, "revision")}) and continue from there`,
   REVISION_IN_FUTURE: d =>
     `the requested revision has not been reached yet; the current revision is ${shown(d, "revision")}`,
-  STATE_FULL: d =>
-    d.mutes !== undefined
-      ? `there are already ${d.mutes} mutes, which is the limit; remove some with holdfast unmute`
-      : d.expectations !== undefined
-        ? `there are already ${d.expectations} declarations, which is the limit; remove some with holdfast expect KIND NAME --clear`
-        : d.work !== undefined
-          ? "the cluster is processing too much other work to run this request; retry it"
-          : d.looks !== undefined
-            ? "too many deadlock searches are running at the same time; retry the request"
-            : d.limitBytes === undefined
-              ? tooManyText(d)
-              : tooLargeText(d),
+  STATE_FULL: stateFullText,
   TOO_MANY_KEYS: d =>
     d.holderCount !== undefined
       ? `${shown(d, "holderCount")} clients hold the lock, too many for one call; address each holder by its key`
@@ -106,9 +93,9 @@ const MESSAGES: { readonly [Code in StateErrorCode]: (details: Details) => strin
   REQUEST_EXPIRED: () =>
     "the response to this request is no longer stored, so it is unknown whether the request took effect",
   REQUEST_ID_REUSED: () => "this request id was used for another request; use a new one",
-  IDEMPOTENCY_FULL: () => "the table of Idempotency-Keys is full; retry later with the same key",
-  REQUESTS_FULL: () =>
-    "the table of client requests is full; retry later with the same request number",
+  IDEMPOTENCY_FULL: d => `${noRowText(d, "Idempotency-Keys")}; retry later with the same key`,
+  REQUESTS_FULL: d =>
+    `${noRowText(d, "client requests")}; retry later with the same request number`,
   INVALID_PARAMETER: d =>
     d.key === undefined
       ? `${shown(d, "parameter")}: ${d.problem === undefined ? "invalid value" : shown(d, "problem")}`
@@ -143,15 +130,6 @@ const untilUnused = ({ workers }: Details): string =>
   workers === 0
     ? "wait until all its partitions are released"
     : `stop all its workers (currently ${workers})`;
-
-function tooManyText(details: Details): string {
-  const limit = shown(details, "limit");
-  if (details.of === "workers")
-    return `the partition set has reached its limit of ${limit} workers; stop some workers first`;
-  return details.of === undefined
-    ? `the cluster has reached its limit of ${limit} objects of this kind; release or delete some first`
-    : `the cluster would exceed its limit of ${limit} ${details.of}; delete unused sets with partition.forget`;
-}
 
 /** Describes the name or the keys for which a permission is missing. */
 function whereOf(details: Details): string {
@@ -204,12 +182,4 @@ function firstHolder({ holders }: Details): Holder | undefined {
 function claimedText(holder: Holder | undefined): string {
   if (holder === undefined) return "is claimed by another client";
   return holder.shutForMs === undefined ? `is claimed by ${holderText(holder)}` : heldText(holder);
-}
-
-function tooLargeText(d: Details): string {
-  if (d.jobs !== undefined)
-    return `${d.jobs} jobs and their latest runs have used up their share of the state, ${shown(d, "limitBytes")} bytes; remove unused jobs with holdfast job forget, or give all nodes a larger heap`;
-  if (d.sequenceKeys !== undefined)
-    return `${d.sequenceKeys} keys of sequences have used up their share of the state, ${shown(d, "limitBytes")} bytes, so no number was allocated; give all nodes a larger heap, or wait until keys expire and use a shorter keepMs`;
-  return `the state has reached its limit of ${shown(d, "limitBytes")} bytes; delete or release something first`;
 }

@@ -2,24 +2,28 @@
  * Applies changes to users, roles and tokens. Each function validates its input before it modifies
  * the state.
  */
+
 import { unreachable } from "../../base/assert.js";
+import { budgetFull, checkRoom } from "../budget/room.js";
+import { charged } from "../budget/size.js";
+import { SURCHARGE } from "../budget/surcharges.js";
 import type { KeySpan } from "../command/command.js";
 import { type Refusal, refuse } from "../command/result.js";
-import { checkRoom, invalid } from "../kv/check.js";
+import { invalid } from "../kv/check.js";
 import type { ReplicatedState } from "../replicated-state.js";
-import { isAdmin, ROOT, type User } from "./access.js";
+import { isAdmin, ROOT, TOKEN_BYTES, USER_BYTES, type User } from "./access.js";
 import type { AccessChange, AccessChangedResult, TokenCreateChange } from "./declarations.js";
 import { permissionsLost } from "./end-revocations.js";
 import { Role, rangeOf } from "./role.js";
 import { ALL_VERBS } from "./verbs.js";
 
 // These limits affect the results of commands, so they are part of the log entry format.
-const MAX_USERS = 10_000;
-const MAX_ROLES = 1_000;
+export const MAX_USERS = 10_000;
+export const MAX_ROLES = 1_000;
 const MAX_ROLES_OF_USER = 100;
 const MAX_PERMISSIONS = 1_000;
 const MAX_TOKENS_OF_USER = 1_000;
-const MAX_TOKENS = 100_000;
+export const MAX_TOKENS = 100_000;
 const MAX_TOKEN_TTL_MS = 315_360_000_000;
 const MAX_PASSWORD_BYTES = 512;
 const HASH_BYTES = 32;
@@ -140,8 +144,8 @@ function addUser(state: ReplicatedState, name: string, password: string): Result
   const refused = checkText(state, "user", name) ?? checkPassword(password);
   if (refused !== null) return refused;
   if (access.users.has(name)) return refuse("USER_EXISTS", { user: name });
-  if (access.users.size >= MAX_USERS) return refuse("STATE_FULL", { limit: MAX_USERS });
-  const full = checkRoom(state, name.length + password.length);
+  if (access.users.size >= MAX_USERS) return budgetFull(state, "users", { limit: MAX_USERS });
+  const full = checkRoom(state, "setup", charged(state, name.length + password.length, USER_BYTES));
   if (full !== null) return full;
   const id = access.nextId++;
   const passwordId = password === "" ? 0 : access.nextId++;
@@ -206,9 +210,9 @@ function addRole(state: ReplicatedState, name: string): Result {
   const refused = checkText(state, "role", name);
   if (refused !== null) return refused;
   if (access.role(name) !== undefined) return refuse("ROLE_EXISTS", { role: name });
-  if (access.roles.size >= MAX_ROLES) return refuse("STATE_FULL", { limit: MAX_ROLES });
+  if (access.roles.size >= MAX_ROLES) return budgetFull(state, "roles", { limit: MAX_ROLES });
   const role = new Role(access.nextId, name, []);
-  const full = checkRoom(state, role.bytes);
+  const full = checkRoom(state, "setup", role.bytes);
   if (full !== null) return full;
   access.nextId++;
   access.putRole(role);
@@ -240,7 +244,7 @@ function permit(state: ReplicatedState, name: string, span: KeySpan, verbs: numb
   const next = role.permit(span, verbs);
   if (next.permissions.length > MAX_PERMISSIONS)
     return refuse("STATE_FULL", { limit: MAX_PERMISSIONS });
-  const full = checkRoom(state, next.bytes - role.bytes);
+  const full = checkRoom(state, "setup", next.bytes - role.bytes);
   if (full !== null) return full;
   access.putRole(next, { from, to });
   return changed(role.id);
@@ -262,8 +266,9 @@ function createToken(state: ReplicatedState, change: TokenCreateChange): Result 
   if (before === undefined && access.tokenCount(user.id) >= MAX_TOKENS_OF_USER)
     return refuse("STATE_FULL", { limit: MAX_TOKENS_OF_USER });
   if (before === undefined && access.tokens.size >= MAX_TOKENS)
-    return refuse("STATE_FULL", { limit: MAX_TOKENS });
-  const full = checkRoom(state, HASH_BYTES + label.length);
+    return budgetFull(state, "tokens", { limit: MAX_TOKENS });
+  const growth = charged(state, HASH_BYTES + label.length, TOKEN_BYTES + SURCHARGE.token);
+  const full = checkRoom(state, "coordination", growth);
   if (full !== null) return full;
   const id = before?.id ?? access.nextId++;
   const endsMs = clusterTimeMs + ttlMs;

@@ -20,8 +20,8 @@ export const ROOT: Role = new Role(0, "root", []);
 /** Lower ids are reserved for the built-in callers in `caller.ts`. */
 export const FIRST_ID = 16;
 
-const USER_BYTES = 200;
-const TOKEN_BYTES = 250;
+export const USER_BYTES = 200;
+export const TOKEN_BYTES = 250;
 
 export const userRecord = struct({
   id: count,

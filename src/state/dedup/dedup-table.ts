@@ -7,14 +7,17 @@
  * kept for `idempotencyKeptMs` after its last use. A window or key is also kept as long as one of
  * its responses refers to a lock request that is waiting or held.
  */
+
 import { assert } from "../../base/assert.js";
 import { DeadlineHeap } from "../../base/deadline-heap.js";
+import { responseSurcharge } from "../budget/surcharges.js";
 import { type CommandResult, refuse } from "../command/result.js";
 import { KeyMap } from "../kv/key-map.js";
 import type { StateLimits } from "../limits.js";
+import type { ReadonlyState } from "../replicated-state.js";
 import { answerBytes } from "./answer-bytes.js";
 import { Answers, KeptAnswer } from "./answers.js";
-import { isFull, maxKeptBytes, type NewRow, windowCapacity } from "./retention.js";
+import { checkNewRow, maxKeptBytes, type NewRow, windowCapacity } from "./retention.js";
 import { ClientWindow } from "./window.js";
 
 const KEY_BYTES = 160;
@@ -35,6 +38,10 @@ export class IdempotentAnswer {
 
   get bytes(): number {
     return KEY_BYTES + this.key.length + this.fingerprint.length + answerBytes(this.result);
+  }
+
+  get surcharge(): number {
+    return responseSurcharge(this.result);
   }
 }
 
@@ -100,6 +107,11 @@ export class DedupTable {
   #present: ClientWindow | null = null;
   #epoch = 1;
   #bytes = 0;
+  #surcharge = 0;
+
+  get surcharge(): number {
+    return this.#surcharge;
+  }
 
   get bytes(): number {
     return this.#bytes;
@@ -118,26 +130,21 @@ export class DedupTable {
    * new request, in which case the caller must execute the request and then call `keep`. Also
    * updates the floor and the session of the client's window.
    */
-  find(
-    request: NumberedRequest,
-    lease: string,
-    nowMs: number,
-    limits: StateLimits,
-  ): CommandResult | null {
+  find(state: ReadonlyState, request: NumberedRequest, lease: string): CommandResult | null {
+    const { clusterTimeMs: nowMs, limits } = state;
     const { client, number, low, fingerprint } = request;
     const found = this.#byClient.get(client);
     if (found === undefined) {
       const rows = { size: this.#byClient.size, limit: limits.maxRequestClients };
-      if (isFull(request, rows, this.#bytes, limits)) {
-        return refuse("REQUESTS_FULL", { limit: limits.maxRequestClients });
-      }
+      const full = checkNewRow(state, request, "REQUESTS_FULL", rows);
+      if (full !== null) return full;
     }
     const window = this.#own(found, client, nowMs, limits);
     window.lastUsedMs = nowMs;
     if (lease !== "" && window.lease !== lease) this.#bind(window, lease);
-    const before = window.bytes;
+    this.#count(window, -1);
     window.raiseFloor(low < number ? low : number);
-    this.#bytes += window.bytes - before;
+    this.#count(window, 1);
     const kept = window.answers.get(number);
     if (kept === undefined) {
       if (number < window.floor) return refuse("REQUEST_EXPIRED", { low: window.floor });
@@ -160,21 +167,26 @@ export class DedupTable {
    * returned null for the same command.
    */
   keep(
+    state: ReadonlyState,
     { client, number, fingerprint, format }: NumberedRequest,
     result: CommandResult,
-    limits: StateLimits,
     isLive: IsLive,
   ): void {
     const window = this.#present;
     assert(window !== null && window.client === client, "keep follows a find");
     assert(window.epoch === this.#epoch, "no snapshot is taken within a command");
-    const before = window.bytes;
-    const maxBytes = maxKeptBytes(result, this.#bytes, before, limits);
+    const maxBytes = maxKeptBytes(state, result, window.bytes);
+    const capacity = windowCapacity(state);
+    this.#count(window, -1);
     window.keep(KeptAnswer.of(number, fingerprint.a, fingerprint.b, result, maxBytes));
-    const capacity = windowCapacity(this.#bytes, limits);
     if (window.isBeyond(capacity))
       window.overflow(capacity, format < 4 ? isLive : orWaiting(isLive, capacity));
-    this.#bytes += window.bytes - before;
+    this.#count(window, 1);
+  }
+
+  #count({ bytes, surcharge }: ClientWindow | IdempotentAnswer, sign: 1 | -1): void {
+    this.#bytes += sign * bytes;
+    this.#surcharge += sign * surcharge;
   }
 
   hasKey(key: string): boolean {
@@ -182,27 +194,22 @@ export class DedupTable {
   }
 
   /** Like `find`, for an idempotency key. */
-  findKey(request: KeyedRequest, nowMs: number, limits: StateLimits): CommandResult | null {
+  findKey(state: ReadonlyState, request: KeyedRequest): CommandResult | null {
+    const { clusterTimeMs: nowMs, limits } = state;
     const { idempotencyKey: key, keyFingerprint: fingerprint } = request;
     const kept = this.#idempotent.get(key);
     if (kept === undefined) {
       const rows = { size: this.#idempotent.size, limit: limits.maxIdempotencyKeys };
-      if (!isFull(request, rows, this.#bytes, limits)) return null;
-      return refuse("IDEMPOTENCY_FULL", { limit: limits.maxIdempotencyKeys });
+      return checkNewRow(state, request, "IDEMPOTENCY_FULL", rows);
     }
     if (kept.fingerprint !== fingerprint) return refuse("REQUEST_ID_REUSED", {});
     this.#idempotent.set(key, new IdempotentAnswer(key, fingerprint, kept.result, nowMs));
     return kept.result ?? refuse("REQUEST_EXPIRED", { low: 0 });
   }
 
-  keepKey(
-    key: string,
-    fingerprint: string,
-    result: CommandResult,
-    nowMs: number,
-    limits: StateLimits,
-  ): void {
-    const small = answerBytes(result) <= maxKeptBytes(result, this.#bytes, 0, limits);
+  keepKey(state: ReadonlyState, key: string, fingerprint: string, result: CommandResult): void {
+    const { clusterTimeMs: nowMs, limits } = state;
+    const small = answerBytes(result) <= maxKeptBytes(state, result, 0);
     this.addKey(new IdempotentAnswer(key, fingerprint, small ? result : null, nowMs), limits);
   }
 
@@ -272,7 +279,7 @@ export class DedupTable {
   addWindow(window: ClientWindow, limits: StateLimits): void {
     this.#windows.set(window.client, window);
     this.#byClient.set(window.client, window);
-    this.#bytes += window.bytes;
+    this.#count(window, 1);
     if (window.lease !== "") {
       this.#noteLease(window);
     } else {
@@ -286,7 +293,7 @@ export class DedupTable {
 
   addKey(answer: IdempotentAnswer, limits: StateLimits): void {
     this.#idempotent.set(answer.key, answer);
-    this.#bytes += answer.bytes;
+    this.#count(answer, 1);
     this.#deadlines.set(`i${answer.key}`, answer.lastUsedMs + limits.idempotencyKeptMs);
   }
 
@@ -342,7 +349,7 @@ export class DedupTable {
     this.#deadlines.delete(id);
     this.#windows.delete(window.client);
     this.#byClient.delete(window.client);
-    this.#bytes -= window.bytes;
+    this.#count(window, -1);
   }
 
   #expireKey(id: string, nowMs: number, limits: StateLimits, isLive: IsLive): void {
@@ -355,7 +362,7 @@ export class DedupTable {
     } else {
       this.#deadlines.delete(id);
       this.#idempotent.delete(kept.key);
-      this.#bytes -= kept.bytes;
+      this.#count(kept, -1);
     }
   }
 }

@@ -4,12 +4,19 @@
  * each request was seen, because the request could otherwise be executed twice. If a response was
  * not stored, a retry fails with `REQUEST_EXPIRED`, which means that the outcome of the request is
  * unknown.
+ *
+ * A rejected write gets a response too, so the tables keep growing in a full state. Since format 8,
+ * they may therefore use the state's reserve only as far as each command's purpose allows.
  */
-import { type CommandResult, requestKeyOf } from "../command/result.js";
-import type { StateLimits } from "../limits.js";
 
-/** The tables may use this fraction (1/4) of the state's bytes. */
-const SHARE = 4;
+import { budgetFull, freeBytes } from "../budget/room.js";
+import { type Purpose, SHARES, shareBytes } from "../budget/shares.js";
+import type { Command } from "../command/command.js";
+import { type CommandResult, type Refusal, requestKeyOf } from "../command/result.js";
+import type { ReadonlyState } from "../replicated-state.js";
+
+/** Tables of this size always have room, so that an operator can act whatever the state's size. */
+const MIN_TABLE_BYTES = 4_096;
 /** One client's window counts as too large when it holds this many responses of maximum size. */
 const MAX_LARGE_ANSWERS_PER_WINDOW = 16;
 /**
@@ -34,11 +41,72 @@ const RESERVED_FOR_LOCKS = 1 / 10;
 export interface NewRow {
   /** The log entry's format. */
   readonly format: number;
+  readonly command: Command | null;
   readonly mayUseReserve: boolean;
 }
 
+/** The commands whose purpose does not follow from `dedupReserve`. */
+const PURPOSES: { readonly [Kind in Command["kind"]]?: Purpose } = {
+  "queue.claim": "coordination",
+  "queue.extend": "coordination",
+  "job.report": "setup",
+  "queue.configure": "setup",
+  "queue.requeue": "setup",
+  "sequence.next": "setup",
+  "diagnosis.expect": "setup",
+  "diagnosis.mute": "setup",
+  "diagnosis.unmute": "cleanup",
+  "job.forget": "cleanup",
+  "job.pause": "cleanup",
+  "job.stop": "cleanup",
+  "kv.delete": "cleanup",
+  "kv.deleteUnchanged": "cleanup",
+  "lease.revoke": "cleanup",
+  "lock.break": "cleanup",
+  "lock.cancel": "cleanup",
+  "lock.giveBack": "cleanup",
+  "lock.handOver": "cleanup",
+  "lock.release": "cleanup",
+  "partition.forget": "cleanup",
+  "partition.leave": "cleanup",
+  "queue.ack": "cleanup",
+  "queue.dropKeys": "cleanup",
+  "queue.nack": "cleanup",
+  "queue.purge": "cleanup",
+  "sequence.drop": "cleanup",
+  "sequence.dropKeys": "cleanup",
+  "slot.finish": "cleanup",
+  "slot.forget": "cleanup",
+};
+
+const purposeOf = ({ command, mayUseReserve }: NewRow): Purpose =>
+  (command === null ? undefined : PURPOSES[command.kind]) ??
+  (mayUseReserve ? "coordination" : "overhead");
+
+/** Whether the tables have taken all of the reserve that this purpose may use. */
+const lacksRoom = (state: ReadonlyState, purpose: Purpose): boolean =>
+  state.entryFormat >= 8 && state.dedup.bytes > MIN_TABLE_BYTES && freeBytes(state, purpose) <= 0;
+
+/** Whether the tables have reached this multiple of their share. */
+const hasReached = ({ dedup, limits }: ReadonlyState, multiple: number): boolean =>
+  dedup.bytes / SHARES.responses >= limits.maxStateBytes * multiple;
+
+/** Returns how full the tables are, as the number of bytes at which ordinary writes get no row. */
+export function responsesShare(state: ReadonlyState): { used: number; limit: number } {
+  const { dedup, limits } = state;
+  const part = 1 - RESERVED_FOR_LOCKS;
+  const rows = Math.max(
+    dedup.clients / limits.maxRequestClients,
+    dedup.keys / limits.maxIdempotencyKeys,
+  );
+  // The minimum number of rows is admitted even if it exceeds the share.
+  const forRows = rows === 0 ? 0 : dedup.bytes / rows;
+  const limit = Math.floor(part * Math.max(shareBytes(state, "responses"), forRows));
+  return { used: dedup.bytes, limit };
+}
+
 /**
- * Whether a table must reject a new row. A table may hold `rows.limit` rows regardless of their
+ * Checks that a table has room for a new row. A table may hold `limit` rows regardless of their
  * size. It may hold more rows as long as the tables stay within their share of the state's bytes.
  *
  * For example, a service that sends 1,000 writes with idempotency keys per second has 600,000 rows
@@ -46,31 +114,27 @@ export interface NewRow {
  * lock requests of other clients. Part of the space is therefore reserved for commands with
  * `dedupReserve`.
  */
-export function isFull(
-  { format, mayUseReserve }: NewRow,
-  rows: { readonly size: number; readonly limit: number },
-  tableBytes: number,
-  limits: StateLimits,
-): boolean {
-  if (rows.size < rows.limit * (mayUseReserve || format < 3 ? 1 : 1 - RESERVED_FOR_LOCKS))
-    return false;
-  if (format < 3) return true;
-  const part = mayUseReserve ? 1 : 1 - RESERVED_FOR_LOCKS;
-  return tableBytes * SHARE >= limits.maxStateBytes * part;
-}
-
-/**
- * Whether the deduplication tables exceed their share of the state's bytes, in which case windows
- * must store less.
- */
-function pressed(tableBytes: number, limits: StateLimits): boolean {
-  return tableBytes * SHARE >= limits.maxStateBytes;
+export function checkNewRow(
+  state: ReadonlyState,
+  row: NewRow,
+  code: "REQUESTS_FULL" | "IDEMPOTENCY_FULL",
+  { size, limit }: { readonly size: number; readonly limit: number },
+): Refusal | null {
+  const { format } = row;
+  const purpose = purposeOf(row);
+  if (lacksRoom(state, purpose)) return budgetFull(state, "state", { limit }, code);
+  const mayUseReserve =
+    state.entryFormat < 8 ? row.mayUseReserve : purpose === "coordination" || purpose === "cleanup";
+  const part = mayUseReserve || format < 3 ? 1 : 1 - RESERVED_FOR_LOCKS;
+  if (size < limit * part) return null;
+  const isFull = format < 3 || hasReached(state, part);
+  return isFull ? budgetFull(state, "responses", { limit }, code) : null;
 }
 
 /** How many responses a window may hold. */
-export function windowCapacity(tableBytes: number, limits: StateLimits): number {
-  const { requestWindowPerClient } = limits;
-  if (!pressed(tableBytes, limits)) return requestWindowPerClient;
+export function windowCapacity(state: ReadonlyState): number {
+  const { requestWindowPerClient } = state.limits;
+  if (!hasReached(state, 1) && !lacksRoom(state, "setup")) return requestWindowPerClient;
   const few = Math.max(Math.floor(requestWindowPerClient / PRESSED_WINDOW), MIN_WINDOW);
   return Math.min(few, requestWindowPerClient);
 }
@@ -85,14 +149,14 @@ export function windowCapacity(tableBytes: number, limits: StateLimits): number 
  * stored for the same reasons.
  */
 export function maxKeptBytes(
+  state: ReadonlyState,
   result: CommandResult,
-  tableBytes: number,
   windowBytes: number,
-  limits: StateLimits,
 ): number {
   if (result.kind === "claimed" || requestKeyOf(result) !== "") return Number.POSITIVE_INFINITY;
-  if (tableBytes * SHARE >= 2 * limits.maxStateBytes) return 0;
-  const full = windowBytes >= MAX_LARGE_ANSWERS_PER_WINDOW * limits.maxKeptAnswerBytes;
-  if (!full && !pressed(tableBytes, limits)) return limits.maxKeptAnswerBytes;
-  return Math.min(SMALL_ANSWER_BYTES, limits.maxKeptAnswerBytes);
+  const { maxKeptAnswerBytes } = state.limits;
+  if (hasReached(state, 2)) return 0;
+  const isLarge = windowBytes >= MAX_LARGE_ANSWERS_PER_WINDOW * maxKeptAnswerBytes;
+  const isPressed = isLarge || hasReached(state, 1) || lacksRoom(state, "overhead");
+  return isPressed ? Math.min(SMALL_ANSWER_BYTES, maxKeptAnswerBytes) : maxKeptAnswerBytes;
 }

@@ -3,6 +3,7 @@
  * window, `DedupTable` copies the window before the first change. Otherwise the window is modified
  * in place.
  */
+import { responseSurcharge, SURCHARGE } from "../budget/surcharges.js";
 import type { CommandResult } from "../command/result.js";
 import { Answers, type KeptAnswer } from "./answers.js";
 
@@ -23,6 +24,7 @@ export class ClientWindow {
    */
   overflowAt: number;
   bytes = WINDOW_BYTES;
+  surcharge: number = SURCHARGE.window;
   readonly answers: Answers;
   /**
    * Whether the window may still contain responses with numbers below `floor`. A call to `overflow`
@@ -43,6 +45,7 @@ export class ClientWindow {
     copy.lastUsedMs = this.lastUsedMs;
     copy.floor = this.floor;
     copy.bytes = this.bytes;
+    copy.surcharge = this.surcharge;
     return copy;
   }
 
@@ -50,6 +53,7 @@ export class ClientWindow {
   keep(answer: KeptAnswer): void {
     this.answers.add(answer);
     this.bytes += answer.bytes;
+    this.surcharge += responseSurcharge(answer.result);
   }
 
   /** Removes a response so that a new response can replace it. */
@@ -104,6 +108,8 @@ export class ClientWindow {
 
   #drop(number: number): void {
     const answer = this.answers.delete(number);
-    if (answer !== undefined) this.bytes -= answer.bytes;
+    if (answer === undefined) return;
+    this.bytes -= answer.bytes;
+    this.surcharge -= responseSurcharge(answer.result);
   }
 }

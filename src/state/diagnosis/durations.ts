@@ -8,6 +8,8 @@
  *
  * All constants in this file affect the replicated state, so they are part of the log entry format.
  */
+import { shareBytes } from "../budget/shares.js";
+import { isTight } from "../budget/size.js";
 import { byteString, count, type Of, struct } from "../command/field.js";
 import { KeyMap } from "../kv/key-map.js";
 import type { EndedRequest } from "../lock/ended.js";
@@ -82,18 +84,18 @@ export class DurationTable {
   }
 
   /** Adds a duration that ended at `endMs`. It is ignored if the name is new and does not fit. */
-  add(name: string, ms: number, endMs: number): void {
+  add(name: string, ms: number, endMs: number, maxBytes = MAX_DURATIONS_BYTES): void {
     const before = this.get(name);
     if (before !== undefined) {
       const after = withDuration(before, ms, endMs);
       if (after !== before) this.set(after);
-    } else if (this.makeRoom(name, ms, endMs)) {
+    } else if (this.makeRoom(name, ms, endMs, maxBytes)) {
       this.set(firstOfPeriod(name, ms, endMs));
     }
   }
 
   /** Drops a few expired records, and returns whether a record for a new name fits. */
-  makeRoom(name: string, ms: number, nowMs: number): boolean {
+  makeRoom(name: string, ms: number, nowMs: number, maxBytes: number): boolean {
     const visited: Durations[] = [];
     this.records.scan(this.sweptTo, null, (_name, record) => visited.push(record) <= SWEPT);
     this.sweptTo = visited[SWEPT]?.name ?? "";
@@ -103,7 +105,7 @@ export class DurationTable {
       this.#byName.delete(record.name);
       this.#bytes -= RECORD_BYTES + record.name.length;
     }
-    const limit = ms < MINUTE_MS ? MAX_DURATIONS_BYTES / 2 : MAX_DURATIONS_BYTES;
+    const limit = ms < MINUTE_MS ? maxBytes / 2 : maxBytes;
     return this.#bytes + RECORD_BYTES + name.length <= limit;
   }
 }
@@ -140,6 +142,20 @@ function withDuration(before: Durations, ms: number, endMs: number): Durations {
   return { ...before, ...longest, count, secondMs: second, usedMs: endMs };
 }
 
+/** Even a very small state has room for the usual names. */
+const MIN_TABLE_BYTES = 256 * 1024;
+
+function maxTableBytes(state: ReadonlyState): number {
+  if (!isTight(state)) return MAX_DURATIONS_BYTES;
+  const bytes = Math.max(MIN_TABLE_BYTES, shareBytes(state, "durationsIfTight"));
+  return Math.min(MAX_DURATIONS_BYTES, bytes);
+}
+
+/** Records a duration that ends now. */
+function record(state: ReplicatedState, kind: DurationKind, name: string, ms: number): void {
+  state.durations[kind].add(name, ms, state.clusterTimeMs, maxTableBytes(state));
+}
+
 /** A grant that expired or was broken says nothing about how long the work takes. */
 const isNormal = ({ reason }: EndedRequest): boolean =>
   reason === "released" || reason === "deleted" || reason === "revoked";
@@ -151,8 +167,8 @@ export function recordHold(state: ReplicatedState, queue: LockQueue, ended: Ende
   const table = state.durations.hold;
   const { name, endedMs } = ended;
   const ms = endedMs - ended.sinceMs;
-  if (ms >= MIN_RECORDED_MS || table.get(name) !== undefined) table.add(name, ms, endedMs);
-  else if (queue.shown >= ENOUGH && table.makeRoom(name, ms, endedMs)) {
+  if (ms >= MIN_RECORDED_MS || table.get(name) !== undefined) record(state, "hold", name, ms);
+  else if (queue.shown >= ENOUGH && table.makeRoom(name, ms, endedMs, maxTableBytes(state))) {
     const grants = queue.recent().filter(isNormal).reverse();
     for (const one of grants) table.add(name, one.endedMs - one.sinceMs, one.endedMs);
   }
@@ -160,15 +176,13 @@ export function recordHold(state: ReplicatedState, queue: LockQueue, ended: Ende
 
 /** Records how long an item that is now done was claimed. */
 export function recordClaim(state: ReplicatedState, queue: string, sinceMs: number): void {
-  const { applying, clusterTimeMs, durations } = state;
-  if (applying.format >= 5) durations.claim.add(queue, clusterTimeMs - sinceMs, clusterTimeMs);
+  if (state.applying.format >= 5) record(state, "claim", queue, state.clusterTimeMs - sinceMs);
 }
 
 /** Records how long an item that is now claimed was ready. Short waits are never reported. */
 export function recordWait(state: ReplicatedState, queue: string, sinceMs: number): void {
-  const { applying, clusterTimeMs, durations } = state;
-  const ms = clusterTimeMs - sinceMs;
-  if (ms >= MINUTE_MS && applying.format >= 5) durations.wait.add(queue, ms, clusterTimeMs);
+  const ms = state.clusterTimeMs - sinceMs;
+  if (ms >= MINUTE_MS && state.applying.format >= 5) record(state, "wait", queue, ms);
 }
 
 export interface Usual {

@@ -1,8 +1,11 @@
 /** What users have declared to be normal for a lock or a work queue. Nothing is enforced. */
 
+import { budgetFull, checkRoom } from "../budget/room.js";
+import { charged } from "../budget/size.js";
+import { expectationSurcharge } from "../budget/surcharges.js";
 import type { CommandOf } from "../command/command.js";
 import { byteString, count, type Of, struct, yesOrNo } from "../command/field.js";
-import { type CommandResult, refuse } from "../command/result.js";
+import type { CommandResult, Refusal } from "../command/result.js";
 import { checkName, invalid } from "../kv/check.js";
 import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
 
@@ -35,15 +38,26 @@ export function applyExpect(
   const table = state.expectations[subject];
   const before = table.get(name);
   if (holdMs === 0 && waitMs === 0 && !permanent) {
-    table.delete(name);
-  } else if (before === undefined && table.size >= MAX_EXPECTATIONS) {
-    return refuse("STATE_FULL", { expectations: MAX_EXPECTATIONS });
-  } else {
-    // Programs repeat their declarations at each start, which must not make them look new.
-    const declaredMs = before?.permanent === permanent ? before.declaredMs : state.clusterTimeMs;
-    table.set(name, { name, holdMs, waitMs, permanent, declaredMs });
+    if (table.delete(name)) state.surcharge -= expectationSurcharge(name);
+    return { kind: "expected" };
   }
+  const full = before === undefined ? checkNew(state, subject, name) : null;
+  if (full !== null) return full;
+  // Programs repeat their declarations at each start, which must not make them look new.
+  const declaredMs = before?.permanent === permanent ? before.declaredMs : state.clusterTimeMs;
+  setExpectation(state, subject, { name, holdMs, waitMs, permanent, declaredMs });
   return { kind: "expected" };
+}
+
+function checkNew(state: ReplicatedState, kind: ExpectedKind, name: string): Refusal | null {
+  return state.expectations[kind].size >= MAX_EXPECTATIONS
+    ? budgetFull(state, "declarations", { expectations: MAX_EXPECTATIONS })
+    : checkRoom(state, "setup", charged(state, 0, expectationSurcharge(name)));
+}
+
+export function setExpectation(state: ReplicatedState, kind: ExpectedKind, one: Expectation): void {
+  if (state.expectations[kind].set(one.name, one))
+    state.surcharge += expectationSurcharge(one.name);
 }
 
 export const expectationOf = (

@@ -3,8 +3,9 @@
  * cluster time stands still while the cluster is down. Expiry needs no log entry: readers ignore an
  * expired mute, and it is dropped when its space is needed.
  */
+import { budgetFull } from "../budget/room.js";
 import type { CommandOf } from "../command/command.js";
-import { type CommandResult, refuse } from "../command/result.js";
+import type { CommandResult } from "../command/result.js";
 import { invalid } from "../kv/check.js";
 import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
 
@@ -53,7 +54,7 @@ export function applyMute(
   const key = muteKey({ subject, name, code });
   if (mutes.size >= MAX_MUTES && !mutes.has(key)) {
     const expired = keysOf(state, "", mute => mute.untilWallMs <= wallTimeMs);
-    if (expired.length === 0) return refuse("STATE_FULL", { mutes: MAX_MUTES });
+    if (expired.length === 0) return budgetFull(state, "mutes", { mutes: MAX_MUTES });
     for (const one of expired) mutes.delete(one);
   }
   mutes.set(key, { subject, name, code, untilWallMs: wallTimeMs + forMs, by, why });

@@ -3,7 +3,7 @@ import { byteString, count, type Field, oneOf, struct } from "../command/field.j
 import { ITEM, readText, readWord, writeWord } from "../snapshot/format.js";
 import type { Section } from "../snapshot/section.js";
 import { DURATION_KINDS, durationsRecord } from "./durations.js";
-import { EXPECTED_KINDS, expectationRecord } from "./expectations.js";
+import { EXPECTED_KINDS, expectationRecord, setExpectation } from "./expectations.js";
 import { type Mute, muteKey, SUBJECT_KINDS } from "./mutes.js";
 
 const muteRecord: Field<Mute> = struct({
@@ -38,20 +38,19 @@ export const DIAGNOSIS_DATA: Section = {
       ];
     }),
   ],
-  load: ({ expectations, mutes, durations }, read) => ({
+  load: (state, read) => ({
     [ITEM.expectation]: from => {
-      const table = expectations[readWord(from, EXPECTED_KINDS, "kind")];
-      const expected = read(expectationRecord, from);
-      table.set(expected.name, expected);
+      const kind = readWord(from, EXPECTED_KINDS, "kind");
+      setExpectation(state, kind, read(expectationRecord, from));
     },
     [ITEM.mute]: from => {
       const mute = read(muteRecord, from);
-      mutes.set(muteKey(mute), mute);
+      state.mutes.set(muteKey(mute), mute);
     },
     [ITEM.durations]: from =>
-      durations[readWord(from, DURATION_KINDS, "kind")].set(read(durationsRecord, from)),
+      state.durations[readWord(from, DURATION_KINDS, "kind")].set(read(durationsRecord, from)),
     [ITEM.durationsSwept]: from => {
-      const table = durations[readWord(from, DURATION_KINDS, "kind")];
+      const table = state.durations[readWord(from, DURATION_KINDS, "kind")];
       table.sweptTo = readText(from, "sweptTo");
     },
   }),

@@ -1,7 +1,8 @@
 /** Applies the commands that store a job's description and an attempt's output. */
+import { checkRoom } from "../budget/room.js";
 import type { CommandOf } from "../command/command.js";
 import { type CommandResult, refuse } from "../command/result.js";
-import { checkRoom, invalid } from "../kv/check.js";
+import { invalid } from "../kv/check.js";
 import { grantStatus, named, notHeld } from "../lock/grant-status.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { checkDescription } from "../run-history/budget.js";
@@ -25,7 +26,7 @@ export function applyJobDescribe(
   if (state.jobs.get(job) === undefined) return refuse("NO_SUCH_JOB", { job });
   const next = { job, description, source, isPrivate };
   const growth = descriptionBytes(next) - descriptionBytes(state.descriptions.get(job));
-  const full = checkDescription(state, growth) ?? checkRoom(state, growth);
+  const full = checkDescription(state, growth) ?? checkRoom(state, "setup", growth);
   // A leaked secret must be removable even if there is no room to remember the setting.
   if (isPrivate) state.outputs.delete(job);
   if (full !== null) return isPrivate ? stored(false) : full;

@@ -1,7 +1,8 @@
 /** Stores a worker's report of its declaration. */
+import { checkRoom } from "../budget/room.js";
 import type { CommandOf } from "../command/command.js";
 import { type CommandResult, refuse } from "../command/result.js";
-import { checkLease, checkRoom } from "../kv/check.js";
+import { checkLease } from "../kv/check.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { jobsShare } from "../run-history/budget.js";
 import { updateRanking } from "../run-history/ranking.js";
@@ -44,5 +45,5 @@ function hasRoom(state: ReplicatedState, growth: number): boolean {
   if (growth <= 0) return true;
   updateRanking(state);
   const { usedBytes, maxBytes } = jobsShare(state);
-  return usedBytes + growth <= (maxBytes * 3) / 4 && checkRoom(state, growth) === null;
+  return usedBytes + growth <= (maxBytes * 3) / 4 && checkRoom(state, "overhead", growth) === null;
 }

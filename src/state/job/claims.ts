@@ -1,7 +1,7 @@
 /** Starts the attempts of runs. Each attempt is an ordinary claim (see `slot/`). */
+import { checkRoom } from "../budget/room.js";
 import type { CommandOf } from "../command/command.js";
 import { type CommandResult, type Refusal, refuse } from "../command/result.js";
-import { checkRoom } from "../kv/check.js";
 import type { SlotClaim } from "../kv/record.js";
 import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
 import { checkClaimant, enterClaim } from "../slot/enter-claim.js";
@@ -38,7 +38,11 @@ export function applyJobClaim(
   const refused = checkClaimant(state, command);
   if (refused !== null) return refused;
   const job = withWorker(state, found, command);
-  const full = checkRoom(state, job === found ? 0 : jobBytes(job) - jobBytes(found));
+  const full = checkRoom(
+    state,
+    "coordination",
+    job === found ? 0 : jobBytes(job) - jobBytes(found),
+  );
   if (full !== null) return full;
   const [run] = command.leaves ? [] : claimableRuns(state, job);
   if (run === undefined) {

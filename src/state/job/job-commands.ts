@@ -1,8 +1,10 @@
 /** Applies the commands that define, pause, start and forget jobs. */
+
 import { LIMITS } from "holdfast-protocol";
+import { budgetFull, checkRoom, noteWithinRoom } from "../budget/room.js";
 import type { CommandOf } from "../command/command.js";
 import { type CommandResult, type Refusal, refuse } from "../command/result.js";
-import { checkName, checkRoom, invalid } from "../kv/check.js";
+import { checkName, invalid } from "../kv/check.js";
 import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
 import { checkNewJob } from "../run-history/budget.js";
 import { Slots } from "../slot/slots.js";
@@ -37,13 +39,15 @@ export function applyJobDefine(
   if (before !== undefined && (ifAbsent || isSame(before.definition, definition)))
     return changed(false);
   if (before === undefined && state.jobs.defined.size >= MAX_JOBS)
-    return refuse("STATE_FULL", { limit: MAX_JOBS });
+    return budgetFull(state, "job-definitions", { limit: MAX_JOBS });
   const base =
     before === undefined ? newJob(state, name, definition) : redefined(state, before, definition);
   const job = { ...base, changedBy: by, changedWallMs: state.wallTimeMs };
   const growth = jobBytes(job) - (before === undefined ? 0 : jobBytes(before));
   const full =
-    (before === undefined ? checkNewJob(state, name, growth) : null) ?? checkRoom(state, growth);
+    before === undefined
+      ? checkNewJob(state, name, growth)
+      : checkRoom(state, "coordination", growth);
   if (full !== null) return full;
   save(state, job);
   return changed(true);
@@ -106,7 +110,10 @@ export function applyJobPause(
   const isSamePause = job.isPaused && job.pausedUntilMs === pausedUntilMs;
   if (isSamePause || (ifNoWorker && liveWorkers(state, job).length > 0)) return changed(false);
   // A pause is how an operator stops a job, so it is not rejected when the state is full.
-  const said = { pausedBy: by || job.pausedBy, pausedWhy: why || job.pausedWhy };
+  const said = {
+    pausedBy: by || job.pausedBy,
+    pausedWhy: noteWithinRoom(state, why) || job.pausedWhy,
+  };
   const pausedWallMs = job.isPaused ? job.pausedWallMs : state.wallTimeMs;
   const paused = { ...job, ...said, isPaused: true, pausedWallMs, pausedUntilMs };
   const isHeld = ({ slot }: { readonly slot: number }): boolean => isHeldByPause(paused, slot);
@@ -142,7 +149,7 @@ export function applyJobRun(
     run => isWaiting(run) && state.jobs.attempts.of(name, run.slot).length === 0,
   );
   if (due !== undefined) return { kind: "jobStarted", slot: due.slot, state: "due" };
-  const full = checkRoom(state, state.slots.growth(name, 0));
+  const full = checkRoom(state, "setup", state.slots.growth(name, 0));
   if (full !== null) return full;
   const slot = manualSlot(state, job);
   const replaced = giveUpWaiting(state, job, { reason: "skipped" }, () => true);

@@ -2,10 +2,12 @@
  * Requests to run past times again. A request waits beside the job's open runs and changes no
  * record. See `claim-requested.ts` for what happens once a worker claims it.
  */
+
 import { LIMITS } from "holdfast-protocol";
+import { checkRoom } from "../budget/room.js";
 import type { CommandOf } from "../command/command.js";
 import { type CommandResult, type Refusal, refuse } from "../command/result.js";
-import { checkRoom, invalid } from "../kv/check.js";
+import { invalid } from "../kv/check.js";
 import { holderViews } from "../lock/grant-status.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { Slots } from "../slot/slots.js";
@@ -43,7 +45,7 @@ export function applyJobRequest(
   if (added.times.length === 0) return result;
   const requests = [...job.requests, ...added.times].sort((a, b) => a.slot - b.slot);
   const next = { ...job, requests, requestedBy: command.by, requestedWallMs: state.wallTimeMs };
-  const full = checkRoom(state, jobBytes(next) - jobBytes(job));
+  const full = checkRoom(state, "overhead", jobBytes(next) - jobBytes(job));
   if (full !== null) return full;
   const { lastPaused } = added;
   save(state, lastPaused ? recordPause(state, next, command.unrecordedMs, lastPaused) : next);

@@ -2,6 +2,7 @@
  * Stops runs. A claimed run is marked in its lock request, together with a pending break, so the
  * mark lasts exactly as long as the claim. `slot/close.ts` turns the mark into the outcome.
  */
+import { noteWithinRoom } from "../budget/room.js";
 import type { CommandOf } from "../command/command.js";
 import { type CommandResult, refuse } from "../command/result.js";
 import { invalid } from "../kv/check.js";
@@ -65,7 +66,11 @@ function claimsOf(state: ReadonlyState, { job, slot, requested }: Selection): Ac
 function stopClaim(state: ReplicatedState, claim: ActiveRequest, command: Stop): number {
   const { by, why, graceMs = state.leases.get(claim.lease)?.ttlMs ?? 0 } = command;
   const afterMs = Math.max(1, Math.min(graceMs, state.limits.maxGraceMs));
-  const result = scheduleBreak(state, claim, afterMs, { by, why, stop: true });
+  const result = scheduleBreak(state, claim, afterMs, {
+    by,
+    why: noteWithinRoom(state, why),
+    stop: true,
+  });
   const endsMs = result.kind === "broken" ? (result.pending?.endsMs ?? 0) : 0;
   return Math.max(0, endsMs - state.clusterTimeMs);
 }

@@ -4,7 +4,7 @@ import type { GuardRef } from "../command/command.js";
 import { type Refusal, refuse } from "../command/result.js";
 import { grantStatus, notHeld } from "../lock/grant-status.js";
 import { checkSettings } from "../lock/settings.js";
-import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
+import type { ReplicatedState } from "../replicated-state.js";
 import type { Conditions } from "./command-types.js";
 import { type KvRecord, viewOf } from "./record.js";
 import { DIGITS, isSequencedForm, lockNameOfNewKey, twentyDigits } from "./sequence.js";
@@ -32,29 +32,6 @@ export function checkName(state: ReplicatedState, name: string): Refusal | null 
 export function checkValue(state: ReplicatedState, value: string): Refusal | null {
   const limitBytes = state.limits.maxValueBytes;
   return value.length > limitBytes ? refuse("VALUE_TOO_LARGE", { limitBytes }) : null;
-}
-
-/** The current size of the state, as counted against `maxStateBytes`. */
-export function totalBytes(state: ReadonlyState): number {
-  const { dedup, jobs, slots, workQueues, access, descriptions, reports, partitions } = state;
-  const ofJobs = slots.bytes + jobs.bytes + descriptions.bytes + reports.bytes;
-  return (
-    state.bytes +
-    dedup.bytes +
-    ofJobs +
-    workQueues.bytes +
-    state.sequenceKeys.bytes +
-    access.bytes +
-    partitions.bytes
-  );
-}
-
-/** Returns `STATE_FULL` if the state has no room for this growth. */
-export function checkRoom(state: ReplicatedState, growth: number): Refusal | null {
-  const limitBytes = state.limits.maxStateBytes;
-  const allowedBytes = Math.max(limitBytes, state.applying.allowedStateBytes);
-  if (growth <= 0 || totalBytes(state) + growth <= allowedBytes) return null;
-  return refuse("STATE_FULL", { limitBytes });
 }
 
 /**

@@ -55,7 +55,7 @@ function* deleteRange(
   const plan = new Plan(state);
   const result = yield* plan.delete(span, command.prev === true, command.skipsLocks === true);
   if (result.kind === "refused") return plan.abandon(result);
-  const failed = plan.check(0) ?? state.applying.take(plan.work);
+  const failed = plan.check(null) ?? state.applying.take(plan.work);
   if (failed !== null) return plan.abandon(failed);
   if (!plan.writes) return { ...result, revision: state.revision };
   yield* plan.commit();

@@ -3,13 +3,15 @@
  * earlier steps through an overlay, and a rejected step changes nothing.
  */
 
+import { checkRoom } from "../budget/room.js";
+import { type Purpose, stricter } from "../budget/shares.js";
 import type { KeySpan } from "../command/command.js";
 import { type Refusal, refuse } from "../command/result.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import type { Steps } from "../steps.js";
 import { WORK } from "../work.js";
 import { arePlain } from "./bulk.js";
-import { checkFormer, checkLeaseRoom, checkRoom } from "./check.js";
+import { checkFormer, checkLeaseRoom } from "./check.js";
 import type { PutCause, PutStep, RangeQuery, TxnStep } from "./command-types.js";
 import type {
   AppendResult,
@@ -154,11 +156,12 @@ export class Plan {
 
   /**
    * Checks that the state has room for the whole write. The write can be too large even if each
-   * step fits on its own. `others` is the number of bytes that the command adds apart from its
-   * keys.
+   * step fits on its own. `others` is what the command adds apart from its keys.
    */
-  check(others: number): Refusal | null {
-    return checkRoom(this.#state, this.#changes.growth + others);
+  check(others: { readonly growth: number; readonly purpose: Purpose } | null): Refusal | null {
+    const { growth, purpose } = this.#changes;
+    if (others === null) return checkRoom(this.#state, purpose, growth);
+    return checkRoom(this.#state, stricter(purpose, others.purpose), growth + others.growth);
   }
 
   /**

@@ -5,7 +5,11 @@
  * that rule, a put is cancelled if the same transaction later deletes the key. If the key existed
  * before the transaction, the plan then deletes the previous record.
  */
+
 import { overBudget } from "../apply-context.js";
+import { purposeOfRecord } from "../budget/room.js";
+import { type Purpose, stricter } from "../budget/shares.js";
+import { leaseCharge, recordCharge, recordGrowth } from "../budget/size.js";
 import { type Refusal, refuse } from "../command/result.js";
 import type { Lease } from "../lease/lease.js";
 import { addLease } from "../lease/lease-commands.js";
@@ -18,11 +22,11 @@ import type { PutCause } from "./command-types.js";
 import { type Ending, endRecordInSteps } from "./ending.js";
 import { KeyMap } from "./key-map.js";
 import type { EarlierSteps, PreparedPut } from "./prepare-put.js";
-import { growth, KvRecord, recordBytes } from "./record.js";
+import { KvRecord } from "./record.js";
 import type { Removal } from "./removal.js";
 import { removeRecord } from "./remove.js";
 import type { Layer } from "./scan.js";
-import { closeLease, leaseBytes, putRecord, removeOne, removePlain } from "./write.js";
+import { closeLease, putRecord, removeOne, removePlain } from "./write.js";
 
 interface PlannedPut {
   readonly put: PreparedPut;
@@ -85,6 +89,8 @@ export class PlannedChanges implements Ending, EarlierSteps {
   gone = 0;
   /** The number of bytes by which the state will grow. */
   growth = 0;
+  /** The purpose that has the least room among the puts that add to the state. */
+  purpose: Purpose = "cleanup";
   readonly #isOld: boolean;
   /** How many keys the plan may change. */
   readonly #maxKeys: number;
@@ -169,13 +175,15 @@ export class PlannedChanges implements Ending, EarlierSteps {
     if (made !== null) {
       this.#leasesMade ??= new Map();
       this.#leasesMade.set(lease, made);
-      this.growth += leaseBytes(made);
+      this.growth += leaseCharge(this.state, made);
     }
     this.#puts?.add(put, this.#changes.length);
     this.#changes.push({ put, cause });
     this.layer.set(key, record);
     this.#merged?.set(key, record);
-    this.growth += growth(prev, record);
+    const growth = recordGrowth(this.state, prev, record);
+    this.growth += growth;
+    if (growth > 0 || made !== null) this.purpose = stricter(this.purpose, purposeOfRecord(record));
   }
 
   /**
@@ -301,7 +309,7 @@ export class PlannedChanges implements Ending, EarlierSteps {
     this.gone++;
     this.layer.set(key, null);
     this.#merged?.delete(key);
-    this.growth -= recordBytes(record);
+    this.growth -= recordCharge(this.state, record);
     this.#grow(lease, -1);
   }
 
@@ -333,7 +341,7 @@ export class PlannedChanges implements Ending, EarlierSteps {
     const made = this.#leasesMade?.get(put.record.lease);
     if (made?.belongsTo !== key) return;
     this.#leasesMade?.delete(made.id);
-    this.growth -= leaseBytes(made);
+    this.growth -= leaseCharge(this.state, made);
   }
 
   #putsSoFar(): PlannedPuts {

@@ -1,15 +1,18 @@
 /** Applies `kv.put` and `kv.append`. Both commands write a single key, so they need no plan. */
+
 import type { Mutable } from "../../base/mutable.js";
+import { checkRoom, purposeOfRecord } from "../budget/room.js";
+import { leaseCharge, recordGrowth } from "../budget/size.js";
 import type { CommandOf } from "../command/command.js";
 import type { CommandResult, Refusal } from "../command/result.js";
 import { addLease } from "../lease/lease-commands.js";
 import type { ReplicatedState } from "../replicated-state.js";
-import { checkLeaseRoom, checkRoom } from "./check.js";
+import { checkLeaseRoom } from "./check.js";
 import type { PutCommand } from "./command-types.js";
 import type { PutResult } from "./declarations.js";
 import { type PreparedPut, prepareAppend, preparePut } from "./prepare-put.js";
-import { growth, viewOf } from "./record.js";
-import { leaseBytes, putRecord } from "./write.js";
+import { viewOf } from "./record.js";
+import { putRecord } from "./write.js";
 
 export function applyPut(state: ReplicatedState, command: PutCommand): CommandResult {
   const put = preparePut(state, command, null);
@@ -31,8 +34,10 @@ export function applyAppend(
 /** Writes the record, unless the lease or the state is full. */
 function write(state: ReplicatedState, { prev, record, made }: PreparedPut): Refusal | null {
   const joined = record.lease === (prev?.lease ?? "") ? "" : record.lease;
-  const more = growth(prev, record) + (made === null ? 0 : leaseBytes(made));
-  const full = (joined === "" ? null : checkLeaseRoom(state, joined, 1)) ?? checkRoom(state, more);
+  const more = recordGrowth(state, prev, record) + leaseCharge(state, made);
+  const full =
+    (joined === "" ? null : checkLeaseRoom(state, joined, 1)) ??
+    checkRoom(state, purposeOfRecord(record), more);
   if (full !== null) return full;
   state.beginWrite();
   if (made !== null) addLease(state, made);

@@ -279,15 +279,10 @@ export function isActiveRequest(record: KvRecord | null | undefined): record is 
 export const RECORD_BYTES = 160;
 const ENTRY_BYTES = 240;
 
-/** The size of a record, as counted against `maxStateBytes`. */
+/** The size of a record without its surcharge (`budget/surcharges.ts`). */
 export function recordBytes(record: KvRecord): number {
   const own = RECORD_BYTES + record.key.length + record.tag.length + textBytes(record);
   return record.request === null ? own : own + ENTRY_BYTES;
-}
-
-/** How much the state grows when `next` replaces `prev`. */
-export function growth(prev: KvRecord | undefined, next: KvRecord): number {
-  return recordBytes(next) - (prev === undefined ? 0 : recordBytes(prev));
 }
 
 /**
@@ -302,7 +297,7 @@ export function textBytes(record: KvRecord): number {
   return value.length + shown + extraBytes(request.extra);
 }
 
-const EXTRA_BYTES = 120;
+export const EXTRA_BYTES = 120;
 const CLAIM_BYTES = 60;
 
 export function extraBytes(extra: LockRequestOptions): number {

@@ -1,11 +1,12 @@
 /** Stores keys, and directories that remain to be cleared, in a snapshot. */
 
 import { DecodeError, type Reader, type Writer } from "../../base/codec.js";
+import { countRecord } from "../budget/size.js";
 import { readLockRequest, writeLockRequest } from "../lock/request-snapshot.js";
 import { ITEM, readText } from "../snapshot/format.js";
 import type { Section } from "../snapshot/section.js";
 import { type Clearing, clearLater } from "./clearing.js";
-import { KvRecord, recordBytes } from "./record.js";
+import { KvRecord } from "./record.js";
 import { indexRequest } from "./write.js";
 
 function writeClearing(into: Writer, clearing: Clearing): void {
@@ -63,7 +64,7 @@ export const KEYS: Section = {
       [ITEM.record]: from => {
         const record = readRecord(from);
         state.kv.set(record.key, record);
-        state.bytes += recordBytes(record);
+        countRecord(state, record, 1);
         if (record.lease !== "") state.leaseKeys.add(record.lease, record.key);
         if (record.request === null) return;
         // Indexing all requests at the end would block the node. Only the check needs the leases.

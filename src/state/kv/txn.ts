@@ -179,9 +179,7 @@ class Run {
   check(): Refusal | null {
     const queues = this.#queues;
     const work = this.plan.work + (queues?.changes ?? 0) * WORK.change;
-    return (
-      queues?.check() ?? this.plan.check(queues?.growth ?? 0) ?? this.#state.applying.take(work)
-    );
+    return queues?.check() ?? this.plan.check(queues) ?? this.#state.applying.take(work);
   }
 
   /**

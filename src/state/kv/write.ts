@@ -3,9 +3,10 @@
  * lock queue, the history, the byte count and the events. Callers must have validated the change,
  * because these functions reject nothing.
  */
+
 import { assert } from "../../base/assert.js";
 import { REVOKED_BY } from "../access/revocations.js";
-import type { Labels } from "../command/command.js";
+import { countRecord, leaseBytes } from "../budget/size.js";
 import { recordHold } from "../diagnosis/durations.js";
 import { EndedLease } from "../lease/lease.js";
 import { ALWAYS, noticeMsOf } from "../lease/timed-holds.js";
@@ -20,15 +21,8 @@ import { type Cause, Change } from "../watch/change.js";
 import { endClaims } from "../work-queue/changes.js";
 import { BLOCK, plainBytes } from "./bulk.js";
 import type { PutCause } from "./command-types.js";
-import { DEFAULTS, type KvRecord, type LockRequest, labelBytes, recordBytes } from "./record.js";
+import { DEFAULTS, type KvRecord, type LockRequest } from "./record.js";
 import type { Removal } from "./removal.js";
-
-const LEASE_BYTES = 200;
-
-/** The size of a lease in the state's byte count. */
-export function leaseBytes(lease: { readonly owner: string; readonly labels: Labels }): number {
-  return LEASE_BYTES + lease.owner.length + labelBytes(lease.labels);
-}
 
 /** Replaces `prev` (undefined for a new key) with `record`, as one change of the current write. */
 export function putRecord(
@@ -38,8 +32,8 @@ export function putRecord(
   cause: PutCause | "put" = "put",
 ): void {
   state.kv.set(record.key, record);
-  state.bytes += recordBytes(record);
-  if (prev !== undefined) state.bytes -= recordBytes(prev);
+  countRecord(state, record, 1);
+  if (prev !== undefined) countRecord(state, prev, -1);
   const before = prev === undefined ? "" : prev.lease;
   if (before !== record.lease) {
     if (before !== "") state.leaseKeys.delete(before, record.key);
@@ -76,7 +70,8 @@ export function startLockDelay(state: ReplicatedState, record: KvRecord, delayMs
   forgetMoves(state, record, request);
   state.lockQueues.get(request.name)?.quit(record);
   state.kv.set(key, staying);
-  state.bytes += recordBytes(staying) - recordBytes(record);
+  countRecord(state, staying, 1);
+  countRecord(state, record, -1);
   state.leaseKeys.delete(lease, key);
   state.timedGrants.delete(lease, key);
   state.deadlines.set(key, deadlineMs);
@@ -135,7 +130,7 @@ function removedPlain(state: ReplicatedState, records: readonly KvRecord[]): voi
 }
 
 function removed(state: ReplicatedState, record: KvRecord, removal: Removal): void {
-  state.bytes -= recordBytes(record);
+  countRecord(state, record, -1);
   if (record.lease !== "") state.leaseKeys.delete(record.lease, record.key);
   reportChange(state, removal.cause, record.key, null, record);
   if (record.request !== null) leaveQueue(state, record, record.request, removal);

@@ -1,11 +1,12 @@
 /** Applies the lease commands. Ending a lease deletes all its keys in one write. */
 
 import { isLeaseId } from "../../base/ids.js";
+import { budgetFull, checkRoom, purposeOfLease } from "../budget/room.js";
+import { leaseBytes, leaseCharge } from "../budget/size.js";
 import type { CommandOf, Labels, PrivateLease } from "../command/command.js";
 import { type CommandResult, type Refusal, refuse } from "../command/result.js";
-import { checkRoom, invalid } from "../kv/check.js";
+import { invalid } from "../kv/check.js";
 import { endLeaseWithinSteps, keysBelowDirectories } from "../kv/remove.js";
-import { leaseBytes } from "../kv/write.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { type InSteps, inSteps, type Steps } from "../steps.js";
 import { WORK } from "../work.js";
@@ -23,7 +24,7 @@ export function applyLeaseGrant(
   const lease = newLease(state, { id, ttlMs }, "", { owner, labels });
   const refused = checkNewLease(state, id, ttlMs) ?? checkShown(state, owner, labels);
   if (refused !== null) return refused;
-  const full = checkRoom(state, leaseBytes(lease));
+  const full = checkRoom(state, purposeOfLease(ttlMs), leaseCharge(state, lease));
   if (full !== null) return full;
   addLease(state, lease);
   return { kind: "leaseGranted", lease: id, ttlMs };
@@ -60,7 +61,8 @@ export function checkNewLease(
   if (!isLeaseId(id)) return invalid("lease");
   if (ttlMs < minTtlMs || ttlMs > maxTtlMs) return invalid("ttlMs");
   if (state.leases.has(id)) return refuse("LEASE_EXISTS", { lease: id });
-  if (state.leases.size + more >= maxLeases) return refuse("STATE_FULL", { limit: maxLeases });
+  if (state.leases.size + more >= maxLeases)
+    return budgetFull(state, "leases", { limit: maxLeases });
   return null;
 }
 

@@ -1,8 +1,8 @@
 /** Stores live and ended leases in a snapshot. */
 
 import type { Reader, Writer } from "../../base/codec.js";
+import { leaseBytes } from "../budget/size.js";
 import { END_REASONS } from "../command/result.js";
-import { leaseBytes } from "../kv/write.js";
 import {
   ITEM,
   readLabels,

@@ -27,7 +27,7 @@ export function applyAcquire(state: ReplicatedState, command: AcquireCommand): C
   if (deadlock !== null) return deadlock;
   const { permits = 0 } = command;
   const options = permits === 0 ? DEFAULTS : { ...DEFAULTS, permits };
-  return enter(state, command, { names, isFree, options });
+  return enter(state, command, { names, isFree, options, purpose: "coordination" });
 }
 
 /** The requested names, `name` first. */

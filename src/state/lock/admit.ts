@@ -7,9 +7,11 @@
  * - A multi-lock is granted when it is next in all of its queues. Until then, the multi-lock blocks
  *   the requests behind it in each queue.
  */
+
 import { assert } from "../../base/assert.js";
 import { missingPermission } from "../access/held-permissions.js";
 import { NEED } from "../access/verbs.js";
+import { unusedExtraBytes } from "../budget/surcharges.js";
 import { BLOCK } from "../kv/bulk.js";
 import {
   DEFAULTS,
@@ -197,9 +199,11 @@ function holdWith(
   const { revision: grantRevision, now: grantedAt } = state;
   const holding = record.with({ request: request.with({ grantRevision, grantedAt, extra }) });
   state.kv.set(record.key, holding);
-  // A grant may add a few bytes even if the state is full, because a request that is already queued
-  // is never rejected.
-  if (extra !== request.extra) state.bytes += extraBytes(extra) - extraBytes(request.extra);
+  // A queued request is never rejected, so its surcharge has paid for these options.
+  if (extra !== request.extra) {
+    state.bytes += extraBytes(extra) - extraBytes(request.extra);
+    state.surcharge += unusedExtraBytes(extra) - unusedExtraBytes(request.extra);
+  }
   queue.granted++;
   state.waitGraph.hold(holding);
   if (extra.deadlineMs > 0) indexDeadline(state, holding, extra.deadlineMs);

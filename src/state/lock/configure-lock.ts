@@ -2,9 +2,10 @@
  * Applies `lock.configure`, which changes the settings of a lock or semaphore. The lock may be in
  * use at the time.
  */
+import { checkRoom } from "../budget/room.js";
 import type { CommandOf } from "../command/command.js";
 import { type CommandResult, type Refusal, refuse } from "../command/result.js";
-import { checkName, checkRoom, invalid } from "../kv/check.js";
+import { checkName, invalid } from "../kv/check.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import {
   headRequest,
@@ -31,7 +32,7 @@ export function applyLockConfigure(
   const rule = nextRule(state, command, before);
   const isEmpty = rule.permits === 0 && rule.lockDelayMs === 0 && rule.maxHoldMs === 0;
   const growth = before === undefined && !isEmpty ? settingsBytes(rule) : 0;
-  const full = checkRoom(state, growth);
+  const full = checkRoom(state, "setup", growth);
   if (full !== null) return full;
   state.bytes += growth;
   if (!isEmpty) {

@@ -13,7 +13,9 @@
  * can eventually be granted. If the new request is still stuck at the end, it would cause a
  * deadlock. Only the waiters in the wait-for graph are examined (see `wait-graph.ts`).
  */
+
 import { assert } from "../../base/assert.js";
+import { budgetFull } from "../budget/room.js";
 import { type Refusal, refuse } from "../command/result.js";
 import type { LockMode } from "../kv/record.js";
 import type { ReplicatedState } from "../replicated-state.js";
@@ -86,7 +88,7 @@ function isBlocking({ queue, position }: QueuedRequest): boolean {
 function checkGraphRoom(state: ReplicatedState, more: number): Refusal | null {
   const limit = state.limits.maxEntangledEntries;
   if (more === 0 || state.waitGraph.size + more <= limit) return null;
-  return refuse("STATE_FULL", { limit });
+  return budgetFull(state, "wait-graph", { limit });
 }
 
 /** A waiter's wait in one lock queue, with the number of requests ahead of it. */

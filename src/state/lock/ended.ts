@@ -187,13 +187,6 @@ function textBytes({ name, key, owner, was, movedTo, blame }: EndedRequest): num
 }
 
 /**
- * Ended requests are not counted in the size of the state, and long names would let them fill the
- * heap. Since format 6, their texts have a limit of their own, which ordinary names do not reach.
- */
-export const maxEndedTextBytes = (maxStateBytes: number, format: number): number =>
-  format < 6 ? Number.POSITIVE_INFINITY : Math.max(4 * 1024 * 1024, maxStateBytes / 8);
-
-/**
  * Whether the request has a sequenced key, which ends in a 20-digit revision. A request key that is
  * not sequenced ends in a lease id, which has fewer digits.
  */

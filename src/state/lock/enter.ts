@@ -1,15 +1,12 @@
 /** Adds requests to lock queues, for `lock.acquire` and for the claim of a scheduled run. */
+
 import { assert } from "../../base/assert.js";
+import { checkRoom, purposeOfRecord } from "../budget/room.js";
+import { type Purpose, stricter } from "../budget/shares.js";
+import { leaseCharge, recordCharge } from "../budget/size.js";
 import type { Refusal } from "../command/result.js";
-import { checkRoom } from "../kv/check.js";
-import {
-  KvRecord,
-  LockRequest,
-  type LockRequestOptions,
-  NO_GROUP,
-  recordBytes,
-} from "../kv/record.js";
-import { leaseBytes, putRecord } from "../kv/write.js";
+import { KvRecord, LockRequest, type LockRequestOptions, NO_GROUP } from "../kv/record.js";
+import { putRecord } from "../kv/write.js";
 import { addLease, newLease } from "../lease/lease-commands.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { NEVER } from "../timestamp.js";
@@ -27,6 +24,7 @@ interface Entering {
   /** Whether all requests are granted as soon as they are created. */
   readonly isFree: boolean;
   readonly options: LockRequestOptions;
+  readonly purpose: Purpose;
   /**
    * The number of bytes that must be free in the state, in addition to the size of the new
    * requests.
@@ -53,15 +51,15 @@ export function enter(
     const extra = group.length === 0 ? options : { ...options, group };
     return newRequest(state, asked, { name: names[sub] ?? "", key, sub, isFree, extra, maxHoldMs });
   });
-  let needed = (entering.reserved ?? 0) + (made === null ? 0 : leaseBytes(made));
-  for (const record of records) needed += recordBytes(record);
-  const full = checkRoom(state, needed);
+  let needed = (entering.reserved ?? 0) + leaseCharge(state, made);
+  for (const record of records) needed += recordCharge(state, record);
+  const [leading] = records;
+  assert(leading !== undefined, "a request has a name");
+  const full = checkRoom(state, stricter(entering.purpose, purposeOfRecord(leading)), needed);
   if (full !== null) return full;
   state.beginWrite();
   if (made !== null) addLease(state, made);
   for (const record of records) putRecord(state, undefined, record);
-  const [leading] = records;
-  assert(leading !== undefined, "a request has a name");
   const result = presentOf(state, leading, requestOf(leading));
   if (result.kind === "granted") {
     // Report one grant for each queue, in order. The first grant is also the command's result.

@@ -3,11 +3,14 @@
  * `lock.giveBack`, `lock.handOver`, `lock.annotate` and `election.proclaim`. `admit.ts` grants the
  * next waiter when the command finishes.
  */
+
 import { assert } from "../../base/assert.js";
+import { checkRoom, purposeOfRecord } from "../budget/room.js";
+import { recordGrowth } from "../budget/size.js";
 import type { CommandOf, GrantRef } from "../command/command.js";
 import { type CommandResult, type Refusal, refuse } from "../command/result.js";
-import { checkRoom, checkValue, invalid } from "../kv/check.js";
-import { type ActiveRequest, compactExtra, growth, isActiveRequest } from "../kv/record.js";
+import { checkValue, invalid } from "../kv/check.js";
+import { type ActiveRequest, compactExtra, isActiveRequest } from "../kv/record.js";
 import { finishByRemoving } from "../kv/remove.js";
 import { putRecord } from "../kv/write.js";
 import type { ReplicatedState } from "../replicated-state.js";
@@ -145,7 +148,7 @@ export function applyProclaim(
   if (found.held === null) return notHeld(found.reason, found.currentToken, grant);
   const prev = found.held;
   const record = prev.rewritten(state.revision + 1, { value });
-  const full = checkRoom(state, growth(prev, record));
+  const full = checkRoom(state, purposeOfRecord(record), recordGrowth(state, prev, record));
   if (full !== null) return full;
   const revision = state.beginWrite();
   putRecord(state, prev, record);

@@ -2,12 +2,14 @@
  * The metadata of a multi-lock (progress, yield requests, deadline) is stored in each of its
  * requests. These functions update all of those requests together.
  */
+
 import { assert } from "../../base/assert.js";
+import { checkRoom } from "../budget/room.js";
+import type { Purpose } from "../budget/shares.js";
+import { countRecord, recordGrowth } from "../budget/size.js";
 import type { Refusal } from "../command/result.js";
-import { checkRoom } from "../kv/check.js";
 import {
   type ActiveRequest,
-  growth,
   isActiveRequest,
   type KvRecord,
   type LockRequestOptions,
@@ -28,27 +30,31 @@ export function requestsOf(state: ReadonlyState, record: ActiveRequest): readonl
 /**
  * Updates the metadata of all requests that belong to these grants. If the state has no room for
  * the change, no request is updated. `isNamed` is true for the request that the client specified.
+ * A change without a `purpose` is never rejected.
  */
 export function updateAll(
   state: ReplicatedState,
   grants: readonly ActiveRequest[],
   update: (extra: LockRequestOptions, isNamed: boolean) => LockRequestOptions,
-  mayExceedLimit = false,
+  purpose: Purpose | null = "coordination",
 ): Refusal | null {
-  const next: KvRecord[] = [];
+  const changes: [prev: KvRecord, next: KvRecord][] = [];
   let more = 0;
   for (const grant of grants) {
     for (const record of requestsOf(state, grant)) {
       const { request } = record;
       const extra = update(request.extra, record === grant);
       const changed = record.with({ request: request.with({ extra }) });
-      more += growth(record, changed);
-      next.push(changed);
+      more += recordGrowth(state, record, changed);
+      changes.push([record, changed]);
     }
   }
-  const full = mayExceedLimit ? null : checkRoom(state, more);
+  const full = purpose === null ? null : checkRoom(state, purpose, more);
   if (full !== null) return full;
-  state.bytes += more;
-  for (const record of next) state.kv.set(record.key, record);
+  for (const [prev, next] of changes) {
+    countRecord(state, prev, -1);
+    countRecord(state, next, 1);
+    state.kv.set(next.key, next);
+  }
   return null;
 }

@@ -13,7 +13,9 @@
  * that a plain put created cannot be requeued either. Its client (etcd's lock recipe) determines
  * its position from the key's create revision, which requeueing would change.
  */
+
 import { assert } from "../../base/assert.js";
+import { checkRoom } from "../budget/room.js";
 import { type Refusal, refuse } from "../command/result.js";
 import {
   type ActiveRequest,
@@ -56,12 +58,16 @@ export function planRequeue(
   const busy = state.applying.take(ahead * WORK.move);
   if (busy !== null) return busy;
   const keys = queue.keys(queue.granted, ahead);
+  let growth = 0;
   for (const one of keys) {
     const passed = state.kv.get(one);
     assert(isActiveRequest(passed), "a request that waits has a live lease");
     if (!isMovable(state, passed)) return refuse("NOT_MOVABLE", { key: one });
+    // The request keeps its original key as well as the new key.
+    if (passed.request.extra.was === "") growth += one.length;
   }
-  return { ahead: keys };
+  const full = state.entryFormat < 8 ? null : checkRoom(state, "coordination", growth);
+  return full ?? { ahead: keys };
 }
 
 function isMovable(state: ReplicatedState, record: ActiveRequest): boolean {

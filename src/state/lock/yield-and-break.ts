@@ -207,7 +207,7 @@ export function scheduleBreak(
     const to = isNamed ? asked.to : (extra.asked?.to ?? "");
     return { ...extra, deadlineMs: endsMs, asked: { ...asked, to } };
   };
-  const full = updateAll(state, [record], update, said.stop === true);
+  const full = updateAll(state, [record], update, said.stop === true ? null : "cleanup");
   if (full !== null) return full;
   for (const part of requestsOf(state, record))
     indexDeadline(state, state.kv.get(part.key) ?? part, endsMs);

@@ -1,7 +1,8 @@
 /** Applies the commands that create, join and delete partition sets. */
+import { budgetFull, checkRoom } from "../budget/room.js";
 import type { CommandOf } from "../command/command.js";
 import { type CommandResult, type Refusal, refuse } from "../command/result.js";
-import { checkLease, checkRoom, invalid } from "../kv/check.js";
+import { checkLease, invalid } from "../kv/check.js";
 import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
 import { WORK } from "../work.js";
 import { type PartitionSet, partitionLock, setBytes, workerBytes } from "./sets.js";
@@ -77,10 +78,11 @@ function checkLimits(
   if (partitions.countWorkers(set.name) >= workersPerSet)
     return refuse("STATE_FULL", { limit: workersPerSet, of: "workers" });
   if (before === undefined && partitions.sets.size >= sets)
-    return refuse("STATE_FULL", { limit: sets, of: "partition sets" });
+    return budgetFull(state, "partition-sets", { limit: sets, of: "partition sets" });
   if (partitions.total - (before?.count ?? 0) + set.count > total)
-    return refuse("STATE_FULL", { limit: total, of: "partitions" });
-  return checkRoom(state, setBytes(set) - setBytes(before) + workerBytes(set.name));
+    return budgetFull(state, "partitions", { limit: total, of: "partitions" });
+  const purpose = before === undefined ? "setup" : "coordination";
+  return checkRoom(state, purpose, setBytes(set) - setBytes(before) + workerBytes(set.name));
 }
 
 export function applyForget(

@@ -1,47 +1,29 @@
-/**
- * Decides how much of the state jobs and their past runs may use. The values in this file affect
- * the results of commands, so they are part of the log entry format.
- */
-import { type Refusal, refuse } from "../command/result.js";
-import { totalBytes } from "../kv/check.js";
+/** Decides how much of the state jobs and their past runs may use. */
+
+import { budgetFull, checkRoom } from "../budget/room.js";
+import { type Share, shareBytes } from "../budget/shares.js";
+import { charged, totalBytes } from "../budget/size.js";
+import { SURCHARGE } from "../budget/surcharges.js";
+import type { Refusal } from "../command/result.js";
 import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
 import { updateRanking } from "./ranking.js";
 import { keptRuns, reserveFor } from "./reserve.js";
-
-// Each of these values is a fraction of `maxStateBytes`.
-/** The share of job definitions and their histories together. */
-const JOBS_SHARE = 1 / 2;
-/** Older runs also give way to other data, so that the state stays below this size. */
-const ROOMY = 3 / 4;
-/** Since format 7, other data cannot displace this much history, because a peak may be brief. */
-const GUARANTEED_RECORDS = 1 / 8;
-/** Above this size, jobs that exceed their share lose even their latest runs. */
-const TIGHT = 9 / 10;
-/** Above this size, jobs that exceed their share cannot repeat a run. */
-const NEARLY_FULL = 19 / 20;
-/** The most that the output of attempts may use, as a part of the jobs' share. */
-const OUTPUT_SHARE = 1 / 8;
-/** Older runs give way to this much output, because a full history is the normal state. */
-const GUARANTEED_OUTPUT = 1 / 32;
-
-const part = ({ limits }: ReadonlyState, fraction: number): number =>
-  Math.floor(limits.maxStateBytes * fraction);
 
 const describingBytes = ({ descriptions, reports }: ReadonlyState): number =>
   descriptions.bytes + reports.bytes;
 
 const overShare = (state: ReadonlyState): number =>
-  state.slots.bytes + state.jobs.bytes + describingBytes(state) - part(state, JOBS_SHARE);
+  state.slots.bytes + state.jobs.bytes + describingBytes(state) - shareBytes(state, "jobs");
 
-const above = (state: ReadonlyState, fraction: number): number =>
-  totalBytes(state) - part(state, fraction);
+const above = (state: ReadonlyState, level: Share): number =>
+  totalBytes(state) - shareBytes(state, level);
 
 const freeBytes = (state: ReadonlyState): number =>
-  -Math.max(overShare(state), above(state, ROOMY));
+  -Math.max(overShare(state), above(state, "roomy"));
 
 function guaranteedOutputBytes(state: ReadonlyState): number {
-  const bytes = part(state, GUARANTEED_OUTPUT);
-  return state.entryFormat < 7 ? Math.max(0, Math.min(bytes, -above(state, TIGHT))) : bytes;
+  const bytes = shareBytes(state, "guaranteedOutput");
+  return state.entryFormat < 7 ? Math.max(0, Math.min(bytes, -above(state, "tight"))) : bytes;
 }
 
 /** Returns by how many bytes the history is too large. A negative number is the free space. */
@@ -49,7 +31,7 @@ export function excessBytes(state: ReadonlyState): number {
   const outputBytes = Math.min(state.outputs.bytes, guaranteedOutputBytes(state));
   const excess = outputBytes - freeBytes(state);
   if (state.entryFormat < 7) return excess;
-  const borrowedBytes = state.runLedger.bytes - part(state, GUARANTEED_RECORDS);
+  const borrowedBytes = state.runLedger.bytes - shareBytes(state, "guaranteedRecords");
   return Math.max(outputBytes + overShare(state), Math.min(excess, borrowedBytes));
 }
 
@@ -58,7 +40,7 @@ export function excessBytes(state: ReadonlyState): number {
  * are long or they have many attempts, or the jobs were admitted under a higher limit.
  */
 export const urgentExcessBytes = (state: ReadonlyState): number =>
-  Math.min(overShare(state), above(state, TIGHT));
+  Math.min(overShare(state), above(state, "tight"));
 
 /** Returns the size up to which the history may currently grow. */
 export const budgetBytes = (state: ReadonlyState): number =>
@@ -66,17 +48,17 @@ export const budgetBytes = (state: ReadonlyState): number =>
 
 /** Beyond its guarantee, output may use only the space that the records could still grow into. */
 export const outputBudgetBytes = (state: ReadonlyState): number =>
-  Math.max(guaranteedOutputBytes(state), Math.min(part(state, OUTPUT_SHARE), freeBytes(state)));
+  Math.max(guaranteedOutputBytes(state), Math.min(shareBytes(state, "output"), freeBytes(state)));
 
 /** Returns the part of the share that definitions and the latest runs need, and the share. */
 export const jobsShare = (state: ReadonlyState): { usedBytes: number; maxBytes: number } => ({
   usedBytes: state.jobs.definedBytes + describingBytes(state) + state.runLedger.reservedBytes,
-  maxBytes: part(state, JOBS_SHARE),
+  maxBytes: shareBytes(state, "jobs"),
 });
 
 const jobsFull = (state: ReadonlyState): Refusal =>
-  refuse("STATE_FULL", {
-    limitBytes: part(state, JOBS_SHARE),
+  budgetFull(state, "jobs", {
+    limitBytes: shareBytes(state, "jobs"),
     jobs: state.runLedger.accounts.size,
   });
 
@@ -97,8 +79,14 @@ export function checkDescription(state: ReplicatedState, growth: number): Refusa
 
 /** A new definition reserves the space for all runs that the job is going to keep. */
 export function checkNewJob(state: ReplicatedState, job: string, bytes: number): Refusal | null {
-  return state.applying.format < 6 ? null : checkReserve(state, job, keptRuns(state), bytes);
+  const runs = keptRuns(state);
+  const full = state.applying.format < 6 ? null : checkReserve(state, job, runs, bytes);
+  const surcharge = SURCHARGE.job + reserveFor(state, job, runs);
+  return full ?? checkRoom(state, "setup", charged(state, bytes, surcharge));
 }
+
+export const isRepeatedAttempt = ({ jobs }: ReadonlyState, job: string, slot: number): boolean =>
+  jobs.attempts.all.size > 0 && jobs.attempts.latest(job, slot)?.slot === slot;
 
 /**
  * A job without a definition may never run again, so a new name needs room for only one run.
@@ -106,8 +94,8 @@ export function checkNewJob(state: ReplicatedState, job: string, bytes: number):
  */
 export function checkNewAttempt(state: ReplicatedState, job: string, slot: number): Refusal | null {
   if (state.applying.format < 6) return null;
-  const isPressed = overShare(state) > 0 && above(state, NEARLY_FULL) > 0;
-  if (isPressed && state.jobs.attempts.latest(job, slot)?.slot === slot) return jobsFull(state);
+  const isPressed = overShare(state) > 0 && above(state, "nearlyFull") > 0;
+  if (isPressed && isRepeatedAttempt(state, job, slot)) return jobsFull(state);
   updateRanking(state);
   return state.runLedger.accounts.has(job) ? null : checkReserve(state, job, 1, 0);
 }

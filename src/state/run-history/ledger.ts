@@ -16,6 +16,8 @@ export class Account {
   hasFloor = false;
   /** The account's part of `RunLedger.reservedBytes`. */
   reservedBytes = 0;
+  /** The account's part of `RunLedger.unusedBytes`. */
+  unusedBytes = 0;
 
   get records(): number {
     return this.closed + this.attempts + this.gaps;
@@ -26,10 +28,12 @@ export class RunLedger {
   readonly accounts = new Map<string, Account>();
   /** The size of all closed runs, attempts and gaps. */
   bytes = 0;
-  /** The jobs that have changed since `ranking.ts` last updated the following two fields. */
+  /** The jobs that have changed since `ranking.ts` last updated the following three fields. */
   readonly changed = new Set<string>();
   /** The space that all jobs need for their latest runs. */
   reservedBytes = 0;
+  /** The part of that space that defined jobs do not use yet. */
+  unusedBytes = 0;
   /** The jobs that have records to drop, in the order in which they give way. */
   readonly ranking = new DeadlineHeap<string>();
 

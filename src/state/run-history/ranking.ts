@@ -34,6 +34,10 @@ export function updateRanking(state: ReplicatedState): void {
     const reservedBytes = exists ? reserveFor(state, job, runs) : 0;
     ledger.reservedBytes += reservedBytes - account.reservedBytes;
     account.reservedBytes = reservedBytes;
+    const usedBytes = account.bytes + (account.hasFloor ? reserveFor(state, job, 0) : 0);
+    const unusedBytes = account.isDefined ? Math.max(0, reservedBytes - usedBytes) : 0;
+    ledger.unusedBytes += unusedBytes - account.unusedBytes;
+    account.unusedBytes = unusedBytes;
     const stage = stageOf(state, job, account);
     if (stage === null) ledger.ranking.delete(job);
     else ledger.ranking.set(job, rankOf(stage, account));

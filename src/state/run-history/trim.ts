@@ -3,9 +3,12 @@
  * command drops as much as it has added. Any other excess, such as after the state limit has
  * shrunk, is dropped in portions at the start of each log entry.
  */
+
 import { assert } from "../../base/assert.js";
+import { freeBytes } from "../budget/room.js";
+import { reserveStartBytes } from "../budget/shares.js";
+import { totalBytes } from "../budget/size.js";
 import { excessOutputBytes, trimOutput } from "../job-output/trim.js";
-import { totalBytes } from "../kv/check.js";
 import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
 import { excessBytes, urgentExcessBytes } from "./budget.js";
 import { olderRecords, oldestRecords } from "./oldest.js";
@@ -21,9 +24,9 @@ const EXCESS: Record<Stage, (state: ReadonlyState) => number> = {
   latestRuns: urgentExcessBytes,
 };
 
-function droppableExcess(state: ReadonlyState): number {
+function droppableExcess(state: ReadonlyState, excess = EXCESS): number {
   const stage = nextStage(state);
-  return stage === undefined ? 0 : EXCESS[stage](state);
+  return stage === undefined ? 0 : excess[stage](state);
 }
 
 /** Whether the leader should append an entry only to drop records. */
@@ -32,15 +35,34 @@ export const isTrimDue = (state: ReadonlyState): boolean =>
   Math.max(excessOutputBytes(state), droppableExcess(state)) >
     state.limits.maxStateBytes * TOLERATED;
 
-/** `bytesBefore` is the size of the history before the command. */
-export function trimAfterCommand(state: ReplicatedState, bytesBefore: number): void {
-  const addedBytes = state.runLedger.bytes - bytesBefore;
+/**
+ * Since format 8, a history does not grow into the reserve. These bounds apply only to what a
+ * command has added, because other data must not displace the history.
+ */
+const EXCESS_OF_GROWTH: typeof EXCESS = {
+  olderRuns: state => totalBytes(state) - reserveStartBytes(state),
+  latestRuns: state => -freeBytes(state, "setup"),
+};
+
+/** `recordsBefore` and `unusedBefore` are the ledger's sizes before the command. */
+export function trimAfterCommand(
+  state: ReplicatedState,
+  recordsBefore: number,
+  unusedBefore: number,
+): void {
+  const ledger = state.runLedger;
+  const addedBytes = ledger.bytes - recordsBefore;
   if (addedBytes > 0) trim(state, Math.min(addedBytes, PORTION_BYTES));
+  if (state.entryFormat < 8) return;
+  updateRanking(state);
+  // A record that the job's definition has paid for does not make the state grow.
+  const growth = ledger.bytes - recordsBefore - Math.max(0, unusedBefore - ledger.unusedBytes);
+  if (growth > 0) trim(state, Math.min(growth, PORTION_BYTES), EXCESS_OF_GROWTH);
 }
 
 /**
- * A state that is far above its limit needs many entries to shrink. Meanwhile, the commands of each
- * entry may use half of the space that the entry has freed, so that locks can be acquired.
+ * A state that is far above its limit needs many entries to shrink. Before format 8, which has
+ * the reserve, the commands of each entry could use half of the space that the entry had freed.
  */
 export function trimBeforeCommands(state: ReplicatedState): void {
   trimOutput(state);
@@ -51,12 +73,12 @@ export function trimBeforeCommands(state: ReplicatedState): void {
   if (freed > 0) state.applying.allowedStateBytes = before - Math.ceil(freed / 2);
 }
 
-function trim(state: ReplicatedState, bytes: number): void {
+function trim(state: ReplicatedState, bytes: number, excess = EXCESS): void {
   if (state.applying.format < 6) return;
   const ledger = state.runLedger;
   const leastBytes = ledger.bytes - bytes;
   updateRanking(state);
-  while (ledger.bytes > leastBytes && droppableExcess(state) > 0) {
+  while (ledger.bytes > leastBytes && droppableExcess(state, excess) > 0) {
     dropOldest(state, ledger.ranking.nextId() as string);
     updateRanking(state);
   }

@@ -1,4 +1,5 @@
 /** Records the end of a claim on a scheduled run. */
+import { noteWithinRoom } from "../budget/room.js";
 import { claimEnded, type EndedClaim } from "../job/claim-end.js";
 import { attachedNote, attemptEnded } from "../job-output/keep.js";
 import type { KvRecord, SlotClaim } from "../kv/record.js";
@@ -34,7 +35,8 @@ export function closeSlot(
   if (format >= 5) {
     const explained = format < 6 ? ended : withCause(state, record, ended, blame);
     attemptEnded(state, explained);
-    claimEnded(state, claim, explained);
+    const note = noteWithinRoom(state, explained.note);
+    claimEnded(state, claim, note === explained.note ? explained : { ...explained, note });
     return;
   }
   if (outcome === "unused" || (reported === null && claim.onAbandon === "reclaim")) return;

@@ -6,7 +6,7 @@ import { DEFAULTS, type SlotClaim } from "../kv/record.js";
 import { checkNewLease, checkShown } from "../lease/lease-commands.js";
 import { enter } from "../lock/enter.js";
 import type { ReplicatedState } from "../replicated-state.js";
-import { checkNewAttempt } from "../run-history/budget.js";
+import { checkNewAttempt, isRepeatedAttempt } from "../run-history/budget.js";
 import { Slots } from "./slots.js";
 
 type Claimant = Pick<CommandOf<"slot.claim">, "lease" | "owner" | "labels">;
@@ -30,11 +30,16 @@ export function enterClaim(
 ): CommandResult {
   const full = checkNewAttempt(state, claim.job, claim.slot);
   if (full !== null) return full;
-  state.runLedger.openRunsChanged(claim.job);
+  // The record of an attempt or a new job stays, whereas a first attempt replaces an older run.
+  const { job, slot } = claim;
+  const isNewJob = state.jobs.get(job) === undefined && state.slots.job(job) === undefined;
+  const addsRecord = isNewJob || isRepeatedAttempt(state, job, slot);
+  state.runLedger.openRunsChanged(job);
   return enter(state, claimant, {
     names: [Slots.queueOf(claim.job, claim.slot)],
     isFree: true,
     options: { ...DEFAULTS, claim },
+    purpose: addsRecord ? "setup" : "coordination",
     // Reserve space for the outcome now, because finishing a run is never rejected, even if the
     // state is full.
     reserved: state.slots.growth(claim.job, state.limits.maxProgressBytes),

@@ -131,6 +131,7 @@ export class SnapshotLoader {
     state.endedRequests.forgottenToken = from.count("forgottenToken");
     state.history.startAt(from.count("oldestRevision"));
     if (state.entryFormat >= 3) state.compactRevision = from.count("compactRevision");
+    if (state.entryFormat >= 8) state.admittedBytes = from.count("admittedBytes");
     const limits: Record<string, number> = { ...STATE_LIMITS };
     const size = from.items("limits", 1_000, 2);
     for (let i = 0; i < size; i++) {

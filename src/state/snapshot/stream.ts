@@ -86,6 +86,7 @@ function writeHead(state: ReplicatedState, out: ItemWriter): void {
   item.count(state.endedRequests.forgottenToken);
   item.count(state.history.oldestRevision);
   if (entryFormat >= 3) item.count(state.compactRevision);
+  if (entryFormat >= 8) item.count(state.admittedBytes);
   item.count(LIMIT_NAMES.length);
   for (const name of LIMIT_NAMES) {
     item.string(name);

@@ -1,4 +1,7 @@
 /** Applies `system.configure`, by which nodes change the replicated limits through the log. */
+
+import { admitUpTo } from "../budget/admitted.js";
+import { reserveStartBytes } from "../budget/shares.js";
 import type { CommandOf } from "../command/command.js";
 import type { CommandResult } from "../command/result.js";
 import type { ReplicatedState } from "../replicated-state.js";
@@ -8,12 +11,14 @@ export function applyConfigure(
   command: CommandOf<"system.configure">,
 ): CommandResult {
   const { limits } = state;
+  const admittedBytes = reserveStartBytes(state);
   state.limits = {
     ...limits,
     maxStateBytes: command.maxStateBytes ?? limits.maxStateBytes,
     historyRevisions: Math.max(command.historyRevisions ?? limits.historyRevisions, 1),
     historyBytes: command.historyBytes ?? limits.historyBytes,
   };
+  admitUpTo(state, admittedBytes);
   const { historyRevisions, historyBytes } = state.limits;
   state.history.slide(state.revision, historyRevisions, historyBytes);
   return { kind: "configured" };

@@ -3,12 +3,13 @@
  * snapshot contains only what commands could have created, so it must obey the same limits. It is
  * meant to be restored like any backup, which moves the revision past the other store's.
  */
+
 import { isLeaseId } from "../../base/ids.js";
 import type { Bytes } from "../../base/ports.js";
-import { BASE_ENTRY_FORMAT } from "../command/number.js";
-import { KvRecord, LockRequest, PLAIN_KEY, recordBytes } from "../kv/record.js";
+import { leaseCharge, recordCharge } from "../budget/size.js";
+import { BASE_ENTRY_FORMAT, ENTRY_FORMAT } from "../command/number.js";
+import { KvRecord, LockRequest, PLAIN_KEY } from "../kv/record.js";
 import { lockNameOfNewKey, sequenceNumberOf } from "../kv/sequence.js";
-import { leaseBytes } from "../kv/write.js";
 import { Lease } from "../lease/lease.js";
 import { STATE_LIMITS, type StateLimits } from "../limits.js";
 import { ReplicatedState } from "../replicated-state.js";
@@ -45,6 +46,9 @@ export interface Imported {
 
 /** The highest revision that a key's name can force. */
 const MAX_FORCED_REVISION = 2 ** 51;
+
+/** The cluster that starts from the import counts its size in the newest format. */
+const NEWEST = { entryFormat: ENTRY_FORMAT };
 
 export class StateImport {
   readonly #bytes: Bytes;
@@ -94,7 +98,7 @@ export class StateImport {
       return;
     }
     const record = new KvRecord({ ...imported, tag: "", request: this.#requestOf(imported) });
-    this.#sizeBytes += recordBytes(record);
+    this.#sizeBytes += recordCharge(NEWEST, record);
     if (lease === "") this.#store(record);
     else if (this.#leased.get(lease)?.push(record) === undefined) this.#leased.set(lease, [record]);
   }
@@ -107,7 +111,7 @@ export class StateImport {
     const anonymous = { owner: "", labels: {}, belongsTo: "", user: 0 };
     const lease = new Lease({ id, ttlMs, sinceIndex, ...anonymous });
     leases.set(id, lease);
-    this.#sizeBytes += leaseBytes(lease);
+    this.#sizeBytes += leaseCharge(NEWEST, lease);
   }
 
   /** Call this once, after all keys and leases have been added. */

@@ -2,6 +2,7 @@
  * The state transitions of items: joining a group, becoming claimable, failing and being removed.
  * Callers must have validated the change, because these functions reject nothing.
  */
+
 import { assert } from "../../base/assert.js";
 import { recordClaim } from "../diagnosis/durations.js";
 import type { ClaimEnd, ItemOutcome } from "../output.js";
@@ -9,6 +10,7 @@ import type { ReplicatedState } from "../replicated-state.js";
 import { type Ended, tryApart, tryNext, waitingFor } from "./apart.js";
 import { isInGroup, type QueueItem, stateOf } from "./item.js";
 import { backoffMs } from "./settings.js";
+import { errorWithinRoom } from "./share.js";
 import type { WorkQueue } from "./work-queue.js";
 import { enterGroup } from "./work-queues.js";
 
@@ -93,7 +95,7 @@ export function fail(
   state: ReplicatedState,
   queue: WorkQueue,
   item: QueueItem,
-  { outcome, delayMs, error = item.error, isDeath = false }: Failed,
+  { outcome, delayMs, error: reported = item.error, isDeath = false }: Failed,
 ): QueueItem {
   const { workQueues, clusterTimeMs: nowMs } = state;
   const { settings } = queue;
@@ -101,6 +103,7 @@ export function fail(
   const isReturned = outcome === "return";
   const attempt = isReturned ? item.attempt - 1 : item.attempt;
   const deaths = isDeath ? item.deaths + 1 : 0;
+  const error = errorWithinRoom(state, item, reported);
   const fresh = { token: 0, lease: "", dueMs: 0, isHeld: false, next: "" };
   const free = { ...item, ...fresh, attempt, deaths, sinceMs: nowMs, error };
   if (item.next !== "") tryNext(state, item);

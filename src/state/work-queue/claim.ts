@@ -2,12 +2,15 @@
  * Applies `queue.claim`, which claims items in order of their `turn`. The claim uses either an
  * existing lease or a private lease.
  */
+
+import { checkRoom, freeBytes } from "../budget/room.js";
+import { charged, leaseCharge } from "../budget/size.js";
+import { SURCHARGE } from "../budget/surcharges.js";
 import { ByteBudget } from "../byte-budget.js";
 import type { CommandOf } from "../command/command.js";
 import { type CommandResult, refuse } from "../command/result.js";
 import { recordWait } from "../diagnosis/durations.js";
-import { checkLease, checkRoom, invalid } from "../kv/check.js";
-import { leaseBytes } from "../kv/write.js";
+import { checkLease, invalid } from "../kv/check.js";
 import { addLease, checkNewLease, checkShown, newLease } from "../lease/lease-commands.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { WORK } from "../work.js";
@@ -50,19 +53,23 @@ export function applyQueueClaim(
   const rate = { settings, recentClaims: claimsInWindow(queue.record, nowMs) };
   const maxItems = Math.min(limit, room, queue.claimableWithoutRate, capacityOf(rate));
   if (maxItems === 0) return NOTHING;
-  if (typeof lease !== "string") {
-    const made = newLease(state, lease, CLAIM_LEASE, { owner });
-    const full = checkRoom(state, leaseBytes(made));
-    if (full !== null) return full;
-    addLease(state, made);
-  }
+  const made = typeof lease === "string" ? null : newLease(state, lease, CLAIM_LEASE, { owner });
+  const growth = leaseCharge(state, made) + charged(state, 0, SURCHARGE.claim);
+  const full = checkRoom(state, "coordination", growth);
+  if (full !== null) return full;
+  if (made !== null) addLease(state, made);
   const token = workQueues.counter + 1;
-  const count = take(state, queue, id, maxItems);
+  const count = take(state, queue, id, Math.min(maxItems, claimsThatFit(state)));
   if (settings.rateLimit !== undefined)
     workQueues.setRecentClaims(queue, withClaims(rate, nowMs, count), nowMs);
   state.applying.spend(count > 1 ? count * WORK.change : 0);
   return { kind: "claimed", token, count, lease: id, ttlMs: state.leases.get(id)?.ttlMs ?? 0 };
 }
+
+const claimsThatFit = (state: ReplicatedState): number =>
+  state.entryFormat < 8
+    ? MAX_CLAIMED
+    : Math.floor(freeBytes(state, "coordination") / SURCHARGE.claim);
 
 /**
  * Claims up to `maxItems` items. Stops early if the response is full, but the first item always

@@ -65,7 +65,7 @@ const ITEM_BYTES = 240;
 const NUMBERS_BYTES = 80;
 const LABEL_BYTES = 80;
 
-/** The size of an item, as counted against `maxStateBytes`. */
+/** The size of an item without its surcharge (`budget/surcharges.ts`). */
 export function itemBytes(item: QueueItem): number {
   const { value, group, dedupeKey, error, numbers, next, labels } = item;
   let bytes =

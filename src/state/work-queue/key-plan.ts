@@ -1,4 +1,7 @@
 /** The part of a `QueuePlan` that binds sequence numbers to keys. */
+
+import { budgetFull } from "../budget/room.js";
+import { shareBytesFor } from "../budget/shares.js";
 import { type Refusal, refuse } from "../command/result.js";
 import { invalid } from "../kv/check.js";
 import type { ReplicatedState } from "../replicated-state.js";
@@ -8,7 +11,6 @@ import {
   type KeyedNumbers,
   keyedBytes,
   MAX_KEEP_MS,
-  maxSequenceKeyBytes,
   storageKey,
 } from "./sequence-keys.js";
 import type { Draw } from "./step-codec.js";
@@ -40,6 +42,8 @@ export class KeyPlan {
   readonly #planned = new Map<string, KeyedNumbers>();
   /** The size of the new keys. */
   growth = 0;
+  /** The size of the largest sequence that gets a new key. */
+  #ownBytes = 0;
 
   constructor(state: ReplicatedState) {
     this.#state = state;
@@ -56,15 +60,18 @@ export class KeyPlan {
     const before = this.get(sequence, key);
     const untilMs = Math.max(before?.untilMs ?? 0, this.#state.clusterTimeMs + keepMs);
     const record = { sequence, key, first, last, untilMs };
-    if (before === undefined) this.growth += keyedBytes(record);
     this.#planned.set(storageKey(sequence, key), record);
+    if (before !== undefined) return;
+    this.growth += keyedBytes(record);
+    this.#ownBytes = Math.max(this.#ownBytes, this.#state.sequenceKeys.bytesOf(sequence));
   }
 
   check(): Refusal | null {
-    const { sequenceKeys, limits } = this.#state;
-    const limitBytes = maxSequenceKeyBytes(limits);
+    const { sequenceKeys } = this.#state;
+    const limitBytes = shareBytesFor(this.#state, "sequenceKeys", this.#ownBytes);
     if (this.growth === 0 || sequenceKeys.bytes + this.growth <= limitBytes) return null;
-    return refuse("STATE_FULL", { limitBytes, sequenceKeys: sequenceKeys.records.size });
+    const details = { limitBytes, sequenceKeys: sequenceKeys.records.size };
+    return budgetFull(this.#state, "sequence-keys", details);
   }
 
   commit(): void {

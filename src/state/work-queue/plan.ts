@@ -3,7 +3,12 @@
  * validated when it is planned and sees the earlier steps. Nothing is modified until `commit`
  * applies the steps in order.
  */
+
 import { assert } from "../../base/assert.js";
+import { budgetFull } from "../budget/room.js";
+import { type Purpose, stricter } from "../budget/shares.js";
+import { charged } from "../budget/size.js";
+import { dedupeKeySurcharge, itemSurcharge, SURCHARGE } from "../budget/surcharges.js";
 import { type Refusal, refuse } from "../command/result.js";
 import { checkValue, invalid } from "../kv/check.js";
 import { checkShown } from "../lease/lease-commands.js";
@@ -22,6 +27,7 @@ import {
 } from "./item.js";
 import { checkKeyed, checkSameCount, KeyPlan } from "./key-plan.js";
 import { DEFAULT_SETTINGS } from "./settings.js";
+import { queuesShare } from "./share.js";
 import type { ClaimRef, Draw, PushedItem, QueueStep } from "./step-codec.js";
 import type { WorkQueue } from "./work-queue.js";
 
@@ -31,11 +37,6 @@ export const MAX_DELAY_MS = 31_622_400_000;
 const MAX_DEDUPE_MS = 604_800_000;
 const DEDUPE_MS = 600_000;
 const MAX_SEQUENCE_COUNT = 1_000_000;
-/**
- * The fraction of `maxStateBytes` that work queues may use. The limit prevents a backlog of items
- * from leaving no room for locks.
- */
-const QUEUES_SHARE = 1 / 2;
 
 type Push = Extract<QueueStep, { readonly op: "push" }>;
 type Ack = Extract<QueueStep, { readonly op: "ack" }>;
@@ -63,8 +64,10 @@ export class QueuePlan {
   #pushed = 0;
   /** The number of items and sequences that change. */
   changes = 0;
-  /** The growth of the work queues' share of the state, in bytes. */
+  /** The growth of queues and sequences, without surcharges. */
   #growth = 0;
+  #surcharge = 0;
+  #purpose: Purpose = "cleanup";
 
   constructor(state: ReplicatedState, doubtedMs: number) {
     this.#state = state;
@@ -73,7 +76,19 @@ export class QueuePlan {
 
   /** The number of bytes by which the state will grow. */
   get growth(): number {
-    return this.#growth + (this.#keys?.growth ?? 0);
+    return charged(this.#state, this.#growth + (this.#keys?.growth ?? 0), this.#surcharge);
+  }
+
+  /** The purpose that has the least room among the steps that add to the state. */
+  get purpose(): Purpose {
+    return (this.#keys?.growth ?? 0) > 0 ? "data" : this.#purpose;
+  }
+
+  #add(purpose: Purpose, bytes: number, surcharge = 0): void {
+    if (bytes === 0) return;
+    this.#growth += bytes;
+    this.#surcharge += surcharge;
+    this.#purpose = stricter(this.#purpose, purpose);
   }
 
   step(step: QueueStep): PushedResult | ItemAckedResult | SequenceResult | Refusal {
@@ -128,12 +143,14 @@ export class QueuePlan {
     const { workQueues } = this.#state;
     const queue = workQueues.get(name);
     const before = this.#sizes.get(name);
-    if (before === undefined) this.#growth += workQueues.growth(name);
+    if (before === undefined) this.#add("data", workQueues.growth(name), SURCHARGE.queue);
     let added = 0;
     for (const item of items) {
       const { dedupeKey = "" } = item;
       if (workQueues.takenKey(queue, dedupeKey) !== undefined) continue;
-      this.#growth += itemBytes(newItem(this.#state, item)) + workQueues.keyGrowth(dedupeKey);
+      const pushed = newItem(this.#state, item);
+      this.#add("data", itemBytes(pushed), itemSurcharge(pushed));
+      this.#add("data", workQueues.keyGrowth(dedupeKey), dedupeKeySurcharge(dedupeKey));
       added++;
     }
     this.#sizes.set(name, (before ?? 0) + added);
@@ -147,6 +164,7 @@ export class QueuePlan {
     this.changes++;
     this.#sizes.set(name, (this.#sizes.get(name) ?? 0) - 1);
     this.#growth -= itemBytes(item);
+    this.#surcharge -= itemSurcharge(item);
     this.#steps.push(() => {
       const claimed = workQueues.claimed(token);
       assert(claimed !== undefined, "a claim stands until it is acknowledged");
@@ -181,7 +199,7 @@ export class QueuePlan {
     const first = this.#next.get(name) ?? workQueues.sequences.get(name)?.next ?? 1;
     const next = first + count;
     if (!Number.isSafeInteger(next)) return invalid("count");
-    if (!this.#next.has(name)) this.#growth += workQueues.sequenceGrowth(name);
+    if (!this.#next.has(name)) this.#add("overhead", workQueues.sequenceGrowth(name));
     this.#next.set(name, next);
     this.changes++;
     this.#steps.push(() => workQueues.setSequence({ name, next }));
@@ -194,7 +212,7 @@ export class QueuePlan {
     const before = this.#numbers.get(token) ?? workQueues.claimed(token)?.numbers ?? NO_NUMBERS;
     const numbers = [...before, drawn];
     this.#numbers.set(token, numbers);
-    this.#growth += numbersBytes(drawn);
+    this.#add("setup", numbersBytes(drawn));
     this.#steps.push(() => {
       const item = workQueues.claimed(token);
       assert(item !== undefined, "an item has its numbers before it is acknowledged");
@@ -204,18 +222,26 @@ export class QueuePlan {
 
   /** Checks that the plan as a whole does not overfill a queue or a share of the state. */
   check(): Refusal | null {
-    const { workQueues, limits } = this.#state;
+    const state = this.#state;
+    const { workQueues } = state;
     let name = "";
+    let ownBytes = 0;
     for (const [one, added] of this.#sizes) {
       const queue = workQueues.get(one);
       const limit = (queue?.settings ?? DEFAULT_SETTINGS).maxItems;
       if (added > 0 && (queue?.size ?? 0) + added > limit)
         return refuse("QUEUE_FULL", { name: one, limit });
-      if (added > 0) name = one;
+      // The largest queue decides whether the spare applies. Older formats name the last queue.
+      const bytes = state.entryFormat < 8 ? 0 : (queue?.bytes ?? 0);
+      if (added <= 0 || bytes < ownBytes) continue;
+      name = one;
+      ownBytes = bytes;
     }
-    const limitBytes = Math.floor(limits.maxStateBytes * QUEUES_SHARE);
-    if (name !== "" && this.#growth > 0 && workQueues.bytes + this.#growth > limitBytes)
-      return refuse("QUEUE_FULL", { name, limitBytes });
+    if (name !== "" && charged(state, this.#growth, this.#surcharge) > 0) {
+      const growth = { bytes: this.#growth, surcharge: this.#surcharge };
+      const { used, limit: limitBytes } = queuesShare(state, growth, ownBytes);
+      if (used > limitBytes) return budgetFull(state, "queues", { name, limitBytes }, "QUEUE_FULL");
+    }
     return this.#keys?.check() ?? null;
   }
 

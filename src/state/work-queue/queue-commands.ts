@@ -2,9 +2,13 @@
  * Applies the commands of work queues and sequences. Each command validates its input before it
  * modifies the state.
  */
+
+import { checkRoom } from "../budget/room.js";
+import { charged } from "../budget/size.js";
+import { SURCHARGE } from "../budget/surcharges.js";
 import type { CommandOf } from "../command/command.js";
 import { type CommandResult, type Refusal, refuse } from "../command/result.js";
-import { checkRoom, invalid } from "../kv/check.js";
+import { invalid } from "../kv/check.js";
 import { txnSteps } from "../kv/txn.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { runToEnd } from "../steps.js";
@@ -40,7 +44,8 @@ export function applyQueueStep(
   const plan = new QueuePlan(state, doubtedMs);
   const result = plan.step(step);
   if (result.kind === "refused") return result;
-  const full = plan.check() ?? checkRoom(state, plan.growth) ?? spend(state, plan.changes);
+  const full =
+    plan.check() ?? checkRoom(state, plan.purpose, plan.growth) ?? spend(state, plan.changes);
   if (full !== null) return full;
   plan.commit();
   plan.finish();
@@ -118,7 +123,11 @@ export function applyQueueConfigure(
   if (by.length > limits.maxOwnerBytes) return invalid("by");
   if (why.length > limits.maxProgressBytes) return invalid("why");
   const rateGrowth = Math.max(0, rateBytes(settings) - rateBytes(before));
-  const full = checkRoom(state, workQueues.growth(name) + by.length + why.length + rateGrowth);
+  const growth = workQueues.growth(name) + by.length + why.length + rateGrowth;
+  const full =
+    workQueues.get(name) === undefined
+      ? checkRoom(state, "overhead", charged(state, growth, SURCHARGE.queue))
+      : checkRoom(state, "setup", growth);
   if (full !== null) return full;
   const queue = workQueues.open(name);
   const next = changedSettings(queue.settings, settings);
@@ -295,7 +304,7 @@ export function applySequenceSet(
   if (refused !== null) return refused;
   const present = workQueues.sequences.get(name)?.next ?? 1;
   if (next < present) return refuse("SEQUENCE_MISMATCH", { name, nextNumber: present });
-  const full = checkRoom(state, workQueues.sequenceGrowth(name));
+  const full = checkRoom(state, "overhead", workQueues.sequenceGrowth(name));
   if (full !== null) return full;
   workQueues.setSequence({ name, next });
   return { kind: "sequenceChanged" };

@@ -5,7 +5,6 @@
 import { assert } from "../../base/assert.js";
 import { DeadlineHeap } from "../../base/deadline-heap.js";
 import { KeyMap } from "../kv/key-map.js";
-import type { StateLimits } from "../limits.js";
 import { eightBytes, type ItemNumbers } from "./item.js";
 
 // These values affect the results of commands, so they are part of the log entry format.
@@ -13,10 +12,6 @@ export const DEFAULT_KEEP_MS = 2_592_000_000;
 export const MAX_KEEP_MS = 31_622_400_000;
 const MAX_EXPIRED_PER_ENTRY = 1_000;
 const KEY_BYTES = 300;
-
-/** Keys stay for weeks, so without a share of their own they could leave no room for locks. */
-export const maxSequenceKeyBytes = ({ maxStateBytes }: StateLimits): number =>
-  Math.floor(maxStateBytes / 4);
 
 export interface KeyedNumbers extends ItemNumbers {
   readonly key: string;
@@ -51,6 +46,10 @@ export class SequenceKeys {
     return this.records.get(storageKey(sequence, key));
   }
 
+  bytesOf(sequence: string): number {
+    return this.#bytesBySequence.get(sequence) ?? 0;
+  }
+
   set(record: KeyedNumbers): void {
     const { sequence, key } = record;
     const stored = storageKey(sequence, key);
@@ -66,7 +65,7 @@ export class SequenceKeys {
   delete(sequence: string): void {
     this.records.deleteRange(startOf(sequence), endOf(sequence));
     this.#byExpiry.deleteRange(startOf(sequence), endOf(sequence));
-    this.#count(sequence, -(this.#bytesBySequence.get(sequence) ?? 0));
+    this.#count(sequence, -this.bytesOf(sequence));
     this.#due.delete(sequence);
   }
 
@@ -98,7 +97,7 @@ export class SequenceKeys {
 
   #count(sequence: string, bytes: number): void {
     this.bytes += bytes;
-    const total = (this.#bytesBySequence.get(sequence) ?? 0) + bytes;
+    const total = this.bytesOf(sequence) + bytes;
     if (total === 0) this.#bytesBySequence.delete(sequence);
     else this.#bytesBySequence.set(sequence, total);
   }

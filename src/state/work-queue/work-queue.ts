@@ -38,14 +38,19 @@ const GONE = 0;
 
 /** A FIFO queue of item ids. */
 export class IdQueue {
-  #ids: number[] = [];
+  #ids: number[];
   #gone = 0;
   /**
    * The number of stale ids, which are still in the list although their items have been removed.
    */
   #stale = 0;
   /** The number of items in the group. `enterGroup` and `leaveGroup` maintain it. */
-  size = 0;
+  size = 1;
+
+  /** Many groups never have a second item, and `push` would allocate room for 17 ids. */
+  constructor(first: number) {
+    this.#ids = [first];
+  }
 
   get first(): number | undefined {
     return this.#ids[this.#gone];
@@ -202,6 +207,10 @@ export class WorkQueue {
   };
   size = 0;
   dedupeKeys = 0;
+  /** The size of the queue with its items and dedupe keys, including surcharges. */
+  bytes = 0;
+  /** The part of `bytes` that the dedupe keys use. */
+  dedupeBytes = 0;
   /**
    * The cluster time at which a claim last ended. It is only a hint for the diagnosis:
    * snapshots do not contain it, so no command may depend on it.

@@ -5,6 +5,7 @@
 
 import { assert } from "../../base/assert.js";
 import { DeadlineHeap } from "../../base/deadline-heap.js";
+import { dedupeKeySurcharge, itemSurcharge, SURCHARGE } from "../budget/surcharges.js";
 import { count, type Of, struct } from "../command/field.js";
 import { KeyMap } from "../kv/key-map.js";
 import { noticeMsOf, TimedHolds } from "../lease/timed-holds.js";
@@ -71,7 +72,24 @@ export class WorkQueues {
   readonly dueByWall = new DeadlineHeap<string>();
   /** The deadlines of rate limits (`rateDeadlineMs`), by queue number. */
   readonly ratesDue = new DeadlineHeap<number>();
+  /** The size of queues and sequences, without `surcharge`. */
   bytes = 0;
+  /** The surcharges of queues, items and dedupe keys. */
+  surcharge = 0;
+  /** The part of `bytes` that sequences use. */
+  sequenceBytes = 0;
+  /** The size of all dedupe keys, including their surcharges. */
+  dedupeBytes = 0;
+
+  get claimCount(): number {
+    return this.#claims.size;
+  }
+
+  #grow(queue: WorkQueue, bytes: number, surcharge: number): void {
+    this.bytes += bytes;
+    this.surcharge += surcharge;
+    queue.bytes += bytes + surcharge;
+  }
 
   next(): number {
     return ++this.counter;
@@ -104,8 +122,8 @@ export class WorkQueues {
     this.records.set(record.name, record);
     this.#byName.set(record.name, queue);
     this.#byNumber.set(record.number, queue);
-    this.bytes += QUEUE_BYTES + record.name.length + pauseBytes(record.pause);
-    this.bytes += rateBytes(record.settings);
+    const optionBytes = pauseBytes(record.pause) + rateBytes(record.settings);
+    this.#grow(queue, QUEUE_BYTES + record.name.length + optionBytes, SURCHARGE.queue);
     this.#scheduleRate(record);
     return queue;
   }
@@ -116,8 +134,8 @@ export class WorkQueues {
   }
 
   configure(queue: WorkQueue, settings: QueueSettings, pause: QueuePause | null): void {
-    this.bytes += pauseBytes(pause) - pauseBytes(queue.pause);
-    this.bytes += rateBytes(settings) - rateBytes(queue.settings);
+    this.#grow(queue, pauseBytes(pause) - pauseBytes(queue.pause), 0);
+    this.#grow(queue, rateBytes(settings) - rateBytes(queue.settings), 0);
     const rate = settings.rateLimit === undefined ? NO_RATE : {};
     this.#replace(queue, { ...queue.record, settings, pause, ...rate });
   }
@@ -146,7 +164,7 @@ export class WorkQueues {
     if (!this.records.delete(queue.name)) return;
     this.#byName.delete(queue.name);
     this.#byNumber.delete(queue.number);
-    this.bytes -= QUEUE_BYTES + queue.name.length;
+    this.#grow(queue, -QUEUE_BYTES - queue.name.length, -SURCHARGE.queue);
   }
 
   item(queue: WorkQueue, id: number): QueueItem | undefined {
@@ -207,7 +225,7 @@ export class WorkQueues {
   #count(queue: WorkQueue, item: QueueItem, by: 1 | -1): void {
     queue.size += by;
     queue.counts[stateOf(item)] += by;
-    this.bytes += by * itemBytes(item);
+    this.#grow(queue, by * itemBytes(item), by * itemSurcharge(item));
     if (!item.dead) return;
     if (by === 1) this.deaths.add(item);
     else this.deaths.delete(item);
@@ -239,17 +257,24 @@ export class WorkQueues {
     const before = this.takenKeys.get(name);
     this.takenKeys.set(name, taken);
     if (taken.untilMs > 0) this.due.set(`d${name}`, taken.untilMs);
-    if (before !== undefined) return;
-    this.bytes += KEY_BYTES + taken.key.length;
-    this.ofItem(taken).dedupeKeys++;
+    if (before === undefined) this.#countKey(taken, 1);
   }
 
   freeKey(taken: TakenKey): void {
     const name = nameOfKey(taken.queue, taken.key);
     this.takenKeys.delete(name);
     this.due.delete(`d${name}`);
-    this.bytes -= KEY_BYTES + taken.key.length;
-    this.ofItem(taken).dedupeKeys--;
+    this.#countKey(taken, -1);
+  }
+
+  #countKey(taken: TakenKey, by: 1 | -1): void {
+    const queue = this.ofItem(taken);
+    const bytes = by * (KEY_BYTES + taken.key.length);
+    const surcharge = by * dedupeKeySurcharge(taken.key);
+    this.#grow(queue, bytes, surcharge);
+    queue.dedupeKeys += by;
+    queue.dedupeBytes += bytes + surcharge;
+    this.dedupeBytes += bytes + surcharge;
   }
 
   keyGrowth(key: string): number {
@@ -257,17 +282,26 @@ export class WorkQueues {
   }
 
   sequenceGrowth(name: string): number {
-    return this.sequences.has(name) ? 0 : SEQUENCE_BYTES + name.length;
+    return this.sequences.has(name) ? 0 : this.sequenceSize(name);
+  }
+
+  sequenceSize(name: string): number {
+    return SEQUENCE_BYTES + name.length;
   }
 
   setSequence(sequence: Sequence): void {
-    this.bytes += this.sequenceGrowth(sequence.name);
+    this.#countSequence(this.sequenceGrowth(sequence.name));
     this.sequences.set(sequence.name, sequence);
   }
 
   dropSequence({ name }: Sequence): void {
     this.sequences.delete(name);
-    this.bytes -= this.sequenceGrowth(name);
+    this.#countSequence(-this.sequenceGrowth(name));
+  }
+
+  #countSequence(bytes: number): void {
+    this.bytes += bytes;
+    this.sequenceBytes += bytes;
   }
 }
 
@@ -280,15 +314,14 @@ function reschedule(heap: DeadlineHeap<string>, key: string, fromMs = 0, toMs = 
 
 /** Appends the item to its group. Returns true if it is the group's only item. */
 export function enterGroup(queue: WorkQueue, { group, id }: QueueItem): boolean {
-  let found = queue.groups.get(group);
-  const isFirst = found === undefined;
+  const found = queue.groups.get(group);
   if (found === undefined) {
-    found = new IdQueue();
-    queue.groups.set(group, found);
+    queue.groups.set(group, new IdQueue(id));
+    return true;
   }
   found.push(id);
   found.size++;
-  return isFirst;
+  return false;
 }
 
 export const pauseBytes = (pause: QueuePause | null): number =>

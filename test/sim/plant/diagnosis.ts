@@ -20,7 +20,7 @@ export const DIAGNOSIS_BUGS: readonly Bug[] = [
   {
     name: "mutes are not loaded from a snapshot",
     file: `${STATE}/snapshot.js`,
-    find: "mutes.set(muteKey(mute), mute);",
+    find: "state.mutes.set(muteKey(mute), mute);",
     replace: "",
     withinSeeds: 3,
     why: "a restarted node raises the alerts that the other nodes suppress",
@@ -35,8 +35,8 @@ export const DIAGNOSIS_BUGS: readonly Bug[] = [
   {
     name: "a cleared declaration stays in force",
     file: `${STATE}/expectations.js`,
-    find: "table.delete(name);",
-    replace: "",
+    find: "table.delete(name)",
+    replace: "false",
     withinSeeds: 5,
     why: "a lock that is no longer permanent can hang without a finding",
     by: /is declared as/,

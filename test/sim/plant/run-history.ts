@@ -31,7 +31,7 @@ export const RUN_HISTORY_BUGS: readonly Bug[] = [
   {
     name: "the latest runs give way like the older runs",
     file: `${HISTORY}/trim.js`,
-    find: "EXCESS[stage](state)",
+    find: "excess[stage](state)",
     replace: "excessBytes(state)",
     withinSeeds: 3,
     why: "a job loses its latest runs although the state has room",

@@ -113,7 +113,7 @@ export const STATE: readonly Bug[] = [
   {
     name: "an idempotency key's response is not stored",
     file: "dist/state/responses.js",
-    find: "dedup.keepKey(key, fingerprint, result, clusterTimeMs, limits);",
+    find: "this.#state.dedup.keepKey(this.#state, key, fingerprint, result);",
     replace: "void 0;",
     withinSeeds: 10,
     why: "a repeated call takes effect again",
