@@ -84,6 +84,7 @@ export const RARE = {
   "a claim ended": "of a run that can be claimed again if it is not over",
   "a claim ended and closed its run": "its run is over, with an outcome or without",
   "a closed run was requested": "its claim is refused",
+  "coordination used the reserve": "a lock or a claim is admitted although the state is full",
   "a run gave way to the budget": "its record is dropped, and the floor passes it",
   "a run was retried": "a worker claims a run whose attempt has failed",
   "a run was taken over": "a worker claims a run whose attempt was abandoned",

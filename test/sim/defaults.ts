@@ -123,3 +123,6 @@ export type Plan = (typeof PLANS)[number];
 /** What can be slow for a whole run: see slow.ts. */
 export const SLOW_PARTS = ["computing", "links", "disks", "distance"] as const;
 export type SlowPart = (typeof SLOW_PARTS)[number];
+
+/** The state limit of a run with the workload `filler`. Its reserve holds about ten locks. */
+export const FILLED_STATE_BYTES = 200_000;

@@ -10,7 +10,7 @@ import { Adversary } from "./adversary.js";
 import { SimClient } from "./client.js";
 import { ENOUGH, SimCluster } from "./cluster.js";
 import { sometimes, takeHits } from "./coverage.js";
-import { PLAIN, type SlowPart } from "./defaults.js";
+import { FILLED_STATE_BYTES, PLAIN, type SlowPart } from "./defaults.js";
 import { expectEveryMemberToServe } from "./every-member-serves.js";
 import { Faults } from "./faults.js";
 import { runFleet } from "./fleet/run.js";
@@ -27,7 +27,7 @@ import { Violation } from "./truth.js";
 import { type Broken, brokenBy, cpuMsSince, type Verdict } from "./verdict.js";
 import { WallClocks } from "./wall-clocks.js";
 import type { Work, Workload } from "./work.js";
-import { clientsOf, fillsHistory, hasUsers } from "./workloads.js";
+import { clientsOf, fillsHistory, fillsState, hasUsers } from "./workloads.js";
 
 /** One cluster in this many begins with a single node, unless a plan is set, which needs three. */
 const SINGLE_ONE_IN = 16;
@@ -123,7 +123,8 @@ class Run {
     const isCalm = overrides.calm ?? randomStream(seed, "calm").below(calmOneIn) === 0;
     const drawn = { ...(isCalm ? ROOMY : {}), ...slowSettings(seed, this.#slow) };
     const small = fillsHistory(seed, overrides) ? { maxStateBytes: 24_000 } : {};
-    const settings = { ...drawn, ...small, ...overrides.settings };
+    const filled = fillsState(seed, overrides) ? { maxStateBytes: FILLED_STATE_BYTES } : {};
+    const settings = { ...drawn, ...filled, ...small, ...overrides.settings };
     const isSingle = beginsAlone(seed, overrides, isSlow);
     this.cluster = new SimCluster(seed, settings, isSingle ? 1 : undefined);
     if (untilMs !== undefined) this.cluster.endsAtMs = untilMs;

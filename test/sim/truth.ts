@@ -35,6 +35,7 @@ import { Pacing } from "./paced-items.js";
 import { toSkip } from "./poison.js";
 import { RunHistory } from "./run-history.js";
 import { RunsOfJobs } from "./runs-of-jobs.js";
+import { StateSize } from "./state-size.js";
 
 export class Violation extends Error {
   override readonly name = "Violation";
@@ -71,6 +72,7 @@ export class Truth implements MachineOutput, Conditions {
   readonly locks: LockModel;
   readonly #runs: RunsOfJobs;
   readonly #runHistory: RunHistory;
+  readonly #size: StateSize;
   readonly #output: OutputModel;
   readonly #reports: ReportModel;
   readonly jobs: JobModel;
@@ -115,6 +117,7 @@ export class Truth implements MachineOutput, Conditions {
     this.locks = new LockModel(() => this.#audit, fail);
     this.#runs = new RunsOfJobs(fail);
     this.#runHistory = new RunHistory(this.machine, fail);
+    this.#size = new StateSize(this.machine, fail);
     this.#reports = new ReportModel(this.machine, fail);
     this.#output = new OutputModel(this.machine, fail);
     this.jobs = new JobModel(this.machine, fail);
@@ -193,6 +196,7 @@ export class Truth implements MachineOutput, Conditions {
     // A new leader's empty entry changes nothing, so it cannot drop records either.
     if (payload.length > 0) this.#runHistory.entryOver();
     this.#output.entryOver();
+    this.#size.entryOver();
     this.pacing.sawTime(this.machine.wallTimeMs);
   }
 
@@ -225,6 +229,7 @@ export class Truth implements MachineOutput, Conditions {
     this.locks.answered(command, result, again);
     this.#runs.answered(command, result, again);
     this.#runHistory.answered(command);
+    this.#size.answered(command, result, again);
     this.#output.answered(command, result, again);
     this.#reports.answered(command, result, again);
     this.jobs.answered(command, result, again);

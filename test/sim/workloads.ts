@@ -14,6 +14,7 @@ import { elections, observers } from "./elections.js";
 import { etcdLocks } from "./etcd-locks.js";
 import { etcdRetries } from "./etcd-retries.js";
 import { hauls, searches } from "./expensive-requests.js";
+import { fillers } from "./fillers.js";
 import { foreignReleases } from "./foreign-releases.js";
 import { frequentRuns } from "./frequent-runs.js";
 import { lockCycles } from "./holders.js";
@@ -109,6 +110,7 @@ const RARE = {
     oneIn: 12,
     parts: [...times(2, "declarer", declarations), ...times(2, "timed", timedHolders)],
   },
+  fillers: { oneIn: 12, parts: times(2, "filler", fillers) },
   partitions: { oneIn: 8, parts: times(3, "shard", partitionWorkers) },
 } as const;
 const RARE_KINDS = Object.keys(RARE) as readonly (keyof typeof RARE)[];
@@ -138,6 +140,9 @@ function turnsOf(seed: number, wanted: boolean | undefined): Part[] {
  */
 export const fillsHistory = (seed: number, { workloads, turns }: Overrides): boolean =>
   workloads === undefined && turns === undefined && randomStream(seed, "history").below(25) === 0;
+
+export const fillsState = (seed: number, { workloads }: Overrides): boolean =>
+  workloads?.includes("filler") ?? runs(seed, "fillers");
 
 /** What the clients of a run do. `random` is the run's own stream. */
 export function clientsOf(

@@ -22,6 +22,7 @@ import { REPLICA } from "./replica.js";
 import { SILENCE } from "./silence.js";
 import { SLOW } from "./slow.js";
 import { STATE } from "./state.js";
+import { STATE_SIZE_BUGS } from "./state-size.js";
 import { STORAGE } from "./storage.js";
 
 export const BUGS: readonly Bug[] = [
@@ -30,6 +31,7 @@ export const BUGS: readonly Bug[] = [
   ...STORAGE,
   ...REPLICA,
   ...STATE,
+  ...STATE_SIZE_BUGS,
   ...LOCKS,
   ...QUEUES,
   ...JOB_BUGS,

@@ -1,0 +1,46 @@
+/** Bugs in the limit of the state and in its reserve. */
+import { FILLED_STATE_BYTES } from "../defaults.js";
+import type { Bug } from "./bug.js";
+
+const FULL = {
+  workloads: ["filler", "filler", "locker", "candidate"],
+  workMs: 6_000,
+  calm: true,
+  operator: false,
+  single: true,
+  slow: [],
+  settings: { maxStateBytes: FILLED_STATE_BYTES },
+};
+
+export const STATE_SIZE_BUGS: readonly Bug[] = [
+  {
+    name: "a nack stores its error in a full state",
+    file: "dist/state/work-queue/changes.js",
+    find: "errorWithinRoom(state, item, reported)",
+    replace: "reported",
+    withinSeeds: 5,
+    why: "a backlog whose items each fail once outgrows the heap",
+    by: /queue.nack made the state/,
+    overrides: FULL,
+  },
+  {
+    name: "a lock request counts as data",
+    file: "dist/state/lock/enter.js",
+    find: "stricter(entering.purpose, purposeOfRecord(leading))",
+    replace: '"data"',
+    withinSeeds: 5,
+    why: "the keys of one program stop all locks",
+    by: /lock.acquire was rejected, although the reserve/,
+    overrides: FULL,
+  },
+  {
+    name: "keys may use the reserve",
+    file: "dist/state/kv/put.js",
+    find: "purposeOfRecord(record)",
+    replace: '"coordination"',
+    withinSeeds: 5,
+    why: "the keys of one program fill the reserve too",
+    by: /kv.put made the state/,
+    overrides: FULL,
+  },
+];
