@@ -4,6 +4,7 @@ import { getHeapStatistics } from "node:v8";
 import { type Metric, Registry } from "prom-client";
 import type { ApiContext } from "../api/context.js";
 import type { CoordinatorStatus } from "../replica/coordinator/index.js";
+import { budgetMetrics } from "./budgets.js";
 import { EtcdMetrics } from "./etcd.js";
 import { counter, type Family, gauge, histogram, type Sample } from "./family.js";
 import type { Counted } from "./histogram.js";
@@ -86,6 +87,7 @@ export class Metrics {
       ...memoryMetrics(this.#context.memory.usage()),
       ...diskMetrics(this.#sources),
       ...this.#nodeFamilies(status),
+      ...budgetMetrics(coordinator.budgets()),
       ...lockMetrics(coordinator.lockMetrics(), jsonCodec),
       ...queueMetrics(coordinator.queueMetrics(), jsonCodec),
       attemptMetric(coordinator.queueAttempts(), jsonCodec),

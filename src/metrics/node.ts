@@ -50,6 +50,8 @@ const HELP: Readonly<Record<string, string>> = {
   snapshots_written_total: "Snapshots that this node has written.",
   state_configured_locks: "Locks that have stored settings.",
   state_dead_items: "Queue items that have used up their attempts.",
+  state_dedupe_key_bytes: "The size of the dedupe keys of all work queues.",
+  state_dedupe_keys: "Dedupe keys of all work queues.",
   state_entries: "Lock requests, both granted and waiting.",
   socket_threads: "The number of socket threads, or 0 if the main thread handles all sockets.",
   socket_threads_busy_seconds_total: "The total time that socket threads have been busy.",

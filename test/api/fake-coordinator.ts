@@ -177,6 +177,10 @@ export class FakeCoordinator implements Coordinator {
     read();
   }
 
+  budgets(): ReturnType<Coordinator["budgets"]> {
+    return { state: { used: 1, limit: 2 } };
+  }
+
   partitionMetrics(): ReturnType<Coordinator["partitionMetrics"]> {
     return [];
   }

@@ -1,5 +1,7 @@
 /** The coordinator of a replica, through which the API layers open connections and read status. */
+
 import type { PushedEvent } from "holdfast-protocol";
+import { budgetsOf } from "../../state/index.js";
 import { denialOfCaller } from "../access/authorize.js";
 import { UNKNOWN } from "../access/caller.js";
 import type {
@@ -117,6 +119,10 @@ export class NodeCoordinator implements Coordinator {
 
   queueMetrics() {
     return queueMetrics(this.#core);
+  }
+
+  budgets() {
+    return budgetsOf(this.#core.machine.state);
   }
 
   partitionMetrics() {

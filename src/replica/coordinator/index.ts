@@ -405,6 +405,8 @@ export interface Coordinator {
   queueMetrics(): readonly MeasuredQueue[];
   queueAttempts(): readonly QueueAttempts[];
   jobMetrics(): JobMetrics;
+  /** Returns how much of each shared budget is used. */
+  budgets(): Readonly<Record<string, { readonly used: number; readonly limit: number }>>;
   /** Returns the partition sets as of the last diagnosis. */
   partitionMetrics(): readonly MeasuredSet[];
   /**

@@ -19,8 +19,16 @@ import type { LastKeepAlives, SilentLease } from "../leases/last-keepalives.js";
 import type { Reads } from "../reads/reads.js";
 import type { PeerRpc } from "../rpc/peer-rpc.js";
 import type { ItemWaits } from "../waits/item-waits.js";
+import type { Consumers } from "./consumers.js";
 import { dataFindings } from "./data-finding.js";
-import { byUrgency, FINDING_CODES, type Finding, type Moment, SEVERITIES } from "./finding.js";
+import {
+  byUrgency,
+  FINDING_CODES,
+  type Finding,
+  type Moment,
+  SEVERITIES,
+  type Sees,
+} from "./finding.js";
 import { FindingHistory } from "./history.js";
 import { HistoryTransfer } from "./history-transfer.js";
 import { LeaderWatch } from "./leader-watch.js";
@@ -187,8 +195,10 @@ export class Diagnosis {
   }
 
   /** Returns the current findings about the cluster. */
-  clusterFindings(): Finding[] {
-    return this.#findingsOf(this.moment(), this.cluster()).sort(byUrgency);
+  clusterFindings(sees?: Sees): Finding[] {
+    return this.#findingsOf(this.moment(), this.cluster(), this.#last?.consumers, sees).sort(
+      byUrgency,
+    );
   }
 
   /** If this node has no leader, returns how long the node has been without a leader. */
@@ -225,8 +235,9 @@ export class Diagnosis {
     return this.#findingsOf(this.moment(), this.#clusterWith(own, nowMs)).length > 0;
   }
 
-  #findingsOf(moment: Moment, cluster: ClusterView): Finding[] {
-    const ofState = stateFindings(cluster.clusterId, this.#core.machine);
+  #findingsOf(moment: Moment, cluster: ClusterView, consumers?: Consumers, sees?: Sees): Finding[] {
+    const { state } = this.#core.machine;
+    const ofState = stateFindings({ moment, clusterId: cluster.clusterId, state, consumers }, sees);
     const ofTokens = tokenFindings(moment, cluster, this.#core.machine.access);
     return [
       ...clusterFindings(moment, cluster),
@@ -340,7 +351,10 @@ export class Diagnosis {
         if (next.done !== true) continue;
         const { reportedMs } = answers;
         const cluster = this.#clusterWith(answers.reports, reportedMs);
-        const findings = [...this.#findingsOf(moment, cluster), ...next.value.findings];
+        const findings = [
+          ...this.#findingsOf(moment, cluster, next.value.consumers),
+          ...next.value.findings,
+        ];
         findings.sort(byUrgency);
         this.#freshMs = Math.max(FRESH_MS, REST * (this.#spentMs + time.nowMs() - beginMs));
         this.#finish({ ...next.value, findings, takenMs: time.nowMs(), reportedMs, cluster });

@@ -28,6 +28,7 @@ import { lockFinding, missingHolder, silentHolder } from "./lock-findings.js";
 import { similarNames } from "./names.js";
 import { presented } from "./presentation.js";
 import { examineSet, isJudgedAsSet } from "./set-findings.js";
+import { isAboutBudget } from "./state-findings.js";
 import { findingsOfQueue, type Survey } from "./survey.js";
 import { lockUse, queueUse, setUse } from "./uses.js";
 import { shownText } from "./words.js";
@@ -39,7 +40,7 @@ export interface ExplainSources {
   readonly machine: StateMachine;
   readonly diagnosis: {
     moment(): Moment;
-    clusterFindings(): Finding[];
+    clusterFindings(sees: Sees): Finding[];
     withMutes(findings: readonly Finding[]): readonly Finding[];
   };
   quietForMs(): number;
@@ -57,10 +58,12 @@ export function explain(core: ExplainSources, question: Question): Explained {
   const { name, diagnosed, sees } = question;
   const { machine } = core;
   const moment = core.diagnosis.moment();
-  const ofCluster = core.diagnosis.withMutes(core.diagnosis.clusterFindings());
+  const ofCluster = core.diagnosis.withMutes(core.diagnosis.clusterFindings(sees));
   const uses = usesOf(machine, moment, question);
   const own = core.diagnosis.withMutes(ownFindings(machine, moment, question).sort(byUrgency));
   const lost = ofCluster.find(({ code }) => code === "no-majority" || code === "commits-stalled");
+  // A name that looks healthy may be rejecting its callers for lack of room.
+  const exhausted = ofCluster.find(one => isAboutBudget(one) && one.severity === "critical");
   const quietForMs = core.quietForMs();
   const similar = uses.length === 0 ? similarNames(diagnosed, name, sees) : [];
   const [worst] = lost === undefined ? own : [lost];
@@ -81,6 +84,7 @@ export function explain(core: ExplainSources, question: Question): Explained {
       ? usesText(uses)
       : "",
     chain?.cause ?? "",
+    exhausted === undefined ? "" : `${exhausted.summary} Run holdfast why for the cause.`,
     uses.length === 0 ? unusedText(moment, similar) : "",
   ];
   // An action in progress takes precedence over the lock that the holder is waiting for.

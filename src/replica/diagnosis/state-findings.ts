@@ -1,45 +1,194 @@
-/** Findings about the size of the replicated state. */
-import type { StateMachine } from "../../state/index.js";
-import type { Finding } from "./finding.js";
+/** Findings about the budgets that all programs share. */
+import { type Budget, type BudgetName, budgetsOf, type ReadonlyState } from "../../state/index.js";
+import { consumerAdvice, consumerText, isNamed } from "./consumer-texts.js";
+import { type Consumer, type Consumers, nearlyFullBudgets } from "./consumers.js";
+import { type Finding, type FindingCode, type Moment, type Sees, stated } from "./finding.js";
 
-/** Run history gives way at three quarters, so a fuller state holds data that must be kept. */
-const NEARLY_FULL_PERCENT = 90;
 const FULL_PERCENT = 99;
-const LARGER_HEAP = "increase the heap of every node with NODE_OPTIONS=--max-old-space-size";
+const MAX_NAMED = 3;
+const LARGER_HEAP =
+  "To raise the limit, increase the heap of every node with NODE_OPTIONS=--max-old-space-size.";
 
-const percentOf = (bytes: number, maxBytes: number): number => Math.floor((100 * bytes) / maxBytes);
+interface Described {
+  readonly code: FindingCode;
+  /** The sentence that says how full the budget is. */
+  readonly uses: (percent: number, budget: Budget) => string;
+  /** What stops at the limit. */
+  readonly stops: string;
+  /** The advice if no consumer is known. */
+  readonly advice: string;
+  /** Whether the limit follows from the heap. */
+  readonly isBytes?: true;
+  /** Whether programs that already run fail at the limit, which makes it critical. */
+  readonly stopsWork?: true;
+}
 
-export function stateFindings(clusterId: string, machine: StateMachine): Finding[] {
-  const counters = machine.counters();
-  const { stateBytes, maxStateBytes, jobReservedBytes, maxJobReservedBytes } = counters;
-  const state = percentOf(stateBytes, maxStateBytes);
-  const jobs = percentOf(jobReservedBytes, maxJobReservedBytes);
-  const keys = percentOf(counters.sequenceKeyBytes, counters.maxSequenceKeyBytes);
-  const subject = { kind: "cluster", name: clusterId, waitingCount: 0 } as const;
-  const found: Finding[] = [];
-  if (state >= NEARLY_FULL_PERCENT)
-    found.push({
-      ...subject,
-      code: "state-full",
-      severity: state >= FULL_PERCENT ? "critical" : "warning",
-      cause: `The state uses ${state} % of its size limit. At the limit, new locks and writes fail with STATE_FULL.`,
-      advice: `Delete keys, queue items or jobs that are no longer needed, or ${LARGER_HEAP}.`,
-    });
-  else if (keys >= NEARLY_FULL_PERCENT)
-    found.push({
-      ...subject,
-      code: "state-full",
-      severity: keys >= FULL_PERCENT ? "critical" : "warning",
-      cause: `The keys of sequences use ${keys} % of their share of the state. At the limit, new keys fail with STATE_FULL.`,
-      advice: `Request numbers with a shorter keepMs, or ${LARGER_HEAP}.`,
-    });
-  if (jobs >= NEARLY_FULL_PERCENT)
-    found.push({
-      ...subject,
-      code: "jobs-full",
-      severity: "warning",
-      cause: `Jobs use ${jobs} % of their share of the state. At the limit, new jobs fail with STATE_FULL.`,
-      advice: `Remove jobs that are no longer needed with holdfast job forget, or ${LARGER_HEAP}.`,
-    });
-  return found;
+const counted = (code: FindingCode, things: string, advice: string): Described => ({
+  code,
+  uses: (_, { used, limit }) => `The cluster has ${used} of at most ${limit} ${things}.`,
+  stops: `new ${things} fail with STATE_FULL`,
+  advice,
+});
+
+const FORGET_JOBS = "Remove jobs that are no longer needed with holdfast job forget.";
+const FORGET_SETS = "Remove sets that are no longer needed with holdfast partitions forget.";
+
+/** The finding about the state also covers the reserve. */
+const BUDGETS: { readonly [Name in Exclude<BudgetName, "reserve">]: Described } = {
+  state: {
+    code: "state-full",
+    uses: percent => `The state uses ${percent} % of its size limit.`,
+    stops: "new keys and queue items fail with STATE_FULL",
+    advice: "Delete keys, queue items or jobs that are no longer needed.",
+    isBytes: true,
+    stopsWork: true,
+  },
+  queues: {
+    code: "queue-share-full",
+    uses: percent => `The work queues use ${percent} % of their share of the state.`,
+    stops: "pushes fail with QUEUE_FULL, except to nearly empty queues",
+    advice: "Process or delete items.",
+    isBytes: true,
+    stopsWork: true,
+  },
+  "sequence-keys": {
+    code: "state-full",
+    uses: percent => `The keys of sequences use ${percent} % of their share of the state.`,
+    stops: "new keys fail with STATE_FULL, except in sequences that have few keys",
+    advice: "Delete the keys of a sequence with holdfast sequence drop-keys.",
+    isBytes: true,
+    stopsWork: true,
+  },
+  jobs: {
+    code: "jobs-full",
+    uses: percent => `Jobs use ${percent} % of their share of the state.`,
+    stops: "new jobs fail with STATE_FULL",
+    advice: FORGET_JOBS,
+    isBytes: true,
+  },
+  "job-definitions": counted("jobs-full", "job definitions", FORGET_JOBS),
+  responses: {
+    code: "responses-full",
+    uses: percent => `The responses that are stored for retries use ${percent} % of their space.`,
+    stops: "writes from new clients or with an Idempotency-Key must wait",
+    advice:
+      "Share one client in each process, and send fewer requests with an Idempotency-Key. A response expires after 10 minutes.",
+    isBytes: true,
+  },
+  "wait-graph": {
+    code: "wait-graph-full",
+    uses: (_, { used, limit }) =>
+      `The wait-for graph has ${used} of at most ${limit} lock requests.`,
+    stops: "a client that holds or requests several locks cannot wait, and fails with STATE_FULL",
+    advice: "Find the holder that the requests wait for with holdfast locks, and break its lock.",
+    stopsWork: true,
+  },
+  "partition-sets": counted("partitions-full", "partition sets", FORGET_SETS),
+  partitions: counted("partitions-full", "partitions", FORGET_SETS),
+  leases: {
+    ...counted("table-full", "leases", "Revoke unused leases with holdfast lease revoke."),
+    stopsWork: true,
+  },
+  users: counted("table-full", "users", "Remove unused users with holdfast user remove."),
+  roles: counted("table-full", "roles", "Remove unused roles with holdfast role remove."),
+  tokens: counted("table-full", "tokens", "Revoke unused tokens with holdfast token revoke."),
+  mutes: counted(
+    "table-full",
+    "mutes",
+    "List the mutes with holdfast unmute --list, and remove some.",
+  ),
+  declarations: counted(
+    "table-full",
+    "declarations",
+    "List the declarations with holdfast expect --list, and remove some with --clear.",
+  ),
+};
+
+const CODES: ReadonlySet<FindingCode> = new Set(Object.values(BUDGETS).map(({ code }) => code));
+export const isAboutBudget = ({ code }: Finding): boolean => CODES.has(code);
+
+const percentOf = ({ used, limit }: Budget): number => Math.floor((100 * used) / limit);
+
+export interface BudgetSources {
+  readonly moment: Moment;
+  readonly clusterId: string;
+  readonly state: ReadonlyState;
+  /** The consumers as of the last survey. */
+  readonly consumers: Consumers | undefined;
+}
+
+/**
+ * Returns one finding for each code, because mutes and notifications identify a finding by its
+ * code. Names only the consumers that `sees` accepts.
+ */
+export function stateFindings(sources: BudgetSources, sees: Sees = () => false): Finding[] {
+  const reports = nearlyFullBudgets(sources.state).flatMap(([name, budget]) =>
+    name === "reserve" ? [] : [reportOf(sources, sees, name, budget)],
+  );
+  return [...new Set(reports.map(({ code }) => code))].map(code => {
+    const same = reports.filter(one => one.code === code);
+    const [summary = "", ...details] = same.flatMap(({ sentences }) => sentences);
+    const advice = new Set(same.flatMap(one => one.advice));
+    if (same.some(({ isBytes }) => isBytes)) advice.add(LARGER_HEAP);
+    return {
+      code,
+      kind: "cluster",
+      name: sources.clusterId,
+      severity: same.some(({ isCritical }) => isCritical) ? "critical" : "warning",
+      ...stated(summary, details.join(" ")),
+      waitingCount: 0,
+      advice: [...advice].join(" "),
+    };
+  });
+}
+
+function reportOf(
+  { moment, state, consumers }: BudgetSources,
+  sees: Sees,
+  name: keyof typeof BUDGETS,
+  budget: Budget,
+) {
+  const { code, uses, stops, advice, isBytes, stopsWork } = BUDGETS[name];
+  const percent = percentOf(budget);
+  const all = consumers?.get(name) ?? [];
+  const shown = all.slice(0, MAX_NAMED).map(one => (isNamed(one, sees) ? one : unnamed(one)));
+  // The queues' share may be measured without the surcharges that the consumers include.
+  const total = Math.max(budget.used, sum(all));
+  const parts = shown.map(
+    one => `${consumerText(moment, one)} (${Math.round((100 * one.amount) / total)} %)`,
+  );
+  const [largest] = shown;
+  const sentences = [
+    uses(percent, budget),
+    ...(parts.length === 0 ? [] : [largestText(parts)]),
+    `At the limit, ${stops}.`,
+    ...(name === "state" ? [reserveText(state)] : []),
+  ];
+  const isHidden = largest !== undefined && largest.name !== all[0]?.name;
+  const specific = largest && name !== "wait-graph" ? consumerAdvice(moment, largest) : null;
+  return {
+    code,
+    sentences,
+    advice: [specific ?? advice, ...(isHidden ? [ASK_ADMINISTRATOR] : [])],
+    isBytes,
+    isCritical: stopsWork === true && percent >= FULL_PERCENT,
+  };
+}
+
+const largestText = (parts: readonly string[]): string =>
+  parts.length === 1
+    ? `The largest consumer is ${parts[0]}.`
+    : `The largest consumers are ${parts.slice(0, -1).join(", ")} and ${parts.at(-1)}.`;
+
+const ASK_ADMINISTRATOR = "An administrator sees all names in holdfast why.";
+
+const unnamed = (one: Consumer): Consumer => ({ ...one, name: "" });
+const sum = (all: readonly Consumer[]): number => all.reduce((to, { amount }) => to + amount, 0);
+
+function reserveText(state: ReadonlyState): string {
+  if (state.entryFormat < 8) return "New locks fail too, until every member is upgraded.";
+  const percent = Math.min(100, percentOf(budgetsOf(state).reserve));
+  return percent >= FULL_PERCENT
+    ? "The reserve for locks, leases and logins is used up too."
+    : `Locks, leases, jobs and logins then use a reserve, which is ${percent} % full.`;
 }

@@ -19,6 +19,7 @@ import {
   type WorkQueueView,
 } from "../../state/index.js";
 import { MAX_SILENT, type SilentLease } from "../leases/last-keepalives.js";
+import { type Consumers, findConsumers } from "./consumers.js";
 import { type Cycle, deadlockFinding, WaitCycles } from "./deadlocks.js";
 import { examineJob } from "./examine-job.js";
 import { byUrgency, type Finding, type Moment, needsPerson } from "./finding.js";
@@ -79,6 +80,7 @@ export interface Survey {
   readonly claims: ReadonlyMap<string, Claims>;
   /** The cycles behind the `deadlock` findings, which show names that a caller may not see. */
   readonly cycles: readonly Cycle[];
+  readonly consumers: Consumers;
   readonly observations: Observations;
   readonly sets: readonly ExaminedSet[];
   readonly silent: ReadonlyMap<string, SilentLease>;
@@ -164,6 +166,7 @@ export function* takeSurvey(input: SurveyInput): Generator<void, Survey, undefin
   yield* workers(input, all);
   yield* queues(input, all);
   yield* jobs(input, all);
+  const consumers = yield* findConsumers(() => input.machine().state);
   const bySince = (a: LockRow, b: LockRow): number =>
     a.waitingSinceMs - b.waitingSinceMs || a.heldSinceMs - b.heldSinceMs;
   all.awaited.sort(bySince);
@@ -178,6 +181,7 @@ export function* takeSurvey(input: SurveyInput): Generator<void, Survey, undefin
     workers: all.workers,
     claims: all.claims,
     cycles,
+    consumers,
     sets,
     silent,
     observations: all.observations,

@@ -39,7 +39,14 @@ export function shownNote(bytes: Bytes, note: string): string {
 const CONTROL = /[\u0000-\u001f\u007f]/;
 
 /** The commands that are followed by a subcommand. */
-const FAMILIES: ReadonlySet<string> = new Set(["queue", "lease", "job", "partitions", "expect"]);
+const FAMILIES: ReadonlySet<string> = new Set([
+  "queue",
+  "lease",
+  "job",
+  "partitions",
+  "expect",
+  "sequence",
+]);
 const OPTION = /^--[a-z-]+$/;
 
 /**

@@ -1,5 +1,6 @@
 /** The diagnosis operations. Reads use this node's own state, so they work without a leader. */
 
+import { prefixEnd } from "../../base/byte-string.js";
 import { formatNodeId } from "../../base/ids.js";
 import {
   lockFacts,
@@ -18,6 +19,7 @@ import { reserveOf } from "../diagnosis/member-findings.js";
 import { mutedAs } from "../diagnosis/muting.js";
 import { findNames } from "../diagnosis/names.js";
 import { descriptionOf, presented, presentedPast } from "../diagnosis/presentation.js";
+import { isAboutBudget, stateFindings } from "../diagnosis/state-findings.js";
 import { tokenFindings } from "../diagnosis/token-finding.js";
 import { type Handler, isRefusal, type PendingCall, withState, writing } from "./call.js";
 import { DECLARED_OPERATIONS } from "./declared.js";
@@ -50,6 +52,8 @@ export function seenBy(call: Pick<AnyCall, "core" | "caller">): Sees {
   if (isRefusal(permissions)) return () => false;
   return ({ kind, name }) => {
     if (kind === "user") return permissions.sees(name) === null;
+    if (kind === "prefix")
+      return permissions.span(NEED.read, { from: name, to: prefixEnd(name) }) === null;
     return kind === "cluster" || kind === "member" || permissions.name(NEED.see, name) === null;
   };
 }
@@ -84,19 +88,22 @@ export function withSurvey(call: AnyCall, use: (diagnosed: Diagnosed) => void): 
   });
 }
 
-/** Findings about deadlocks and tokens involve several names, so they are built for each caller. */
-function visibleFindings(call: AnyCall, { findings, cycles, cluster }: Diagnosed): Finding[] {
+/** Findings about deadlocks, tokens and budgets show several names, so each caller gets its own. */
+function visibleFindings(call: AnyCall, diagnosed: Diagnosed): Finding[] {
+  const { findings, cycles, cluster, consumers } = diagnosed;
   const sees = seenBy(call);
   const { machine, diagnosis } = call.core;
   const moment = diagnosis.moment();
   const others = findings
-    .filter(one => one.code !== "deadlock" && sees(one))
+    .filter(one => one.code !== "deadlock" && !isAboutBudget(one) && sees(one))
     .flatMap(one =>
       one.code === "token-expires" ? tokenFindings(moment, cluster, machine.access, sees) : one,
     );
-  if (cycles.length === 0) return others;
+  const { clusterId } = cluster;
+  const budgets = stateFindings({ moment, clusterId, state: machine.state, consumers }, sees);
+  if (cycles.length + budgets.length === 0) return others;
   const deadlocks = cycles.map(cycle => deadlockFinding(machine.state, moment, cycle, sees));
-  return [...deadlocks.filter(one => one !== null), ...others].sort(byUrgency);
+  return [...deadlocks.filter(one => one !== null), ...budgets, ...others].sort(byUrgency);
 }
 
 export const list: Handler<"diagnosis.list"> = (call, { limit = DEFAULT_SHOWN }) =>
