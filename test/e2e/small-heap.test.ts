@@ -2,12 +2,16 @@
  * Real nodes with small heaps, and a state that takes far more of a heap than it counts: writes are
  * refused before a process runs out of memory.
  */
+import { type Client, connect } from "holdfast-client";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { Cluster, type Node } from "./harness/cluster.js";
 
 const MIB = 1024 * 1024;
 const VALUE = "v".repeat(100_000);
-const PER_PUSH = 1_000;
+const LEASES = 18_000;
+
+let values = 0;
+const nextValue = (): string => (1_296 + values++).toString(36);
 
 let cluster: Cluster;
 beforeAll(async () => {
@@ -28,20 +32,21 @@ const post = (path: string, body: object): Promise<string> =>
 /** The limit on the state, in MiB. */
 async function limit(): Promise<number> {
   const metrics = await (await fetch(`${cluster.endpoints[0]}/metrics`)).text();
-  return Number(/^holdfast_state_max_state_bytes\S* (\d+)/m.exec(metrics)?.[1]) / MIB;
+  return Number(/^holdfast_budget_limit\{budget="state"\} (\d+)/m.exec(metrics)?.[1]) / MIB;
 }
 
 test("the limit on the state follows what the state takes of the heap", async () => {
   const estimated = await limit();
   expect(estimated).toBeGreaterThan(20);
-  for (let pushed = 0, code = "ok"; code === "ok"; pushed += PER_PUSH) {
-    const items = Array.from({ length: PER_PUSH }, (_, i) => ({
-      value: "v",
-      group: `group/${pushed + i}`,
-    }));
-    code = await post("queue/push", { name: "work", items });
-    expect(["ok", "QUEUE_FULL", "STATE_FULL"]).toContain(code);
-  }
+  // Many short labels need about twice the heap that they count.
+  const clients = cluster.endpoints.map(one => connect(one, { timeoutMs: 60_000, quiet: true }));
+  const leases: string[] = [];
+  const grant = async (client: Client): Promise<void> => {
+    const labels = Object.fromEntries([..."abcdefghijklmnop"].map(name => [name, nextValue()]));
+    leases.push((await client.call("lease.grant", { ttlMs: 3_600_000, labels })).lease);
+  };
+  while (leases.length < LEASES)
+    await Promise.all(clients.flatMap(client => Array.from({ length: 100 }, () => grant(client))));
   // Overwriting a key adds nothing to the state, and makes V8 collect.
   await cluster.until("a lower limit", async () => {
     expect(await post("kv/put", { key: "same", value: VALUE })).toBe("ok");
@@ -51,7 +56,10 @@ test("the limit on the state follows what the state takes of the heap", async ()
     expect(code).toBe("ok");
     code = await post("kv/put", { key: `more/${keys}`, value: VALUE });
   }
-  expect(await post("queue/purge", { name: "work" })).toBe("ok");
+  expect(await post("lock/acquire", { name: "other", ttlMs: 5_000 })).toBe("ok");
+  for (let at = 0; at < 4_000; at += 200)
+    await Promise.all(leases.slice(at, at + 200).map(lease => clients[0]?.leases.revoke(lease)));
+  await Promise.all(clients.map(client => client.close()));
   await cluster.until(
     "room for more",
     async () => (await post("kv/put", { key: "more", value: VALUE })) === "ok",

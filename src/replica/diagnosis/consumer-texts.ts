@@ -32,6 +32,7 @@ const TEXTS: { readonly [Kind in ConsumerKind]: Texts } = {
     advice: () =>
       "Find the owner with holdfast locks, stop that program, and revoke its leases with holdfast lease revoke --owned-by OWNER.",
   },
+  waiters: { noun: "lock request" },
   queue: {
     noun: "queue",
     advice: (moment, name) =>
@@ -89,6 +90,7 @@ export function consumerText({ bytes }: Moment, { kind, name, isPrefix, count }:
   const { noun, part = "", owner } = TEXTS[kind];
   const shown = shownText(bytes, name);
   if (name === "") return `${part}${plural(count, noun)}`;
+  if (kind === "waiters" && !isPrefix) return `${plural(count, noun)} for the lock ${shown}`;
   if (owner !== undefined) return `${plural(count, noun)} ${owner} ${shown}`;
   return isPrefix
     ? `${part}${plural(count, noun)} with the prefix ${shown}`

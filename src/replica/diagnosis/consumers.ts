@@ -14,6 +14,7 @@ import { PrefixTally, type Tallied } from "./prefix-tally.js";
 export type ConsumerKind =
   | "key"
   | "lock"
+  | "waiters"
   | "queue"
   | "dedupe-keys"
   | "sequence"
@@ -191,14 +192,14 @@ const responses: Source = function* (state, found) {
   yield;
 };
 
-const waitGraph = rowsOf(
-  "lock",
-  ({ lockQueues }) => ({
-    scan: (from, to, visit: (name: string, edges: number) => boolean) =>
-      lockQueues.scan(from, to, queue => visit(queue.name, queue.queuedBefore(queue.size))),
-  }),
-  (_state, _name, edges) => edges,
-);
+const waitGraph: Source = (state, found) =>
+  eachRow<number>(
+    () => ({
+      scan: (from, to, visit) =>
+        state().lockQueues.scan(from, to, one => visit(one.name, one.queuedBefore(one.size))),
+    }),
+    (name, requests) => found.add("waiters", name, requests, requests),
+  );
 
 const declarations: Source = (state, found) => {
   const { lock, queue } = state().expectations;

@@ -48,8 +48,7 @@ export class PrefixTally {
     const parent = this.#deepest;
     parent.count += count;
     parent.amount += amount;
-    if (amount >= this.#minAmount * count)
-      parent.large.push({ name, isPrefix: false, count, amount });
+    if (amount >= this.#minAmount) parent.large.push({ name, isPrefix: false, count, amount });
   }
 
   /** Returns disjoint consumers. Call this once, after the last name. */

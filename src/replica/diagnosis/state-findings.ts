@@ -165,7 +165,7 @@ function reportOf(
     ...(name === "state" ? [reserveText(state)] : []),
   ];
   const isHidden = largest !== undefined && largest.name !== all[0]?.name;
-  const specific = largest && name !== "wait-graph" ? consumerAdvice(moment, largest) : null;
+  const specific = largest && consumerAdvice(moment, largest);
   return {
     code,
     sentences,

@@ -5,6 +5,7 @@
  */
 import { expect } from "vitest";
 import {
+  budgetsOf,
   type Caller,
   type Command,
   ENTRY_FORMAT,
@@ -155,6 +156,7 @@ export class RandomRun {
     this.#twin.machine = restored(this.#twin.machine, 500);
     expect(this.#twin.machine.hash()).toBe(machine.hash());
     expect(this.#twin.machine.counters()).toEqual(machine.counters());
+    expect(budgetsOf(this.#twin.machine.state)).toEqual(budgetsOf(machine.state));
     expect(machine.entryFormat).toBe(ENTRY_FORMAT);
   }
 }
