@@ -2,10 +2,14 @@
  * Reports the result of the command that is being applied, and keeps the result in the
  * deduplication table, so that a retry receives the same result and is not executed again.
  */
+
 import { keysOf } from "./access/request-keys.js";
+import { budgetFull } from "./budget/room.js";
 import type { Command, CommandOf } from "./command/command.js";
 import type { EntryReader } from "./command/entry.js";
 import { type CommandResult, requestKeyOf } from "./command/result.js";
+import { foundNothing } from "./dedup/purpose.js";
+import { isProvisional } from "./dedup/retention.js";
 import { isActiveRequest } from "./kv/record.js";
 import { requestStatus } from "./lock/grant-status.js";
 import { requestIdOf } from "./output.js";
@@ -19,6 +23,8 @@ export class Responses {
   readonly isLive: (result: CommandResult) => boolean;
   /** The current command's idempotency key, as the client sent it. */
   #givenKey = "";
+  /** Whether the current command needs a new row, which it gets only if it removes something. */
+  #isProvisional = false;
 
   /** `entry` is the reader whose current command the methods refer to. */
   constructor(state: ReplicatedState, entry: EntryReader) {
@@ -42,7 +48,9 @@ export class Responses {
   storedResult(): CommandResult | null {
     const { dedup, access, leases } = this.#state;
     const request = this.#entry;
+    this.#isProvisional = false;
     if (request.client !== "") {
+      this.#isProvisional = !dedup.hasWindow(request.client) && isProvisional(this.#state, request);
       const { sessionLease } = request;
       const lease = sessionLease !== "" && leases.has(sessionLease) ? sessionLease : "";
       return dedup.find(this.#state, request, lease);
@@ -51,6 +59,7 @@ export class Responses {
     if (this.#givenKey === "") return null;
     const { own, former } = keysOf(access, request.caller, this.#givenKey);
     request.idempotencyKey = former !== null && dedup.hasKey(former) ? former : own;
+    this.#isProvisional = isProvisional(this.#state, request);
     return dedup.findKey(this.#state, request);
   }
 
@@ -58,9 +67,20 @@ export class Responses {
   answer(command: Command, executed: CommandResult): void {
     const { client, originBoot, originNumber } = this.#entry;
     let result = executed;
-    if (client !== "") result = this.#keepByNumber(command, executed);
+    if (this.#isProvisional && foundNothing(command, executed)) result = this.#withoutRow();
+    else if (client !== "") result = this.#keepByNumber(command, executed);
     else if (this.#givenKey !== "") result = this.#keepByKey(command, executed);
     this.#state.applying.out.answer(originBoot, originNumber, result);
+  }
+
+  /** A command that has changed nothing can be reported as not executed, and may be retried. */
+  #withoutRow(): CommandResult {
+    const state = this.#state;
+    const { maxIdempotencyKeys, maxRequestClients } = state.limits;
+    if (this.#entry.client === "")
+      return budgetFull(state, "state", { limit: maxIdempotencyKeys }, "IDEMPOTENCY_FULL");
+    state.dedup.dropNewWindow();
+    return budgetFull(state, "state", { limit: maxRequestClients }, "REQUESTS_FULL");
   }
 
   #keepByNumber(command: Command, executed: CommandResult): CommandResult {

@@ -8,7 +8,7 @@ import { Cluster, type Node } from "./harness/cluster.js";
 
 const MIB = 1024 * 1024;
 const VALUE = "v".repeat(100_000);
-const LEASES = 18_000;
+const LEASES = 27_000;
 
 let values = 0;
 const nextValue = (): string => (1_296 + values++).toString(36);

@@ -63,6 +63,14 @@ describe("a full budget names its largest consumer, and the advice makes room:",
     expect(w.budgets()).toEqual([]);
   });
 
+  test("keys below many prefixes, for which no complete command is given", () => {
+    const w = new World();
+    w.until("kv.put", n => ({ key: `prod/app${n % 30}/${n}`, value: VALUE }));
+    expect(w.budgets()).toMatchObject([
+      { cause: containing("with the prefix prod/ "), advice: containing("holdfast del PREFIX") },
+    ]);
+  });
+
   test("a backlog", () => {
     const w = new World();
     expect(w.until("queue.push", () => ({ name: "mails", value: VALUE }))).toBe("QUEUE_FULL");
@@ -172,10 +180,11 @@ describe("a tally of prefixes", () => {
 
   test.each<[Record<string, number>, string[]]>([
     [{ "a/b/1": 6, "a/b/2": 6, "a/c": 1 }, ["a/b/* 12"]],
-    [{ "a/x": 20, "a/y": 20, "a/z": 20 }, ["a/* 60"]],
+    [{ "/a/1": 9, "/a/2": 9, "/b/1": 9, "/b/2": 8, "/c/db": 1 }, ["/a/* 18", "/b/* 17"]],
+    [Object.fromEntries(Array.from({ length: 30 }, (_, n) => [`a/${n}`, 10])), ["a/* 300"]],
     [{ "a/x": 50, "a/y": 20, "a/z": 5 }, ["a/x 50", "a/y 20"]],
     [{ "user:1": 5, "user:2": 5, "user:3": 5, x: 6, y: 6 }, ["user:* 15", "* 12"]],
-    [{ "/a/1": 9, "/a/2": 9, "/ab": 30 }, ["/a/* 18", "/ab 30"]],
+    [{ "/a/1": 9, "/a/2": 9, "/ab": 30 }, ["/ab 30", "/a/* 18"]],
   ])("of %j is %j", (rows, expected) => {
     expect(tally(rows)).toEqual(expected);
   });

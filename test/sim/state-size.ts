@@ -2,7 +2,7 @@
  * Checks the counted size of the state after every command and entry. Data stays within the limit,
  * everything else stays within the reserve, and coordination is rejected only when its part of the
  * reserve is used up. Stored responses are left out of the sizes, because a client's window always
- * accepts a response. Instead, no new window or idempotency key may appear beyond the reserve.
+ * accepts a response. Instead, a write or a lock request gets no new row beyond the reserve.
  */
 import {
   type Command,
@@ -63,7 +63,8 @@ export class StateSize {
     // What the entry has freed before this command is not part of `before`.
     const leastBytes = now.totalBytes - Math.max(0, now.totalBytes - before.totalBytes);
     const isBeyond = leastBytes > start * (1 + RESERVE) + LARGEST_REQUEST_BYTES;
-    if (now.rows > before.rows && isBeyond && before.tableBytes > 2 * SMALL_TABLES_BYTES)
+    const adds = isCoordination(command) || isPlainPut(command) || command.kind === "queue.push";
+    if (adds && now.rows > before.rows && isBeyond && before.tableBytes > 2 * SMALL_TABLES_BYTES)
       this.#fail(`a response got a new row at ${before.totalBytes} bytes, beyond the reserve`);
     if (result.kind !== "refused" || result.code !== "STATE_FULL") return;
     if (alwaysSucceeds(command)) this.#fail(`${command.kind} was rejected for lack of room`);

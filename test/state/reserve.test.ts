@@ -112,7 +112,7 @@ class World extends Driver {
   }
 }
 
-const token = (n: number): Command => ({
+const token = (n: number, passwordId = 0): Command => ({
   kind: "access.change",
   change: {
     kind: "token.create",
@@ -120,12 +120,12 @@ const token = (n: number): Command => ({
     hash: `${n}`.padEnd(32, "-"),
     label: "",
     ttlMs: 60_000,
-    passwordId: 0,
+    passwordId,
   },
 });
 
 describe("in a state that keys have filled", () => {
-  test.each<[string, number, (n: number) => Command]>([
+  test.each<[string, number, (n: number, world: World) => Command]>([
     ["keys", 0, n => put(`k${n}`)],
     [
       "keys with a TTL",
@@ -150,7 +150,12 @@ describe("in a state that keys have filled", () => {
       1 / 4,
       () => ({ kind: "kv.append", prefix: "e", value: "", lease: LEASE }),
     ],
-    ["long leases", 1 / 2, n => ({ kind: "lease.grant", lease: id(n), ttlMs: 3_600_000 })],
+    [
+      "long leases with an owner",
+      7 / 8,
+      n => ({ kind: "lease.grant", lease: id(n), ttlMs: 3_600_000, owner: "me" }),
+    ],
+    ["leases of a cache", 3 / 8, n => ({ kind: "lease.grant", lease: id(n), ttlMs: 3_600_000 })],
     ["job definitions", 1 / 2, n => define(`j${n}`)],
     ["runs of new jobs", 1 / 2, n => claimRun(`j${n}`, 1)],
     [
@@ -166,13 +171,20 @@ describe("in a state that keys have filled", () => {
       n => txn({ op: "put", key: `l${n}/${LEASE}`, value: "", lease: LEASE }),
     ],
     ["runs of a defined job", 7 / 8, n => claimRun("job", n)],
-    ["logins", 7 / 8, token],
+    ["API tokens", 7 / 8, n => token(n)],
+    ["logins", 1, (n, world) => token(n, world.machine.access.users.get("root")?.passwordId)],
   ])("%s may use %d of the reserve", (_, part, make) => {
     const world = new World();
     world.do(define("job"));
-    world.do({ kind: "access.change", change: { kind: "user.add", user: "root", password: "" } });
+    world.do({
+      kind: "access.change",
+      change: { kind: "user.add", user: "root", password: "hash" },
+    });
     const budget = part === 0 ? "state" : "reserve";
-    expect(world.fill().until(make)).toMatchObject({ code: "STATE_FULL", details: { budget } });
+    expect(world.fill().until(n => make(n, world))).toMatchObject({
+      code: "STATE_FULL",
+      details: { budget },
+    });
     expect(world.size).toBeLessThanOrEqual(LIMIT + part * RESERVE);
     expect(world.size).toBeGreaterThan(LIMIT + part * RESERVE - 7_000);
   });
@@ -228,9 +240,65 @@ describe("in a state that keys have filled", () => {
     const { key } = (held as { grant: { key: string } }).grant;
     const client = { client: "00000000000000aa", number: 1, low: 1 };
     expect([
-      codeOf(world.do({ kind: "kv.delete", span: { key: "none" } }, client)),
+      codeOf(world.do({ kind: "kv.delete", span: { key: "cache/0" } }, client)),
       codeOf(world.do({ kind: "lock.release", grant: { key } }, request("release"))),
     ]).toEqual(["ok", "ok"]);
+  });
+
+  test("every command that makes room works for a new client when the reserve is used up", () => {
+    const world = new World();
+    world.do(put("a"));
+    for (const n of [1, 2, 3, 4]) world.do(push("q", { dedupeKey: `${n}` }));
+    const { token } = world.claim("q", 3) as { token: number };
+    world.fill();
+    let clients = 0;
+    const request = () => ({ client: `${++clients}`.padStart(16, "0"), number: 1, low: 1 });
+    while (codeOf(world.do(lock(`l${clients}`), request())) !== "REQUESTS_FULL");
+    const commands: Command[] = [
+      { kind: "queue.nack", name: "q", token, outcome: "retry" },
+      { kind: "queue.ack", name: "q", token: token + 1, puts: [] },
+      txn({ op: "ack", name: "q", token: token + 2 }, { op: "put", key: "a", value: "" }),
+      txn({ op: "delete", span: { key: "a" } }),
+      { kind: "queue.dropKeys", name: "q" },
+      { kind: "queue.purge", name: "q", ids: [], onlyDead: false },
+      { kind: "lease.revoke", lease: LEASE },
+    ];
+    for (const command of commands) {
+      world.until(n => ({ kind: "lease.grant", lease: id(n), ttlMs: 15_000 }));
+      expect(codeOf(world.do(command, request())), command.kind).toBe("ok");
+    }
+  });
+
+  test.each([
+    [
+      "REQUESTS_FULL",
+      (n: number) => ({ client: `${n}`.padStart(16, "0"), number: 1, low: 1, lease: LEASE }),
+    ],
+    ["IDEMPOTENCY_FULL", (n: number) => ({ key: `${n}`, fingerprint: "f" })],
+  ])("deletes of absent keys fail with %s before they take the room of locks", (code, request) => {
+    const world = new World().fill();
+    const absent: Command = { kind: "kv.delete", span: { key: "absent" } };
+    const codes = Array.from({ length: 500 }, (_, n) => codeOf(world.do(absent, request(n))));
+    expect([codes[0], codes.at(-1)]).toEqual(["ok", code]);
+    expect(world.size).toBeLessThan(LIMIT + RESERVE / 4 + 1_000);
+    expect(restored(world.machine, 10_000).counters()).toEqual(world.machine.counters());
+    // The request was not executed, so its retry may still delete something, but only once.
+    world.do({ kind: "kv.delete", span: { key: "cache/0" } });
+    world.do(put("absent"));
+    world.fill().until(n => lock(`l${n}`));
+    expect([1, 2].map(() => world.do(absent, request(499)))).toMatchObject([
+      { deleted: 1 },
+      { deleted: 1 },
+    ]);
+    expect(codeOf(world.do({ kind: "lease.revoke", lease: LEASE }))).toBe("ok");
+  });
+
+  test("a failed run can be retried, although there is no older run to drop", () => {
+    const world = new World();
+    world.run("job", 1);
+    world.fill().until(n => ({ kind: "lock.configure", name: `l${n}`, permits: 2 }));
+    expect(world.run("job", 2)).toBe("");
+    expect(codeOf(world.do({ ...claimRun("job", 1), retry: true } as Command))).toBe("ok");
   });
 
   test("a job keeps running, and each record replaces an older one", () => {
@@ -247,7 +315,7 @@ describe("in a state that keys have filled", () => {
     world.do(define("job"));
     expect(world.fill().run("job", 1, LONG_TEXT)).toBe(LONG_TEXT);
     world.until(n => define(`j${n}`));
-    world.until(n => ({ kind: "lease.grant", lease: id(n), ttlMs: 3_600_000 }));
+    world.until(n => ({ kind: "lock.configure", name: `l${n}`, permits: 2 }));
     expect(world.run("job", 2, LONG_TEXT)).toBe(SHORTENED);
   });
 

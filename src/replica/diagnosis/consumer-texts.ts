@@ -17,12 +17,14 @@ interface Texts {
 
 const MAX_COMMAND = 200;
 
-/** A prefix that cannot be typed becomes a placeholder, because a shorter prefix deletes more. */
-function deleteKeys({ bytes }: Moment, _: string, { name, isPrefix }: Consumer): string {
-  const line = name === "" ? null : commandText(bytes, ["del", name]);
-  const fits = line !== null && line.length <= MAX_COMMAND;
-  const options = fits && !isPrefix ? "" : " --prefix";
-  return `If these keys are no longer needed, delete them with ${fits ? line : "holdfast del PREFIX"}${options}.`;
+/** Gives a complete command only for keys that seem to belong together, and that can be typed. */
+function deleteKeys({ bytes }: Moment, _: string, { name, isPrefix, isMixed }: Consumer): string {
+  const line = name === "" || isMixed === true ? null : commandText(bytes, ["del", name]);
+  if (line === null || line.length > MAX_COMMAND)
+    return "List the keys with holdfast range PREFIX --keys-only, and delete those that are no longer needed with holdfast del PREFIX --prefix.";
+  return isPrefix
+    ? `If none of these keys is needed any more, delete them with ${line} --prefix.`
+    : `If the key is no longer needed, delete it with ${line}.`;
 }
 
 const TEXTS: { readonly [Kind in ConsumerKind]: Texts } = {

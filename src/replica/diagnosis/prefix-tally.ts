@@ -9,10 +9,14 @@ export interface Tallied {
   readonly isPrefix: boolean;
   readonly count: number;
   readonly amount: number;
+  /** Set if the prefix contains several large prefixes, which may belong to different programs. */
+  readonly isMixed?: true;
 }
 
 const SEPARATORS = "/:._-";
 const MAX_DEPTH = 5;
+/** More parts than this are probably of one kind, such as one for each customer. */
+const MAX_PARTS = 10;
 
 class OpenPrefix {
   count = 0;
@@ -64,13 +68,17 @@ export class PrefixTally {
     return [...large, { name: "", isPrefix: true, count, amount }];
   }
 
-  /** A prefix stands for everything below it, unless one part accounts for half of it. */
+  /** A prefix stands for everything below it, unless a few parts account for half of it. */
   #close(): void {
     const { name, count, amount, large } = this.#open.pop() as OpenPrefix;
     const parent = this.#deepest;
     parent.count += count;
     parent.amount += amount;
-    if (large.some(one => 2 * one.amount >= amount)) parent.large.push(...large);
-    else if (amount >= this.#minAmount) parent.large.push({ name, isPrefix: true, count, amount });
+    const parts = large.sort((a, b) => b.amount - a.amount).slice(0, MAX_PARTS);
+    const isExplained = 2 * parts.reduce((sum, one) => sum + one.amount, 0) >= amount;
+    const isMixed = large.some(one => one.isPrefix) || SEPARATORS.includes(name);
+    if (isExplained) parent.large.push(...large);
+    else if (amount >= this.#minAmount)
+      parent.large.push({ name, isPrefix: true, count, amount, ...(isMixed ? { isMixed } : {}) });
   }
 }

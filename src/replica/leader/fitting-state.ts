@@ -1,9 +1,9 @@
 /**
  * Computes the largest state that fits in this process's heap.
  *
- * The state counts its own bytes, but the heap used per counted byte varies: 1.0 for ordinary keys,
- * 1.4 for locks (1.8 on the leader, which has lease timers), and 2.5 for work queue groups with one
- * item each. The limit on the state size therefore starts as an estimate. Once the heap is fairly
+ * The state counts its own bytes, but the heap used per counted byte varies: 1.0 for ordinary
+ * keys, up to 1.5 for small objects (`test/state/heap`), and 2.5 for small items before entry
+ * format 8. The limit on the state size therefore starts as an estimate. Once the heap is fairly
  * full, the limit is derived from the amount of heap that remains free after a full garbage
  * collection.
  */

@@ -52,6 +52,9 @@ export class StateLimits {
   readonly #liveHeap: () => LiveHeap;
   /** The garbage collection count at the time when `#fitting` was computed. */
   #collections = -1;
+  /** The heap usage and the entry format from which `#fitting` was computed. */
+  #measured = NEVER_MEASURED;
+  #format = 0;
   #fitting = 0;
   #leads = false;
   #isLoading = false;
@@ -84,10 +87,10 @@ export class StateLimits {
 
   /** Called when the snapshot's state is in use. Earlier heap measurements no longer apply. */
   loaded(): void {
-    const { machine, limits } = this.#core;
     this.#isLoading = false;
     this.#collections = this.#liveHeap().collections;
-    this.#fitting = fittingState(limits.heapBytes, NEVER_MEASURED, machine.counters());
+    this.#measured = NEVER_MEASURED;
+    this.#computeFitting();
   }
 
   /**
@@ -118,20 +121,27 @@ export class StateLimits {
   }
 
   #fittingHere(): number {
-    const { copies, machine, limits } = this.#core;
+    const { copies, machine } = this.#core;
     const live = this.#liveHeap();
-    if (live.collections !== this.#collections) {
+    const isNew = live.collections !== this.#collections;
+    if (isNew) {
       this.#collections = live.collections;
-      const counters = machine.counters();
-      const timerBytes = this.#leads ? 0 : counters.leases * TIMER_BYTES;
-      const bytes = copies.withoutCopies(live.bytes) + timerBytes;
-      // Data that is deleted while a copy is held stays in the heap. If it were not counted, each
-      // deletion would lower the limit, which would make the run history drop even more.
-      const stateBytes = Math.max(counters.stateBytes, copies.retainedBytes);
-      const size = { ...counters, stateBytes };
-      this.#fitting = fittingState(limits.heapBytes, { ...live, bytes }, size);
+      const timerBytes = this.#leads ? 0 : machine.counters().leases * TIMER_BYTES;
+      this.#measured = { ...live, bytes: copies.withoutCopies(live.bytes) + timerBytes };
     }
+    // A newer format may count more bytes for the same heap.
+    if (isNew || machine.entryFormat !== this.#format) this.#computeFitting();
     return this.#fitting;
+  }
+
+  #computeFitting(): void {
+    const { copies, machine, limits } = this.#core;
+    const counters = machine.counters();
+    // Data that is deleted while a copy is held stays in the heap. If it were not counted, each
+    // deletion would lower the limit, which would make the run history drop even more.
+    const stateBytes = Math.max(counters.stateBytes, copies.retainedBytes);
+    this.#format = machine.entryFormat;
+    this.#fitting = fittingState(limits.heapBytes, this.#measured, { ...counters, stateBytes });
   }
 
   #others(): readonly NodeId[] {

@@ -268,7 +268,7 @@ function createToken(state: ReplicatedState, change: TokenCreateChange): Result 
   if (before === undefined && access.tokens.size >= MAX_TOKENS)
     return budgetFull(state, "tokens", { limit: MAX_TOKENS });
   const growth = charged(state, HASH_BYTES + label.length, TOKEN_BYTES + SURCHARGE.token);
-  const full = checkRoom(state, "coordination", growth);
+  const full = checkRoom(state, passwordId === 0 ? "coordination" : "cleanup", growth);
   if (full !== null) return full;
   const id = before?.id ?? access.nextId++;
   const endsMs = clusterTimeMs + ttlMs;

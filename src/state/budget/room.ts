@@ -1,7 +1,9 @@
 /** Decides whether the state has room to grow. Modifies nothing. */
+
 import { type Refusal, refuse, type StateErrorCode } from "../command/result.js";
 import type { KvRecord } from "../kv/record.js";
 import { isSequencedForm } from "../kv/sequence.js";
+import type { Lease } from "../lease/lease.js";
 import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
 import type { BudgetName } from "./names.js";
 import { ceilingBytes, type Purpose } from "./shares.js";
@@ -11,8 +13,8 @@ import { SHORT_TEXT_BYTES } from "./surcharges.js";
 // These limits affect the results of commands, so they are part of log entry format 8.
 /** A lock request with a larger value is data. */
 const MAX_COORDINATION_VALUE_BYTES = 4_096;
-/** A cache that cannot store its keys may still create a long lease for each of them. */
-const MAX_COORDINATION_TTL_MS = 600_000;
+/** The default TTL of the sessions that etcd's clients use for locks. */
+const MAX_SESSION_TTL_MS = 60_000;
 
 /** Returns by how many bytes the state may grow for this purpose. The result may be negative. */
 export const freeBytes = (state: ReadonlyState, purpose: Purpose): number =>
@@ -48,8 +50,12 @@ export function purposeOfRecord({ key, value, request }: KvRecord): Purpose {
   return request.extra.isPlainKey && isSequencedForm(key) ? "overhead" : "coordination";
 }
 
-export const purposeOfLease = (ttlMs: number): Purpose =>
-  ttlMs > MAX_COORDINATION_TTL_MS ? "setup" : "coordination";
+/**
+ * A cache that uses etcd's API creates a lease for each key, and continues while its keys are
+ * rejected. Such leases have no owner, unlike those of the client libraries.
+ */
+export const purposeOfLease = ({ ttlMs, owner }: Lease): Purpose =>
+  owner === "" && ttlMs > MAX_SESSION_TTL_MS ? "dataLease" : "coordination";
 
 const ELLIPSIS = "...";
 

@@ -63,11 +63,13 @@ const RESERVE_FOR = {
   data: 0,
   /** Small additions that accompany data, such as the stored responses to its writes. */
   overhead: 1 / 4,
+  /** A lease that is probably meant for a key, which the state will reject. */
+  dataLease: 3 / 8,
   /** What a program or an operator creates once, and what stays for long. */
   setup: 1 / 2,
-  /** Leases, lock requests, claims, workers and logins. */
+  /** Leases, lock requests, claims, workers and API tokens. */
   coordination: 7 / 8,
-  /** What a command needs in order to make room. */
+  /** What an operator needs in order to make room: a login, or a break. */
   cleanup: 1,
 } as const;
 export type Purpose = keyof typeof RESERVE_FOR;

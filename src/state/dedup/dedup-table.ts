@@ -189,6 +189,18 @@ export class DedupTable {
     this.#surcharge += sign * surcharge;
   }
 
+  hasWindow(client: string): boolean {
+    return this.#byClient.has(client);
+  }
+
+  /** Removes the window that `find` has just created, instead of storing a result in it. */
+  dropNewWindow(): void {
+    const window = this.#present;
+    assert(window !== null && window.answers.size === 0, "only an empty window is dropped");
+    if (window.lease !== "") this.#unnoteLease(window);
+    this.#removeWindow(window);
+  }
+
   hasKey(key: string): boolean {
     return this.#idempotent.get(key) !== undefined;
   }
@@ -346,7 +358,11 @@ export class DedupTable {
       this.#deadlines.set(id, nowMs + limits.requestClientKeptMs);
       return;
     }
-    this.#deadlines.delete(id);
+    this.#removeWindow(window);
+  }
+
+  #removeWindow(window: ClientWindow): void {
+    this.#deadlines.delete(`c${window.client}`);
     this.#windows.delete(window.client);
     this.#byClient.delete(window.client);
     this.#count(window, -1);

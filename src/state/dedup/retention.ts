@@ -14,8 +14,9 @@ import { type Purpose, SHARES, shareBytes } from "../budget/shares.js";
 import type { Command } from "../command/command.js";
 import { type CommandResult, type Refusal, requestKeyOf } from "../command/result.js";
 import type { ReadonlyState } from "../replicated-state.js";
+import { purposeOfResponse } from "./purpose.js";
 
-/** Tables of this size always have room, so that an operator can act whatever the state's size. */
+/** Tables of this size always have room, so that even a tiny state can store a few responses. */
 const MIN_TABLE_BYTES = 4_096;
 /** One client's window counts as too large when it holds this many responses of maximum size. */
 const MAX_LARGE_ANSWERS_PER_WINDOW = 16;
@@ -44,44 +45,6 @@ export interface NewRow {
   readonly command: Command | null;
   readonly mayUseReserve: boolean;
 }
-
-/** The commands whose purpose does not follow from `dedupReserve`. */
-const PURPOSES: { readonly [Kind in Command["kind"]]?: Purpose } = {
-  "queue.claim": "coordination",
-  "queue.extend": "coordination",
-  "job.report": "setup",
-  "queue.configure": "setup",
-  "queue.requeue": "setup",
-  "sequence.next": "setup",
-  "diagnosis.expect": "setup",
-  "diagnosis.mute": "setup",
-  "diagnosis.unmute": "cleanup",
-  "job.forget": "cleanup",
-  "job.pause": "cleanup",
-  "job.stop": "cleanup",
-  "kv.delete": "cleanup",
-  "kv.deleteUnchanged": "cleanup",
-  "lease.revoke": "cleanup",
-  "lock.break": "cleanup",
-  "lock.cancel": "cleanup",
-  "lock.giveBack": "cleanup",
-  "lock.handOver": "cleanup",
-  "lock.release": "cleanup",
-  "partition.forget": "cleanup",
-  "partition.leave": "cleanup",
-  "queue.ack": "cleanup",
-  "queue.dropKeys": "cleanup",
-  "queue.nack": "cleanup",
-  "queue.purge": "cleanup",
-  "sequence.drop": "cleanup",
-  "sequence.dropKeys": "cleanup",
-  "slot.finish": "cleanup",
-  "slot.forget": "cleanup",
-};
-
-const purposeOf = ({ command, mayUseReserve }: NewRow): Purpose =>
-  (command === null ? undefined : PURPOSES[command.kind]) ??
-  (mayUseReserve ? "coordination" : "overhead");
 
 /** Whether the tables have taken all of the reserve that this purpose may use. */
 const lacksRoom = (state: ReadonlyState, purpose: Purpose): boolean =>
@@ -121,8 +84,9 @@ export function checkNewRow(
   { size, limit }: { readonly size: number; readonly limit: number },
 ): Refusal | null {
   const { format } = row;
-  const purpose = purposeOf(row);
-  if (lacksRoom(state, purpose)) return budgetFull(state, "state", { limit }, code);
+  const purpose = purposeOfResponse(row.command, row.mayUseReserve);
+  if (purpose !== "cleanup" && lacksRoom(state, purpose))
+    return budgetFull(state, "state", { limit }, code);
   const mayUseReserve =
     state.entryFormat < 8 ? row.mayUseReserve : purpose === "coordination" || purpose === "cleanup";
   const part = mayUseReserve || format < 3 ? 1 : 1 - RESERVED_FOR_LOCKS;
@@ -130,6 +94,13 @@ export function checkNewRow(
   const isFull = format < 3 || hasReached(state, part);
   return isFull ? budgetFull(state, "responses", { limit }, code) : null;
 }
+
+/**
+ * Whether a new row is kept only if its command removes something. A cleanup must always work, and
+ * the existing objects limit the number of its rows. Deletes of absent keys have no such limit.
+ */
+export const isProvisional = (state: ReadonlyState, row: NewRow): boolean =>
+  lacksRoom(state, "overhead") && purposeOfResponse(row.command, row.mayUseReserve) === "cleanup";
 
 /** How many responses a window may hold. */
 export function windowCapacity(state: ReadonlyState): number {

@@ -24,7 +24,7 @@ export function applyLeaseGrant(
   const lease = newLease(state, { id, ttlMs }, "", { owner, labels });
   const refused = checkNewLease(state, id, ttlMs) ?? checkShown(state, owner, labels);
   if (refused !== null) return refused;
-  const full = checkRoom(state, purposeOfLease(ttlMs), leaseCharge(state, lease));
+  const full = checkRoom(state, purposeOfLease(lease), leaseCharge(state, lease));
   if (full !== null) return full;
   addLease(state, lease);
   return { kind: "leaseGranted", lease: id, ttlMs };

@@ -5,7 +5,6 @@
  */
 
 import { assert } from "../../base/assert.js";
-import { freeBytes } from "../budget/room.js";
 import { reserveStartBytes } from "../budget/shares.js";
 import { totalBytes } from "../budget/size.js";
 import { excessOutputBytes, trimOutput } from "../job-output/trim.js";
@@ -36,12 +35,13 @@ export const isTrimDue = (state: ReadonlyState): boolean =>
     state.limits.maxStateBytes * TOLERATED;
 
 /**
- * Since format 8, a history does not grow into the reserve. These bounds apply only to what a
- * command has added, because other data must not displace the history.
+ * Since format 8, a new record replaces an older run instead of using the reserve. The bound
+ * applies only to what a command has added, because other data must not displace the history. The
+ * latest runs stay, because a run that is dropped can no longer be retried or taken over.
  */
 const EXCESS_OF_GROWTH: typeof EXCESS = {
   olderRuns: state => totalBytes(state) - reserveStartBytes(state),
-  latestRuns: state => -freeBytes(state, "setup"),
+  latestRuns: () => 0,
 };
 
 /** `recordsBefore` and `unusedBefore` are the ledger's sizes before the command. */
