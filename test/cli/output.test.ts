@@ -150,3 +150,8 @@ test("a suggested command shows a placeholder for a name that cannot be copied",
   const names = ["a b", "--force", "a\nb"];
   expect(names.map(name => nameArgument(name))).toEqual(["'a b'", "NAME", "NAME"]);
 });
+
+test("a table can have more rows than a call can have arguments", () => {
+  const rows = Array.from({ length: 300_000 }, (_, n) => [`${n}`]);
+  expect(table(["N"], rows).endsWith("\n299999")).toBe(true);
+});

@@ -58,3 +58,33 @@ test("expect --list shows the declarations of locks and queues", async () => {
   ]);
   expect((await run("expect", "lock", "--clear")).code).toBe(2);
 });
+
+test("queue purge --prefix deletes the items of all queues with that prefix", async () => {
+  const names = [...Array.from({ length: 70 }, (_, n) => `customer/${n}`), "customers"];
+  await Promise.all(names.map(name => client.call("queue.push", { name, value: "" })));
+  for (const words of [["", "--all"], ["customer/"], ["customer/", "1"]])
+    expect((await run("queue", "purge", "--prefix", ...words)).code).toBe(2);
+  expect((await run("queue", "purge", "customer/", "--prefix", "--dead")).code).toBe(1);
+  expect(await jsonOf("queue", "purge", "customer/", "--prefix", "--all")).toEqual({ purged: 70 });
+  expect(await jsonOf("queue", "list", "customer")).toMatchObject([{ name: "customers" }]);
+});
+
+test("forget --prefix keeps the jobs and sets that have workers", async () => {
+  const grant = async () => (await client.call("lease.grant", { ttlMs: 600_000 })).lease;
+  const [lease, ended] = [await grant(), await grant()];
+  for (const name of ["order/1", "order/2", "order/used", "other"]) {
+    await client.call("job.define", { job: name, cron: "0 3 29 2 *" });
+    await client.call("partition.join", {
+      name,
+      count: 2,
+      lease: name === "order/used" ? lease : ended,
+    });
+  }
+  await client.call("job.claim", { job: "order/used", lease, waitMs: 0 }).catch(() => {});
+  await client.call("lease.revoke", { lease: ended });
+  for (const family of ["job", "partitions"]) {
+    expect((await run(family, "forget", "", "--prefix")).code).toBe(2);
+    expect(await jsonOf(family, "forget", "order/", "--prefix")).toEqual({ count: 2 });
+    expect(await jsonOf(family, "list")).toHaveLength(2);
+  }
+});

@@ -1,6 +1,9 @@
 /** `job` lists, inspects and controls scheduled jobs. The longer subcommands are in ../job. */
+
 import type { Command } from "commander";
-import { type CommonOptions, misuseError } from "../context.js";
+import { plural } from "holdfast-protocol";
+import { EMPTY_PREFIX, removeAll } from "../bulk.js";
+import { type CommonOptions, type Context, complain, misuseError } from "../context.js";
 import { type Act, jobSubcommand, report, workerCount } from "../job/control.js";
 import { logsCommand } from "../job/logs.js";
 import { nextCommand } from "../job/next.js";
@@ -16,6 +19,7 @@ import { familyCommand, wholeNumber } from "../program.js";
 interface JobOptions extends CommonOptions {
   readonly force?: boolean;
   readonly limit?: number;
+  readonly prefix?: boolean;
 }
 
 const LISTED_RUNS = 3;
@@ -39,7 +43,23 @@ const show: Act<JobOptions> = async ({ client, json, print, printJson }, job, op
   return EXIT.done;
 };
 
-const forget: Act<JobOptions> = async (context, job, { force = false }) => {
+async function forgetBelow(context: Context, prefix: string, force: boolean): Promise<number> {
+  const { client, say } = context;
+  if (prefix === "") return complain(EMPTY_PREFIX, context);
+  const unused: Job["job"][] = [];
+  let kept = 0;
+  for await (const { job, workers } of client.jobs({ prefix, runs: 0 }))
+    if (force || workers.length === 0) unused.push(job);
+    else kept++;
+  if (kept > 0) say(`keeping ${plural(kept, "job")} with workers`);
+  return removeAll(context, unused, {
+    remove: job => client.call("job.forget", { job }).then(() => 1),
+    text: count => `deleted ${plural(count, "job")}`,
+  });
+}
+
+const forget: Act<JobOptions> = async (context, job, { force = false, prefix = false }) => {
+  if (prefix) return forgetBelow(context, job, force);
   const workers = (await workerCount(context.client, job)) ?? 0;
   if (workers > 0 && !force)
     throw misuseError(
@@ -68,10 +88,9 @@ export function jobCommand(command: readonly string[]): Command {
     stopCommand(),
     pauseCommand(),
     resumeCommand(),
-    jobSubcommand("forget", "Delete a job's definition and its record of runs.", forget).option(
-      "--force",
-      "even if the job has workers, which then declare it again",
-    ),
+    jobSubcommand("forget", "Delete a job's definition and its record of runs.", forget)
+      .option("--force", "even if the job has workers, which then declare it again")
+      .option("--prefix", "all jobs without workers whose names begin with NAME"),
     nextCommand(),
   ]);
 }

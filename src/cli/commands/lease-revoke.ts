@@ -1,7 +1,9 @@
 /** `lease revoke`. */
+
 import type { Command } from "commander";
 import type { Client } from "holdfast-client";
 import { plural } from "holdfast-protocol";
+import { removeAll } from "../bulk.js";
 import { type CommonOptions, type Context, complain, withContext } from "../context.js";
 import { EXIT } from "../output/exit-codes.js";
 import { action, clusterCommand } from "../program.js";
@@ -9,9 +11,6 @@ import { action, clusterCommand } from "../program.js";
 interface RevokeOptions extends CommonOptions {
   readonly ownedBy?: string;
 }
-
-/** Concurrent requests share log entries, but too many would delay other clients. */
-const AT_ONCE = 64;
 
 const HELP = `
 Several leases are revoked separately, not atomically. Their holders lose their
@@ -26,22 +25,11 @@ async function revokeOne(context: Context, lease: string): Promise<number> {
   return result.revoked ? EXIT.done : EXIT.negative;
 }
 
-async function revokeMany(context: Context, leases: readonly string[]): Promise<number> {
-  const { client, json, print, printJson, say } = context;
-  let count = 0;
-  for (let at = 0; at < leases.length; at += AT_ONCE) {
-    const batch = leases.slice(at, at + AT_ONCE);
-    const results = await Promise.allSettled(batch.map(lease => client.leases.revoke(lease)));
-    count += results.filter(one => one.status === "fulfilled" && one.value.revoked).length;
-    const failed = results.find(one => one.status === "rejected");
-    if (failed === undefined) continue;
-    if (count > 0) say(`revoked ${plural(count, "lease")} before the following error`);
-    throw failed.reason;
-  }
-  if (json) printJson({ count });
-  else print(`revoked ${plural(count, "lease")}`);
-  return count > 0 ? EXIT.done : EXIT.negative;
-}
+const revokeMany = (context: Context, leases: readonly string[]): Promise<number> =>
+  removeAll(context, leases, {
+    remove: async lease => Number((await context.client.leases.revoke(lease)).revoked),
+    text: count => `revoked ${plural(count, "lease")}`,
+  });
 
 async function leasesOf(client: Client, ownedBy: string): Promise<string[]> {
   const leases: string[] = [];

@@ -1,8 +1,10 @@
 /** The `partitions` commands. */
+
 import type { Command } from "commander";
-import { partitionOf } from "holdfast-client";
+import { type Client, partitionOf } from "holdfast-client";
 import { formatRanges, plural, type WireResultOf } from "holdfast-protocol";
-import { type CommonOptions, withContext } from "../context.js";
+import { EMPTY_PREFIX, removeAll } from "../bulk.js";
+import { type CommonOptions, type Context, complain, withContext } from "../context.js";
 import { consistencyOf, LAST_KNOWN } from "../last-known.js";
 import { EXIT } from "../output/exit-codes.js";
 import { printable, table, terminalColumns, textOf } from "../output/table.js";
@@ -22,20 +24,23 @@ function setsTable(sets: WireResultOf<"partition.list">["sets"]): string {
   return table(head, rows, { isWhole: true, paint });
 }
 
+const setsBelow = (client: Client, prefix: string, isCurrent: boolean) =>
+  allPages(
+    async place => {
+      const range = { prefix, onlyVisible: true, ...place, ...consistencyOf(isCurrent) };
+      const { sets: items, more } = await client.call("partition.list", range);
+      return { items, more };
+    },
+    set => set.name,
+  );
+
 function list(): Command {
   const command = clusterCommand("list", "List partition sets.").alias("ls").argument("[prefix]");
   return action<CommonOptions>(command, ([prefix = ""], options) =>
     withContext(
       options,
       async ({ client, json, isCurrent, print, printJson, say }) => {
-        const sets = await allPages(
-          async place => {
-            const range = { prefix, onlyVisible: true, ...place, ...consistencyOf(isCurrent) };
-            const { sets: items, more } = await client.call("partition.list", range);
-            return { items, more };
-          },
-          set => set.name,
-        );
+        const sets = await setsBelow(client, prefix, isCurrent);
         if (json) printJson(sets);
         else if (sets.length > 0) print(setsTable(sets));
         else say(`there are no partition sets${prefix === "" ? "" : " with this prefix"}`);
@@ -102,16 +107,38 @@ function locate(): Command {
   );
 }
 
+async function forgetBelow(context: Context, prefix: string): Promise<number> {
+  const { client, say } = context;
+  const sets = await setsBelow(client, prefix, true);
+  const unused = sets.filter(({ workers, count, unowned }) => workers === 0 && unowned === count);
+  if (unused.length < sets.length)
+    say(`keeping ${plural(sets.length - unused.length, "set")} in use`);
+  return removeAll(context, unused, {
+    remove: async ({ name }) => Number((await client.call("partition.forget", { name })).forgotten),
+    text: count => `forgot ${plural(count, "set")}`,
+  });
+}
+
+async function forgetOne(context: Context, name: string): Promise<number> {
+  const { client, json, print, printJson, say } = context;
+  const result = await client.call("partition.forget", { name });
+  if (json) printJson(result);
+  else if (result.forgotten) print(`forgot ${printable(name)}`);
+  else say(`there is no partition set ${printable(name)}`);
+  return result.forgotten ? EXIT.done : EXIT.negative;
+}
+
 function forget(): Command {
-  const command = clusterCommand("forget", "Remove a set that has no workers.").argument("<name>");
-  return action<CommonOptions>(command, ([name = ""], options) =>
-    withContext(options, async ({ client, json, print, printJson, say }) => {
-      const result = await client.call("partition.forget", { name });
-      if (json) printJson(result);
-      else if (result.forgotten) print(`forgot ${printable(name)}`);
-      else say(`there is no partition set ${printable(name)}`);
-      return result.forgotten ? EXIT.done : EXIT.negative;
-    }),
+  const command = clusterCommand("forget", "Remove a set that has no workers.")
+    .argument("<name>")
+    .option("--prefix", "all such sets whose names begin with NAME");
+  return action<CommonOptions & { readonly prefix?: boolean }>(
+    command,
+    async ([name = ""], options) => {
+      if (options.prefix !== true) return withContext(options, context => forgetOne(context, name));
+      if (name === "") return complain(EMPTY_PREFIX, options);
+      return withContext(options, context => forgetBelow(context, name));
+    },
   );
 }
 

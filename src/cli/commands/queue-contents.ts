@@ -1,12 +1,15 @@
 /** `queue groups|items|requeue|purge`. */
+
 import { type Command, InvalidArgumentError } from "commander";
-import type { QueueGroup, StoredItem } from "holdfast-client";
+import type { Client, QueueGroup, StoredItem } from "holdfast-client";
 import { formatDuration } from "holdfast-protocol";
 import { isoTime } from "../../cron/index.js";
+import { EMPTY_PREFIX, removeAll } from "../bulk.js";
 import { type CommonOptions, complain, withContext } from "../context.js";
 import { defaultAsker } from "../held/owner.js";
 import { EXIT } from "../output/exit-codes.js";
-import { printable, table } from "../output/table.js";
+import { printable, table, textOf } from "../output/table.js";
+import { allPages } from "../pages.js";
 import { action, clusterCommand, wholeNumber } from "../program.js";
 
 interface GroupOptions extends CommonOptions {
@@ -156,6 +159,19 @@ export function requeue(): Command {
   });
 }
 
+interface PurgeOptions extends ChoiceOptions {
+  readonly prefix?: boolean;
+}
+
+const queuesBelow = (client: Client, prefix: string): Promise<string[]> =>
+  allPages(
+    async place => {
+      const { queues, more } = await client.call("queue.list", { prefix, ...place });
+      return { items: queues.map(({ name }) => textOf(name)), more };
+    },
+    name => name,
+  );
+
 export function purge(): Command {
   const command = clusterCommand("purge", "Delete items.")
     .argument("<name>")
@@ -163,23 +179,33 @@ export function purge(): Command {
     .option("--dead", "all dead items")
     .option("--all", "all items, including claimed ones")
     .option("--group <name>", "limit --dead or --all to this group", groupName)
+    .option("--prefix", "apply --dead or --all to every queue whose name begins with NAME")
     .option("--reason <text>", "reason to record in the audit log");
-  return action<ChoiceOptions>(command, async ([name = "", ...words], options) => {
+  return action<PurgeOptions>(command, async ([name = "", ...words], options) => {
     const ids = idsOf(words);
     if (ids === null) return complain("item IDs must be positive integers", options);
+    if (options.prefix === true && name === "") return complain(EMPTY_PREFIX, options);
+    if (options.prefix === true && ids.length > 0)
+      return complain("use --prefix with either --dead or --all, and without item IDs", options);
     const choices = [ids.length > 0, options.dead === true, options.all === true];
     if (options.group !== undefined && (ids.length > 0 || !choices.includes(true)))
       return complain("use --group with either --dead or --all, and without item IDs", options);
     if (choices.filter(Boolean).length !== 1)
       return complain("specify exactly one of item IDs, --dead and --all", options);
-    return withContext(options, async ({ client, json, print, printJson }) => {
+    return withContext(options, async context => {
+      const { client } = context;
       const which = ids.length > 0 ? ids : options.dead === true ? "dead" : "all";
       const { reason: why } = options;
       const said = why === undefined ? {} : { by: defaultAsker(), why };
-      const purged = await client.queue(name).purge(which, { ...said, ...groupOf(options) });
-      if (json) printJson({ purged });
-      else print(`deleted ${purged}`);
-      return purged > 0 ? EXIT.done : EXIT.negative;
+      return removeAll(
+        context,
+        options.prefix === true ? await queuesBelow(client, name) : [name],
+        {
+          remove: queue => client.queue(queue).purge(which, { ...said, ...groupOf(options) }),
+          text: count => `deleted ${count}`,
+          field: "purged",
+        },
+      );
     });
   });
 }

@@ -53,7 +53,10 @@ export function tableRows(
   { columns = terminalColumns(), isWhole = false, paint = cell => cell }: TableOptions = {},
 ): string[] {
   const all = [head, ...rows].map(row => row.map(printable));
-  const wanted = head.map((_, at) => Math.max(...all.map(row => (row[at] ?? "").length)));
+  // A list can have more rows than a call can have arguments.
+  const wanted = head.map((_, at) =>
+    all.reduce((width, row) => Math.max(width, (row[at] ?? "").length), 0),
+  );
   const widths = widthsWithin(wanted, columns, isWhole);
   const last = widths.length - 1;
   return all.map((row, at) => {
