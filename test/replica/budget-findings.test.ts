@@ -71,6 +71,29 @@ describe("a full budget names its largest consumer, and the advice makes room:",
     ]);
   });
 
+  test("keys with a TTL, whose leases count with them", () => {
+    const w = new World();
+    w.until("kv.put", n => ({ key: `seen/${n}`, value: "", ttlMs: 600_000 }));
+    expect(w.budgets()).toMatchObject([
+      { cause: containing("seen/ (100 %)"), advice: containing("holdfast del seen/ --prefix") },
+    ]);
+  });
+
+  test("locks that have used up the reserve of a state full of keys", () => {
+    const w = new World();
+    w.until("kv.put", n => ({ key: `cache/${n}`, value: VALUE }));
+    const { lease } = w.do("lease.grant", { ttlMs: 600_000, owner: "leak" });
+    w.until("lock.acquire", n => ({ name: `order/${n}`, lease }));
+    expect(w.budgets()).toMatchObject([
+      {
+        cause: expect.stringMatching(
+          /The reserve is \d+ % full.* lock requests with the prefix order\//,
+        ),
+        advice: containing("holdfast lease revoke --owned-by"),
+      },
+    ]);
+  });
+
   test("a backlog", () => {
     const w = new World();
     expect(w.until("queue.push", () => ({ name: "mails", value: VALUE }))).toBe("QUEUE_FULL");

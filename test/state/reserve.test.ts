@@ -7,6 +7,7 @@ import {
   type CommandResult,
   ENTRY_FORMAT,
   type PushedItem,
+  requestKeyOf,
 } from "../../src/state/index.js";
 import { Driver, restored } from "./driver.js";
 
@@ -290,7 +291,28 @@ describe("in a state that keys have filled", () => {
       { deleted: 1 },
       { deleted: 1 },
     ]);
+    const { requestClients } = world.machine.counters();
     expect(codeOf(world.do({ kind: "lease.revoke", lease: LEASE }))).toBe("ok");
+    expect(world.machine.counters().requestClients).toBe(requestClients);
+  });
+
+  test("a client that never acknowledges its responses gets a small window", () => {
+    const world = new World().fill();
+    for (let number = 1; number <= 1_000; number++)
+      world.do(put("k"), { client: "00000000000000aa", number, low: 1 });
+    expect(world.size).toBeLessThan(LIMIT + RESERVE / 2 + 1_000);
+  });
+
+  test("a hand-over needs room for the waiters that it skips, but a release does not", () => {
+    const world = new World();
+    const name = "n".repeat(2_000);
+    const keys = [1, 2, 3].map(() => world.do(lock(name))).map(requestKeyOf);
+    world.fill().until(n => lock(`l${n}`));
+    const grant = { key: keys[0]! };
+    expect([
+      codeOf(world.do({ kind: "lock.handOver", grant, to: keys[2]! })),
+      codeOf(world.do({ kind: "lock.release", grant })),
+    ]).toEqual(["STATE_FULL", "ok"]);
   });
 
   test("a failed run can be retried, although there is no older run to drop", () => {

@@ -15,6 +15,11 @@ interface Texts {
   readonly advice?: (moment: Moment, name: string, consumer: Consumer) => string;
 }
 
+export const FORGET_JOBS =
+  "Remove jobs that are no longer needed with holdfast job forget, which also takes --prefix.";
+export const FEWER_RESPONSES =
+  "Share one client in each process, and send fewer requests with an Idempotency-Key. A response expires after 10 minutes.";
+
 const MAX_COMMAND = 200;
 
 /** Gives a complete command only for keys that seem to belong together, and that can be typed. */
@@ -38,7 +43,7 @@ const TEXTS: { readonly [Kind in ConsumerKind]: Texts } = {
   queue: {
     noun: "queue",
     advice: (moment, name) =>
-      `Start more workers, or delete items that are no longer needed with ${quotedCommand(moment, "queue", "purge", name, "--all")}, or with --dead.`,
+      `Start more workers, or delete items that are no longer needed with ${quotedCommand(moment, "queue", "purge", name, "--all")}, or with --dead.${name === "NAME" ? " Add --prefix for many queues." : ""}`,
   },
   "dedupe-keys": {
     noun: "queue",
@@ -59,7 +64,7 @@ const TEXTS: { readonly [Kind in ConsumerKind]: Texts } = {
   },
   job: {
     noun: "job",
-    advice: () => "Remove jobs that are no longer needed with holdfast job forget.",
+    advice: () => FORGET_JOBS,
   },
   partitions: { noun: "partition set" },
   lease: {
@@ -70,8 +75,7 @@ const TEXTS: { readonly [Kind in ConsumerKind]: Texts } = {
   },
   response: {
     noun: "response",
-    advice: () =>
-      "Share one client in each process, and send fewer requests with an Idempotency-Key. A response expires after 10 minutes.",
+    advice: () => FEWER_RESPONSES,
   },
   user: { noun: "user" },
   role: { noun: "role" },

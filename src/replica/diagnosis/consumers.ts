@@ -4,6 +4,8 @@ import {
   type BudgetName,
   budgetsOf,
   jobCharge,
+  type KvRecord,
+  type LeaseView,
   leaseCharge,
   type ReadonlyState,
   recordCharge,
@@ -112,17 +114,30 @@ const rowsOf = <Row>(
     );
   };
 
-const keys: Source = (state, found) => {
-  const stride = Math.max(1, Math.ceil(state().kv.size / MAX_KEYS));
-  return eachRow(
-    () => state().kv,
-    (key, record) => {
-      const bytes = stride * recordCharge(state(), record);
-      found.add(record.request === null ? "key" : "lock", key, bytes, stride);
-    },
-    next => state().kv.keyAt(state().kv.rank(next) + (stride - 1) * ROWS_A_STEP),
-  );
-};
+type Charge = (state: ReadonlyState, record: KvRecord) => number;
+
+/** Returns the lease that was created for this key, such as for its TTL. */
+function ownLease({ leases }: ReadonlyState, { key, lease }: KvRecord): LeaseView | null {
+  const found = lease === "" ? undefined : leases.get(lease);
+  return found?.belongsTo === key ? found : null;
+}
+
+const bytesWithLease: Charge = (state, record) =>
+  recordCharge(state, record) + leaseCharge(state, ownLease(state, record));
+
+const records =
+  (charge: Charge): Source =>
+  (state, found) => {
+    const stride = Math.max(1, Math.ceil(state().kv.size / MAX_KEYS));
+    return eachRow(
+      () => state().kv,
+      (key, record) => {
+        const kind = record.request === null ? "key" : "lock";
+        found.add(kind, key, stride * charge(state(), record), stride);
+      },
+      next => state().kv.keyAt(state().kv.rank(next) + (stride - 1) * ROWS_A_STEP),
+    );
+  };
 
 const queues: Source = (state, found) =>
   eachRow(
@@ -164,10 +179,12 @@ const byOwner = <Row>(
   function* (state, found) {
     const owners = new Map<string, { count: number; amount: number }>();
     const visit = (_: string, row: Row): void => {
+      const added = amountOf(state(), row);
+      if (added === 0) return;
       const given = ownerOf(state(), row);
       const owner = owners.has(given) || owners.size < MAX_OWNERS ? given : "";
       const { count = 0, amount = 0 } = owners.get(owner) ?? {};
-      owners.set(owner, { count: count + 1, amount: amount + amountOf(state(), row) });
+      owners.set(owner, { count: count + 1, amount: amount + added });
     };
     yield* eachRow(() => table(state()), visit);
     const others = { count: 0, amount: 0 };
@@ -178,12 +195,13 @@ const byOwner = <Row>(
     found.addWhole(kind, "", others.count, others.amount);
   };
 
-const leasesBy = (amountOf?: typeof leaseCharge): Source =>
+/** A lease that belongs to a key is counted with that key, because its user knows only the key. */
+const leasesBy = (amountOf: (state: ReadonlyState, lease: LeaseView) => number): Source =>
   byOwner(
     "lease",
     ({ leases }) => leases,
     (_, { owner }) => owner,
-    amountOf,
+    (state, lease) => (state.kv.has(lease.belongsTo) ? 0 : amountOf(state, lease)),
   );
 
 const responses: Source = function* (state, found) {
@@ -209,7 +227,7 @@ const declarations: Source = (state, found) => {
 
 const SOURCES: { readonly [Name in BudgetName]: readonly Source[] } = {
   state: [
-    keys,
+    records(bytesWithLease),
     queues,
     sequenceKeys,
     sequences,
@@ -218,8 +236,11 @@ const SOURCES: { readonly [Name in BudgetName]: readonly Source[] } = {
     leasesBy(leaseCharge),
     responses,
   ],
-  // The finding about the state covers the reserve.
-  reserve: [],
+  reserve: [
+    records((state, record) => (record.request === null ? 0 : bytesWithLease(state, record))),
+    leasesBy(leaseCharge),
+    responses,
+  ],
   queues: [queues],
   "sequence-keys": [sequenceKeys],
   jobs: [definedJobs, otherJobs],
@@ -234,7 +255,7 @@ const SOURCES: { readonly [Name in BudgetName]: readonly Source[] } = {
       (_state, _name, { count }) => count,
     ),
   ],
-  leases: [leasesBy()],
+  leases: [records((state, record) => Number(ownLease(state, record) !== null)), leasesBy(() => 1)],
   "job-definitions": [rowsOf("job", ({ jobs }) => jobs.defined)],
   users: [rowsOf("user", ({ access }) => access.users)],
   roles: [rowsOf("role", ({ access }) => access.roles)],

@@ -1,6 +1,12 @@
 /** Findings about the budgets that all programs share. */
-import { type Budget, type BudgetName, budgetsOf, type ReadonlyState } from "../../state/index.js";
-import { consumerAdvice, consumerText, isNamed } from "./consumer-texts.js";
+import type { Budget, BudgetName, ReadonlyState } from "../../state/index.js";
+import {
+  consumerAdvice,
+  consumerText,
+  FEWER_RESPONSES,
+  FORGET_JOBS,
+  isNamed,
+} from "./consumer-texts.js";
 import { type Consumer, type Consumers, nearlyFullBudgets } from "./consumers.js";
 import { type Finding, type FindingCode, type Moment, type Sees, stated } from "./finding.js";
 
@@ -30,11 +36,10 @@ const counted = (code: FindingCode, things: string, advice: string): Described =
   advice,
 });
 
-const FORGET_JOBS = "Remove jobs that are no longer needed with holdfast job forget.";
-const FORGET_SETS = "Remove sets that are no longer needed with holdfast partitions forget.";
+const FORGET_SETS =
+  "Remove sets that are no longer needed with holdfast partitions forget, which also takes --prefix.";
 
-/** The finding about the state also covers the reserve. */
-const BUDGETS: { readonly [Name in Exclude<BudgetName, "reserve">]: Described } = {
+const BUDGETS: { readonly [Name in BudgetName]: Described } = {
   state: {
     code: "state-full",
     uses: percent => `The state uses ${percent} % of its size limit.`,
@@ -43,10 +48,18 @@ const BUDGETS: { readonly [Name in Exclude<BudgetName, "reserve">]: Described } 
     isBytes: true,
     stopsWork: true,
   },
+  reserve: {
+    code: "state-full",
+    uses: percent => `The reserve is ${Math.min(100, percent)} % full.`,
+    stops: "new locks, leases, runs and claims fail too",
+    advice: "Release locks, or revoke leases with holdfast lease revoke.",
+    isBytes: true,
+    stopsWork: true,
+  },
   queues: {
     code: "queue-share-full",
     uses: percent => `The work queues use ${percent} % of their share of the state.`,
-    stops: "pushes fail with QUEUE_FULL, except to nearly empty queues",
+    stops: "pushes fail with QUEUE_FULL, and nearly empty queues get only a little more room",
     advice: "Process or delete items.",
     isBytes: true,
     stopsWork: true,
@@ -54,7 +67,7 @@ const BUDGETS: { readonly [Name in Exclude<BudgetName, "reserve">]: Described } 
   "sequence-keys": {
     code: "state-full",
     uses: percent => `The keys of sequences use ${percent} % of their share of the state.`,
-    stops: "new keys fail with STATE_FULL, except in sequences that have few keys",
+    stops: "new keys fail with STATE_FULL, and sequences with few keys get only a little more room",
     advice: "Delete the keys of a sequence with holdfast sequence drop-keys.",
     isBytes: true,
     stopsWork: true,
@@ -71,8 +84,7 @@ const BUDGETS: { readonly [Name in Exclude<BudgetName, "reserve">]: Described } 
     code: "responses-full",
     uses: percent => `The responses that are stored for retries use ${percent} % of their space.`,
     stops: "writes from new clients or with an Idempotency-Key must wait",
-    advice:
-      "Share one client in each process, and send fewer requests with an Idempotency-Key. A response expires after 10 minutes.",
+    advice: FEWER_RESPONSES,
     isBytes: true,
   },
   "wait-graph": {
@@ -122,8 +134,8 @@ export interface BudgetSources {
  * code. Names only the consumers that `sees` accepts.
  */
 export function stateFindings(sources: BudgetSources, sees: Sees = () => false): Finding[] {
-  const reports = nearlyFullBudgets(sources.state).flatMap(([name, budget]) =>
-    name === "reserve" ? [] : [reportOf(sources, sees, name, budget)],
+  const reports = nearlyFullBudgets(sources.state).map(([name, budget]) =>
+    reportOf(sources, sees, name, budget),
   );
   return [...new Set(reports.map(({ code }) => code))].map(code => {
     const same = reports.filter(one => one.code === code);
@@ -145,14 +157,14 @@ export function stateFindings(sources: BudgetSources, sees: Sees = () => false):
 function reportOf(
   { moment, state, consumers }: BudgetSources,
   sees: Sees,
-  name: keyof typeof BUDGETS,
+  name: BudgetName,
   budget: Budget,
 ) {
   const { code, uses, stops, advice, isBytes, stopsWork } = BUDGETS[name];
   const percent = percentOf(budget);
   const all = consumers?.get(name) ?? [];
   const shown = all.slice(0, MAX_NAMED).map(one => (isNamed(one, sees) ? one : unnamed(one)));
-  // The queues' share may be measured without the surcharges that the consumers include.
+  // The consumers of the reserve, or of the queues' share with their surcharges, may exceed it.
   const total = Math.max(budget.used, sum(all));
   const parts = shown.map(
     one => `${consumerText(moment, one)} (${Math.round((100 * one.amount) / total)} %)`,
@@ -162,7 +174,7 @@ function reportOf(
     uses(percent, budget),
     ...(parts.length === 0 ? [] : [largestText(parts)]),
     `At the limit, ${stops}.`,
-    ...(name === "state" ? [reserveText(state)] : []),
+    ...(name === "state" ? [state.entryFormat < 8 ? NO_RESERVE : RESERVE] : []),
   ];
   const isHidden = largest !== undefined && largest.name !== all[0]?.name;
   const specific = largest && consumerAdvice(moment, largest);
@@ -180,15 +192,9 @@ const largestText = (parts: readonly string[]): string =>
     ? `The largest consumer is ${parts[0]}.`
     : `The largest consumers are ${parts.slice(0, -1).join(", ")} and ${parts.at(-1)}.`;
 
+const RESERVE = "Locks, leases, jobs and logins then use a reserve.";
+const NO_RESERVE = "New locks fail too, until every member is upgraded.";
 const ASK_ADMINISTRATOR = "An administrator sees all names in holdfast why.";
 
 const unnamed = (one: Consumer): Consumer => ({ ...one, name: "" });
 const sum = (all: readonly Consumer[]): number => all.reduce((to, { amount }) => to + amount, 0);
-
-function reserveText(state: ReadonlyState): string {
-  if (state.entryFormat < 8) return "New locks fail too, until every member is upgraded.";
-  const percent = Math.min(100, percentOf(budgetsOf(state).reserve));
-  return percent >= FULL_PERCENT
-    ? "The reserve for locks, leases and logins is used up too."
-    : `Locks, leases, jobs and logins then use a reserve, which is ${percent} % full.`;
-}
