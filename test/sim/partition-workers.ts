@@ -90,9 +90,8 @@ function imbalance({ cluster, name }: SimClient, running: ReadonlySet<number>): 
   if (workers.length > 0 && (total !== SET.count || Math.max(...sizes) - Math.min(...sizes) > 1))
     return `the shares are uneven or incomplete (${sizes})`;
   // Other workloads can fill a small state or table for good, so that no worker can acquire a lock.
-  const { maxStateBytes, maxRequestClients } = cluster.drawn;
-  if (maxStateBytes < PLAIN.maxStateBytes || maxRequestClients < PLAIN.maxRequestClients)
-    return null;
+  const limits = ["maxStateBytes", "maxRequestClients", "maxLeases"] as const;
+  if (limits.some(limit => cluster.drawn[limit] < PLAIN[limit])) return null;
   const behind = all.find(({ assigned, held }) => `${assigned}` !== `${held}`);
   if (behind !== undefined) return `a worker does not hold its share (${JSON.stringify(behind)})`;
   const indexes = `${[...running].sort((a, b) => a - b)}`;

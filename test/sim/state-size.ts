@@ -32,7 +32,7 @@ const alwaysSucceeds = (command: Command): boolean =>
 export class StateSize {
   readonly #machine: StateMachine;
   readonly #fail: (what: string) => never;
-  #last = { contentBytes: 0, totalBytes: 0, rows: 0, tableBytes: 0 };
+  #last = { contentBytes: 0, totalBytes: 0, rows: 0, tableBytes: 0, entryFormat: 0 };
 
   constructor(machine: StateMachine, fail: (what: string) => never) {
     this.#machine = machine;
@@ -44,15 +44,17 @@ export class StateSize {
     const { stateBytes: totalBytes, requestClients, idempotencyKeys } = this.#machine.counters();
     const contentBytes = totalBytes - responsesCharge(state);
     const rows = requestClients + idempotencyKeys;
-    return { contentBytes, totalBytes, rows, tableBytes: state.dedup.bytes };
+    const { entryFormat } = state;
+    return { contentBytes, totalBytes, rows, tableBytes: state.dedup.bytes, entryFormat };
   }
 
   answered(command: Command | null, result: CommandResult, again: boolean): void {
     const before = this.#last;
     const now = this.#measure();
     this.#last = now;
-    const { entryFormat, limits, admittedBytes } = this.#machine.possiblyHalfApplied;
-    if (command === null || again || entryFormat < 8) return;
+    // The first entry of format 8 changes how the existing objects are counted.
+    if (command === null || again || before.entryFormat < 8) return;
+    const { limits, admittedBytes } = this.#machine.possiblyHalfApplied;
     const limit = limits.maxStateBytes;
     const start = Math.max(limit, admittedBytes);
     const hasGrown = now.contentBytes > before.contentBytes;

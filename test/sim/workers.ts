@@ -50,10 +50,12 @@ export async function pushAndWork(
   const queue = me.client.queue<string>(NAME);
   if (!(await isConfigured(me, work, NAME))) return;
   const end = new AbortController();
+  // A push that is still on its way needs a worker too.
+  let isProducing = true;
   const stop = endWhen(
     me,
     work,
-    () => truth.items.left === 0,
+    () => !isProducing && truth.items.left === 0,
     () => end.abort(),
   );
   const working = supervised(
@@ -112,6 +114,7 @@ export async function pushAndWork(
     do await me.sleep(me.random.below(isIdle ? 1_000 : 150));
     while (isIdle && truth.items.left > 0 && !work.isOver());
   }
+  isProducing = false;
   await untilNoItemIsLeft(me, end);
   try {
     await working;
