@@ -14,7 +14,7 @@ import { sometimes } from "./coverage.js";
 
 const RESERVE = 1 / 16;
 const FOR_COORDINATION = 7 / 8;
-/** No lock request or claim of the workloads is larger. */
+/** No claim of the workloads, and no lock request for one name, is larger. */
 const LARGEST_REQUEST_BYTES = 5_000;
 /** Smaller tables of responses always get a new row. */
 const SMALL_TABLES_BYTES = 4_096;
@@ -73,7 +73,8 @@ export class StateSize {
     const { budget } = result.details;
     const freeBytes = start * (1 + RESERVE * FOR_COORDINATION) - now.totalBytes;
     const isForSize = budget === "state" || budget === "reserve";
-    if (isCoordination(command) && isForSize && freeBytes > LARGEST_REQUEST_BYTES)
+    const names = command.kind === "lock.acquire" ? (command.names?.length ?? 1) : 1;
+    if (isCoordination(command) && isForSize && freeBytes > names * LARGEST_REQUEST_BYTES)
       this.#fail(`${command.kind} was rejected, although the reserve has ${freeBytes} bytes left`);
   }
 

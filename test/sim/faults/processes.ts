@@ -181,7 +181,8 @@ function arm(context: FaultContext, node: SimNode, mostSteps: number, struck: ()
 /** Restarts the node with other limits, as an operator or a new version may choose them. */
 const otherLimits: Fault = context => {
   const node = context.node();
-  if (!node.isUp || node.stopping) return false;
+  // Small limits would block a slow cluster: see slow.ts.
+  if (!node.isUp || node.stopping || context.cluster.truth.isSlow) return false;
   context.note(`other limits for ${node.name}`);
   const random = randomStream(context.random.below(2 ** 32), "limits");
   node.limits = nodeLimitsOf({ ...context.cluster.drawn, ...drawNode(random) });
