@@ -51,7 +51,11 @@ export class RunsOfJobs {
 
   answered(command: Command | null, result: CommandResult, again: boolean): void {
     if (again) return;
-    if (result.kind === "slotFinished") this.#over.set(runOf(result), result.outcome);
+    if (result.kind === "slotFinished") {
+      // A claim whose work never started leaves the run open.
+      if (result.outcome === "unused") this.#over.delete(runOf(result));
+      else this.#over.set(runOf(result), result.outcome);
+    }
     if (command?.kind !== "slot.claim" || result.kind !== "refused") return;
     const run = runOf(command);
     if (result.code === "SLOT_CLOSED" && !this.#over.has(run) && result.details.floor === undefined)
