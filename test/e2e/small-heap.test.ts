@@ -41,11 +41,19 @@ test("the limit on the state follows what the state takes of the heap", async ()
   // Many short labels need about twice the heap that they count.
   const clients = cluster.endpoints.map(one => connect(one, { timeoutMs: 60_000, quiet: true }));
   const leases: string[] = [];
+  // The limit may fall before all leases are granted, depending on when V8 collects.
+  let isFull = false;
   const grant = async (client: Client): Promise<void> => {
     const labels = Object.fromEntries([..."abcdefghijklmnop"].map(name => [name, nextValue()]));
-    leases.push((await client.call("lease.grant", { ttlMs: 3_600_000, labels })).lease);
+    try {
+      leases.push((await client.call("lease.grant", { ttlMs: 3_600_000, labels })).lease);
+    } catch (error) {
+      expect(error).toMatchObject({ code: "STATE_FULL" });
+      isFull = true;
+    }
   };
-  while (leases.length < LEASES)
+  expect(await post("kv/put", { key: "same", value: VALUE })).toBe("ok");
+  while (leases.length < LEASES && !isFull)
     await Promise.all(clients.flatMap(client => Array.from({ length: 100 }, () => grant(client))));
   // Overwriting a key adds nothing to the state, and makes V8 collect.
   await cluster.until("a lower limit", async () => {
