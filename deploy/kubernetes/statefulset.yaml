@@ -32,7 +32,7 @@ metadata:
   name: holdfast
   labels: { app.kubernetes.io/name: holdfast }
   # The chart compares this value to find out whether an upgrade restarts the pods.
-  annotations: { holdfast/rollout-checksum: "9bc4e9c8767754ff" }
+  annotations: { holdfast/rollout-checksum: "50677355fab5d2fc" }
 spec:
   serviceName: holdfast-nodes
   # Changing the number of replicas also requires `holdfast member add` or `member remove`.
