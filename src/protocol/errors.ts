@@ -155,9 +155,9 @@ export const ERRORS = {
   NO_SUCH_ITEM: refused(404, "None of the specified items exists in the required state.", "name"),
   SEQUENCE_MISMATCH: refused(
     409,
-    "The number conflicts with the sequence's next number. A sequence can only be moved " +
-      "forward, and deleting it requires its exact next number.",
-    "name, nextNumber",
+    "The number conflicts with the sequence's next number. A sequence cannot be moved back " +
+      "past a number that it has issued, and deleting it requires its exact next number.",
+    "name, nextNumber, lowestNumber?",
   ),
   NO_SUCH_GRANT: refused(
     404,
@@ -168,8 +168,9 @@ export const ERRORS = {
   LEASE_ENDED: refused(
     410,
     "The lease has expired or was revoked, or it was a private lease that ended with its key, " +
-      "lock request or claim. In a transaction, an earlier step may be about to end the lease.",
-    "lease?, reason",
+      "lock request or claim. In a transaction, an earlier step may be about to end the lease. " +
+      "If `isRestored` is set, the lease is from before a restore and cannot be renewed.",
+    "lease?, reason, isRestored?",
   ),
   LEASE_EXISTS: refused(409, "A lease with this ID already exists.", "lease"),
   NO_SUCH_LEASE: refused(
@@ -259,8 +260,9 @@ export const ERRORS = {
     "The node cannot serve the request now. For example, the node is starting, there is no " +
       "leader, the leader or the requested `member` did not respond in time, or the operation " +
       "requires all members to be upgraded. If `quietForMs` is set, the cluster was restored " +
-      "from a backup and is not granting locks yet.",
-    "leader?, member?, quietForMs?, isStarting?",
+      "and is not granting locks or issuing numbers yet. If `isHeld` is set, the sequence " +
+      "`name` must be set after a restore.",
+    "leader?, member?, quietForMs?, isStarting?, name?, isHeld?",
   ),
   NO_QUORUM: refusedNow(503, "The node is the leader, but has lost contact with a majority."),
   OVERLOADED: refusedNow(503, "The node is overloaded.", "limit?"),

@@ -192,6 +192,8 @@ export const OPERATION_TABLE = {
   "cluster.remove":     write("once",     "prompt",   "local",   "cheap",     "synced", "audit", "normal"),
   "cluster.update":     write("once",     "prompt",   "local",   "cheap",     "synced", "audit", "normal"),
   "cluster.transfer":   write("once",     "prompt",   "local",   "cheap",     "synced", "audit", "normal"),
+  "recovery.get":        read("get",      "prompt",   "quorum",  "cheap",     "user",   "quiet", "normal"),
+  "recovery.update":    write("dedup",    "prompt",   "quorum",  "cheap",     "user",   "audit", "normal"),
   "auth.status":         read("get",      "prompt",   "quorum",  "cheap",     "user",   "quiet", "normal"),
   "auth.whoami":         read("get",      "prompt",   "quorum",  "cheap",     "open",   "quiet", "normal"),
   "auth.login":         write("once",     "prompt",   "quorum",  "hash",      "open",   "audit", "normal"),

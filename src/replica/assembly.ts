@@ -7,7 +7,7 @@
 import { Writer } from "../base/codec.js";
 import type { NodeId, Term } from "../base/ids.js";
 import type { LogFailure, ReplicatedLog } from "../log/port/index.js";
-import { claimableItems, EntryBuilder, StateMachine } from "../state/index.js";
+import { claimableItems, EntryBuilder, isRestoredLease, StateMachine } from "../state/index.js";
 import { Audit } from "./access/audit.js";
 import { Identification } from "./access/identification.js";
 import { Rechecks } from "./access/rechecks.js";
@@ -211,7 +211,10 @@ function heldCopies(
 
 const localLeases = (log: ReplicatedLog, core: () => ReplicaCore): LocalLeases => ({
   barrier: done => log.barrier(done),
-  lives: lease => core().machine.state.leases.has(lease),
+  lives: lease => {
+    const { state } = core().machine;
+    return state.leases.has(lease) && !isRestoredLease(state, lease);
+  },
 });
 
 /** Returns a getter, because the log knows this node's id only after the log has started. */

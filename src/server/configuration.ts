@@ -89,6 +89,8 @@ export interface Configuration {
    * longest TTL of any lease that holds a lock or a queue item.
    */
   readonly quietMs: number | null;
+  /** Whether `--force-new-cluster` holds every sequence until it has been set. */
+  readonly holdsSequences?: boolean;
   /** The IDs of log commands to skip, as printed by the member that crashed on them. */
   readonly skipCommands?: readonly string[];
   /** A file name, `-` for standard output, or null for no audit log. */
@@ -467,6 +469,7 @@ export function configurationFrom(
     logLevel: logLevelOf(flags),
     forceNewCluster: isOn("force-new-cluster", flags.forceNewCluster),
     quietMs: duration("quiet-time", flags.quietTime),
+    holdsSequences: isOn("hold-sequences", flags.holdSequences),
     skipCommands: skipCommands(flags),
     auditLog: flags.auditLog ?? null,
     supervised: flags.supervised === true,

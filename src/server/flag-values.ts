@@ -54,6 +54,7 @@ export interface Flags {
   readonly preferredLeader?: boolean | string;
   readonly insecure?: boolean | string;
   readonly forceNewCluster?: boolean | string;
+  readonly holdSequences?: boolean | string;
   /** The flags that only etcd has, by name. See etcd-flags.ts. */
   readonly ofEtcd?: Readonly<Record<string, string>>;
   /**

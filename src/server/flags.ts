@@ -184,6 +184,10 @@ const SWITCHES: readonly (readonly [flag: string, says: string])[] = [
     "continue as a cluster of one with this member's data after the quorum is permanently " +
       "lost; applies to one start only",
   ],
+  [
+    "hold-sequences",
+    "with --force-new-cluster: each sequence issues numbers only once it has been set",
+  ],
 ];
 
 export function environmentName(flag: string): string {

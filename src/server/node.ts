@@ -143,8 +143,13 @@ function makeLog(
   logger: NodeLogger,
   observeSync: ObserveSync,
 ) {
-  const { dataDirectory, initialClusterState, quietMs } = configuration;
+  const { dataDirectory, initialClusterState, quietMs, holdsSequences = false } = configuration;
   const isForced = isForcedNow(dataDirectory, configuration.forceNewCluster, logger);
+  if (holdsSequences && !configuration.forceNewCluster)
+    logger.warn(
+      "--hold-sequences is ignored without --force-new-cluster; for a backup, pass it to " +
+        "holdfast backup restore",
+    );
   const limits = withTiming(DEFAULT_LOG_LIMITS, configuration.timing ?? DEFAULT_ELECTION_TIMING);
   return createEmbeddedLog({
     disk: timedDisk(nodeDisk, nodeClock, observeSync),
@@ -161,7 +166,7 @@ function makeLog(
     initialCluster: configuration.initialCluster,
     initialState: initialClusterState,
     token: configuration.token,
-    forceNewCluster: isForced ? restoreEntry({ quietMs }) : null,
+    forceNewCluster: isForced ? restoreEntry({ quietMs, holdsSequences, isForced }) : null,
     limits:
       configuration.blockingWrites === true
         ? { ...limits, storage: BLOCKING_STORAGE_LIMITS }

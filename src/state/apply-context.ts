@@ -18,6 +18,8 @@ export class ApplyContext {
    */
   format = 0;
   out: MachineOutput = SILENT;
+  /** The wall-clock time of the preceding entry. */
+  previousWallMs = 0;
   /** The user who sent the current command. */
   user = NOBODY.user;
   /**

@@ -39,6 +39,7 @@ import type { StateView } from "./snapshot/stream.js";
 import { SnapshotStream } from "./snapshot/stream.js";
 import { type InSteps, inSteps, type Steps } from "./steps.js";
 import { performJump } from "./system/jump.js";
+import { listIfHeld } from "./work-queue/restored-sequences.js";
 
 const MAX_CLUSTER_TIME_MS = 2 ** 52;
 
@@ -226,6 +227,7 @@ export class StateMachine {
     // reaches the cap.
     const timeMs = Math.min(clusterTimeMs, MAX_CLUSTER_TIME_MS);
     if (timeMs > state.clusterTimeMs) state.clusterTimeMs = timeMs;
+    state.applying.previousWallMs = state.wallTimeMs;
     state.wallTimeMs = wallTimeMs;
   }
 
@@ -287,6 +289,7 @@ export class StateMachine {
   }
 
   #finished(result: CommandResult, caller: Caller | null): CommandResult {
+    if (result.kind === "refused") listIfHeld(this.#state, result);
     trimAfterCommand(this.#state, this.#recordsBefore, this.#unusedBefore);
     return caller === null ? result : withoutHiddenLocks(this.#state, caller, result);
   }

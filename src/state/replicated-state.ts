@@ -38,6 +38,7 @@ import { Slots } from "./slot/slots.js";
 import { SnapshotQueue } from "./snapshot-queue.js";
 import type { PendingJump } from "./system/jump.js";
 import { QuietTime } from "./system/quiet-time.js";
+import type { Restore } from "./system/recovery.js";
 import { NEVER, Timestamp } from "./timestamp.js";
 import { History } from "./watch/history.js";
 import { SequenceKeys } from "./work-queue/sequence-keys.js";
@@ -73,6 +74,8 @@ export class ReplicatedState {
   readonly quietTime = new QuietTime();
   /** Set from a restore until the next entry. */
   pendingJump: PendingJump | null = null;
+  /** The last restore since format 8, if there was one. */
+  restore: Restore | null = null;
   readonly workQueues = new WorkQueues();
   readonly sequenceKeys = new SequenceKeys();
   readonly access = new Access();

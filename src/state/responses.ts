@@ -11,7 +11,7 @@ import { type CommandResult, requestKeyOf } from "./command/result.js";
 import { foundNothing } from "./dedup/purpose.js";
 import { isProvisional } from "./dedup/retention.js";
 import { isActiveRequest } from "./kv/record.js";
-import { requestStatus } from "./lock/grant-status.js";
+import { confirmedRequest } from "./lease/restored.js";
 import { requestIdOf } from "./output.js";
 import type { ReplicatedState } from "./replicated-state.js";
 import { claimedItems } from "./work-queue/read.js";
@@ -67,10 +67,16 @@ export class Responses {
   answer(command: Command, executed: CommandResult): void {
     const { client, originBoot, originNumber } = this.#entry;
     let result = executed;
-    if (this.#isProvisional && foundNothing(command, executed)) result = this.#withoutRow();
+    if (executed.kind === "refused" && executed.code === "UNAVAILABLE") this.#keepNothing();
+    else if (this.#isProvisional && foundNothing(command, executed)) result = this.#withoutRow();
     else if (client !== "") result = this.#keepByNumber(command, executed);
     else if (this.#givenKey !== "") result = this.#keepByKey(command, executed);
     this.#state.applying.out.answer(originBoot, originNumber, result);
+  }
+
+  /** Clients retry `UNAVAILABLE` under the same identity, so a stored refusal would be final. */
+  #keepNothing(): void {
+    if (this.#isProvisional && this.#entry.client !== "") this.#state.dedup.dropNewWindow();
   }
 
   /** A command that has changed nothing can be reported as not executed, and may be retried. */
@@ -109,7 +115,7 @@ export class Responses {
   /** Refreshes a stored result. A retried acquire receives the current status of its request. */
   presentResult(first: CommandResult): CommandResult {
     const key = requestKeyOf(first);
-    return key === "" ? first : requestStatus(this.#state, key);
+    return key === "" ? first : confirmedRequest(this.#state, key);
   }
 }
 

@@ -295,6 +295,11 @@ export const EXAMPLES: { readonly [Name in OperationName]: Examples } = {
     [{ name: "s" }, { name: "s", by: "ana", why: "tests" }],
     [{}, { name: "" }],
   ],
+  "recovery.get": [[{}], [{ name: "a" }]],
+  "recovery.update": [
+    [{ quietMs: 0 }, { releaseSequences: true, by: "ana", why: "all are set" }],
+    [{ quietMs: -1 }, { releaseSequences: "yes" }],
+  ],
   "election.list": [[{}, { prefix: "a", after: "b", limit: 5 }], [{ limit: 0 }]],
   "client.list": [
     [{}, { name: "a", search: "b", after: "6a1f", limit: 5 }],

@@ -145,6 +145,7 @@ const DENIED: Partial<Record<OperationName, Attempts>> = {
   "diagnosis.expect": () => [{ kind: "lock", name: LOCK, permanent: true }],
   "diagnosis.mute": () => [{ kind: "lock", name: LOCK, forMs: 60_000, why: "x" }],
   "diagnosis.unmute": () => [{ kind: "lock", name: LOCK }],
+  "recovery.update": () => [{ quietMs: 0, releaseSequences: true }],
   "auth.configure": () => [{ mode: "off" }],
   "user.remove": () => [{ user: "ana" }],
   "user.password": () => [{ user: "ana", password: "a new password" }],

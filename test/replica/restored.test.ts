@@ -38,7 +38,7 @@ test("starting a worker is not advised while nothing is granted", () => {
     s.loop.advance(30_000);
     return s.result(client.call("diagnosis.list", {})).findings.map(({ code }) => code);
   };
-  expect(codes()).toEqual([]);
+  expect(codes()).toEqual(["cluster-restored"]);
   codes();
-  expect(codes()).toEqual(["no-worker"]);
+  expect(codes()).toEqual(["cluster-restored", "no-worker"]);
 });

@@ -82,14 +82,13 @@ test("an outdated plan takes effect only for current workers and partitions", ()
   expect(d.shares()).toEqual({ a: [0, 2], b: [1, 3] });
 });
 
-test("workers survive a snapshot and a restore, and leave all sets when their lease ends", () => {
+test("workers survive a snapshot, and leave all sets when their lease ends", () => {
   const d = new Sets();
   d.join("ab", 4, "p");
   d.join("b", 4, "pa");
   d.join("ab", 4, "pa");
   d.assign({ ab: [2] });
   d.machine = restored(d.machine, 50);
-  d.do({ kind: "system.restore", quietMs: 0, keepsSequences: false });
   expect(d.shares()).toEqual({ ab: [2] });
   d.do({ kind: "lease.revoke", lease: "ab" });
   expect([d.shares(), d.shares("pa")]).toEqual([{}, { b: [] }]);

@@ -27,20 +27,21 @@ const acquire = (name: string, lease: string, wait = true): Command => ({
 const claim: Command = { kind: "queue.claim", name: "q", lease: "1", limit: 1, asksAgain: false };
 const code = (result: CommandResult) => (result.kind === "refused" ? result.code : result.kind);
 
-function withLeases(...ids: string[]): Driver {
-  const driver = new Driver();
+function grant(driver: Driver, ...ids: string[]): Driver {
   for (const lease of ids) driver.do({ kind: "lease.grant", lease, ttlMs: 5_000 });
   return driver;
 }
 
+const withLeases = (...ids: string[]): Driver => grant(new Driver(), ...ids);
+
 describe("after a restore", () => {
   test("tokens, claims and sequences are greater than any that the old cluster can have given", () => {
-    const driver = withLeases("1");
-    const before = driver.do(acquire("a", "1"));
+    const driver = withLeases("2");
+    const before = driver.do(acquire("a", "2"));
     driver.do({ kind: "sequence.next", name: "s", count: 3 });
     driver.do({ kind: "queue.push", name: "q", items: [{ value: "v" }] });
     driver.do(restore());
-    const after = driver.do(acquire("b", "1"));
+    const after = grant(driver, "1").do(acquire("b", "1"));
     if (before.kind !== "granted" || after.kind !== "granted") throw new Error("both are free");
     expect(after.grant.token - before.grant.token).toBeGreaterThanOrEqual(REVISIONS_SKIPPED);
     const claimed = driver.do(claim);
@@ -129,11 +130,12 @@ describe("after a restore", () => {
 describe("in the quiet time", () => {
   const QUIET_MS = 10_000;
 
-  test("holders keep what they have, and nobody gets more until it is over", () => {
-    const driver = withLeases("1", "2", "3");
+  test("nothing is granted until it is over, not even the lock of a holder that has expired", () => {
+    const driver = withLeases("1", "2");
     driver.do(acquire("held", "1"));
     driver.do(acquire("held", "2"));
     driver.do(restore(QUIET_MS));
+    grant(driver, "3");
     expect(code(driver.do(acquire("free", "3")))).toBe("waiting");
     expect(driver.do(acquire("other", "3", false))).toMatchObject({
       code: "LOCK_HELD",
@@ -156,9 +158,10 @@ describe("in the quiet time", () => {
   });
 
   test("items are claimed by nobody", () => {
-    const driver = withLeases("1");
+    const driver = new Driver();
     driver.do({ kind: "queue.push", name: "q", items: [{ value: "v" }] });
     driver.do(restore(QUIET_MS));
+    grant(driver, "1");
     expect(driver.do(claim)).toMatchObject({ count: 0 });
     expect(claimableItems(driver.machine.state, "q")).toBe(0);
     driver.nowMs = QUIET_MS;
@@ -168,8 +171,9 @@ describe("in the quiet time", () => {
   });
 
   test("many queues are settled over several entries, also by a member that joins meanwhile", () => {
-    const driver = withLeases("1");
+    const driver = new Driver();
     driver.do(restore(QUIET_MS));
+    grant(driver, "1");
     const LOCKS = 5_000;
     for (let i = 0; i < LOCKS; i++) driver.do(acquire(`l${i}`, "1"));
     driver.nowMs = QUIET_MS;
@@ -202,7 +206,7 @@ test("the quiet time can cover the longest lease that holds a lock or an item", 
   expect(quietFor(work)).toBe(300_000);
 });
 
-test("an operator can shorten a quiet time, and a further copy keeps it", () => {
+test("a further restore keeps the quiet time unless it names another", () => {
   const driver = new Driver();
   driver.do(restore(300_000));
   driver.do({ ...restore(60_000), coversLeases: true } as Command);

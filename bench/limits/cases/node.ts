@@ -15,7 +15,9 @@ const peerUrls = [
 ];
 const MAY_FAIL = { mayFail: true } as const;
 
-export const NODE_CASES: Cases<"diagnosis" | "client" | "live" | "activity" | "cluster"> = {
+export const NODE_CASES: Cases<
+  "diagnosis" | "client" | "live" | "activity" | "cluster" | "recovery"
+> = {
   "diagnosis.list": [
     inState("locks", "most locks", () => ({ limit: 1_000 })),
     inState("names", "most queues", () => ({ limit: 1_000 })),
@@ -81,5 +83,7 @@ export const NODE_CASES: Cases<"diagnosis" | "client" | "live" | "activity" | "c
   "cluster.promote": [inState("small", "unknown member", () => ({ member: TEXT }), MAY_FAIL)],
   "cluster.remove": [inState("small", "unknown member", () => ({ member: TEXT }), MAY_FAIL)],
   "cluster.update": [inState("small", "most URLs", () => ({ member: TEXT, peerUrls }), MAY_FAIL)],
+  "recovery.get": [inState("small", "no restore", () => ({}))],
+  "recovery.update": [inState("small", "no restore", () => ({ quietMs: 0, by: TEXT }))],
   "cluster.transfer": [inState("small", "unknown member", () => ({ to: TEXT }), MAY_FAIL)],
 };

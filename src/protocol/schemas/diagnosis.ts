@@ -13,6 +13,7 @@ import {
   Token,
   text,
 } from "./fields.js";
+import { Restore } from "./recovery.js";
 
 /** A lock's name for display. Only the fields in `BYTE_FIELDS` can carry arbitrary bytes. */
 const lockName = (description: string) =>
@@ -69,6 +70,8 @@ const Code = Type.Union(
     Type.Literal("host-lost"),
     Type.Literal("workers-differ"),
     Type.Literal("job-paused"),
+    Type.Literal("cluster-restored"),
+    Type.Literal("sequences-held"),
   ],
   { description: "The kind of finding. See docs/reference/findings.md." },
 );
@@ -220,6 +223,7 @@ export const DiagnosisListResult = record({
     ),
   ),
   quietForMs: Type.Optional(count("After a restore, the time until the cluster grants locks.")),
+  restore: Type.Optional(Restore),
   lastKnown: Type.Optional(LastKnown),
 });
 

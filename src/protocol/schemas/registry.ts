@@ -17,6 +17,7 @@ import { LOCK_OPERATIONS } from "./lock.js";
 import { PARTITION_OPERATIONS } from "./partition.js";
 import { QUEUE_OPERATIONS } from "./queue.js";
 import { QUEUE_ADMIN_OPERATIONS } from "./queue-admin.js";
+import { RECOVERY_OPERATIONS } from "./recovery.js";
 import { SEQUENCE_OPERATIONS } from "./sequence.js";
 import { SLOT_OPERATIONS } from "./slot.js";
 import { TXN_OPERATIONS } from "./txn.js";
@@ -42,6 +43,7 @@ export const OPERATIONS = {
   ...DIAGNOSIS_OPERATIONS,
   ...ACTIVITY_OPERATIONS,
   ...ADMIN_OPERATIONS,
+  ...RECOVERY_OPERATIONS,
 } as const;
 
 export type Registry = typeof OPERATIONS;

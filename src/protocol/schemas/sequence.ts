@@ -35,19 +35,25 @@ export const SequenceNextResult = record({ first: First, last: Last });
 export const SequenceGetParams = record({ name: SequenceName });
 const NextNumber = count("The next number that the sequence will allocate.", 1);
 const KeyCount = count("The number of keys that the sequence remembers, if any.", 1);
-export const SequenceGetResult = record({
+const status = {
   nextNumber: NextNumber,
   keyCount: Type.Optional(KeyCount),
-});
+  isHeld: Type.Optional(flag("True if, after a restore, the sequence must be set before use.")),
+  lowestNumber: Type.Optional(
+    count(
+      "Present if the sequence has issued no number since a restore. It can then be set back as far as this number.",
+      1,
+    ),
+  ),
+};
+export const SequenceGetResult = record(status);
 export const SequenceListParams = record({
   prefix: Type.Optional(text("Only sequences whose names begin with this prefix.")),
   after: Type.Optional(text("Start after this name. Used for pagination.")),
   limit: Type.Optional(Limit),
 });
 export const SequenceListResult = record({
-  sequences: Type.Array(
-    record({ name: SequenceName, nextNumber: NextNumber, keyCount: Type.Optional(KeyCount) }),
-  ),
+  sequences: Type.Array(record({ name: SequenceName, ...status })),
   more: flag("Whether more results are available."),
 });
 export const SequenceSetParams = record({ name: SequenceName, nextNumber: NextNumber });
@@ -81,7 +87,8 @@ export const SEQUENCE_OPERATIONS = {
     errors: [],
   },
   "sequence.set": {
-    description: "Moves a sequence forward, for example to continue where another system stopped.",
+    description:
+      "Sets the next number of a sequence, for example to continue where another system stopped. It moves back only after a restore.",
     params: SequenceSetParams,
     result: SequenceSetResult,
     errors: ["SEQUENCE_MISMATCH", "STATE_FULL"],

@@ -49,7 +49,13 @@ const MESSAGES: { readonly [Code in StateErrorCode]: (details: Details) => strin
   QUEUE_FULL: queueFullText,
   NO_SUCH_ITEM: d => `${shown(d, "name")} contains none of these items in the required state`,
   SEQUENCE_MISMATCH: d =>
-    `the next number of ${shown(d, "name")} is ${shown(d, "nextNumber")}; a sequence can only move forward`,
+    d.lowestNumber === undefined
+      ? `the next number of ${shown(d, "name")} is ${shown(d, "nextNumber")}; a sequence can only move forward`
+      : `${shown(d, "name")} cannot be set below ${shown(d, "lowestNumber")}, because it had reached that number before the restore`,
+  UNAVAILABLE: d =>
+    d.isHeld === true
+      ? `sequence ${shown(d, "name")} is held because the cluster was restored; retry once an operator has set it, see holdfast recovery status`
+      : `the cluster was restored and will not issue numbers for another ${Math.ceil(Number(d.quietForMs) / 1000)} s; retry then`,
   ONE_ENTRY_PER_LINE: () =>
     "one command may create only one request per lock; use separate commands",
   RULE_MISMATCH: d =>
@@ -59,7 +65,9 @@ const MESSAGES: { readonly [Code in StateErrorCode]: (details: Details) => strin
       ? "this request is still waiting for the lock; to stop waiting, cancel the call or revoke the lease"
       : "no such grant ever existed; pass the key, or the name and token, that the grant returned",
   LEASE_ENDED: d =>
-    `lease ${shown(d, "lease")} has ended (${shown(d, "reason")}); create a new lease with lease.grant`,
+    d.isRestored === true
+      ? restoredLeaseText(shown(d, "lease"))
+      : `lease ${shown(d, "lease")} has ended (${shown(d, "reason")}); create a new lease with lease.grant`,
   LEASE_EXISTS: d =>
     `lease ${shown(d, "lease")} already exists; retry with another id, or omit the id`,
   NO_SUCH_LEASE: d =>
@@ -148,6 +156,9 @@ function whereOf(details: Details): string {
 export const restoredText = (quietForMs: number): string =>
   "the cluster was restored from a backup and will not grant locks for another " +
   `${Math.ceil(quietForMs / 1000)} s`;
+
+export const restoredLeaseText = (lease: string): string =>
+  `lease ${lease} is from before the cluster was restored, so it cannot be renewed and its locks are lost; create a new lease with lease.grant`;
 
 /** Describes the settings that determine which requests a lock accepts. */
 function ruleText(rule: unknown): string {

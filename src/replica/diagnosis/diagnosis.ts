@@ -36,6 +36,7 @@ import { type ClusterView, clusterFindings } from "./member-findings.js";
 import { MemberWatch } from "./member-watch.js";
 import { withMutes } from "./muting.js";
 import { MAX_WORKERS, NODE_REPORT, type NodeReport, type ReadHealth } from "./node-report.js";
+import { restoreFindings } from "./restore-findings.js";
 import { stateFindings } from "./state-findings.js";
 import { hasSubjects, type Survey, takeSurvey } from "./survey.js";
 import { tokenFindings } from "./token-finding.js";
@@ -242,6 +243,7 @@ export class Diagnosis {
     return [
       ...clusterFindings(moment, cluster),
       ...dataFindings(moment, cluster),
+      ...restoreFindings(moment, state, cluster.clusterId),
       ...ofTokens,
       ...ofState,
     ];

@@ -3,6 +3,7 @@
  * explanation says what the name refers to, what state that object is in, what is wrong, and which
  * command to run next.
  */
+
 import { formatDuration, jobOfLock, type ResultOf } from "holdfast-protocol";
 import {
   holdingsOf,
@@ -24,7 +25,7 @@ import {
   type Sees,
 } from "./finding.js";
 import { jobUse } from "./jobs.js";
-import { lockFinding, missingHolder, silentHolder } from "./lock-findings.js";
+import { lockFinding, missingHolder, restoredHolder, silentHolder } from "./lock-findings.js";
 import { similarNames } from "./names.js";
 import { presented } from "./presentation.js";
 import { examineSet, isJudgedAsSet } from "./set-findings.js";
@@ -161,7 +162,7 @@ function ownFindings(
   // A cycle that is only a notice must not hide a warning about the holder.
   const isOutranked = ofCycle?.severity === "notice" && ofHolder?.severity === "warning";
   const ofLock = isSilent
-    ? silentHolder(moment, facts, lastKeepAlive)
+    ? (restoredHolder(state, moment, facts) ?? silentHolder(moment, facts, lastKeepAlive))
     : ((isOutranked ? ofHolder : ofCycle) ?? ofHolder ?? missingHolder(state, moment, facts));
   // The survey's oldest claim may have ended since.
   const claims = diagnosed.claims.get(name);

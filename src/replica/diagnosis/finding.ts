@@ -29,6 +29,8 @@ export const FINDING_CODES: readonly FindingCode[] = [
   "certificate-ends",
   "elections-repeated",
   "token-expires",
+  "sequences-held",
+  "cluster-restored",
   "member-away",
   "member-behind",
   "member-blocked",

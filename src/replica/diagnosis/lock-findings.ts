@@ -4,6 +4,7 @@ import {
   type ActiveRequest,
   type Expectation,
   expectationOf,
+  isRestoredLease,
   type LockFacts,
   lastReleaseMs,
   type ReadonlyState,
@@ -98,6 +99,30 @@ export function silentHolder(
   };
 }
 
+/** Reports a holder from before a restore. Its process may be alive, but cannot renew the lease. */
+export function restoredHolder(
+  state: ReadonlyState,
+  moment: Moment,
+  facts: LockFacts,
+): Finding | null {
+  if (!isHeld(facts) || !isRestoredLease(state, facts.holder.lease)) return null;
+  const { waits, who, ...about } = subject(moment, facts);
+  const ttlMs = state.leases.get(facts.holder.lease)?.ttlMs ?? 0;
+  const isBlocking = about.waitingCount > 0 && !moment.isQuiet && ttlMs > MINUTE;
+  return {
+    ...about,
+    code: "holder-silent",
+    severity: isBlocking ? "warning" : "notice",
+    cause: `${who} holds the lock with a lease from before the restore. The lease cannot be renewed, and expires within ${formatDuration(ttlMs)}.${waits}`,
+    ...nextStep(moment, facts.holder, {
+      step: "force",
+      advice:
+        "Check that the holder has stopped its work and then break the lock with force, or wait for the lease to expire.",
+      reason: "from before the restore",
+    }),
+  };
+}
+
 /** Returns the finding, if any, about a lock whose holder is alive. */
 export function lockFinding(
   state: ReadonlyState,
@@ -105,6 +130,8 @@ export function lockFinding(
   facts: LockFacts,
 ): Finding | null {
   if (!isHeld(facts)) return null;
+  if (isRestoredLease(state, facts.holder.lease))
+    return moment.isQuiet ? null : restoredHolder(state, moment, facts);
   const expected = expectationOf(state, "lock", facts.name);
   const stuck = stuckProgress(moment, facts, expected);
   if (stuck?.severity === "warning") return stuck;

@@ -6,6 +6,7 @@
  * Nothing accounts for a survey's memory, and the previous survey is kept while the next survey is
  * taken. The limits below therefore keep each table to a few MiB.
  */
+
 import {
   holdingsOf,
   type LockFacts,
@@ -24,7 +25,13 @@ import { type Cycle, deadlockFinding, WaitCycles } from "./deadlocks.js";
 import { examineJob } from "./examine-job.js";
 import { byUrgency, type Finding, type Moment, needsPerson } from "./finding.js";
 import type { Observation, Observations } from "./job-observation.js";
-import { isElection, lockFinding, missingHolder, silentHolder } from "./lock-findings.js";
+import {
+  isElection,
+  lockFinding,
+  missingHolder,
+  restoredHolder,
+  silentHolder,
+} from "./lock-findings.js";
 import type { WaitingWorker } from "./node-report.js";
 import { queueFindings } from "./queue-findings.js";
 import { type ExaminedSet, examineSet, isJudgedAsSet } from "./set-findings.js";
@@ -204,7 +211,8 @@ function* silentLeases({ machine, moment, silent }: SurveyInput, all: Collected)
         const lock = request.request.name;
         all.explained.add(lock);
         const facts = { ...lockFacts(machine().state, lock), holder: request };
-        all.add(silentHolder(moment, facts, lastKeepAlive));
+        const restored = restoredHolder(machine().state, moment, facts);
+        all.add(restored ?? silentHolder(moment, facts, lastKeepAlive));
       }
     }
     const owner = machine().state.leases.get(lastKeepAlive.lease)?.owner ?? "";

@@ -46,6 +46,7 @@ const FAMILIES: ReadonlySet<string> = new Set([
   "partitions",
   "expect",
   "sequence",
+  "recovery",
 ]);
 const OPTION = /^--[a-z-]+$/;
 

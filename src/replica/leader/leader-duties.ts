@@ -7,7 +7,12 @@
 import type { NodeId, Term } from "../../base/ids.js";
 import type { Clock } from "../../base/ports.js";
 import type { Leadership, ReplicatedLog } from "../../log/port/index.js";
-import { leaseEndReason, nextDeadlineMs, type ReadonlyState } from "../../state/index.js";
+import {
+  isRestoredLease,
+  leaseEndReason,
+  nextDeadlineMs,
+  type ReadonlyState,
+} from "../../state/index.js";
 import type { ClusterTime, NodeTime } from "../clock/time.js";
 import type { TrustedClock } from "../clock/trusted-clock.js";
 import type { ReplicaCore } from "../core.js";
@@ -93,6 +98,7 @@ export class LeaderDuties {
       {
         endOf: lease => leaseEndReason(state(), lease) ?? "forgotten",
         isEnding: lease => core().machine.isLeaseEnding(lease),
+        isRestored: lease => isRestoredLease(state(), lease),
         notices: () => new DeadlineNotices(state(), clusterTime.stampMs()),
         breaks,
         appliedIndex: () => core().machine.finishedIndex,

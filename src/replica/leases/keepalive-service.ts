@@ -10,6 +10,8 @@
  * commit. That reply is only provisional. The requesting node verifies every reported lease end
  * against its own state (lease-rpc.ts). Nodes that run 0.3.0 also perform this verification.
  *
+ * A lease from before a restore is reported as expired too, and its keep-alives delay nothing.
+ *
  * A renewal names the holds that will end before the lease does. A break that is in the log but not
  * applied yet is missing from the state, so keep-alives that arrive after a break wait briefly
  * before their heartbeat round (unapplied-breaks.ts).
@@ -33,6 +35,7 @@ export interface LeaderState {
   endOf(lease: string): EndReason;
   /** Whether the paused entry has begun to end the lease. */
   isEnding(lease: string): boolean;
+  isRestored(lease: string): boolean;
   notices(): DeadlineNotices;
   readonly breaks: UnappliedBreaks;
   appliedIndex(): number;
@@ -101,7 +104,7 @@ export class KeepAliveService {
     this.#arrived.push({
       leases,
       done,
-      heard: this.#clock.holdExpiry(leases),
+      heard: this.#clock.holdExpiry(leases.filter(lease => !this.#state.isRestored(lease))),
       arrivedMs: this.#time.nowMs(),
       breakMark: this.#state.breaks.mark,
     });
@@ -209,7 +212,7 @@ export class KeepAliveService {
   }
 
   #extend(lease: string, notices: DeadlineNotices): LeaseReply {
-    if (this.#state.isEnding(lease)) return "expired";
+    if (this.#state.isEnding(lease) || this.#state.isRestored(lease)) return "expired";
     const ttlMs = this.#clock.extend(lease);
     if (ttlMs === undefined)
       return this.#clock.isExpiring(lease) ? "expired" : this.#state.endOf(lease);

@@ -54,6 +54,7 @@ export interface LocalLeases {
    * Reports true once this node has applied all earlier commits, or false if there is no leader.
    */
   barrier(done: (confirmed: boolean) => void): void;
+  /** Whether the lease exists and can be renewed. */
   lives(lease: string): boolean;
 }
 

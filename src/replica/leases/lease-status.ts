@@ -3,7 +3,7 @@
  * request to the leader.
  */
 
-import { leaseEndReason } from "../../state/index.js";
+import { isRestoredLease, leaseEndReason } from "../../state/index.js";
 import { endReason } from "../calls/views.js";
 import type { LeaseStatus } from "../coordinator/index.js";
 import type { ReplicaCore } from "../core.js";
@@ -36,6 +36,7 @@ export function reportLeaseStatus(
 }
 
 function standingOf({ machine }: ReplicaCore, lease: string): LeaseStatus {
+  if (isRestoredLease(machine.state, lease)) return { lease, ended: { reason: "expired" } };
   if (machine.state.leases.get(lease) !== undefined) return { lease };
   return {
     lease,

@@ -19,11 +19,13 @@ import { reserveOf } from "../diagnosis/member-findings.js";
 import { mutedAs } from "../diagnosis/muting.js";
 import { findNames } from "../diagnosis/names.js";
 import { descriptionOf, presented, presentedPast } from "../diagnosis/presentation.js";
+import { isRestoreRecent } from "../diagnosis/restore-findings.js";
 import { isAboutBudget, stateFindings } from "../diagnosis/state-findings.js";
 import { tokenFindings } from "../diagnosis/token-finding.js";
 import { type Handler, isRefusal, type PendingCall, withState, writing } from "./call.js";
 import { DECLARED_OPERATIONS } from "./declared.js";
 import { inLog, needing, type Operations } from "./operation.js";
+import { restoreView } from "./recovery.js";
 import { type Page, type Place, visiblePage } from "./visible-page.js";
 
 const DEFAULT_SHOWN = 100;
@@ -124,6 +126,7 @@ export const list: Handler<"diagnosis.list"> = (call, { limit = DEFAULT_SHOWN })
       checkedMs: Math.max(0, core.time.nowMs() - takenMs),
       ...(isPartial ? { isPartial } : {}),
       ...(quietForMs === 0 ? {} : { quietForMs }),
+      ...(isRestoreRecent(core.machine.state, core.diagnosis.moment()) ? restoreView(core) : {}),
       ...core.diagnosis.lastKnown(),
     });
   });

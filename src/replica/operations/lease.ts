@@ -8,6 +8,7 @@ import type { Mutable } from "../../base/mutable.js";
 import {
   type Command,
   type CommandResult,
+  isRestoredLease,
   type LeaseDetails,
   leaseEndReason,
   listLeaseKeys,
@@ -17,6 +18,7 @@ import { admin, eachLease, leasesOf } from "../access/operation-permissions.js";
 import { overloaded, unavailable } from "../calls/failure.js";
 import { given } from "../calls/given.js";
 import { identityOf } from "../calls/identity.js";
+import { restoredLeaseText } from "../calls/refusals.js";
 import { endReason } from "../calls/views.js";
 import type { Caller, ClientAccount, Failure } from "../coordinator/index.js";
 import type { ReplicaCore } from "../core.js";
@@ -173,7 +175,8 @@ class KeepAlive implements LeaseWaiter {
       return;
     }
     const [reply = "forgotten"] = replies;
-    if (typeof reply !== "number") this.#call.fail(leaseEnded(this.#params.lease, reply));
+    if (typeof reply !== "number")
+      this.#call.fail(notRenewed(this.#call.core, this.#params.lease, reply));
     else
       this.#call.succeed({
         lease: this.#params.lease,
@@ -247,6 +250,16 @@ export function leaseEnded(lease: string, reason: Exclude<LeaseOutcome, number>)
   };
 }
 
+export function notRenewed(
+  { machine }: ReplicaCore,
+  lease: string,
+  reason: Exclude<LeaseOutcome, number>,
+): Failure {
+  if (!isRestoredLease(machine.possiblyHalfApplied, lease)) return leaseEnded(lease, reason);
+  const details = { lease, reason: "expired", isRestored: true };
+  return { code: "LEASE_ENDED", message: restoredLeaseText(lease), details };
+}
+
 export const revoke = writing<"lease.revoke">(
   ({ lease }) => ({ kind: "lease.revoke", lease }),
   result => {
@@ -288,13 +301,18 @@ export function withRemaining(
   }
 }
 
-/** Gets the remaining time of one lease, or 0 if the leader cannot be reached. */
+/**
+ * Gets the time for which a holder may rely on its lease. The time is 0 if the leader cannot be
+ * reached, or if the lease is from before a restore.
+ */
 export function askTimeLeft(
   core: ReplicaCore,
   lease: string,
   use: (remainingMs: number) => void,
 ): void {
-  withRemaining({ core, fail: () => use(0) }, [lease], ([remainingMs = 0]) => use(remainingMs));
+  withRemaining({ core, fail: () => use(0) }, [lease], ([remainingMs = 0]) =>
+    use(isRestoredLease(core.machine.state, lease) ? 0 : remainingMs),
+  );
 }
 
 /**

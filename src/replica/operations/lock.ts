@@ -16,6 +16,7 @@ import {
   type GrantRef,
   type GrantStatus,
   inspectLock,
+  isRestoredRequest,
   type LockQueueList,
   type LockRequestView,
   listLocks,
@@ -63,7 +64,10 @@ export const check: Handler<"lock.check"> = (call, grant) => {
 };
 
 function checkNow(call: PendingCall<"lock.check">, grant: GrantRef): void {
-  const standing = checkGrant(call.core.machine.state, grant);
+  const { state } = call.core.machine;
+  const standing: GrantStatus = isRestoredRequest(state, grant)
+    ? { held: false, reason: "expired" }
+    : checkGrant(state, grant);
   if (!standing.held) {
     call.fail(notHeld(grant, standing));
     return;

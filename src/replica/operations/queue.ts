@@ -9,6 +9,7 @@ import {
   deadItemsOf,
   expectationOf,
   type HoldDeadline,
+  isHeldSequence,
   listWorkQueues,
   muteOf,
   NEED,
@@ -42,7 +43,7 @@ import {
   writing,
 } from "./call.js";
 import { pageFor, withSurvey } from "./diagnosis.js";
-import { leaseEnded } from "./lease.js";
+import { notRenewed } from "./lease.js";
 import { inLog, needing, type Operations } from "./operation.js";
 import { groups, items } from "./queue-contents.js";
 
@@ -135,7 +136,7 @@ class Extension implements Proposer, LeaseWaiter {
     if (ttlMs === undefined) {
       this.#call.fail(unavailable("the lease of the claim was not renewed", null));
     } else if (typeof ttlMs === "string") {
-      this.#call.fail(leaseEnded(this.#lease, ttlMs));
+      this.#call.fail(notRenewed(this.#call.core, this.#lease, ttlMs));
     } else {
       this.#call.core.subscriptions.extended(this.#lease, this.#arrivedMs);
       this.#call.succeed({ ttlMs, remainingMs: ttlMs, ...this.#timing.field(this.#deadline) });
@@ -197,24 +198,26 @@ export const nextNumbers = writing<"sequence.next">(
 /** Also used for an allocation in a transaction. */
 export const drawOf = ({ count = 1, ...rest }: ParamsOf<"sequence.next">) => ({ ...rest, count });
 
-function keysView(core: ReplicaCore, name: string): { readonly keyCount?: number } {
-  const keyCount = countSequenceKeys(core.machine.state, name);
-  return keyCount === 0 ? {} : { keyCount };
+function sequenceView({ machine: { state } }: ReplicaCore, name: string): ResultOf<"sequence.get"> {
+  const lowestNumber = state.workQueues.sequences.get(name)?.lowest;
+  return {
+    nextNumber: nextInSequence(state, name),
+    ...given({
+      keyCount: countSequenceKeys(state, name) || undefined,
+      isHeld: isHeldSequence(state, name) || undefined,
+      lowestNumber,
+    }),
+  };
 }
 
-export const getSequence = reading<"sequence.get">(({ core }, { name }) => ({
-  nextNumber: nextInSequence(core.machine.state, name),
-  ...keysView(core, name),
-}));
+export const getSequence = reading<"sequence.get">(({ core }, { name }) =>
+  sequenceView(core, name),
+);
 
 export const listSequences = reading<"sequence.list">(
   ({ core }, { prefix = "", after = "", limit = DEFAULT_SHOWN }) => {
     const { sequences, more } = readSequences(core.machine.state, prefix, after, limit);
-    const shown = sequences.map(({ name, next }) => ({
-      name,
-      nextNumber: next,
-      ...keysView(core, name),
-    }));
+    const shown = sequences.map(({ name }) => ({ name, ...sequenceView(core, name) }));
     return { sequences: shown, more };
   },
 );

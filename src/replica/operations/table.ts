@@ -14,6 +14,7 @@ import { LOCK_OPERATIONS } from "./lock.js";
 import { inLog, type Operation } from "./operation.js";
 import { PARTITION_OPERATIONS } from "./partition.js";
 import { QUEUE_OPERATIONS } from "./queue.js";
+import { RECOVERY_OPERATIONS } from "./recovery.js";
 import { SLOT_OPERATIONS } from "./slot.js";
 import { txn } from "./txn.js";
 
@@ -30,6 +31,7 @@ export const OPERATIONS: { readonly [Name in OperationName]: Operation<Name> } =
   ...PARTITION_OPERATIONS,
   ...QUEUE_OPERATIONS,
   ...CLUSTER_OPERATIONS,
+  ...RECOVERY_OPERATIONS,
   ...ACCESS_OPERATIONS,
   ...DIAGNOSIS_OPERATIONS,
   ...CLIENT_OPERATIONS,

@@ -2,7 +2,7 @@
  * `lock.acquire` and `election.campaign` propose a lock request. `lock.wait` waits for a request
  * that is already in the log, and starts by reading its status.
  */
-import { checkGrant, lockNameOf, requestPosition, requestStatus } from "../../state/index.js";
+import { checkGrant, confirmedRequest, lockNameOf, requestPosition } from "../../state/index.js";
 import { identityOf } from "../calls/identity.js";
 import { type Handler, linearizable } from "../operations/call.js";
 import type { Proposer } from "../proposals/proposal.js";
@@ -39,7 +39,7 @@ function find(call: AcquireCall, key: string, proposer: Proposer): void {
   const { core } = call;
   const { machine } = core;
   if (requestPosition(machine.state, key) !== undefined) {
-    proposer.applied(requestStatus(machine.state, key));
+    proposer.applied(confirmedRequest(machine.state, key));
     return;
   }
   linearizable({ core, fail: failure => proposer.failed(failure) }, () => {
@@ -53,7 +53,7 @@ function find(call: AcquireCall, key: string, proposer: Proposer): void {
     } else if (!standing.held && standing.reason === "never") {
       proposer.applied({ kind: "refused", code: "NO_SUCH_GRANT", details: { key } });
     } else {
-      proposer.applied(requestStatus(machine.state, key));
+      proposer.applied(confirmedRequest(machine.state, key));
     }
   });
 }

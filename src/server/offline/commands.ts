@@ -8,6 +8,7 @@ import { checkConfig } from "./check-config.js";
 import { CommandError, EXIT } from "./failure.js";
 import { checkAgainstEtcd, type FromEtcdFlags, fromEtcd } from "./from-etcd/index.js";
 import { DISCOVERY_FLAGS, MEMBER_FLAGS, restore } from "./restore.js";
+import { restoreReport } from "./restore-report.js";
 import { verify } from "./verify.js";
 
 function durationMs(text: string): number {
@@ -100,31 +101,20 @@ function restoreCommand(): Command {
     .option("--alone", "restore the backup of a multi-member cluster as a cluster of one")
     .addOption(new Option("--quiet-time <duration>", quiet).argParser(durationMs))
     .option("--keep-sequences", "continue sequences at the numbers in the backup")
-    .action((file: string, { json, quietTime, keepSequences, alone, ...flags }: RestoreFlags) =>
-      print({ json: json === true }, async () => {
-        const options = {
+    .option("--hold-sequences", "issue no number from a sequence until holdfast seq has set it")
+    .action((file: string, given: RestoreFlags) => {
+      const { json = false, quietTime, keepSequences, holdSequences, alone, ...flags } = given;
+      return print({ json }, async () => {
+        const restored = await restore(file, flags, {
           quietMs: quietTime ?? null,
           keepsSequences: keepSequences === true,
+          holdsSequences: holdSequences === true,
           isAlone: alone === true,
           warn: (message: string) => say(`warning: ${message}`),
-        };
-        const restored = await restore(file, flags, options);
-        if (json === true) return JSON.stringify(restored);
-        const { dataDir, name, clusterId, members, quietMs } = restored;
-        return [
-          `restored ${dataDir} as member ${name} of the new cluster ${clusterId}`,
-          members.length === 1
-            ? "it is the only member; start it with holdfast serve and the same name and data directory"
-            : `restore the same file for each of ${members.join(", ")}, then start them all`,
-          "a backup contains no TLS settings, so give every node its usual URLs and TLS flags",
-          "fencing tokens will have 16 digits; resources must store them as 64-bit integers or as text",
-          quietMs === 0
-            ? "locks are granted as soon as the cluster has started"
-            : `locks are granted ${quietMs / 1_000} s after the start, once the old cluster's ` +
-              "leases have expired",
-        ].join("\n");
-      }),
-    );
+        });
+        return json ? JSON.stringify(restored) : restoreReport(restored);
+      });
+    });
 }
 
 /** An option that, as in etcdctl, can also be set with an `ETCDCTL_*` variable. */

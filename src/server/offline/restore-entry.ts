@@ -19,6 +19,11 @@ export interface RestoreEntryOptions {
    */
   readonly quietMs: number | null;
   readonly keepsSequences?: boolean;
+  readonly holdsSequences?: boolean;
+  /** Only for a copy that is known to be exact. */
+  readonly keepsLeases?: boolean;
+  /** True for `--force-new-cluster`. */
+  readonly isForced?: boolean;
   /** The time at which the state was copied. All members must use the same value. */
   readonly wallMs?: number;
 }
@@ -26,6 +31,9 @@ export interface RestoreEntryOptions {
 export function restoreEntry({
   quietMs,
   keepsSequences = false,
+  holdsSequences = false,
+  keepsLeases = false,
+  isForced = false,
   wallMs = Date.now(),
 }: RestoreEntryOptions): Uint8Array {
   const builder = new EntryBuilder(nodeBytes);
@@ -36,6 +44,9 @@ export function restoreEntry({
     quietMs: quietMs ?? QUIET_MS,
     keepsSequences,
     coversLeases: quietMs === null,
+    holdsSequences,
+    keepsLeases,
+    isForced,
   };
   const origin = { boot: 0, number: 0 };
   builder.add(encodeCommand(new Writer(nodeBytes), command, origin, null));

@@ -46,6 +46,7 @@ export interface RestoreOptions {
    */
   readonly quietMs: number | null;
   readonly keepsSequences: boolean;
+  readonly holdsSequences?: boolean;
   /** If true, restores a single-member cluster, even if the backup comes from a larger cluster. */
   readonly isAlone?: boolean;
   /** The resolver for `--discovery-srv`. Defaults to the system's resolver. */
@@ -62,6 +63,11 @@ export interface Restored {
   readonly revision: number;
   readonly quietMs: number;
   readonly members: readonly string[];
+  readonly isFromEtcd: boolean;
+  readonly keepsLeases: boolean;
+  /** What happens to the sequences, and how many of them the backup contains. */
+  readonly sequences: "held" | "kept" | "jump";
+  readonly sequenceCount: number;
 }
 
 const FIELDS: readonly string[] = MEMBER_FLAGS.map(fieldOf);
@@ -76,7 +82,7 @@ export async function restore(
   flags: Flags,
   options: RestoreOptions,
 ): Promise<Restored> {
-  const { quietMs, keepsSequences } = options;
+  const { quietMs, keepsSequences, holdsSequences = false } = options;
   const given = await withMembers(readSources(flags).flags, options);
   const member = memberFrom(given);
   rejectEtcdData(member);
@@ -95,7 +101,11 @@ export async function restore(
       "this machine's clock is earlier than the time at which the backup was taken. New fencing " +
         "tokens are derived from the clock, so check it on every member before you start them",
     );
-  const entry = restoreEntry({ quietMs, keepsSequences, wallMs: header.wallMs });
+  const isFromEtcd = header.etcdRevision !== undefined;
+  // A migration skips the quiet time only if its copy contains every lock.
+  const keepsLeases = isFromEtcd && quietMs === 0;
+  const choices = { quietMs, keepsSequences, holdsSequences };
+  const entry = restoreEntry({ ...choices, keepsLeases, wallMs: header.wallMs });
   const stop = machine.apply(machine.appliedIndex + 1, entry, SILENT);
   if (stop !== null) throw new Error(stop.message);
   if (!machine.awaitsJump)
@@ -114,7 +124,7 @@ export async function restore(
         random: nodeRandom,
         name,
         initialCluster,
-        token: tokenWith(token, backup, { quietMs, keepsSequences }),
+        token: tokenWith(token, backup, choices),
       },
       { index: view.appliedIndex, next: () => view.next(SLICE_BYTES) },
       done,
@@ -128,6 +138,10 @@ export async function restore(
     revision: machine.revision,
     quietMs: machine.quietForMs,
     members: initialCluster.map(member => member.name),
+    isFromEtcd,
+    keepsLeases,
+    sequences: machine.state.restore?.holdsSequences ? "held" : keepsSequences ? "kept" : "jump",
+    sequenceCount: machine.state.workQueues.sequences.size,
   };
 }
 
@@ -137,8 +151,9 @@ export async function restore(
  * cannot form a cluster. That includes members that were restored by different releases.
  */
 function tokenWith(token: string, { crc32, sizeBytes }: Backup, options: RestoreOptions): string {
-  const { quietMs, keepsSequences } = options;
-  return JSON.stringify([token, crc32, sizeBytes, quietMs, keepsSequences, ENTRY_FORMAT]);
+  const { quietMs, keepsSequences, holdsSequences } = options;
+  const choices = [quietMs, keepsSequences, holdsSequences];
+  return JSON.stringify([token, crc32, sizeBytes, ...choices, ENTRY_FORMAT]);
 }
 
 /**

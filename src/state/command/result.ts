@@ -80,6 +80,7 @@ export type StateErrorCode = Extract<
   | "QUEUE_FULL"
   | "NO_SUCH_ITEM"
   | "SEQUENCE_MISMATCH"
+  | "UNAVAILABLE"
   | "NO_SUCH_GRANT"
   | "LEASE_ENDED"
   | "LEASE_EXISTS"

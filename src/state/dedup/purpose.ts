@@ -39,6 +39,7 @@ const PURPOSES: { readonly [Kind in Command["kind"]]?: Purpose } = {
   "sequence.dropKeys": "cleanup",
   "slot.finish": "cleanup",
   "slot.forget": "cleanup",
+  "system.recover": "cleanup",
 };
 
 const onlyDeletes = ({ success, failure }: Txn): boolean =>

@@ -2,7 +2,7 @@
 import { checkRoom } from "../budget/room.js";
 import type { CommandOf } from "../command/command.js";
 import { type CommandResult, refuse } from "../command/result.js";
-import { checkLease } from "../kv/check.js";
+import { checkHoldingLease } from "../kv/check.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { jobsShare } from "../run-history/budget.js";
 import { updateRanking } from "../run-history/ranking.js";
@@ -17,7 +17,7 @@ export function applyJobReport(
   { job, lease, definition, fingerprint }: CommandOf<"job.report">,
 ): CommandResult {
   if (state.jobs.get(job) === undefined) return refuse("NO_SUCH_JOB", { job });
-  const refused = checkLease(state, lease);
+  const refused = checkHoldingLease(state, lease);
   if (refused !== null) return refused;
   const before = state.reports.of(job);
   const isReported = (one: Variant): boolean =>

@@ -2,7 +2,8 @@
 
 import type { GuardRef } from "../command/command.js";
 import { type Refusal, refuse } from "../command/result.js";
-import { grantStatus, notHeld } from "../lock/grant-status.js";
+import { checkNotRestored, confirmedGrant } from "../lease/restored.js";
+import { notHeld } from "../lock/grant-status.js";
 import { checkSettings } from "../lock/settings.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import type { Conditions } from "./command-types.js";
@@ -63,6 +64,10 @@ export function checkLease(state: ReplicatedState, lease: string): Refusal | nul
   if (ended !== undefined) return refuse("LEASE_ENDED", { lease, reason: ended.reason });
   return refuse("NO_SUCH_LEASE", { lease });
 }
+
+/** Checks that the lease may acquire a lock, a run, an item or a share. */
+export const checkHoldingLease = (state: ReplicatedState, lease: string): Refusal | null =>
+  checkLease(state, lease) ?? checkNotRestored(state, lease);
 
 /** Checks that `more` keys can be attached to the lease. */
 export function checkLeaseRoom(
@@ -129,7 +134,7 @@ export function checkGuard(state: ReplicatedState, guard: GuardRef | undefined):
     const isClaimed = state.workQueues.claimedIn(name, token) !== undefined;
     return isClaimed ? null : refuse("NOT_CLAIMED", { name, token });
   }
-  const found = grantStatus(state, guard);
+  const found = confirmedGrant(state, guard);
   return found.held === null ? notHeld(found.reason, found.currentToken, guard) : null;
 }
 

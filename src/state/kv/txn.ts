@@ -3,6 +3,7 @@
  * transaction, and the chosen branch is written at one revision. If any step is rejected, the whole
  * transaction is rejected.
  */
+
 import { assert } from "../../base/assert.js";
 import { overBudget } from "../apply-context.js";
 import { ENTRY_FORMAT } from "../command/number.js";
@@ -14,7 +15,7 @@ import {
   type TxnStepResult,
 } from "../command/result.js";
 import { answerBytes } from "../dedup/answer-bytes.js";
-import { grantStatus } from "../lock/grant-status.js";
+import { confirmedGrant } from "../lease/restored.js";
 import { SILENT } from "../output.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { type InSteps, inSteps, runToEnd, type Steps } from "../steps.js";
@@ -304,7 +305,7 @@ class Run {
   #holds(compare: Compare): boolean {
     const state = this.#state;
     if (compare.target === "heldBy") {
-      return (grantStatus(state, compare.grant).held !== null) === (compare.op === "=");
+      return (confirmedGrant(state, compare.grant).held !== null) === (compare.op === "=");
     }
     if ("key" in compare.span) {
       const record = state.kv.get(compare.span.key);

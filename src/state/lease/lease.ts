@@ -16,9 +16,11 @@ export class Lease implements LeaseView {
   readonly labels: Readonly<Record<string, string>>;
   readonly belongsTo: string;
   readonly user: number;
+  /** Whether the lease is from before a restore. See `restored.ts`. */
+  readonly isRestored: boolean;
   readonly #sinceIndex: number;
 
-  constructor(fields: LeaseView & { readonly sinceIndex: number }) {
+  constructor(fields: LeaseView & { readonly sinceIndex: number; readonly isRestored?: boolean }) {
     this.#sinceIndex = fields.sinceIndex;
     this.id = fields.id;
     this.ttlMs = fields.ttlMs;
@@ -26,6 +28,7 @@ export class Lease implements LeaseView {
     this.labels = fields.labels;
     this.belongsTo = fields.belongsTo;
     this.user = fields.user;
+    this.isRestored = fields.isRestored === true;
   }
 
   /**
@@ -41,8 +44,10 @@ export class Lease implements LeaseView {
     return Object.keys(this.labels).length === 0 ? null : this.labels;
   }
 
-  /** Returns a copy of the lease that belongs to another key. */
-  with({ belongsTo }: { readonly belongsTo: string }): Lease {
+  with({
+    belongsTo = this.belongsTo,
+    isRestored = this.isRestored,
+  }: Partial<Pick<Lease, "belongsTo" | "isRestored">>): Lease {
     return new Lease({
       id: this.id,
       ttlMs: this.ttlMs,
@@ -51,6 +56,7 @@ export class Lease implements LeaseView {
       belongsTo,
       user: this.user,
       sinceIndex: this.sinceIndex,
+      isRestored,
     });
   }
 }

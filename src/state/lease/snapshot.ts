@@ -22,6 +22,7 @@ function writeLease(into: Writer, lease: Lease, format: number, sinceIndex: numb
   into.string(lease.belongsTo);
   into.count(sinceIndex);
   if (format >= 3) into.count(lease.user);
+  if (format >= 8) into.count(lease.isRestored ? 1 : 0);
 }
 
 function readLease(from: Reader, format: number): Lease {
@@ -33,6 +34,7 @@ function readLease(from: Reader, format: number): Lease {
     belongsTo: readText(from, "belongsTo"),
     sinceIndex: from.count("sinceIndex"),
     user: format < 3 ? 0 : from.count("user"),
+    isRestored: format >= 8 && from.count("isRestored") > 0,
   });
 }
 

@@ -4,7 +4,7 @@
  */
 
 import { type CommandResult, type Refusal, refuse } from "../command/result.js";
-import { checkLease, checkLeaseRoom, checkName, checkValue, invalid } from "../kv/check.js";
+import { checkHoldingLease, checkLeaseRoom, checkName, checkValue, invalid } from "../kv/check.js";
 import { DEFAULTS } from "../kv/record.js";
 import { checkNewLease, checkShown } from "../lease/lease-commands.js";
 import type { ReplicatedState } from "../replicated-state.js";
@@ -56,7 +56,7 @@ function checkAcquire(
     return checkNewLease(state, lease.id, lease.ttlMs) ?? checkAllSettings(state, command, names);
   }
   return (
-    checkLease(state, lease) ??
+    checkHoldingLease(state, lease) ??
     checkLeaseRoom(state, lease, names.length) ??
     checkAgain(state, command, lease, names) ??
     checkAllSettings(state, command, names)

@@ -2,7 +2,7 @@
 import { budgetFull, checkRoom } from "../budget/room.js";
 import type { CommandOf } from "../command/command.js";
 import { type CommandResult, type Refusal, refuse } from "../command/result.js";
-import { checkLease, invalid } from "../kv/check.js";
+import { checkHoldingLease, invalid } from "../kv/check.js";
 import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
 import { WORK } from "../work.js";
 import { type PartitionSet, partitionLock, setBytes, workerBytes } from "./sets.js";
@@ -34,7 +34,7 @@ export function applyJoin(
   const isNew = partitions.worker(name, lease) === undefined;
   const refused =
     checkSet(set) ??
-    checkLease(state, lease) ??
+    checkHoldingLease(state, lease) ??
     checkCount(state, before, count) ??
     (isNew ? checkLimits(state, before, set, lease) : null);
   if (refused !== null) return refused;
@@ -110,8 +110,12 @@ function checkUnused(
   if (workers > 0) return inUse(workers);
   const overBudget = state.applying.take(unusedCheckWork(state, name));
   if (overBudget !== null) return overBudget;
-  for (let index = 0; index < count; index++)
-    if ((state.lockQueues.get(partitionLock(name, index))?.size ?? 0) > 0) return inUse(0);
+  // Requests from before a restore do not count. The quiet time keeps new owners away from them.
+  const restored = state.restore?.revision ?? 0;
+  for (let index = 0; index < count; index++) {
+    const queue = state.lockQueues.get(partitionLock(name, index));
+    if (queue !== undefined && queue.size > queue.createdUpTo(restored)) return inUse(0);
+  }
   return null;
 }
 

@@ -1,7 +1,7 @@
 /** Creates the claim on a run, for `slot.claim` and `job.claim`. */
 import type { CommandOf } from "../command/command.js";
 import type { CommandResult, Refusal } from "../command/result.js";
-import { checkLease, checkLeaseRoom } from "../kv/check.js";
+import { checkHoldingLease, checkLeaseRoom } from "../kv/check.js";
 import { DEFAULTS, type SlotClaim } from "../kv/record.js";
 import { checkNewLease, checkShown } from "../lease/lease-commands.js";
 import { enter } from "../lock/enter.js";
@@ -18,7 +18,7 @@ export function checkClaimant(state: ReplicatedState, claimant: Claimant): Refus
   const refused = checkShown(state, owner, labels);
   if (refused !== null) return refused;
   return typeof lease === "string"
-    ? (checkLease(state, lease) ?? checkLeaseRoom(state, lease, 1))
+    ? (checkHoldingLease(state, lease) ?? checkLeaseRoom(state, lease, 1))
     : checkNewLease(state, lease.id, lease.ttlMs);
 }
 

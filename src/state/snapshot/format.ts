@@ -62,6 +62,8 @@ export const ITEM = {
   partitionSet: 82,
   partitionWorker: 83,
   sequenceKey: 92,
+  /** Since format 8. */
+  restore: 110,
 } as const;
 
 const MAX_STRING_BYTES = 16 * 1024 * 1024;

@@ -11,7 +11,7 @@ import { ENDED_LEASES, LEASES } from "../lease/snapshot.js";
 import { ENDED_REQUESTS, LOCK_SETTINGS } from "../lock/snapshot.js";
 import { PARTITION_SETS } from "../partition/snapshot.js";
 import { SLOTS } from "../slot/snapshot.js";
-import { PENDING_JUMP, QUIET_TIME, SKIPPED } from "../system/snapshot.js";
+import { LAST_RESTORE, PENDING_JUMP, QUIET_TIME, SKIPPED } from "../system/snapshot.js";
 import { HISTORY } from "../watch/snapshot.js";
 import { SEQUENCE_KEYS, WORK_QUEUES } from "../work-queue/snapshot.js";
 import type { Section } from "./section.js";
@@ -27,6 +27,7 @@ export const SECTIONS: readonly Section[] = [
   PARTITION_SETS,
   QUIET_TIME,
   PENDING_JUMP,
+  LAST_RESTORE,
   WORK_QUEUES,
   SEQUENCE_KEYS,
   ACCESS_CONTROL,

@@ -1,9 +1,10 @@
-/** Commands that only nodes can propose. Clients cannot send them. */
+/** Commands that concern the whole state. Only `system.recover` comes from clients. */
 
 import { type Applied, command, onlyNodes } from "../command/declare.js";
-import { count, either, flagged, flags, option, struct } from "../command/field.js";
+import { count, either, flagged, flags, option, optionSince, struct } from "../command/field.js";
 import type { ResultTable } from "../command/result.js";
 import { applyConfigure } from "./configure.js";
+import { applyRecover } from "./recovery.js";
 import { applyRestore } from "./restore.js";
 
 export const SYSTEM = {
@@ -44,8 +45,25 @@ export const SYSTEM = {
        * `quietMs` is used as given.
        */
       coversLeases: option(2),
+      /** If set, each sequence issues numbers only once it has been set. */
+      holdsSequences: optionSince(8, 4),
+      /** If set, the copy is known to be exact, so its leases can still be renewed. */
+      keepsLeases: optionSince(8, 8),
+      /** If set, the copy is a member's own log, and is as old as the preceding entry. */
+      isForced: optionSince(8, 16),
     }),
     { dedupReserve: true, imposesDeadline: false, permission: onlyNodes },
+  ),
+  /** Sets the remaining quiet time, or ends the hold on sequences. */
+  "system.recover": command(
+    110,
+    8,
+    struct({ flags, quietMs: flagged(1, count), releasesSequences: option(2) }),
+    {
+      dedupReserve: true,
+      imposesDeadline: false,
+      permission: (_command, permissions) => permissions.admin(),
+    },
   ),
 };
 
@@ -56,4 +74,5 @@ export const SYSTEM_RESULTS = {
 export const APPLY_SYSTEM: Applied<typeof SYSTEM> = {
   "system.configure": applyConfigure,
   "system.restore": applyRestore,
+  "system.recover": applyRecover,
 };

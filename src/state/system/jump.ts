@@ -9,6 +9,7 @@
  * docs/internals/adr/0015-a-restore-jumps-to-the-clock.md.
  */
 import type { ReplicatedState } from "../replicated-state.js";
+import type { Sequence } from "../work-queue/work-queues.js";
 
 export interface PendingJump {
   readonly keepsSequences: boolean;
@@ -50,6 +51,7 @@ export function performJump(state: ReplicatedState, pending: PendingJump): void 
     number < target ? target : Math.min(number + REVISIONS_SKIPPED + sinceCopy, limit);
   const counted = (number: number): number => Math.max(number, jumped(number, LAST_JUMP_TARGET));
   state.pendingJump = null;
+  if (state.restore !== null) state.restore = { ...state.restore, atMs: state.wallTimeMs };
   continueAt(state, counted(state.revision));
   state.workQueues.counter = counted(state.workQueues.counter);
   if (!pending.keepsSequences) moveSequences(state, next => jumped(next, Number.MAX_SAFE_INTEGER));
@@ -69,8 +71,7 @@ export function moveSequences(
   { workQueues }: ReplicatedState,
   moved: (next: number) => number,
 ): void {
-  const names: string[] = [];
-  workQueues.sequences.scan("", null, name => names.push(name) > 0);
-  for (const name of names)
-    workQueues.setSequence({ name, next: moved(workQueues.sequences.get(name)?.next ?? 1) });
+  const all: Sequence[] = [];
+  workQueues.sequences.scan("", null, (_name, sequence) => all.push(sequence) > 0);
+  for (const sequence of all) workQueues.setSequence({ ...sequence, next: moved(sequence.next) });
 }

@@ -8,8 +8,8 @@
  *     12:10  the cluster is lost; client 1 keeps working until 12:10:30
  *     12:10  the backup is restored; client 2 asks for "a" and gets it after the quiet time
  *
- * During the quiet time, requests are queued and leases are renewed as usual. Afterwards the lock
- * queues are checked for grants, a limited number in each log entry.
+ * During the quiet time, requests are queued as usual. Afterwards the lock queues are checked for
+ * grants, a limited number in each log entry.
  */
 import type { ReplicatedState } from "../replicated-state.js";
 import { WORK } from "../work.js";

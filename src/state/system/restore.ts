@@ -9,14 +9,18 @@
  * tokens passed 107.
  *
  * A restore therefore makes revisions, tokens and sequences jump (`jump.ts`), and begins a quiet
- * time (`quiet-time.ts`).
+ * time (`quiet-time.ts`). Since format 8 it also marks the leases (`lease/restored.ts`) and the
+ * sequences (`work-queue/restored-sequences.ts`) of the copy.
  */
+
 import type { CommandOf } from "../command/command.js";
 import type { CommandResult } from "../command/result.js";
 import { restoreJobs } from "../job/restore.js";
 import { invalid } from "../kv/check.js";
 import { sequenceNumberOf } from "../kv/sequence.js";
+import { markLeasesRestored } from "../lease/restored.js";
 import type { ReplicatedState } from "../replicated-state.js";
+import { markSequencesRestored } from "../work-queue/restored-sequences.js";
 import { continueAt, LAST_JUMP_TARGET, moveSequences, REVISIONS_SKIPPED } from "./jump.js";
 import { longestHoldMs } from "./quiet-time.js";
 
@@ -46,7 +50,24 @@ export function applyRestore(
       : untilMs;
   quietTime.settledTo = "";
   restoreJobs(state);
+  if (state.applying.format >= 8) markRestored(state, command);
   return { kind: "configured" };
+}
+
+function markRestored(state: ReplicatedState, command: CommandOf<"system.restore">): void {
+  const { applying, clusterTimeMs, revision, wallTimeMs } = state;
+  const isForced = command.isForced === true;
+  state.restore = {
+    atMs: wallTimeMs,
+    dataAtMs: (isForced ? applying.previousWallMs : 0) || wallTimeMs,
+    clusterTimeMs,
+    revision,
+    isForced,
+    // A hold that is in the copy continues, because some sequences may still be unset.
+    holdsSequences: command.holdsSequences === true || state.restore?.holdsSequences === true,
+  };
+  if (command.keepsLeases !== true) markLeasesRestored(state);
+  markSequencesRestored(state);
 }
 
 /**

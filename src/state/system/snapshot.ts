@@ -6,6 +6,7 @@ import { storedText } from "../snapshot/fields.js";
 import { ITEM } from "../snapshot/format.js";
 import type { Section } from "../snapshot/section.js";
 import type { PendingJump } from "./jump.js";
+import { restoreRecord } from "./recovery.js";
 
 const quietRecord = struct({ untilMs: count, settledTo: storedText });
 
@@ -35,6 +36,18 @@ export const PENDING_JUMP: Section = {
   load: (state, read) => ({
     [ITEM.pendingJump]: from => {
       state.pendingJump = read(jumpRecord, from);
+    },
+  }),
+};
+
+export const LAST_RESTORE: Section = {
+  parts: ({ restore }, out) =>
+    restore === null
+      ? []
+      : [out.one(true, ITEM.restore, into => restoreRecord.write(into, restore))],
+  load: (state, read) => ({
+    [ITEM.restore]: from => {
+      state.restore = read(restoreRecord, from);
     },
   }),
 };

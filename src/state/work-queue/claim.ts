@@ -10,7 +10,7 @@ import { ByteBudget } from "../byte-budget.js";
 import type { CommandOf } from "../command/command.js";
 import { type CommandResult, refuse } from "../command/result.js";
 import { recordWait } from "../diagnosis/durations.js";
-import { checkLease, invalid } from "../kv/check.js";
+import { checkHoldingLease, invalid } from "../kv/check.js";
 import { addLease, checkNewLease, checkShown, newLease } from "../lease/lease-commands.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { WORK } from "../work.js";
@@ -41,7 +41,7 @@ export function applyQueueClaim(
   const refused =
     checkQueueName(state, name) ??
     (typeof lease === "string"
-      ? checkLease(state, lease)
+      ? checkHoldingLease(state, lease)
       : (checkNewLease(state, lease.id, lease.ttlMs) ?? checkShown(state, owner, {})));
   if (refused !== null) return refused;
   const id = typeof lease === "string" ? lease : lease.id;

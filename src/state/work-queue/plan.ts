@@ -26,6 +26,7 @@ import {
   type QueueItem,
 } from "./item.js";
 import { checkKeyed, checkSameCount, KeyPlan } from "./key-plan.js";
+import { checkMayIssue } from "./restored-sequences.js";
 import { DEFAULT_SETTINGS } from "./settings.js";
 import { queuesShare } from "./share.js";
 import type { ClaimRef, Draw, PushedItem, QueueStep } from "./step-codec.js";
@@ -196,6 +197,8 @@ export class QueuePlan {
       if (own !== undefined) return ownNumbers(own, count);
       if (numbers.length === MAX_SEQUENCES_PER_ITEM) return invalid("item");
     }
+    const held = checkMayIssue(this.#state, name);
+    if (held !== null) return held;
     const first = this.#next.get(name) ?? workQueues.sequences.get(name)?.next ?? 1;
     const next = first + count;
     if (!Number.isSafeInteger(next)) return invalid("count");

@@ -18,6 +18,7 @@ import { dropOldClaims, endClaimLease, MAX_CHANGES } from "./due.js";
 import { itemKey, type QueueItem, stateOf } from "./item.js";
 import { checkQueueName, MAX_DELAY_MS, QueuePlan } from "./plan.js";
 import { DEFAULT_RATE_WINDOW_MS, MAX_RATE_LIMIT, rateBytes } from "./rate.js";
+import { afterSet, lowestInSequence } from "./restored-sequences.js";
 import { COUNTED_SETTINGS, type QueueSettings } from "./settings.js";
 import type { QueueStep } from "./step-codec.js";
 import type { QueuePause, WorkQueue } from "./work-queue.js";
@@ -294,7 +295,7 @@ export function applyQueuePurge(
   return { kind: "itemsChanged", count: items.length, more };
 }
 
-/** A sequence only moves forward, so that no number is issued twice. */
+/** A sequence never moves back past a number that it has issued. */
 export function applySequenceSet(
   state: ReplicatedState,
   { name, next }: CommandOf<"sequence.set">,
@@ -303,10 +304,14 @@ export function applySequenceSet(
   const refused = checkQueueName(state, name);
   if (refused !== null) return refused;
   const present = workQueues.sequences.get(name)?.next ?? 1;
-  if (next < present) return refuse("SEQUENCE_MISMATCH", { name, nextNumber: present });
+  const lowestNumber = lowestInSequence(state, name);
+  if (next < lowestNumber) {
+    const lowest = lowestNumber < present ? { lowestNumber } : {};
+    return refuse("SEQUENCE_MISMATCH", { name, nextNumber: present, ...lowest });
+  }
   const full = checkRoom(state, "overhead", workQueues.sequenceGrowth(name));
   if (full !== null) return full;
-  workQueues.setSequence({ name, next });
+  workQueues.setSequence(afterSet(state, name, next));
   return { kind: "sequenceChanged" };
 }
 

@@ -11,7 +11,7 @@ import { batchRecord, MAX_BATCHES, NO_RATE } from "./rate.js";
 import type { KeyedNumbers } from "./sequence-keys.js";
 import { COUNTED_SETTINGS, DEFAULT_SETTINGS, type QueueSettings } from "./settings.js";
 import { pauseRecord, type QueueRecord } from "./work-queue.js";
-import { sequenceRecord, type TakenKey } from "./work-queues.js";
+import type { Sequence, TakenKey } from "./work-queues.js";
 
 /** Follows the rate limit of a queue that has a limit. */
 const rateRecord = struct({
@@ -142,13 +142,28 @@ function readTakenKey(from: Reader): TakenKey {
   };
 }
 
+function writeSequence(into: Writer, sequence: Sequence, format: number): void {
+  const { name, next, lowest = 0, isUnset = false } = sequence;
+  into.string(name);
+  into.count(next);
+  if (format >= 8) into.count(lowest);
+  if (lowest > 0) into.count(isUnset ? 1 : 0);
+}
+
+function readSequence(from: Reader, format: number): Sequence {
+  const name = readText(from, "name");
+  const next = from.count("next");
+  const lowest = format < 8 ? 0 : from.count("lowest");
+  return lowest === 0 ? { name, next } : { name, next, lowest, isUnset: from.count("isUnset") > 0 };
+}
+
 export const WORK_QUEUES: Section = {
   parts: ({ entryFormat, workQueues: { counter, records, items, takenKeys, sequences } }, out) => [
     out.one(counter > 0, ITEM.counter, into => into.count(counter)),
     out.all(records, ITEM.workQueue, (into, record) => writeWorkQueue(into, record, entryFormat)),
     out.all(items, ITEM.queueItem, (into, item) => writeQueueItem(into, item, entryFormat)),
     out.all(takenKeys, ITEM.takenKey, writeTakenKey),
-    out.all(sequences, ITEM.sequence, sequenceRecord.write),
+    out.all(sequences, ITEM.sequence, (into, one) => writeSequence(into, one, entryFormat)),
   ],
   load: (state, read) => {
     const { workQueues, leases } = state;
@@ -172,7 +187,7 @@ export const WORK_QUEUES: Section = {
         if (!workQueues.has(taken)) throw from.error("dedupe key", "belongs to no queue");
         workQueues.takeKey(taken);
       },
-      [ITEM.sequence]: from => workQueues.setSequence(read(sequenceRecord, from)),
+      [ITEM.sequence]: from => workQueues.setSequence(readSequence(from, state.entryFormat)),
       finish: () => index.finish(),
     };
   },

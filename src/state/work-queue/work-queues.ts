@@ -6,10 +6,8 @@
 import { assert } from "../../base/assert.js";
 import { DeadlineHeap } from "../../base/deadline-heap.js";
 import { dedupeKeySurcharge, itemSurcharge, SURCHARGE } from "../budget/surcharges.js";
-import { count, type Of, struct } from "../command/field.js";
 import { KeyMap } from "../kv/key-map.js";
 import { noticeMsOf, TimedHolds } from "../lease/timed-holds.js";
-import { storedText } from "../snapshot/fields.js";
 import { Deaths } from "./deaths.js";
 import { itemBytes, itemKey, type QueueItem, stateOf } from "./item.js";
 import { type ClaimBatch, capacityOf, NO_RATE, rateBytes, rateDeadlineMs } from "./rate.js";
@@ -30,12 +28,15 @@ export interface TakenKey {
   readonly untilMs: number;
 }
 
-/** A sequence and the next number that it issues. It is immutable. */
-export const sequenceRecord = struct({
-  name: storedText,
-  next: count,
-});
-export type Sequence = Of<typeof sequenceRecord>;
+/** A sequence and the next number that it issues. */
+export interface Sequence {
+  readonly name: string;
+  readonly next: number;
+  /** Present from a restore until a number is issued. The sequence can be set back this far. */
+  readonly lowest?: number;
+  /** Whether the sequence has been neither set nor used since a restore. */
+  readonly isUnset?: boolean;
+}
 
 const QUEUE_BYTES = 400;
 const KEY_BYTES = 160;
@@ -76,6 +77,7 @@ export class WorkQueues {
   bytes = 0;
   /** The surcharges of queues, items and dedupe keys. */
   surcharge = 0;
+  unsetSequences = 0;
   /** The part of `bytes` that sequences use. */
   sequenceBytes = 0;
   /** The size of all dedupe keys, including their surcharges. */
@@ -291,12 +293,19 @@ export class WorkQueues {
 
   setSequence(sequence: Sequence): void {
     this.#countSequence(this.sequenceGrowth(sequence.name));
+    if (this.#isUnset(sequence.name)) this.unsetSequences--;
+    if (sequence.isUnset === true) this.unsetSequences++;
     this.sequences.set(sequence.name, sequence);
   }
 
   dropSequence({ name }: Sequence): void {
+    if (this.#isUnset(name)) this.unsetSequences--;
     this.sequences.delete(name);
     this.#countSequence(-this.sequenceGrowth(name));
+  }
+
+  #isUnset(name: string): boolean {
+    return this.unsetSequences > 0 && this.sequences.get(name)?.isUnset === true;
   }
 
   #countSequence(bytes: number): void {

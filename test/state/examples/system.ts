@@ -1,6 +1,6 @@
-/** Examples of the commands that nodes propose. */
+/** Examples of the commands that concern the whole state. */
 import type { Subjects } from "../random/subjects.js";
-import { ANYBODY, type PermissionCases, type Recipes } from "./example.js";
+import { ADMIN, ANYBODY, type PermissionCases, type Recipes } from "./example.js";
 
 type Kind = keyof typeof import("../../../src/state/system/declarations.js").SYSTEM;
 
@@ -22,6 +22,17 @@ export function systemCommands(of: Subjects): Recipes<Kind> {
         quietMs: dice.one(1_000, 20_000),
         keepsSequences: dice.in(2),
         ...dice.maybe(2, () => ({ coversLeases: true })),
+        ...dice.maybe(3, () => ({ holdsSequences: true })),
+        ...dice.maybe(2, () => ({ keepsLeases: true })),
+        ...dice.maybe(2, () => ({ isForced: true })),
+      }),
+    ],
+    "system.recover": [
+      2,
+      () => ({
+        kind: "system.recover",
+        ...dice.maybe(2, () => ({ quietMs: dice.one(0, 1_000) })),
+        ...dice.maybe(2, () => ({ releasesSequences: true })),
       }),
     ],
   };
@@ -30,4 +41,5 @@ export function systemCommands(of: Subjects): Recipes<Kind> {
 export const systemPermissions = (): PermissionCases<Kind> => ({
   "system.configure": [[{ kind: "system.configure" }, ANYBODY]],
   "system.restore": [[{ kind: "system.restore", quietMs: 0, keepsSequences: true }, ANYBODY]],
+  "system.recover": [[{ kind: "system.recover", quietMs: 0 }, ADMIN]],
 });

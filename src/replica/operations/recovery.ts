@@ -1,0 +1,32 @@
+/** Operations on the last restore of the cluster. */
+import type { ResultOf } from "holdfast-protocol";
+import { anyUser } from "../access/operation-permissions.js";
+import { given } from "../calls/given.js";
+import type { ReplicaCore } from "../core.js";
+import { reading, writing } from "./call.js";
+import { inLog, needing, type Operations } from "./operation.js";
+
+export function restoreView(core: ReplicaCore): ResultOf<"recovery.get"> {
+  const { restore } = core.machine.state;
+  if (restore === null) return {};
+  const { atMs, dataAtMs, isForced, holdsSequences, clusterTimeMs } = restore;
+  const sinceMs = Math.max(0, core.clusterNowMs() - clusterTimeMs);
+  const times = { atMs, dataAtMs, sinceMs, quietForMs: core.quietForMs() };
+  return { restore: { ...times, ...(isForced ? { isForced } : {}), holdsSequences } };
+}
+
+const update = writing<"recovery.update">(
+  ({ quietMs, releaseSequences }) => ({
+    kind: "system.recover",
+    ...given({ quietMs, releasesSequences: releaseSequences || undefined }),
+  }),
+  (result, { core }) => (result.kind === "configured" ? restoreView(core) : null),
+);
+
+export const RECOVERY_OPERATIONS: Operations<"recovery"> = {
+  "recovery.get": needing(
+    anyUser,
+    reading<"recovery.get">(({ core }) => restoreView(core)),
+  ),
+  "recovery.update": inLog(update),
+};

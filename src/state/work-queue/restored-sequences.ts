@@ -1,0 +1,61 @@
+/**
+ * Sequences after a restore (since format 8). The copy does not know which numbers were issued
+ * after it was taken, or which sequences were created, but the application does. No number is
+ * issued in the quiet time, or by a held sequence, so that an operator can first set the sequences.
+ */
+import { checkRoom } from "../budget/room.js";
+import { type Refusal, refuse } from "../command/result.js";
+import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
+import type { Sequence } from "./work-queues.js";
+
+/** Must precede the jump, because a sequence can be set back as far as its number in the copy. */
+export function markSequencesRestored({ workQueues }: ReplicatedState): void {
+  const all: Sequence[] = [];
+  workQueues.sequences.scan("", null, (_name, sequence) => all.push(sequence) > 0);
+  for (const { name, next, lowest = next } of all)
+    workQueues.setSequence({ name, next, lowest, isUnset: true });
+}
+
+export function isHeldSequence({ restore, workQueues }: ReadonlyState, name: string): boolean {
+  if (restore?.holdsSequences !== true) return false;
+  const sequence = workQueues.sequences.get(name);
+  return sequence === undefined || sequence.isUnset === true;
+}
+
+/** The number of held sequences that are in the copy or have been requested since. */
+export const countHeldSequences = ({ restore, workQueues }: ReadonlyState): number =>
+  restore?.holdsSequences === true ? workQueues.unsetSequences : 0;
+
+/** The lowest number to which the sequence can be set. */
+export function lowestInSequence({ workQueues }: ReadonlyState, name: string): number {
+  const sequence = workQueues.sequences.get(name);
+  return sequence?.lowest ?? sequence?.next ?? 1;
+}
+
+/** Returns the record of a sequence that was set. A mistake can be corrected until it is used. */
+export function afterSet(state: ReplicatedState, name: string, next: number): Sequence {
+  const before = state.workQueues.sequences.get(name);
+  const isRecovering = state.restore !== null && (state.isQuiet || state.restore.holdsSequences);
+  const lowest = before === undefined && isRecovering ? 1 : before?.lowest;
+  return lowest === undefined ? { name, next } : { name, next, lowest, isUnset: false };
+}
+
+export function checkMayIssue(state: ReplicatedState, name: string): Refusal | null {
+  if (state.restore === null) return null;
+  if (isHeldSequence(state, name)) return refuse("UNAVAILABLE", { name, isHeld: true });
+  const quietForMs = state.quietTime.untilMs - state.clusterTimeMs;
+  return quietForMs > 0 ? refuse("UNAVAILABLE", { name, quietForMs }) : null;
+}
+
+/**
+ * Lists a held sequence that is missing from the copy, so that the operator learns that a program
+ * needs it. This is the only change that a rejected command makes.
+ */
+export function listIfHeld(state: ReplicatedState, { code, details }: Refusal): void {
+  const { workQueues } = state;
+  const { name, isHeld } = details;
+  if (code !== "UNAVAILABLE" || isHeld !== true || typeof name !== "string") return;
+  const growth = workQueues.sequenceGrowth(name);
+  if (growth > 0 && checkRoom(state, "overhead", growth) === null)
+    workQueues.setSequence({ name, next: 1, lowest: 1, isUnset: true });
+}
