@@ -18,7 +18,7 @@ const COMMON: ReadonlyMap<string, boolean> = new Map([
 /** Commands with subcommands. */
 const FAMILIES: ReadonlySet<string> = new Set([
   ...["backup", "config", "job", "lease", "member", "partitions", "queue", "sequence"],
-  ...["auth", "user", "role", "token"],
+  ...["auth", "user", "role", "token", "recovery"],
 ]);
 /** The options of `watch` that take a value. */
 const WATCH_VALUES: ReadonlySet<string> = new Set([

@@ -90,11 +90,12 @@ export class TestNode {
     return this.#instance?.log.status().appliedIndex ?? 0;
   }
 
-  start(): void {
+  /** `forceNewCluster` is the first entry of a cluster that this node continues alone. */
+  start(forceNewCluster: Uint8Array | null = null): void {
     const { loop, network } = this.#environment;
     this.#starts += 1;
     const process = new Process(loop);
-    const log = this.#makeLog(process);
+    const log = this.#makeLog(process, forceNewCluster);
     const replica = createReplica({
       log,
       clock: process,
@@ -132,7 +133,7 @@ export class TestNode {
     this.#directory = `/data${this.#starts}`;
   }
 
-  #makeLog(process: Process): ReplicatedLog {
+  #makeLog(process: Process, forceNewCluster: Uint8Array | null): ReplicatedLog {
     const { network, names } = this.#environment;
     const start = this.#starts;
     return createEmbeddedLog({
@@ -150,6 +151,7 @@ export class TestNode {
       initialState: "new",
       initialCluster: names.map(name => ({ name, peerUrls: [`http://${name}:${PEER_PORT}`] })),
       token: "testing",
+      forceNewCluster,
       limits: LOG_LIMITS,
       note: () => {},
     });

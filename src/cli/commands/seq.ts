@@ -1,6 +1,8 @@
 /** `seq` allocates numbers, and shows, sets, deletes and lists sequences. */
 import { statSync } from "node:fs";
 import type { Command } from "commander";
+import type { Client } from "holdfast-client";
+import type { WireResultOf } from "holdfast-protocol";
 import { type CommonOptions, type Context, complain, withContext } from "../context.js";
 import { EXIT } from "../output/exit-codes.js";
 import { table, textOf } from "../output/table.js";
@@ -18,22 +20,30 @@ interface SeqOptions extends CommonOptions {
   readonly list?: boolean;
 }
 
-async function listSequences({ client, json, print, printJson, say }: Context): Promise<number> {
-  const sequences = await allPages(
+export type ListedSequence = WireResultOf<"sequence.list">["sequences"][number];
+
+export const allSequences = (client: Client): Promise<ListedSequence[]> =>
+  allPages(
     async place => {
       const { sequences: items, more } = await client.call("sequence.list", place);
       return { items, more };
     },
     ({ name }) => name,
   );
+
+async function listSequences({ client, json, print, printJson, say }: Context): Promise<number> {
+  const sequences = await allSequences(client);
   const hasKeys = sequences.some(({ keyCount }) => keyCount !== undefined);
-  const rows = sequences.map(({ name, nextNumber, keyCount = 0 }) => [
+  const hasHeld = sequences.some(({ isHeld }) => isHeld === true);
+  const header = ["SEQUENCE", "NEXT", ...(hasKeys ? ["KEYS"] : []), ...(hasHeld ? ["HELD"] : [])];
+  const rows = sequences.map(({ name, nextNumber, keyCount = 0, isHeld }) => [
     textOf(name),
     String(nextNumber),
     ...(hasKeys ? [String(keyCount)] : []),
+    ...(hasHeld ? [isHeld === true ? "yes" : "no"] : []),
   ]);
   if (json) printJson(sequences);
-  else if (rows.length > 0) print(table(["SEQUENCE", "NEXT", ...(hasKeys ? ["KEYS"] : [])], rows));
+  else if (rows.length > 0) print(table(header, rows));
   else say("there are no sequences");
   return EXIT.done;
 }
@@ -95,7 +105,7 @@ export function seq(): Command {
       durationWithin("1s", "366d"),
     )
     .option("--peek", "print the next number without allocating it")
-    .option("--set <n>", "set the next number, which can only be increased", wholeNumber)
+    .option("--set <n>", "set the next number; it can be lowered only after a restore", wholeNumber)
     .option("--drop <n>", "delete the sequence if this is its next number", wholeNumber)
     .option("--list", "list all sequences");
   return action<SeqOptions>(command, async ([name], options) => {

@@ -87,6 +87,11 @@ export const COMMAND_MODULES: readonly CommandModule[] = [
       return [backupCommand, configCommand];
     },
   },
+  {
+    names: ["recovery"],
+    group: CLUSTER,
+    load: async () => [(await import("./recovery.js")).recoveryCommand],
+  },
   { names: ["dev"], group: CLUSTER, load: async () => [(await import("./dev.js")).devCommand] },
   {
     names: ["auth", "user", "role", "token"],

@@ -84,8 +84,12 @@ export function describeFindings(list: List, columns = terminalColumns()): strin
   const more =
     total > shown.length ? [`… and ${total - shown.length} more; use --json to see them`] : [];
   const hasQuorum = cluster.hasLeader && reachesMajority(cluster);
+  // Older nodes have no finding about the restore.
+  const isExplained = findings.slice(0, SHOWN).some(({ code }) => code === "cluster-restored");
   const quiet =
-    quietForMs === undefined ? "" : wrap(`Note: ${describeQuiet(quietForMs)}.`, columns);
+    quietForMs === undefined || isExplained
+      ? ""
+      : wrap(`Note: ${describeQuiet(quietForMs)}.`, columns);
   const isImpaired = quiet !== "" || cluster.reachable < cluster.voters;
   const fine = isImpaired ? "No other problems found." : "No problems found.";
   const none = total === 0 ? [hasQuorum ? fine : wrap(UNCONFIRMED, columns)] : [];

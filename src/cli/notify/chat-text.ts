@@ -18,7 +18,7 @@ const PLAIN_WORD =
   /^(?:[("']?(?:--)?[\p{L}\p{N}](?:[\p{L}\p{N}'-]|(?<=\d)[:.,](?=\d{1,3}Z?\b))*[)"'.,;:?…]*|[+-]\d\d:\d\d[.,]?|%[.,]?)$/u;
 const IP_ADDRESS = /\d\.\d+\.\d/;
 const OPTION = String.raw`--[a-z]\S*(?: \d\S*)?`;
-const COMMAND = String.raw`holdfast (?:job|queue|lease|expect) [a-z]+ (?:\\'|'[^']*'|\S)+`;
+const COMMAND = String.raw`holdfast (?:job|queue|lease|expect|partitions|sequence) [a-z]+ (?:\\'|'[^']*'|\S)+`;
 /**
  * A word, or a command or a list of options that must stay in one piece. A shell would execute a
  * code span inside a copied command.

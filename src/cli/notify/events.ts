@@ -48,6 +48,7 @@ export interface Event extends Subject, Details, Label {
 /** The codes of the problems that the notifier raises itself. */
 export const UNREACHABLE = "unreachable";
 export const CLUSTER_REPLACED = "cluster-replaced";
+export const CLUSTER_RESTORED = "cluster-restored";
 export const MORE_PROBLEMS = "more-problems";
 /** A finding about the whole cluster that concerns every notifier, whichever names it reports. */
 export const TOKEN_EXPIRES = "token-expires";

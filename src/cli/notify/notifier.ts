@@ -20,6 +20,7 @@ import { Outage, type Trouble } from "./outage.js";
 import { outputsOf } from "./output.js";
 import { addOutage, composeMessage, interrupt, observe, type Progress } from "./progress.js";
 import { ReplacementWatch } from "./replacement.js";
+import { RestoreWatch } from "./restore-watch.js";
 import { NOTIFY_PREFIX, Store } from "./store.js";
 import { survey, unavailable } from "./survey.js";
 import { withUnrepeated } from "./unrepeated.js";
@@ -96,6 +97,7 @@ export class Notifier {
   readonly #options: NotifierOptions;
   readonly #store: Store;
   readonly #replacement: ReplacementWatch;
+  readonly #restore: RestoreWatch;
   readonly #delivery: Delivery;
   readonly #visibility: Visibility;
   #candidacy: Candidacy | null = null;
@@ -116,6 +118,7 @@ export class Notifier {
     this.#store = new Store(options.client, options.group);
     this.#replacement = new ReplacementWatch(this.#store, options.clock);
     this.#delivery = new Delivery(options.channel, options.clock, options.announce);
+    this.#restore = new RestoreWatch({ ...options, store: this.#store, delivery: this.#delivery });
     this.#visibility = new Visibility(options.announce);
   }
 
@@ -169,6 +172,11 @@ export class Notifier {
     candidacy.clusterId ??= (await client.call("cluster.status", {}, calls)).clusterId;
     channel.clusterId = candidacy.clusterId;
     await this.#replacement.check(candidacy.clusterId, calls);
+    if (await this.#restore.check(candidacy.clusterId, calls)) {
+      // The quiet time is no outage. An outage that was reported ends once a notifier is elected.
+      if (this.#outage?.end() === null) this.#outage = null;
+      return;
+    }
     const leader = await client.election(this.#store.election).leader(calls);
     await this.#visibility.check({ client, only, calls });
     if (candidacy.leadership !== undefined) {

@@ -26,8 +26,8 @@ export const patienceAt = (position: number): number =>
 
 export interface Trouble {
   /**
-   * `stalled` means that a leader is known but calls or the election do not complete, as in the
-   * quiet period after a restore. `fault` is any other error, such as denied access.
+   * `stalled` means that a leader is known but calls or the election do not complete. `fault` is
+   * any other error, such as denied access.
    */
   readonly kind: "no-majority" | "silent" | "stalled" | "fault";
   readonly reason: string;

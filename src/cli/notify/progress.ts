@@ -9,6 +9,7 @@
 import { createHash } from "node:crypto";
 import {
   CLUSTER_REPLACED,
+  CLUSTER_RESTORED,
   type Details,
   type Ending,
   type Event,
@@ -372,7 +373,7 @@ function tell(problem: Problem, found: Found | undefined, wallMs: number, rules:
   const needsNoFinding = code === MORE_PROBLEMS || problem.details !== undefined;
   const isOpen = found === undefined ? needsNoFinding && !end : found.isMuted !== true;
   // A loss of data is a single event, which is neither gone nor resolved afterwards.
-  const isSingle = code === CLUSTER_REPLACED;
+  const isSingle = code === CLUSTER_REPLACED || code === CLUSTER_RESTORED;
   if (toldMs === undefined) {
     const details = found?.details ?? problem.details;
     const isGone =

@@ -1,5 +1,6 @@
 /** The keys through which the notifiers of one destination and filter share their work. */
 import { type CallOptions, type Client, HoldfastError, type Leadership } from "holdfast-client";
+import type { Event } from "./events.js";
 import { newProgress, type PastOutage, type Progress } from "./progress.js";
 
 export const NOTIFY_PREFIX = ".holdfast/notify/";
@@ -22,6 +23,7 @@ export class Store {
   readonly #client: Client;
   readonly #progressKey: string;
   readonly #markerKey: string;
+  readonly #restoreKey: string;
   readonly #outagesPrefix: string;
   /** The value of the progress key, which only the elected notifier writes. */
   #stored = "";
@@ -31,6 +33,7 @@ export class Store {
     this.election = `${NOTIFY_PREFIX}${group}/election`;
     this.#progressKey = `${NOTIFY_PREFIX}${group}/progress`;
     this.#markerKey = `${NOTIFY_PREFIX}${group}/marker`;
+    this.#restoreKey = `${NOTIFY_PREFIX}${group}/restore`;
     this.#outagesPrefix = `${NOTIFY_PREFIX}${group}/outages/`;
   }
 
@@ -69,6 +72,32 @@ export class Store {
   async handOver(outage: PastOutage, calls: CallOptions): Promise<void> {
     const key = `${this.#outagesPrefix}${outage.began.problem}`;
     await this.#client.kv.put(key, encoded(outage), calls);
+  }
+
+  /** Like `handOver`, but only once for each restore. Returns false if that has been done. */
+  async handOverRestore(outage: PastOutage, calls: CallOptions): Promise<boolean> {
+    const { problem } = outage.began;
+    const recorded = { key: this.#restoreKey, value: problem };
+    const handedOver = { key: `${this.#outagesPrefix}${problem}`, value: encoded(outage) };
+    try {
+      const { succeeded } = await this.#client.call(
+        "kv.txn",
+        {
+          compare: [{ ...recorded, target: "value", op: "=" }],
+          failure: [{ put: recorded }, { put: handedOver }],
+        },
+        calls,
+      );
+      return !succeeded;
+    } catch (error) {
+      // A full cluster must not stop the other messages, and a repetition is better than silence.
+      if (error instanceof HoldfastError && error.code === "STATE_FULL") return true;
+      throw error;
+    }
+  }
+
+  async takeBack({ problem }: Event, calls: CallOptions): Promise<void> {
+    await this.#client.kv.delete(`${this.#outagesPrefix}${problem}`, calls);
   }
 
   /** Returns the outages that other notifiers have handed over, by key. */

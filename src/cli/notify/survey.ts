@@ -3,7 +3,7 @@ import { type CallOptions, type Client, HoldfastError } from "holdfast-client";
 import { maskSecrets, type WireResultOf } from "holdfast-protocol";
 import { argumentFor } from "../job/times.js";
 import { textOf } from "../output/table.js";
-import { type Details, TOKEN_EXPIRES, within } from "./events.js";
+import { CLUSTER_RESTORED, type Details, TOKEN_EXPIRES, within } from "./events.js";
 import {
   type FailedAttempt,
   type Found,
@@ -110,6 +110,8 @@ function foundOf(finding: Finding): Found[] {
   const { severity } = muted ?? finding;
   // A node that has a leader again can still return an older survey.
   if (severity === "notice" || code === "no-majority") return [];
+  // `RestoreWatch` reports a restore.
+  if (code === CLUSTER_RESTORED) return [];
   if (code === "member-away" && sinceMs < RESTART_MS) return [];
   const [name, details] = [textOf(finding.name), detailsOf(finding)];
   return [{ code, kind, name, severity, isMuted: muted !== undefined, details }];

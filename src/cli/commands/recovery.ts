@@ -1,0 +1,142 @@
+/** `recovery` shows the last restore, and ends the precautions that follow it. */
+import type { Command } from "commander";
+import type { Client } from "holdfast-client";
+import { formatDuration, plural, restoreText, type WireResultOf } from "holdfast-protocol";
+import { type CommonOptions, type Context, withContext } from "../context.js";
+import { defaultAsker } from "../held/owner.js";
+import { EXIT } from "../output/exit-codes.js";
+import { table, terminalColumns, textOf } from "../output/table.js";
+import { wrap } from "../output/terminal.js";
+import { action, clusterCommand, durationWithin, familyCommand } from "../program.js";
+import { allSequences, type ListedSequence } from "./seq.js";
+
+type Restore = NonNullable<WireResultOf<"recovery.get">["restore"]>;
+
+interface UpdateOptions extends CommonOptions {
+  readonly reason?: string;
+  readonly force?: boolean;
+}
+
+const NEVER_RESTORED = "the cluster has no record of a restore";
+
+const paragraph = (text: string): string => wrap(text, terminalColumns());
+
+const audited = ({ reason }: UpdateOptions) => ({
+  by: defaultAsker(),
+  ...(reason === undefined ? {} : { why: reason }),
+});
+
+const heldSequences = async (client: Client): Promise<ListedSequence[]> =>
+  (await allSequences(client)).filter(({ isHeld }) => isHeld === true);
+
+const heldTable = (held: readonly ListedSequence[]): string =>
+  table(
+    ["HELD SEQUENCE", "NEXT IN THE RESTORED DATA", "NEXT IF RELEASED"],
+    held.map(({ name, lowestNumber = 1, nextNumber }) => [
+      textOf(name),
+      String(lowestNumber),
+      String(nextNumber),
+    ]),
+  );
+
+const quietText = ({ quietForMs }: Restore): string =>
+  quietForMs === 0
+    ? "The quiet time has ended."
+    : `The quiet time ends in ${formatDuration(quietForMs)}. Until then, the cluster grants no locks, runs or items, and issues no numbers.`;
+
+const HOLD_ADVICE =
+  "Sequences are held. Set each sequence that your programs use, even if it is not listed, to one " +
+  "more than the highest number that your application has stored: holdfast seq NAME --set NUMBER. " +
+  "Then run holdfast recovery release-sequences.";
+
+async function showStatus({ client, json, print, printJson }: Context): Promise<number> {
+  const { restore } = await client.call("recovery.get", {});
+  const held = restore?.holdsSequences === true ? await heldSequences(client) : [];
+  if (json) printJson({ restore, heldSequences: held });
+  else if (restore === undefined) print(NEVER_RESTORED);
+  else {
+    const parts = [paragraph(`${restoreText(restore)} ${quietText(restore)}`)];
+    if (restore.holdsSequences) parts.push(paragraph(HOLD_ADVICE));
+    if (held.length > 0) parts.push(heldTable(held));
+    print(parts.join("\n\n"));
+  }
+  return EXIT.done;
+}
+
+const status = (): Command =>
+  action<CommonOptions>(
+    clusterCommand("status", "Show the last restore, the quiet time and the held sequences."),
+    (_, options) => withContext(options, showStatus),
+  );
+
+const QUIET_HELP = `
+A program may still be working under a lock, run or item that the lost cluster
+granted, until its TTL has passed. If the quiet time ends earlier, that lock can
+have two holders, and only fencing tokens protect your data. Sequences that are
+not held also begin to issue numbers. A quiet time that has ended cannot be
+started again.`;
+
+const riskText = (totalMs: number): string =>
+  `The quiet time lasts ${formatDuration(totalMs)} in total. If a program with a longer TTL was ` +
+  "running when the cluster was lost, its lock can have two holders until that TTL has passed.";
+
+const quietMsOf = durationWithin("0", "24h");
+
+function quietTime(): Command {
+  const command = clusterCommand("quiet-time", "Shorten or extend the quiet time after a restore.")
+    .argument("<duration>", "the time from now until locks are granted, or 0", quietMsOf)
+    .option("--reason <text>", "reason to record in the audit log")
+    .addHelpText("after", QUIET_HELP);
+  return action<UpdateOptions>(command, ([duration = ""], options) => {
+    const quietMs = quietMsOf(duration);
+    return withContext(options, async ({ client, json, print, printJson, say }) => {
+      const before = await client.call("recovery.get", {});
+      if ((before.restore?.quietForMs ?? 0) === 0) {
+        if (json) printJson(before);
+        else say(before.restore === undefined ? NEVER_RESTORED : "the quiet time has ended");
+        return EXIT.negative;
+      }
+      const { restore } = await client.call("recovery.update", { quietMs, ...audited(options) });
+      if (json) printJson({ restore });
+      else if (restore !== undefined)
+        print(paragraph(`${quietText(restore)} ${riskText(restore.sinceMs + restore.quietForMs)}`));
+      return EXIT.done;
+    });
+  });
+}
+
+const RELEASE_HELP = `
+Afterwards, a sequence that the cluster does not know starts at 1, so first set
+every sequence that was created after the backup.`;
+
+function releaseSequences(): Command {
+  const command = clusterCommand("release-sequences", "End the hold on sequences after a restore.")
+    .option("--force", "even if some sequences have not been set")
+    .option("--reason <text>", "reason to record in the audit log")
+    .addHelpText("after", RELEASE_HELP);
+  return action<UpdateOptions>(command, (_, options) =>
+    withContext(options, async ({ client, json, print, printJson, say }) => {
+      const held = options.force === true ? [] : await heldSequences(client);
+      if (held.length > 0) {
+        if (json) printJson({ released: false, heldSequences: held });
+        else print(heldTable(held));
+        say(
+          `nothing was released, because ${plural(held.length, "sequence")} must still be set; ` +
+            "use holdfast seq NAME --set NUMBER, or --force to continue at the numbers in the last column",
+        );
+        return EXIT.negative;
+      }
+      await client.call("recovery.update", { releaseSequences: true, ...audited(options) });
+      if (json) printJson({ released: true, heldSequences: [] });
+      else print("no sequence is held any more");
+      return EXIT.done;
+    }),
+  );
+}
+
+export const recoveryCommand = (): Command =>
+  familyCommand("recovery", "Show or end the precautions after a restore.", [
+    status(),
+    quietTime(),
+    releaseSequences(),
+  ]);
