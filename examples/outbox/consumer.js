@@ -12,6 +12,10 @@ for (const signal of ["SIGTERM", "SIGINT"]) process.once(signal, () => stop.abor
 const events = hf.queue("events");
 await events.work(
   async ({ value: { customer, version, amount } }) => {
+    // A restore of the cluster can lose events. Failing blocks the customer's later events.
+    const [stored] = await sql`select version from statement where customer = ${customer}`;
+    const expected = (stored?.version ?? 0) + 1;
+    if (version > expected) throw new Error(`event ${expected} of ${customer} is missing`);
     // An event can arrive twice. The version makes the second delivery change nothing.
     const { count } = await sql`
       insert into statement values (${customer}, ${amount}, ${version})
