@@ -16,7 +16,7 @@ import { PROGRAMS } from "./harness/programs.js";
 import { pauseMs, until } from "./harness/until.js";
 import { PATIENT } from "./harness/workers.js";
 
-const [saving = "", scheduled = "", restoring = "", forcing = ""] = blocksOf(
+const [saving = "", scheduled = "", restoring = "", , , forcing = ""] = blocksOf(
   "docs/operating/backup.md",
   "sh",
 );
@@ -161,6 +161,7 @@ test("a member whose majority is lost for good goes on alone with what it has", 
   for (const node of lost) node.empty();
   const alone = cluster.further(survivor.name, survivor.url, [
     ...here(forcing, survivor).trim().split(" ").slice(2),
+    "--hold-sequences",
     `--listen-client-urls=${survivor.url}`,
     `--listen-peer-urls=${peerUrls.get(survivor.name)}`,
   ]);
@@ -170,5 +171,7 @@ test("a member whose majority is lost for good goes on alone with what it has", 
   expect((await client.kv.get("after"))?.value).toBe("the restore");
   expect((await client.cluster.members()).members.map(({ name }) => name)).toEqual([alone.name]);
   expect((await alone.status()).revision).toBeGreaterThan(highestToken);
+  const { restore } = await client.call("recovery.get", {});
+  expect(restore).toMatchObject({ isForced: true, holdsSequences: true });
   await client.close();
 });

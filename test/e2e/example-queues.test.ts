@@ -186,6 +186,9 @@ describe("with PostgreSQL", () => {
     await consumer.says(/(ada 3 is applied)/);
     await events.push({ customer: "ada", version: 2, amount: 2 }, { group: "ada" });
     await consumer.says(/(ada 2 is a duplicate)/);
+    await events.push({ customer: "ada", version: 5, amount: 5 }, { group: "ada" });
+    await cluster.until("the gap is found", async () => (await events.inspect()).dead > 0);
+    expect((await events.groups({ limit: 1 })).groups[0]?.error).toContain("event 4 of ada");
     expect([...(await sql`table account except table statement`)]).toEqual([]);
     for (const program of programs.slice(1)) expect(await program.stop(), program.said).toBe(0);
   });

@@ -117,6 +117,11 @@ describe("a cluster that was copied from etcd", () => {
       );
   });
 
+  test("renews etcd's leases", async () => {
+    const renewal = await gateway(node.url, "lease/keepalive", { ID: HOLDER });
+    expect(renewal).toHaveProperty("result.TTL", "3000");
+  });
+
   test("keeps the order of a queue that is sorted by create revision", async () => {
     const sorted = { ...prefix("queue"), sort_target: "CREATE", sort_order: "ASCEND" };
     const { kvs = [] } = await gateway(node.url, "kv/range", sorted);

@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pino } from "pino";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
-import { BackupDecoder, BackupEncoder } from "../../src/base/backup-format.js";
+import { BackupDecoder, BackupEncoder, type BackupHeader } from "../../src/base/backup-format.js";
 import { configurationFrom } from "../../src/server/configuration.js";
 import type { Flags } from "../../src/server/flag-values.js";
 import { rejectMisplacedMember } from "../../src/server/misplaced-member.js";
@@ -39,13 +39,13 @@ async function life<T>(flags: Flags, use: (url: string) => Promise<T>): Promise<
 }
 
 /** The same state, as a node of a cluster of three gives it. */
-function ofThree(file: Uint8Array): Buffer {
+function ofThree(file: Uint8Array, more: Partial<BackupHeader> = {}): Buffer {
   const pieces: Uint8Array[] = [];
   const decoder = new BackupDecoder(nodeBytes, nodeChecksum, piece => pieces.push(piece.slice()));
   decoder.add(file);
   const members = ["n3", "n1", "n2"].map(name => ({ name, peerUrls: [] }));
   const encoder = new BackupEncoder(nodeBytes, nodeChecksum);
-  const head = encoder.header({ ...decoder.finish(), members });
+  const head = encoder.header({ ...decoder.finish(), members, ...more });
   return Buffer.concat([head, ...pieces.map(piece => encoder.piece(piece)), encoder.end()]);
 }
 
@@ -128,6 +128,31 @@ test("a first start is rejected if the member was restored one directory above o
   expect(start("n2", join(above, "n2"))).not.toThrow();
   writeFileSync(join(directory, "identity"), "a private key");
   expect(start("n1", join(directory, "new"))).not.toThrow();
+});
+
+test("only a copy of etcd without a quiet time keeps its leases", async () => {
+  const copy = join(directory, "etcd.backup");
+  writeFileSync(copy, ofThree(readFileSync(backup), { etcdRevision: 1 }));
+  const keepsLeases = async (file: string, quietMs: number | null) => {
+    const flags = { name: "n1", dataDir: join(directory, `restored-${made++}`) };
+    return (await restore(file, flags, { quietMs, keepsSequences: false, isAlone: true }))
+      .keepsLeases;
+  };
+  expect([
+    await keepsLeases(copy, 0),
+    await keepsLeases(copy, null),
+    await keepsLeases(backup, 0),
+  ]).toEqual([true, false, false]);
+});
+
+test("members that disagree on holding the sequences get different cluster IDs", async () => {
+  const idWith = async (holdsSequences: boolean) => {
+    const dataDir = join(directory, `restored-${made++}`);
+    const options = { quietMs: 0, keepsSequences: false, holdsSequences };
+    return (await restore(backup, { name: "n1", dataDir, initialCluster: THREE }, options))
+      .clusterId;
+  };
+  expect(await idWith(true)).not.toBe(await idWith(false));
 });
 
 test("a restore warns of a clock that is behind, and of this member's data nearby", async () => {

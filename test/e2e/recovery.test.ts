@@ -1,0 +1,95 @@
+/** Programs keep running through a restore, while an operator follows docs/operating/backup.md. */
+import { join } from "node:path";
+import { connect } from "holdfast-client";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { endAll, holdfast } from "./cli/holdfast.js";
+import { Cluster, type Node } from "./harness/cluster.js";
+import { blocksOf } from "./harness/page-files.js";
+import { until } from "./harness/until.js";
+
+const commandsOnPage = blocksOf("docs/operating/backup.md", "sh").flatMap(text => text.split("\n"));
+
+/** Returns the arguments of the page's command that contains `part`. */
+const onPage = (part: string): string[] =>
+  (commandsOnPage.find(line => line.includes(part)) ?? "").split(" ").slice(1);
+
+let cluster: Cluster;
+let node: Node;
+
+beforeAll(async () => {
+  cluster = await Cluster.start(1);
+  node = cluster.nodes[0]!;
+});
+afterAll(async () => {
+  endAll();
+  await cluster.close();
+});
+
+const run = (...words: string[]) => holdfast(words, { endpoints: node.url });
+/** The command line wraps its sentences. */
+const oneLine = (text: string): string => text.replace(/\s+/g, " ");
+
+async function restore(file: string, ...flags: string[]): Promise<string> {
+  await node.kill();
+  node.empty();
+  const member = ["--name", node.name, "--data-dir", node.dataDirectory];
+  const members = ["--initial-cluster", node.initialCluster];
+  const { code, out } = await holdfast([
+    "backup",
+    "restore",
+    file,
+    ...member,
+    ...members,
+    ...flags,
+  ]);
+  expect(code).toBe(0);
+  node.start();
+  await cluster.ready();
+  return out;
+}
+
+test("no lease is renewed, and invoice numbers continue without a duplicate", async () => {
+  const hf = connect(node.url, { ttlMs: 60_000, timeoutMs: 60_000, quiet: true });
+  onTestFinished(() => hf.close());
+  const invoices = hf.sequence("invoices");
+  await invoices.set(600);
+  const earlier = await hf.lock("earlier").acquire();
+  const { lease } = (await node.post("/v1/lease/grant", { ttlMs: 60_000 })).body;
+  const { ID } = (await node.post("/v3/lease/grant", { TTL: 60 })).body;
+  const file = join(cluster.directory, "hourly.backup");
+  await run("backup", "save", file);
+  const later = await hf.lock("later").acquire();
+  expect([await invoices.next(), await hf.sequence("credits").next()]).toEqual([600, 1]);
+
+  const report = await restore(file, "--hold-sequences", "--quiet-time", "24h");
+  expect(report).toMatch(/contains 1 sequence; every sequence, also a newer one, is held/);
+  const numbers = Promise.all([invoices.next(), hf.sequence("credits").next()]);
+  await until("the holders are told", () => earlier.signal.aborted && later.signal.aborted);
+  expect((await node.post("/v1/lease/keepalive", { lease })).status).toBe(410);
+  expect((await node.post("/v3/lease/keepalive", { ID })).body.result).not.toHaveProperty("TTL");
+  const again = hf.lock("later").acquire();
+
+  await until("the newer sequence is listed", async () =>
+    /credits +1 +1\ninvoices +600 +\d{16}/.test((await run("recovery", "status")).out),
+  );
+  const why = await run("why");
+  expect([why.code, oneLine(why.out)]).toEqual([
+    1,
+    expect.stringMatching(/2 sequences are held.* from a backup that was taken at 20/),
+  ]);
+  expect(await run(...onPage("--set"))).toMatchObject({ code: 0 });
+  expect(await run(...onPage("release-sequences"))).toMatchObject({
+    code: 1,
+    err: expect.stringContaining("1 sequence must still be set"),
+  });
+  await run("seq", "credits", "--set", "2");
+  expect(await run(...onPage("release-sequences"))).toMatchObject({ code: 0 });
+
+  const shortened = await run(...onPage("quiet-time"));
+  expect(oneLine(shortened.out)).toMatch(/ends in \d+ s.* two holders/);
+  expect(await run("recovery", "quiet-time", "0")).toMatchObject({ code: 0 });
+  expect(await numbers).toEqual([601, 2]);
+  expect((await again).token).toBeGreaterThan(later.token);
+  expect(await run("recovery", "quiet-time", "1h")).toMatchObject({ code: 1 });
+  expect((await run("seq", "next-year")).out).toBe("1\n");
+});
