@@ -72,7 +72,8 @@ type Error struct {
 	OutcomeUnknown bool
 	// RequestID identifies the request in the node's log, if a node reported the error.
 	RequestID string
-	// Details contains further fields, which depend on Code.
+	// Details contains further fields, which depend on Code. Numbers are float64. Convert a
+	// revision or a token to int64 before printing it, because %v would use an exponent.
 	Details map[string]any
 
 	cause error

@@ -85,13 +85,14 @@ const notFirst = (): RequestError =>
 function resumed(params: Params, request: FastifyRequest): Params {
   const last = request.headers["last-event-id"];
   if (last === undefined || last === "") return params;
-  if (typeof last !== "string" || !/^\d{1,15}$/.test(last))
+  const from = typeof last === "string" && /^\d+$/.test(last) ? Number(last) + 1 : Number.NaN;
+  if (!Number.isSafeInteger(from))
     throw new RequestError({
       code: "INVALID_PARAMETER",
       message: "Last-Event-ID must be a revision",
       details: { parameter: "Last-Event-ID" },
     });
-  return { ...params, from: Number(last) + 1 };
+  return { ...params, from };
 }
 
 /**
