@@ -2,7 +2,7 @@
  * How vitest runs test files. `npm test` decides which files run (scripts/test/suites.js). The
  * files of the project `e2e` start the bundles in `dist` as real processes, and run last.
  */
-import { existsSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { join, relative, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -76,6 +76,14 @@ const shared = {
 const WITH_PROCESSES = "test/{e2e,browser,compat,conformance,etcd,redlock}";
 const MEASURING_HEAP = "test/state/heap";
 
+/** The API tests whose revisions can have 16 digits. See test/api/revisions.ts. */
+const WITH_REVISIONS = readdirSync(join(ROOT, "test/api"))
+  .map(name => `test/api/${name}`)
+  .filter(file => file.endsWith(".test.ts"))
+  .filter(file =>
+    /"\.\/(revisions|whole-node|etcd-world)\.js"/.test(readFileSync(join(ROOT, file), "utf8")),
+  );
+
 export default defineConfig({
   root: ROOT,
   plugins: [ownModules, builtThreads],
@@ -102,6 +110,19 @@ export default defineConfig({
           testTimeout: 180_000,
           hookTimeout: 180_000,
           // By default, one core would stay idle.
+          maxWorkers: availableParallelism(),
+          sequence: { groupOrder: 0 },
+        },
+      },
+      {
+        extends: true,
+        test: {
+          ...shared,
+          name: "restored",
+          env: { ...TEST_ENVIRONMENT, TEST_RESTORED: "1" },
+          include: WITH_REVISIONS,
+          testTimeout: 180_000,
+          hookTimeout: 180_000,
           maxWorkers: availableParallelism(),
           sequence: { groupOrder: 0 },
         },

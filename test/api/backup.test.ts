@@ -11,6 +11,7 @@ import { copyAborted } from "../../src/replica/snapshots/held-copies.js";
 import { nodeBytes, nodeChecksum } from "../../src/server/ports/index.js";
 import { until } from "../e2e/harness/until.js";
 import { type NodeUnderTest, startNode } from "./node-under-test.js";
+import { rev } from "./revisions.js";
 
 let node: NodeUnderTest;
 beforeAll(async () => {
@@ -23,7 +24,7 @@ const HEADER = {
   node: "one",
   version: "1",
   index: 7,
-  revision: 12,
+  revision: rev(12),
   wallMs: 1,
   members: [],
 };
@@ -56,7 +57,7 @@ test("the file is whole, and has the state as the coordinator gave it", async ()
   const response = await open();
   expect(response.headers).toMatchObject({
     "content-type": "application/octet-stream",
-    "content-disposition": 'attachment; filename="holdfast-12.backup"',
+    "content-disposition": `attachment; filename="holdfast-${rev(12)}.backup"`,
   });
   const seen = new Set<number>();
   const decoder = new BackupDecoder(nodeBytes, nodeChecksum, piece => {
@@ -107,7 +108,7 @@ test("`backup save` reports why a download was aborted, and tries the next node"
   offer(3, false, 1);
   const warnings: string[] = [];
   const options = { endpoints: `${node.url},${node.url}`, warn: warnings.push.bind(warnings) };
-  expect(await saveBackup(file, options)).toHaveProperty("revision", 12);
+  expect(await saveBackup(file, options)).toHaveProperty("revision", rev(12));
   expect(warnings).toEqual([cause]);
 });
 

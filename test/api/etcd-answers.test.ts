@@ -3,6 +3,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { bytesOf, numberOf } from "../../src/etcd/v3/values.js";
 import { GrpcClient } from "./grpc-client.js";
 import { type NodeUnderTest, startNode } from "./node-under-test.js";
+import { rev } from "./revisions.js";
 import { startWholeNode, type WholeNode } from "./whole-node.js";
 
 let fake: NodeUnderTest;
@@ -17,7 +18,7 @@ afterAll(async () => {
 });
 
 test("one body has several requests for a stream", async () => {
-  fake.coordinator.scripts["watch.start"] = call => call.succeed({ revision: 12 });
+  fake.coordinator.scripts["watch.start"] = call => call.succeed({ revision: rev(12) });
   const before = fake.coordinator.calls.length;
   const abort = new AbortController();
   const body =
@@ -38,7 +39,8 @@ test("one body has several requests for a stream", async () => {
 test("progress that is asked for right after a watch's creation is reported", async () => {
   const client = new GrpcClient(whole.url);
   const watch = client.open("/etcdserverpb.Watch/Watch", ["WatchRequest", "WatchResponse"]);
-  watch.send({ create_request: { key: bytesOf("k"), start_revision: 1 } });
+  const { revision } = (await whole.ask("PUT", "/v1/kv/other", { body: "" })).json;
+  watch.send({ create_request: { key: bytesOf("k"), start_revision: revision } });
   watch.send({ progress_request: {} });
   expect((await watch.next()).created).toBe(true);
   expect(numberOf((await watch.next()).watch_id)).toBe(-1);

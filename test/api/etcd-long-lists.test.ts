@@ -10,6 +10,7 @@ import { MessageType } from "../../src/etcd/v3/codec.js";
 import { Lists } from "../../src/etcd/v3/long-lists.js";
 import type { Reply } from "../../src/etcd/v3/messages.js";
 import { rangeReply } from "../../src/etcd/v3/range.js";
+import { rev } from "./revisions.js";
 
 /** An event loop that counts its iterations. */
 class Loop {
@@ -32,8 +33,8 @@ class Loop {
 const record = (key: string, value = "é") => ({
   key,
   value,
-  createRevision: 2,
-  modRevision: 3,
+  createRevision: rev(2),
+  modRevision: rev(3),
   version: 1,
 });
 
@@ -41,11 +42,13 @@ const record = (key: string, value = "é") => ({
 function response(lists: Lists | null): Reply<"TxnResponse"> {
   const range = (count: number, value?: string) => {
     const records = Array.from({ length: count }, (_, n) => record(`${n}`, value));
-    return { response_range: rangeReply({ revision: 3 }, { records, count, more: false }, lists) };
+    return {
+      response_range: rangeReply({ revision: rev(3) }, { records, count, more: false }, lists),
+    };
   };
   const inner = { header: {}, responses: [range(10_001), range(0), range(3, "v".repeat(600_000))] };
   return {
-    header: { revision: 3 },
+    header: { revision: rev(3) },
     succeeded: false,
     responses: [range(2), { response_txn: inner }],
   };

@@ -8,12 +8,13 @@ import { leaderOf, Observer } from "../../src/etcd/v3/observer.js";
 import { nodeBytes, nodeClock, nodeEndOfTurn } from "../../src/server/ports/index.js";
 import { ClientSource } from "../../src/transport/fairness/source.js";
 import { type FakeConnection, FakeCoordinator } from "./fake-coordinator.js";
+import { rev } from "./revisions.js";
 
 const leader = {
   key: "boss/1",
   value: "a",
-  createRevision: 5,
-  modRevision: 5,
+  createRevision: rev(5),
+  modRevision: rev(5),
   version: 1,
   lease: "a1",
 };
@@ -58,8 +59,8 @@ function openStream(): RpcStream<unknown> & { cancel(): void } {
 
 beforeEach(async () => {
   coordinator = new FakeCoordinator();
-  coordinator.scripts["kv.range"] = call => call.succeed({ records: [leader], revision: 5 });
-  coordinator.scripts["watch.start"] = call => call.succeed({ revision: 5 });
+  coordinator.scripts["kv.range"] = call => call.succeed({ records: [leader], revision: rev(5) });
+  coordinator.scripts["watch.start"] = call => call.succeed({ revision: rev(5) });
   const context = makeApiContext({
     coordinator,
     clock: { ...nodeClock, monotonicMs: () => nowMs },
@@ -88,7 +89,7 @@ const settled = (): Promise<void> => new Promise(resolve => setImmediate(resolve
 
 test("the node holds changes back until the client has read", async () => {
   reads = false;
-  proclaim(6);
+  proclaim(rev(6));
   await expect.poll(() => sent).toBe(2);
   await settled();
   expect(connection.held).toBe(true);
@@ -97,7 +98,7 @@ test("the node holds changes back until the client has read", async () => {
 });
 
 test("a client that reads does not have more than a hundred changes wait", async () => {
-  for (let revision = 6; revision < 106; revision += 1) proclaim(revision);
+  for (let revision = 6; revision < 106; revision += 1) proclaim(rev(revision));
   expect(connection.held).toBe(true);
   drained();
   expect(connection.held).toBe(true);
@@ -108,7 +109,7 @@ test("a client that reads does not have more than a hundred changes wait", async
 
 test("changes that are slow to encode are sent over many iterations", async () => {
   encodingMs = 5;
-  for (let revision = 6; revision < 46; revision += 1) proclaim(revision);
+  for (let revision = 6; revision < 46; revision += 1) proclaim(rev(revision));
   await settled();
   expect(sent).toBeLessThan(10);
   await expect.poll(() => sent).toBe(41);

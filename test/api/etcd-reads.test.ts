@@ -7,6 +7,7 @@ import { copyAborted } from "../../src/replica/snapshots/held-copies.js";
 import type { FakeCall } from "./fake-coordinator.js";
 import { GrpcClient } from "./grpc-client.js";
 import { type NodeUnderTest, startNode } from "./node-under-test.js";
+import { rev } from "./revisions.js";
 
 let node: NodeUnderTest;
 let client: GrpcClient;
@@ -18,6 +19,8 @@ afterAll(async () => {
   client.close();
   await node.stop();
 });
+
+const exact = (value: Parameters<typeof numberOf>[0] | undefined) => value && numberOf(value);
 
 const ALL = { key: bytesOf("\0"), range_end: bytesOf("\0") };
 const stream = (request: Reply<"RangeRequest">) =>
@@ -32,8 +35,13 @@ function serve(count: number, value = ""): FakeCall[] {
     const { after = "", limit } = call.params as { after?: string; limit: number };
     const rest = keys.filter(key => key > after);
     const page = rest.slice(0, Math.min(limit, 2_500));
-    const records = page.map(key => ({ key, value, createRevision: 2, modRevision: 2 }));
-    call.succeed({ records, count, more: rest.length > page.length, revision: 9 + asked.length });
+    const records = page.map(key => ({ key, value, createRevision: rev(2), modRevision: rev(2) }));
+    call.succeed({
+      records,
+      count,
+      more: rest.length > page.length,
+      revision: rev(9) + asked.length,
+    });
   };
   return asked;
 }
@@ -45,13 +53,13 @@ test("a range comes in parts of one revision, and the last has the header and th
   const parts = responses.map(({ range_response }) => range_response);
   expect(parts.flatMap(part => part?.kvs ?? [])).toHaveLength(6_000);
   expect(parts.length).toBeGreaterThan(5);
-  const headers = parts.map(part => part?.header?.revision.low ?? null);
-  expect(headers).toEqual([...parts.slice(1).map(() => null), 10]);
+  const headers = parts.map(part => exact(part?.header?.revision) ?? null);
+  expect(headers).toEqual([...parts.slice(1).map(() => null), rev(10)]);
   expect(parts.map(part => numberOf(part?.count ?? { low: 0, high: 0, unsigned: false }))).toEqual([
     ...parts.slice(1).map(() => 0),
     6_000,
   ]);
-  expect(asked.map(({ params }) => params.revision)).toEqual([undefined, 10, 10]);
+  expect(asked.map(({ params }) => params.revision)).toEqual([undefined, rev(10), rev(10)]);
 });
 
 test("a range of several pages is one response, with its keys in order", async () => {
@@ -61,8 +69,8 @@ test("a range of several pages is one response, with its keys in order", async (
   const [response] = (await client.ask("/etcdserverpb.KV/Range", types, request)).responses;
   const keys = response?.kvs.map(({ key }) => Number(byteString(key)));
   expect(keys?.join()).toBe([...Array(5_500).keys()].join());
-  expect([response?.header?.revision.low, response?.count.low, response?.more]).toEqual([
-    10,
+  expect([exact(response?.header?.revision), response?.count.low, response?.more]).toEqual([
+    rev(10),
     6_000,
     true,
   ]);
@@ -83,7 +91,9 @@ test("a limit ends it, and large values have parts of their own", async () => {
 test("an empty range is one part, and what etcd does not stream is refused", async () => {
   serve(0);
   const { responses } = await stream(ALL);
-  expect(responses.map(({ range_response: part }) => part?.header?.revision.low)).toEqual([10]);
+  expect(responses.map(({ range_response: part }) => exact(part?.header?.revision))).toEqual([
+    rev(10),
+  ]);
   expect(await stream({})).toMatchObject({ status: "3" });
   expect(await stream({ ...ALL, sort_order: 2 })).toMatchObject({
     status: "12",
@@ -99,18 +109,18 @@ test("an empty range is one part, and what etcd does not stream is refused", asy
 });
 
 /** The node aborts the copy of this revision. */
-const ABORTED = 8;
+const ABORTED = rev(8);
 /** How many copies are being read, and how many were at most. */
 const reading = { now: 0, most: 0 };
 beforeEach(() => {
   node.coordinator.keyspace = revision => {
-    if (revision === 99) return { code: "REVISION_IN_FUTURE", message: "later" };
+    if (revision === rev(99)) return { code: "REVISION_IN_FUTURE", message: "later" };
     reading.most = Math.max(reading.most, ++reading.now);
     const parts = ["ab", "", "c", null];
     return {
-      revision: revision ?? 12,
-      compactRevision: revision === null ? 0 : 5,
-      presentRevision: 12,
+      revision: revision ?? rev(12),
+      compactRevision: revision === null ? 0 : rev(5),
+      presentRevision: rev(12),
       next: done =>
         void setImmediate(() => {
           const part = parts.shift() ?? null;
@@ -130,11 +140,11 @@ const hashKv = (revision: number) =>
 test("a hash covers all bytes of the keyspace, and says of which revision", async () => {
   const [now] = (await hashKv(0)).responses;
   expect(now?.hash).toBe(crc32("abc"));
-  expect([now?.compact_revision, now?.hash_revision].map(one => one?.low)).toEqual([-1, 12]);
-  const [past] = (await hashKv(7)).responses;
+  expect([now?.compact_revision, now?.hash_revision].map(exact)).toEqual([-1, rev(12)]);
+  const [past] = (await hashKv(rev(7))).responses;
   const revisions = [past?.header?.revision, past?.hash_revision, past?.compact_revision];
-  expect(revisions.map(one => one?.low)).toEqual([12, 7, 5]);
-  expect(await hashKv(99)).toMatchObject({
+  expect(revisions.map(exact)).toEqual([12, 7, 5].map(rev));
+  expect(await hashKv(rev(99))).toMatchObject({
     status: "11",
     message: "etcdserver: mvcc: required revision is a future revision",
   });
@@ -149,7 +159,7 @@ test("a hash whose copy is aborted fails, and releases the copy", async () => {
 
 test("a connection's hashes are made one after the other", async () => {
   reading.most = 0;
-  const all = await Promise.all([hashKv(0), hashKv(6), hashKv(99), hashKv(7)]);
+  const all = await Promise.all([hashKv(0), hashKv(rev(6)), hashKv(rev(99)), hashKv(rev(7))]);
   expect(all.map(({ status }) => status)).toEqual(["0", "0", "11", "0"]);
   expect(reading.most).toBe(1);
 });

@@ -5,9 +5,10 @@ import { byteString, bytesOf, numberOf } from "../../src/etcd/v3/values.js";
 import type { FakeCall } from "./fake-coordinator.js";
 import { GrpcClient, type Stream } from "./grpc-client.js";
 import { type NodeUnderTest, startNode } from "./node-under-test.js";
+import { rev } from "./revisions.js";
 
 /** The revision of the scripted node. */
-const NOW = 12;
+const NOW = rev(12);
 
 let node: NodeUnderTest;
 let client: GrpcClient;
@@ -67,24 +68,24 @@ test("a watch from now on begins after this node's present revision", async () =
 });
 
 test("revisions that arrive together are one response, with the last revision in its header", async () => {
-  create({ start_revision: 3 });
+  create({ start_revision: rev(3) });
   await next();
   const call = node.coordinator.lastCall;
-  for (const revision of [3, 5, 8]) tell(call, revision, [put(revision)]);
-  expect(await next()).toMatchObject({ revision: 8, events: ["k", "k", "k"] });
+  for (const revision of [3, 5, 8].map(rev)) tell(call, revision, [put(revision)]);
+  expect(await next()).toMatchObject({ revision: rev(8), events: ["k", "k", "k"] });
 });
 
 test("a revision is split only for clients that accept fragments", async () => {
   const large = "x".repeat(1024 * 1024);
-  const changes = [put(13, large, "a"), put(13, large, "b")];
+  const changes = [put(rev(13), large, "a"), put(rev(13), large, "b")];
   create({});
   create({ fragment: true });
   await next();
   await next();
   const [whole, split] = node.coordinator.calls.slice(-2) as [FakeCall, FakeCall];
-  tell(whole, 13, changes);
+  tell(whole, rev(13), changes);
   expect(await next()).toMatchObject({ id: 0, events: ["a", "b"], isPart: false });
-  tell(split, 13, changes);
+  tell(split, rev(13), changes);
   expect(await next()).toMatchObject({ id: 1, events: ["a"], isPart: true });
   expect(await next()).toMatchObject({ id: 1, events: ["b"], isPart: false });
 });
@@ -101,10 +102,10 @@ test("a watch that cannot begin is answered with the reason", async () => {
 
 test("a watch that begins before the history gets the first revision that is left", async () => {
   node.coordinator.scripts["watch.start"] = call =>
-    call.fail({ code: "HISTORY_GONE", message: "gone", details: { oldestRevision: 9 } });
-  create({ start_revision: 2 });
+    call.fail({ code: "HISTORY_GONE", message: "gone", details: { oldestRevision: rev(9) } });
+  create({ start_revision: rev(2) });
   expect(await next()).toMatchObject({ created: true, canceled: false });
-  expect(await next()).toMatchObject({ canceled: true, compacted: 9, reason: "" });
+  expect(await next()).toMatchObject({ canceled: true, compacted: rev(9), reason: "" });
 });
 
 test("a cancelled watch gets a last response, and its id can be used again", async () => {
@@ -126,8 +127,8 @@ test("progress is sent to clients that request it", async () => {
   create({ progress_notify: true });
   await next();
   await next();
-  for (const call of node.coordinator.calls.slice(-2)) tell(call, 20, []);
-  expect(await next()).toMatchObject({ id: 1, revision: 20, events: [] });
+  for (const call of node.coordinator.calls.slice(-2)) tell(call, rev(20), []);
+  expect(await next()).toMatchObject({ id: 1, revision: rev(20), events: [] });
 });
 
 /** After "no leader" Go's client never resumes its watches. */
@@ -165,7 +166,7 @@ test("a watch whose reader loses the right to it ends alone", async () => {
     canceled: true,
     reason: "etcdserver: permission denied",
   });
-  tell(second, 13, [put(13)]);
+  tell(second, rev(13), [put(rev(13))]);
   expect(await next()).toMatchObject({ id: 1, events: ["k"] });
 });
 
@@ -190,9 +191,9 @@ test("events for clients that have disconnected are dropped", async () => {
   const headers = { "grpc-timeout": "50m" };
   const late = await client.ask("/etcdserverpb.KV/Put", types, { key: bytesOf("k") }, headers);
   expect(late.status).toBe("4");
-  (unanswered as FakeCall | null)?.succeed({ key: "k", revision: 13 });
+  (unanswered as FakeCall | null)?.succeed({ key: "k", revision: rev(13) });
   client.close();
-  tell(watching, 13, [put(13)]);
+  tell(watching, rev(13), [put(rev(13))]);
   await vi.waitFor(() => expect(watching.connection.closed).not.toBeNull(), 10_000);
   expect((await node.ask("GET", "/health")).status).toBe(200);
 });

@@ -1,8 +1,10 @@
 /** Three nodes in virtual time that serve etcd's KV, Lock and Election services. */
-import { vi } from "vitest";
+import { expect, vi } from "vitest";
 import type { Caller } from "../../src/replica/coordinator/index.js";
+import { restoreEntry } from "../../src/server/offline/restore-entry.js";
 import { Cluster } from "../replica/cluster.js";
 import { type EtcdCall, type EtcdReply, EtcdServices } from "../sim/etcd-endpoint.js";
+import { IS_RESTORED } from "./revisions.js";
 
 export const NAME = "report";
 export const [OTHER, OWN] = ["1", "2"];
@@ -15,10 +17,19 @@ export class World extends Cluster {
 
   constructor(prepare: (s: Cluster) => void = () => {}) {
     super(3);
+    if (IS_RESTORED) this.#restore();
     prepare(this);
     this.loop.advance(1_000);
     for (const lease of [OTHER, OWN])
       this.result(this.client().call("lease.grant", { lease, ttlMs: 600_000 }));
+  }
+
+  #restore() {
+    this.log(1).append(restoreEntry({ quietMs: 0, wallMs: this.loop.wallMs() }), null);
+    this.loop.settle();
+    // The revision jumps with the next entry.
+    this.result(this.observer.call("kv.delete", { key: "absent" }));
+    expect(`${this.machines[0]?.revision}`).toHaveLength(16);
   }
 
   async pass(ms = 50) {

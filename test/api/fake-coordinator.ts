@@ -19,6 +19,7 @@ import type {
   Proof,
   StateCopy,
 } from "../../src/replica/coordinator/index.js";
+import { rev } from "./revisions.js";
 
 type Done = (outcome: Outcome) => void;
 
@@ -211,7 +212,7 @@ export class FakeCoordinator implements Coordinator {
       bytesSinceSnapshot: 0,
       snapshotIndex: logIndex(0),
       peers: [],
-      revision: 12,
+      revision: rev(12),
       clusterTimeMs: 1,
       state: this.state,
       isBlocked: this.isBlocked,

@@ -15,6 +15,7 @@ import { FLAG, FRAME } from "../../src/transport/http2/protocol.js";
 import { FrameClient, frame as frameOf } from "../http2/frames.js";
 import { GrpcClient } from "./grpc-client.js";
 import { type NodeUnderTest, startNode } from "./node-under-test.js";
+import { rev } from "./revisions.js";
 
 describe("messages in a stream of bytes", () => {
   test("are the same however the stream is cut", () => {
@@ -101,7 +102,7 @@ describe("on the client port", () => {
   const PUT = ["PutRequest", "PutResponse"] as const;
 
   test("a put writes the node's keyspace", async () => {
-    node.coordinator.scripts["kv.put"] = call => call.succeed({ key: "k", revision: 7 });
+    node.coordinator.scripts["kv.put"] = call => call.succeed({ key: "k", revision: rev(7) });
     const { status, responses } = await client.ask("/etcdserverpb.KV/Put", PUT, {
       key: bytesOf("k\xff"),
       value: bytesOf("v"),
@@ -109,7 +110,7 @@ describe("on the client port", () => {
     });
     expect(status).toBe("0");
     expect(node.coordinator.lastCall.params).toEqual({ key: "k\xff", value: "v", lease: "7b" });
-    expect(responses[0]?.header?.revision.low).toBe(7);
+    expect(responses[0]?.header?.revision).toMatchObject(int64(rev(7).toString(16)));
   });
 
   test("failures have etcd's codes and texts", async () => {
@@ -152,14 +153,20 @@ describe("on the client port", () => {
     node.coordinator.scripts["kv.range"] = call => {
       const { after = "" } = call.params as { after?: string };
       const rest = keys.filter(key => key > after);
-      const records = rest.slice(0, 2).map(key => ({ key, createRevision: 2, modRevision: 2 }));
-      call.succeed({ records, count: keys.length, more: rest.length > 2, revision: 9 });
+      const records = rest
+        .slice(0, 2)
+        .map(key => ({ key, createRevision: rev(2), modRevision: rev(2) }));
+      call.succeed({ records, count: keys.length, more: rest.length > 2, revision: rev(9) });
     };
     const range = ["RangeRequest", "RangeResponse"] as const;
     const all = { key: bytesOf("\0"), range_end: bytesOf("\0") };
     const { responses } = await client.ask("/etcdserverpb.KV/Range", range, all);
     expect(responses[0]?.kvs.map(({ key }) => byteString(key))).toEqual(keys);
-    expect(node.coordinator.lastCall.params).toMatchObject({ prefix: "", after: "d", revision: 9 });
+    expect(node.coordinator.lastCall.params).toMatchObject({
+      prefix: "",
+      after: "d",
+      revision: rev(9),
+    });
   });
 
   test("HTTP/1.1 is served, also if its first bytes arrive in small pieces", async () => {
@@ -213,7 +220,7 @@ describe("on the client port", () => {
       return () => {};
     };
     const other = await startNode({ clock: { ...nodeClock, after } });
-    other.coordinator.scripts["watch.start"] = call => call.succeed({ revision: 12 });
+    other.coordinator.scripts["watch.start"] = call => call.succeed({ revision: rev(12) });
     const mute = new FrameClient(other.port);
     const headers = encodeHeaders([
       [":method", "POST"],
@@ -234,7 +241,7 @@ describe("on the client port", () => {
   });
 
   test("watches end with a code after which clients resume when the node stops", async () => {
-    node.coordinator.scripts["watch.start"] = call => call.succeed({ revision: 12 });
+    node.coordinator.scripts["watch.start"] = call => call.succeed({ revision: rev(12) });
     const watch = client.open("/etcdserverpb.Watch/Watch", ["WatchRequest", "WatchResponse"]);
     watch.send({ create_request: { key: bytesOf("k") } });
     await watch.next();

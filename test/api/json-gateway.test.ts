@@ -1,13 +1,14 @@
 /** etcd's JSON gateway: parsing of bodies, and the form of responses and errors. */
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
 import { type NodeUnderTest, startNode } from "./node-under-test.js";
+import { rev } from "./revisions.js";
 
 let node: NodeUnderTest;
 beforeAll(async () => {
   node = await startNode();
 });
 beforeEach(() => {
-  node.coordinator.scripts["kv.put"] = call => call.succeed({ key: "k", revision: 7 });
+  node.coordinator.scripts["kv.put"] = call => call.succeed({ key: "k", revision: rev(7) });
 });
 afterAll(() => node.stop());
 
@@ -28,7 +29,7 @@ test.each(["/v3/kv/put", "/v3beta/kv/put", "/v3alpha/kv/put"])("%s puts a key", 
     header: {
       cluster_id: String(0x00c0ffee00c0ffeen),
       member_id: String(0xa1),
-      revision: "7",
+      revision: `${rev(7)}`,
       raft_term: "3",
     },
   });
@@ -36,7 +37,7 @@ test.each(["/v3/kv/put", "/v3beta/kv/put", "/v3alpha/kv/put"])("%s puts a key", 
 
 test("comparisons with numbers that the node does not have keep their outcome", async () => {
   node.coordinator.scripts["kv.txn"] = call =>
-    call.succeed({ succeeded: false, revision: 7, results: [] });
+    call.succeed({ succeeded: false, revision: rev(7), results: [] });
   const outcomes = { EQUAL: "=", LESS: "=", GREATER: "!=", NOT_EQUAL: "!=" };
   for (const [result, op] of Object.entries(outcomes)) {
     const fields = [
@@ -69,13 +70,13 @@ test("errors have the fields for old and new clients", async () => {
 test("a watch has a line for each response, and ends with an error when the node stops", async () => {
   const own = await startNode();
   own.coordinator.scripts["watch.start"] = call => {
-    call.succeed({ revision: 12 });
+    call.succeed({ revision: rev(12) });
     const change = { kind: "put", key: "k", value: "v" } as const;
-    const revisions = { createRevision: 13, modRevision: 13, version: 1 };
+    const revisions = { createRevision: rev(13), modRevision: rev(13), version: 1 };
     setImmediate(() => {
       const id = call.context.id ?? 0;
       const changes = [{ ...change, ...revisions }];
-      call.connection.push({ event: "watch", id, revision: 13, changes });
+      call.connection.push({ event: "watch", id, revision: rev(13), changes });
       setImmediate(() => void own.stop());
     });
   };
@@ -86,10 +87,16 @@ test("a watch has a line for each response, and ends with an error when the node
     .trim()
     .split("\n")
     .map(line => JSON.parse(line));
-  expect(created.result).toMatchObject({ created: true, header: { revision: "12" } });
+  expect(created.result).toMatchObject({ created: true, header: { revision: `${rev(12)}` } });
   expect(event.result.events).toEqual([
     {
-      kv: { key: "aw==", value: "dg==", create_revision: "13", mod_revision: "13", version: "1" },
+      kv: {
+        key: "aw==",
+        value: "dg==",
+        create_revision: `${rev(13)}`,
+        mod_revision: `${rev(13)}`,
+        version: "1",
+      },
     },
   ]);
   expect(error.error).toMatchObject({ grpc_code: 14, message: "etcdserver: server stopped" });

@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { WebSocket } from "ws";
 import { type NodeUnderTest, startNode } from "./node-under-test.js";
+import { rev } from "./revisions.js";
 
 let node: NodeUnderTest;
 const sockets: WebSocket[] = [];
@@ -37,25 +38,25 @@ async function talk(path: string, protocols: string[] = []) {
 test.each(["/v3/watch", "/v3beta/watch", "/v3alpha/watch"])(
   "%s takes any number of watches, and cancels them",
   async path => {
-    node.coordinator.scripts["watch.start"] = call => call.succeed({ revision: 12 });
+    node.coordinator.scripts["watch.start"] = call => call.succeed({ revision: rev(12) });
     const { frames, say } = await talk(path);
     say('{"create_request":{"key":"aw=="}}\n');
     await expect.poll(() => frames.length).toBe(1);
     const first = node.coordinator.lastCall;
     say({ createRequest: { key: "bA==", watchId: "7" } });
     await expect.poll(() => frames.length).toBe(2);
-    const revisions = { createRevision: 13, modRevision: 13, version: 1 };
+    const revisions = { createRevision: rev(13), modRevision: rev(13), version: 1 };
     first.connection.push({
       event: "watch",
       id: first.context.id ?? 0,
-      revision: 13,
+      revision: rev(13),
       changes: [{ kind: "put", key: "k", value: "v", ...revisions }],
     });
     await expect.poll(() => frames.length).toBe(3);
     expect(frames).toMatchObject([
-      { result: { created: true, header: { revision: "12" } } },
+      { result: { created: true, header: { revision: `${rev(12)}` } } },
       { result: { created: true, watch_id: "7" } },
-      { result: { events: [{ kv: { key: "aw==", value: "dg==", mod_revision: "13" } }] } },
+      { result: { events: [{ kv: { key: "aw==", value: "dg==", mod_revision: `${rev(13)}` } }] } },
     ]);
     say({ cancel_request: { watch_id: 7 } });
     await expect.poll(() => node.coordinator.lastCall.cancelled).toBe(true);
@@ -92,7 +93,7 @@ test("an invalid request ends a stream with an error, and so does a node that st
 });
 
 test("a client that closes its connection ends its watches", async () => {
-  node.coordinator.scripts["watch.start"] = call => call.succeed({ revision: 12 });
+  node.coordinator.scripts["watch.start"] = call => call.succeed({ revision: rev(12) });
   const { frames, say, socket } = await talk("/v3/watch");
   say({ create_request: { key: "aw==" } });
   await expect.poll(() => frames.length).toBe(1);

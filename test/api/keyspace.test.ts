@@ -1,8 +1,9 @@
 import { request } from "node:http";
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import { type NodeUnderTest, startNode } from "./node-under-test.js";
+import { rev } from "./revisions.js";
 
-const RECORD = { key: "a", value: "v", createRevision: 2, modRevision: 9, version: 3 };
+const RECORD = { key: "a", value: "v", createRevision: rev(2), modRevision: rev(9), version: 3 };
 let node: NodeUnderTest;
 
 beforeAll(async () => {
@@ -11,13 +12,13 @@ beforeAll(async () => {
 afterAll(() => node.stop());
 beforeEach(() => {
   node.coordinator.scripts["kv.put"] = call =>
-    call.succeed({ key: call.params["key"], revision: 5, created: true });
+    call.succeed({ key: call.params["key"], revision: rev(5), created: true });
   node.coordinator.scripts["kv.append"] = call =>
-    call.succeed({ key: `${call.params["prefix"]}/00000000000000000005`, revision: 5 });
+    call.succeed({ key: `${call.params["prefix"]}/00000000000000000005`, revision: rev(5) });
   node.coordinator.scripts["kv.get"] = call => call.succeed({ ...RECORD, key: call.params["key"] });
-  node.coordinator.scripts["kv.delete"] = call => call.succeed({ deleted: 1, revision: 6 });
+  node.coordinator.scripts["kv.delete"] = call => call.succeed({ deleted: 1, revision: rev(6) });
   node.coordinator.scripts["kv.range"] = call =>
-    call.succeed({ records: [], count: 0, more: false, revision: 6 });
+    call.succeed({ records: [], count: 0, more: false, revision: rev(6) });
 });
 
 const asked = () => node.coordinator.lastCall;
@@ -26,14 +27,14 @@ describe("a key as a resource", () => {
   test("is written by PUT with the raw body, and 201 means that it is new", async () => {
     const answer = await node.ask("PUT", "/v1/kv/a/b", { body: Buffer.from([0, 255, 10]) });
     expect(answer.status).toBe(201);
-    expect(answer.json).toEqual({ key: "a/b", revision: 5, created: true });
-    expect(answer.headers["etag"]).toBe('"5"');
+    expect(answer.json).toEqual({ key: "a/b", revision: rev(5), created: true });
+    expect(answer.headers["etag"]).toBe(`"${rev(5)}"`);
     expect(asked().params).toEqual({ key: "a/b", value: "\u0000\u00ff\n" });
   });
 
   test("is answered with 200 if it existed, and may have an empty value", async () => {
     node.coordinator.scripts["kv.put"] = call =>
-      call.succeed({ key: "a", revision: 5, created: false });
+      call.succeed({ key: "a", revision: rev(5), created: false });
     expect((await node.ask("PUT", "/v1/kv/a")).status).toBe(200);
     expect(asked().params).toEqual({ key: "a", value: "" });
   });
@@ -75,10 +76,10 @@ describe("a key as a resource", () => {
       lease: "6a1f",
       prev: true,
     });
-    await node.ask("PUT", "/v1/kv/a?prevRevision=7&prevValue=a%20b+c", { body: "x" });
-    expect(asked().params).toMatchObject({ prevRevision: 7, prevValue: "a b c" });
-    await node.ask("PUT", "/v1/kv/state/42?heldBy=jobs/42&token=118", { body: "x" });
-    expect(asked().params).toMatchObject({ heldBy: { name: "jobs/42", token: 118 } });
+    await node.ask("PUT", `/v1/kv/a?prevRevision=${rev(7)}&prevValue=a%20b+c`, { body: "x" });
+    expect(asked().params).toMatchObject({ prevRevision: rev(7), prevValue: "a b c" });
+    await node.ask("PUT", `/v1/kv/state/42?heldBy=jobs/42&token=${rev(118)}`, { body: "x" });
+    expect(asked().params).toMatchObject({ heldBy: { name: "jobs/42", token: rev(118) } });
     await node.ask("DELETE", "/v1/kv/a?heldBy=jobs/42/00000000000000000118");
     expect(asked().params).toEqual({
       key: "a",
@@ -111,9 +112,9 @@ describe("a key as a resource", () => {
     expect(asked().params["prevExist"]).toBe(false);
     await node.ask("PUT", "/v1/kv/a", { headers: { "if-match": "*" } });
     expect(asked().params["prevExist"]).toBe(true);
-    await node.ask("DELETE", "/v1/kv/a", { headers: { "if-match": '"42"' } });
-    expect(asked().params["prevRevision"]).toBe(42);
-    for (const headers of [{ "if-match": "42" }, { "if-none-match": '"42"' }] as Record<
+    await node.ask("DELETE", "/v1/kv/a", { headers: { "if-match": `"${rev(42)}"` } });
+    expect(asked().params["prevRevision"]).toBe(rev(42));
+    for (const headers of [{ "if-match": "42" }, { "if-none-match": `"${rev(42)}"` }] as Record<
       string,
       string
     >[])
@@ -129,7 +130,7 @@ describe("a key as a resource", () => {
         message: "a is at revision 9, not 7",
         details: { current: { ...RECORD, value: "\u00ff" } },
       });
-    const answer = await node.ask("PUT", "/v1/kv/a?prevRevision=7", { body: "x" });
+    const answer = await node.ask("PUT", `/v1/kv/a?prevRevision=${rev(7)}`, { body: "x" });
     expect(answer.status).toBe(412);
     const { value: _value, ...rest } = RECORD;
     expect(answer.json.error).toEqual({
@@ -145,10 +146,10 @@ describe("a key as a resource", () => {
   test("is read as JSON, with its revision as the entity tag", async () => {
     const answer = await node.ask("GET", "/v1/kv/a");
     expect(answer.json).toEqual(RECORD);
-    expect(answer.headers["etag"]).toBe('"9"');
-    const same = await node.ask("GET", "/v1/kv/a", { headers: { "if-none-match": '"9"' } });
+    expect(answer.headers["etag"]).toBe(`"${rev(9)}"`);
+    const same = await node.ask("GET", "/v1/kv/a", { headers: { "if-none-match": `"${rev(9)}"` } });
     expect([same.status, same.text]).toEqual([304, ""]);
-    expect((await node.ask("HEAD", "/v1/kv/a")).headers["etag"]).toBe('"9"');
+    expect((await node.ask("HEAD", "/v1/kv/a")).headers["etag"]).toBe(`"${rev(9)}"`);
   });
 
   test("is read raw when raw is accepted", async () => {
@@ -158,7 +159,7 @@ describe("a key as a resource", () => {
       headers: { accept: "application/octet-stream" },
     });
     expect(new Uint8Array(await bytes.arrayBuffer())).toEqual(new Uint8Array([255, 0, 120]));
-    expect(bytes.headers.get("x-holdfast-mod-revision")).toBe("9");
+    expect(bytes.headers.get("x-holdfast-mod-revision")).toBe(`${rev(9)}`);
   });
 
   test("has a different tag for each form", async () => {
@@ -175,7 +176,7 @@ describe("a key as a resource", () => {
     expect(statuses).toEqual([304, 200, 200, 304]);
     for (const tag of tags) {
       await node.ask("PUT", "/v1/kv/a", { headers: { "if-match": String(tag) } });
-      expect(asked().params["prevRevision"]).toBe(9);
+      expect(asked().params["prevRevision"]).toBe(rev(9));
     }
   });
 
@@ -195,10 +196,10 @@ describe("a key as a resource", () => {
   test("is 404 when absent, and deleting it is 200", async () => {
     node.coordinator.scripts["kv.get"] = call =>
       call.fail({ code: "NO_SUCH_KEY", message: "there is no key a" });
-    node.coordinator.scripts["kv.delete"] = call => call.succeed({ deleted: 0, revision: 6 });
+    node.coordinator.scripts["kv.delete"] = call => call.succeed({ deleted: 0, revision: rev(6) });
     expect((await node.ask("GET", "/v1/kv/a")).json.error.code).toBe("NO_SUCH_KEY");
     const gone = await node.ask("DELETE", "/v1/kv/a");
-    expect([gone.status, gone.json]).toEqual([200, { deleted: 0, revision: 6 }]);
+    expect([gone.status, gone.json]).toEqual([200, { deleted: 0, revision: rev(6) }]);
   });
 
   test("is appended by POST with a slash at the end, and Location leads to it", async () => {
@@ -206,7 +207,7 @@ describe("a key as a resource", () => {
     expect(answer.status).toBe(201);
     expect(asked().params).toEqual({ prefix: "q \u00ff", value: "job" });
     expect(answer.headers["location"]).toBe("/v1/kv/q%20%FF/00000000000000000005");
-    expect(answer.json).toEqual({ keyBase64: expect.any(String), revision: 5 });
+    expect(answer.json).toEqual({ keyBase64: expect.any(String), revision: rev(5) });
     await node.ask("GET", String(answer.headers["location"]));
     expect(asked().params["key"]).toBe("q \u00ff/00000000000000000005");
   });
@@ -224,7 +225,7 @@ describe("a key as a resource", () => {
 
   test("is listed and deleted by prefix", async () => {
     const list = "prefix=jobs/&limit=5&after=jobs/1&order=descend&keysOnly&countOnly=false";
-    await node.ask("GET", `/v1/kv?${list}&revision=4&consistency=serializable`);
+    await node.ask("GET", `/v1/kv?${list}&revision=${rev(4)}&consistency=serializable`);
     expect(asked().params).toEqual({
       prefix: "jobs/",
       limit: 5,
@@ -232,7 +233,7 @@ describe("a key as a resource", () => {
       order: "descend",
       keysOnly: true,
       countOnly: false,
-      revision: 4,
+      revision: rev(4),
       consistency: "serializable",
     });
     await node.ask("DELETE", "/v1/kv?prefix=jobs/");
@@ -250,7 +251,7 @@ describe("a key as a resource", () => {
     const refusals: [string, string, string][] = [
       ["PUT", "/v1/kv/a?prevExists=true", "UNKNOWN_FIELD"],
       ["PUT", "/v1/kv/a?value=x", "UNKNOWN_FIELD"],
-      ["PUT", "/v1/kv/a?token=5", "UNKNOWN_FIELD"],
+      ["PUT", `/v1/kv/a?token=${rev(5)}`, "UNKNOWN_FIELD"],
       ["PUT", "/v1/kv/a?prevRevision=x", "INVALID_PARAMETER"],
       ["PUT", "/v1/kv/a?prevRevision=1e3", "INVALID_PARAMETER"],
       ["PUT", "/v1/kv/a?prevRevision=99999999999999999", "INVALID_PARAMETER"],

@@ -4,6 +4,7 @@ import { ERRORS, OPERATION_KINDS, OPERATION_NAMES } from "holdfast-protocol";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { type NodeUnderTest, startNode } from "./node-under-test.js";
 import { EXAMPLES, isPlain } from "./operation-examples.js";
+import { rev } from "./revisions.js";
 
 let node: NodeUnderTest;
 beforeAll(async () => {
@@ -40,8 +41,11 @@ describe("operations over HTTP", () => {
   test("that read, other than kv, answer GET with a query as well", async () => {
     await node.ask("GET", "/v1/lock/inspect?name=jobs/42&limit=7");
     expect(asked()).toMatchObject({ name: "lock.inspect", params: { name: "jobs/42", limit: 7 } });
-    await node.ask("GET", "/v1/lock/check?name=jobs%2F42&token=118");
-    expect(asked()).toMatchObject({ name: "lock.check", params: { name: "jobs/42", token: 118 } });
+    await node.ask("GET", `/v1/lock/check?name=jobs%2F42&token=${rev(118)}`);
+    expect(asked()).toMatchObject({
+      name: "lock.check",
+      params: { name: "jobs/42", token: rev(118) },
+    });
     await node.ask("GET", "/v1/cluster/status");
     expect(asked()).toMatchObject({ name: "cluster.status", params: {} });
     const write = await node.ask("GET", "/v1/lock/acquire?name=a&ttlMs=15000");
@@ -70,12 +74,12 @@ describe("operations over HTTP", () => {
 
   test("turn text into its UTF-8 bytes, base64 into bytes, and both back", async () => {
     node.coordinator.scripts["kv.put"] = call =>
-      call.succeed({ key: call.params["key"], revision: 2 ** 40, created: true });
+      call.succeed({ key: call.params["key"], revision: rev(2 ** 40), created: true });
     const text = await post("/v1/kv/put", { key: "é", valueBase64: "/w==" });
     expect(asked().params).toEqual({ key: "\u00c3\u00a9", value: "\u00ff" });
-    expect(text.json).toEqual({ key: "é", revision: 2 ** 40, created: true });
+    expect(text.json).toEqual({ key: "é", revision: rev(2 ** 40), created: true });
     const bytes = await post("/v1/kv/put", { keyBase64: "/w==", value: "" });
-    expect(bytes.json).toEqual({ keyBase64: "/w==", revision: 2 ** 40, created: true });
+    expect(bytes.json).toEqual({ keyBase64: "/w==", revision: rev(2 ** 40), created: true });
     for (const wrong of [
       { keyBase64: "*", value: "" },
       { key: "a", keyBase64: "YQ==", value: "" },
@@ -98,7 +102,7 @@ describe("operations over HTTP", () => {
         { success: [{ put: { key: "a", vlaue: "b" } }] },
         { field: "success[0].put.vlaue", didYouMean: "value" },
       ],
-      ["lock/release", { name: "a", token: 1, force: true }, { field: "force" }],
+      ["lock/release", { name: "a", token: rev(1), force: true }, { field: "force" }],
       ["cluster/status", { verbose: true }, { field: "verbose" }],
     ];
     for (const [path, body, details] of cases) {
@@ -120,7 +124,7 @@ describe("operations over HTTP", () => {
     expect(json.error.message).toBe("unknown field compare[0].to; missing: value");
     const pushed = await post("/v1/queue/push", { name: "q", items: [{ value: "1" }], group: "g" });
     expect(pushed.json.error.message).toBe("unknown field group; valid fields: name, items");
-    const inQuery = await node.ask("POST", "/v1/lock/release?name=a&token=1");
+    const inQuery = await node.ask("POST", `/v1/lock/release?name=a&token=${rev(1)}`);
     expect(inQuery.json.error.code).toBe("UNKNOWN_FIELD");
   });
 
@@ -162,7 +166,7 @@ describe("operations over HTTP", () => {
       ["kv/put", { key: "a", value: "", ttlMs: 15000, lease: "6a1f" }, "ttlMs"],
       ["slot/claim", { job: "a", slot: 1, ttlMs: 15000, lease: "6a1f" }, "ttlMs"],
       ["slot/claim", { job: "a", slot: 1.5, ttlMs: 15000 }, "slot"],
-      ["slot/finish", { name: "a", token: 1, outcome: "closed" }, "outcome"],
+      ["slot/finish", { name: "a", token: rev(1), outcome: "closed" }, "outcome"],
       ["lock/acquire", { name: "a", ttlMs: 15000, lease: "6a1f" }, "ttlMs"],
       ["lock/acquire", { name: "a" }, "lease"],
       ["lock/acquire", { name: "a", ttlMs: 15000, pollMs: 1000 }, "pollMs"],
@@ -318,20 +322,20 @@ describe("a client that disconnects", () => {
     unsubscribe("http.server.request.start", seen);
     // The connection has closed when the response comes, but its event has not fired yet.
     setImmediate(() => sockets.at(-1)?.destroy());
-    asked().succeed({ token: 3 });
+    asked().succeed({ token: rev(3) });
     await expect.poll(() => asked().connection.closed).toBe("abandoned");
     await expect(answer).rejects.toThrow();
   });
 
   test("keeps everything if the response was sent", async () => {
-    node.coordinator.scripts["lock.acquire"] = call => call.succeed({ token: 3 });
+    node.coordinator.scripts["lock.acquire"] = call => call.succeed({ token: rev(3) });
     await post("/v1/lock/acquire", { name: "a", ttlMs: 15000 });
     await expect.poll(() => asked().connection.closed).toBe("kept");
   });
 });
 
 test("short calls share one connection without events, and long ones have their own", async () => {
-  node.coordinator.scripts["lock.acquire"] = call => call.succeed({ token: 3 });
+  node.coordinator.scripts["lock.acquire"] = call => call.succeed({ token: rev(3) });
   node.coordinator.scripts["lock.break"] = call => call.succeed({ broken: true });
   const connectionOf = async (path: string, body: object) => {
     await post(path, body);

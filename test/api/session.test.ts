@@ -1,7 +1,11 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { cases } from "../effort.js";
+import { rev } from "./revisions.js";
 import { CLIENT, greeted, HELLO, makeSession, operations } from "./session-under-test.js";
+
+/** The tests decode a 64-bit integer of MessagePack as a bigint. */
+const decoded = (number: number) => (number < 2 ** 32 ? number : BigInt(number));
 
 describe("a hello", () => {
   test("is answered with the node, the leader and the limits", async () => {
@@ -143,7 +147,7 @@ describe("requests", () => {
     coordinator.scripts["kv.get"] = () => {};
     session.receive([1, 2, 3].map(id => ({ id, op: "kv.get", params: { key: "a" } })));
     const [first, second, third] = coordinator.calls;
-    third?.succeed({ key: "\u00ff", value: "\u00c3\u00a9", modRevision: 2 ** 33 });
+    third?.succeed({ key: "\u00ff", value: "\u00c3\u00a9", modRevision: rev(2 ** 33) });
     first?.fail({ code: "NO_SUCH_KEY", message: "none" });
     second?.succeed({ key: "a", value: "b" });
     await new Promise(resolve => setImmediate(resolve));
@@ -151,7 +155,7 @@ describe("requests", () => {
     endTurn();
     expect(frames).toMatchObject([
       [
-        { id: 3, ok: { key: Buffer.from([255]), value: "é", modRevision: 2n ** 33n } },
+        { id: 3, ok: { key: Buffer.from([255]), value: "é", modRevision: BigInt(rev(2 ** 33)) } },
         { id: 1, error: { code: "NO_SUCH_KEY", requestId: "r-1" } },
         { id: 2, ok: { key: "a", value: "b" } },
       ],
@@ -246,8 +250,8 @@ describe("requests", () => {
     session.receive([{ cancel: 1 }, { cancel: 99 }]);
     expect(coordinator.lastCall.cancelled).toBe(true);
     expect(await settle()).toEqual([]);
-    coordinator.lastCall.succeed({ token: 5 });
-    expect(await settle()).toEqual([{ id: 1, ok: { token: 5 } }]);
+    coordinator.lastCall.succeed({ token: rev(5) });
+    expect(await settle()).toEqual([{ id: 1, ok: { token: decoded(rev(5)) } }]);
   });
 });
 
@@ -261,12 +265,15 @@ describe("pushed events", () => {
       lease: "1",
       key: "n/1",
       name: "n",
-      token: 1,
+      token: rev(1),
       reason: "expired",
     } as const;
-    connection.push({ event: "watch", id: 1, revision: 3, changes: [] });
+    connection.push({ event: "watch", id: 1, revision: rev(3), changes: [] });
     connection.push(lost);
-    expect(await settle()).toEqual([{ event: "watch", id: 1, revision: 3, changes: [] }, lost]);
+    expect(await settle()).toEqual([
+      { event: "watch", id: 1, revision: decoded(rev(3)), changes: [] },
+      { ...lost, token: decoded(lost.token) },
+    ]);
   });
 
   test("of a stream can be cancelled until the stream has ended", async () => {
@@ -297,18 +304,18 @@ describe("a connection", () => {
     const prev = {
       key: "a",
       value: "x".repeat(300_000),
-      createRevision: 1,
-      modRevision: 2,
+      createRevision: rev(1),
+      modRevision: rev(2),
       version: 1,
     };
     const change = {
       kind: "delete",
       key: "a",
-      createRevision: 1,
-      modRevision: 3,
+      createRevision: rev(1),
+      modRevision: rev(3),
       version: 0,
     } as const;
-    for (const revision of [3, 4, 5, 6, 7])
+    for (const revision of [3, 4, 5, 6, 7].map(rev))
       connection.push({ event: "watch", id: 1, revision, changes: [{ ...change, prev }] });
     expect(frames.map(frame => frame.length)).toEqual([4]);
   });

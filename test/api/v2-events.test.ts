@@ -2,12 +2,13 @@
 import type { WatchedChange } from "holdfast-protocol";
 import { expect, test } from "vitest";
 import { eventsOf } from "../../src/etcd/v2/events.js";
+import { rev } from "./revisions.js";
 
 const deleted = (key: string): WatchedChange => ({
   kind: "delete",
   key,
-  createRevision: 2,
-  modRevision: 9,
+  createRevision: rev(2),
+  modRevision: rev(9),
   version: 0,
 });
 

@@ -4,6 +4,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { nodeClock } from "../../src/server/ports/index.js";
 import type { FakeCall } from "./fake-coordinator.js";
 import { type NodeUnderTest, startNode } from "./node-under-test.js";
+import { rev } from "./revisions.js";
 
 let node: NodeUnderTest;
 /** Timers that write an empty line to a waiting response; the tests run them. */
@@ -63,19 +64,24 @@ const push = (watch: FakeCall | undefined, ...changes: ReturnType<typeof put>[])
   });
 
 test("a wait tells the first event of all that it watches, whichever came first", async () => {
-  node.coordinator.scripts["watch.start"] = call => call.succeed({ revision: 20 });
-  const { response, body, watches } = await wait("/a?wait=true&recursive=true&waitIndex=15");
-  expect(response.headers).toMatchObject({ "x-etcd-index": "20", "x-etcd-cluster-id": /./ });
+  node.coordinator.scripts["watch.start"] = call => call.succeed({ revision: rev(20) });
+  const { response, body, watches } = await wait(
+    `/a?wait=true&recursive=true&waitIndex=${rev(15)}`,
+  );
+  expect(response.headers).toMatchObject({
+    "x-etcd-index": `${rev(20)}`,
+    "x-etcd-cluster-id": /./,
+  });
   expect(watches.map(({ params }) => params)).toEqual([
-    { key: "/a", prev: true, from: 15 },
-    { prefix: "/a/", prev: true, from: 15 },
+    { key: "/a", prev: true, from: rev(15) },
+    { prefix: "/a/", prev: true, from: rev(15) },
   ]);
   paddings.at(-1)?.();
-  push(watches[0], put("/a", 18, "update"));
+  push(watches[0], put("/a", rev(18), "update"));
   // The second watch lags.
-  push(watches[1], put("/a/_hidden", 17, "refresh"));
-  push(watches[1], put("/a/b", 17, "create"));
-  node.coordinator.progress = 20;
+  push(watches[1], put("/a/_hidden", rev(17), "refresh"));
+  push(watches[1], put("/a/b", rev(17), "create"));
+  node.coordinator.progress = rev(20);
   const text = await body;
   expect(text.startsWith("\n")).toBe(true);
   expect(JSON.parse(text)).toMatchObject({ action: "create", node: { key: "/a/b" } });
@@ -83,27 +89,31 @@ test("a wait tells the first event of all that it watches, whichever came first"
 });
 
 test("from now on means the same revision for both watches", async () => {
-  node.coordinator.scripts["watch.start"] = call => call.succeed({ revision: 20 });
+  node.coordinator.scripts["watch.start"] = call => call.succeed({ revision: rev(20) });
   const { response, watches } = await wait("/a?wait=true");
-  expect(watches.map(({ params }) => params["from"])).toEqual([undefined, 21]);
+  expect(watches.map(({ params }) => params["from"])).toEqual([undefined, rev(21)]);
   response.destroy();
   await expect.poll(() => watches[0]?.connection.closed).not.toBeNull();
 });
 
 test.each([
-  ["HISTORY_GONE", 400, { errorCode: 401, cause: "the requested history has been cleared [9/5]" }],
+  [
+    "HISTORY_GONE",
+    400,
+    { errorCode: 401, cause: `the requested history has been cleared [${rev(9)}/${rev(5)}]` },
+  ],
   ["NO_QUORUM", 500, { errorCode: 301, message: "During Leader Election" }],
   ["TOO_MANY_WATCHES", 429, { errorCode: 209, cause: "words" }],
 ] as const)("a wait that cannot begin: %s", async (code, status, error) => {
   node.coordinator.scripts["watch.start"] = call =>
-    call.fail({ code, message: "words", details: { oldestRevision: 9 } });
-  const answer = await node.ask("GET", "/v2/keys/a?wait=true&waitIndex=5");
+    call.fail({ code, message: "words", details: { oldestRevision: rev(9) } });
+  const answer = await node.ask("GET", `/v2/keys/a?wait=true&waitIndex=${rev(5)}`);
   expect([answer.status, answer.json]).toMatchObject([status, error]);
 });
 
 test("a node that stops ends waits empty, so that their clients ask another", async () => {
   const other = await startNode();
-  other.coordinator.scripts["watch.start"] = call => call.succeed({ revision: 20 });
+  other.coordinator.scripts["watch.start"] = call => call.succeed({ revision: rev(20) });
   const response = await fetch(`${other.url}/v2/keys/a?wait=true`);
   expect(response.status).toBe(200);
   const body = response.text();
@@ -115,8 +125,8 @@ test("a DELETE may have a body, which etcd does not read either", async () => {
   node.coordinator.scripts["kv.txn"] = call =>
     call.succeed({
       succeeded: true,
-      revision: 9,
-      results: [{ delete: { deleted: 1, revision: 9 } }],
+      revision: rev(9),
+      results: [{ delete: { deleted: 1, revision: rev(9) } }],
     });
   const answer = await node.ask("DELETE", "/v2/keys/a", { body: "recursive=true" });
   expect([answer.status, answer.json]).toMatchObject([
@@ -126,10 +136,10 @@ test("a DELETE may have a body, which etcd does not read either", async () => {
 });
 
 test("a wait responds while its watches still lag, without collecting the history", async () => {
-  node.coordinator.scripts["watch.start"] = call => call.succeed({ revision: 90 });
+  node.coordinator.scripts["watch.start"] = call => call.succeed({ revision: rev(90) });
   node.coordinator.progress = null;
-  node.coordinator.delivered = 12;
-  const { body, watches } = await wait("/d?wait=true&recursive=true&waitIndex=10");
-  push(watches[1], put("/d/a", 11));
-  expect(JSON.parse(await body)).toMatchObject({ node: { key: "/d/a", modifiedIndex: 11 } });
+  node.coordinator.delivered = rev(12);
+  const { body, watches } = await wait(`/d?wait=true&recursive=true&waitIndex=${rev(10)}`);
+  push(watches[1], put("/d/a", rev(11)));
+  expect(JSON.parse(await body)).toMatchObject({ node: { key: "/d/a", modifiedIndex: rev(11) } });
 });

@@ -5,6 +5,7 @@ import { WebSocket } from "ws";
 import { API_LIMITS } from "../../src/api/limits.js";
 import { decodeMsgpack, encodeMsgpack } from "../../src/api/websocket/msgpack.js";
 import { type NodeUnderTest, startNode } from "./node-under-test.js";
+import { rev } from "./revisions.js";
 
 let node: NodeUnderTest;
 beforeAll(async () => {
@@ -76,14 +77,17 @@ describe("a WebSocket", () => {
 
   test("uses msgpack or JSON, by its subprotocol, and JSON without one", async () => {
     node.coordinator.scripts["kv.get"] = call =>
-      call.succeed({ key: "k\u00c3\u00a9", value: "\u00ff", modRevision: 2 ** 40 });
+      call.succeed({ key: "k\u00c3\u00a9", value: "\u00ff", modRevision: rev(2 ** 40) });
     for (const protocol of [MSGPACK, JSON_FRAMES, null]) {
       const { socket, messages, say } = await talk(protocol);
       expect(socket.protocol).toBe(protocol ?? "");
       say([HELLO, { id: 1, op: "kv.get", params: { key: "é" } }]);
       await expect.poll(() => messages.length).toBe(2);
       const value = protocol === MSGPACK ? { value: Buffer.from([255]) } : { valueBase64: "/w==" };
-      expect(messages[1]).toEqual({ id: 1, ok: { key: "ké", ...value, modRevision: 2 ** 40 } });
+      expect(messages[1]).toEqual({
+        id: 1,
+        ok: { key: "ké", ...value, modRevision: rev(2 ** 40) },
+      });
       expect(node.coordinator.lastCall.params).toEqual({ key: "\u00c3\u00a9" });
       socket.close();
     }
@@ -164,7 +168,8 @@ describe("a WebSocket", () => {
   test("whose client reads gets more in one iteration than the buffer limit", async () => {
     const made = await talk("holdfast.v1.json");
     const records = [{ key: "a", value: "x".repeat(4_000_000) }];
-    node.coordinator.scripts["kv.range"] = call => call.succeed({ records, count: 1, revision: 3 });
+    node.coordinator.scripts["kv.range"] = call =>
+      call.succeed({ records, count: 1, revision: rev(3) });
     const range = { op: "kv.range", params: { prefix: "a" } };
     made.say([HELLO, ...[1, 2, 3, 4, 5, 6].map(id => ({ id, ...range }))]);
     await expect.poll(() => made.messages.length).toBe(7);

@@ -5,6 +5,7 @@
 import type { Clock, EndOfTurn } from "../../../src/base/ports.js";
 import { randomStream } from "../../../src/base/random.js";
 import { createEmbeddedLog, DEFAULT_LOG_LIMITS } from "../../../src/log/index.js";
+import type { ReplicatedLog } from "../../../src/log/port/index.js";
 import { createReplica, type Replica } from "../../../src/replica/index.js";
 import { nodeBytes, nodeChecksum } from "../../../src/server/ports/index.js";
 import { STATE_LIMITS, type StateLimits, StateMachine } from "../../../src/state/index.js";
@@ -39,21 +40,17 @@ export interface NodeOptions {
   readonly clock: Clock;
   readonly endOfTurn: EndOfTurn;
   readonly machine?: StateMachine;
+  readonly log?: ReplicatedLog;
 }
 
-/** Starts the node; it serves once it has elected itself. Throws when it stops for any reason. */
-export function startNode({
-  clock,
-  endOfTurn,
-  machine = new StateMachine(nodeBytes),
-}: NodeOptions): Replica {
+export function logInMemory({ clock, endOfTurn }: NodeOptions): ReplicatedLog {
   const disk = new MemoryDisk({
     random: randomStream(SEED, "disk"),
     schedule: (_operation, complete) => void clock.after(0, complete),
   });
   const network = new MemoryNetwork(clock);
   const storage = { ...DEFAULT_LOG_LIMITS.storage, segmentBytes: 65_536, pieceBytes: 16_384 };
-  const log = createEmbeddedLog({
+  return createEmbeddedLog({
     disk: disk.mount(),
     directory: "/data",
     network: network.host("one"),
@@ -71,6 +68,15 @@ export function startNode({
     limits: { ...DEFAULT_LOG_LIMITS, storage: { ...storage, synchronousBytes: 0 } },
     note: () => {},
   });
+}
+
+/** Starts the node; it serves once it has elected itself. Throws when it stops for any reason. */
+export function startNode({
+  clock,
+  endOfTurn,
+  machine = new StateMachine(nodeBytes),
+  log = logInMemory({ clock, endOfTurn }),
+}: NodeOptions): Replica {
   const failed = (failure: { code: string; message: string }): never => {
     throw new Broken(`the node stops: ${failure.code} ${failure.message}`);
   };
