@@ -1,6 +1,6 @@
 /** Maps that follow the cluster, registries and recipes, over a whole cluster in memory. */
 import { barrier, type Client, counter, doubleBarrier, latch, type Round } from "holdfast-client";
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { begin, fateOf, realTurns } from "../testing/begin.js";
 
 describe("a live map", () => {
@@ -111,6 +111,16 @@ describe("a registry", () => {
 });
 
 describe("recipes", () => {
+  /** The fifth watch throws, because a busy loop would stop the virtual clock forever. */
+  function spyOnWatches({ kv }: Client) {
+    const watch = kv.watch.bind(kv);
+    let count = 0;
+    return vi.spyOn(kv, "watch").mockImplementation(options => {
+      if (++count === 5) throw new Error("a busy loop");
+      return watch(options);
+    });
+  }
+
   test("a barrier stops all until it is opened, or until who closed it has gone", async () => {
     const t = await begin();
     const [a, b] = [t.connect(), t.connect()];
@@ -127,6 +137,42 @@ describe("recipes", () => {
     await t.until(a.close());
     await t.advance(100);
     expect(second).toEqual({ value: undefined });
+  });
+
+  test("a barrier waits idly if it was closed before the history begins", async () => {
+    const t = await begin();
+    const [a, b] = [t.connect(), t.connect()];
+    await barrier(a, "gate").close();
+    await t.advance(2_000);
+    await a.kv.put("other", "");
+    await a.call("kv.compact", { revision: (await a.kv.put("other", "")).revision });
+    const watch = spyOnWatches(b);
+    const waiting = fateOf(barrier(b, "gate").wait());
+    await t.advance(1_000);
+    expect([waiting, watch.mock.calls.length]).toEqual([{}, 1]);
+    await barrier(a, "gate").open();
+    await t.advance(100);
+    expect(waiting).toEqual({ value: undefined });
+  });
+
+  test("a barrier continues to wait after the history has left its watch behind", async () => {
+    const t = await begin({ nodes: 1 });
+    const [a, b] = [t.connect(), t.connect()];
+    await barrier(a, "gate").close();
+    const watch = spyOnWatches(b);
+    const waiting = fateOf(barrier(b, "gate").wait());
+    await t.advance(2_000);
+    t.pause(b);
+    // The restart closes the connection, so that the watch misses the following revisions.
+    await t.dropLeader();
+    await a.kv.put("other", "");
+    await a.call("kv.compact", { revision: (await a.kv.put("other", "")).revision });
+    t.resume(b);
+    await t.advance(5_000);
+    expect([waiting, watch.mock.calls.length]).toEqual([{}, 2]);
+    await barrier(a, "gate").open();
+    await t.advance(100);
+    expect(waiting).toEqual({ value: undefined });
   });
 
   test("a latch opens when all have counted, and each of them counts once", async () => {

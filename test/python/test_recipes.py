@@ -11,6 +11,7 @@ import pytest
 from until import until
 
 from holdfast_client import HoldfastError, WaitTimeout, aio, connect
+from holdfast_client._aio.kv import Kv
 
 TYPESCRIPT = Path(__file__).parents[2] / "clients/typescript"
 
@@ -32,6 +33,22 @@ def test_a_barrier_opens_explicitly_or_with_its_session(holdfast):
     assert holdfast.kv.get("deploy").value == "closed"
     barrier.open()
     barrier.wait(30)
+
+
+def test_a_barrier_waits_idly_if_it_was_closed_before_the_history_begins(holdfast, monkeypatch):
+    barrier = holdfast.barrier("old")
+    barrier.close()
+    holdfast.kv.put("other", "")
+    holdfast.call("kv.compact", {"revision": holdfast.kv.put("other", "").revision})
+    watch, watches = Kv.watch, []
+    monkeypatch.setattr(Kv, "watch", lambda *a, **k: watches.append(a) or watch(*a, **k))
+    with ThreadPoolExecutor(1) as pool:
+        waiting = pool.submit(barrier.wait, 30)
+        with pytest.raises(WaitTimeout):
+            barrier.wait(0.3)
+        barrier.open()
+        waiting.result()
+    assert len(watches) <= 4
 
 
 def test_a_latch_counts_each_name_once(holdfast):

@@ -43,10 +43,15 @@ export function barrier(hf: Client, name: string): Barrier {
     },
     async wait(options = {}) {
       for (;;) {
-        const closed = await hf.kv.get(name, { ...options, timeoutMs: Number.POSITIVE_INFINITY });
-        if (closed === null) return;
+        // Watch from the revision of the read. The key's own revision may have left the history.
+        const { count, revision } = await hf.call(
+          "kv.range",
+          { key: name, countOnly: true },
+          { ...options, timeoutMs: Number.POSITIVE_INFINITY },
+        );
+        if (count === 0) return;
         try {
-          const changes = hf.kv.watch({ ...options, key: name, from: closed.modRevision + 1 });
+          const changes = hf.kv.watch({ ...options, key: name, from: revision + 1 });
           for await (const { kind } of changes) if (kind === "delete") return;
         } catch (error) {
           // The changes that the client missed while disconnected are no longer in the history.
