@@ -14,6 +14,7 @@ export const QueueTable = ({ queues }: { readonly queues: Queues }) => (
         <th>Queue</th>
         <th>Workers</th>
         <th class="n">Ready</th>
+        <th class="n">Blocked</th>
         <th class="n">In progress</th>
         <th class="n">Delayed</th>
         <th class="n">Dead</th>
@@ -35,7 +36,10 @@ export const QueueTable = ({ queues }: { readonly queues: Queues }) => (
             )}
           </td>
           <td class="n" data-label="Ready">
-            {numberText(ready + blocked)}
+            {numberText(ready)}
+          </td>
+          <td class="n" data-label="Blocked">
+            {numberText(blocked)}
           </td>
           <td class="n" data-label="In progress">
             {numberText(queue.claimed)}
