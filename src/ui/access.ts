@@ -19,10 +19,11 @@ interface Access {
 
 const NONE: Access = { mayAll: false, permissions: [] };
 export const access = signal(NONE);
+export const isAccessKnown = (): boolean => access.value !== NONE;
 
 const encoder = new TextEncoder();
 /** Converts text to a string with one character per byte, so that the strings sort in key order. */
-const keyText = (text: Text): string =>
+export const keyText = (text: Text): string =>
   Array.from(typeof text === "string" ? encoder.encode(text) : text, byte =>
     String.fromCharCode(byte),
   ).join("");
@@ -47,21 +48,39 @@ function rangeOf({ key, prefix, rangeEnd, toEnd }: Permission): [string, string 
  * Returns whether any of `verbs` is allowed on a lock, queue or job, that is, on all keys under
  * `NAME/`.
  */
-export function may(verbs: readonly Verb[], name: Text): boolean {
+export const may = (verbs: readonly Verb[], name: Text): boolean =>
+  covers(verbs, `${keyText(name)}/`, `${keyText(name)}0`);
+
+function covers(verbs: readonly Verb[], start: string, end: string | null): boolean {
   const { mayAll, permissions } = access.value;
   if (mayAll) return true;
-  const end = `${keyText(name)}0`;
-  let covered = `${keyText(name)}/`;
+  // No key is empty, so a range from the first possible key covers the empty prefix.
+  let covered = start === "" ? "\0" : start;
   const ranges = permissions
     .filter(one => one.verbs.some(verb => verbs.includes(verb)))
     .map(rangeOf)
     .sort(([a], [b]) => (a < b ? -1 : 1));
   for (const [from, to] of ranges) {
     if (from > covered) return false;
-    if (to === null || to >= end) return true;
+    if (to === null || (end !== null && to >= end)) return true;
     if (to > covered) covered = to;
   }
   return false;
+}
+
+const SEEING: readonly Verb[] = ["read", "write", "lock", "break", "work", "configure"];
+
+/** Returns the widest prefixes that begin with `prefix`, and whose names the user may list. */
+export function visiblePrefixes(prefix: string): readonly string[] {
+  if (covers(SEEING, keyText(prefix), endOf(keyText(prefix)))) return [prefix];
+  const granted = access.value.permissions.flatMap(({ verbs, prefix: one }) =>
+    typeof one === "string" && one.startsWith(prefix) && verbs.some(verb => SEEING.includes(verb))
+      ? [one]
+      : [],
+  );
+  return [...new Set(granted)].filter(
+    one => !granted.some(other => other !== one && one.startsWith(other)),
+  );
 }
 
 async function readAccess(): Promise<Access> {

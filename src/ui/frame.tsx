@@ -13,6 +13,7 @@ import { Search } from "./search.js";
 import { loggedIn, logout } from "./session.js";
 import { View } from "./view.js";
 import { OutputDialog } from "./views/output.js";
+import { RestoreNotice } from "./views/restore.js";
 import { shown } from "./words.js";
 
 type Cluster = WireResultOf<"diagnosis.list">["cluster"];
@@ -22,6 +23,7 @@ const LABELS: Readonly<Record<List, string>> = {
   queues: "Queues",
   jobs: "Jobs",
   sets: "Partitions",
+  sequences: "Sequences",
   elections: "Elections",
   clients: "Clients",
   members: "Members",
@@ -148,6 +150,7 @@ function Frame() {
         <Lists view={here.view} />
         <main ref={main} tabIndex={-1}>
           <Trouble />
+          <RestoreNotice />
           <View place={here} />
         </main>
       </div>

@@ -13,6 +13,7 @@ export const LISTS = [
   "queues",
   "jobs",
   "sets",
+  "sequences",
   "elections",
   "clients",
   "members",
@@ -23,7 +24,12 @@ export type List = (typeof LISTS)[number];
 export type Place =
   | { readonly view: "overview" }
   | { readonly view: Thing; readonly name: Text; readonly group?: string }
-  | { readonly view: List; readonly search: string; readonly skip: number };
+  | {
+      readonly view: List;
+      readonly search: string;
+      readonly skip: number;
+      readonly after?: string;
+    };
 
 export const OVERVIEW: Place = { view: "overview" };
 
@@ -45,7 +51,7 @@ function parse(query: string): Place {
   const view = LISTS.find(one => one === fields.get("list"));
   if (view === undefined) return OVERVIEW;
   const skip = Math.min(Math.max(Math.trunc(Number(fields.get("skip"))) || 0, 0), 1_000_000);
-  return listOf(view, fields.get("search") ?? "", skip);
+  return { view, search: fields.get("search") ?? "", skip, after: fields.get("after") ?? "" };
 }
 
 const LONE_SURROGATE = /\p{Surrogate}/gu;
@@ -70,7 +76,8 @@ export function urlOf(place: Place): string {
   }
   const search = place.search === "" ? "" : `&search=${encoded(place.search)}`;
   const skip = place.skip === 0 ? "" : `&skip=${place.skip}`;
-  return `${location.pathname}?list=${place.view}${search}${skip}`;
+  const after = place.after ? `&after=${encoded(place.after)}` : "";
+  return `${location.pathname}?list=${place.view}${search}${skip}${after}`;
 }
 
 export const place = signal<Place>(parse(location.search));

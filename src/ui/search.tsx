@@ -1,26 +1,45 @@
-/** The search field for locks, queues, jobs and clients. Pressing `/` focuses it. */
+/** The search field for locks, queues, jobs, sequences and clients. Pressing `/` focuses it. */
 import type { WireResultOf } from "holdfast-protocol";
 import { useEffect, useRef, useState } from "preact/hooks";
-import { hf } from "./connection.js";
+import { hasLeader, hf } from "./connection.js";
 import { Description, UserText } from "./parts.js";
 import { go, listOf, thing } from "./route.js";
-import { shown } from "./words.js";
+import { listSequences } from "./sequence-read.js";
+import { asText, shown } from "./words.js";
 
 type Match =
   | WireResultOf<"diagnosis.find">["matches"][number]
-  | { readonly kind: "client"; readonly name: string };
+  | { readonly kind: "client" | "sequence"; readonly name: string };
 
 const TYPED_MS = 120;
+const SEQUENCES_WITHIN_MS = 1_000;
+
+/** Only this read needs a leader, so its failure must not delay or hide the other matches. */
+async function findSequences(prefix: string, signal: AbortSignal): Promise<readonly Match[]> {
+  if (!hasLeader.peek()) return [];
+  try {
+    const options = { signal, timeoutMs: SEQUENCES_WITHIN_MS };
+    const { sequences } = await listSequences({ prefix, after: "", limit: 4 }, options);
+    return sequences.map(({ name }) => ({ kind: "sequence", name: asText(name) }));
+  } catch {
+    return [];
+  }
+}
 
 /** Finds names, followed by the owners of clients. */
 async function find(text: string, signal: AbortSignal): Promise<readonly Match[]> {
-  const [{ matches }, { clients }] = await Promise.all([
+  const [{ matches }, { clients }, sequences] = await Promise.all([
     hf().call("diagnosis.find", { text, limit: 8 }, { signal }),
     hf().call("client.list", { search: text, limit: 20 }, { signal }),
+    findSequences(text, signal),
   ]);
   const owners = [...new Set(clients.map(({ owner = "" }) => shown(owner)))];
   const named = owners.filter(owner => owner.toLowerCase().includes(text.toLowerCase()));
-  return [...matches, ...named.slice(0, 4).map(name => ({ kind: "client", name }) as const)];
+  return [
+    ...matches,
+    ...sequences,
+    ...named.slice(0, 4).map(name => ({ kind: "client", name }) as const),
+  ];
 }
 
 /** Returns the matches for `text`, or null while they are loading. */
@@ -65,7 +84,9 @@ export function Search() {
     if (match === undefined) return;
     setText("");
     field.current?.blur();
-    go(match.kind === "client" ? listOf("clients", match.name) : thing(match.kind, match.name));
+    if (match.kind === "client") go(listOf("clients", match.name));
+    else if (match.kind === "sequence") go(listOf("sequences", match.name));
+    else go(thing(match.kind, match.name));
   };
   useEffect(() => {
     if (!isEntered || matches === null) return;

@@ -1,6 +1,6 @@
 /**
- * Keeps the result of a read that may search a million items up to date. The long poll of `live.ts`
- * would repeat such a read several times a second on a busy cluster.
+ * Keeps the result of a read up to date without the long poll of `live.ts`. The long poll supports
+ * only some reads, and would repeat a search of a million items several times a second.
  */
 import type { WireParamsOf, WireResultOf } from "holdfast-protocol";
 import { useEffect, useState } from "preact/hooks";
@@ -14,26 +14,37 @@ const REST = 20;
 
 type Operation = "queue.groups" | "queue.items";
 
-interface SlowReading<Name extends Operation> {
-  readonly result: WireResultOf<Name> | null;
+interface SlowReading<Result> {
+  readonly result: Result | null;
   readonly error: { readonly code: string; readonly message: string } | null;
   readonly atMs: number;
 }
 
-/** After a change of `params`, returns the previous result until the new result has arrived. */
-export function useSlowRead<Name extends Operation>(
+type Read<Result> = (signal: AbortSignal) => Promise<Result>;
+
+export const useSlowRead = <Name extends Operation>(
   operation: Name,
   params: WireParamsOf<Name>,
-): SlowReading<Name> {
-  const [reading, setReading] = useState<SlowReading<Name>>({ result: null, error: null, atMs: 0 });
+): SlowReading<WireResultOf<Name>> =>
+  useRepeated([operation, params], signal =>
+    hf().call(operation, { ...params, consistency: "serializable" }, { signal }),
+  );
+
+/** After a change of `params`, returns the previous result until the new result has arrived. */
+export function useRepeated<Result>(params: unknown, read: Read<Result>): SlowReading<Result> {
+  const [reading, setReading] = useState<SlowReading<Result>>({
+    result: null,
+    error: null,
+    atMs: 0,
+  });
   // Each finished action shows a notice, which therefore triggers a new read.
-  const trigger = JSON.stringify([operation, params, notice.value]);
+  const trigger = JSON.stringify([params, notice.value]);
   useEffect(() => {
     const stop = new AbortController();
     let timer: ReturnType<typeof setTimeout> | undefined;
     const poll = async (): Promise<void> => {
       const beginMs = performance.now();
-      const next = document.hidden ? null : await read(operation, params, stop.signal);
+      const next = document.hidden ? null : await attempt(read, stop.signal);
       if (stop.signal.aborted) return;
       if (next !== null) setReading(next);
       // Each denied request is recorded in the audit log.
@@ -50,18 +61,12 @@ export function useSlowRead<Name extends Operation>(
   return reading;
 }
 
-async function read<Name extends Operation>(
-  operation: Name,
-  params: WireParamsOf<Name>,
+async function attempt<Result>(
+  read: Read<Result>,
   signal: AbortSignal,
-): Promise<SlowReading<Name>> {
+): Promise<SlowReading<Result>> {
   try {
-    const result = await hf().call(
-      operation,
-      { ...params, consistency: "serializable" },
-      { signal },
-    );
-    return { result, error: null, atMs: performance.now() };
+    return { result: await read(signal), error: null, atMs: performance.now() };
   } catch (error) {
     return { result: null, error: { code: codeOf(error), message: messageOf(error) }, atMs: 0 };
   }

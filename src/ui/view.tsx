@@ -12,6 +12,7 @@ import { MembersView } from "./views/members.js";
 import { Overview } from "./views/overview.js";
 import { QueueView } from "./views/queue.js";
 import { QueuesView } from "./views/queues.js";
+import { SequencesView } from "./views/sequences.js";
 import { SetView } from "./views/set.js";
 import { SetsView } from "./views/sets.js";
 import { shown } from "./words.js";
@@ -32,6 +33,8 @@ export function View({ place }: { readonly place: Place }) {
       return <SetView key={shown(place.name)} name={place.name} />;
     case "sets":
       return <SetsView {...place} />;
+    case "sequences":
+      return <SequencesView {...place} />;
     case "locks":
       return <LocksView {...place} />;
     case "queues":

@@ -94,3 +94,7 @@ export function timeText(ms: number): string {
     ? time
     : `${at.toLocaleDateString("en-GB", { day: "numeric", month: "short" })}, ${time}`;
 }
+
+/** Formats a local time to the second, such as `1 Mar 2027, 14:31:05 CET`. */
+export const dateTimeText = (ms: number): string =>
+  new Date(ms).toLocaleString("en-GB", { dateStyle: "medium", timeStyle: "long" });

@@ -5,6 +5,7 @@ import { Cluster, type Node } from "../e2e/harness/cluster.js";
 import { until } from "../e2e/harness/until.js";
 import { Chromium } from "./harness/chromium.js";
 import type { Page } from "./harness/page.js";
+import { userOf } from "./harness/ui-user.js";
 
 let cluster: Cluster;
 let browser: Chromium;
@@ -12,33 +13,7 @@ let holder: Client;
 let page: Page;
 
 const STORED_TOKEN = 'sessionStorage.getItem("holdfast-token")';
-const text = (selector: string): string =>
-  `(document.querySelector(${JSON.stringify(selector)})?.textContent ?? "")`;
-const shows = (selector: string, part: string): Promise<unknown> =>
-  page.until(`"${part}" in ${selector}`, `${text(selector)}.includes(${JSON.stringify(part)})`);
-
-/** Clicks the first button of this text, once it is there. */
-async function press(label: string, within = "body"): Promise<void> {
-  const buttons = `[...document.querySelectorAll(${JSON.stringify(`${within} button`)})]`;
-  const found = `${buttons}.find(one => one.textContent === ${JSON.stringify(label)})`;
-  await page.until(`the button "${label}"`, `${found} !== undefined`);
-  await page.evaluate(`${found}.click()`);
-}
-
-/** Types as a keyboard does. */
-async function type(selector: string, words: string): Promise<void> {
-  const field = `document.querySelector(${JSON.stringify(selector)})`;
-  // A dialog opens only after it has been rendered, and its fields cannot take the focus before.
-  await page.until(selector, `${field} !== null && ${field}.closest("dialog")?.open !== false`);
-  await page.evaluate(`${field}.focus(), ${field}.select()`);
-  await page.send("Input.insertText", { text: words });
-}
-
-async function hit(key: "Enter" | "Escape"): Promise<void> {
-  const more =
-    key === "Enter" ? { windowsVirtualKeyCode: 13, text: "\r" } : { windowsVirtualKeyCode: 27 };
-  await page.send("Input.dispatchKeyEvent", { type: "keyDown", key, code: key, ...more });
-}
+const { hit, press, shows, text, type } = userOf(() => page);
 
 const closed = (): Promise<unknown> =>
   page.until("the dialog to close", 'document.querySelector("dialog") === null');
@@ -117,6 +92,9 @@ test("the actions in the view of a group leave the other groups unchanged", asyn
   await queue.configure({ blockOnDead: true });
   await queue.pushAll(["other", "a&b", "a&b"].map(group => ({ value: 0, group })));
   for (const item of await queue.claim({ limit: 2 })) await item.nack({ outcome: "dead" });
+  await open("");
+  await shows("[data-label=Blocked]", "1");
+  expect(await page.evaluate(text("[data-label=Ready]"))).toBe("0");
   await open("?queue=events");
   await type("[aria-label='Open a group by name']", "a&b");
   await hit("Enter");

@@ -8,7 +8,7 @@ import { askToYield, breakLock, type Grant, mayBreak } from "../actions/lock-act
 import { mayConfigure, mayWork, requeue, resumeQueue } from "../actions/queue-actions.js";
 import { withJobTimes } from "../job-times.js";
 import { Command, Description, Link, Named, Rest, UserText } from "../parts.js";
-import { thing } from "../route.js";
+import { listOf, thing } from "../route.js";
 import { FailureOutput, runActionOf, TimeList } from "./job-finding.js";
 
 const grantOf = (finding: Finding): Grant => ({
@@ -142,6 +142,13 @@ export const FindingBody = ({
         {isAdviceShown && (
           <p class="soft">
             <UserText text={advice} />
+          </p>
+        )}
+        {finding.code === "sequences-held" && (
+          <p>
+            <Link to={listOf("sequences")} class="underlined">
+              Show the sequences
+            </Link>
           </p>
         )}
         <Details finding={finding} />

@@ -1,6 +1,6 @@
 /** Components that all lists share: a header with a filter, and pagination. */
 
-import { Link } from "../parts.js";
+import { Link, UserText } from "../parts.js";
 import { go, type List, listOf } from "../route.js";
 import { numberText } from "../words.js";
 
@@ -53,6 +53,34 @@ export const Pager = ({ view, search, skip, size, shown, more, total }: PagerPro
       <span class="buttons">
         {skip > 0 && <Link to={listOf(view, search, Math.max(0, skip - size))}>Back</Link>}
         {more && <Link to={listOf(view, search, skip + size)}>Next</Link>}
+      </span>
+    </div>
+  );
+
+interface NamePagerProps {
+  readonly view: List;
+  readonly search: string;
+  readonly after: string;
+  /** The last name on this page, if there is another page. */
+  readonly next: string | undefined;
+}
+
+/** Pagination for a list that the node can only continue after a name. */
+export const NamePager = ({ view, search, after, next }: NamePagerProps) =>
+  after === "" && next === undefined ? null : (
+    <div class="row pager">
+      <span class="soft">
+        {after === "" ? (
+          "First page"
+        ) : (
+          <>
+            After <UserText text={after} />
+          </>
+        )}
+      </span>
+      <span class="buttons">
+        {after !== "" && <Link to={listOf(view, search)}>First</Link>}
+        {next !== undefined && <Link to={{ view, search, skip: 0, after: next }}>Next</Link>}
       </span>
     </div>
   );

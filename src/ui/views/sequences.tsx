@@ -1,0 +1,118 @@
+/** The sequences with their next numbers. */
+import { isAccessKnown } from "../access.js";
+import { hasLeader } from "../connection.js";
+import { useRead } from "../live.js";
+import { Command, Empty, Shown, UserText } from "../parts.js";
+import { listSequences, type SequenceRow } from "../sequence-read.js";
+import { useRepeated } from "../slow-read.js";
+import { asText, commandText, numberText } from "../words.js";
+import { ListHead, NamePager } from "./list.js";
+
+const PAGE_SIZE = 100;
+
+function Status({ row: { name, isHeld, lowestNumber } }: { readonly row: SequenceRow }) {
+  const command = commandText("seq", name);
+  return (
+    <>
+      {isHeld === true && <span class="warn">Held until it is set. </span>}
+      {lowestNumber !== undefined && (
+        <span class="soft">
+          Cannot be set below <span class="exact">{lowestNumber}</span>.
+        </span>
+      )}
+      {isHeld === true && <Command text={command && `${command} --set NUMBER`} />}
+    </>
+  );
+}
+
+const hasStatus = ({ isHeld, lowestNumber }: SequenceRow): boolean =>
+  isHeld === true || lowestNumber !== undefined;
+
+function SequenceTable({ rows }: { readonly rows: readonly SequenceRow[] }) {
+  const showsStatus = rows.some(hasStatus);
+  return (
+    <table class="sequences">
+      <thead>
+        <tr>
+          <th>Sequence</th>
+          <th class="n">Next number</th>
+          <th class="n">Stored keys</th>
+          {showsStatus && <th class="status">Since the restore</th>}
+        </tr>
+      </thead>
+      <tbody>
+        {rows.map(row => (
+          <tr key={row.name}>
+            <td data-label="" class="name">
+              <UserText text={row.name} />
+            </td>
+            <td class="n" data-label="Next number">
+              <span class="exact">{row.nextNumber}</span>
+            </td>
+            <td class="n" data-label="Stored keys">
+              {numberText(row.keyCount ?? 0)}
+            </td>
+            {showsStatus && (
+              <td class={hasStatus(row) ? "status" : "status void"} data-label="">
+                <Status row={row} />
+              </td>
+            )}
+          </tr>
+        ))}
+      </tbody>
+    </table>
+  );
+}
+
+interface Props {
+  readonly search: string;
+  readonly after?: string;
+}
+
+function SequenceList({ search, after = "" }: Props) {
+  const range = { prefix: search, after, limit: PAGE_SIZE };
+  return (
+    <Shown of={useRepeated(range, signal => listSequences(range, { signal }))}>
+      {({ sequences, more }) => (
+        <>
+          {sequences.length > 0 ? (
+            <SequenceTable rows={sequences} />
+          ) : (
+            <Empty>
+              {search === "" && after === "" ? "There are no sequences." : "No matching sequences."}
+            </Empty>
+          )}
+          <NamePager
+            view="sequences"
+            search={search}
+            after={after}
+            next={more ? asText(sequences.at(-1)?.name ?? "") : undefined}
+          />
+        </>
+      )}
+    </Shown>
+  );
+}
+
+export function SequencesView(props: Props) {
+  const isLeaderless = useRead("diagnosis.list", {}).result?.cluster.hasLeader === false;
+  return (
+    <>
+      <ListHead
+        view="sequences"
+        title="Sequences"
+        search={props.search}
+        filter="Filter by prefix"
+      />
+      <div class="card">
+        {hasLeader.value && isAccessKnown() ? (
+          <SequenceList {...props} />
+        ) : (
+          <p class="soft">
+            {isLeaderless ? "Sequences can be read only while there is a leader." : "Loading …"}
+          </p>
+        )}
+      </div>
+    </>
+  );
+}
