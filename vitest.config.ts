@@ -120,6 +120,7 @@ export default defineConfig({
           ...shared,
           name: "restored",
           env: { ...TEST_ENVIRONMENT, TEST_RESTORED: "1" },
+          setupFiles: ["test/seed.ts"],
           include: WITH_REVISIONS,
           testTimeout: 180_000,
           hookTimeout: 180_000,
