@@ -236,3 +236,45 @@ tests:
             exp_annotations:
               summary: A run of job report is taking too long (run-long)
               description: Run holdfast why with the job's name to see the cause and the remedy.
+
+  - name: a standby that is cut off raises only its own alert, and hides no voter
+    interval: 30s
+    input_series:
+      - { series: 'up{job="holdfast",instance="far"}', values: "1x40" }
+      - { series: 'holdfast_is_leader{job="holdfast",instance="n1"}', values: "1x20 0x20" }
+      - { series: 'holdfast_peers{job="holdfast",instance="n1"}', values: "3x40" }
+      - { series: 'holdfast_peers_connected{job="holdfast",instance="n1"}', values: "2x10 1x30" }
+      - { series: 'holdfast_standby_connected{job="holdfast",instance="n1",member="far"}', values: "0x40" }
+      - { series: 'holdfast_standby_lag_seconds{job="holdfast",instance="n1",member="far"}', values: "0+30x20" }
+      - { series: 'holdfast_is_standby{job="holdfast",instance="far"}', values: "1x40" }
+      - { series: 'holdfast_has_leader{job="holdfast",instance="far"}', values: "0x40" }
+      - { series: 'holdfast_peers{job="holdfast",instance="far"}', values: "3x40" }
+      - { series: 'holdfast_peers_connected{job="holdfast",instance="far"}', values: "0x40" }
+    promql_expr_test:
+      - expr: count by (alertname, member) (ALERTS{alertstate="firing"})
+        eval_time: 4m
+        exp_samples:
+          - { labels: '{alertname="HoldfastStandbyUnreachable",member="far"}', value: 1 }
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 19m
+        exp_samples:
+          - { labels: '{alertname="HoldfastMemberUnreachable",instance="n1"}', value: 1 }
+          - { labels: '{alertname="HoldfastNoLeader",instance="far"}', value: 1 }
+
+  - name: a standby that stays behind raises an alert, unless its finding is muted
+    interval: 30s
+    input_series:
+      - { series: 'holdfast_is_leader{job="holdfast",instance="n1"}', values: "1x40" }
+      - { series: 'holdfast_standby_connected{job="holdfast",instance="n1",member="far"}', values: "1x40" }
+      - { series: 'holdfast_standby_lag_seconds{job="holdfast",instance="n1",member="far"}', values: "0.2x10 90x30" }
+      - { series: 'holdfast_findings{job="holdfast",code="standby-behind",severity="warning"}', values: "0x10 1x7 0x22" }
+    alert_rule_test:
+      - { alertname: HoldfastStandbyBehind, eval_time: 5m, exp_alerts: [] }
+      - alertname: HoldfastStandbyBehind
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: { job: holdfast, member: far, severity: warning }
+            exp_annotations:
+              summary: the standby far is 1m 30s behind
+              description: A takeover would lose the writes of that time. Run holdfast why.
+      - { alertname: HoldfastStandbyBehind, eval_time: 15m, exp_alerts: [] }

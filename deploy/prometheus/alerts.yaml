@@ -20,7 +20,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} is not responding"
-          description: One more failure may cost the cluster its quorum.
+          description: Unless the node is a standby, one more failure may cost the cluster its quorum.
 
       # A target that service discovery has dropped has no `up` series, so the rule remembers each
       # cluster for a day. After that day, it fires only if no cluster at all is scraped.
@@ -34,8 +34,11 @@ groups:
           summary: 'no node of {{ or $labels.job "any Holdfast cluster" }} is responding'
           description: All nodes are down or gone, or Prometheus cannot reach them. Other alerts cannot fire.
 
+      # A standby that is cut off from a working cluster raises HoldfastStandbyUnreachable instead.
       - alert: HoldfastNoLeader
-        expr: holdfast_has_leader == 0
+        expr: >-
+          holdfast_has_leader == 0
+          unless on (job, instance) (holdfast_is_standby == 1 and on (job) holdfast_is_leader == 1)
         for: 30s
         labels: { severity: critical }
         annotations:
@@ -43,12 +46,37 @@ groups:
           description: The node is partitioned or the cluster has no quorum, so writes to this node fail.
 
       - alert: HoldfastMemberUnreachable
-        expr: holdfast_peers_connected < holdfast_peers
+        # Connections to and from a standby do not count, because a standby does not vote.
+        expr: >-
+          holdfast_peers_connected < holdfast_peers
+          unless on (job, instance) holdfast_is_standby == 1
+          unless on (job, instance) holdfast_peers - holdfast_peers_connected
+          == on (job, instance) count by (job, instance) (holdfast_standby_connected == 0)
         for: 2m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} cannot reach all other members"
           description: One more failure may cost the cluster its quorum.
+
+      - alert: HoldfastStandbyUnreachable
+        expr: >-
+          max by (job, member) (holdfast_standby_connected and on (job, instance) holdfast_is_leader == 1) == 0
+          unless on (job) sum by (job) (holdfast_findings{code="standby-away"}) == 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "the leader cannot reach the standby {{ $labels.member }}"
+          description: A takeover would lose all writes since the connection failed. Run holdfast why.
+
+      - alert: HoldfastStandbyBehind
+        expr: >-
+          max by (job, member) (holdfast_standby_lag_seconds and holdfast_standby_connected == 1) > 15
+          unless on (job) sum by (job) (holdfast_findings{code="standby-behind"}) == 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "the standby {{ $labels.member }} is {{ $value | humanizeDuration }} behind"
+          description: A takeover would lose the writes of that time. Run holdfast why.
 
       - alert: HoldfastManyElections
         expr: max by (job) (changes(holdfast_term[1h])) > 5

@@ -34,6 +34,11 @@ export interface Manner extends Pick<ConnectOptions, "ttlMs" | "marginMs" | "own
   readonly usageCode?: number;
   /** The command queries individual nodes, so it does not wait for a quorum. */
   readonly asksNodes?: boolean;
+  /**
+   * The command only inspects, so it may use a standby that is the only endpoint. Among several
+   * endpoints a standby is skipped, because its view may be out of date.
+   */
+  readonly inspects?: boolean;
   /** Time limit for one call, including retries. Overrides `--timeout`. */
   readonly callWithinMs?: number;
   /**
@@ -73,7 +78,9 @@ export const printJson = (value: unknown): void => print(JSON.stringify(printabl
 function makeClient(options: CommonOptions, manner: Manner): Client {
   const { ttlMs, marginMs, owner } = manner;
   const { HOLDFAST_ENDPOINTS, HOLDFAST_PREFERRED_ENDPOINTS = "" } = process.env;
+  const isOnlyEndpoint = !(options.endpoints ?? HOLDFAST_ENDPOINTS ?? "").includes(",");
   return connect(options.endpoints, {
+    allowStandby: manner.inspects === true && isOnlyEndpoint,
     // The preference refers to the endpoints in the environment, which a flag may have replaced.
     preferredEndpoints:
       options.endpoints === HOLDFAST_ENDPOINTS ? HOLDFAST_PREFERRED_ENDPOINTS : [],

@@ -7,7 +7,7 @@ import type { WireResultOf } from "holdfast-protocol";
 import type { Manner } from "./context.js";
 import { textOf } from "./output/table.js";
 
-export const LAST_KNOWN: Manner = { showsLastKnown: true };
+export const LAST_KNOWN: Manner = { showsLastKnown: true, inspects: true };
 
 /** Returns the request parameters that select the current or the last known state. */
 export const consistencyOf = (isCurrent: boolean) =>

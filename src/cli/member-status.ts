@@ -60,7 +60,7 @@ export async function statusFrom(
   { endpoints, timeoutMs }: AskedMember,
 ): Promise<ClusterStatus> {
   if (!mayConnect(url, endpoints)) return throughNode(client, id, timeoutMs);
-  const own = connect(url, { timeoutMs, discover: false, quiet: true });
+  const own = connect(url, { timeoutMs, discover: false, quiet: true, allowStandby: true });
   try {
     return await own.cluster.status();
   } finally {

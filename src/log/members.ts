@@ -194,6 +194,7 @@ export class MemberChanges {
     if (change.kind === "update") return planUpdate(member, change.peerUrls, members);
     if (change.kind === "remove") return { membership: { remove: [member.id] }, member: member.id };
     if (member.role !== MEMBER_ROLE.learner) return "not-a-learner";
+    if (change.kind === "standby") return planStandby(member, members);
     // A learner that has never started cannot be promoted, because it is not yet bound to a data
     // directory.
     if (member.incarnation === "") return "learner-behind";
@@ -242,6 +243,14 @@ function planUpdate(
   if (isTaken) return "member-exists";
   const updated = members.map(one => (one.id === id ? { ...one, peerUrls: [...peerUrls] } : one));
   return { members: updated, member: id };
+}
+
+function planStandby({ becomesVoter: _, ...learner }: Member, members: readonly Member[]): Plan {
+  const standby: Member = { ...learner, standby: true };
+  return {
+    members: members.map(one => (one.id === standby.id ? standby : one)),
+    member: standby.id,
+  };
 }
 
 /** Maps raft's rejections to the names that operators see. */

@@ -37,6 +37,7 @@ import type {
 import { Reads } from "./reads.js";
 import { readSnapshot } from "./snapshot-reading.js";
 import { LogSnapshots } from "./snapshots.js";
+import { standbyIndexes } from "./standby-indexes.js";
 import { Ticker } from "./ticker.js";
 
 export class RunningLog {
@@ -365,6 +366,7 @@ export class RunningLog {
       snapshotIndex: storage.snapshot?.index ?? (0 as LogIndex),
       ...(waitingFor === null ? {} : { waitingFor }),
       failovers: this.#failovers.count,
+      ...standbyIndexes(this.#raft),
       peers: this.#links.peers(),
     };
   }

@@ -15,6 +15,7 @@ import { nodeMetrics } from "./node.js";
 import { partitionMetric } from "./partitions.js";
 import { collectProcessMetrics } from "./process.js";
 import { attemptMetric, queueMetrics } from "./queues.js";
+import { standbyMetrics } from "./standbys.js";
 
 /** Returns the expiry times of the `client` and `peer` certificates, in Unix milliseconds. */
 export type CertificateExpiries = () => Readonly<Record<string, number>>;
@@ -87,6 +88,7 @@ export class Metrics {
       ...memoryMetrics(this.#context.memory.usage()),
       ...diskMetrics(this.#sources),
       ...this.#nodeFamilies(status),
+      ...standbyMetrics(coordinator),
       ...budgetMetrics(coordinator.budgets()),
       ...lockMetrics(coordinator.lockMetrics(), jsonCodec),
       ...queueMetrics(coordinator.queueMetrics(), jsonCodec),

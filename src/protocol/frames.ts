@@ -10,6 +10,8 @@ import type { EndReason, Holder, KeyRecord, Leader } from "./shapes.js";
 export const PROTOCOL_VERSION = 1;
 export const SUBPROTOCOLS = ["holdfast.v1.msgpack", "holdfast.v1.json"] as const;
 export type Subprotocol = (typeof SUBPROTOCOLS)[number];
+/** The query of `/v1/ws` with which an operator's tool connects to a standby. */
+export const ALLOW_STANDBY = "standby=allow";
 
 // From client to node.
 

@@ -186,7 +186,7 @@ export class ReplicaCore extends IndependentParts {
   ): Failure | null {
     const { proposals, boot, scratch, time } = this;
     const newer = newerOption(command, this.machine.entryFormat);
-    if (newer !== null) return this.#notYet(command, newer);
+    if (newer !== null) return this.notYet(newer, newer === command.kind);
     const { caller = UNKNOWN } = proposer;
     if (this.machine.access.mode === "report") this.#report(command, caller);
     const number = proposals.nextNumber;
@@ -210,17 +210,17 @@ export class ReplicaCore extends IndependentParts {
   }
 
   /**
-   * Returns the failure for a command that needs a newer entry format. While no leader is known,
+   * Returns the failure for a request that needs a newer entry format. While no leader is known,
    * the failure is `UNAVAILABLE`, because this node may not have learned yet which format all
    * members support. The failure is also retryable for a short time after the first such command,
    * because the members of a new cluster need a moment to agree on the format.
    */
-  #notYet(command: Command, newer: string): Failure {
+  notYet(newer: string, isWholeOperation: boolean): Failure {
     if (this.log.leadership().leader === null) return unavailable(newer, null);
     if (this.log.members().length === 1) return notReadyFor(newer);
     this.#formatAwaitedUntilMs ??= this.time.nowMs() + FORMAT_AGREEMENT_MS;
     const mayBeNew = this.time.nowMs() < this.#formatAwaitedUntilMs;
-    return newer === command.kind || mayBeNew ? notUpgradedFor(newer) : notUpgraded(newer);
+    return isWholeOperation || mayBeNew ? notUpgradedFor(newer) : notUpgraded(newer);
   }
 
   /** Logs the command if enforced access control would deny the command. */

@@ -11,6 +11,7 @@ import {
   type HoldfastError,
   type Platform,
 } from "holdfast-client";
+import { ALLOW_STANDBY } from "holdfast-protocol";
 import { clusterIdAt, mayDial } from "./failover.js";
 
 /** The rest of the client is left out of the bundle; see scripts/bundle-page.js. */
@@ -39,9 +40,15 @@ export const hasLeader = signal(false);
 /** The port must be explicit, because the client's default is 2379 and not the scheme's port. */
 const OWN = `${location.protocol}//${location.hostname}:${location.port || (location.protocol === "https:" ? 443 : 80)}`;
 
-/** A proxy may serve the node under a path prefix, so the socket's URL is relative to the page. */
+/**
+ * A proxy may serve the node under a path prefix, so the socket's URL is relative to the page. The
+ * page's own node may be a standby, but the page never fails over to a standby.
+ */
 const socketOf = (node: string): string =>
-  (node === OWN ? new URL("v1/ws", location.href).href : `${node}/v1/ws`).replace(/^http/, "ws");
+  (node === OWN ? new URL(`v1/ws?${ALLOW_STANDBY}`, location.href).href : `${node}/v1/ws`).replace(
+    /^http/,
+    "ws",
+  );
 
 const platformFor = (node: string): Platform => ({
   ...browserPlatform,

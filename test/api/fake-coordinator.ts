@@ -52,6 +52,7 @@ export class FakeConnection {
 
 export class FakeCoordinator implements Coordinator {
   readonly features = ["itemLabels"];
+  isStandby = false;
   readonly serving = { paceMs: 500, isServing: true, probe: (): boolean => this.serving.isServing };
   lineTallies: readonly LockGroupMetrics[] = [];
   workQueues: readonly ResultOf<"queue.inspect">[] = [];
@@ -180,6 +181,10 @@ export class FakeCoordinator implements Coordinator {
 
   budgets(): ReturnType<Coordinator["budgets"]> {
     return { state: { used: 1, limit: 2 } };
+  }
+
+  standbyMetrics(): ReturnType<Coordinator["standbyMetrics"]> {
+    return [];
   }
 
   partitionMetrics(): ReturnType<Coordinator["partitionMetrics"]> {

@@ -234,6 +234,7 @@ describe("the messages' codec", () => {
       })[0];
     expect(formatOf({})).toBe(2);
     expect(formatOf({ becomesVoter: true })).toBe(3);
+    expect(formatOf({ standby: true })).toBe(4);
     expect(formatOf({ name: "" })).toBe(3);
     expect(formatOf({ role: "voter", becomesVoter: true })).toBe(2);
   });

@@ -3,7 +3,7 @@ import { connectArguments, type Endpoints } from "../core/connection/connect-arg
 import { type Client, connectOver, type ConnectOptions as PlainOptions } from "../core/index.js";
 import { closeAtSignals } from "./close-at-signals.js";
 import { withCredentials } from "./credentials.js";
-import { nodePlatform, platformWith } from "./platform.js";
+import { allowingStandby, nodePlatform, platformWith } from "./platform.js";
 import { checkTls, tlsFromVariables } from "./tls.js";
 import type { TlsOptions } from "./tls-options.js";
 
@@ -24,6 +24,12 @@ export interface ConnectOptions extends PlainOptions {
    * program handles the signal itself. Default: false.
    */
   readonly closeOnSignal?: boolean;
+  /**
+   * Lets the `holdfast` command inspect a standby. This option is not part of the public API.
+   *
+   * @internal
+   */
+  readonly allowStandby?: boolean;
 }
 
 /**
@@ -44,6 +50,7 @@ export function connect(first?: Endpoints | ConnectOptions, second?: ConnectOpti
   const {
     tls = tlsFromVariables(process.env),
     closeOnSignal = false,
+    allowStandby = false,
     discover = process.env.HOLDFAST_DISCOVER ?? false,
     // The variable refers to the endpoints in the environment, which the caller may have replaced.
     preferredEndpoints = (endpoints === undefined && process.env.HOLDFAST_PREFERRED_ENDPOINTS) ||
@@ -57,7 +64,7 @@ export function connect(first?: Endpoints | ConnectOptions, second?: ConnectOpti
     ? withCredentials({ ...others, discover, preferredEndpoints }, process.env)
     : options;
   const client = connectOver(
-    platform,
+    allowStandby ? allowingStandby(platform) : platform,
     endpoints ?? (fromVariables ? fromVariables : undefined),
     known,
   );

@@ -3,7 +3,7 @@ import { randomInt } from "node:crypto";
 import type { Socket } from "node:net";
 import { performance } from "node:perf_hooks";
 import * as timers from "node:timers";
-import { takePlainFrames } from "holdfast-protocol";
+import { ALLOW_STANDBY, takePlainFrames } from "holdfast-protocol";
 import { WebSocket } from "ws";
 import type { Cancel, Platform, Wire, WireEvents } from "../core/index.js";
 import { lookupFor } from "./lookup.js";
@@ -177,3 +177,9 @@ export const nodePlatform: Platform = {
       ...(detail === undefined ? {} : { detail }),
     }),
 };
+
+/** Returns a platform whose handshakes a standby accepts. */
+export const allowingStandby = (platform: Platform): Platform => ({
+  ...platform,
+  dial: (url, events) => platform.dial(`${url}?${ALLOW_STANDBY}`, events),
+});

@@ -3,6 +3,7 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import { PROTOCOL_VERSION } from "holdfast-protocol";
 import { formatNodeId } from "../../base/ids.js";
 import type { ApiContext } from "../context.js";
+import { IS_STANDBY } from "../websocket/standby-rule.js";
 import { openApi } from "./openapi.js";
 import { sendFailure, sendJson } from "./unary-calls.js";
 
@@ -36,6 +37,8 @@ export function addProbes(app: FastifyInstance, context: ApiContext): void {
     });
   });
   get("/readyz", (_request, reply) => {
+    // Load balancers must not send clients to a standby. Its health is reported by /health.
+    if (context.coordinator.isStandby) return sendFailure(context, reply, IS_STANDBY);
     probe(context, confirmed => {
       const { state, waitingFor, isBlocked } = context.coordinator.status();
       if (confirmed && isBlocked) unavailable(context, reply, BLOCKED);

@@ -28,6 +28,7 @@ import { type ClientActivity, Liveness } from "./liveness.js";
 import { looksUrgent } from "./messages.js";
 import { DecodeError, encodeFrame } from "./msgpack.js";
 import { CLOSE, FrameSession, type SessionContext, type SessionSink } from "./session.js";
+import { allowsStandby, IS_STANDBY } from "./standby-rule.js";
 
 const NO_UPGRADE =
   "missing header `Upgrade: websocket`: /v1/ws accepts only WebSockets. A proxy in between must " +
@@ -71,6 +72,8 @@ function terminateIfOpen(this: WebSocket): void {
 export class WebSocketEndpoint {
   readonly #context: ApiContext;
   readonly #live = new Set<FrameSession>();
+  /** The sessions that may stay on a standby. */
+  readonly #operators = new WeakSet<FrameSession>();
   readonly #liveness: Liveness;
   readonly #sessions: Readonly<Record<Spelling, SessionContext>>;
   /** Remembered, because the coordinator's status is too expensive to read for each handshake. */
@@ -83,7 +86,7 @@ export class WebSocketEndpoint {
       json: session(context.jsonCodec),
       msgpack: session(new FieldCodec(context.bytes, "msgpack")),
     };
-    this.#liveness = new Liveness(context.clock);
+    this.#liveness = new Liveness(context.clock, () => this.#dismissFromStandby());
   }
 
   get connections(): number {
@@ -104,7 +107,8 @@ export class WebSocketEndpoint {
   ): void {
     const routed = createServer();
     upgrades.on("upgrade", (request: IncomingMessage, stream: Duplex, head: Buffer) => {
-      if (isUsualHandshake(request) && this.#hasStarted() && isAdmitted(request))
+      const isOpen = this.#hasStarted() && !this.#context.coordinator.isStandby;
+      if (isUsualHandshake(request) && isOpen && isAdmitted(request))
         app.websocketServer.handleUpgrade(request, stream, head, socket => {
           socket.on("error", terminateIfOpen);
           this.#accept(socket, request);
@@ -135,6 +139,8 @@ export class WebSocketEndpoint {
         preValidation: async request => {
           rejectForeign(request.headers["sec-websocket-protocol"]);
           this.#rejectEarly();
+          if (this.#context.coordinator.isStandby && !allowsStandby(request.raw))
+            throw new RequestError(IS_STANDBY);
         },
         handler: async () => {
           throw new RequestError({
@@ -160,6 +166,13 @@ export class WebSocketEndpoint {
   #rejectEarly(): void {
     if (this.#hasStarted()) return;
     throw new RequestError({ code: "UNAVAILABLE", message: "the node is starting", details: {} });
+  }
+
+  /** Closes the connections that were opened before this node became a standby. */
+  #dismissFromStandby(): void {
+    if (!this.#context.coordinator.isStandby) return;
+    for (const session of this.#live)
+      if (!this.#operators.has(session)) session.fail(IS_STANDBY, CLOSE.tryAgain);
   }
 
   #hasStarted(): boolean {
@@ -202,6 +215,7 @@ export class WebSocketEndpoint {
     const session: FrameSession = new FrameSession(this.#sessions[spelling], { ...sink, source });
     const client = this.#liveness.add(socket);
     this.#live.add(session);
+    if (allowsStandby(request)) this.#operators.add(session);
     const receiver: Receiver = { session, source, spelling, client };
     const reject = (): void => {
       input.drop(source);

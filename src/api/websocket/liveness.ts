@@ -20,10 +20,13 @@ export interface ClientActivity {
 export class Liveness {
   readonly #clock: Clock;
   readonly #sockets = new Map<WebSocket, ClientActivity & { silentSweeps: number }>();
+  readonly #onSweep: () => void;
   #cancelSweep: Cancel;
 
-  constructor(clock: Clock) {
+  /** `onSweep` shares the timer, so that an idle node does not wake up more often. */
+  constructor(clock: Clock, onSweep: () => void = () => {}) {
     this.#clock = clock;
+    this.#onSweep = onSweep;
     this.#cancelSweep = this.#sweepLater();
   }
 
@@ -54,6 +57,7 @@ export class Liveness {
         if (client.silentSweeps === PING_AT_SILENT_SWEEPS) socket.ping();
         else if (client.silentSweeps >= CLOSE_AT_SILENT_SWEEPS) socket.terminate();
       }
+      this.#onSweep();
       this.#cancelSweep = this.#sweepLater();
     });
   }

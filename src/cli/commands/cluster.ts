@@ -7,7 +7,7 @@ import { EXIT } from "../output/exit-codes.js";
 import { printable, type TableOptions, table, terminalColumns } from "../output/table.js";
 import { type Colour, painted, wrap } from "../output/terminal.js";
 import { action, clusterCommand } from "../program.js";
-import { type ClusterMember, NODE_TIMEOUT_MS, sorted } from "./member.js";
+import { type ClusterMember, NODE_TIMEOUT_MS, roleOf, sorted } from "./member.js";
 import { describeCluster } from "./why.js";
 
 /** One member and its status. The status is null if the member's client URLs are not known yet. */
@@ -49,9 +49,9 @@ function ofMember(member: ClusterMember, status: ClusterStatus): ClusterStatus |
 }
 
 /** Returns "leader" or "follower" for a voter, and the member's role for a non-voter. */
-function placeOf({ role }: ClusterMember, status: ClusterStatus): string {
+function placeOf(member: ClusterMember, status: ClusterStatus): string {
   if (status.leader === status.nodeId) return "leader";
-  return role === "voter" ? "follower" : role;
+  return member.role === "voter" ? "follower" : roleOf(member);
 }
 
 function whyUnknown({ details }: HoldfastError): string {
@@ -84,10 +84,11 @@ function waits(all: readonly MemberStatus[]): string {
   return lines.map(line => `\n${printable(line)}`).join("");
 }
 
-function document({ member: { name, role }, endpoint, status }: MemberStatus): unknown {
-  if (status === null) return { endpoint, name, role };
-  if (!(status instanceof HoldfastError)) return { endpoint, role, ...status };
-  return { endpoint, name, role, error: { code: status.code, message: status.message } };
+function document({ member: { name, role, standby }, endpoint, status }: MemberStatus): unknown {
+  const place = standby === true ? { role, standby } : { role };
+  if (status === null) return { endpoint, name, ...place };
+  if (!(status instanceof HoldfastError)) return { endpoint, ...place, ...status };
+  return { endpoint, name, ...place, error: { code: status.code, message: status.message } };
 }
 
 const serves = ({ status }: MemberStatus): boolean =>
@@ -139,7 +140,7 @@ async function describeLoss(client: Client): Promise<string> {
   }
 }
 
-const ASKS_NODES = { asksNodes: true } as const;
+const ASKS_NODES = { asksNodes: true, inspects: true } as const;
 
 function status(): Command {
   const command = clusterCommand(

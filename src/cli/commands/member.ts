@@ -1,6 +1,4 @@
-/**
- * `member list|add|promote|remove` and `move-leader` manage the cluster's members and its leader.
- */
+/** The `member` commands and `move-leader` manage the cluster's members and its leader. */
 import { type Command, InvalidArgumentError, Option } from "commander";
 import {
   type Client,
@@ -45,6 +43,7 @@ interface AddOptions extends CommonOptions {
   readonly peerUrls: readonly string[];
   readonly clientUrls?: readonly string[];
   readonly promote?: boolean;
+  readonly standby?: boolean;
   readonly wait?: number;
 }
 
@@ -56,6 +55,9 @@ interface PromoteOptions extends CommonOptions {
 export function sorted(members: readonly ClusterMember[]): readonly ClusterMember[] {
   return [...members].sort((a, b) => a.name.localeCompare(b.name, "en", { numeric: true }));
 }
+
+export const roleOf = ({ role, standby }: ClusterMember): string =>
+  standby === true ? "standby" : role;
 
 /** Parses and normalizes a list of URLs such as `http://a:1/,http://b:1`. */
 function urls(text: string): readonly string[] {
@@ -198,10 +200,12 @@ const nameOf = ({ members }: ClusterMembers, id: string): string =>
 
 async function addMember(context: Context, name: string, options: AddOptions): Promise<number> {
   const { json, print, printJson, say } = context;
-  const { peerUrls, clientUrls = [], promote } = options;
+  const { peerUrls, clientUrls = [], promote, standby } = options;
   const member = withScheme({ name, peerUrls }, "http");
   const added = await persist(timeoutOf(options), PENDING, () =>
-    promote === true ? addAsVoter(context, member) : context.client.cluster.add(member),
+    promote === true
+      ? addAsVoter(context, member)
+      : context.client.cluster.add(standby === true ? { ...member, standby } : member),
   );
   const start = startLine(added.members, member, clientUrls);
   if (clientUrls.length > 0 && !start.includes(clientUrls.join(",")))
@@ -212,7 +216,7 @@ async function addMember(context: Context, name: string, options: AddOptions): P
     const scheme = peerUrls.some(url => url.startsWith("https:")) ? "https" : "http";
     const members = added.members.map(one => withScheme(one, scheme));
     const shown = startLine(members, withScheme(member, scheme), clientUrls);
-    write(`added ${name} as a learner with the id ${added.member}`);
+    write(`added ${name} as a ${standby ? "standby" : "learner"} with the id ${added.member}`);
     write(`Start it with an empty data directory:\n  ${shown.map(shellWord).join(" ")}`);
     write(
       "Add --data-dir, and the same --initial-cluster-token and TLS flags that the other " +
@@ -220,7 +224,7 @@ async function addMember(context: Context, name: string, options: AddOptions): P
     );
   }
   if (promote !== true) {
-    if (!json)
+    if (!json && standby !== true)
       print(
         `Once it is running, make it a voter: holdfast member promote ${nameArgument(name)} --wait 10m`,
       );
@@ -240,7 +244,7 @@ function list(): Command {
     const rows = all.map(one => [
       one.name,
       one.id,
-      one.role,
+      roleOf(one),
       one.id === leader ? "yes" : "",
       one.clientUrls.join(",") || "not started yet",
       one.peerUrls.join(","),
@@ -255,7 +259,7 @@ function list(): Command {
     return EXIT.done;
   };
   return action<CommonOptions>(command, (_args, options) =>
-    withContext(options, act, { asksNodes: true }),
+    withContext(options, act, { asksNodes: true, inspects: true }),
   );
 }
 
@@ -280,6 +284,12 @@ function add(): Command {
       ).argParser(urls),
     )
     .option("--promote", "wait until the member has caught up, then make it a voter")
+    .addOption(
+      new Option(
+        "--standby",
+        "keep the member a learner, as a copy for disaster recovery that clients do not use",
+      ).conflicts("promote"),
+    )
     .addOption(wait("how long --promote waits (default 10m)"));
   return action<AddOptions>(command, ([name = ""], options) =>
     withContext(options, context => addMember(context, name, options)),
@@ -300,6 +310,23 @@ function promote(): Command {
       const changed = await promoted(context, name, options.wait ?? 0, options);
       if (json) printJson(changed);
       else print(`${nameOf(changed, changed.member)} is a voter now`);
+      return EXIT.done;
+    }),
+  );
+}
+
+function standby(): Command {
+  const command = clusterCommand(
+    "standby",
+    "Make a learner a standby, which clients do not use.",
+  ).argument("<member>", "name or ID of the learner");
+  return action<CommonOptions>(command, ([name = ""], options) =>
+    withContext(options, async ({ client, json, print, printJson }) => {
+      const act = () => client.call("cluster.update", { member: name, standby: true });
+      // Member names are always text.
+      const changed = (await persist(timeoutOf(options), PENDING, act)) as MembersChanged;
+      if (json) printJson(changed);
+      else print(`${nameOf(changed, changed.member)} is a standby now`);
       return EXIT.done;
     }),
   );
@@ -327,6 +354,7 @@ const member = (): Command =>
     list(),
     add(),
     promote(),
+    standby(),
     remove(),
   ]);
 

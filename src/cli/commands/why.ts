@@ -182,7 +182,7 @@ export function why(): Command {
           if (options.history === true) return listPast(context, name);
           return name === undefined ? listAll(context) : explain(context, name);
         }),
-      { asksNodes: true },
+      { asksNodes: true, inspects: true },
     ),
   );
 }

@@ -58,7 +58,7 @@ export function get() {
       else writeValue(entry);
       return EXIT.done;
     };
-    return withContext(options, act, { asksNodes });
+    return withContext(options, act, { asksNodes, inspects: asksNodes });
   });
 }
 

@@ -6,7 +6,7 @@ import type { ApiContext } from "../../api/context.js";
 import { jsonParams, sendBug, type UnaryCalls } from "../../api/http/unary-calls.js";
 import { AssertionError } from "../../base/assert.js";
 import type { Failure } from "../../replica/coordinator/index.js";
-import { nameOfMember, withoutScheme } from "../v3/cluster.js";
+import { clientUrlsOf, nameOfMember, withoutScheme } from "../v3/cluster.js";
 import { textOf } from "../v3/values.js";
 
 type Member = ResultOf<"cluster.members">["members"][number];
@@ -15,7 +15,7 @@ const memberOf = (member: Member): object => ({
   id: member.id,
   name: nameOfMember(member),
   peerURLs: member.peerUrls,
-  clientURLs: member.clientUrls,
+  clientURLs: clientUrlsOf(member),
 });
 
 /** The errors for which etcd uses a different HTTP status than the native API. */
@@ -50,7 +50,7 @@ export function addMembers(app: FastifyInstance, context: ApiContext, calls: Una
 
   route(["GET", "HEAD"], "/v2/machines", async ({ protocol, headers }, reply) => {
     const { members } = await calls.ask("cluster.members", {}, reply);
-    const known = members.flatMap(({ clientUrls }) => clientUrls).sort();
+    const known = members.flatMap(clientUrlsOf).sort();
     // A new cluster does not know its members' URLs yet. In that case, return the URL that this
     // client used.
     const urls = known.length > 0 ? known : [`${protocol}://${headers.host ?? "localhost"}`];

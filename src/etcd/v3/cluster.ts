@@ -17,11 +17,15 @@ type Member = ResultOf<"cluster.members">["members"][number];
 export const nameOfMember = ({ name, role, clientUrls }: Member): string =>
   role === "learner" && clientUrls.length === 0 ? "" : textOf(name);
 
+/** Hides a standby's URLs, because clients that sync their endpoints would start to use them. */
+export const clientUrlsOf = ({ standby, clientUrls }: Member): readonly string[] =>
+  standby === true ? [] : clientUrls;
+
 const memberOf = (member: Member): Reply<"Member"> => ({
   ID: int64(member.id, true),
   name: nameOfMember(member),
   peerURLs: member.peerUrls,
-  clientURLs: member.clientUrls,
+  clientURLs: clientUrlsOf(member),
   ...(member.role === "learner" ? { isLearner: true } : {}),
 });
 

@@ -136,6 +136,8 @@ export interface LogMember {
   /** Empty if the member was added without a name and has not started yet. */
   readonly name: string;
   readonly role: "voter" | "learner" | "leaving";
+  /** Set on a learner that is meant to stay a learner, as a copy for disaster recovery. */
+  readonly standby?: true;
   readonly peerUrls: readonly string[];
   readonly clientUrls: readonly string[];
 }
@@ -157,12 +159,16 @@ export type MemberChange =
       readonly peerUrls: readonly string[];
       /** If set, the leader promotes the learner once the learner has caught up. */
       readonly becomesVoter?: true;
+      /** Only members that support entry format 8 can read a configuration with a standby. */
+      readonly standby?: true;
     }
   /**
    * Promotes a learner to a voter. The member `replacing`, if given, is removed in the same step.
    */
   | { readonly kind: "promote"; readonly member: NodeId; readonly replacing: NodeId | null }
   | { readonly kind: "remove"; readonly member: NodeId }
+  /** Makes a learner a standby, and cancels its automatic promotion. */
+  | { readonly kind: "standby"; readonly member: NodeId }
   /** Changes the URLs at which the other members connect to the member. */
   | { readonly kind: "update"; readonly member: NodeId; readonly peerUrls: readonly string[] };
 
@@ -228,6 +234,11 @@ export interface LogStatus {
   readonly waitingFor?: string;
   /** How often this process has seen a leader replaced without a leadership transfer. */
   readonly failovers?: number;
+  /**
+   * On a leader with standbys, the last index that each standby has stored durably. The index is 0
+   * until the standby has confirmed an entry to this leader.
+   */
+  readonly standbyIndexes?: ReadonlyMap<NodeId, LogIndex>;
   readonly peers: readonly { readonly id: NodeId; readonly connected: boolean }[];
 }
 

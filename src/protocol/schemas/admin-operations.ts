@@ -3,7 +3,7 @@
 import type { ErrorCode } from "../errors.js";
 import * as access from "./access.js";
 import * as cluster from "./cluster.js";
-import { spanRule } from "./rules.js";
+import { addMemberRule, spanRule, updateMemberRule } from "./rules.js";
 
 const CHANGED = ["CHANGE_PENDING", "OUTCOME_UNKNOWN"] as const satisfies readonly ErrorCode[];
 const REDUCED = ["WOULD_LOSE_QUORUM", "LAST_VOTER"] as const satisfies readonly ErrorCode[];
@@ -28,6 +28,7 @@ export const ADMIN_OPERATIONS = {
   "cluster.add": {
     description: "Adds a member as a learner; start its process afterwards.",
     params: cluster.ClusterAddParams,
+    rule: addMemberRule,
     result: cluster.ClusterAddResult,
     errors: ["MEMBER_EXISTS", "MEMBERS_FULL", ...CHANGED],
   },
@@ -45,10 +46,12 @@ export const ADMIN_OPERATIONS = {
     errors: ["NO_SUCH_MEMBER", ...REDUCED, ...CHANGED],
   },
   "cluster.update": {
-    description: "Changes the URLs at which the other members reach a member.",
+    description:
+      "Changes the URLs at which the other members reach a member, or makes a learner a standby.",
     params: cluster.ClusterUpdateParams,
+    rule: updateMemberRule,
     result: cluster.ClusterUpdateResult,
-    errors: ["NO_SUCH_MEMBER", "MEMBER_EXISTS", ...CHANGED],
+    errors: ["NO_SUCH_MEMBER", "MEMBER_EXISTS", "NOT_A_LEARNER", ...CHANGED],
   },
   "cluster.transfer": {
     description: "Transfers leadership to another voter.",

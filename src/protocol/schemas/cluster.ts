@@ -18,6 +18,12 @@ const Member = record({
     description:
       "A `voter` counts towards the majority. A `learner` receives the log but does not vote. A `leaving` member is being removed, and counts towards the majority until the change is complete.",
   }),
+  standby: Type.Optional(
+    Type.Boolean({
+      description:
+        "True for a learner that is kept as a copy for disaster recovery. Otherwise absent.",
+    }),
+  ),
   peerUrls: Urls,
   clientUrls: Type.Array(Type.String(), {
     description: "The client URLs. Empty until the member has started for the first time.",
@@ -102,6 +108,12 @@ export const ClusterAddParams = record({
       description: "Promote the member to a voter automatically once it has caught up.",
     }),
   ),
+  standby: Type.Optional(
+    Type.Boolean({
+      description:
+        "Keep the member a learner, as a copy for disaster recovery that clients do not use.",
+    }),
+  ),
 });
 export const ClusterAddResult = Changed;
 export const ClusterPromoteParams = record({
@@ -112,8 +124,11 @@ export const ClusterPromoteResult = Changed;
 export const ClusterRemoveParams = record({ member: memberRef("The member to remove") });
 export const ClusterRemoveResult = Changed;
 export const ClusterUpdateParams = record({
-  member: memberRef("The member whose URLs change"),
-  peerUrls: PeerUrls,
+  member: memberRef("The member to change"),
+  peerUrls: Type.Optional(PeerUrls),
+  standby: Type.Optional(
+    Type.Boolean({ description: "Instead of changing its URLs, make this learner a standby." }),
+  ),
 });
 export const ClusterUpdateResult = Changed;
 export const ClusterTransferParams = record({

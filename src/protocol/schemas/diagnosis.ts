@@ -29,6 +29,8 @@ const Code = Type.Union(
     Type.Literal("member-behind"),
     Type.Literal("member-blocked"),
     Type.Literal("member-crowded"),
+    Type.Literal("standby-away"),
+    Type.Literal("standby-behind"),
     Type.Literal("certificate-ends"),
     Type.Literal("token-expires"),
     Type.Literal("data-missing"),

@@ -218,3 +218,14 @@ export const muteRule: Rule = ({ kind, name, why }) => {
   if (name === "" && kind !== "cluster") return invalid("name", "name must not be empty");
   return String(why).trim() === "" ? invalid("why", "give a reason for the mute") : null;
 };
+
+export const addMemberRule: Rule = ({ promote, standby }) =>
+  promote === true && standby === true
+    ? invalid("standby", "give promote or standby, not both: a standby stays a learner")
+    : null;
+
+export const updateMemberRule: Rule = ({ peerUrls, standby }) => {
+  if (peerUrls === undefined)
+    return standby === true ? null : invalid("peerUrls", "give peerUrls, or standby: true");
+  return standby === undefined ? null : invalid("standby", "give peerUrls or standby, not both");
+};

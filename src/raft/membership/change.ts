@@ -59,7 +59,7 @@ export function changed(
     const { id, role } = member;
     if (gone(id) && role === MEMBER_ROLE.learner) removed.push(id);
     else if (gone(id)) members.push({ ...member, role: MEMBER_ROLE.leaving });
-    else if (promote.includes(id)) members.push({ ...member, role: MEMBER_ROLE.voter });
+    else if (promote.includes(id)) members.push(asVoter(member));
     else if (demote.includes(id)) members.push({ ...member, role: MEMBER_ROLE.learner });
     else members.push(member);
   }
@@ -71,6 +71,11 @@ export function changed(
   const same = before.length === after.length && before.every((id, at) => id === after[at]);
   return { members, outgoingVoters: same ? [] : before, removed: newest(removed) };
 }
+
+const asVoter = ({ standby: _, ...member }: Member): Member => ({
+  ...member,
+  role: MEMBER_ROLE.voter,
+});
 
 /** Returns the final configuration that follows `joint`. Its voters are the incoming voters. */
 export function left(joint: Configuration): Configuration {

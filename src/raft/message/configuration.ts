@@ -18,18 +18,22 @@ import { COUNT_BYTES, textBytes, WireReader, WireWriter } from "./wire.js";
  * `since`, `removed` or the role `leaving`.
  */
 const FIRST_VERSION = 1;
-/** The format version that is used when no member needs the features of {@link VERSION}. */
+/** The format version that is used when no member needs the features of a later version. */
 const SECOND_VERSION = 2;
-/** The newest format version. It adds automatically promoted learners and unnamed members. */
-const VERSION = 3;
+/** The format version that adds automatically promoted learners and unnamed members. */
+const THIRD_VERSION = 3;
+/** The newest format version. It adds standbys, and was introduced with log entry format 8. */
+const VERSION = 4;
 const FIXED_BYTES = 1 + 2 + 2;
 /** A role is encoded as its index in this array. */
 const ROLES: readonly MemberRole[] = [MEMBER_ROLE.learner, MEMBER_ROLE.voter, MEMBER_ROLE.leaving];
 /**
  * The role number that encodes a learner with `becomesVoter`. Format versions before {@link
- * VERSION} do not have this number.
+ * THIRD_VERSION} do not have this number.
  */
 const BECOMES_VOTER = 3;
+/** The role number that encodes a learner with `standby`. Only {@link VERSION} has this number. */
+const STANDBY = 4;
 const MAX_URLS = 255;
 const MAX_MEMBERS = 0xffff;
 
@@ -38,13 +42,22 @@ const MAX_MEMBERS = 0xffff;
  * still read the data of a cluster whose membership never changed.
  */
 function versionOf({ members, removed }: Configuration): number {
-  if (members.some(member => member.name === "" || isFutureVoter(member))) return VERSION;
+  if (members.some(isStandby)) return VERSION;
+  if (members.some(member => member.name === "" || isFutureVoter(member))) return THIRD_VERSION;
   const isNew = ({ since, role }: Member): boolean => since > 0 || role === MEMBER_ROLE.leaving;
   return removed.length > 0 || members.some(isNew) ? SECOND_VERSION : FIRST_VERSION;
 }
 
 const isFutureVoter = ({ role, becomesVoter }: Member): boolean =>
   role === MEMBER_ROLE.learner && becomesVoter === true;
+
+const isStandby = ({ role, standby }: Member): boolean =>
+  role === MEMBER_ROLE.learner && standby === true;
+
+function roleNumber(member: Member): number {
+  if (isStandby(member)) return STANDBY;
+  return isFutureVoter(member) ? BECOMES_VOTER : ROLES.indexOf(member.role);
+}
 
 export function configurationBytes(configuration: Configuration): number {
   const { members, outgoingVoters, removed } = configuration;
@@ -112,7 +125,7 @@ function writeOutgoing(writer: WireWriter, { members, outgoingVoters }: Configur
 
 function writeMember(writer: WireWriter, member: Member, version: number): void {
   writer.count(member.id);
-  writer.u8(isFutureVoter(member) ? BECOMES_VOTER : ROLES.indexOf(member.role));
+  writer.u8(roleNumber(member));
   if (version !== FIRST_VERSION) writer.count(member.since);
   writer.text(member.name);
   writeTexts(writer, member.peerUrls);
@@ -179,17 +192,20 @@ function readMember(reader: WireReader, version: number): Member {
   const peerUrls = readTexts(reader);
   const clientUrls = readTexts(reader);
   const member = { id, name, peerUrls, clientUrls, incarnation: reader.text(), since };
-  if (role !== BECOMES_VOTER) return { ...member, role };
-  return { ...member, role: MEMBER_ROLE.learner, becomesVoter: true };
+  return { ...member, ...role };
 }
 
 const NEVER_ADDED: LogIndex = logIndex(0);
 
-function readRole(reader: WireReader, version: number): MemberRole | typeof BECOMES_VOTER {
+function readRole(
+  reader: WireReader,
+  version: number,
+): Pick<Member, "role" | "becomesVoter" | "standby"> {
   const number = reader.u8();
-  if (number === BECOMES_VOTER && version === VERSION) return BECOMES_VOTER;
-  const role = ROLES[number];
-  return role ?? reader.fail(`role ${number} is unknown`);
+  const role = MEMBER_ROLE.learner;
+  if (number === BECOMES_VOTER && version >= THIRD_VERSION) return { role, becomesVoter: true };
+  if (number === STANDBY && version >= VERSION) return { role, standby: true };
+  return { role: ROLES[number] ?? reader.fail(`role ${number} is unknown`) };
 }
 
 function readTexts(reader: WireReader): string[] {

@@ -54,6 +54,11 @@ export interface Member {
   readonly since: LogIndex;
   /** Set on a learner that the leader should promote as soon as the learner has caught up. */
   readonly becomesVoter?: true;
+  /**
+   * Set on a learner that is meant to stay a learner, and never together with `becomesVoter`. Raft
+   * treats the member like any other learner.
+   */
+  readonly standby?: true;
 }
 
 export interface Configuration {

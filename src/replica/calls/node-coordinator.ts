@@ -23,6 +23,7 @@ import type { ReplicaCore } from "../core.js";
 import { jobMetrics } from "../jobs/metrics.js";
 import type { HealthChecks } from "../monitoring/health-checks.js";
 import { Probe } from "../monitoring/probe.js";
+import { standbyMetrics } from "../monitoring/standby-metrics.js";
 import { statusOf } from "../monitoring/status.js";
 import { dispatcher } from "../operations/dispatcher.js";
 import { keysIn, versionToDelete } from "../operations/kv.js";
@@ -46,6 +47,11 @@ export class NodeCoordinator implements Coordinator {
 
   get serving(): Coordinator["serving"] {
     return this.#core.serving;
+  }
+
+  get isStandby(): boolean {
+    const { log } = this.#core;
+    return log.members().some(({ id, standby }) => standby === true && id === log.status().nodeId);
   }
 
   get features(): readonly string[] {
@@ -123,6 +129,10 @@ export class NodeCoordinator implements Coordinator {
 
   budgets() {
     return budgetsOf(this.#core.machine.state);
+  }
+
+  standbyMetrics() {
+    return standbyMetrics(this.#core);
   }
 
   partitionMetrics() {

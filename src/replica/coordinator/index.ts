@@ -217,6 +217,14 @@ export interface KeyVersion {
   readonly lease?: string;
 }
 
+/** A standby other than this node. */
+export interface MeasuredStandby {
+  readonly name: string;
+  readonly isConnected: boolean;
+  /** The age of the oldest committed entry that the standby lacks. Only the leader knows it. */
+  readonly behindMs: number | null;
+}
+
 /** A histogram of durations. */
 export interface Histogram {
   readonly boundsMs: readonly number[];
@@ -386,6 +394,8 @@ export interface Coordinator {
     /** Like `isServing`, but also tests the node's progress for later calls. */
     probe(): boolean;
   };
+  /** True if this node is a standby, which clients must not use. */
+  readonly isStandby: boolean;
   /** The optional features that every member supports. It is available during a large command too. */
   readonly features: readonly string[];
   /** Returns the number of keys in a range on this node, as an estimate of the cost of a scan. */
@@ -407,6 +417,7 @@ export interface Coordinator {
   jobMetrics(): JobMetrics;
   /** Returns how much of each shared budget is used. */
   budgets(): Readonly<Record<string, { readonly used: number; readonly limit: number }>>;
+  standbyMetrics(): readonly MeasuredStandby[];
   /** Returns the partition sets as of the last diagnosis. */
   partitionMetrics(): readonly MeasuredSet[];
   /**

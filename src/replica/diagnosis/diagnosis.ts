@@ -16,6 +16,7 @@ import type { TrustedClock } from "../clock/trusted-clock.js";
 import type { FindingCount } from "../coordinator/index.js";
 import type { FleetLoad } from "../leases/fleet-load.js";
 import type { LastKeepAlives, SilentLease } from "../leases/last-keepalives.js";
+import { StandbyWatch } from "../monitoring/standby-watch.js";
 import type { Reads } from "../reads/reads.js";
 import type { PeerRpc } from "../rpc/peer-rpc.js";
 import type { ItemWaits } from "../waits/item-waits.js";
@@ -37,6 +38,7 @@ import { MemberWatch } from "./member-watch.js";
 import { withMutes } from "./muting.js";
 import { MAX_WORKERS, NODE_REPORT, type NodeReport, type ReadHealth } from "./node-report.js";
 import { restoreFindings } from "./restore-findings.js";
+import { standbyFindings } from "./standby-findings.js";
 import { stateFindings } from "./state-findings.js";
 import { hasSubjects, type Survey, takeSurvey } from "./survey.js";
 import { tokenFindings } from "./token-finding.js";
@@ -100,6 +102,7 @@ class Answers {
 
 export class Diagnosis {
   readonly history: FindingHistory;
+  readonly standbys: StandbyWatch;
   readonly #core: DiagnosisCore;
   readonly #rpc: PeerRpc;
   readonly #health: ReadHealth;
@@ -128,6 +131,7 @@ export class Diagnosis {
     this.#rpc = rpc;
     this.#health = health;
     this.#members = new MemberWatch(core.log, core.wall);
+    this.standbys = new StandbyWatch(core.log);
     this.#leader = new LeaderWatch(core.log, core.limits.electionTimeoutMs, warn);
     this.history = new FindingHistory(core.time.wallMs());
     this.#transfer = new HistoryTransfer(core, rpc, this.history);
@@ -210,6 +214,7 @@ export class Diagnosis {
 
   tick(nowMs: number): void {
     this.#members.tick(nowMs);
+    this.standbys.tick(nowMs);
     this.#leader.tick(nowMs);
     if (this.#answers !== null && nowMs >= this.#answers.deadlineMs) this.#answered(this.#answers);
     if (nowMs >= this.#nextSampleMs) this.#sample(nowMs);
@@ -242,6 +247,7 @@ export class Diagnosis {
     const ofTokens = tokenFindings(moment, cluster, this.#core.machine.access);
     return [
       ...clusterFindings(moment, cluster),
+      ...standbyFindings(moment, cluster),
       ...dataFindings(moment, cluster),
       ...restoreFindings(moment, state, cluster.clusterId),
       ...ofTokens,
@@ -263,7 +269,7 @@ export class Diagnosis {
     const workers = this.#core.itemWaits.workers(MAX_WORKERS);
     const { blockedMs } = this.#core.proposals;
     const { fleet, log } = this.#core;
-    const capacityPercent = Math.floor(100 * fleet.usedCapacity(log.status().peers.length + 1));
+    const capacityPercent = Math.floor(100 * fleet.usedCapacity(log.members()));
     const holders = fleet.clients;
     const { stalledMs } = this.#leader;
     const expiringTokens = this.#core.identification.expiringTokens.ids;
@@ -276,6 +282,7 @@ export class Diagnosis {
       holders,
       capacityPercent,
       workers,
+      standbys: this.standbys.lags(this.#core.time.nowMs()),
     };
   }
 

@@ -35,6 +35,8 @@ export const FINDING_CODES: readonly FindingCode[] = [
   "member-behind",
   "member-blocked",
   "member-crowded",
+  "standby-away",
+  "standby-behind",
   "clock-wrong",
   "deadlock",
   "holder-silent",

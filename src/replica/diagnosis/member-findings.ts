@@ -119,13 +119,17 @@ function withoutMajority(moment: Moment, cluster: ClusterView): Finding | null {
   const step = isLost
     ? `Ask the other members, and check the network if they are running. Otherwise, start ${needed === missing.length ? names : `${needed} of ${names}`}.`
     : "Check the logs of the nodes.";
+  const takeover =
+    self?.standby === true && isLost
+      ? " This node is a standby. Only if the voters are lost for good and cannot restart, take over by restarting it with --force-new-cluster."
+      : "";
   return {
     ...aboutCluster(moment, cluster, "no-majority", "critical"),
     cause:
       `${isLost ? "No majority:" : "No leader is known, though"} ${seen} ${from}. ` +
       `This node cannot grant or release locks or accept writes.${others}${waits}`,
     sinceMs: leaderlessMs,
-    advice: `${step} The information shown is the last known state.`,
+    advice: `${step}${takeover} The information shown is the last known state.`,
   };
 }
 
@@ -202,7 +206,7 @@ function availability(cluster: ClusterView): string {
 
 function away(moment: Moment, cluster: ClusterView, member: MemberView): Finding | null {
   const { awayMs, clientUrls, role } = member;
-  if (member.isSelf || awayMs < AWAY_MS) return null;
+  if (member.isSelf || member.standby === true || awayMs < AWAY_MS) return null;
   const follows =
     role === "learner"
       ? "It is a learner, so the majority is not affected."
@@ -223,6 +227,7 @@ function away(moment: Moment, cluster: ClusterView, member: MemberView): Finding
 
 function behind(moment: Moment, cluster: ClusterView, member: MemberView): Finding | null {
   const { behindMs: lagMs } = member;
+  if (member.standby === true) return null;
   if (lagMs < allowingForElection(BEHIND_MS, cluster.electionTimeoutMs)) return null;
   return {
     ...about(moment, member, "member-behind", "warning"),

@@ -4,7 +4,10 @@
  * for items on that node.
  */
 import type { Reader, Writer } from "../../base/codec.js";
+import type { NodeId } from "../../base/ids.js";
+import { SHARED_LIMITS } from "../../base/limits.js";
 import { MAX_EXPIRING_TOKENS } from "../access/expiring-tokens.js";
+import type { StandbyLag } from "../monitoring/standby-watch.js";
 import type { Method } from "../rpc/method.js";
 import { RPC } from "../rpc/wire.js";
 import { readZoneReport, writeZoneReport, type ZoneReport } from "./zone-report.js";
@@ -52,6 +55,8 @@ export interface NodeReport extends NodeHealth {
   readonly capacityPercent: number;
   /** The IDs of the API tokens that were used on the node shortly before their expiry. */
   readonly expiringTokens?: readonly number[];
+  /** Empty unless the node is the leader. */
+  readonly standbys?: readonly StandbyLag[];
   /** The first `MAX_WORKERS` waiting workers. */
   readonly workers: readonly WaitingWorker[];
 }
@@ -87,6 +92,23 @@ function writeReport(to: Writer, report: NodeReport): void {
   to.boolean(isDataMissing);
   to.count(expiringTokens.length);
   for (const id of expiringTokens) to.count(id);
+  const { standbys = [] } = report;
+  to.count(standbys.length);
+  for (const { id, awayMs, behindMs, behindEntries } of standbys)
+    for (const count of [id, awayMs, behindMs, behindEntries]) to.count(count);
+}
+
+/** The report of a member that runs 0.6.0 or earlier ends before this part. */
+function readStandbys(from: Reader): Partial<NodeReport> {
+  if (from.remaining === 0) return {};
+  const length = from.items("standbys", SHARED_LIMITS.maxMembers);
+  const standbys = Array.from({ length }, () => ({
+    id: from.count("standby") as NodeId,
+    awayMs: from.count("awayMs"),
+    behindMs: from.count("behindMs"),
+    behindEntries: from.count("behindEntries"),
+  }));
+  return length === 0 ? {} : { standbys };
 }
 
 /** The report of a member that runs 0.5.0 or earlier ends before this part. */
@@ -132,6 +154,7 @@ function readReport(from: Reader): NodeReport {
     // A report from a member that runs 0.5.0 ends here.
     stalledMs: from.remaining > 0 ? from.count("stalledMs") : 0,
     ...readDataAndTokens(from),
+    ...readStandbys(from),
   };
 }
 

@@ -37,7 +37,9 @@ export class FleetLoad {
   }
 
   /** Returns the used part of the capacity, which is 0 for a single node: it has no failover. */
-  usedCapacity(members: number): number {
+  usedCapacity(all: readonly { readonly standby?: true }[]): number {
+    // A standby accepts no clients.
+    const members = all.filter(({ standby }) => standby !== true).length;
     if (members < 2) return 0;
     return ((this.#weight / SCALE) * this.#reconnectMs) / (members - 1) / USABLE_TTL;
   }

@@ -19,25 +19,41 @@ const MAX_DETAILS = 16;
 
 /**
  * A kind is encoded as its index in this list. Version 0.2.0 can read only the kinds before
- * `add-as`.
+ * `add-as`. The kinds from `add-standby` on, and the role `standby`, need entry format 8.
  */
-const KINDS = ["add", "promote", "remove", "transfer", "update", "add-as"] as const;
-const ROLES = ["voter", "learner", "leaving"] as const;
+const KINDS = [
+  "add",
+  "promote",
+  "remove",
+  "transfer",
+  "update",
+  "add-as",
+  "add-standby",
+  "standby",
+] as const;
+const ROLES = ["voter", "learner", "leaving", "standby"] as const;
+
+function kindOf(request: MemberRequest): (typeof KINDS)[number] {
+  if (request.kind !== "add") return request.kind;
+  if (request.standby === true) return "add-standby";
+  return needsNewestMembers(request) ? "add-as" : "add";
+}
 
 function writeRequest(to: Writer, request: MemberRequest): void {
-  const isNewer = request.kind === "add" && needsNewestMembers(request);
-  to.u8(KINDS.indexOf(isNewer ? "add-as" : request.kind));
+  const kind = kindOf(request);
+  to.u8(KINDS.indexOf(kind));
   switch (request.kind) {
     case "add":
       to.string(request.name);
       writeTexts(to, request.peerUrls);
-      if (isNewer) to.boolean(request.becomesVoter === true);
+      if (kind === "add-as") to.boolean(request.becomesVoter === true);
       break;
     case "promote":
       to.string(request.member);
       writeOptional(to, request.replacing);
       break;
     case "remove":
+    case "standby":
       to.string(request.member);
       break;
     case "transfer":
@@ -73,11 +89,16 @@ function readParts(from: Reader): MemberRequest {
       const wish = from.boolean("members.becomesVoter") ? { becomesVoter: true as const } : {};
       return { kind: "add", name, peerUrls, ...wish };
     }
+    case "add-standby": {
+      const name = from.string("members.name", MAX_TEXT_BYTES);
+      return { kind: "add", name, peerUrls: readTexts(from, "members.peerUrls"), standby: true };
+    }
     case "promote": {
       const member = from.string("members.member", MAX_TEXT_BYTES);
       return { kind, member, replacing: readOptional(from, "members.replacing") };
     }
     case "remove":
+    case "standby":
       return { kind, member: from.string("members.member", MAX_TEXT_BYTES) };
     case "transfer":
       return { kind, to: readOptional(from, "members.to") };
@@ -116,7 +137,7 @@ export function writeMembers(to: Writer, members: readonly MemberView[]): void {
 function writeMember(to: Writer, member: MemberView): void {
   to.string(member.id);
   to.string(member.name);
-  to.u8(ROLES.indexOf(member.role));
+  to.u8(ROLES.indexOf(member.standby === true ? "standby" : member.role));
   writeTexts(to, member.peerUrls);
   writeTexts(to, member.clientUrls);
 }
@@ -130,7 +151,9 @@ export function readMembers(from: Reader): MemberView[] {
     const role = ROLES[from.u8("member.role")];
     if (role === undefined) throw from.error("member.role", "is unknown here");
     const peerUrls = readTexts(from, "member.peerUrls");
-    members.push({ id, name, role, peerUrls, clientUrls: readTexts(from, "member.clientUrls") });
+    const clientUrls = readTexts(from, "member.clientUrls");
+    const place = role === "standby" ? ({ role: "learner", standby: true } as const) : { role };
+    members.push({ id, name, ...place, peerUrls, clientUrls });
   }
   return members;
 }

@@ -29,6 +29,7 @@ const WHAT: Readonly<Record<MemberRequest["kind"], string>> = {
   add: "the member was not added",
   promote: "the member was not promoted",
   remove: "the member was not removed",
+  standby: "the member was not made a standby",
   transfer: "leadership was not transferred",
   update: "the member was not updated",
 };
@@ -92,7 +93,8 @@ export class MembershipService {
   #resultOfOwnRemoval(leader: NodeId, request: MemberRequest): () => MemberReply | null {
     if (request.kind === "add" || request.kind === "transfer") return () => null;
     const change = this.#changeOf(request);
-    if ("code" in change || change.kind === "add" || change.kind === "update") return () => null;
+    if ("code" in change || (change.kind !== "remove" && change.kind !== "promote"))
+      return () => null;
     const goes = change.kind === "remove" ? change.member : change.replacing;
     const isDone = (): boolean => {
       const members = this.#log.members();
@@ -161,7 +163,7 @@ export class MembershipService {
     if ("code" in member) return member;
     if (request.kind === "update")
       return { kind: "update", member: member.id, peerUrls: request.peerUrls };
-    if (request.kind === "remove") return { kind: "remove", member: member.id };
+    if (request.kind !== "promote") return { kind: request.kind, member: member.id };
     if (request.replacing === null) return { kind: "promote", member: member.id, replacing: null };
     const replacing = this.#find(request.replacing);
     if ("code" in replacing) return replacing;

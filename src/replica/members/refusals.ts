@@ -122,7 +122,14 @@ function ofMember(
     case "no-such-member":
       return { code: "NO_SUCH_MEMBER", message: `${name} is not a member of the cluster`, details };
     case "not-a-learner":
-      return { code: "NOT_A_LEARNER", message: `${name} is already a voter`, details };
+      return {
+        code: "NOT_A_LEARNER",
+        message:
+          change.kind === "standby"
+            ? `${name} is a voter, and only a learner can become a standby; remove it, and add it again with --standby`
+            : `${name} is already a voter`,
+        details,
+      };
     case "learner-behind":
       return {
         code: "LEARNER_BEHIND",
@@ -144,12 +151,14 @@ function ofMember(
 }
 
 function missingQuorum({ before, peers, bytes }: Circumstances): string {
-  const away = before.filter(({ id }) => peers.some(one => one.id === id && !one.connected));
+  const away = before.filter(
+    ({ id, standby }) => standby !== true && peers.some(one => one.id === id && !one.connected),
+  );
   const names = away.map(one => shownName(one, bytes)).join(", ");
   return (
     "after this change, too few voters would be reachable and up to date to form a majority" +
     (names === "" ? "" : ` (unreachable: ${names})`) +
-    "; start the missing voters, wait until they have caught up, or replace them with a running learner"
+    "; start the missing voters, wait until they have caught up, or replace them with new members"
   );
 }
 
@@ -166,7 +175,10 @@ export function transferFailure(
     case "not-a-voter":
       return {
         code: "NOT_A_VOTER",
-        message: `${name} is not a voter, so it cannot lead; promote it first`,
+        message:
+          to?.standby === true
+            ? `${name} is a standby, so it cannot lead; choose a voter`
+            : `${name} is not a voter, so it cannot lead; promote it first`,
         ...details,
       };
     case "no-successor":

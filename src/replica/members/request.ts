@@ -9,6 +9,7 @@ export type MemberRequest =
   | Addition
   | { readonly kind: "promote"; readonly member: string; readonly replacing: string | null }
   | { readonly kind: "remove"; readonly member: string }
+  | { readonly kind: "standby"; readonly member: string }
   | { readonly kind: "transfer"; readonly to: string | null }
   | { readonly kind: "update"; readonly member: string; readonly peerUrls: readonly string[] };
 
@@ -22,6 +23,8 @@ export interface Addition {
   readonly peerUrls: readonly string[];
   /** The member is promoted automatically once it has caught up. */
   readonly becomesVoter?: true;
+  /** The member stays a learner. Requires entry format 8. */
+  readonly standby?: true;
 }
 
 /** A member in the form that the protocol uses. */
@@ -29,6 +32,7 @@ export interface MemberView {
   readonly id: string;
   readonly name: string;
   readonly role: LogMember["role"];
+  readonly standby?: boolean;
   readonly peerUrls: readonly string[];
   readonly clientUrls: readonly string[];
 }
@@ -46,11 +50,12 @@ export const shownName = ({ name, peerUrls }: LogMember, bytes: Bytes): string =
 
 /** The log stores names as text, so this function converts the names to byte strings. */
 export function viewOf(member: LogMember, bytes: Bytes): MemberView {
-  const { id, name, role, peerUrls, clientUrls } = member;
+  const { id, name, role, standby, peerUrls, clientUrls } = member;
   return {
     id: formatNodeId(id),
     name: bytes.utf8Encode(name),
     role,
+    ...(standby === true ? { standby } : {}),
     peerUrls: peerUrls.slice(),
     clientUrls: clientUrls.slice(),
   };

@@ -36,7 +36,7 @@ export function countersOf(counted: Counted): Readonly<Record<string, number>> {
     keepalive_rounds_total: keepAlives.confirmations,
     keepalives_confirmed_total: keepAlives.extended,
     leases_attached: subscriptions.size,
-    failover_capacity_used_ratio: core.fleet.usedCapacity(core.log.status().peers.length + 1),
+    failover_capacity_used_ratio: core.fleet.usedCapacity(core.log.members()),
     losses_pushed_total: subscriptions.lost,
     waits: waits.size,
     item_waits: itemWaits.size,

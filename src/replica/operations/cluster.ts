@@ -77,12 +77,18 @@ type Refusable = Pick<PendingCall<"cluster.add">, "core" | "context" | "fail"> &
   readonly operation: string;
 };
 
+/** A member that runs 0.6.0 or older would exit at a configuration that contains a standby. */
+function standbyFailure({ core }: Refusable, wanted: MemberRequest): Failure | null {
+  const isStandby = wanted.kind === "standby" || (wanted.kind === "add" && wanted.standby === true);
+  return isStandby && core.machine.entryFormat < 8 ? core.notYet("standby", false) : null;
+}
+
 function request(
   call: Refusable,
   wanted: MemberRequest,
   succeed: (reply: Extract<MemberReply, { ok: true }>) => void,
 ): void {
-  const failure = changeFailure(call);
+  const failure = changeFailure(call) ?? standbyFailure(call, wanted);
   if (failure !== null) {
     call.fail(failure);
     return;
@@ -101,11 +107,17 @@ const changing =
   (call, params) =>
     request(call, wanted(params), ({ member, members }) => call.succeed({ member, members }));
 
-const additionOf = ({ name = "", peerUrls, promote }: ParamsOf<"cluster.add">): Addition => ({
+const additionOf = ({
+  name = "",
+  peerUrls,
+  promote,
+  standby,
+}: ParamsOf<"cluster.add">): Addition => ({
   kind: "add",
   name,
   peerUrls,
   ...(promote === true ? { becomesVoter: true as const } : {}),
+  ...(standby === true ? { standby } : {}),
 });
 
 export const add: Handler<"cluster.add"> = changing<"cluster.add">(additionOf);
@@ -121,11 +133,9 @@ export const remove: Handler<"cluster.remove"> = changing(({ member }) => ({
   member,
 }));
 
-export const update: Handler<"cluster.update"> = changing(({ member, peerUrls }) => ({
-  kind: "update",
-  member,
-  peerUrls,
-}));
+export const update: Handler<"cluster.update"> = changing(({ member, peerUrls }) =>
+  peerUrls === undefined ? { kind: "standby", member } : { kind: "update", member, peerUrls },
+);
 
 export const transfer: Handler<"cluster.transfer"> = (call, { to = null }) =>
   request(call, { kind: "transfer", to }, ({ member }) => call.succeed({ leader: member }));

@@ -4,7 +4,12 @@ import { Card, Command, Shown, UserText } from "../parts.js";
 import { Findings } from "./findings.js";
 import { ListHead } from "./list.js";
 
-const ROLES = { voter: "voter", learner: "learner", leaving: "leaving" } as const;
+const ROLES = {
+  voter: "voter",
+  learner: "learner",
+  leaving: "leaving",
+  standby: "standby",
+} as const;
 
 export function MembersView() {
   const status = useRead("cluster.status", {});
@@ -44,7 +49,7 @@ export function MembersView() {
                   </tr>
                 </thead>
                 <tbody>
-                  {members.map(({ id, name, role, clientUrls }) => (
+                  {members.map(({ id, name, role, standby, clientUrls }) => (
                     <tr key={id}>
                       <td data-label="">
                         <strong>
@@ -53,7 +58,9 @@ export function MembersView() {
                         {id === nodeId && <span class="soft"> (connected)</span>}
                       </td>
                       <td data-label="State">{stateOf(id)}</td>
-                      <td data-label="Role">{id === leader ? "leader" : ROLES[role]}</td>
+                      <td data-label="Role">
+                        {id === leader ? "leader" : ROLES[standby === true ? "standby" : role]}
+                      </td>
                       <td data-label="Client URLs">
                         {clientUrls.length === 0 && <span class="soft">unknown</span>}
                         {clientUrls.map(url => (

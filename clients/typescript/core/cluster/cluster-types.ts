@@ -66,6 +66,8 @@ export interface NewMember {
   readonly peerUrls: readonly string[];
   /** Promotes the learner to a voter automatically once it has caught up. */
   readonly promote?: boolean;
+  /** Keeps the member a learner, as a copy for disaster recovery that clients do not use. */
+  readonly standby?: boolean;
 }
 
 /**

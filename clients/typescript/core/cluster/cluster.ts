@@ -43,8 +43,9 @@ export class ClusterImpl implements Cluster {
     );
   }
 
-  add({ name, peerUrls, promote }: NewMember, options?: CallOptions): Promise<MembersChanged> {
-    return this.#change("cluster.add", { name, peerUrls, promote }, options);
+  add(member: NewMember, options?: CallOptions): Promise<MembersChanged> {
+    const { name, peerUrls, promote, standby } = member;
+    return this.#change("cluster.add", { name, peerUrls, promote, standby }, options);
   }
 
   promote(
