@@ -76,7 +76,8 @@ export class Player {
       this.#cluster.stalls = Number(stall);
     },
     admit: step => this.#admit(step),
-    reject: ({ reject }) => {
+    reject: ({ reject, nodes }) => {
+      this.#cluster.rejectingNodes = Array.isArray(nodes) ? nodes.map(String) : null;
       this.#cluster.rejectsWith = Number(reject);
     },
     rejected: async ({ rejected }) => {

@@ -144,6 +144,8 @@ export class ScriptedCluster {
   probes = 0;
   /** The HTTP status with which WebSocket handshakes are rejected, or 0 if they are accepted. */
   rejectsWith = 0;
+  /** The IDs of the nodes that reject handshakes, or null for all nodes. */
+  rejectingNodes: readonly string[] | null = null;
   /** The number of handshakes that were rejected. */
   rejected = 0;
   /** The arrival times of all WebSocket handshakes. */
@@ -282,8 +284,9 @@ export class ScriptedNode {
       server,
       verifyClient: ({ req }, accept) => {
         cluster.dialledAtMs.push(performance.now());
+        const isExempt = cluster.rejectingNodes?.includes(this.id) === false;
         if (cluster.stalls > 0) cluster.stall(req.socket, () => accept(true));
-        else if (cluster.rejectsWith === 0) accept(true);
+        else if (cluster.rejectsWith === 0 || isExempt) accept(true);
         else {
           cluster.rejected += 1;
           accept(false, cluster.rejectsWith);

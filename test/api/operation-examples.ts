@@ -346,16 +346,16 @@ export const EXAMPLES: { readonly [Name in OperationName]: Examples } = {
       { name: "n4", peerUrls: ["http://10.0.0.4:2380", "http://[fd00::4]:2380"] },
       { name: "n4", peerUrls: ["http://10.0.0.4:2380"] },
     ],
-    [
-      { name: "n4", peerUrls: ["10.0.0.4"] },
-      { name: "n4", peerUrls: ["http://10.0.0.4:2380"], promote: true, standby: true },
-    ],
+    [{ name: "n4", peerUrls: ["10.0.0.4"] }],
   ],
   "cluster.promote": [[{ member: "n4", replacing: "n1" }], [{ replacing: "n1" }]],
   "cluster.remove": [[{ member: "n4" }], [{}]],
   "cluster.update": [
-    [{ member: "n4", peerUrls: ["http://n4:2380"] }, { member: "n4", standby: true }],
-    [{ member: "n4" }, { member: "n4", peerUrls: [] }, { member: "n4", standby: false }, { member: "n4", peerUrls: ["http://n4:2380"], standby: true }],
+    [
+      { member: "n4", peerUrls: ["http://n4:2380"] },
+      { member: "n4", standby: true },
+    ],
+    [{ standby: true }, { member: "n4", peerUrls: [] }],
   ],
   "cluster.transfer": [[{}, { to: "n4" }], [{ to: "" }]],
   "auth.status": [[{}], [{ a: 1 }]],

@@ -58,6 +58,24 @@
     - { answer: claim, items: [{ token: 7 }] }
     - { told: worker, event: run }
 
+- name: a client passes over a standby, and moves to it after a takeover
+  why: a standby rejects handshakes with 503 until it is the only member
+  nodes: 3
+  prefers: 3
+  client: { timeoutMs: 60000 }
+  steps:
+    - { reject: 503, nodes: [2, 3] }
+    - { call: before, do: put, key: a, value: "1" }
+    - { result: before }
+    - { at: 1 }
+    - { reject: 503 }
+    - { cut: true }
+    - { call: after, do: put, key: a, value: "2" }
+    - { rejected: 6 }
+    - { reject: 503, nodes: [1, 2] }
+    - { result: after }
+    - { at: 3 }
+
 - name: a rejected handshake is final if the client has never been connected
   why: a wrong endpoint must not look like an outage
   client: { timeoutMs: 60000 }

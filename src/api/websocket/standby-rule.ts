@@ -9,7 +9,9 @@ import type { Failure } from "../../replica/coordinator/index.js";
 
 export const IS_STANDBY: Failure = {
   code: "UNAVAILABLE",
-  message: "this node is a standby and serves no clients until it takes over; use another member",
+  message:
+    "this node is a standby and serves no clients until it takes over; " +
+    "use another member, or run holdfast status with only this endpoint",
   details: { isStandby: true },
 };
 
