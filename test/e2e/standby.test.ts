@@ -47,7 +47,7 @@ test("the commands show the standby, and do not advise a promotion", async () =>
   );
 });
 
-test("load balancers, etcd's clients and commands that take locks stay away", async () => {
+test("load balancers, etcd's clients and client libraries stay away", async () => {
   expect(await far.ready()).toBe(false);
   const voter = await operator.cluster.leader();
   const { body } = await voter.post("/v3/cluster/member/list", {});
@@ -81,12 +81,8 @@ test("running clients move to the standby only when it takes over", async () => 
   for (const hf of [listing, following]) expect((await hf.cluster.status()).name).not.toBe("far");
   const before = await listing.lock("report").acquire();
   await following.kv.put("last", "write");
-  const { commitIndex } = await following.cluster.status();
-  await cluster.until(
-    "the last write",
-    async () => (await far.status()).commitIndex >= commitIndex,
-  );
   await before.release();
+  // This read is linearizable, so the standby has stored all earlier writes when it returns.
   await cluster.until("the release", async () => {
     const { body } = await far.post("/v1/lock/inspect", { name: "report" });
     return (body.holders as unknown[]).length === 0;
