@@ -99,7 +99,7 @@ function quietTime(): Command {
       const { restore } = await client.call("recovery.update", { quietMs, ...audited(options) });
       if (json) printJson({ restore });
       else if (restore !== undefined)
-        print(paragraph(`${quietText(restore)} ${riskText(restore.sinceMs + restore.quietForMs)}`));
+        print(paragraph(`${quietText(restore)} ${riskText(restore.quietMs ?? restore.sinceMs)}`));
       return EXIT.done;
     });
   });

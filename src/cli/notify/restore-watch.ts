@@ -69,12 +69,12 @@ export class RestoreWatch {
 }
 
 function eventOf(restore: Restore, clusterId: string, nowMs: number): Event {
-  const { atMs, quietForMs, holdsSequences } = restore;
+  const { atMs, quietMs, holdsSequences } = restore;
   const problem = `restored-${atMs}`;
   const quiet =
-    quietForMs === 0
+    quietMs === undefined
       ? ""
-      : ` The quiet time, in which nothing is granted or reported, lasts ${formatDuration(restore.sinceMs + quietForMs)}.`;
+      : ` The quiet time, in which nothing is granted or reported, lasts ${formatDuration(quietMs)}.`;
   const held = holdsSequences ? " Sequences issue no numbers until an operator sets them." : "";
   return {
     ...{ id: `${problem}-began`, event: "began", problem, beganAtMs: atMs, createdAtMs: nowMs },

@@ -13,6 +13,7 @@ export const Restore = record(
     isForced: Type.Optional(flag("True after `--force-new-cluster`, absent after a backup.")),
     sinceMs: count("How long the restored cluster has been serving."),
     quietForMs: count("The time until the cluster grants locks and issues numbers, or 0."),
+    quietMs: Type.Optional(count("The whole length of the quiet time, while it lasts.")),
     holdsSequences: flag("Whether sequences issue numbers only once they have been set."),
   },
   "The last restore of the cluster.",

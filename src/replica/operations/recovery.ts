@@ -7,12 +7,14 @@ import { reading, writing } from "./call.js";
 import { inLog, needing, type Operations } from "./operation.js";
 
 export function restoreView(core: ReplicaCore): ResultOf<"recovery.get"> {
-  const { restore } = core.machine.state;
+  const { restore, quietTime } = core.machine.state;
   if (restore === null) return {};
   const { atMs, dataAtMs, isForced, holdsSequences, clusterTimeMs } = restore;
   const sinceMs = Math.max(0, core.clusterNowMs() - clusterTimeMs);
-  const times = { atMs, dataAtMs, sinceMs, quietForMs: core.quietForMs() };
-  return { restore: { ...times, ...(isForced ? { isForced } : {}), holdsSequences } };
+  const quietForMs = core.quietForMs();
+  const quietMs = quietForMs === 0 ? undefined : quietTime.untilMs - clusterTimeMs;
+  const optional = given({ quietMs, isForced: isForced || undefined });
+  return { restore: { atMs, dataAtMs, sinceMs, quietForMs, ...optional, holdsSequences } };
 }
 
 const update = writing<"recovery.update">(

@@ -35,6 +35,7 @@ _READS = frozenset(
         "queue.items",
         "sequence.get",
         "sequence.list",
+        "recovery.get",
         "diagnosis.mutes",
         "diagnosis.expectations",
         "auth.status",
