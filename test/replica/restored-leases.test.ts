@@ -76,6 +76,13 @@ test("such a lease acquires nothing", () => {
   expect(calls.map(call => s.code(call))).toEqual(calls.map(() => "LEASE_ENDED"));
 });
 
+test("such a lease cannot request a lock with a put, as etcd's clients do", () => {
+  const { s, lease } = restored({ quietMs: 0 });
+  expect(s.code(s.call("kv.put", { key: `b/${lease}`, value: "", lease }))).toBe("LEASE_ENDED");
+  expect(s.code(s.call("kv.append", { prefix: "b/", value: "", lease }))).toBe("LEASE_ENDED");
+  expect(s.code(s.call("kv.put", { key: "plain", value: "", lease }))).toBe("ok");
+});
+
 test("its lock and keys last for its TTL, however often its client tries to renew it", () => {
   const { s, lease } = restored({ quietMs: 0 });
   const exists = (key: string) => s.code(s.call("kv.get", { key })) === "ok";

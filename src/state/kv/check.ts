@@ -114,7 +114,7 @@ function isReserved({ applying }: ReplicatedState, key: string, revision: number
 /**
  * Rejects a plain put whose key would join a semaphore's queue. A client that creates its lock
  * request with a plain put (etcd's lock recipe) does not know about permits and would consider
- * itself the only holder.
+ * itself the only holder. As in `lock.acquire`, the lease must not be from before a restore.
  */
 export function checkPlainKey(
   state: ReplicatedState,
@@ -123,7 +123,8 @@ export function checkPlainKey(
   lease: string,
 ): Refusal | null {
   const queue = lockNameOfNewKey(key, revision, lease);
-  return queue === "" ? null : checkSettings(state, queue, "exclusive", 0);
+  if (queue === "") return null;
+  return checkNotRestored(state, lease) ?? checkSettings(state, queue, "exclusive", 0);
 }
 
 /** Returns `NOT_HELD` if the guard's grant is not held, or `NOT_CLAIMED` for a lost claim. */
