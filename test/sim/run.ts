@@ -8,7 +8,7 @@ import { randomStream, type SeededRandom } from "../../src/base/random.js";
 import type { Report } from "../checker/core/index.js";
 import { Adversary } from "./adversary.js";
 import { SimClient } from "./client.js";
-import { ENOUGH, SimCluster } from "./cluster.js";
+import { SimCluster } from "./cluster.js";
 import { sometimes, takeHits } from "./coverage.js";
 import { FILLED_STATE_BYTES, PLAIN, type SlowPart } from "./defaults.js";
 import { expectEveryMemberToServe } from "./every-member-serves.js";
@@ -28,6 +28,7 @@ import { type Broken, brokenBy, cpuMsSince, type Verdict } from "./verdict.js";
 import { WallClocks } from "./wall-clocks.js";
 import type { Work, Workload } from "./work.js";
 import { clientsOf, fillsHistory, fillsState, hasUsers } from "./workloads.js";
+import { ENOUGH } from "./world.js";
 
 /** One cluster in this many begins with a single node, unless a plan is set, which needs three. */
 const SINGLE_ONE_IN = 16;

@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import { STATE_LIMITS } from "../../../src/state/index.js";
 import { MemoryNetwork } from "../../../src/testing/memory-network.js";
 import { VirtualEventLoop } from "../../../src/testing/virtual-loop.js";
-import { drain, ENOUGH } from "../cluster.js";
+import { drain, ENOUGH } from "../world.js";
 import { Truth } from "../truth.js";
 import type { ListenerHost } from "./listener.js";
 import { FleetNode, NODE_NAMES } from "./node.js";
