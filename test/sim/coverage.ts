@@ -98,10 +98,34 @@ export const RARE = {
   "a right was revoked during a call": "the call is refused",
 } as const;
 
-export type Rare = keyof typeof RARE;
+/** The rare paths of the runs in `disaster/`. */
+export const RARE_IN_DISASTERS = {
+  "a backup was restored twice": "the second cluster must not repeat the tokens of the first",
+  "a disaster in the quiet time": "a recovered cluster is lost before it grants anything",
+  "a survivor lacked committed entries": "the forced cluster has lost acknowledged writes",
+  "a learner was forced into a new cluster": "a standby takes over",
+  "a forced cluster grew to three members": "the new members start from its snapshot",
+  "a leader crashed during the quiet time": "its successor must keep all precautions",
+  "the quiet time was shortened": "the operator replaces the default of a minute",
+  "a short quiet time allowed two holders": "the workloads can show a breach of exclusion",
+  "an old lease ran out": "a lease of the copy expires",
+  "a thin holder learned of the restore in time": "its keep-alive fails before its TTL has passed",
+  "partitions resumed with a count newer than the copy": "dead workers do not block live workers",
+  "an item was repeated after a restore": "the copy lacks its acknowledgement",
+  "a request was rejected during the quiet time": "it asks for a new number",
+  "a key kept its number during the quiet time": "the key is in the copy",
+  "a held sequence rejected a request": "the operator has not set it yet",
+  "a sequence newer than the copy was set": "it continues after the application's last number",
+  "a sequence was set back after its jump": "the operator acts within the quiet time",
+  "a sequence that was not set repeated a number": "the workloads can show a duplicate",
+} as const;
+
+export type Rare = keyof typeof RARE | keyof typeof RARE_IN_DISASTERS;
 
 /** A campaign of at least this many seeds must have reached every path. */
 export const SEEDS_FOR_ALL = 300;
+/** The same for the paths of disasters. */
+export const DISASTERS_FOR_ALL = 200;
 
 let hits = new Map<Rare, number>();
 
@@ -116,8 +140,15 @@ export function takeHits(): Readonly<Partial<Record<Rare, number>>> {
   return Object.fromEntries(taken);
 }
 
-/** The paths that a campaign of `seeds` should have reached and did not. */
-export function neverHit(seeds: number, all: Readonly<Record<string, number>>): readonly Rare[] {
-  if (seeds < SEEDS_FOR_ALL) return [];
-  return (Object.keys(RARE) as Rare[]).filter(what => (all[what] ?? 0) === 0);
+/** The paths that a campaign of `seeds` and `disasters` should have reached and did not. */
+export function neverHit(
+  seeds: number,
+  all: Readonly<Record<string, number>>,
+  disasters = 0,
+): readonly Rare[] {
+  const required = {
+    ...(seeds < SEEDS_FOR_ALL ? {} : RARE),
+    ...(disasters < DISASTERS_FOR_ALL ? {} : RARE_IN_DISASTERS),
+  };
+  return (Object.keys(required) as Rare[]).filter(what => (all[what] ?? 0) === 0);
 }

@@ -11,6 +11,7 @@ import { SimClient } from "./client.js";
 import { SimCluster } from "./cluster.js";
 import { sometimes, takeHits } from "./coverage.js";
 import { FILLED_STATE_BYTES, PLAIN, type SlowPart } from "./defaults.js";
+import { runDisaster } from "./disaster/run.js";
 import { expectEveryMemberToServe } from "./every-member-serves.js";
 import { Faults } from "./faults.js";
 import { runFleet } from "./fleet/run.js";
@@ -87,6 +88,7 @@ export interface RunOptions {
 export async function runSeed(seed: number, options: RunOptions = {}): Promise<Verdict> {
   takeHits();
   if (options.overrides?.fleet !== undefined) return runFleet(seed, options);
+  if (options.overrides?.disaster !== undefined) return runDisaster(seed, options);
   const run = new Run(seed, options);
   const started = process.cpuUsage();
   let violation: Broken | null = null;

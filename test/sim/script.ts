@@ -3,6 +3,7 @@
  * run, the sooner it is understood. A script is a seed with such restrictions.
  */
 import type { Drawn, Plan, SlowPart } from "./defaults.js";
+import type { DisasterPlan } from "./disaster/plan.js";
 import type { FleetPlan } from "./fleet/plan.js";
 
 export interface Overrides {
@@ -40,6 +41,8 @@ export interface Overrides {
   readonly settings?: Partial<Drawn>;
   /** Runs a fleet under overload with these parameters. All other overrides are then ignored. */
   readonly fleet?: Partial<FleetPlan>;
+  /** Runs a disaster with these parameters. All other overrides are then ignored. */
+  readonly disaster?: Partial<DisasterPlan>;
 }
 
 export interface Script {
@@ -53,6 +56,7 @@ const KNOWN = [
   ...["without", "blind", "plan", "calm", "skip", "workloads", "clients", "operator", "turns"],
   ...["single", "slow", "workMs", "faultsAfterMs", "settings", "comparesStates", "faults"],
   "fleet",
+  "disaster",
   "leaderSettings",
 ];
 

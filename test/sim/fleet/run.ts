@@ -1,8 +1,8 @@
 /** One fleet run: all clients acquire their locks, a fault strikes, and the fleet must recover. */
 import { randomStream, type SeededRandom } from "../../../src/base/random.js";
-import { ENOUGH } from "../world.js";
 import type { RunOptions } from "../run.js";
 import { type Broken, brokenBy, cpuMsSince, type Verdict } from "../verdict.js";
+import { ENOUGH } from "../world.js";
 import { CHECK_EVERY_MS, FleetCluster } from "./cluster.js";
 import { Holder } from "./holder.js";
 import type { FleetNode } from "./node.js";

@@ -19,6 +19,7 @@ import { PAUSES } from "./pauses.js";
 import { QUEUES } from "./queues.js";
 import { RAFT } from "./raft.js";
 import { REPLICA } from "./replica.js";
+import { RESTORE_BUGS } from "./restores.js";
 import { SILENCE } from "./silence.js";
 import { SLOW } from "./slow.js";
 import { STATE } from "./state.js";
@@ -47,4 +48,5 @@ export const BUGS: readonly Bug[] = [
   ...SILENCE,
   ...PAUSES,
   ...PARTITION_BUGS,
+  ...RESTORE_BUGS,
 ];

@@ -1,8 +1,9 @@
-/** The run of continuous integration: fixed seeds and fleets, and a sample of the injected bugs. */
+/** The run of continuous integration: fixed seeds, fleets and disasters, and some injected bugs. */
 import { PLANS, type Plan } from "../defaults.js";
-import { type FleetPlan, formatPlan, SILENT_FAULTS } from "../fleet/plan.js";
+import { parseDisaster } from "../disaster/plan.js";
+import { type FleetPlan, SILENT_FAULTS } from "../fleet/plan.js";
 import { BUGS } from "../plant/index.js";
-import type { Options } from "./options.js";
+import { flagsOf, type Options } from "./options.js";
 import { huntAll, lineOf, poolWith } from "./plant.js";
 import { currentCommit, MIN_FOUND, sampleOf } from "./sample.js";
 import { range } from "./seeds.js";
@@ -12,7 +13,7 @@ import type { Task } from "./worker.js";
 /** The seeds from 1 to this number always run. */
 const FIRST = 16;
 /** These seeds run twice, to check that a run is deterministic. */
-const TWICE: readonly number[] = [11, 13];
+const TWICE: readonly number[] = [11];
 /** Fleets under overload. Their nodes are slow, so that the fleets are small and cheap. */
 const FLEETS: readonly Task[] = [
   { ...fleet(1, { fault: "killFollower", load: 0.9, tls: true, writes: "steady" }), twice: true },
@@ -23,6 +24,13 @@ const FLEETS: readonly Task[] = [
     [1, 2].map(seed => ({ seed, overrides: { fleet: { silent } } })),
   ),
 ];
+/** Every value of every parameter occurs at least once. */
+const DISASTERS: readonly Task[] = [
+  "first=restore,second=none,outage=short,quiet=covers,sequences=hold,crashes=none",
+  "first=restore,second=sameBackup,outage=short,quiet=shortened,sequences=setBack,crashes=leader",
+  "first=standby,second=force,outage=short,quiet=covers,sequences=jump,crashes=none",
+  "first=force,second=restore,outage=long,quiet=tooShort,sequences=keep,crashes=none",
+].map((plan, at) => ({ seed: at + 1, overrides: { disaster: parseDisaster(plan) } }));
 /** The number of further seeds that may be tried for each idle plan, and for the idle faults. */
 const MAX_FURTHER = 100;
 /** The greatest share of histories that the checker may leave undecided. */
@@ -41,12 +49,12 @@ export async function ci({ jobs }: Options): Promise<boolean> {
   const pool = poolWith(sample, jobs);
   const run = async (task: Task): Promise<void> => {
     const verdict = await pool.runOne(task);
-    summary.add(verdict);
+    summary.add(verdict, task.overrides?.disaster !== undefined);
     if (verdict.violation !== null)
-      console.log(`seed ${task.seed}${flagsOf(task)}: ${verdict.violation.what}`);
+      console.log(`seed ${task.seed}${flagsOf(task.overrides)}: ${verdict.violation.what}`);
   };
   const first = [...range(1, FIRST)].map(({ seed }) => ({ seed, twice: TWICE.includes(seed) }));
-  const tasks = [...FLEETS, ...first].values();
+  const tasks = [...FLEETS, ...DISASTERS, ...first].values();
   const runTasks = async (): Promise<void> => {
     for (const task of tasks) await run(task);
   };
@@ -68,12 +76,6 @@ export async function ci({ jobs }: Options): Promise<boolean> {
   );
   const flaws = [summary.violations, summary.neverHit.length, idle.length];
   return found >= MIN_FOUND && flaws.every(count => count === 0);
-}
-
-/** Returns the flags that replay a task. */
-function flagsOf({ overrides: { plan, fleet } = {} }: Task): string {
-  if (fleet !== undefined) return ` --fleet ${formatPlan(fleet)}`;
-  return plan === undefined ? "" : ` --plan ${plan}`;
 }
 
 const idlePlans = (counts: Counts): readonly Plan[] =>

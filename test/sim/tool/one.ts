@@ -28,7 +28,7 @@ export async function one(options: Options): Promise<boolean> {
   console.log(`seed ${script.seed}: ${figures}, digest ${digest}`);
   if (violation === null) return true;
   console.log(`BROKEN: ${violation.details.split("\n").slice(0, 12).join("\n")}`);
-  if (out !== null && overrides.fleet === undefined)
+  if (out !== null && overrides.fleet === undefined && overrides.disaster === undefined)
     await shrinkTo(out, script, violation.kind, options.jobs);
   return false;
 }

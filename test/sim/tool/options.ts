@@ -2,12 +2,24 @@
 import { availableParallelism } from "node:os";
 import { parseArgs } from "node:util";
 import { PLANS, type Plan, SLOW_PARTS, type SlowPart } from "../defaults.js";
-import { FLEET_FAULTS, type FleetPlan, parsePlan, SILENT_FAULTS } from "../fleet/plan.js";
+import {
+  DISASTER_HELP,
+  type DisasterPlan,
+  formatDisaster,
+  parseDisaster,
+} from "../disaster/plan.js";
+import {
+  FLEET_FAULTS,
+  type FleetPlan,
+  formatPlan,
+  parsePlan,
+  SILENT_FAULTS,
+} from "../fleet/plan.js";
 import type { Overrides } from "../script.js";
 
 export const HELP = `The simulator: a whole cluster in one thread, under faults drawn from a seed.
 
-  npm run sim -- --seeds N [--from S]   runs N seeds, and prints a summary
+  npm run sim -- --seeds N [--from S]   runs N seeds and N/5 disasters
   npm run sim -- --seed S               replays one, and prints its events
   npm run sim -- --script FILE          replays a reduced one
   npm run sim:plant [-- NAME ...]       injects bugs; each must be found
@@ -26,6 +38,8 @@ export const HELP = `The simulator: a whole cluster in one thread, under faults 
                  silent=${SILENT_FAULTS.join("|")},
                  fault=${FLEET_FAULTS.join("|")},
                  load=N,slowness=N,tls=true|false,writes=burst|steady|none
+  --disaster LIST  lose and recover the cluster instead: any, or some of
+                 ${DISASTER_HELP.join(`,\n${" ".repeat(17)}`)}
   --twice        run each seed twice, and compare the digests
   --out DIR      reduce failing seeds and write them there as scripts
   --log FILE     with --seed or --script: write its events there
@@ -45,6 +59,7 @@ export interface Options {
   readonly slow: readonly SlowPart[] | null;
   readonly operator: boolean;
   readonly fleet: Partial<FleetPlan> | null;
+  readonly disaster: Partial<DisasterPlan> | null;
   readonly twice: boolean;
   readonly out: string | null;
   readonly log: string | null;
@@ -71,6 +86,7 @@ export function parseOptions(args: readonly string[]): Options {
       slow: text,
       operator: flag,
       fleet: text,
+      disaster: text,
       twice: flag,
       out: text,
       log: text,
@@ -93,6 +109,7 @@ export function parseOptions(args: readonly string[]): Options {
     slow: values.slow === undefined ? null : slowOf(values.slow),
     operator: values.operator === true,
     fleet: values.fleet === undefined ? null : parsePlan(values.fleet),
+    disaster: values.disaster === undefined ? null : parseDisaster(values.disaster),
     twice: values.twice === true,
     out: values.out ?? null,
     log: values.log ?? null,
@@ -102,12 +119,20 @@ export function parseOptions(args: readonly string[]): Options {
 }
 
 /** The options that restrict the draw of every seed. */
-export const drawOf = ({ plan, slow, operator, fleet }: Options): Overrides => ({
+export const drawOf = ({ plan, slow, operator, fleet, disaster }: Options): Overrides => ({
   ...(plan === null ? {} : { plan }),
   ...(slow === null ? {} : { slow }),
   ...(operator ? { operator } : {}),
   ...(fleet === null ? {} : { fleet }),
+  ...(disaster === null ? {} : { disaster }),
 });
+
+/** Returns the flags that select the kind of a run, for replaying it. */
+export function flagsOf({ plan, fleet, disaster }: Overrides = {}): string {
+  if (fleet !== undefined) return ` --fleet ${formatPlan(fleet) || "any"}`;
+  if (disaster !== undefined) return ` --disaster ${formatDisaster(disaster)}`;
+  return plan === undefined ? "" : ` --plan ${plan}`;
+}
 
 function count(name: string, text: string): number {
   const value = Number(text);

@@ -1,9 +1,21 @@
 /** Adds up verdicts, and prints the totals. */
-import { neverHit, RARE, type Rare, SEEDS_FOR_ALL } from "../coverage.js";
+import {
+  DISASTERS_FOR_ALL,
+  neverHit,
+  RARE,
+  RARE_IN_DISASTERS,
+  type Rare,
+  SEEDS_FOR_ALL,
+} from "../coverage.js";
 import type { Verdict } from "../verdict.js";
 
+/** Precedes the kind of a violation in a disaster run. */
+export const IN_DISASTER = "--disaster: ";
+
 export class Summary {
+  /** The number of runs, including disasters. */
   seeds = 0;
+  disasters = 0;
   events = 0;
   simulatedMs = 0;
   /** Processor time of all workers together. */
@@ -13,7 +25,8 @@ export class Summary {
   /** Seeds by kind of violation. */
   readonly broken = new Map<string, number[]>();
 
-  add(verdict: Verdict): void {
+  add(verdict: Verdict, isDisaster = false): void {
+    if (isDisaster) this.disasters += 1;
     this.seeds += 1;
     this.events += verdict.events;
     this.simulatedMs += verdict.simulatedMs;
@@ -22,8 +35,9 @@ export class Summary {
     addAll(this.sometimes, verdict.sometimes);
     const { violation } = verdict;
     if (violation === null) return;
-    const known = this.broken.get(violation.kind);
-    if (known === undefined) this.broken.set(violation.kind, [verdict.seed]);
+    const kind = (isDisaster ? IN_DISASTER : "") + violation.kind;
+    const known = this.broken.get(kind);
+    if (known === undefined) this.broken.set(kind, [verdict.seed]);
     else known.push(verdict.seed);
   }
 
@@ -37,22 +51,28 @@ export class Summary {
   }
 
   get neverHit(): readonly Rare[] {
-    return neverHit(this.seeds, Object.fromEntries(this.sometimes));
+    const { seeds, disasters } = this;
+    return neverHit(seeds - disasters, Object.fromEntries(this.sometimes), disasters);
   }
 
   print(): void {
     const ratio = this.simulatedMs / Math.max(1, this.cpuMs);
     console.log(table(this.counts));
-    console.log(`\nrare paths (all of them are asked for from ${SEEDS_FOR_ALL} seeds on)`);
-    for (const [what, why] of Object.entries(RARE)) {
-      const times = String(this.sometimes.get(what) ?? 0);
-      console.log(`${times.padStart(9)}  ${what.padEnd(40)} ${why}`);
-    }
+    if (this.seeds > this.disasters) this.#printPaths(RARE, `${SEEDS_FOR_ALL} seeds`);
+    if (this.disasters > 0) this.#printPaths(RARE_IN_DISASTERS, `${DISASTERS_FOR_ALL} disasters`);
     console.log(
       `\n${this.seeds} seeds, ${this.events} events, ${this.eventsPerSecond} events/s a core, ` +
         `${ratio.toFixed(1)} times real time a core`,
     );
     this.printBroken();
+  }
+
+  #printPaths(paths: Readonly<Record<string, string>>, enough: string): void {
+    console.log(`\nrare paths (all of them are required from ${enough} on)`);
+    for (const [what, why] of Object.entries(paths)) {
+      const times = String(this.sometimes.get(what) ?? 0);
+      console.log(`${times.padStart(9)}  ${what.padEnd(40)} ${why}`);
+    }
   }
 
   printBroken(): void {

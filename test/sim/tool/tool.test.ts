@@ -143,7 +143,7 @@ test("a line of the log has its time, node and message", () => {
   expect(lineOf(7, "cut n1 n2 after 3")).toBe("      7.0  fault       cut n1 n2 after 3");
 });
 
-test.each([["fly"], ["--seeds", "x"], ["--plan", "x"], ["--nothing"]])(
+test.each([["fly"], ["--seeds", "x"], ["--plan", "x"], ["--disaster", "first=x"], ["--nothing"]])(
   "a command line that means nothing is refused: %s",
   (...args) => {
     expect(() => parseOptions(args)).toThrow();

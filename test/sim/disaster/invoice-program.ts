@@ -1,0 +1,29 @@
+/** A program that numbers orders by their keys, and stores each number as soon as it arrives. */
+
+import { oneOf } from "./choice.js";
+import { SEQUENCES } from "./ledger.js";
+import type { Program } from "./program.js";
+
+/** A short timeout lets the program try other sequences and keys while one is held. */
+const TIMEOUT_MS = 1_000;
+
+interface Order {
+  readonly sequence: string;
+  readonly key: string;
+}
+
+export function invoicer(me: Program): Promise<void> {
+  const { site, random } = me;
+  const orders: Order[] = [];
+  return me.repeat(async () => {
+    const inUse = SEQUENCES.slice(0, site.era.number > 0 ? 3 : site.copies > 0 ? 2 : 1);
+    const isRetry = orders.length > 0 && random.below(3) === 0;
+    if (!isRetry)
+      orders.push({ sequence: oneOf(random, inUse), key: `${me.name}-${orders.length}` });
+    const { sequence, key } = oneOf(random, orders.slice(isRetry ? -12 : -1));
+    const number = await me.client.sequence(sequence).next({ key, timeoutMs: TIMEOUT_MS });
+    site.note(`${me.name} stores ${sequence} ${number} for ${key}`);
+    site.ledger.store(sequence, key, number);
+    if (!isRetry) me.progressed("orders numbered");
+  });
+}

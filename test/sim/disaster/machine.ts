@@ -1,0 +1,211 @@
+/** A machine of a disaster run. It keeps its name, and may belong to several clusters in turn. */
+import type { Connection } from "../../../src/base/network.js";
+import { randomStream } from "../../../src/base/random.js";
+import {
+  createEmbeddedLog,
+  type InitialMember,
+  type InitialState,
+  restoreDirectory,
+} from "../../../src/log/index.js";
+import type { LogFailure, LogHost, ReplicatedLog } from "../../../src/log/port/index.js";
+import { createReplica, type Replica } from "../../../src/replica/index.js";
+import { nodeBytes, nodeChecksum } from "../../../src/server/ports/index.js";
+import { quickSecrets } from "../../../src/testing/secrets.js";
+import { CALL_PORT, serveCall, sessionOver, WEBSOCKET_PORT } from "../client-endpoints.js";
+import { ETCD_PORT, etcdEndpoint } from "../etcd-endpoint.js";
+import { networkOf } from "../framing.js";
+import { NodeDisk } from "../node-disk.js";
+import { drawDrift, Process } from "../process.js";
+import { HASH_EVERY } from "./era.js";
+import type { Site } from "./site.js";
+
+const PEER_PORT = 2380;
+const DIRECTORY = "/data";
+
+export const memberOf = (name: string): InitialMember => ({
+  name,
+  peerUrls: [`http://${name}:${PEER_PORT}`],
+});
+
+export class Machine {
+  readonly name: string;
+  readonly #site: Site;
+  readonly #disk: NodeDisk;
+  #life = 0;
+  #host: LogHost | null = null;
+  #flags = { members: [] as readonly string[], joins: false };
+  process: Process | null = null;
+  log: ReplicatedLog | null = null;
+  /** Null until the node has started. */
+  replica: Replica | null = null;
+
+  constructor(site: Site, name: string) {
+    this.#site = site;
+    this.name = name;
+    const machine = this;
+    this.#disk = new NodeDisk({
+      name,
+      seed: site.seed,
+      get running() {
+        return machine.process;
+      },
+      trap: null,
+      after: (delayMs, callback) => site.loop.after(delayMs, callback),
+    });
+    site.timeDisk(this.#disk);
+  }
+
+  get isUp(): boolean {
+    return this.log !== null;
+  }
+
+  get serves(): boolean {
+    return this.log?.leadership().serving === true;
+  }
+
+  /** Whether the node has applied all of the entry at `index`, and no later entry. */
+  isAt(index: number): boolean {
+    return this.log?.status().appliedIndex === index && this.#host?.isMidEntry?.() !== true;
+  }
+
+  /** Gives the machine an empty disk, and the flags of a new member. */
+  install(members: readonly string[], joins: boolean): void {
+    this.#disk.wipe(++this.#life);
+    this.#flags = { members, joins };
+  }
+
+  /** Writes the data directory as `holdfast backup restore` does. */
+  restore(state: InitialState, token: string, done: () => void): void {
+    const process = this.#newProcess();
+    const options = {
+      disk: this.#disk.present.mount(),
+      directory: DIRECTORY,
+      clock: process,
+      bytes: nodeBytes,
+      checksum: nodeChecksum,
+      random: this.#random("restore"),
+      name: this.name,
+      initialCluster: this.#flags.members.map(memberOf),
+      token,
+    };
+    restoreDirectory(options, state, result => {
+      if ("code" in result) this.#failed(result);
+      process.end();
+      done();
+    });
+  }
+
+  /** `forceNewCluster` is the entry that the flag of that name appends. */
+  start(forceNewCluster: Uint8Array | null = null): void {
+    const { name } = this;
+    const site = this.#site;
+    site.note(`${name} starts`);
+    const process = this.#newProcess();
+    const network = networkOf(site.network.host(name), process);
+    const ports = { clock: process, endOfTurn: process, bytes: nodeBytes };
+    const log = createEmbeddedLog({
+      ...ports,
+      disk: this.#disk.present.mount(),
+      directory: DIRECTORY,
+      network,
+      random: concern => this.#random(concern),
+      checksum: nodeChecksum,
+      listen: [{ host: name, port: PEER_PORT }],
+      name,
+      clientUrls: [`http://${name}:${WEBSOCKET_PORT}`],
+      initialState: this.#flags.joins ? "existing" : "new",
+      initialCluster: this.#flags.members.map(memberOf),
+      token: "token",
+      forceNewCluster,
+      limits: site.settings.logLimits,
+      note: (level, message) => site.note(`${name} ${level}: ${message}`),
+    });
+    this.log = log;
+    const start = log.start.bind(log);
+    log.start = (host, started) => start(this.#observed(host), started);
+    const replica = createReplica({
+      ...ports,
+      log,
+      random: this.#random("replica"),
+      secrets: quickSecrets(this.#random("secrets")),
+      version: "sim",
+      limits: site.settings.replicaLimits,
+      onFatal: failure => this.#failed(failure),
+      onWarning: message => site.note(`${name} warn: ${message}`),
+    });
+    replica.start(failure => {
+      if (failure !== null) this.#failed(failure);
+      this.replica = replica;
+      const open = (port: number, accepted: (connection: Connection) => void): void =>
+        network.listen({ host: name, port }, accepted, () => {});
+      open(WEBSOCKET_PORT, one => sessionOver(one, process, replica.coordinator, () => {}));
+      open(ETCD_PORT, etcdEndpoint(replica.coordinator, process, site.runPromises));
+      open(CALL_PORT, one => serveCall(one, replica, false));
+    });
+  }
+
+  /** A power failure. If it is silent, the machine's connections stay open at their other ends. */
+  crash(isSilent: boolean): void {
+    const site = this.#site;
+    site.note(`${this.name} ${isSilent ? "vanishes" : "crashes"}`);
+    this.process?.end();
+    this.process = null;
+    this.log = null;
+    this.replica = null;
+    this.#disk.present.crash();
+    if (isSilent) site.network.vanish(this.name);
+    else site.network.crash(this.name);
+  }
+
+  #newProcess(): Process {
+    this.#life += 1;
+    const random = this.#random("process");
+    this.process = new Process({
+      loop: this.#site.loop,
+      name: this.name,
+      originMs: random.below(1_000_000_000),
+      driftPpm: drawDrift(random),
+      onRun: () => {},
+    });
+    return this.process;
+  }
+
+  #random(concern: string) {
+    return randomStream(this.#site.seed, `${this.name}/${this.#life}/${concern}`);
+  }
+
+  #failed({ code, message }: LogFailure): never {
+    return this.#site.fail(`${this.name} stops: ${code} ${message}`);
+  }
+
+  /** Passes each entry to the checks first. */
+  #observed(host: LogHost): LogHost {
+    const { name } = this;
+    const site = this.#site;
+    const { era } = site;
+    this.#host = host;
+    const isMidEntry = (): boolean => host.isMidEntry?.() === true;
+    return {
+      committed: (index, term, payload) => {
+        era.committed(name, index, payload);
+        host.committed(index, term, payload);
+        if (index % HASH_EVERY === 0 && !isMidEntry() && this.replica !== null)
+          era.compare(name, this.replica.hash());
+      },
+      leadershipChanged: now => {
+        if (now.serving) site.note(`${name} serves in term ${now.term}`);
+        host.leadershipChanged(now);
+      },
+      isMidEntry,
+      continueEntry: () => host.continueEntry?.(),
+      restore: (source, done) => host.restore(source, done),
+      mayApply: index => host.mayApply?.(index) !== false,
+      isBusy: () => host.isBusy?.() === true,
+      idleUntilMs: () => host.idleUntilMs?.() ?? 0,
+      turnEnded: () => host.turnEnded(),
+      onRequest: (from, question, answer) => host.onRequest(from, question, answer),
+      snapshotWanted: () => host.snapshotWanted(),
+      fatal: failure => host.fatal(failure),
+    };
+  }
+}

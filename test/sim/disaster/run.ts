@@ -1,0 +1,168 @@
+/** One disaster run. Programs keep running while their cluster is lost and recovered. */
+import { LONGEST_WAIT_MS } from "../../../clients/typescript/core/connection/policy.js";
+import { randomStream } from "../../../src/base/random.js";
+import { listLocks } from "../../../src/state/index.js";
+import { takeHits } from "../coverage.js";
+import type { RunOptions } from "../run.js";
+import { type Broken, brokenBy, cpuMsSince, type Verdict } from "../verdict.js";
+import { ENOUGH } from "../world.js";
+import { Disasters } from "./disasters.js";
+import { invoicer } from "./invoice-program.js";
+import { candidate, locker, observer } from "./lock-programs.js";
+import { Mishaps } from "./mishaps.js";
+import { PartitionWorkers } from "./partition-programs.js";
+import { drawDisaster, formatDisaster, MAX_TTL_MS } from "./plan.js";
+import { Program } from "./program.js";
+import { QueuePrograms } from "./queue-programs.js";
+import { Site } from "./site.js";
+import { etcdHolder, httpHolder, pollingHolder } from "./thin-holders.js";
+
+const BELIEFS_EVERY_MS = 20;
+/**
+ * The limit for each step of a recovery. A leader change restarts every TTL, and can repeat up to
+ * 5 s of the quiet time.
+ */
+const WITHIN_MS = 30_000;
+/** If a host accepts a handshake and vanishes, the client dials it again only after a minute. */
+const PROGRAMS_WITHIN_MS = WITHIN_MS + LONGEST_WAIT_MS;
+
+export async function runDisaster(seed: number, options: RunOptions): Promise<Verdict> {
+  const started = process.cpuUsage();
+  const plan = drawDisaster(randomStream(seed, "disaster"), options.overrides?.disaster ?? {});
+  const site = new Site(seed, plan);
+  if (options.untilMs !== undefined) site.endsAtMs = options.untilMs;
+  site.onNote = options.onNote ?? null;
+  site.note(`disaster: ${formatDisaster(plan)}`);
+  let violation: Broken | null = null;
+  try {
+    await new DisasterRun(site).whole();
+  } catch (error) {
+    const context = `at ${site.nowMs} ms\n${site.notes.slice(-60).join("\n")}`;
+    // The state machine wraps an exception from one of its listeners.
+    if (error !== ENOUGH) violation = brokenBy(site.failure ?? error, context);
+  }
+  return {
+    seed,
+    digest: site.digestWith(violation?.what ?? site.era.machine.hash()),
+    events: site.events,
+    simulatedMs: site.nowMs,
+    cpuMs: cpuMsSince(started),
+    counts: site.counts,
+    sometimes: takeHits(),
+    violation,
+  };
+}
+
+class DisasterRun {
+  readonly #site: Site;
+  readonly #mishaps: Mishaps;
+  readonly #disasters: Disasters;
+  readonly #partitions = new PartitionWorkers();
+  readonly #programs: Program[] = [];
+
+  constructor(site: Site) {
+    this.#site = site;
+    this.#mishaps = new Mishaps(site);
+    this.#disasters = new Disasters(site, this.#mishaps, () => {
+      if (site.random.below(2) === 0) this.#partitions.changeCount();
+    });
+  }
+
+  async whole(): Promise<void> {
+    const site = this.#site;
+    const { first, second } = site.plan;
+    await this.#disasters.startCluster();
+    this.#startPrograms();
+    this.#watchBeliefs();
+    await site.run(500 + site.random.below(3_000));
+    await this.#disasters.strike(first);
+    if (second !== "none") {
+      await site.run(site.random.below(2 * MAX_TTL_MS));
+      await this.#disasters.strike(second);
+    }
+    await this.#expectRecovery();
+    await this.#expectNothingLeft();
+  }
+
+  #startPrograms(): void {
+    const queue = new QueuePrograms();
+    const pausable = [
+      ...this.#start("locker", 2, locker),
+      ...this.#start("candidate", 2, candidate),
+      ...this.#start("observer", 1, observer),
+      ...this.#start("partitions", 2, this.#partitions.program),
+      ...this.#start("worker", 2, queue.worker),
+    ];
+    // These programs attribute each response to the current cluster, or store it immediately.
+    this.#start("producer", 1, queue.producer);
+    this.#start("http", 1, httpHolder);
+    this.#start("etcd", 1, etcdHolder);
+    this.#start("poller", 1, pollingHolder);
+    this.#start("invoicer", 2, invoicer);
+    this.#mishaps.disturb(this.#programs, pausable);
+  }
+
+  #start(kind: string, copies: number, main: (me: Program) => Promise<void>): Program[] {
+    return Array.from({ length: copies }, (_, at) => {
+      const me = new Program(this.#site, `${kind}${at + 1}`);
+      this.#programs.push(me);
+      this.#site.spawn(
+        main(me).then(() => {
+          me.isDone = true;
+        }),
+      );
+      return me;
+    });
+  }
+
+  #watchBeliefs(): void {
+    const site = this.#site;
+    site.loop.after(BELIEFS_EVERY_MS, () => {
+      site.beliefs.check();
+      this.#watchBeliefs();
+    });
+  }
+
+  /** Every program must work again, and nothing of the lost cluster may remain. */
+  async #expectRecovery(): Promise<void> {
+    const site = this.#site;
+    const { precautions } = site.era;
+    await site.run(MAX_TTL_MS);
+    this.#mishaps.end();
+    await site.mustCome("the faults end", WITHIN_MS, () => this.#mishaps.areRepaired);
+    const oldLeases = (): string => [...precautions.oldLeases].join(" ");
+    await site.mustCome("old leases end", WITHIN_MS, () => oldLeases() === "", oldLeases);
+    await site.mustCome("the operator finishes", WITHIN_MS, () => this.#disasters.operator.isDone);
+    await site.mustCome("a lock is granted", WITHIN_MS, () => precautions.firstGrantMs !== null);
+    const sinceMs = site.nowMs;
+    const isIdle = (one: Program): boolean => one.progressedMs <= sinceMs;
+    await this.#expectNo("every program resumes", isIdle);
+    await site.mustCome("every partition runs", WITHIN_MS, () => this.#partitions.isComplete);
+  }
+
+  /** The clients stay open, so a lock that a client has forgotten would remain. */
+  async #expectNothingLeft(): Promise<void> {
+    const site = this.#site;
+    const { era } = site;
+    site.isOver = true;
+    await this.#expectNo("every program finishes", ({ isDone }) => !isDone);
+    const isFree = (): boolean => era.machine.counters().entries === 0;
+    await site.mustCome("all locks are free", WITHIN_MS, isFree, () => this.#locks());
+    const isCaughtUp = (): boolean => site.running.every(one => one.isAt(era.machine.appliedIndex));
+    await site.mustCome("all nodes catch up", WITHIN_MS, isCaughtUp);
+    for (const { name, replica } of site.running)
+      if (replica !== null) era.compare(name, replica.hash());
+  }
+
+  #expectNo(what: string, isLate: (one: Program) => boolean): Promise<void> {
+    const programs = this.#programs;
+    const late = (): string =>
+      `${programs.filter(isLate).map(({ name }) => name)}; ${this.#locks()}`;
+    return this.#site.mustCome(what, PROGRAMS_WITHIN_MS, () => !programs.some(isLate), late);
+  }
+
+  #locks(): string {
+    const { queues } = listLocks(this.#site.era.machine.state, "", "", 100);
+    return `locks: ${queues.map(({ name }) => name).join(" ")}`;
+  }
+}

@@ -1,0 +1,84 @@
+/** The machines of a disaster run, and the cluster that currently runs on them. */
+import { PLAIN } from "../defaults.js";
+import { Violation } from "../truth.js";
+import { World } from "../world.js";
+import { Beliefs } from "./beliefs.js";
+import { Era } from "./era.js";
+import { Ledger } from "./ledger.js";
+import { Machine } from "./machine.js";
+import type { DisasterPlan } from "./plan.js";
+
+/** Clients know all of these names, whether or not a node runs there. */
+export const MACHINES = ["n1", "n2", "n3", "n4", "n5"];
+
+/** Overload would only hide whether a program has recovered. Snapshots stay frequent. */
+const ROOMY = {
+  maxAsksPerPeer: PLAIN.maxAsksPerPeer,
+  maxPendingProposals: PLAIN.maxPendingProposals,
+  maxPeerBacklogBytes: PLAIN.maxPeerBacklogBytes,
+};
+
+const AFTERMATH_MS = 1_000;
+
+export class Site extends World {
+  readonly plan: DisasterPlan;
+  readonly machines: readonly Machine[];
+  readonly beliefs = new Beliefs(this);
+  readonly ledger = new Ledger(this);
+  readonly counts: Record<string, number> = {};
+  /** The cluster that runs now, or that ran last. */
+  era: Era;
+  /** How often a backup has been chosen for a restore, or a survivor has begun to lag. */
+  copies = 0;
+  /** The programs must finish their work. */
+  isOver = false;
+
+  constructor(seed: number, plan: DisasterPlan) {
+    super(seed, ROOMY);
+    this.plan = plan;
+    this.era = Era.first(this);
+    this.machines = MACHINES.map(name => new Machine(this, name));
+  }
+
+  /** True from the loss of a cluster until shortly after the next cluster's first grant. */
+  get isInDisaster(): boolean {
+    const { number, isLost, precautions } = this.era;
+    const { firstGrantMs } = precautions;
+    return isLost || (number > 0 && this.nowMs < (firstGrantMs ?? this.nowMs) + AFTERMATH_MS);
+  }
+
+  get running(): readonly Machine[] {
+    return this.machines.filter(({ isUp }) => isUp);
+  }
+
+  get leader(): Machine | undefined {
+    return this.machines.find(({ serves }) => serves);
+  }
+
+  count(what: string): void {
+    this.counts[`disaster: ${what}`] = (this.counts[`disaster: ${what}`] ?? 0) + 1;
+  }
+
+  /** Ends the run, even if the client library catches the exception. */
+  fail(what: string): never {
+    const violation = new Violation(what);
+    this.failure ??= violation;
+    throw violation;
+  }
+
+  /** Runs `task` alongside everything else. Its failure ends the run. */
+  spawn(task: Promise<unknown>): void {
+    task.catch(error => {
+      this.failure ??= error;
+    });
+  }
+
+  async mustCome(
+    what: string,
+    withinMs: number,
+    condition: () => boolean,
+    more: () => string = () => "",
+  ): Promise<void> {
+    if (!(await this.run(withinMs, condition))) this.fail(`never came: ${what} (${more()})`);
+  }
+}

@@ -1,0 +1,105 @@
+/** Bugs in the precautions that a cluster takes after a restore or `--force-new-cluster`. */
+import { parseDisaster } from "../disaster/plan.js";
+import type { Bug } from "./bug.js";
+
+const LEASES = "dist/state/lease/restored.js";
+const SEQUENCES = "dist/state/work-queue/restored-sequences.js";
+const JUMP = "dist/state/system/jump.js";
+
+const inDisaster = (plan: string, withinSeeds = 3) => ({
+  withinSeeds,
+  overrides: { disaster: parseDisaster(plan) },
+});
+
+export const RESTORE_BUGS: readonly Bug[] = [
+  {
+    ...inDisaster("outage=short"),
+    name: "restore: an old lease is renewed",
+    file: "dist/replica/leases/keepalive-service.js",
+    find: " || this.#state.isRestored(lease))",
+    replace: ")",
+    why: "its client keeps a lock that the cluster has forgotten",
+    by: /is renewed|old leases end/,
+  },
+  {
+    ...inDisaster("first=force,outage=short"),
+    name: "restore: a forced cluster keeps its leases",
+    file: "dist/state/system/restore.js",
+    find: "command.keepsLeases !== true",
+    replace: "command.isForced !== true",
+    why: "the cluster's ID is unchanged, so no client can notice the loss",
+    by: /from before the restore/,
+  },
+  {
+    ...inDisaster("outage=short"),
+    name: "restore: an old lease requests a lock",
+    file: LEASES,
+    find: 'isRestoredLease(state, lease)\n    ? refuse("LEASE_ENDED"',
+    replace: 'false\n    ? refuse("LEASE_ENDED"',
+    why: "a lock is granted to a lease that is about to expire",
+    by: /is requested with a lease/,
+  },
+  {
+    ...inDisaster("first=restore", 6),
+    name: "restore: dead workers stay in their set",
+    file: LEASES,
+    find: "leaveAllSets(state, lease.id);",
+    replace: "",
+    why: "live workers with a newer count stop with COUNT_MISMATCH",
+    by: /a partition worker has stopped/,
+  },
+  {
+    ...inDisaster("outage=short,quiet=covers"),
+    name: "restore: locks ignore the quiet time",
+    file: "dist/state/replicated-state.js",
+    find: "this.quietTime.untilMs > this.clusterTimeMs",
+    replace: "false",
+    why: "a lock is granted while a holder of the lost cluster still works",
+    by: /granted during the quiet time/,
+  },
+  {
+    ...inDisaster("sequences=jump,quiet=covers"),
+    name: "restore: a number is issued during the quiet time",
+    file: SEQUENCES,
+    find: "quietForMs > 0 ?",
+    replace: "false ?",
+    why: "the operator has no time to set the sequence back",
+    by: /issues \d+ during the quiet time/,
+  },
+  {
+    ...inDisaster("sequences=hold,quiet=tooShort"),
+    name: "restore: a held sequence issues a number",
+    file: SEQUENCES,
+    find: "sequence === undefined || sequence.isUnset === true",
+    replace: "sequence === undefined",
+    why: "an invoice receives a number with 16 digits",
+    by: /while it is held/,
+  },
+  {
+    ...inDisaster("sequences=hold,quiet=tooShort"),
+    name: "restore: a sequence that is not in the copy is not held",
+    file: SEQUENCES,
+    find: "sequence === undefined || sequence.isUnset === true",
+    replace: "sequence?.isUnset === true",
+    why: "the sequence starts at 1 again",
+    by: /held and not in the copy/,
+  },
+  {
+    ...inDisaster("sequences=setBack,quiet=covers"),
+    name: "restore: a sequence cannot be set back after its jump",
+    file: SEQUENCES,
+    find: "sequence?.lowest ?? sequence?.next ?? 1",
+    replace: "sequence?.next ?? 1",
+    why: "invoice numbers continue with 16 digits",
+    by: /cannot be set back/,
+  },
+  {
+    ...inDisaster("first=restore,second=sameBackup", 6),
+    name: "restore: revisions jump by a constant",
+    file: JUMP,
+    find: "continueAt(state, counted(state.revision));",
+    replace: "continueAt(state, state.revision + REVISIONS_SKIPPED);",
+    why: "a second restore of the same backup repeats the tokens of the first",
+    by: /token/,
+  },
+];
