@@ -31,7 +31,7 @@ export interface BackupMember {
   readonly peerUrls: readonly string[];
 }
 
-/** Describes a backup. Of these fields, only `wallMs` affects the restored state. */
+/** Describes a backup. Of these fields, only the last four affect a restore. */
 export interface BackupHeader {
   readonly clusterId: string;
   /** The name of the node that created the backup. */
@@ -48,6 +48,8 @@ export interface BackupHeader {
   readonly etcdRevision?: number;
   /** The time at which the backup was started, by the clock of the node that created it. */
   readonly wallMs: number;
+  /** True if the node did not confirm that it was up to date. Its state may then be much older. */
+  readonly isLocal?: boolean;
   readonly members: readonly BackupMember[];
 }
 

@@ -29,19 +29,15 @@ const run = (...words: string[]) => holdfast(words, { endpoints: node.url });
 /** The command line wraps its sentences. */
 const oneLine = (text: string): string => text.replace(/\s+/g, " ");
 
-async function restore(file: string, ...flags: string[]): Promise<string> {
+async function restore(file: string, flags: string[], environment = {}): Promise<string> {
   await node.kill();
   node.empty();
   const member = ["--name", node.name, "--data-dir", node.dataDirectory];
   const members = ["--initial-cluster", node.initialCluster];
-  const { code, out } = await holdfast([
-    "backup",
-    "restore",
-    file,
-    ...member,
-    ...members,
-    ...flags,
-  ]);
+  const { code, out } = await holdfast(
+    ["backup", "restore", file, ...member, ...members, ...flags],
+    { environment },
+  );
   expect(code).toBe(0);
   node.start();
   await cluster.ready();
@@ -56,17 +52,20 @@ test("no lease is renewed, and invoice numbers continue without a duplicate", as
   const earlier = await hf.lock("earlier").acquire();
   const { lease } = (await node.post("/v1/lease/grant", { ttlMs: 60_000 })).body;
   const { ID } = (await node.post("/v3/lease/grant", { TTL: 60 })).body;
+  await fetch(`${node.url}/v2/keys/cached?value=v&ttl=600`, { method: "PUT" });
   const file = join(cluster.directory, "hourly.backup");
   await run("backup", "save", file);
   const later = await hf.lock("later").acquire();
   expect([await invoices.next(), await hf.sequence("credits").next()]).toEqual([600, 1]);
 
-  const report = await restore(file, "--hold-sequences", "--quiet-time", "24h");
+  const report = await restore(file, ["--hold-sequences", "--quiet-time", "24h"]);
   expect(report).toMatch(/contains 1 sequence; every sequence, also a newer one, is held/);
   const numbers = Promise.all([invoices.next(), hf.sequence("credits").next()]);
   await until("the holders are told", () => earlier.signal.aborted && later.signal.aborted);
   expect((await node.post("/v1/lease/keepalive", { lease })).status).toBe(410);
   expect((await node.post("/v3/lease/keepalive", { ID })).body.result).not.toHaveProperty("TTL");
+  const cached = await (await fetch(`${node.url}/v2/keys/cached`)).json();
+  expect(cached).toMatchObject({ node: { ttl: expect.any(Number) } });
   const again = hf.lock("later").acquire();
 
   await until("the newer sequence is listed", async () =>
@@ -92,4 +91,12 @@ test("no lease is renewed, and invoice numbers continue without a duplicate", as
   expect((await again).token).toBeGreaterThan(later.token);
   expect(await run("recovery", "quiet-time", "1h")).toMatchObject({ code: 1 });
   expect((await run("seq", "next-year")).out).toBe("1\n");
+});
+
+test("a local backup is as old as its last entry, and the node's variable holds sequences", async () => {
+  const file = join(cluster.directory, "local.backup");
+  await run("backup", "save", file, "--local");
+  await restore(file, [], { HOLDFAST_HOLD_SEQUENCES: "true" });
+  const { body } = await node.post("/v1/recovery/get", {});
+  expect(body.restore).toMatchObject({ isForced: true, holdsSequences: true });
 });

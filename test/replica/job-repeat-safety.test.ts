@@ -27,9 +27,8 @@ describe("after a restore", () => {
     const s = new JobWorld({}, 1);
     s.do("job.pause");
     s.at(25);
-    const a = s.worker("a");
     restore(s, 5_000);
-    const waiting = a.wait();
+    const waiting = s.worker("a").wait();
     s.do("job.request", { slot: s.zeroMs + 10_000 });
     s.loop.advance(6_000);
     expect(waiting.outcome).toMatchObject({ ok: true });

@@ -1,7 +1,7 @@
 /** A restored cluster confirms nothing to the holder of a lease from before the restore. */
 import { describe, expect, test } from "vitest";
 import type { RestoreEntryOptions } from "../../src/server/offline/restore-entry.js";
-import { Cluster } from "./cluster.js";
+import { Client, Cluster } from "./cluster.js";
 import { RestoredCluster, restoredFrom, saved } from "./restored-cluster.js";
 
 const TTL_MS = 20_000;
@@ -58,7 +58,19 @@ describe.each([0, FOLLOWER])("on node %i, a lease from the backup", at => {
       "LEASE_ENDED",
       "LEASE_ENDED",
     ]);
-    expect(s.code(s.call("kv.txn", { heldBy }, at))).toBe("NOT_HELD");
+    const claim = { queue: "q", token: item.token };
+    const writes = [
+      s.call("kv.txn", { heldBy }, at),
+      s.call("kv.put", { key: "k", value: "v", heldBy: claim }, at),
+      s.call("election.proclaim", { ...heldBy, value: "me" }, at),
+      s.call("lock.annotate", { ...heldBy, progress: "busy" }, at),
+    ];
+    expect(writes.map(call => s.code(call))).toEqual([
+      "NOT_HELD",
+      "NOT_CLAIMED",
+      "NOT_HELD",
+      "NOT_HELD",
+    ]);
   });
 });
 
@@ -72,6 +84,7 @@ test("such a lease acquires nothing", () => {
     s.call("slot.claim", { job: "k", slot: 1, lease }),
     s.call("job.claim", { job: "j", lease }),
     s.call("partition.join", { name: "p", count: 8, lease }),
+    s.call("job.report", { job: "j", lease, everyMs: 3_600_000 }),
   ];
   expect(calls.map(call => s.code(call))).toEqual(calls.map(() => "LEASE_ENDED"));
 });
@@ -134,6 +147,33 @@ test.each([1_000, 0.75 * TTL_MS])("after %i ms, the diagnosis explains who block
   const listed = s.result(s.call("diagnosis.list", {})).findings.find(({ name }) => name === "a");
   const { answer } = s.result(s.call("diagnosis.explain", { name: "a" }));
   for (const text of [listed?.cause, answer]) expect(text).toContain("from before the restore");
+});
+
+test("responses from before the restore are not repeated as if they still held", () => {
+  const old = new Cluster();
+  old.result(old.client().call("queue.push", { name: "q", value: "v" }));
+  const retry = (client: Client) =>
+    [
+      client.call("lock.acquire", { name: "a", ttlMs: TTL_MS }, { idempotencyKey: "a" }),
+      client.call("queue.claim", { name: "q", ttlMs: TTL_MS }, { idempotencyKey: "b" }),
+      client.call("lease.grant", { ttlMs: TTL_MS }, { idempotencyKey: "c" }),
+    ] as const;
+  for (const call of retry(old.client())) expect(old.code(call)).toBe("ok");
+  const file = saved(old.machines[0]!.snapshot(), old.loop.wallMs());
+  const s = new RestoredCluster(restoredFrom(file), file.wallMs + 1_000, [0]).elect();
+  const [lock, claim, grant] = retry(new Client(s.replicas[0]!));
+  expect([s.code(lock), s.result(claim).items]).toEqual(["NOT_HELD", []]);
+  const { lease, remainingMs } = s.result(grant);
+  expect(remainingMs).toBe(0);
+  expect(s.result(s.call("lease.get", { lease }))).toMatchObject({ isRestored: true });
+  let statuses: unknown;
+  new Client(s.replicas[0]!).connection.leaseStatuses([lease], found => {
+    statuses = found;
+  });
+  s.loop.advance(100);
+  expect(statuses).toEqual([
+    { lease, ended: { reason: "expired" }, remainingMs: expect.any(Number) },
+  ]);
 });
 
 test("an exact copy keeps its leases", () => {

@@ -32,7 +32,7 @@ class Restored extends RestoredCluster {
   }
 
   set(nextNumber: number, name = "invoices") {
-    return this.code(this.call("sequence.set", { name, nextNumber }));
+    return this.code(this.call("sequence.set", { name, nextNumber, afterRestore: true }));
   }
 
   findings() {
@@ -124,6 +124,20 @@ describe("held sequences", () => {
     expect([s.next("newer"), s.next("next-year")]).toEqual([10, "UNAVAILABLE"]);
     s.loop.advance(1_000);
     expect(new Set(s.machines.map(machine => machine.hash())).size).toBe(1);
+  });
+
+  test("are neither released nor set back by a program that seeds them", () => {
+    const s = held();
+    const seed = (name: string) => s.code(s.call("sequence.set", { name, nextNumber: 100 }));
+    expect([seed("invoices"), seed("newer"), s.next("newer")]).toEqual([
+      "SEQUENCE_MISMATCH",
+      "ok",
+      "UNAVAILABLE",
+    ]);
+    s.set(900, "newer");
+    expect([seed("newer"), s.next("newer")]).toEqual(["SEQUENCE_MISMATCH", 900]);
+    s.result(s.call("recovery.update", { releaseSequences: true }));
+    expect([s.set(50, "later"), s.set(40, "later")]).toEqual(["ok", "SEQUENCE_MISMATCH"]);
   });
 
   test("are a finding until the hold ends", () => {

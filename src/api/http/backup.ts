@@ -56,7 +56,11 @@ export function addBackup(
           const refused = refusal();
           if (refused !== null) return sendFailure(context, reply, refused);
           if ("code" in copied) return sendFailure(context, reply, copied);
-          stream = new BackupStream(context, copied, begun(reply, copied));
+          stream = new BackupStream(
+            context,
+            isLocal ? { ...copied, isLocal } : copied,
+            begun(reply, copied),
+          );
           stream.start();
         });
         if (stream === null && !("code" in copied)) copied.release();

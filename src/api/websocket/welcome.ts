@@ -1,8 +1,9 @@
 /** Builds the response to a hello, which describes the node, its limits and the client's leases. */
+
 import { LIMITS, PROTOCOL_VERSION, type WelcomeMessage } from "holdfast-protocol";
 import { formatNodeId } from "../../base/ids.js";
 import type { Clock } from "../../base/ports.js";
-import type { Connection, Coordinator } from "../../replica/coordinator/index.js";
+import type { Connection, Coordinator, LeaseStatus } from "../../replica/coordinator/index.js";
 import type { Hello } from "./messages.js";
 
 export type Welcome = WelcomeMessage["welcome"];
@@ -41,7 +42,9 @@ export function greet(
     done(welcomeOf(coordinator, leases));
   };
   const stopWaiting = clock.after(LEASES_WITHIN_MS, () => greetWith(unknown));
-  connection.leaseStatuses(hello.leases, standings => greetWith(standings ?? unknown));
+  connection.leaseStatuses(hello.leases, standings =>
+    greetWith(standings?.map(forHolder) ?? unknown),
+  );
 }
 
 /**
@@ -79,3 +82,7 @@ function welcomeOf(coordinator: Coordinator, leases: Welcome["leases"]): Welcome
     leases,
   };
 }
+
+/** A holder must not rely on the time that the keys of an ended lease have left. */
+const forHolder = (status: LeaseStatus): LeaseStatus =>
+  status.ended === undefined ? status : { lease: status.lease, ended: status.ended };

@@ -1,7 +1,7 @@
 /** `seq` allocates numbers, and shows, sets, deletes and lists sequences. */
 import { statSync } from "node:fs";
 import type { Command } from "commander";
-import type { Client } from "holdfast-client";
+import { type Client, HoldfastError } from "holdfast-client";
 import type { WireResultOf } from "holdfast-protocol";
 import { type CommonOptions, type Context, complain, withContext } from "../context.js";
 import { EXIT } from "../output/exit-codes.js";
@@ -46,6 +46,17 @@ async function listSequences({ client, json, print, printJson, say }: Context): 
   else if (rows.length > 0) print(table(header, rows));
   else say("there are no sequences");
   return EXIT.done;
+}
+
+/** Passes `afterRestore` only to a restored cluster, because older nodes reject the parameter. */
+async function setSequence(client: Client, name: string, nextNumber: number): Promise<void> {
+  const { restore } = await client.call("recovery.get", {}).catch((error: unknown) => {
+    if (error instanceof HoldfastError && error.code === "UNKNOWN_OPERATION")
+      return { restore: undefined };
+    throw error;
+  });
+  const recovering = restore === undefined ? {} : { afterRestore: true };
+  await client.call("sequence.set", { name, nextNumber, ...recovering });
 }
 
 function isPrivateKeyFile(path: string): boolean {
@@ -117,7 +128,7 @@ export function seq(): Command {
     return withContext(options, async ({ client, json, print, printJson }) => {
       const sequence = client.sequence(name);
       if (set !== undefined || drop !== undefined) {
-        if (set !== undefined) await sequence.set(set);
+        if (set !== undefined) await setSequence(client, name, set);
         else if (drop !== undefined) await sequence.drop(drop);
         if (json) printJson({});
         return EXIT.done;

@@ -89,6 +89,9 @@ export const LeaseGetResult = record({
     }),
   ),
   keyCount: Type.Optional(count("The number of keys attached to the lease.")),
+  isRestored: Type.Optional(
+    flag("True if the lease is from before a restore, and cannot be renewed."),
+  ),
   ended: Type.Optional(Ended),
 });
 

@@ -10,7 +10,9 @@ export const Restore = record(
     dataAtMs: count(
       "When the backup was taken, or when the member of a forced new cluster received its last log entry. Later changes are lost.",
     ),
-    isForced: Type.Optional(flag("True after `--force-new-cluster`, absent after a backup.")),
+    isForced: Type.Optional(
+      flag("True after `--force-new-cluster`, or after a backup that was taken with `--local`."),
+    ),
     sinceMs: count("How long the restored cluster has been serving."),
     quietForMs: count("The time until the cluster grants locks and issues numbers, or 0."),
     quietMs: Type.Optional(count("The whole length of the quiet time, while it lasts.")),

@@ -56,9 +56,15 @@ export const SequenceListResult = record({
   sequences: Type.Array(record({ name: SequenceName, ...status })),
   more: flag("Whether more results are available."),
 });
-export const SequenceSetParams = record({ name: SequenceName, nextNumber: NextNumber });
+export const SequenceSetParams = record({
+  name: SequenceName,
+  nextNumber: NextNumber,
+  afterRestore: Type.Optional(
+    flag("Ends the hold of this sequence, and allows any number from `lowestNumber` on."),
+  ),
+});
 export const SequenceSetResult = record({});
-export const SequenceDropParams = SequenceSetParams;
+export const SequenceDropParams = record({ name: SequenceName, nextNumber: NextNumber });
 export const SequenceDropResult = SequenceSetResult;
 export const SequenceDropKeysParams = record({
   name: SequenceName,
@@ -88,7 +94,7 @@ export const SEQUENCE_OPERATIONS = {
   },
   "sequence.set": {
     description:
-      "Sets the next number of a sequence, for example to continue where another system stopped. It moves back only after a restore.",
+      "Sets the next number of a sequence, for example to continue where another system stopped. It moves back only with `afterRestore`.",
     params: SequenceSetParams,
     result: SequenceSetResult,
     errors: ["SEQUENCE_MISMATCH", "STATE_FULL"],

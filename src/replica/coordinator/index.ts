@@ -124,6 +124,7 @@ export interface Call {
 /** Contains `ended` if the lease has ended, and otherwise `remainingMs`. */
 export interface LeaseStatus {
   readonly lease: string;
+  /** A lease from before a restore has ended for its client, but its keys have this time left. */
   readonly remainingMs?: number;
   readonly ended?: { readonly reason: EndReason };
 }

@@ -23,7 +23,7 @@ export function reportLeaseStatus(
   }
   linearizable(call, () => {
     const standings = leases.map(lease => standingOf(core, lease));
-    const alive = standings.filter(({ ended }) => ended === undefined).map(({ lease }) => lease);
+    const alive = leases.filter(lease => core.machine.state.leases.has(lease));
     if (alive.length === 0) {
       done(standings);
       return;

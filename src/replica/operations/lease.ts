@@ -347,9 +347,10 @@ export const get: Handler<"lease.get"> = (call, { lease }) => {
       return;
     }
     const { keys, keyCount } = listLeaseKeys(machine.state, lease);
-    const { ttlMs, owner, labels } = found;
+    const { ttlMs, owner, labels, isRestored } = found;
+    const mark = isRestored ? { isRestored } : {};
     withRemaining(call, [lease], ([remainingMs = 0]) =>
-      call.succeed({ lease, ttlMs, remainingMs, owner, labels, keys, keyCount }),
+      call.succeed({ lease, ttlMs, remainingMs, owner, labels, keys, keyCount, ...mark }),
     );
   };
   linearizable(call, answer, call.core.machine.state.leaseKeys.count(lease) > SHORT_PAGE);

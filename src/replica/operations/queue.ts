@@ -223,7 +223,12 @@ export const listSequences = reading<"sequence.list">(
 );
 
 export const setSequence = writing<"sequence.set">(
-  ({ name, nextNumber: next }) => ({ kind: "sequence.set", name, next }),
+  ({ name, nextNumber: next, afterRestore }) => ({
+    kind: "sequence.set",
+    name,
+    next,
+    ...given({ afterRestore: afterRestore || undefined }),
+  }),
   result => (result.kind === "sequenceChanged" ? {} : null),
 );
 

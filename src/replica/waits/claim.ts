@@ -6,6 +6,7 @@ import {
   claimDeadline,
   claimedItems,
   type HoldDeadline,
+  isRestoredLease,
   NEED,
   type QueueItem,
   viewRate,
@@ -48,7 +49,7 @@ function itemsOf(
   claim: ClaimedResult,
 ): ClaimedWork<"queue.claim"> | null {
   const items = claimedItems(core.machine.state, claim);
-  if (items.length === 0) return null;
+  if (items.length === 0 || isRestoredLease(core.machine.state, claim.lease)) return null;
   const { lease, ttlMs } = claim;
   return {
     lease,

@@ -1,8 +1,8 @@
 /** Declares the commands that need no running node, with their options and their output. */
 import { Command, InvalidArgumentError, Option } from "commander";
 import { parseDuration } from "holdfast-protocol";
-import { ConfigurationError } from "../configuration-error.js";
-import { type Flags, optionOf } from "../flags.js";
+import { ConfigurationError, isOn } from "../configuration-error.js";
+import { environmentName, type Flags, optionOf } from "../flags.js";
 import { settingIn } from "../variables.js";
 import { checkConfig } from "./check-config.js";
 import { CommandError, EXIT } from "./failure.js";
@@ -88,6 +88,10 @@ interface RestoreFlags extends Omit<Flags, "quietTime">, Output {
   readonly alone?: boolean;
 }
 
+/** The variable of `serve`, which a restore reads from the node's settings like the others. */
+const isHoldInEnvironment = (): boolean =>
+  isOn("hold-sequences", settingIn(process.env, environmentName("hold-sequences")) || undefined);
+
 function restoreCommand(): Command {
   const quiet =
     "how long no locks are granted after the restore (default: the longest lease of any lock " +
@@ -108,7 +112,7 @@ function restoreCommand(): Command {
         const restored = await restore(file, flags, {
           quietMs: quietTime ?? null,
           keepsSequences: keepSequences === true,
-          holdsSequences: holdSequences === true,
+          holdsSequences: holdSequences === true || isHoldInEnvironment(),
           isAlone: alone === true,
           warn: (message: string) => say(`warning: ${message}`),
         });

@@ -22,7 +22,7 @@ export interface RestoreEntryOptions {
   readonly holdsSequences?: boolean;
   /** Only for a copy that is known to be exact. */
   readonly keepsLeases?: boolean;
-  /** True for `--force-new-cluster`. */
+  /** True for `--force-new-cluster` and for a local backup, which are as old as their last entry. */
   readonly isForced?: boolean;
   /** The time at which the state was copied. All members must use the same value. */
   readonly wallMs?: number;

@@ -105,7 +105,12 @@ export async function restore(
   // A migration skips the quiet time only if its copy contains every lock.
   const keepsLeases = isFromEtcd && quietMs === 0;
   const choices = { quietMs, keepsSequences, holdsSequences };
-  const entry = restoreEntry({ ...choices, keepsLeases, wallMs: header.wallMs });
+  const entry = restoreEntry({
+    ...choices,
+    keepsLeases,
+    isForced: header.isLocal === true,
+    wallMs: header.wallMs,
+  });
   const stop = machine.apply(machine.appliedIndex + 1, entry, SILENT);
   if (stop !== null) throw new Error(stop.message);
   if (!machine.awaitsJump)

@@ -2,7 +2,7 @@
 
 import type { GuardRef } from "../command/command.js";
 import { type Refusal, refuse } from "../command/result.js";
-import { checkNotRestored, confirmedGrant } from "../lease/restored.js";
+import { checkNotRestored, confirmedGrant, isRestoredLease } from "../lease/restored.js";
 import { notHeld } from "../lock/grant-status.js";
 import { checkSettings } from "../lock/settings.js";
 import type { ReplicatedState } from "../replicated-state.js";
@@ -132,7 +132,8 @@ export function checkGuard(state: ReplicatedState, guard: GuardRef | undefined):
   if (guard === undefined) return null;
   if ("queue" in guard) {
     const { queue: name, token } = guard;
-    const isClaimed = state.workQueues.claimedIn(name, token) !== undefined;
+    const item = state.workQueues.claimedIn(name, token);
+    const isClaimed = item !== undefined && !isRestoredLease(state, item.lease);
     return isClaimed ? null : refuse("NOT_CLAIMED", { name, token });
   }
   const found = confirmedGrant(state, guard);

@@ -13,6 +13,7 @@ import { checkValue, invalid } from "../kv/check.js";
 import { type ActiveRequest, compactExtra, isActiveRequest } from "../kv/record.js";
 import { finishByRemoving } from "../kv/remove.js";
 import { putRecord } from "../kv/write.js";
+import { confirmedGrant } from "../lease/restored.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import type { InSteps } from "../steps.js";
 import type { EntryEndedResult } from "./declarations.js";
@@ -123,7 +124,7 @@ export function applyAnnotate(
 ): CommandResult {
   const { grant, progress } = command;
   if (progress.length > state.limits.maxProgressBytes) return invalid("progress");
-  const found = grantStatus(state, grant);
+  const found = confirmedGrant(state, grant);
   if (found.held === null) return notHeld(found.reason, found.currentToken, grant);
   const { held } = found;
   assert(isActiveRequest(held), "a request that holds has a live lease");
@@ -144,7 +145,7 @@ export function applyProclaim(
   const tooLarge = checkValue(state, value);
   if (tooLarge !== null) return tooLarge;
   const grant = "lease" in command.grant ? headOfLease(state, command.grant) : command.grant;
-  const found = grantStatus(state, grant);
+  const found = confirmedGrant(state, grant);
   if (found.held === null) return notHeld(found.reason, found.currentToken, grant);
   const prev = found.held;
   const record = prev.rewritten(state.revision + 1, { value });

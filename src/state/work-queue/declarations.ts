@@ -20,6 +20,7 @@ import {
   oneOf,
   optionSince,
   struct,
+  trailingSince,
   volatile,
   volatileSince,
   yesOrNo,
@@ -181,12 +182,17 @@ export const QUEUE = {
     imposesDeadline: false,
     permission: sequencePermission,
   }),
-  /** Moves a sequence forward, so that `next` is the next number it issues. */
-  "sequence.set": command(49, 3, struct({ name: byteString, next: count }), {
-    dedupReserve: false,
-    imposesDeadline: false,
-    permission: onName(NEED.write),
-  }),
+  /** Makes `next` the next number of a sequence. Only `afterRestore` can move it back. */
+  "sequence.set": command(
+    49,
+    3,
+    struct({ name: byteString, next: count, afterRestore: trailingSince(8, yesOrNo) }),
+    {
+      dedupReserve: false,
+      imposesDeadline: false,
+      permission: onName(NEED.write),
+    },
+  ),
   /** Deletes a sequence, provided that `next` is the next number it would issue. */
   "sequence.drop": command(50, 3, struct({ name: byteString, next: count }), {
     dedupReserve: false,

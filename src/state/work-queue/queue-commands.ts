@@ -298,20 +298,20 @@ export function applyQueuePurge(
 /** A sequence never moves back past a number that it has issued. */
 export function applySequenceSet(
   state: ReplicatedState,
-  { name, next }: CommandOf<"sequence.set">,
+  { name, next, afterRestore = false }: CommandOf<"sequence.set">,
 ): CommandResult {
   const { workQueues } = state;
   const refused = checkQueueName(state, name);
   if (refused !== null) return refused;
   const present = workQueues.sequences.get(name)?.next ?? 1;
   const lowestNumber = lowestInSequence(state, name);
-  if (next < lowestNumber) {
-    const lowest = lowestNumber < present ? { lowestNumber } : {};
+  if (next < (afterRestore ? lowestNumber : present)) {
+    const lowest = afterRestore && lowestNumber < present ? { lowestNumber } : {};
     return refuse("SEQUENCE_MISMATCH", { name, nextNumber: present, ...lowest });
   }
   const full = checkRoom(state, "overhead", workQueues.sequenceGrowth(name));
   if (full !== null) return full;
-  workQueues.setSequence(afterSet(state, name, next));
+  workQueues.setSequence(afterSet(state, { name, next }, afterRestore));
   return { kind: "sequenceChanged" };
 }
 

@@ -32,12 +32,16 @@ export function lowestInSequence({ workQueues }: ReadonlyState, name: string): n
   return sequence?.lowest ?? sequence?.next ?? 1;
 }
 
-/** Returns the record of a sequence that was set. A mistake can be corrected until it is used. */
-export function afterSet(state: ReplicatedState, name: string, next: number): Sequence {
-  const before = state.workQueues.sequences.get(name);
+/**
+ * Returns the record of a sequence that was set. An operator can correct a mistake until the
+ * sequence is used. A program that seeds its sequence at each start does not end the hold.
+ */
+export function afterSet(state: ReplicatedState, set: Sequence, afterRestore: boolean): Sequence {
+  const before = state.workQueues.sequences.get(set.name);
   const isRecovering = state.restore !== null && (state.isQuiet || state.restore.holdsSequences);
   const lowest = before === undefined && isRecovering ? 1 : before?.lowest;
-  return lowest === undefined ? { name, next } : { name, next, lowest, isUnset: false };
+  if (lowest === undefined) return set;
+  return { ...set, lowest, isUnset: !afterRestore && before?.isUnset !== false };
 }
 
 export function checkMayIssue(state: ReplicatedState, name: string): Refusal | null {

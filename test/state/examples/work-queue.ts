@@ -98,7 +98,12 @@ export function queueCommands(of: Subjects): Recipes<Kind> {
     ],
     "sequence.set": [
       1,
-      () => ({ kind: "sequence.set", name: of.name(), next: 1 + dice.below(12) }),
+      () => ({
+        kind: "sequence.set",
+        name: of.name(),
+        next: 1 + dice.below(12),
+        ...dice.maybe(3, () => ({ afterRestore: true })),
+      }),
     ],
     "sequence.drop": [
       1,

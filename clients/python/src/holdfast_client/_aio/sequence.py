@@ -50,7 +50,7 @@ class Sequence:
         return int(ok["nextNumber"])
 
     async def set(self, number: int, timeout: Duration | None = None) -> None:
-        """Sets the next number. A sequence cannot be moved back past an issued number."""
+        """Sets the next number. A sequence cannot be moved backwards."""
         params = {"name": self.name, "nextNumber": number}
         await self._context.request("sequence.set", params, timeout, nothing)
 

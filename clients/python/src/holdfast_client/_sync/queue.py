@@ -314,7 +314,7 @@ class NumberSequence(Bridge[AioSequence]):
         return self._run(lambda sequence: sequence.get(timeout))
 
     def set(self, number: int, timeout: Duration | None = None) -> None:
-        """Sets the next number. A sequence cannot be moved back past an issued number."""
+        """Sets the next number. A sequence cannot be moved backwards."""
         self._run(lambda sequence: sequence.set(number, timeout))
 
     def drop(self, number: int, timeout: Duration | None = None) -> None:
