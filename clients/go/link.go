@@ -181,7 +181,10 @@ func (c *Client) leaveCluster() {
 		c.endLease(l, LostError{Reason: Revoked, explanation: why})
 	}
 	for _, k := range c.calls.inOrder() {
-		if k.mayHaveEffect() || k.lease != nil || k.op == "lease.revoke" {
+		if k.lease != nil && traitsOf(k.op)&blocking != 0 {
+			// The request has no effect that outlasts its lease, so it can wait on a new lease.
+			c.finish(k, nil, errLeaseReplaced)
+		} else if k.mayHaveEffect() || k.lease != nil || k.op == "lease.revoke" {
 			c.finish(k, nil, k.failure(unavailable(k.op, why)))
 		}
 	}

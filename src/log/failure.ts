@@ -57,6 +57,8 @@ export function clusterMismatch(reason: string): LogFailure {
     message:
       `${reason}. Start the node with the --initial-cluster and --initial-cluster-token that it was ` +
       "created with, or use another data directory. A member that was added to a running cluster " +
-      "(holdfast member add) must start on an empty directory, with --initial-cluster-state existing.",
+      "(holdfast member add) must start on an empty directory, with --initial-cluster-state existing. " +
+      "After a restore, all members must come from the same file, with the same --quiet-time and " +
+      "options for sequences.",
   };
 }

@@ -40,7 +40,7 @@ export { REMOVED_LINE, REMOVED_LINE_ADVICE } from "./pause-reasons.js";
 export { type PlainFrameOptions, takePlainFrames } from "./plain-frames.js";
 export { formatRanges } from "./ranges.js";
 export { isLongListing, isLongPage, readsOnly, SHORT_PAGE } from "./reads.js";
-export { restoreText } from "./restore-text.js";
+export { jumpText, restoreText } from "./restore-text.js";
 export {
   EARLIEST_SLOT_TIME_MS,
   isSlotTime,

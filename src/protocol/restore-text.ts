@@ -1,4 +1,5 @@
 /** Describes a restore in the same words in findings, notifications and the command line. */
+import { plural } from "./words.js";
 
 const utcTime = (ms: number): string => {
   // biome-ignore lint/style/noRestrictedGlobals: this formats a time and reads no clock
@@ -17,3 +18,7 @@ export function restoreText(restore: {
       : "a backup that was taken at";
   return `The cluster was restored at ${utcTime(restore.atMs)} from ${source} ${utcTime(restore.dataAtMs)}.`;
 }
+
+export const jumpText = (sequences: number): string =>
+  `${plural(sequences, "sequence")} will continue with numbers of 16 digits. To prevent that, run ` +
+  "holdfast recovery hold-sequences before the quiet time ends.";

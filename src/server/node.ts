@@ -145,10 +145,10 @@ function makeLog(
 ) {
   const { dataDirectory, initialClusterState, quietMs, holdsSequences = false } = configuration;
   const isForced = isForcedNow(dataDirectory, configuration.forceNewCluster, logger);
-  if (holdsSequences && !configuration.forceNewCluster)
+  if (holdsSequences && !isForced)
     logger.warn(
-      "--hold-sequences is ignored without --force-new-cluster; for a backup, pass it to " +
-        "holdfast backup restore",
+      "--hold-sequences is ignored, because this start forces no new cluster; in the quiet time " +
+        "after a restore, run holdfast recovery hold-sequences instead",
     );
   const limits = withTiming(DEFAULT_LOG_LIMITS, configuration.timing ?? DEFAULT_ELECTION_TIMING);
   return createEmbeddedLog({

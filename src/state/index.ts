@@ -72,6 +72,10 @@ export type * from "./work-queue/declarations.js";
 export { type ItemNumbers, type ItemState, type QueueItem, stateOf } from "./work-queue/item.js";
 export * from "./work-queue/read.js";
 export * from "./work-queue/read-groups.js";
-export { countHeldSequences, isHeldSequence } from "./work-queue/restored-sequences.js";
+export {
+  countHeldSequences,
+  countJumpingSequences,
+  isHeldSequence,
+} from "./work-queue/restored-sequences.js";
 export type { QueueSettings } from "./work-queue/settings.js";
 export type { ClaimRef, PushedItem, QueueStep } from "./work-queue/step-codec.js";

@@ -69,7 +69,7 @@ test("no lease is renewed, and invoice numbers continue without a duplicate", as
   const again = hf.lock("later").acquire();
 
   await until("the newer sequence is listed", async () =>
-    /credits +1 +1\ninvoices +600 +\d{16}/.test((await run("recovery", "status")).out),
+    /credits +1 +1 +yes\ninvoices +600 +\d{16} +yes/.test((await run("recovery", "status")).out),
   );
   const why = await run("why");
   expect([why.code, oneLine(why.out)]).toEqual([
@@ -82,7 +82,7 @@ test("no lease is renewed, and invoice numbers continue without a duplicate", as
     err: expect.stringContaining("1 sequence must still be set"),
   });
   await run("seq", "credits", "--set", "2");
-  expect(await run(...onPage("release-sequences"))).toMatchObject({ code: 0 });
+  expect((await run(...onPage("release-sequences"))).err).toContain("workers have not run");
 
   const shortened = await run(...onPage("quiet-time"));
   expect(oneLine(shortened.out)).toMatch(/ends in \d+ s.* two holders/);
@@ -90,6 +90,8 @@ test("no lease is renewed, and invoice numbers continue without a duplicate", as
   expect(await numbers).toEqual([601, 2]);
   expect((await again).token).toBeGreaterThan(later.token);
   expect(await run("recovery", "quiet-time", "1h")).toMatchObject({ code: 1 });
+  expect(await run(...onPage("release-sequences"))).toMatchObject({ code: 0 });
+  expect(await run("recovery", "hold-sequences")).toMatchObject({ code: 1 });
   expect((await run("seq", "next-year")).out).toBe("1\n");
 });
 

@@ -189,6 +189,18 @@ describe("the operator", () => {
     expect(s.loop.monotonicMs() - fromMs).toBeLessThan(quietMs + 1_000);
   });
 
+  test("is warned of the jump, and can still hold the sequences in the quiet time", () => {
+    const s = new Restored({});
+    expect(s.findings()).toMatchObject([
+      { severity: "warning", cause: expect.stringContaining("1 sequence will continue with") },
+    ]);
+    s.result(s.call("recovery.update", { holdSequences: true, quietMs: 0 }));
+    expect([s.next(), s.next("newer")]).toEqual(["UNAVAILABLE", "UNAVAILABLE"]);
+    expect(new Restored({ keepsSequences: true }).findings()).toMatchObject([
+      { severity: "notice" },
+    ]);
+  });
+
   test("cannot start a quiet time again", () => {
     const s = new Restored({ quietMs: 0 });
     expect(s.result(s.call("recovery.update", { quietMs: QUIET_MS })).restore?.quietForMs).toBe(0);

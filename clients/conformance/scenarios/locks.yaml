@@ -173,6 +173,24 @@
     - { result: write, outcome: unknown }
     - { untold: kv.put }
 
+- name: waiting requests continue in a restored cluster
+  why: every candidate and every waiter would otherwise fail at a restore
+  hold: [lock.acquire, election.campaign]
+  steps:
+    - { call: lock, do: acquire, lock: a }
+    - { request: first, op: lock.acquire }
+    - { call: leader, do: lead, election: e, value: v }
+    - { request: campaign, op: election.campaign }
+    - { cluster: c2 }
+    - { cut: true }
+    - { request: second, op: lock.acquire }
+    - { answer: second, error: LEASE_ENDED, details: { reason: expired } }
+    - { request: third, op: lock.acquire, anew: second, differs: lease }
+    - { request: again, op: election.campaign }
+    - { serve: election.campaign }
+    - { answer: third }
+    - { result: lock }
+
 - name: a lock is lost if a keep-alive reports that its lease has ended
   why: the keep-alive succeeds as a request, but it has not renewed that lease
   steps:

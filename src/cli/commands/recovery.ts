@@ -1,7 +1,13 @@
 /** `recovery` shows the last restore, and ends the precautions that follow it. */
 import type { Command } from "commander";
 import type { Client } from "holdfast-client";
-import { formatDuration, plural, restoreText, type WireResultOf } from "holdfast-protocol";
+import {
+  formatDuration,
+  jumpText,
+  plural,
+  restoreText,
+  type WireResultOf,
+} from "holdfast-protocol";
 import { type CommonOptions, type Context, withContext } from "../context.js";
 import { defaultAsker } from "../held/owner.js";
 import { EXIT } from "../output/exit-codes.js";
@@ -26,16 +32,20 @@ const audited = ({ reason }: UpdateOptions) => ({
   ...(reason === undefined ? {} : { why: reason }),
 });
 
-const heldSequences = async (client: Client): Promise<ListedSequence[]> =>
-  (await allSequences(client)).filter(({ isHeld }) => isHeld === true);
+/** Returns the sequences that have issued no number since the restore. */
+const unusedSequences = async (client: Client): Promise<ListedSequence[]> =>
+  (await allSequences(client)).filter(({ lowestNumber }) => lowestNumber !== undefined);
 
-const heldTable = (held: readonly ListedSequence[]): string =>
+const isHeld = (sequence: ListedSequence): boolean => sequence.isHeld === true;
+
+const sequenceTable = (sequences: readonly ListedSequence[]): string =>
   table(
-    ["HELD SEQUENCE", "NEXT IN THE RESTORED DATA", "NEXT IF RELEASED"],
-    held.map(({ name, lowestNumber = 1, nextNumber }) => [
-      textOf(name),
-      String(lowestNumber),
-      String(nextNumber),
+    ["SEQUENCE", "IN THE RESTORED DATA", "NEXT", "HELD"],
+    sequences.map(one => [
+      textOf(one.name),
+      String(one.lowestNumber),
+      String(one.nextNumber),
+      isHeld(one) ? "yes" : "no",
     ]),
   );
 
@@ -51,13 +61,16 @@ const HOLD_ADVICE =
 
 async function showStatus({ client, json, print, printJson }: Context): Promise<number> {
   const { restore } = await client.call("recovery.get", {});
-  const held = restore?.holdsSequences === true ? await heldSequences(client) : [];
-  if (json) printJson({ restore, heldSequences: held });
+  const isRecovering = restore !== undefined && (restore.holdsSequences || restore.quietForMs > 0);
+  const sequences = isRecovering ? await unusedSequences(client) : [];
+  if (json) printJson({ restore, sequences });
   else if (restore === undefined) print(NEVER_RESTORED);
   else {
     const parts = [paragraph(`${restoreText(restore)} ${quietText(restore)}`)];
     if (restore.holdsSequences) parts.push(paragraph(HOLD_ADVICE));
-    if (held.length > 0) parts.push(heldTable(held));
+    else if (isRecovering && restore.jumpingSequences !== undefined)
+      parts.push(paragraph(jumpText(restore.jumpingSequences)));
+    if (sequences.length > 0) parts.push(sequenceTable(sequences));
     print(parts.join("\n\n"));
   }
   return EXIT.done;
@@ -65,7 +78,7 @@ async function showStatus({ client, json, print, printJson }: Context): Promise<
 
 const status = (): Command =>
   action<CommonOptions>(
-    clusterCommand("status", "Show the last restore, the quiet time and the held sequences."),
+    clusterCommand("status", "Show the last restore, the quiet time and the unused sequences."),
     (_, options) => withContext(options, showStatus),
   );
 
@@ -105,31 +118,60 @@ function quietTime(): Command {
   });
 }
 
+function holdSequences(): Command {
+  const description = "Hold every sequence until it is set. Works only in the quiet time.";
+  const command = clusterCommand("hold-sequences", description).option(
+    "--reason <text>",
+    "reason to record in the audit log",
+  );
+  return action<UpdateOptions>(command, (_, options) =>
+    withContext(options, async ({ client, json, print, printJson, say }) => {
+      const params = { holdSequences: true, ...audited(options) };
+      const { restore } = await client.call("recovery.update", params);
+      if (json) printJson({ restore });
+      else if (restore?.holdsSequences === true) print(paragraph(HOLD_ADVICE));
+      else say(restore === undefined ? NEVER_RESTORED : "the quiet time has ended");
+      return restore?.holdsSequences === true ? EXIT.done : EXIT.negative;
+    }),
+  );
+}
+
 const RELEASE_HELP = `
 Afterwards, a sequence that the cluster does not know starts at 1, so first set
 every sequence that was created after the backup.`;
 
+/** Returns why the hold should not end yet, or null. */
+async function objectionToRelease({ client, json, print }: Context): Promise<string | null> {
+  const held = (await unusedSequences(client)).filter(isHeld);
+  if (held.length > 0) {
+    if (!json) print(sequenceTable(held));
+    return (
+      `${plural(held.length, "sequence")} must still be set; use holdfast seq NAME --set NUMBER, ` +
+      "or --force to continue at the numbers under NEXT"
+    );
+  }
+  const { restore } = await client.call("recovery.get", {});
+  return restore?.holdsSequences === true && restore.quietForMs > 0
+    ? "workers have not run since the restore, so their sequences may be missing from the list; " +
+        "end the quiet time, let them run, and check holdfast recovery status, or use --force"
+    : null;
+}
+
 function releaseSequences(): Command {
   const command = clusterCommand("release-sequences", "End the hold on sequences after a restore.")
-    .option("--force", "even if some sequences have not been set")
+    .option("--force", "even in the quiet time, and even if some sequences have not been set")
     .option("--reason <text>", "reason to record in the audit log")
     .addHelpText("after", RELEASE_HELP);
   return action<UpdateOptions>(command, (_, options) =>
-    withContext(options, async ({ client, json, print, printJson, say }) => {
-      const held = options.force === true ? [] : await heldSequences(client);
-      if (held.length > 0) {
-        if (json) printJson({ released: false, heldSequences: held });
-        else print(heldTable(held));
-        say(
-          `nothing was released, because ${plural(held.length, "sequence")} must still be set; ` +
-            "use holdfast seq NAME --set NUMBER, or --force to continue at the numbers in the last column",
-        );
-        return EXIT.negative;
-      }
-      await client.call("recovery.update", { releaseSequences: true, ...audited(options) });
-      if (json) printJson({ released: true, heldSequences: [] });
-      else print("no sequence is held any more");
-      return EXIT.done;
+    withContext(options, async context => {
+      const { client, json, print, printJson, say } = context;
+      const objection = options.force === true ? null : await objectionToRelease(context);
+      if (objection !== null) say(`nothing was released, because ${objection}`);
+      else await client.call("recovery.update", { releaseSequences: true, ...audited(options) });
+      if (json) printJson({ released: objection === null });
+      else if (objection === null)
+        print("no sequence is held any more, and a sequence that was not listed starts at 1");
+      return objection === null ? EXIT.done : EXIT.negative;
     }),
   );
 }
@@ -138,5 +180,6 @@ export const recoveryCommand = (): Command =>
   familyCommand("recovery", "Show or end the precautions after a restore.", [
     status(),
     quietTime(),
+    holdSequences(),
     releaseSequences(),
   ]);

@@ -5,7 +5,7 @@ import { type Client, HoldfastError } from "holdfast-client";
 import type { WireResultOf } from "holdfast-protocol";
 import { type CommonOptions, type Context, complain, withContext } from "../context.js";
 import { EXIT } from "../output/exit-codes.js";
-import { table, textOf } from "../output/table.js";
+import { printable, table, textOf } from "../output/table.js";
 import { allPages } from "../pages.js";
 import { readPem } from "../password.js";
 import { action, clusterCommand, durationWithin, wholeNumber } from "../program.js";
@@ -49,7 +49,11 @@ async function listSequences({ client, json, print, printJson, say }: Context): 
 }
 
 /** Passes `afterRestore` only to a restored cluster, because older nodes reject the parameter. */
-async function setSequence(client: Client, name: string, nextNumber: number): Promise<void> {
+async function setSequence(
+  { client, say }: Context,
+  name: string,
+  nextNumber: number,
+): Promise<void> {
   const { restore } = await client.call("recovery.get", {}).catch((error: unknown) => {
     if (error instanceof HoldfastError && error.code === "UNKNOWN_OPERATION")
       return { restore: undefined };
@@ -57,6 +61,8 @@ async function setSequence(client: Client, name: string, nextNumber: number): Pr
   });
   const recovering = restore === undefined ? {} : { afterRestore: true };
   await client.call("sequence.set", { name, nextNumber, ...recovering });
+  if (restore?.holdsSequences === true || (restore?.quietForMs ?? 0) > 0)
+    say(`the next number of ${printable(name)} is ${nextNumber}`);
 }
 
 function isPrivateKeyFile(path: string): boolean {
@@ -125,10 +131,11 @@ export function seq(): Command {
     const problem = problemOf(name, key, options);
     if (problem !== null) return complain(problem, options);
     if (name === undefined) return withContext(options, listSequences);
-    return withContext(options, async ({ client, json, print, printJson }) => {
+    return withContext(options, async context => {
+      const { client, json, print, printJson } = context;
       const sequence = client.sequence(name);
       if (set !== undefined || drop !== undefined) {
-        if (set !== undefined) await setSequence(client, name, set);
+        if (set !== undefined) await setSequence(context, name, set);
         else if (drop !== undefined) await sequence.drop(drop);
         if (json) printJson({});
         return EXIT.done;

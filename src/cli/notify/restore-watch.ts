@@ -3,7 +3,7 @@
  * notifier. No notifier can be elected in the quiet time, so it then sends the event itself.
  */
 import { type CallOptions, type Client, HoldfastError } from "holdfast-client";
-import { formatDuration, restoreText, type WireResultOf } from "holdfast-protocol";
+import { formatDuration, jumpText, restoreText, type WireResultOf } from "holdfast-protocol";
 import type { Clock, Delivery } from "./delivery.js";
 import { CLUSTER_RESTORED, type Event } from "./events.js";
 import type { Store } from "./store.js";
@@ -76,10 +76,13 @@ function eventOf(restore: Restore, clusterId: string, nowMs: number): Event {
       ? ""
       : ` The quiet time, in which nothing is granted or reported, lasts ${formatDuration(quietMs)}.`;
   const held = holdsSequences ? " Sequences issue no numbers until an operator sets them." : "";
+  const { jumpingSequences = 0 } = restore;
+  const jump =
+    quietMs === undefined || jumpingSequences === 0 ? "" : ` ${jumpText(jumpingSequences)}`;
   return {
     ...{ id: `${problem}-began`, event: "began", problem, beganAtMs: atMs, createdAtMs: nowMs },
     ...{ code: CLUSTER_RESTORED, kind: "cluster", name: clusterId, severity: "warning" },
-    cause: `${restoreText(restore)} Later changes are lost, and finished work may be repeated.${quiet}${held}`,
+    cause: `${restoreText(restore)} Later changes are lost, and finished work may be repeated.${quiet}${held}${jump}`,
     advice: "Check the quiet time and the sequences with holdfast recovery status.",
   };
 }

@@ -16,6 +16,12 @@ export const Restore = record(
     sinceMs: count("How long the restored cluster has been serving."),
     quietForMs: count("The time until the cluster grants locks and issues numbers, or 0."),
     quietMs: Type.Optional(count("The whole length of the quiet time, while it lasts.")),
+    jumpingSequences: Type.Optional(
+      count(
+        "The number of sequences that are neither held nor set, and whose next number will have 16 digits.",
+        1,
+      ),
+    ),
     holdsSequences: flag("Whether sequences issue numbers only once they have been set."),
   },
   "The last restore of the cluster.",
@@ -31,7 +37,7 @@ export const RECOVERY_OPERATIONS = {
     errors: [],
   },
   "recovery.update": {
-    description: "Changes the quiet time after a restore, or ends the hold on sequences.",
+    description: "Changes the quiet time after a restore, or begins or ends the hold on sequences.",
     params: record({
       quietMs: Type.Optional(
         count(
@@ -40,6 +46,7 @@ export const RECOVERY_OPERATIONS = {
           LIMITS.ttlMaxMs,
         ),
       ),
+      holdSequences: Type.Optional(flag("Begins the hold. Ignored once the quiet time has ended.")),
       releaseSequences: Type.Optional(
         flag("Ends the hold. Every sequence continues at its next number, even if it was not set."),
       ),

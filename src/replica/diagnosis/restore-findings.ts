@@ -1,6 +1,10 @@
 /** Reports that the cluster was restored, and the sequences that wait for an operator. */
-import { formatDuration, plural, restoreText } from "holdfast-protocol";
-import { countHeldSequences, type ReadonlyState } from "../../state/index.js";
+import { formatDuration, jumpText, plural, restoreText } from "holdfast-protocol";
+import {
+  countHeldSequences,
+  countJumpingSequences,
+  type ReadonlyState,
+} from "../../state/index.js";
 import { command, type Finding, type Moment } from "./finding.js";
 
 /** A restore explains missing data and repeated work, which users may notice only the next day. */
@@ -10,8 +14,9 @@ const NOTICED_MS = 86_400_000;
 const LONG_QUIET_MS = 600_000;
 
 /** Whether the last restore, if any, still matters to a reader of the diagnosis. */
-export const isRestoreRecent = ({ restore }: ReadonlyState, moment: Moment): boolean =>
+export const isRestoreRecent = ({ restore, pendingJump }: ReadonlyState, moment: Moment): boolean =>
   restore !== null &&
+  pendingJump === null &&
   (moment.isQuiet || restore.holdsSequences || moment.wallMs - restore.atMs < NOTICED_MS);
 
 export function restoreFindings(moment: Moment, state: ReadonlyState, name: string): Finding[] {
@@ -20,14 +25,15 @@ export function restoreFindings(moment: Moment, state: ReadonlyState, name: stri
   const sinceMs = Math.max(0, moment.nowMs - restore.clusterTimeMs);
   const about = { kind: "cluster", name, waitingCount: 0, sinceMs } as const;
   const leftMs = Math.max(1, quietTime.untilMs - moment.nowMs);
+  const jumping = moment.isQuiet ? countJumpingSequences(state) : 0;
   const restored: Finding = {
     ...about,
     code: "cluster-restored",
-    severity: leftMs > LONG_QUIET_MS ? "warning" : "notice",
+    severity: leftMs > LONG_QUIET_MS || jumping > 0 ? "warning" : "notice",
     cause:
       `${restoreText(restore)} ` +
       (moment.isQuiet
-        ? `It grants no locks, runs or items and issues no numbers for another ${formatDuration(leftMs)}, until the leases of the lost cluster have expired.`
+        ? `It grants no locks, runs or items and issues no numbers for another ${formatDuration(leftMs)}, until the leases of the lost cluster have expired.${jumping === 0 ? "" : ` ${jumpText(jumping)}`}`
         : "Work that was finished after that time may be repeated."),
     advice: moment.isQuiet
       ? "Wait for the quiet time to end. You can shorten it with holdfast recovery quiet-time DURATION, but a program with a longer TTL may then still be working under a lock that is granted again."

@@ -1,5 +1,7 @@
 /** Operations on the last restore of the cluster. */
+
 import type { ResultOf } from "holdfast-protocol";
+import { countJumpingSequences } from "../../state/index.js";
 import { anyUser } from "../access/operation-permissions.js";
 import { given } from "../calls/given.js";
 import type { ReplicaCore } from "../core.js";
@@ -13,14 +15,22 @@ export function restoreView(core: ReplicaCore): ResultOf<"recovery.get"> {
   const sinceMs = Math.max(0, core.clusterNowMs() - clusterTimeMs);
   const quietForMs = core.quietForMs();
   const quietMs = quietForMs === 0 ? undefined : quietTime.untilMs - clusterTimeMs;
-  const optional = given({ quietMs, isForced: isForced || undefined });
+  const optional = given({
+    quietMs,
+    isForced: isForced || undefined,
+    jumpingSequences: countJumpingSequences(core.machine.state) || undefined,
+  });
   return { restore: { atMs, dataAtMs, sinceMs, quietForMs, ...optional, holdsSequences } };
 }
 
 const update = writing<"recovery.update">(
-  ({ quietMs, releaseSequences }) => ({
+  ({ quietMs, holdSequences, releaseSequences }) => ({
     kind: "system.recover",
-    ...given({ quietMs, releasesSequences: releaseSequences || undefined }),
+    ...given({
+      quietMs,
+      holdsSequences: holdSequences || undefined,
+      releasesSequences: releaseSequences || undefined,
+    }),
   }),
   (result, { core }) => (result.kind === "configured" ? restoreView(core) : null),
 );

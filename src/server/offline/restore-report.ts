@@ -18,7 +18,7 @@ function sequencesText({ sequences, sequenceCount, quietMs }: Restored): string 
       : "they continue with numbers of 16 digits";
   return (
     `${inBackup}; ${sequenceCount === 0 ? "" : `${when} ${known}; `}newer sequences start again ` +
-    "at 1; to set each sequence first, restore into an empty directory with --hold-sequences"
+    "at 1; to set each sequence first, use --hold-sequences on every member"
   );
 }
 

@@ -54,11 +54,16 @@ export const SYSTEM = {
     }),
     { dedupReserve: true, imposesDeadline: false, permission: onlyNodes },
   ),
-  /** Sets the remaining quiet time, or ends the hold on sequences. */
+  /** Sets the remaining quiet time, or begins or ends the hold on sequences. */
   "system.recover": command(
     110,
     8,
-    struct({ flags, quietMs: flagged(1, count), releasesSequences: option(2) }),
+    struct({
+      flags,
+      quietMs: flagged(1, count),
+      releasesSequences: option(2),
+      holdsSequences: option(4),
+    }),
     {
       dedupReserve: true,
       imposesDeadline: false,

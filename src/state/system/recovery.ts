@@ -17,17 +17,20 @@ export const restoreRecord = struct({
   /** The last revision of the copy. */
   revision: count,
   isForced: yesOrNo,
+  keepsSequences: yesOrNo,
   /** While true, only sequences that were set since the restore issue numbers. */
   holdsSequences: yesOrNo,
 });
 export type Restore = Of<typeof restoreRecord>;
 
-/** A quiet time that has ended stays ended, because locks may have been granted since. */
+/** After the quiet time, locks and numbers may have been issued, so no precaution can begin. */
 export function applyRecover(
   state: ReplicatedState,
-  { quietMs, releasesSequences }: CommandOf<"system.recover">,
+  { quietMs, releasesSequences, holdsSequences }: CommandOf<"system.recover">,
 ): CommandResult {
   const { clusterTimeMs, quietTime, restore } = state;
+  if (holdsSequences === true && restore !== null && state.isQuiet)
+    state.restore = { ...restore, holdsSequences };
   if (quietMs !== undefined && state.isQuiet) {
     // The value 0 would mean that the waiters have already been granted.
     quietTime.untilMs = Math.max(1, Math.min(clusterTimeMs + quietMs, Number.MAX_SAFE_INTEGER));

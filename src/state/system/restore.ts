@@ -63,6 +63,7 @@ function markRestored(state: ReplicatedState, command: CommandOf<"system.restore
     clusterTimeMs,
     revision,
     isForced,
+    keepsSequences: command.keepsSequences,
     // A hold that is in the copy continues, because some sequences may still be unset.
     holdsSequences: command.holdsSequences === true || state.restore?.holdsSequences === true,
   };

@@ -26,6 +26,12 @@ export function isHeldSequence({ restore, workQueues }: ReadonlyState, name: str
 export const countHeldSequences = ({ restore, workQueues }: ReadonlyState): number =>
   restore?.holdsSequences === true ? workQueues.unsetSequences : 0;
 
+/** The number of sequences whose next number is the result of the jump. */
+export const countJumpingSequences = ({ restore, workQueues }: ReadonlyState): number =>
+  restore === null || restore.holdsSequences || restore.keepsSequences
+    ? 0
+    : workQueues.unsetSequences;
+
 /** The lowest number to which the sequence can be set. */
 export function lowestInSequence({ workQueues }: ReadonlyState, name: string): number {
   const sequence = workQueues.sequences.get(name);

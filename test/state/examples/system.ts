@@ -33,6 +33,7 @@ export function systemCommands(of: Subjects): Recipes<Kind> {
         kind: "system.recover",
         ...dice.maybe(2, () => ({ quietMs: dice.one(0, 1_000) })),
         ...dice.maybe(2, () => ({ releasesSequences: true })),
+        ...dice.maybe(3, () => ({ holdsSequences: true })),
       }),
     ],
   };

@@ -291,12 +291,14 @@ export class Requests {
 
   /**
    * Called when the endpoints turn out to belong to a different cluster. The outcome of the
-   * requests that were already sent will remain unknown, and streams cannot be resumed.
+   * requests that were already sent will remain unknown, and streams cannot be resumed. A waiting
+   * request is resent, because it can have no effect that outlasts its lease.
    */
   markOutcomesUnknown(): void {
     const why = "the endpoints now belong to another cluster";
     for (const call of this.#dispatcher.calls.all())
-      if (call.mayHaveTakenEffect) this.fail(call, outcomeUnknown(call, why));
+      if (call.mayHaveTakenEffect && (call.policy.isQueued !== true || call.lease === ""))
+        this.fail(call, outcomeUnknown(call, why));
     this.#dispatcher.sinks.otherCluster(historyGone(why));
   }
 

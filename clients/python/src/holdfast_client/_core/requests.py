@@ -189,10 +189,13 @@ class Requests:
                 self.give_up(call, error)
 
     def doubt_all(self) -> None:
-        """Fails the writes in flight, because the endpoints now belong to a different cluster."""
+        """Fails the writes in flight, because the endpoints now belong to a different cluster.
+
+        A waiting request is resent, because it can have no effect that outlasts its lease.
+        """
         why = "the endpoints now belong to a different cluster"
         for call in self._calls.all():
-            if call.may_have_effect:
+            if call.may_have_effect and not (call.policy.is_queued and call.lease):
                 self.fail(call, outcome_unknown(call, why))
 
     def close(self, error: HoldfastError) -> None:
