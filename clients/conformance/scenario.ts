@@ -291,7 +291,7 @@ export class Player {
     const adding = { ...(step.adding as Fields), ...deadlineFields(step, request, this.#cluster) };
     const { id, connection } = request;
     if (items !== undefined)
-      this.#cluster.answer(request, { items: (items as Fields[]).map(itemOf) });
+      this.#cluster.answer(request, { items: (items as Fields[]).map(itemOf), ...adding });
     else if (error === undefined && ok === undefined) this.#cluster.answer(request, adding, token);
     else if (error === undefined) connection.send({ id, ok });
     else connection.send({ id, error: wireError(String(error), details as Fields) });
@@ -355,12 +355,13 @@ export class Player {
   }
 
   /** Asserts that no request for an operation, or no report about a call, arrives for a while. */
-  async #expectNothing({ untold, forMs, ...fields }: Fields): Promise<void> {
+  async #expectNothing({ untold, forMs, beyond = 0, ...fields }: Fields): Promise<void> {
     const endMs = performance.now() + Number(forMs ?? 300);
     const name = String(untold);
     while (performance.now() < endMs) {
       const request = this.#cluster.pending.find(one => !one.isTaken && one.op === name);
-      if (request !== undefined || this.#told(name).some(one => matches(one, fields)))
+      const reports = this.#told(name).filter(one => matches(one, fields));
+      if (request !== undefined || reports.length > Number(beyond))
         throw new Error(`unexpected ${name}`);
       await pause(LOOK_EVERY_MS);
     }

@@ -316,3 +316,19 @@
     - { event: share, stream: resumed, revision: 1, joined: true, partitions: [3, 5] }
     - { request: second, op: lock.acquire, params: { name: s/5 } }
     - { untold: worker, event: interrupted }
+
+- name: a partition whose grant follows its move in the same frame is released
+  why: the new owner is waiting, and no later event would tell this worker to stop
+  client: { ttlMs: 300000 }
+  hold: [partition.observe, lock.acquire, lock.release]
+  steps:
+    - { call: worker, do: own, set: s, count: 8 }
+    - { request: shares, op: partition.observe }
+    - { answer: shares }
+    - { event: share, stream: shares, revision: 1, joined: true, partitions: [3] }
+    - { request: first, op: lock.acquire }
+    - together:
+        - { event: share, stream: shares, revision: 2, joined: true, partitions: [] }
+        - { answer: first }
+    - { request: release, op: lock.release }
+    - { untold: worker, event: run }

@@ -99,3 +99,14 @@
     - { dials: 1, since: first, withinMs: 3200 }
     - { answer: first }
     - { result: write }
+
+- name: a large write does not keep a client at a silent node for long
+  why: the write would time out although the other nodes are healthy
+  nodes: 2
+  client: { timeoutMs: 9000 }
+  steps:
+    - { call: first, do: put, key: a, value: "1" }
+    - { result: first }
+    - { silence: true }
+    - { call: large, do: put, key: b, length: 1300000 }
+    - { result: large }

@@ -140,15 +140,15 @@
     - { call: returns, do: finish, of: worker }
     - { request: done, op: slot.finish, params: { outcome: done } }
 
-- name: a queue worker fails if all of its handlers stay stuck
+- name: a queue worker fails if all of its handlers stay stuck past maxRunMs
   why: only a restart frees the handlers, and the worker would look like a worker of an empty queue
   hold: [queue.claim]
   steps:
     - { call: worker, do: consume, queue: q, ttlMs: 4000 }
     - { request: first, op: queue.claim }
-    - { answer: first, items: [{ token: 7 }] }
+    - { answer: first, items: [{ token: 7 }], deadline: { reason: overdue, inMs: 3000, afterRequestMs: 3000 } }
     - { told: worker, event: run }
-    - { event: itemLost, grant: 7, reason: overdue }
+    - { event: itemLost, grant: 7, reason: broken }
     - { result: worker, error: STUCK }
     - { untold: queue.claim }
 
