@@ -2,6 +2,7 @@
  * A client of the test cluster. It is the real client, running with a virtual clock and in-memory
  * connections. This file implements pausing the client and dropping its keep-alives.
  */
+import * as timers from "node:timers";
 import {
   type Client,
   type ConnectOptions,
@@ -38,6 +39,12 @@ export interface ClientEnvironment {
   readonly nodes: readonly string[];
 }
 
+/** A function that `close()` stops gets this much real time, because it may do real I/O. */
+const REAL_DELAY_MS = 1_000;
+
+// Fake timers in a test must not replace these functions.
+const { clearTimeout, setTimeout } = timers;
+
 export class TestClient {
   readonly client: Client;
   readonly process: Process;
@@ -45,6 +52,8 @@ export class TestClient {
   readonly #name: string;
   readonly #environment: ClientEnvironment;
   readonly #traffic: Traffic;
+  /** The delays of the client itself, for which the clock must run. */
+  readonly #delays = new Set<unknown>();
 
   constructor(name: string, environment: ClientEnvironment, options: ConnectOptions) {
     const { loop, pace, nodes } = environment;
@@ -60,9 +69,8 @@ export class TestClient {
    * immediately.
    */
   isResponseDue(nowMs: number): boolean {
-    return (
-      !this.process.isPaused && this.client.state !== "closed" && this.#traffic.isResponseDue(nowMs)
-    );
+    if (this.process.isPaused || this.client.state === "closed") return false;
+    return this.#delays.size > 0 || this.#traffic.isResponseDue(nowMs);
   }
 
   /** Whether the client has unanswered requests. */
@@ -85,6 +93,23 @@ export class TestClient {
       scopes: nodePlatform.scopes,
       below: bound => random.below(bound),
       dial: (url, events) => this.#dial(new URL(url).hostname, events),
+      virtualClock: {
+        get isRunning() {
+          return pace.isAdvancing;
+        },
+        runSoon: () => this.#runClockSoon(),
+      },
+    };
+  }
+
+  #runClockSoon(): () => void {
+    const timer = setTimeout(() => {
+      this.#delays.add(timer);
+      this.#environment.pace.kick();
+    }, REAL_DELAY_MS);
+    return () => {
+      clearTimeout(timer);
+      this.#delays.delete(timer);
     };
   }
 

@@ -61,6 +61,10 @@ export class Pace {
     this.#hasRun = true;
   }
 
+  get isAdvancing(): boolean {
+    return this.#jobs.length > 0;
+  }
+
   /** Starts the loop if it is idle, because there may be new work. */
   kick(): void {
     if (!this.#isDriving && this.#stopped === null) void this.#drive();

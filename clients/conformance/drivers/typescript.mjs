@@ -21,11 +21,13 @@ const scheduleOf = ({ client, job, cron, everyMs, tz, overlap, onAbandon, ...mor
 const dateOf = ms => (ms === undefined ? undefined : new Date(ms));
 
 /** Returns the function that `guard`, `lead`, `consume`, `work` and `own` pass to the client. */
-function functionOf({ as, client, unaware, quits, closes, writes }, describe = () => ({})) {
+function functionOf({ as, client, ...kind }, describe = () => ({})) {
+  const { unaware, quits, closes, watches, writes, wraps, lingers } = kind;
   runs.set(as, []);
   const hf = clients.get(client);
   if (closes) return () => hf.close().then(() => tell(as, { event: "closed" }));
-  if (writes) return () => hf.kv.put("a", "1");
+  const wrap = cause => Promise.reject(wraps ? new Error("the write failed", { cause }) : cause);
+  if (writes) return () => hf.kv.put("a", "1").catch(wrap);
   return held => {
     const { token } = held;
     const { signal } = unaware ? new AbortController() : held;
@@ -37,10 +39,11 @@ function functionOf({ as, client, unaware, quits, closes, writes }, describe = (
     tell(as, { event: "run", token, ...describe(held) });
     if (signal.aborted) interrupted();
     else signal.addEventListener("abort", interrupted);
+    if (watches) return watchUntilEnd(hf);
     return new Promise((resolve, reject) => {
       if (quits) controllers.get(as).signal.addEventListener("abort", resolve);
       runs.get(as).push(async ({ error, settles }) => {
-        signal.removeEventListener("abort", interrupted);
+        if (!lingers) signal.removeEventListener("abort", interrupted);
         if (settles) await ("ack" in held ? held.ack() : held.done()).catch(reject);
         if (error === undefined) resolve();
         else reject(Object.assign(new Error(error), { code: "WORK_FAILED" }));
@@ -48,6 +51,18 @@ function functionOf({ as, client, unaware, quits, closes, writes }, describe = (
     });
   };
 }
+
+async function watchUntilEnd(hf) {
+  for await (const _ of hf.kv.watch({ prefix: "w/" }));
+}
+
+const errorCallback =
+  ({ as, reports }) =>
+  async error => {
+    if (!reports) return;
+    if (error instanceof StuckError) tell(as, { event: "stuck" });
+    throw new Error("a faulty callback");
+  };
 
 function hookOf(client, { adds, fault }) {
   return async (operation, next) => {
@@ -154,16 +169,17 @@ const ACTIONS = {
     for await (const leader of clients.get(client).election(election).observe({ signal }))
       tell(as, { event: "leader", value: leader?.value ?? null });
   },
-  guard: ({ as, client, lock }, signal) =>
-    clients.get(client).lock(lock).run(functionOf({ as }), { signal }),
-  lead: ({ as, client, election, value, writes }, signal) =>
+  guard: ({ as, client, lock, lingers }, signal) =>
+    clients.get(client).lock(lock).run(functionOf({ as, lingers }), { signal }),
+  lead: ({ as, client, election, value, ...kind }, signal) =>
     clients
       .get(client)
       .election(election)
-      .runWhileLeading(value, functionOf({ as, client, writes }), { signal }),
-  consume({ as, client, queue, concurrency, drainMs, ttlMs, ...how }, signal) {
+      .runWhileLeading(value, functionOf({ as, client, ...kind }), { signal }),
+  consume({ as, client, queue, concurrency, drainMs, maxPauseMs, ttlMs, ...how }, signal) {
     const handle = functionOf({ as, client, ...how }, ({ attempt, value }) => ({ attempt, value }));
-    const options = { signal, concurrency, drainMs, ttlMs, onError() {} };
+    const onError = errorCallback({ as, ...how });
+    const options = { signal, concurrency, drainMs, maxPauseMs, ttlMs, onError };
     return clients.get(client).queue(queue).work(handle, options);
   },
   work({ as, drainMs, ...job }, signal) {
@@ -171,12 +187,13 @@ const ACTIONS = {
       attempt: run.attempt,
       slot: +run.scheduledAt,
     }));
-    return scheduleOf(job).work(perform, { signal, drain: drainMs, onError() {} });
+    const onError = errorCallback({ as, ...job });
+    return scheduleOf(job).work(perform, { signal, drain: drainMs, onError });
   },
-  own({ as, client, set, count, settleMs, graceMs, ttlMs }, signal) {
+  own({ as, client, set, count, settleMs, graceMs, ttlMs, ...how }, signal) {
     let calls = 0;
-    const handle = functionOf({ as }, ({ index }) => ({ index, call: ++calls }));
-    const options = { signal, graceMs, ttlMs, onError() {} };
+    const handle = functionOf({ as, ...how }, ({ index }) => ({ index, call: ++calls }));
+    const options = { signal, graceMs, ttlMs, onError: errorCallback({ as, ...how }) };
     return clients.get(client).partitions(set, { count, settleMs }).work(handle, options);
   },
   once: ({ atMs, ...job }) => scheduleOf(job).claim(atMs),

@@ -3,9 +3,9 @@
  */
 
 import { invalid, type Options, unknownOption } from "./arguments.js";
-import { notify } from "./base/callbacks.js";
+import { callOr, notify } from "./base/callbacks.js";
 import { emptyScope } from "./base/scope.js";
-import type { LockLostError } from "./errors.js";
+import { type LockLostError, StuckError } from "./errors.js";
 import type { Platform } from "./platform.js";
 import type { Logger } from "./types.js";
 
@@ -37,6 +37,21 @@ export class ClientLog {
   /** Reports a loss or an outage, unless the `quiet` option is set. */
   incident(message: string, detail?: string): void {
     if (!this.#isQuiet) this.#platform.warn?.(message, detail);
+  }
+
+  /**
+   * Passes a worker's error to the user's `callback`. `fallback` logs the error if the callback is
+   * missing or fails. A stuck function is always logged, because callbacks often only count errors.
+   */
+  workerError(error: unknown, callback: (() => unknown) | undefined, fallback: () => void): void {
+    if (!(error instanceof StuckError)) {
+      if (callback === undefined) fallback();
+      else callOr(callback, fallback);
+    } else if (callback === undefined) this.#platform.warn?.(error.message);
+    else {
+      this.incident(error.message);
+      callOr(callback, () => {});
+    }
   }
 
   /** Reports a loss in a microtask, so that a slow logger cannot delay other holders' signals. */

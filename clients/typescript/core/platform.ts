@@ -34,6 +34,8 @@ export interface WireEvents {
    * platform. Platforms that cannot resolve names never call it.
    */
   choose?(addresses: readonly string[]): string | null;
+  /** A lookup of the host name has begun. It ends with `choose` or `onClose`. */
+  onLookup?(): void;
   /** The TCP connection is established. Platforms that cannot observe this never call it. */
   onReached?(): void;
   /** The connection is open and uses the subprotocol `holdfast.v1.msgpack`. */
@@ -113,6 +115,16 @@ export interface Platform {
   readonly notice?: (message: string) => void;
   /** Returns a human-readable name for this process, used as the default `owner`. */
   owner?(): string;
+  /** Present if time passes only when a test advances it. */
+  readonly virtualClock?: VirtualClock;
+}
+
+/** Keeps the client's own delays from hanging a test that does not know about them. */
+export interface VirtualClock {
+  /** Whether the test is advancing the clock. */
+  readonly isRunning: boolean;
+  /** Lets time pass after a real delay, until the returned function is called. */
+  runSoon(): Cancel;
 }
 
 /** 64 random bits, as 16 hex digits. */

@@ -1,4 +1,5 @@
 /** `partitions work NAME --count N -- CMD`: runs CMD for each partition that this process owns. */
+
 import { type Command, InvalidArgumentError } from "commander";
 import type { HoldfastError, Partition } from "holdfast-client";
 import { LIMITS } from "holdfast-protocol";
@@ -10,6 +11,7 @@ import {
   withContext,
 } from "../context.js";
 import { CannotStart, unwatched } from "../held/child.js";
+import { needsReport, ReportedFailure } from "../held/command-failure.js";
 import {
   type Announce,
   announceError,
@@ -79,7 +81,10 @@ async function workOn(
         announce,
       });
       if (ended?.wasUnwatched) throw unwatched();
-      if (ended !== null) announceEnd(announce, partition, ended.code);
+      if (ended === null) return;
+      announceEnd(announce, partition, ended.code);
+      if (ended.code !== 0 && !partition.signal.aborted)
+        throw new ReportedFailure(`CMD exited with ${ended.code}`);
     } catch (error) {
       if (!(error instanceof CannotStart)) throw error;
       // Other workers must get the partitions that this host cannot run.
@@ -101,7 +106,9 @@ async function workOn(
       ttlMs: ttl,
       // The watchdog enforces --grace, so that the release follows the exit of the last process.
       graceMs: Number.POSITIVE_INFINITY,
-      onError: error => announce("warning", messageOf(error)),
+      onError: (error, partition) => {
+        if (needsReport(error, partition)) announce("warning", messageOf(error));
+      },
     });
   } finally {
     stopReports();

@@ -1,4 +1,5 @@
 /** `queue work NAME -- CMD`: runs CMD for each item. */
+
 import { type Command, Option } from "commander";
 import type { Client, HoldfastError, Item, QueueCodec } from "holdfast-client";
 import {
@@ -10,6 +11,7 @@ import {
   withContext,
 } from "../context.js";
 import { CannotStart, unwatched } from "../held/child.js";
+import { needsReport, ReportedFailure } from "../held/command-failure.js";
 import {
   type Announce,
   announceError,
@@ -36,6 +38,7 @@ interface WorkOptions extends CommonOptions {
   readonly concurrency?: number;
   readonly ttl?: number;
   readonly drain?: number;
+  readonly maxPause?: number;
   readonly untilEmpty?: boolean;
 }
 
@@ -92,7 +95,7 @@ async function workOn(
   command: readonly string[],
 ): Promise<number> {
   const announce = announcerFor(name, options);
-  const { concurrency = 1, ttl = TTL_MS, drain, untilEmpty = false } = options;
+  const { concurrency = 1, ttl = TTL_MS, drain, maxPause, untilEmpty = false } = options;
   const ending = new AbortController();
   const end = (): void => ending.abort();
   const signals = endingSignals();
@@ -116,10 +119,9 @@ async function workOn(
         attempt,
         code,
       });
-      await item.nack({
-        outcome: code === BAD_DATA && !wasStopped ? "dead" : "retry",
-        error: wasStopped || lastError === "" ? error : `${error}: ${lastError}`,
-      });
+      const text = wasStopped || lastError === "" ? error : `${error}: ${lastError}`;
+      if (code !== BAD_DATA || wasStopped) throw new ReportedFailure(text);
+      await item.nack({ outcome: "dead", error: text });
     } catch (error) {
       if (!(error instanceof CannotStart)) throw error;
       if (exitCode === EXIT.done) announce("failed", error.message);
@@ -139,10 +141,13 @@ async function workOn(
       ttlMs: ttl,
       untilEmpty,
       ...(drain === undefined ? {} : { drainMs: drain }),
-      onError: (error, { id }) =>
-        announce("item-failed", `item ${id}: ${error instanceof Error ? error.message : error}`, {
-          id,
-        }),
+      ...(maxPause === undefined ? {} : { maxPauseMs: maxPause }),
+      onError: (error, item) => {
+        if (!needsReport(error, item)) return;
+        const { id } = item;
+        const text = error instanceof Error ? error.message : error;
+        announce("item-failed", `item ${id}: ${text}`, { id });
+      },
     });
   } finally {
     stopReports();
@@ -167,6 +172,11 @@ export function work(command: readonly string[]): Command {
         "--ttl <duration>",
         "time after which items are redelivered if this process crashes (default 30s)",
       ).argParser(ttlMs),
+    )
+    .option(
+      "--max-pause <duration>",
+      "longest pause between items while CMD keeps failing at once, or 0 (default 10s)",
+      durationWithin("0", "24h"),
     )
     .addOption(
       new Option(

@@ -2,6 +2,7 @@
  * The part that `job work` and `cron` share: it runs commands for the client's job workers, reports
  * each attempt, and shuts down in order.
  */
+
 import { setImmediate as nextIteration } from "node:timers/promises";
 import { type Command, Option } from "commander";
 import {
@@ -15,6 +16,7 @@ import { formatDuration } from "holdfast-protocol";
 import { isoTime } from "../../cron/index.js";
 import { type CommonOptions, withContext } from "../context.js";
 import { CannotStart, unwatched } from "../held/child.js";
+import { needsReport } from "../held/command-failure.js";
 import { type Announce, announceError, announcer, watchCluster } from "../held/messages.js";
 import { defaultOwner } from "../held/owner.js";
 import { prepareToRun } from "../held/runner.js";
@@ -155,6 +157,7 @@ export class JobHost {
         job.onReady();
       },
       onError: (error, run) => {
+        if (!needsReport(error, run)) return;
         const text = error instanceof Error ? error.message : String(error);
         const cause = error instanceof CommandFailed ? error.summary : text;
         if (error instanceof RunStoppedError) this.#report(run, "run-stopped", wasStopped(error));

@@ -42,8 +42,8 @@ export interface AttemptOwner {
   /** Called when the node's host has accepted the TCP connection, if the platform reports that. */
   onReached?(attempt: ConnectionAttempt): void;
   /**
-   * Called when an attempt that the host has accepted is overdue. The attempt then continues. If
-   * the owner lacks this method, the attempt fails instead.
+   * Called when an attempt is overdue that the host has accepted, or that still waits for a lookup
+   * or a token. The attempt then continues. If the owner lacks this method, it fails instead.
    */
   onOverdue?(attempt: ConnectionAttempt, reason: string): void;
   /** Called when the connection opens. The node's welcome message may arrive much later. */
@@ -62,8 +62,6 @@ export interface WireListener {
   onClose(reason: string): void;
 }
 
-const silentFor = (ms: number): string => `no response within ${ms} ms`;
-
 /** Whether `message` is a welcome, or an error that applies to the whole connection. */
 const isGreeting = (message: unknown): boolean =>
   isFields(message) && (message.welcome !== undefined || message.id === 0);
@@ -74,6 +72,8 @@ export class ConnectionAttempt {
   renewal: Renewal | null = null;
   stage: Stage = "dialled";
   isOverdue = false;
+  /** True while the attempt waits for a lookup or a token, which is no fault of the node. */
+  isPreparing = false;
   /** The address that the owner has chosen, if any. */
   address: string | null = null;
   welcome: Welcome | null = null;
@@ -109,13 +109,12 @@ export class ConnectionAttempt {
   }
 
   start(): void {
-    const { withinMs } = this.target;
-    this.#cancel = this.#platform.after(withinMs, () => this.#overdue(withinMs));
     const { token } = this.#hello;
     if (typeof token !== "function") {
       this.#dial(token);
       return;
     }
+    this.#beginStep("the token function did not return");
     // The token function is user code. If it throws, the attempt fails.
     Promise.resolve()
       .then(token)
@@ -162,22 +161,37 @@ export class ConnectionAttempt {
     this.#owner.onFailed(this, reason, refusal);
   }
 
-  #overdue(withinMs: number): void {
-    if (this.stage === "dialled" || this.#owner.onOverdue === undefined) {
-      this.fail(silentFor(withinMs));
+  /** Starts the time limit of a step. `delay` describes a local step that takes too long. */
+  #beginStep(delay?: string): void {
+    if (this.#isOver) return;
+    this.isPreparing = delay !== undefined;
+    this.isOverdue = false;
+    this.#cancel?.();
+    this.#cancel = this.#platform.after(this.target.withinMs, () => this.#overdue(delay));
+  }
+
+  #overdue(delay = "no response"): void {
+    const { withinMs } = this.target;
+    const reason = (ms: number): string => `${delay} within ${ms} ms`;
+    const isUnreached = this.stage === "dialled" && !this.isPreparing;
+    if (isUnreached || this.#owner.onOverdue === undefined) {
+      this.fail(reason(withinMs));
       return;
     }
     this.isOverdue = true;
     const keptMs = LONGEST_WAIT_MS - withinMs;
-    this.#cancel = this.#platform.after(keptMs, () => this.fail(silentFor(LONGEST_WAIT_MS)));
-    this.#owner.onOverdue(this, silentFor(withinMs));
+    this.#cancel = this.#platform.after(keptMs, () => this.fail(reason(LONGEST_WAIT_MS)));
+    this.#owner.onOverdue(this, reason(withinMs));
   }
 
   #dial(token: string | undefined): void {
     if (this.#isOver) return;
     this.#token = token;
+    this.#beginStep();
     this.#wire = this.#platform.dial(this.target.url, {
+      onLookup: () => this.#beginStep("the name was not resolved"),
       choose: addresses => {
+        this.#beginStep();
         if (!this.#isOver) this.address = this.#owner.choose?.(this, addresses) ?? null;
         return this.address;
       },

@@ -99,7 +99,7 @@ export class Placement {
   }
 
   get #mayMove(): boolean {
-    return this.#link.mayMove && !this.#requests.hasStreams;
+    return this.#link.mayMove && !this.#requests.hasStreamsWithHistory;
   }
 
   #seekLeader(nowMs: number): void {

@@ -17,6 +17,8 @@ const MIN_PACE_MS = 100;
 const EAGER_PROBES = 4;
 /** The assumed speed of a slow connection, which is 1 Mbit/s. */
 const BYTES_PER_MS = 128;
+/** A slower connection gets more time after each attempt; see `replaced`. */
+const LONGEST_SENDING_MS = 3000;
 const DELAY_HALF_LIFE_MS = 10_000;
 /** A connection is closed if it stays silent for this many paces after a probe was overdue. */
 const DEAD_AFTER_PACES = 20;
@@ -146,7 +148,8 @@ export class Policy {
   /** `bytesAhead` is the size of the requests that may still be on their way to the node. */
   probed(nowMs: number, bytesAhead: number): void {
     const delayMs = Math.max(this.#roundTripMs, this.#delayMs(nowMs));
-    this.#allowedMs = this.paceMs + 2 * delayMs + bytesAhead / BYTES_PER_MS;
+    this.#allowedMs =
+      this.paceMs + 2 * delayMs + Math.min(bytesAhead / BYTES_PER_MS, LONGEST_SENDING_MS);
     this.#probedAtMs = nowMs;
     this.#probes += 1;
     this.#isExcused = false;

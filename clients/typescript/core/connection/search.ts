@@ -47,6 +47,8 @@ export class Search {
   readonly #reached = new Set<string | null>();
   readonly #attemptOwner: AttemptOwner = {
     choose: ({ target: { at } }, resolved) => {
+      // The name may have further addresses, which must not wait until this attempt is overdue.
+      if (this.#isDialling && this.#timer === null) this.#dialAfter(this.#gapMs);
       const busy = this.#attemptsAt(at).map(({ address }) => address);
       return this.#addresses.choose(at, resolved, this.#mayBeBalancer ? [] : busy);
     },
@@ -165,7 +167,8 @@ export class Search {
    * a load balancer, where only a new connection can reach another node.
    */
   get #repeatable(): number | undefined {
-    const isEarly = this.#mayBeBalancer && this.#accepted < BALANCER_ATTEMPTS;
+    const isPreparing = this.#attempts.some(attempt => attempt.isPreparing);
+    const isEarly = this.#mayBeBalancer && this.#accepted < BALANCER_ATTEMPTS && !isPreparing;
     if (!isEarly && !this.#areAllOverdue) return undefined;
     return [...this.#round].sort(([, a], [, b]) => a - b)[0]?.[0];
   }

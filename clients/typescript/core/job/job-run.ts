@@ -1,4 +1,5 @@
 /** One attempt at a run: its abort signal, its time limit, and the recording of its outcome. */
+
 import { LIMITS } from "holdfast-protocol";
 import { afterAny } from "../base/pause.js";
 import { asIs, type ClientContext } from "../context.js";
@@ -7,6 +8,7 @@ import { HeldClaim, isLossOf } from "../lock/held.js";
 import { textWithin } from "../protocol/text.js";
 import type { Fields } from "../request/call.js";
 import type { Lease } from "../session/lease.js";
+import { functionEnded, type RunningFunction } from "../session/running-functions.js";
 import { endingOf, type Failure, INTERRUPTION, type Stop } from "../session/work-ending.js";
 import type { JobRun } from "./job-types.js";
 import { outputOf } from "./stack-trace.js";
@@ -25,6 +27,7 @@ export class HeldRun extends HeldClaim implements JobRun {
   readonly #maxRunMs: number;
   readonly #abort = new AbortController();
   #stopped: Stop | null = null;
+  #running: RunningFunction | null = null;
   #hasOutcome = false;
   #isWatched = false;
   #cancelLimit: () => void = () => {};
@@ -99,6 +102,7 @@ export class HeldRun extends HeldClaim implements JobRun {
     this.#stopped ??= stop;
     this.#cancelLimit();
     this.scope(() => this.#abort.abort(reason));
+    this.#running?.told();
   }
 
   /** Calls `fn` and records the outcome. Passes failures to `report`, and never rejects. */
@@ -135,18 +139,21 @@ export class HeldRun extends HeldClaim implements JobRun {
       this.#stop({ failure: { error } }, error);
     });
     const running = this.begin(message => report(new StuckError(message)));
+    this.#running = running;
     this.#isWatched = false;
     const { kind, failure, thrown } = await endingOf(
       () => fn(this),
       () => ({
         isSettled: this.#hasOutcome || (this.isOver && !this.isLost),
         stop: this.#stopped,
-        isWatched: this.#isWatched || this.hasYieldListener || this.context.closing !== null,
+        isWatched: this.#isWatched || this.hasYieldListener || running.hasToldItsLock,
         isPastDrain: isPastDrain(),
       }),
     );
     this.#cancelLimit();
     running.end();
+    if (thrown !== null)
+      this.scope(() => this.#abort.abort(functionEnded(this.description, thrown)));
     if (kind !== "interrupted" && failure !== null) report(failure.error);
     else if (kind === "interrupted" && this.isLost) report(this.loss);
     if (kind === "settled") return;

@@ -7,7 +7,7 @@ import { checkOptions, invalid, isSignal } from "../arguments.js";
 import { notify, onAbort } from "../base/callbacks.js";
 import { detailOf } from "../base/thrown.js";
 import type { ClientContext } from "../context.js";
-import { HoldfastError } from "../errors.js";
+import { HoldfastError, StuckError } from "../errors.js";
 import { AcquireFlow } from "../lock/acquire.js";
 import type { SharedSession } from "../session/shared-session.js";
 import { RETRY_PAUSE_MS, WorkerLife } from "../session/worker-life.js";
@@ -106,6 +106,7 @@ export class JobWorker {
     const isFirst = this.#cancel === null;
     const cancel = this.#cancelFor(shared);
     const flow = new AcquireFlow(this.#context, shared.session, "job.claim", HeldRun);
+    flow.isWorkersHold = true;
     flow.onLease = lease => this.#declaration.report(lease, this.#options.fingerprint);
     try {
       const run = await flow.acquire({ job: this.#declaration.job }, { signal: cancel.signal });
@@ -149,7 +150,7 @@ export class JobWorker {
       this.#fn,
       this.#declaration.isPrivate,
       error => this.#report(error, run),
-      () => this.#life.isPastDrain(this.#drainMs),
+      () => this.#life.isPastDrain(this.#drainMs, this.#options.signal),
     );
     this.#running.delete(run);
     void shared.leave();
@@ -157,13 +158,13 @@ export class JobWorker {
   }
 
   #report(error: unknown, run: HeldRun): void {
-    if (this.#context.closing !== null) return;
+    if (this.#context.closing !== null && !(error instanceof StuckError)) return;
     const { onError } = this.#options;
-    if (onError !== undefined) {
-      notify(() => onError(error, run), undefined);
-      return;
-    }
-    const { job, scheduledAt, attempt } = run;
+    const callback = onError && (() => onError(error, run));
+    this.#context.log.workerError(error, callback, () => this.#warn(error, run));
+  }
+
+  #warn(error: unknown, { job, scheduledAt, attempt }: HeldRun): void {
     this.#context.platform.warn?.(
       `attempt ${attempt} at the run of job ${job} for ${scheduledAt.toISOString()} did not succeed; ` +
         "pass onError to work() to handle failures",

@@ -81,6 +81,7 @@ export class ScheduleImpl extends JobControl implements Schedule {
       result = await fn(claim);
     } catch (error) {
       running.end();
+      claim.functionFailed(error);
       await giveUp(claim, error, options?.signal);
       throw claim.errorOfWork(error);
     }

@@ -106,6 +106,10 @@ export class Stream<Item> implements AsyncIterableIterator<Item>, StreamSink {
     this.#begin();
   }
 
+  get survivesMove(): boolean {
+    return this.#plan.hasNoHistory === true;
+  }
+
   [Symbol.asyncIterator](): this {
     return this;
   }

@@ -47,6 +47,7 @@ export class AcquireFlow<H extends HeldGrant> {
   onLease: ((lease: string) => void) | null = null;
   /** Only a lock that the caller has requested is shown to the hook and on the terminal. */
   isCallersLock: boolean;
+  isWorkersHold = false;
 
   constructor(
     context: ClientContext,
@@ -163,6 +164,7 @@ export class AcquireFlow<H extends HeldGrant> {
     const { isProven } = lease;
     const held = new this.#make(this.#context, lease, ok, actorOf(call.params));
     held.scope = scope;
+    if (!this.isWorkersHold) held.lockNumber = ++this.#context.functions.locks;
     if (call.firstSending !== null) lease.deadlines.granted(held, ok.deadline, call.firstSending);
     lease.deadlines.arrived(held);
     // A grant whose deadline has already come is not worth having either.

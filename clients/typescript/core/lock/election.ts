@@ -2,7 +2,7 @@
 
 import { checkFunction, checkText } from "../arguments.js";
 import { pause } from "../base/pause.js";
-import { detailOf } from "../base/thrown.js";
+import { detailOf, isCausedBy } from "../base/thrown.js";
 import type { ClientContext } from "../context.js";
 import {
   LockLostError,
@@ -61,7 +61,8 @@ export class ElectionImpl implements Election {
       } catch (error) {
         if (isLossOf(error, leadership)) continue;
         // In an outage, a call of the function can time out before the leadership is lost.
-        if (this.#session.isClosed || !(leadership.isLost || isOutage(error))) throw error;
+        const endsOnlyTerm = leadership.isLost || isCausedBy(error, isOutage);
+        if (this.#session.isClosed || !endsOnlyTerm) throw error;
         await this.#beforeRetry("the leader's function", error, options);
       }
     }

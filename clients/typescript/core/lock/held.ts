@@ -2,9 +2,11 @@
  * The holder's view of a grant. This module tracks whether the lock is still guaranteed to be held,
  * and releases the lock.
  */
+
 import { LIMITS, type OperationName } from "holdfast-protocol";
 import { checkText } from "../arguments.js";
 import { bound, emptyScope } from "../base/scope.js";
+import { isCausedBy } from "../base/thrown.js";
 import { asIs, type ClientContext } from "../context.js";
 import {
   HoldfastError,
@@ -21,7 +23,7 @@ import { Call, type Fields, RELEASE } from "../request/call.js";
 import { lateOutcome } from "../request/late-outcome.js";
 import { CLOCK_RATE } from "../session/clock.js";
 import type { Lease, LeasedGrant } from "../session/lease.js";
-import { RunningFunction, type WorkedHold } from "../session/running-functions.js";
+import { functionEnded, RunningFunction, type WorkedHold } from "../session/running-functions.js";
 import type { CallOptions } from "../types.js";
 import type { Held, Leadership } from "./lock-types.js";
 
@@ -42,6 +44,8 @@ export class HeldGrant implements Held, LeasedGrant, WorkedHold {
   after: LeasedGrant | null = null;
   /** The ambient context of the acquisition, in which the signals fire. */
   scope: Scope;
+  /** Counts the caller's locks from 1. It is 0 for the hold of a worker. */
+  lockNumber = 0;
   readonly #lease: Lease;
   /**
    * The keys of a grant that covers several lock names. Empty if the grant covers a single name.
@@ -57,6 +61,8 @@ export class HeldGrant implements Held, LeasedGrant, WorkedHold {
   #progress: string | null = null;
   #isSendingProgress = false;
   #lost: LockLostError | null = null;
+  /** Set once the function that ran under this grant has failed. */
+  #failed: LockLostError | null = null;
   #release: Promise<Released> | null = null;
   #function: RunningFunction | null = null;
   #releaseCall: Call | null = null;
@@ -94,6 +100,10 @@ export class HeldGrant implements Held, LeasedGrant, WorkedHold {
     return this.#lost !== null;
   }
 
+  get mayBeTaken(): boolean {
+    return this.isOver;
+  }
+
   get isSettled(): boolean {
     return this.#release !== null;
   }
@@ -117,6 +127,13 @@ export class HeldGrant implements Held, LeasedGrant, WorkedHold {
 
   interrupt(reason: LockLostError): void {
     this.lose(reason);
+  }
+
+  /** Tells the tasks of a function that has thrown `error` to stop. The lock is still held. */
+  functionFailed(error: unknown): void {
+    const reason = functionEnded(this.description, { error });
+    this.#failed = reason;
+    this.scope(() => this.#controller?.abort(reason));
   }
 
   get allKeys(): readonly string[] {
@@ -179,7 +196,8 @@ export class HeldGrant implements Held, LeasedGrant, WorkedHold {
     this.#check();
     if (this.#controller === null) {
       this.#controller = new AbortController();
-      if (this.#lost !== null) this.#controller.abort(this.#lost);
+      const reason = this.#lost ?? this.#failed;
+      if (reason !== null) this.#controller.abort(reason);
     }
     return this.#controller.signal;
   }
@@ -284,7 +302,7 @@ export class HeldGrant implements Held, LeasedGrant, WorkedHold {
       if (isLogged) this.context.log.loss(this.description, error);
       this.#controller?.abort(error);
     });
-    this.#function?.lost();
+    this.#function?.told();
   }
 
   protected get logsLossOfLease(): boolean {
@@ -468,22 +486,7 @@ export class HeldClaim extends HeldGrant implements Claim {
 export function isLossOf(error: unknown, held: HeldGrant): boolean {
   const { loss } = held;
   if (loss !== null && error instanceof Error && error.name === "AbortError") return true;
-  let one = error;
-  for (let depth = 0; depth < MAX_CAUSES && one !== undefined; depth += 1) {
-    if (held.isLoss(one) || isRefusalOf(one, held)) return true;
-    one = causeOf(one);
-  }
-  return false;
-}
-
-const MAX_CAUSES = 8;
-
-function causeOf(error: unknown): unknown {
-  try {
-    return error instanceof Error ? error.cause : undefined;
-  } catch {
-    return undefined; // A getter that throws must not keep a worker from recording the failure.
-  }
+  return isCausedBy(error, one => held.isLoss(one) || isRefusalOf(one, held));
 }
 
 /**

@@ -141,6 +141,7 @@ export async function runHolding<H extends HeldGrant, T>(
     result = await fn(held);
   } catch (error) {
     running.end();
+    held.functionFailed(error);
     await end(held);
     throw held.errorOfWork(error);
   }

@@ -3,7 +3,10 @@ import { afterAny, pause } from "../base/pause.js";
 import { HandOverAsked, LockLostError, StuckError } from "../errors.js";
 import { HeldGrant, isLossOf } from "../lock/held.js";
 import type { Cancel } from "../platform.js";
-import type { RunningFunction } from "../session/running-functions.js";
+import { functionEnded, type RunningFunction } from "../session/running-functions.js";
+import type { Failure } from "../session/work-ending.js";
+import { FailureSeries } from "./failure-series.js";
+import { PartitionCall } from "./partition-call.js";
 import type { Partition } from "./partition-types.js";
 
 const FIRST_PAUSE_MS = 1000;
@@ -14,6 +17,7 @@ export class HeldPartition extends HeldGrant implements Partition {
   readonly index: number = Number(this.name.slice(this.name.lastIndexOf("/") + 1));
   count = 0;
   readonly #stop = new AbortController();
+  readonly #failures = new FailureSeries(this.context.platform, text => super.annotate(text));
   #running: RunningFunction | null = null;
   #cancelGrace: Cancel | null = null;
 
@@ -27,9 +31,15 @@ export class HeldPartition extends HeldGrant implements Partition {
     return super.signal;
   }
 
+  override annotate(progress: string): void {
+    super.annotate(progress);
+    this.#failures.replaced();
+  }
+
   override lose(error: LockLostError): void {
     if (this.isOver) return;
     this.#cancelGrace?.();
+    this.#failures.stop();
     super.lose(error);
     this.scope(() => this.#stop.abort(error));
   }
@@ -49,6 +59,7 @@ export class HeldPartition extends HeldGrant implements Partition {
 
   /** `close()` is a hand-over too, but it enforces its own time limit. */
   override interrupt(): void {
+    this.#failures.stop();
     const order = new HandOverAsked(this.name, "leaving", this.#running?.stopMs ?? 0);
     this.scope(() => this.#stop.abort(order));
   }
@@ -58,26 +69,35 @@ export class HeldPartition extends HeldGrant implements Partition {
     const message = `${this.description} is no longer held: ${cause}; stop the work`;
     this.lose(new LockLostError("expired", { message, details: { key: this.key, cause } }));
     // `lose` has no effect if the function has released the lock itself.
-    this.#running?.lost();
+    this.#running?.told();
     this.abandon();
   }
 
   /** Calls `fn` repeatedly until it is told to stop or has released the lock. Never rejects. */
   async keepRunning(
     fn: (partition: Partition) => unknown,
-    onError: (error: unknown) => void,
-    onStuck: (error: StuckError) => void,
+    onError: (error: unknown, partition: Partition) => void,
+    onStuck: (error: StuckError, partition: Partition) => void,
   ): Promise<void> {
     const { platform } = this.context;
     let pauseMs = FIRST_PAUSE_MS;
     while (!this.signal.aborted && !this.isOver && !this.isClosing) {
       const sinceMs = platform.monotonicMs();
-      this.#running = this.begin(message => onStuck(new StuckError(message)));
+      const call = new PartitionCall(this);
+      this.#running = this.begin(message => onStuck(new StuckError(message), call));
+      this.#failures.callBegan();
+      let thrown: Failure | null = null;
       try {
-        await fn(this);
+        await fn(call);
       } catch (error) {
-        if (!this.#repeatsOrderToStop(error)) onError(error);
+        thrown = { error };
       }
+      if (thrown === null || this.#repeatsOrderToStop(thrown.error)) this.#failures.end();
+      else {
+        onError(thrown.error, call);
+        this.#failures.callFailed(thrown.error);
+      }
+      call.end(functionEnded(this.description, thrown));
       this.#running.end();
       this.#cancelGrace?.();
       if (platform.monotonicMs() - sinceMs >= LONGEST_PAUSE_MS) pauseMs = FIRST_PAUSE_MS;

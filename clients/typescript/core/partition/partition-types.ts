@@ -43,7 +43,7 @@ export interface PartitionWorkOptions {
   readonly graceMs?: number;
   /** How long a crashed worker keeps its partitions. Default: the client's `ttlMs`. */
   readonly ttlMs?: number;
-  /** Receives the errors of the function, and `StuckError`. By default, they are logged. */
+  /** Receives the errors of the function, which are logged by default, and `StuckError`. */
   onError?(error: unknown, partition: Partition): void;
 }
 
@@ -54,7 +54,8 @@ export interface Partition extends Held {
   readonly count: number;
   /**
    * Fires when the function must stop. The reason is a `HandOverAsked` if the partition is still
-   * held, so that the function can save its progress. Otherwise it is a `LockLostError`.
+   * held, so that the function can save its progress. Otherwise it is a `LockLostError`. Each call
+   * has its own signal, which also fires when the call returns or throws.
    */
   readonly signal: AbortSignal;
   /** Fires with a `LockLostError` if the lock is lost, even during a hand-over. */

@@ -3,7 +3,7 @@
  * the locks. A worker is a member under one lease at a time, and joins again only after all of its
  * functions have returned, so that a partition never has two functions in one worker.
  */
-import { callOr, onAbort } from "../base/callbacks.js";
+import { onAbort } from "../base/callbacks.js";
 import { pause } from "../base/pause.js";
 import { detailOf, messageOf } from "../base/thrown.js";
 import { asIs, type ClientContext } from "../context.js";
@@ -151,6 +151,7 @@ export class PartitionWorker {
   async #own(session: SessionImpl, index: number): Promise<void> {
     const flow = new AcquireFlow(this.#context, session, "lock.acquire", HeldPartition);
     flow.isCallersLock = false;
+    flow.isWorkersHold = true;
     const name = `${this.#settings.set.name}/${index}`;
     const isAssigned = (): boolean => this.#share.has(index) && !this.#membership.signal.aborted;
     while (isAssigned()) {
@@ -180,15 +181,16 @@ export class PartitionWorker {
 
   async #work(held: HeldPartition): Promise<void> {
     const { set, fn, times } = this.#settings;
-    const onStuck = (error: StuckError): void => {
+    const onStuck = (error: StuckError, partition: Partition): void => {
+      this.#report(error, partition);
+      if (this.#context.closing !== null) return;
       held.abandon();
       const fail = (): void => this.#stop(this.#stuckError());
       this.#stuck.set(held.index, this.#context.platform.after(STUCK_TTLS * times.ttlMs, fail));
-      this.#report(error, held);
       this.#life.notify();
     };
     held.count = set.count;
-    await held.keepRunning(fn, error => this.#report(error, held), onStuck);
+    await held.keepRunning(fn, (error, partition) => this.#report(error, partition), onStuck);
     this.#stuck.get(held.index)?.();
     this.#stuck.delete(held.index);
   }
@@ -201,22 +203,16 @@ export class PartitionWorker {
     );
   }
 
-  #report(error: unknown, held: HeldPartition): void {
+  #report(error: unknown, partition: Partition): void {
     const { onError } = this.#settings;
-    if (onError === undefined) this.#warn(error, held);
-    else
-      callOr(
-        () => onError(error, held),
-        () => this.#warn(error, held),
-      );
+    const callback = onError && (() => onError(error, partition));
+    this.#context.log.workerError(error, callback, () => this.#warn(error, partition));
   }
 
-  #warn(error: unknown, held: HeldPartition): void {
-    const { platform } = this.#context;
-    if (error instanceof StuckError) platform.warn?.(error.message);
-    else if (this.#mayWarn("failure"))
-      platform.warn?.(
-        `the function for ${held.description} failed; pass onError to work() to see every failure`,
+  #warn(error: unknown, { name, token }: Partition): void {
+    if (this.#mayWarn("failure"))
+      this.#context.platform.warn?.(
+        `the function for ${name} (token ${token}) failed; pass onError to work() to see every failure`,
         detailOf(error),
       );
   }

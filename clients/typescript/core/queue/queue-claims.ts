@@ -44,16 +44,15 @@ export class QueueClaims<T> {
   /**
    * Claims up to `limit` items. `waitMs` may be Infinity. If the lease is lost during the wait and
    * the session can replace it, the wait continues on the new lease. Items that cannot be decoded
-   * have failed their attempt and are passed to `onUndecodable`, and the claim is retried. An empty
-   * result therefore always means that no item was claimable.
+   * have failed their attempt and are passed to `onUndecodable`. Without that callback they are
+   * logged and the claim is retried, so an empty result means that no item was claimable.
    */
   async claim(
     session: SessionImpl,
     limit: number,
     waitMs: number,
     options: CallOptions = {},
-    onUndecodable = (error: Error, item: ClaimedItem<T>): void =>
-      this.#context.platform.warn?.(`${item.description} failed: ${error.message}`),
+    onUndecodable?: (error: Error, item: ClaimedItem<T>) => void,
   ): Promise<Claimed<T>> {
     const { platform } = this.#context;
     const sinceMs = platform.monotonicMs();
@@ -63,8 +62,12 @@ export class QueueClaims<T> {
         const claimed = await this.#claimOnce(session, limit, Math.max(leftMs, 0), options, () => {
           hasEnded = true;
         });
-        for (const { error, item } of claimed.undecodable) onUndecodable(error, item);
-        if (claimed.items.length > 0 || claimed.undecodable.length === 0) return claimed;
+        for (const { error, item } of claimed.undecodable) {
+          if (onUndecodable !== undefined) onUndecodable(error, item);
+          else platform.warn?.(`${item.description} failed: ${error.message}`);
+        }
+        const isRetried = onUndecodable === undefined && claimed.undecodable.length > 0;
+        if (claimed.items.length > 0 || !isRetried) return claimed;
       } catch (error) {
         if (!hasEnded || !session.renews) throw error;
       }
@@ -92,7 +95,7 @@ export class QueueClaims<T> {
     const scope = currentScope(this.#context.platform);
     const decode = (ok: Fields): Claimed<T> => {
       const claimed = scope(() => this.#itemsOf(ok, lease, lost));
-      for (const item of claimed.items) lease.deadlines.granted(item, ok.deadline, sent);
+      for (const item of claimed.items) item.granted(ok.deadline, sent);
       return claimed;
     };
     const call = new Call("queue.claim", params, decode, waitMs === 0 ? ORDINARY : QUEUED);

@@ -11,11 +11,13 @@ import type { ClientContext } from "../context.js";
 import { HoldfastError, LockLostError } from "../errors.js";
 import type { Scope } from "../platform.js";
 import { encodeFrame, packable } from "../protocol/codec.js";
+import { isFields } from "../protocol/parse.js";
 import { textOf, textWithin } from "../protocol/text.js";
 import { Call, type Fields, SETTLE } from "../request/call.js";
 import { lateOutcome } from "../request/late-outcome.js";
+import type { Sending } from "../session/clock.js";
 import type { Lease, LeasedItem } from "../session/lease.js";
-import { RunningFunction, type WorkedHold } from "../session/running-functions.js";
+import { functionEnded, RunningFunction, type WorkedHold } from "../session/running-functions.js";
 import type { CallOptions } from "../types.js";
 import type { AckOptions, Item, NackOptions } from "./queue-types.js";
 
@@ -44,6 +46,8 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
   isSettled = false;
   /** True once the cluster has reported that the claim has ended. */
   isLost = false;
+  /** When the attempt exceeds the queue's `maxRunMs`, even if its claim is lost earlier. */
+  limitAtMs = Number.POSITIVE_INFINITY;
   readonly #context: ClientContext;
   /** The ambient context of the claim, in which the signal fires. */
   readonly #scope: Scope;
@@ -81,7 +85,7 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
   #listen(): void {
     if (this.isLost) return;
     const lost = this.#lost;
-    this.#stopListening = onAbort(lost, () => this.#stopAfterLoss(lost.reason));
+    this.#stopListening = onAbort(lost, () => this.interrupt(lost.reason));
     if (lost.aborted) this.interrupt(lost.reason);
     this.#lease.items.set(this.token, this);
   }
@@ -108,6 +112,18 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
     return this.#lease.deadlines.marginMsOf(this);
   }
 
+  get mayBeTaken(): boolean {
+    return this.isLost || this.#lost.aborted;
+  }
+
+  /** Applies the `deadline` of the response that claimed or extended the item. */
+  granted(deadline: unknown, sent: Sending): void {
+    const isLimit = isFields(deadline) && deadline.reason === "overdue";
+    const leftMs = isLimit ? Number(deadline.inMs) : Number.POSITIVE_INFINITY;
+    this.limitAtMs = this.#context.platform.monotonicMs() + leftMs;
+    this.#lease.deadlines.granted(this, deadline, sent);
+  }
+
   get description(): string {
     return `item ${this.id} of queue ${this.queue} (attempt ${this.attempt})`;
   }
@@ -126,9 +142,9 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
     return this.#function;
   }
 
-  #stopAfterLoss(reason: unknown): void {
-    this.#function?.lost();
-    this.interrupt(reason);
+  /** Tells the tasks of a handler that has thrown `error` to stop. */
+  functionFailed(error: unknown): void {
+    this.#scope(() => this.#controller.abort(functionEnded(this.description, { error })));
   }
 
   surrender(): Promise<void> {
@@ -137,6 +153,7 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
 
   /** Aborts the item's signal. */
   interrupt(reason: unknown): void {
+    this.#function?.told();
     if (this.#controller.signal.aborted) return;
     const isExpected = this.#lease.wasClosed || this.#context.closing !== null;
     this.#scope(() => {
@@ -174,7 +191,7 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
     this.isLost = true;
     this.#stopListening();
     this.#lease.items.delete(this.token);
-    this.#stopAfterLoss(error);
+    this.interrupt(error);
   }
 
   async ack(options: AckOptions = {}): Promise<void> {
@@ -207,7 +224,7 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
       this.#assertInTime();
       await this.#context.request("queue.extend", { name, token }, options, ok => {
         this.#lease.deadlines.check(this);
-        if (!this.isSettled && !this.isLost) this.#lease.deadlines.granted(this, ok.deadline, sent);
+        if (!this.isSettled && !this.isLost) this.granted(ok.deadline, sent);
       });
       this.#assertInTime();
     } catch (error) {

@@ -113,9 +113,14 @@ export interface WorkOptions<T = unknown> {
    */
   readonly ttlMs?: number;
   /**
+   * The longest pause between claims after five items in a row have failed within a second. The
+   * pause ends when an item succeeds, and 0 turns it off. Default: 10,000.
+   */
+  readonly maxPauseMs?: number;
+  /**
    * Called when a handler throws, is interrupted or is stuck, and when an acknowledgement fails.
    * Also called for an item that cannot be decoded, whose `value` is then undefined. By default,
-   * the client logs each stuck handler, and other failures at most every 10 s.
+   * the client logs failures at most every 10 s. A stuck handler is logged in any case.
    */
   onError?(error: unknown, item: Item<T>): void;
 }

@@ -4,7 +4,7 @@
  */
 
 import { isSignal } from "../arguments.js";
-import { callOr, onAbort } from "../base/callbacks.js";
+import { onAbort } from "../base/callbacks.js";
 import { detailOf, messageOf } from "../base/thrown.js";
 import type { ClientContext } from "../context.js";
 import { HoldfastError, LockLostError, StuckError } from "../errors.js";
@@ -13,6 +13,7 @@ import type { SessionImpl } from "../session/session.js";
 import { SharedSession } from "../session/shared-session.js";
 import { type Ending, endingOf, type Failure, INTERRUPTION } from "../session/work-ending.js";
 import { RETRY_PAUSE_MS, STUCK_TTLS, WorkerLife } from "../session/worker-life.js";
+import { FailurePause, IMMEDIATE_MS, MAX_PAUSE_MS } from "./failure-pause.js";
 import type { Claimed, QueueClaims } from "./queue-claims.js";
 import type { ClaimedItem } from "./queue-item.js";
 import type { Item, WorkOptions } from "./queue-types.js";
@@ -40,8 +41,9 @@ export class QueueWorker<T> {
   #shared: SharedSession;
   readonly #fn: (item: Item<T>) => unknown;
   readonly #options: Settings<T>;
-  readonly #running = new Set<ClaimedItem<T>>();
-  /** The running items whose handlers have outlived their claims. */
+  readonly #pause: FailurePause;
+  readonly #running = new Map<ClaimedItem<T>, RunningFunction>();
+  /** The running items whose handlers have been reported as stuck. */
   readonly #stuck = new Set<ClaimedItem<T>>();
   /** The first error of each attempt, which is its outcome for the hook. */
   readonly #failures = new WeakMap<ClaimedItem<T>, Failure>();
@@ -70,6 +72,7 @@ export class QueueWorker<T> {
     this.#shared = new SharedSession(newSession()).enter();
     this.#fn = fn;
     this.#options = options;
+    this.#pause = new FailurePause(options.maxPauseMs ?? MAX_PAUSE_MS);
   }
 
   async run(): Promise<void> {
@@ -117,9 +120,15 @@ export class QueueWorker<T> {
     return this.#context.closing !== null;
   }
 
-  /** The running items that are neither settled nor stuck. */
+  /** The stuck items whose claims have ended. A stopping worker does not wait for them. */
+  get #abandoned(): ClaimedItem<T>[] {
+    return [...this.#stuck].filter(item => item.mayBeTaken);
+  }
+
+  /** The running items that are neither settled nor abandoned. */
   get #claimed(): ClaimedItem<T>[] {
-    return [...this.#running].filter(item => !item.isSettled && !this.#stuck.has(item));
+    const abandoned = new Set(this.#abandoned);
+    return [...this.#running.keys()].filter(item => !item.isSettled && !abandoned.has(item));
   }
 
   get #isIdle(): boolean {
@@ -131,27 +140,31 @@ export class QueueWorker<T> {
     const { concurrency = 1, signal, untilEmpty = false } = this.#options;
     while (this.#running.size === concurrency && !this.#isStopped)
       await (this.#stuck.size < concurrency ? this.#changed() : this.#awaitStuckHandler());
+    if (this.#pauseLeftMs > 0)
+      await this.#life.until(() => this.#isStopped || this.#pauseLeftMs <= 0, this.#pauseLeftMs);
     if (this.#isStopped) return false;
-    const free = Math.min(concurrency - this.#running.size, MAX_ITEMS);
+    const free = Math.min(concurrency - this.#running.size, this.#pause.isSuspect ? 1 : MAX_ITEMS);
     const waitMs = untilEmpty ? 0 : Number.POSITIVE_INFINITY;
     const options = signal === undefined ? {} : { signal };
     const shared = this.#shared;
     const { changes } = this.#life;
     let claimed: Claimed<T>;
     try {
-      claimed = await this.#claims.claim(shared.session, free, waitMs, options, (error, item) =>
-        this.#report(error, item),
-      );
+      claimed = await this.#claims.claim(shared.session, free, waitMs, options, (error, item) => {
+        this.#pause.failedImmediately(item.attempt, this.#nowMs);
+        this.#report(error, item);
+      });
     } catch (error) {
       // Replacing a session closes it, which fails the claim that was waiting on that session.
       if (shared !== this.#shared) return false;
       throw error;
     }
-    const { items, limitedForMs } = claimed;
+    const { items, undecodable, limitedForMs } = claimed;
     for (const item of items) this.#start(item, shared.enter());
     // If an item finished while the claim request was in flight, the next item of its group may
     // have become claimable, so claim again.
-    if (items.length > 0 || !untilEmpty || changes !== this.#life.changes) return false;
+    const hasClaimed = items.length + undecodable.length > 0;
+    if (hasClaimed || !untilEmpty || changes !== this.#life.changes) return false;
     if (limitedForMs > 0) await this.#changed(Math.min(limitedForMs, MAX_LIMITED_MS));
     else if (this.#isIdle) return true;
     else if (this.#stuck.size === this.#running.size + this.#settling)
@@ -160,16 +173,31 @@ export class QueueWorker<T> {
     return false;
   }
 
-  /** Waits for one of the stuck handlers to return, and throws if none does. */
+  get #nowMs(): number {
+    return this.#context.platform.monotonicMs();
+  }
+
+  get #pauseLeftMs(): number {
+    if (!this.#pause.isSuspect) return 0;
+    return this.#context.platform.virtualClock?.isRunning === false
+      ? 0
+      : this.#pause.untilMs - this.#nowMs;
+  }
+
+  /**
+   * Waits for one of the stuck handlers to return. Throws only if all of them are long past their
+   * `maxRunMs`, because a handler without a limit may merely be slow.
+   */
   async #awaitStuckHandler(): Promise<void> {
     const { size } = this.#stuck;
     const canContinue = (): boolean => this.#stuck.size < size || this.#isStopped;
-    await this.#life.until(canContinue, STUCK_TTLS * this.#options.ttlMs);
-    if (canContinue()) return;
     const items = [...this.#stuck];
+    const leftMs = Math.max(0, ...items.map(({ limitAtMs }) => limitAtMs - this.#nowMs));
+    await this.#life.until(canContinue, leftMs + STUCK_TTLS * this.#options.ttlMs);
+    if (canContinue()) return;
     const ids = [...new Set(items.map(({ id }) => id))].join(", ");
     throw new StuckError(
-      `all handlers of queue ${items[0]?.queue} are stuck, although their claims have ended ` +
+      `all handlers of queue ${items[0]?.queue} are stuck, although they have exceeded maxRunMs ` +
         `(items ${ids}); restart the process`,
     );
   }
@@ -188,7 +216,6 @@ export class QueueWorker<T> {
   }
 
   async #runOne(item: ClaimedItem<T>, shared: SharedSession): Promise<RunningFunction> {
-    this.#running.add(item);
     if (this.#isClosing) item.interrupt(this.#context.closing);
     // Do not start the handler if the claim's response arrived so late that another worker may
     // already have the item.
@@ -198,6 +225,8 @@ export class QueueWorker<T> {
       this.#report(new StuckError(message), item);
       this.#life.notify();
     });
+    this.#running.set(item, running);
+    const sinceMs = this.#nowMs;
     const ending = await endingOf(
       () => {
         if (!starts) throw item.signal.reason;
@@ -206,13 +235,20 @@ export class QueueWorker<T> {
       () => ({
         isSettled: item.isSettled,
         stop: item.told.aborted ? INTERRUPTION : null,
-        isWatched: item.isWatched || this.#isClosing,
-        isPastDrain: this.#life.isPastDrain(this.#options.drainMs ?? DRAIN_MS),
+        isWatched: item.isWatched || running.hasToldItsLock,
+        isPastDrain: this.#life.isPastDrain(
+          this.#options.drainMs ?? DRAIN_MS,
+          this.#options.signal,
+        ),
       }),
     );
     running.end();
     this.#running.delete(item);
     this.#stuck.delete(item);
+    if (ending.thrown === null) this.#pause.succeeded();
+    else if (ending.kind === "failed" && this.#nowMs - sinceMs < IMMEDIATE_MS)
+      this.#pause.failedImmediately(item.attempt, this.#nowMs);
+    if (ending.thrown !== null && starts) item.functionFailed(ending.thrown.error);
     running.recording = this.#record(item, shared, ending, starts);
     return running;
   }
@@ -270,20 +306,12 @@ export class QueueWorker<T> {
   #report(error: unknown, item: ClaimedItem<T>): void {
     if (!this.#failures.has(item)) this.#failures.set(item, { error });
     const { onError } = this.#options;
-    if (onError === undefined) this.#warn(error, item);
-    else
-      callOr(
-        () => onError(error, item),
-        () => this.#warn(error, item),
-      );
+    const callback = onError && (() => onError(error, item));
+    this.#context.log.workerError(error, callback, () => this.#warn(error, item));
   }
 
   /** Prints a warning, because without `onError` the user would not learn why items are retried. */
   #warn(error: unknown, { queue, id, attempt }: ClaimedItem<T>): void {
-    if (error instanceof StuckError) {
-      this.#context.platform.warn?.(error.message);
-      return;
-    }
     // Handlers are expected to throw when they are aborted.
     if (this.#isStopped) return;
     const nowMs = this.#context.platform.monotonicMs();
@@ -303,20 +331,20 @@ export class QueueWorker<T> {
     const { drainMs = DRAIN_MS, signal } = this.#options;
     await this.#life.drain(
       drainMs,
-      () => this.#running.size + this.#settling === this.#stuck.size,
+      () => this.#running.size + this.#settling === this.#abandoned.length,
       () => drainMs <= 0 || this.#isClosing,
       () => {
-        for (const item of this.#running)
+        for (const item of this.#running.keys())
           item.interrupt(signal?.reason ?? new Error("the worker is stopping"));
       },
     );
     // `close()` gives the remaining items back once their margin has passed.
     if (this.#isClosing) return;
-    for (const item of this.#claimed) {
-      const message = `the function for ${item.description} is stuck: it is still running after the drain time, and keeps the item until it returns or the client is closed`;
-      this.#report(new StuckError(message), item);
-    }
-    const lost = [...this.#stuck].filter(({ isSettled }) => !isSettled);
+    const when =
+      "after the drain time, and keeps the item until it returns or the client is closed";
+    for (const item of this.#claimed)
+      if (!item.mayBeTaken) this.#running.get(item)?.reportStuck(when);
+    const lost = this.#abandoned.filter(({ isSettled }) => !isSettled);
     await Promise.all(lost.map(item => item.surrender()));
   }
 

@@ -44,6 +44,7 @@ const WORK_OPTIONS = new Set([
   "concurrency",
   "signal",
   "untilEmpty",
+  "maxPauseMs",
   "drainMs",
   "ttlMs",
   "onError",
@@ -89,10 +90,12 @@ export class QueueImpl<T> implements Queue<T> {
   async work(given: (item: Item<T>) => unknown, options: WorkOptions<T> = {}): Promise<void> {
     const fn = handlerOf(this.#context, `queue ${this.name}`, given);
     checkOptions(options, WORK_OPTIONS);
-    const { concurrency = 1, ttlMs = WORKER_TTL_MS, drainMs = 0 } = options;
+    const { concurrency = 1, ttlMs = WORKER_TTL_MS, drainMs = 0, maxPauseMs = 0 } = options;
     if (!Number.isInteger(concurrency) || concurrency < 1 || concurrency > 1000)
       throw invalid("concurrency", "an integer from 1 to 1,000");
     if (!(drainMs >= 0)) throw invalid("drainMs", "a non-negative number");
+    if (!(maxPauseMs >= 0 && Number.isFinite(maxPauseMs)))
+      throw invalid("maxPauseMs", "a finite, non-negative number");
     // The worker's sessions replace a lost lease automatically.
     const times = leaseTimes(ttlMs, undefined);
     const newSession = (): SessionImpl => new SessionImpl(this.#context, times, true);

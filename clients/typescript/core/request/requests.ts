@@ -50,8 +50,8 @@ export class Requests {
     return this.#dispatcher.outbox.bytesInTransfer;
   }
 
-  get hasStreams(): boolean {
-    return this.#dispatcher.sinks.size > 0;
+  get hasStreamsWithHistory(): boolean {
+    return !this.#dispatcher.sinks.surviveMove;
   }
 
   /**
@@ -61,7 +61,7 @@ export class Requests {
   get isDrained(): boolean {
     for (const call of this.#dispatcher.calls.numbered())
       if (call.state === "inFlight" && call.isWrite && call.policy.isQueued !== true) return false;
-    return !this.hasStreams;
+    return !this.hasStreamsWithHistory;
   }
 
   get isConnected(): boolean {

@@ -5,6 +5,8 @@ import type { Fields } from "./call.js";
 
 /** Receives the events of a stream; see streams.ts. */
 export interface StreamSink {
+  /** True if the stream always restarts with the current state, so a move cannot break it. */
+  readonly survivesMove: boolean;
   onEvent(event: Fields): void;
   onConnection(isOpen: boolean): void;
   /** Called when the client connects to a different cluster, whose revisions are unrelated. */
@@ -22,6 +24,11 @@ export class StreamSinks {
 
   get size(): number {
     return this.#all.size;
+  }
+
+  get surviveMove(): boolean {
+    for (const sink of this.#all) if (!sink.survivesMove) return false;
+    return true;
   }
 
   add(sink: StreamSink): void {

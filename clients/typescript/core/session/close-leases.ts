@@ -69,12 +69,18 @@ async function closeOwn(
 
 /** Tells all holders to stop, and waits for `functions` up to the longest of their margins. */
 async function stopFunctions(
-  { platform, log }: ClientContext,
+  { platform }: ClientContext,
   leases: readonly Lease[],
   functions: readonly RunningFunction[],
   cause: string,
 ): Promise<void> {
-  for (const one of functions) one.silence();
+  let newestLock = 0;
+  for (const lease of leases)
+    for (const grant of lease.grants.all()) newestLock = Math.max(newestLock, grant.lockNumber);
+  for (const one of functions) {
+    one.silence();
+    one.hasToldItsLock ||= newestLock > one.locksBefore;
+  }
   for (const lease of leases) {
     // A lease that its session has replaced would otherwise look unused, and be revoked early.
     lease.waits += 1;
@@ -83,14 +89,15 @@ async function stopFunctions(
     for (const one of functions) if (one.lease === lease) one.hold.interrupt(reason);
   }
   const stopMs = functions.reduce((longest, one) => Math.max(longest, one.stopMs), 0);
+  const stopClock = platform.virtualClock?.runSoon();
   await within(platform, stopMs, Promise.all(functions.map(one => one.ended())));
+  stopClock?.();
   for (const one of functions) {
     if (!one.isRunning || one.hold.isSettled) continue;
     one.recording = one.hold.surrender?.();
-    log.incident(
-      `the function for ${one.hold.description} is still running ${stopMs / 1000} s after ` +
-        "close() told it to stop, so another client may overlap with it; return when the signal " +
-        "fires, and do not await close() inside the function",
+    one.reportStuck(
+      `${stopMs / 1000} s after close() told it to stop, so another client may overlap with it; ` +
+        "return when the signal fires, and do not await close() inside the function",
     );
   }
 }

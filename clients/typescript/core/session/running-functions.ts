@@ -2,7 +2,7 @@
  * Tracks the user's functions that run under a lock, a leadership, a run or an item, so that
  * `close()` can wait for them, and so that a function that does not stop is reported.
  */
-import type { LockLostError } from "../errors.js";
+import { LockLostError } from "../errors.js";
 import type { Cancel, Platform } from "../platform.js";
 import type { Lease } from "./lease.js";
 
@@ -15,6 +15,8 @@ export interface WorkedHold {
   readonly description: string;
   /** Whether the hold was released, or its outcome was sent. */
   readonly isSettled: boolean;
+  /** Whether another client may have the hold by now. */
+  readonly mayBeTaken: boolean;
   /** Tells the function to stop. The cluster still counts this client as the holder. */
   interrupt(reason: LockLostError): void;
   /** Gives the hold back although its function is still running. Never rejects. */
@@ -26,12 +28,17 @@ export class RunningFunction {
   readonly lease: Lease;
   /** The request that records the function's result. Never rejects. */
   recording: Promise<void> | undefined;
+  /** The number of locks that the caller had acquired when the function began. */
+  readonly locksBefore: number;
+  /** True if closing has told the holder of a lock to stop, which may be the function's lock. */
+  hasToldItsLock = false;
   readonly #all: RunningFunctions;
   readonly #onStuck: (message: string) => void;
   #cancelTimer: Cancel | null = null;
+  #isReported = false;
   #waiters: (() => void)[] | null = null;
 
-  /** Calls `onStuck` if the function is still running {@link stopMs} after the loss of `hold`. */
+  /** Calls `onStuck` if the function is still running {@link stopMs} after an order to stop. */
   constructor(
     all: RunningFunctions,
     hold: WorkedHold,
@@ -42,6 +49,7 @@ export class RunningFunction {
     this.hold = hold;
     this.lease = lease;
     this.#onStuck = onStuck;
+    this.locksBefore = all.locks;
     all.running.add(this);
   }
 
@@ -54,19 +62,31 @@ export class RunningFunction {
     return this.#all.running.has(this);
   }
 
-  /** Must be called when the hold is lost. */
-  lost(): void {
+  /** Must be called when the function is told to stop. */
+  told(): void {
     if (!this.isRunning) return;
-    this.#cancelTimer ??= this.#all.platform.after(this.stopMs, () =>
-      this.#onStuck(
-        `the function for ${this.hold.description} is stuck: it is still running ` +
-          `${this.stopMs / 1000} s after it was told to stop, and another client may have taken ` +
-          "over; pass its signal to the calls that it makes",
-      ),
+    this.#cancelTimer ??= this.#all.platform.after(this.stopMs, () => {
+      const effect = this.hold.mayBeTaken
+        ? "another client may have taken over"
+        : "no other client can take over until it returns";
+      this.reportStuck(
+        `${this.stopMs / 1000} s after it was told to stop, and ${effect}; pass its signal to ` +
+          "the calls that it makes",
+      );
+    });
+  }
+
+  /** Reports that the function is still running `when`, unless it has been reported before. */
+  reportStuck(when: string): void {
+    this.silence();
+    if (this.#isReported) return;
+    this.#isReported = true;
+    this.#onStuck(
+      `the function for ${this.hold.description} is stuck: it is still running ${when}`,
     );
   }
 
-  /** Prevents the call of `onStuck`. */
+  /** Prevents the report after the stop time. */
   silence(): void {
     this.#cancelTimer?.();
     this.#cancelTimer = nothing;
@@ -89,6 +109,8 @@ export class RunningFunction {
 export class RunningFunctions {
   readonly platform: Platform;
   readonly running = new Set<RunningFunction>();
+  /** The number of locks that the caller has acquired. The holds of workers do not count. */
+  locks = 0;
 
   constructor(platform: Platform) {
     this.platform = platform;
@@ -103,6 +125,16 @@ export class RunningFunctions {
   stop(): void {
     for (const one of this.running) one.silence();
   }
+}
+
+/** The reason with which the tasks that a function has started are told to stop. */
+export function functionEnded(
+  description: string,
+  thrown: { error: unknown } | null,
+): LockLostError {
+  const cause = thrown === null ? "its function has returned" : "its function has failed";
+  const message = `the work on ${description} must stop: ${cause}`;
+  return new LockLostError("revoked", { message, details: { cause }, cause: thrown?.error });
 }
 
 const nothing = (): void => {};

@@ -27,7 +27,7 @@ export interface WorkState {
   readonly stop: Stop | null;
   /**
    * Whether the order can have reached the function, either through a member such as `signal`, or
-   * because `close()` also stops the function's own locks, waits and streams.
+   * because `close()` has stopped a lock of its own. Its waits and streams fail instead.
    */
   readonly isWatched: boolean;
   /** Whether the drain time is over. The function may have obeyed the worker's own signal. */

@@ -92,13 +92,16 @@ export class WorkerLife {
     interrupt: () => void,
   ): Promise<void> {
     await this.until(() => isIdle() || isUrgent(), drainMs);
-    this.#hasDrained = true;
+    this.#hasDrained = !isUrgent();
     interrupt();
     await this.until(isIdle, STOP_WITHIN_MS);
   }
 
-  /** A drain time of 0 is over as soon as the worker is stopped, even before its loop reacts. */
-  isPastDrain(drainMs: number): boolean {
-    return this.#hasDrained || (drainMs <= 0 && this.#isStopped());
+  /**
+   * Whether the drain time has passed since the caller's `signal` fired. A drain time of 0 is over
+   * even before the worker's loop reacts.
+   */
+  isPastDrain(drainMs: number, signal: AbortSignal | undefined): boolean {
+    return signal?.aborted === true && (this.#hasDrained || drainMs <= 0);
   }
 }
