@@ -30,6 +30,7 @@ type fakeNode struct {
 
 	mu      sync.Mutex
 	holding map[string]bool
+	ignored string // an operation that is neither answered nor passed to the test
 	counts  map[string]int
 	number  int
 }
@@ -88,7 +89,7 @@ func (n *fakeNode) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (n *fakeNode) receive(r *request) {
 	n.mu.Lock()
 	n.counts[r.Op]++
-	holding := n.holding[r.Op]
+	holding, ignored := n.holding[r.Op], n.ignored
 	n.mu.Unlock()
 	switch {
 	case r.Hello != nil:
@@ -96,6 +97,7 @@ func (n *fakeNode) receive(r *request) {
 		r.send(fields{"welcome": fields{"clusterId": "c1", "nodeId": "1", "leader": "1", "paceMs": 60_000}})
 	case r.Probe != 0:
 		r.send(fields{"id": r.Probe, "ok": fields{"serving": true}})
+	case r.Op == ignored:
 	case holding:
 		n.held <- r
 	case r.Op != "":

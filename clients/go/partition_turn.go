@@ -39,6 +39,7 @@ func (w *partitionWorker) keepRunning(turn context.Context, p *Partition) {
 		if err := w.callHandler(turn, p); err != nil {
 			w.c.settings.Logger.WarnContext(p.logValues(),
 				"holdfast: the handler of a partition has failed", "name", p.name, "error", err)
+			w.notify("partition "+p.name, err)
 		}
 		if w.c.clock.now()-began >= longestRestartPause {
 			pause = firstRestartPause

@@ -25,7 +25,7 @@ const partitionWarningInterval = 10 * time.Second
 // Work continues through outages of any length. When ctx is done, Work hands over all partitions
 // and returns nil. It returns an error if the cluster rejects the worker permanently, for example
 // with the code COUNT_MISMATCH, or if the client is closed. The error matches [ErrStuck] if a
-// handler does not stop. The only options that apply are [Grace] and [WorkerTTL].
+// handler does not stop. The only options that apply are [Grace], [WorkerTTL] and [OnError].
 func (s *Partitions) Work(
 	ctx context.Context, handle func(context.Context, *Partition) error, options ...WorkOption,
 ) error {

@@ -3,6 +3,7 @@ package holdfast
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"slices"
 	"time"
 )
@@ -37,8 +38,32 @@ func (q *Queue[T]) WithCodec(codec Codec[T]) *Queue[T] { return &Queue[T]{q.c, q
 func (q *Queue[T]) Claim(
 	ctx context.Context, limit int, options ...AcquireOption,
 ) ([]*Item[T], error) {
-	items, _, err := q.claim(ctx, context.WithoutCancel(ctx), q.c.session, limit, options...)
-	return items, err
+	request := claim{params: fields{}, wait: never}
+	for _, option := range options {
+		option(&request)
+	}
+	for end := q.c.clock.now() + request.wait; ; {
+		got, err := q.claim(ctx, context.WithoutCancel(ctx), q.c.session, limit, request)
+		if len(got.items) > 0 || len(got.undecodable) == 0 {
+			return got.items, err
+		}
+		if request.wait < never {
+			request.wait = max(end-q.c.clock.now(), 0)
+		}
+	}
+}
+
+// A delivery is the result of one claim.
+type delivery[T any] struct {
+	items       []*Item[T]
+	undecodable []failedItem[T]
+	// limitedFor is the time until the rate limit allows a claim, if only that limit prevented one.
+	limitedFor time.Duration
+}
+
+type failedItem[T any] struct {
+	*Item[T]
+	err error
 }
 
 type wireItem struct {
@@ -49,17 +74,16 @@ type wireItem struct {
 	Labels           map[string]string
 }
 
-// claim also returns the time until the rate limit allows a claim, if only that limit prevented
-// one.
+// claim completes cl, which contains the wait and any further parameters, and performs it.
 func (q *Queue[T]) claim(
-	ctx, parent context.Context, s *session, limit int, options ...AcquireOption,
-) ([]*Item[T], time.Duration, error) {
+	ctx, parent context.Context, s *session, limit int, cl claim,
+) (got delivery[T], _ error) {
 	var response struct {
 		Items        []wireItem
 		LimitedForMs int64
 		Deadline     *wireDeadline
 	}
-	cl := claim{op: "queue.claim", params: fields{"name": q.name, "limit": limit}, wait: never}
+	cl.op, cl.params["name"], cl.params["limit"] = "queue.claim", q.name, limit
 	cl.accept = func(l *lease, result json.RawMessage, sentAt instant) ([]*hold, *Error) {
 		response.Items, response.Deadline = nil, nil
 		if err := decode(cl.op, result, &response); err != nil {
@@ -74,35 +98,24 @@ func (q *Queue[T]) claim(
 		}
 		return holds, nil
 	}
-	for _, option := range options {
-		option(&cl)
+	holds, err := s.acquire(ctx, cl)
+	if err != nil {
+		return got, err
 	}
-	for end := q.c.clock.now() + cl.wait; ; {
-		holds, err := s.acquire(ctx, cl)
-		if err != nil {
-			return nil, 0, err
-		}
-		if len(holds) == 0 {
-			return nil, fromMillis(response.LimitedForMs), nil
-		}
-		var items []*Item[T]
-		for i, h := range holds {
-			if item := q.decodeItem(h, &response.Items[i]); item != nil {
-				items = append(items, item)
-			}
-		}
-		if len(items) > 0 {
-			return items, 0, nil
-		}
-		if cl.wait < never {
-			cl.wait = max(end-q.c.clock.now(), 0)
+	got.limitedFor = fromMillis(response.LimitedForMs)
+	for i, h := range holds {
+		if item, err := q.decodeItem(h, &response.Items[i]); err == nil {
+			got.items = append(got.items, item)
+		} else {
+			got.undecodable = append(got.undecodable, failedItem[T]{item, err})
 		}
 	}
+	return got, nil
 }
 
-// decodeItem returns nil for an item that is not a T, and fails its attempt. During a deployment, a
-// newer worker may be able to decode the item.
-func (q *Queue[T]) decodeItem(h *hold, w *wireItem) *Item[T] {
+// decodeItem fails the attempt of an item that is not a T, and returns the item with the error.
+// During a deployment, a newer worker may be able to decode the item.
+func (q *Queue[T]) decodeItem(h *hold, w *wireItem) (*Item[T], error) {
 	item := &Item[T]{
 		hold: h, ID: w.ID, Attempt: w.Attempt, Group: w.Group, Age: fromMillis(w.AgeMs),
 		LastError: w.Error, Labels: w.Labels,
@@ -112,15 +125,16 @@ func (q *Queue[T]) decodeItem(h *hold, w *wireItem) *Item[T] {
 		return err
 	})
 	if err == nil {
-		return item
+		return item, nil
 	}
 	q.c.settings.Logger.ErrorContext(h.logValues(),
 		"holdfast: an item cannot be decoded, so its attempt has failed",
 		"queue", q.name, "id", w.ID, "attempt", w.Attempt, "error", err)
+	err = fmt.Errorf("the value cannot be decoded: %w", err)
 	params := item.nack("retry")
-	params["error"] = remark("the value cannot be decoded: " + err.Error())
+	params["error"] = remark(err.Error())
 	h.report("queue.nack", params)
-	return nil
+	return item, err
 }
 
 // An Item is a claimed item of a [Queue]. The claim lasts until the item is acknowledged, has
@@ -203,6 +217,10 @@ func (it *Item[T]) overdue() error {
 		return &Error{Op: "queue.extend", Code: "NOT_CLAIMED", Message: message}
 	}
 	return nil
+}
+
+func (it *Item[T]) describe() string {
+	return fmt.Sprintf("queue %s, item %d, attempt %d", it.name, it.ID, it.Attempt)
 }
 
 func (it *Item[T]) reference() fields { return fields{"name": it.name, "token": it.token} }

@@ -58,9 +58,9 @@ type queueWorker[T any] struct {
 }
 
 func (w *queueWorker[T]) claimItems() error {
-	var options []AcquireOption
+	wait := never
 	if w.untilEmpty {
-		options = append(options, Wait(0))
+		wait = 0
 	}
 	for w.claiming.Err() == nil {
 		running := w.count()
@@ -71,18 +71,22 @@ func (w *queueWorker[T]) claimItems() error {
 			continue
 		}
 		limit := min(w.concurrency-running, maxItemsPerClaim)
-		items, limitedFor, err := w.queue.claim(w.claiming, w.working, w.session, limit, options...)
-		for _, item := range items {
+		request := claim{params: fields{}, wait: wait}
+		got, err := w.queue.claim(w.claiming, w.working, w.session, limit, request)
+		for _, item := range got.items {
 			w.start(item)
+		}
+		for _, item := range got.undecodable {
+			w.notify(item.describe(), item.err)
 		}
 		switch {
 		case err != nil:
 			if err := w.survive(err, "queue", w.queue.name); err != nil {
 				return err
 			}
-		case len(items) > 0 || !w.untilEmpty:
-		case limitedFor > 0:
-			sleep(w.claiming, min(limitedFor, maxRateLimitPause))
+		case len(got.items)+len(got.undecodable) > 0 || !w.untilEmpty:
+		case got.limitedFor > 0:
+			sleep(w.claiming, min(got.limitedFor, maxRateLimitPause))
 		case running == 0:
 			return nil
 		default:
@@ -200,17 +204,22 @@ func (w *queueWorker[T]) start(item *Item[T]) {
 }
 
 // finish reports the result of the handler to the cluster.
-func (w *queueWorker[T]) finish(item *Item[T], failure error) {
+func (w *queueWorker[T]) finish(item *Item[T], returned error) {
 	warn := func(msg string, err error) {
 		item.noteFailure(err)
 		w.c.settings.Logger.WarnContext(item.logValues(), "holdfast: "+msg,
 			"queue", item.name, "id", item.ID, "attempt", item.Attempt, "error", err)
 	}
+	verdict, failure := judge(item.hold, returned, w.isPastDrain())
+	if returned != nil {
+		item.cancel(nil) // The handler's goroutines must stop before the item can be retried.
+	}
 	var err error
-	switch verdict, failure := judge(item.hold, failure, w.isPastDrain()); verdict {
+	switch verdict {
 	case workSettled:
 		if failure != nil {
 			warn("the handler failed after its item had ended", failure)
+			w.notify(item.describe(), failure)
 		}
 	case workDone:
 		err = item.report("queue.ack", item.reference())
@@ -223,9 +232,11 @@ func (w *queueWorker[T]) finish(item *Item[T], failure error) {
 		}
 	case workFailed:
 		warn("an attempt at an item has failed", failure)
+		w.notify(item.describe(), failure)
 		err = item.report("queue.nack", item.failure(failure))
 	}
 	if err != nil {
 		warn("the result of an item could not be recorded", err)
+		w.notify(item.describe(), err)
 	}
 }

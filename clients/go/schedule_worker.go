@@ -186,8 +186,11 @@ func (w *jobWorker) start(run *Run, limit time.Duration) {
 		close(stopped)
 		// An error that only repeats the order to stop says nothing new.
 		ctx := run.Context()
-		if verdict == workFailed && returned != nil && !w.isPrivate() &&
-			returned != ctx.Err() && returned != context.Cause(ctx) {
+		isNews := returned != nil && returned != ctx.Err() && returned != context.Cause(ctx)
+		if returned != nil {
+			run.cancel(nil) // The handler's goroutines must stop before the run can be retried.
+		}
+		if verdict == workFailed && isNews && !w.isPrivate() {
 			run.attachOutput(returned)
 		}
 		w.finish(run, verdict, failure)
@@ -200,6 +203,7 @@ func (w *jobWorker) finish(run *Run, verdict verdict, failure error) {
 		"job", run.Job, "scheduledAt", run.ScheduledAt, "attempt", run.Attempt)
 	if failure != nil && verdict != workInterrupted {
 		log.ErrorContext(run.logValues(), "holdfast: a run has failed", "error", failure)
+		w.notify(run.describe(), failure)
 	}
 	switch verdict {
 	case workSettled:
@@ -210,6 +214,7 @@ func (w *jobWorker) finish(run *Run, verdict verdict, failure error) {
 			run.noteFailure(err)
 			log.WarnContext(run.logValues(), "holdfast: the outcome of a run could not be recorded",
 				"error", err)
+			w.notify(run.describe(), err)
 		}
 	}
 }

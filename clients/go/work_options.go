@@ -1,0 +1,38 @@
+package holdfast
+
+import (
+	"cmp"
+	"time"
+)
+
+// A WorkOption configures [Queue.Work], [Schedule.Work] or [Partitions.Work].
+type WorkOption func(*worker)
+
+// Concurrency sets how many items a queue's worker processes at the same time. The default is 1.
+// It does not apply to a schedule, whose [Overlap] setting decides that.
+func Concurrency(n int) WorkOption { return func(w *worker) { w.concurrency = n } }
+
+// Drain sets how long handlers may continue after the context of Work is done. Their own contexts
+// are cancelled after that time. The default is 30 seconds for a queue, and no limit for a
+// schedule.
+func Drain(d time.Duration) WorkOption { return func(w *worker) { w.drain = d } }
+
+// Grace sets how long the handler of a partition may continue during a hand-over. The partition is
+// then released even if the handler is still running. The default is 30 seconds.
+func Grace(d time.Duration) WorkOption { return func(w *worker) { w.grace = d } }
+
+// WorkerTTL sets the time after which the work of a crashed worker passes to other workers. The
+// default is 30 seconds for a queue, and otherwise [Options.TTL]. The margin is a fifth of d.
+func WorkerTTL(d time.Duration) WorkOption {
+	return func(w *worker) { w.ttl = cmp.Or(fromMillis(millis(d)), w.ttl) }
+}
+
+// UntilEmpty makes a queue's worker return once no item can be claimed and none is in progress.
+// Delayed items, including those that wait for a retry, stay in the queue.
+func UntilEmpty() WorkOption { return func(w *worker) { w.untilEmpty = true } }
+
+// OnError sets a function that receives a worker's errors, which are also logged: the failures of
+// handlers, items that cannot be decoded, and results that could not be recorded. The error for a
+// handler that does not stop matches [ErrStuck]. The function may be called concurrently, and should
+// return promptly. If it panics, the panic is logged and the worker continues.
+func OnError(f func(error)) WorkOption { return func(w *worker) { w.onError = f } }
