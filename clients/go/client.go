@@ -196,7 +196,7 @@ func (c *Client) stopWork() (overrun error) {
 	}
 	margin := closeWithin
 	for f := range c.functions {
-		f.silence()
+		f.told()
 		margin = max(margin, f.stopWithin())
 	}
 	if !c.waitUntil(c.closed, margin, func() bool { return len(c.functions) == 0 }) {
@@ -214,6 +214,11 @@ func (c *Client) stopWork() (overrun error) {
 	c.waitUntil(c.closed, closeWithin, func() bool {
 		for _, l := range c.leases {
 			if l.waits+l.releases > 0 && c.link.conn != nil {
+				return false
+			}
+		}
+		for f := range c.functions {
+			if !f.isReported { // The program may exit as soon as Close returns.
 				return false
 			}
 		}

@@ -46,8 +46,10 @@ var (
 	// handler's context, which is a [*StoppedError].
 	ErrStopped = errors.New("holdfast: the run was stopped")
 
-	// ErrStuck means that all handlers of a queue's worker, or any handler of a partition, are
-	// still running long after their claims have ended. Only a restart of the process can stop them.
+	// ErrStuck means that a handler is still running although it was told to stop. [OnError]
+	// receives it for each such handler. Work returns it if all handlers of a queue's worker are long
+	// past the queue's maxRunMs, or if a handler has long outlived its partition. Only a restart of
+	// the process can stop those handlers.
 	ErrStuck = errors.New("holdfast: all handlers are stuck")
 
 	// ErrHandOver is the [context.Cause] of a handler's context if its partition is about to pass to
@@ -151,6 +153,7 @@ type LostError struct {
 	By, Why string
 
 	explanation string
+	isOverdue   bool // the cluster reports that the time limit has passed
 	cause       error
 }
 
@@ -183,7 +186,7 @@ func (e *StoppedError) Is(target error) bool { return target == ErrStopped }
 type ending struct{ Reason, By, Why string }
 
 func (e ending) loss() LostError {
-	loss := LostError{Reason: Expired, By: e.By, Why: e.Why}
+	loss := LostError{Reason: Expired, By: e.By, Why: e.Why, isOverdue: e.Reason == "overdue"}
 	switch e.Reason {
 	case "broken", "deleted":
 		loss.Reason = Broken

@@ -36,6 +36,7 @@ type hold struct {
 	// stoppable is true for the run of a job's worker, which obeys job.stop.
 	stoppable bool
 
+	parent context.Context
 	ctx    holdContext
 	cancel context.CancelCauseFunc
 	loss   atomic.Pointer[LostError]
@@ -63,12 +64,13 @@ type hold struct {
 	// deadlines has at most one element for each reason.
 	deadlines  []*holdDeadline
 	lossLogged bool
+	isOverdue  bool // the cluster has ended the hold at its time limit
 }
 
 // attach completes h and adds it to l. The context of h is a child of parent.
 func (h *hold) attach(parent context.Context, l *lease) {
 	h.c, h.lease, h.lost = l.session.c, l, make(chan struct{})
-	h.ctx.hold = h
+	h.parent, h.ctx.hold = parent, h
 	h.ctx.Context, h.cancel = context.WithCancelCause(parent)
 	for _, id := range h.ids {
 		l.holds[id] = h
@@ -153,9 +155,8 @@ func (h *hold) lose(loss LostError) {
 		h.c.logContext(h.logValues(), slog.LevelWarn, "holdfast: no longer held",
 			"name", h.name, "token", h.token, "reason", first.explanation)
 	}
-	if h.function != nil {
-		h.function.lost()
-	}
+	h.isOverdue = h.isOverdue || loss.isOverdue
+	h.function.told()
 	if h.onLost != nil {
 		h.onLost()
 	}
@@ -424,8 +425,14 @@ func (h *hold) discard() {
 // stop tells the handler of a run that an operator has stopped the run. The run stays claimed.
 func (h *hold) stop(by, why string) {
 	if h.stoppable {
-		h.cancel(&StoppedError{By: by, Why: why})
+		h.interrupt(&StoppedError{By: by, Why: why})
 	}
+}
+
+// interrupt tells the holder to stop, although the hold continues.
+func (h *hold) interrupt(cause error) {
+	h.cancel(cause)
+	h.function.told()
 }
 
 func (h *hold) askToYield(request YieldRequest) {

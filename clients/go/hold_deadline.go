@@ -129,6 +129,19 @@ func (h *hold) missedDeadline() *holdDeadline {
 	return nil
 }
 
+// overdueAt returns when the time limit of h passes, even if h was lost earlier. It returns never
+// if h has no limit, or if the holder gave h up in time.
+func (h *hold) overdueAt() instant {
+	switch i := h.deadlineFor("overdue"); {
+	case h.isOverdue:
+		return 0
+	case i < 0 || h.ended.Load() && h.loss.Load() == nil:
+		return never
+	default:
+		return h.deadlines[i].endsAt
+	}
+}
+
 // deadlineFor returns the index of the deadline with this reason, or -1.
 func (h *hold) deadlineFor(reason string) int {
 	return slices.IndexFunc(h.deadlines, func(d *holdDeadline) bool { return d.Reason == reason })

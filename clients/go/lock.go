@@ -181,7 +181,7 @@ func (h *Held) run(work func() error) (err error) {
 			return contextError(ctx, "")
 		}
 		return work()
-	}, h.logStuck)
+	}, func() { h.logStuck("name", h.name, "token", h.token) })
 }
 
 // Name returns the name of the lock, or the first name of a lock with several names.

@@ -60,7 +60,12 @@ func (w *partitionWorker) callHandler(turn context.Context, p *Partition) error 
 	result, stuck := make(chan error, 1), make(chan struct{}, 1)
 	w.spawn(p.hold,
 		func() error { return w.handle(&holdContext{ctx, p.hold}, p) },
-		func() { stuck <- struct{}{} },
+		func() {
+			w.notify("partition "+p.name, p.logStuck("name", p.name, "token", p.token))
+			if w.c.closing.Err() == nil { // Close releases the partition itself.
+				stuck <- struct{}{}
+			}
+		},
 		func(err error) { result <- err })
 
 	var graceEnd, patienceEnd <-chan time.Time
@@ -73,7 +78,6 @@ func (w *partitionWorker) callHandler(turn context.Context, p *Partition) error 
 		case <-graceEnd:
 			p.endGrace()
 		case <-stuck:
-			p.logStuck()
 			p.discard()
 			w.update(func() { w.stuck[p.Index] = true })
 			patienceEnd = time.After(stuckTTLs * p.lease.ttl)

@@ -205,11 +205,6 @@ func (w *partitionWorker) awaitTurns() {
 	}
 }
 
-type stuckPartitionsError string
-
-func (e stuckPartitionsError) Error() string { return string(e) }
-func (stuckPartitionsError) Unwrap() error   { return ErrStuck }
-
 // stuckError returns nil if no handler is stuck.
 func (w *partitionWorker) stuckError() error {
 	w.mu.Lock()
@@ -217,7 +212,7 @@ func (w *partitionWorker) stuckError() error {
 	if len(w.stuck) == 0 {
 		return nil
 	}
-	return stuckPartitionsError(fmt.Sprintf("holdfast: handlers of %s are stuck, although their "+
+	return stuckError(fmt.Sprintf("holdfast: handlers of %s are stuck, although their "+
 		"partitions are no longer held (partitions %v); restart the process",
 		w.set.name, slices.Sorted(maps.Keys(w.stuck))))
 }

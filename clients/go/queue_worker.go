@@ -13,7 +13,7 @@ import (
 // limit holds items back. Other workers may empty the queue meanwhile, or the limit may change.
 const maxRateLimitPause = 5 * time.Second
 
-// stuckTTLs is the number of TTLs for which all handlers must be stuck before the worker fails.
+// stuckTTLs is the number of TTLs for which all handlers must be stuck before a worker fails.
 const stuckTTLs = 2
 
 // Work claims items and calls handle for each, in a goroutine of its own. It never claims more
@@ -25,8 +25,9 @@ const stuckTTLs = 2
 // then return early, so its nil no longer means that the item is done, and it must call [Item.Ack]
 // if it did finish. If the worker's lease could not be renewed in time, the attempt counts.
 //
-// A handler that is still running a margin after its item was lost is logged as stuck. If the worker
-// has waited only for stuck handlers for twice its [WorkerTTL], Work returns [ErrStuck].
+// A handler that is still running a margin after its context was cancelled is reported as stuck,
+// to the log and to [OnError]. If the worker has waited for twice its [WorkerTTL] only for stuck
+// handlers that are past the queue's maxRunMs, Work returns [ErrStuck].
 //
 // When ctx is done, Work claims nothing more, and lets the handlers finish for the [Drain] time. It
 // then cancels their contexts, and gives their items back without counting an attempt. Work returns
@@ -100,13 +101,6 @@ func (w *queueWorker[T]) claimItems() error {
 }
 
 func (w *queueWorker[T]) drainItems() error {
-	drained, stop := context.WithCancel(w.c.closing) // Close reports the remaining handlers itself.
-	defer stop()
-	defer context.AfterFunc(w.working, func() {
-		if sleep(drained, max(w.session.margin, closeWithin)) {
-			w.logUndrained()
-		}
-	})()
 	for running := w.count(); running > 0; running = w.count() {
 		if err := w.awaitHandler(context.Background(), running); err != nil {
 			return err
@@ -115,50 +109,49 @@ func (w *queueWorker[T]) drainItems() error {
 	return w.awaitAll()
 }
 
-// logUndrained names the items whose handlers have ignored the end of the drain time.
-func (w *queueWorker[T]) logUndrained() {
-	w.mu.Lock()
-	running := maps.Clone(w.running)
-	w.mu.Unlock()
-	for item, stuck := range running {
-		if !stuck {
-			w.c.settings.Logger.ErrorContext(item.logValues(), "holdfast: a function is stuck: it is "+
-				"still running after the drain time, and keeps its item until it returns or the "+
-				"client is closed", "queue", item.name, "id", item.ID, "attempt", item.Attempt)
-		}
-	}
-}
-
 func (w *queueWorker[T]) count() int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return len(w.running)
 }
 
-// awaitHandler waits for a change among the running handlers. It fails if they all stay stuck.
+// awaitHandler waits for a change among the running handlers. It fails if they all stay stuck past
+// their time limit. A handler without a limit may merely be slow.
 func (w *queueWorker[T]) awaitHandler(ctx context.Context, running int) error {
-	var ids []int64
+	for since := w.c.clock.now(); ; {
+		var recheck <-chan time.Time
+		if ids, overdueAt := w.stuckItems(); len(ids) == running {
+			left := max(since, overdueAt) + stuckTTLs*w.ttl - w.c.clock.now()
+			if left <= 0 {
+				slices.Sort(ids)
+				return fmt.Errorf("%w, although they have exceeded maxRunMs (queue %s, items %v); "+
+					"restart the process", ErrStuck, w.queue.name, slices.Compact(ids))
+			}
+			recheck = time.After(min(left, w.ttl)) // The limit of a claimed item can still change.
+		}
+		select {
+		case <-w.changed:
+			return nil
+		case <-ctx.Done():
+			return nil
+		case <-recheck:
+		}
+	}
+}
+
+// stuckItems returns the running items and the last of their time limits, if all handlers are stuck.
+func (w *queueWorker[T]) stuckItems() (ids []int64, overdueAt instant) {
 	w.mu.Lock()
+	defer w.mu.Unlock()
 	for item, stuck := range w.running {
 		if !stuck {
-			break
+			return nil, never
 		}
-		ids = append(ids, item.ID)
+		w.c.mu.Lock()
+		ids, overdueAt = append(ids, item.ID), max(overdueAt, item.overdueAt())
+		w.c.mu.Unlock()
 	}
-	w.mu.Unlock()
-	var limit <-chan time.Time
-	if len(ids) == running {
-		limit = time.After(stuckTTLs * w.ttl)
-	}
-	select {
-	case <-w.changed:
-	case <-ctx.Done():
-	case <-limit:
-		slices.Sort(ids)
-		return fmt.Errorf("%w, although their claims have ended (queue %s, items %v); "+
-			"restart the process", ErrStuck, w.queue.name, slices.Compact(ids))
-	}
-	return nil
+	return ids, overdueAt
 }
 
 // update calls change while it holds w.mu, and wakes awaitHandler.
@@ -182,8 +175,8 @@ func (w *queueWorker[T]) start(item *Item[T]) {
 	w.running[item] = false
 	w.mu.Unlock()
 	onStuck := func() {
-		w.c.settings.Logger.ErrorContext(item.logValues(), stuckMessage,
-			"queue", item.name, "id", item.ID, "attempt", item.Attempt)
+		w.notify(item.describe(),
+			item.logStuck("queue", item.name, "id", item.ID, "attempt", item.Attempt))
 		w.update(func() {
 			if _, ok := w.running[item]; ok {
 				w.running[item] = true

@@ -18,6 +18,9 @@ import (
 // [Private], the cluster stores an error, formatted with %+v, as the attempt's output. Only a
 // handler that has never consulted its context is still done after a loss.
 //
+// A handler that is still running a margin after its context was cancelled is reported as stuck,
+// to the log and to [OnError]. The worker keeps waiting for it, so that runs do not overlap.
+//
 // When ctx is done, Work claims nothing more, and lets the runs finish for the [Drain] time. It
 // then cancels their contexts and abandons them. Work returns nil once all handlers have returned.
 // It returns an error if the cluster rejects the definition or the worker, or if the client is
@@ -160,7 +163,7 @@ func (w *jobWorker) start(run *Run, limit time.Duration) {
 			case <-stopped:
 				return
 			case <-overdue:
-				run.cancel(overdueError{limit})
+				w.c.locked(w.c.closed, func() { run.interrupt(overdueError{limit}) })
 			case <-lost:
 				lost = nil
 				if w.lostRun() != nil {
@@ -178,7 +181,11 @@ func (w *jobWorker) start(run *Run, limit time.Duration) {
 		}
 	}
 	handle := func() error { return w.handle(run.Context(), run) }
-	w.spawn(run.hold, handle, run.logStuck, func(returned error) {
+	onStuck := func() {
+		w.notify(run.describe(), run.logStuck("name", run.name, "token", run.token,
+			"job", run.Job, "scheduledAt", run.ScheduledAt, "attempt", run.Attempt))
+	}
+	w.spawn(run.hold, handle, onStuck, func(returned error) {
 		verdict, failure := judge(run.hold, returned, w.isPastDrain())
 		w.mu.Lock()
 		delete(w.running, run)
