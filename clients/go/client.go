@@ -55,6 +55,7 @@ type Client struct {
 	jobs      *session // shared by all job workers; nil while there are none
 	workers   int      // the number of Run, Lead and Work calls in progress
 	functions map[*function]struct{}
+	lastHold  int64  // the number of the newest hold
 	changed   signal // fires when workers decreases, and when a lease or a session changes
 	timer     *time.Timer
 	wakeAt    instant // when timer fires
@@ -157,6 +158,7 @@ func (c *Client) timeout(ctx context.Context) time.Duration {
 // margin is shorter. Close cannot wait for work under a holder from Acquire, Campaign or Claim, so
 // stop such work first. A function that calls Close itself waits for its whole margin, unless it
 // makes the call in a new goroutine. Unfinished items are given back without counting an attempt.
+// A handler that returns nil without having consulted its context has finished its item or run.
 //
 // Close finally revokes the client's leases. It returns an error if a function was still running
 // at that point. It also returns an error if the cluster does not confirm the revocation within two
@@ -186,6 +188,7 @@ var closedLoss = LostError{Reason: Revoked, explanation: "the client was closed"
 func (c *Client) stopWork() (overrun error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.noteToldHolders()
 	c.beginClose()
 	c.changed.fire()
 	for _, l := range c.leases {

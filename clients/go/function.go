@@ -9,6 +9,7 @@ import (
 // guards it.
 type function struct {
 	hold       *hold
+	lastHold   int64 // the number of the newest hold when the function started
 	onStuck    func()
 	timer      *time.Timer // nil until the function is told to stop
 	isReported bool        // onStuck has returned
@@ -19,6 +20,7 @@ type function struct {
 func (h *hold) perform(f func() error, onStuck func()) error {
 	c, running := h.c, &function{hold: h, onStuck: onStuck}
 	c.mu.Lock()
+	running.lastHold = c.lastHold
 	h.function, c.functions[running] = running, struct{}{}
 	if h.loss.Load() != nil || h.ctx.Context.Err() != nil || c.closing.Err() != nil {
 		running.told()
@@ -58,6 +60,29 @@ func (f *function) told() {
 		f.isReported = true
 		c.changed.fire()
 	})
+}
+
+// noteToldHolders is called before Close tells the caller's holders to stop. A function may return
+// early and without an error if one of those holds is its own, which only a newer hold can be.
+// Streams need no such rule, because they end only after Close has given the work back.
+func (c *Client) noteToldHolders() {
+	var newest int64
+	for _, l := range c.leases {
+		if l.session != c.session {
+			continue
+		}
+		if l.handle != nil {
+			newest = max(newest, l.handle.hold.number)
+		}
+		for _, h := range l.holds {
+			newest = max(newest, h.number)
+		}
+	}
+	for f := range c.functions {
+		if newest > f.lastHold {
+			f.hold.watched.Store(true)
+		}
+	}
 }
 
 // A stuckError matches ErrStuck, whose own message is about all handlers of a worker.
