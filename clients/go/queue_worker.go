@@ -23,7 +23,8 @@ const stuckTTLs = 2
 // attempt has failed, as with [Item.Fail]. The handler may also end the item itself. Its context is
 // cancelled before the item can pass to another worker. A handler that consults its context may
 // then return early, so its nil no longer means that the item is done, and it must call [Item.Ack]
-// if it did finish. If the worker's lease could not be renewed in time, the attempt counts.
+// if it did finish. If the worker's lease could not be renewed in time, the attempt counts. While
+// its items fail immediately, the worker pauses its claims for up to [MaxPause].
 //
 // A handler that is still running a margin after its context was cancelled is reported as stuck,
 // to the log and to [OnError]. If the worker has waited for twice its [WorkerTTL] only for stuck
@@ -39,12 +40,17 @@ func (q *Queue[T]) Work(
 	w := &queueWorker[T]{queue: q, handle: handle, changed: make(chan struct{}, 1)}
 	w.running = map[*Item[T]]bool{}
 	w.c, w.concurrency, w.drain, w.ttl = q.c, 1, 30*time.Second, 30*time.Second
+	w.maxPause = defaultMaxPause
 	for _, option := range options {
 		option(&w.worker)
 	}
 	if w.concurrency < 1 || w.concurrency > 1000 {
 		return invalid("the concurrency must be between 1 and 1000, not %d", w.concurrency)
 	}
+	if w.maxPause < 0 {
+		return invalid("MaxPause must be at least 0, not %v", w.maxPause)
+	}
+	w.pause.limit = w.maxPause
 	return w.run(ctx, w.claimItems, w.drainItems)
 }
 
@@ -54,8 +60,10 @@ type queueWorker[T any] struct {
 	handle  func(context.Context, *Item[T]) error
 	changed chan struct{} // signals that a handler has finished or is stuck
 
-	mu      sync.Mutex
-	running map[*Item[T]]bool // true if the item's handler is stuck
+	mu            sync.Mutex
+	running       map[*Item[T]]bool // true if the item's handler is stuck
+	pause         failurePause
+	warnOfPauseAt instant
 }
 
 func (w *queueWorker[T]) claimItems() error {
@@ -71,13 +79,28 @@ func (w *queueWorker[T]) claimItems() error {
 			}
 			continue
 		}
+		w.mu.Lock()
+		pause := w.pause
+		w.mu.Unlock()
+		if left := pause.until - w.c.clock.now(); left > 0 {
+			select {
+			case <-time.After(left):
+			case <-w.changed:
+			case <-w.claiming.Done():
+			}
+			continue
+		}
 		limit := min(w.concurrency-running, maxItemsPerClaim)
+		if pause.isSuspect() {
+			limit = 1
+		}
 		request := claim{params: fields{}, wait: wait}
 		got, err := w.queue.claim(w.claiming, w.working, w.session, limit, request)
 		for _, item := range got.items {
 			w.start(item)
 		}
 		for _, item := range got.undecodable {
+			w.failedImmediately(item.Item)
 			w.notify(item.describe(), item.err)
 		}
 		switch {
@@ -98,6 +121,22 @@ func (w *queueWorker[T]) claimItems() error {
 		}
 	}
 	return nil
+}
+
+func (w *queueWorker[T]) failedImmediately(item *Item[T]) {
+	now := w.c.clock.now()
+	w.mu.Lock()
+	w.pause.failedImmediately(item.Attempt, now)
+	warns := w.pause.isSuspect() && now >= w.warnOfPauseAt
+	if warns {
+		w.warnOfPauseAt = now + warningInterval
+	}
+	w.mu.Unlock()
+	if warns {
+		w.c.settings.Logger.WarnContext(item.logValues(), "holdfast: the worker pauses its claims "+
+			"until an item succeeds, because its items fail immediately (see MaxPause)",
+			"queue", item.name)
+	}
 }
 
 func (w *queueWorker[T]) drainItems() error {
@@ -190,14 +229,15 @@ func (w *queueWorker[T]) start(item *Item[T]) {
 		}
 	}
 	handle := func() error { return w.handle(item.Context(), item) }
+	began := w.c.clock.now()
 	w.spawn(item.hold, handle, onStuck, func(err error) {
-		w.finish(item, err)
+		w.finish(item, err, w.c.clock.now()-began)
 		w.update(func() { delete(w.running, item) })
 	})
 }
 
 // finish reports the result of the handler to the cluster.
-func (w *queueWorker[T]) finish(item *Item[T], returned error) {
+func (w *queueWorker[T]) finish(item *Item[T], returned error, took time.Duration) {
 	warn := func(msg string, err error) {
 		item.noteFailure(err)
 		w.c.settings.Logger.WarnContext(item.logValues(), "holdfast: "+msg,
@@ -206,6 +246,10 @@ func (w *queueWorker[T]) finish(item *Item[T], returned error) {
 	verdict, failure := judge(item.hold, returned, w.isPastDrain())
 	if returned != nil {
 		item.cancel(nil) // The handler's goroutines must stop before the item can be retried.
+	} else {
+		w.mu.Lock()
+		w.pause.succeeded()
+		w.mu.Unlock()
 	}
 	var err error
 	switch verdict {
@@ -224,6 +268,9 @@ func (w *queueWorker[T]) finish(item *Item[T], returned error) {
 			err = item.report("queue.nack", item.nack("return"))
 		}
 	case workFailed:
+		if took < immediateWithin {
+			w.failedImmediately(item)
+		}
 		warn("an attempt at an item has failed", failure)
 		w.notify(item.describe(), failure)
 		err = item.report("queue.nack", item.failure(failure))

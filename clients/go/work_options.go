@@ -31,6 +31,11 @@ func WorkerTTL(d time.Duration) WorkOption {
 // Delayed items, including those that wait for a retry, stay in the queue.
 func UntilEmpty() WorkOption { return func(w *worker) { w.untilEmpty = true } }
 
+// MaxPause limits how long a queue's worker pauses its claims while its items fail immediately. The
+// pause begins after five such items in a row, doubles from 250 milliseconds, and ends when a
+// handler returns nil. The default is 10 seconds, and 0 turns the pause off.
+func MaxPause(d time.Duration) WorkOption { return func(w *worker) { w.maxPause = d } }
+
 // OnError sets a function that receives a worker's errors, which are also logged: the failures of
 // handlers, items that cannot be decoded, and results that could not be recorded. The error for a
 // handler that does not stop matches [ErrStuck]. The function may be called concurrently, and should
