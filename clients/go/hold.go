@@ -50,6 +50,8 @@ type hold struct {
 	started atomic.Bool
 	// watched is true once the handler has used a method that reveals an order to stop.
 	watched atomic.Bool
+	// showsFailure is true while a partition's progress is a report of its worker.
+	showsFailure atomic.Bool
 	// operation is set for a worker's attempt if the client has an interceptor. The observation is
 	// set when the handler starts.
 	operation   *Operation

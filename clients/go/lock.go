@@ -212,6 +212,7 @@ func (h *Held) Annotate(ctx context.Context, progress string) error {
 	if progress != "" {
 		params["progress"] = remark(progress)
 	}
+	h.showsFailure.Store(false)
 	return h.c.Call(ctx, "lock.annotate", params, nil)
 }
 

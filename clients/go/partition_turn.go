@@ -33,10 +33,13 @@ func (w *partitionWorker) takeTurn(turn context.Context, index int) {
 
 // keepRunning calls the handler repeatedly until it is told to stop or has released the lock.
 func (w *partitionWorker) keepRunning(turn context.Context, p *Partition) {
-	pause := firstRestartPause
+	pause, failures := firstRestartPause, &failureSeries{hold: p.hold, since: never}
 	for turn.Err() == nil && p.Err() == nil && w.c.closing.Err() == nil {
 		began := w.c.clock.now()
-		if err := w.callHandler(turn, p); err != nil {
+		if err := w.callHandler(turn, p, failures); err == nil {
+			failures.end()
+		} else {
+			failures.failed(began, err)
 			w.c.settings.Logger.WarnContext(p.logValues(),
 				"holdfast: the handler of a partition has failed", "name", p.name, "error", err)
 			w.notify("partition "+p.name, err)
@@ -54,7 +57,9 @@ func (w *partitionWorker) keepRunning(turn context.Context, p *Partition) {
 }
 
 // callHandler supervises one call. It returns nil for an error that only repeats an order to stop.
-func (w *partitionWorker) callHandler(turn context.Context, p *Partition) error {
+func (w *partitionWorker) callHandler(
+	turn context.Context, p *Partition, failures *failureSeries,
+) error {
 	ctx, tell := context.WithCancelCause(p.ctx.Context)
 	defer tell(nil)
 	result, stuck := make(chan error, 1), make(chan struct{}, 1)
@@ -69,12 +74,15 @@ func (w *partitionWorker) callHandler(turn context.Context, p *Partition) error 
 		func(err error) { result <- err })
 
 	var graceEnd, patienceEnd <-chan time.Time
+	recovered := time.After(recoveredAfter)
 	for moved := turn.Done(); ; {
 		select {
 		case <-moved:
 			p.checkDeadline()
 			tell(ErrHandOver)
 			moved, graceEnd = nil, time.After(w.grace)
+		case <-recovered:
+			failures.end()
 		case <-graceEnd:
 			p.endGrace()
 		case <-stuck:

@@ -16,7 +16,8 @@ const partitionWarningInterval = 10 * time.Second
 // Work joins the set, and calls handle in a goroutine of its own for each partition that this
 // worker owns. The handler should run until its context is cancelled. If it returns or panics
 // earlier, the worker keeps the partition, logs any error, and calls handle again after a pause
-// that grows from 1 to 30 seconds.
+// that grows from 1 to 30 seconds. From the second failure in a row, the partition's progress
+// shows the last error.
 //
 // The [context.Cause] of the handler's context is [ErrHandOver] if the partition moves or the
 // worker stops. The partition then stays held until handle has returned, but for at most the
