@@ -40,8 +40,9 @@ func (s *Partitions) Work(
 		option(&w.worker)
 	}
 	if w.concurrency != 0 || w.drain != 0 || w.untilEmpty || w.grace < 0 {
-		return invalid("partitions accept only WorkerTTL and a Grace that is not negative")
+		return invalid("partitions accept only WorkerTTL, OnError and a Grace that is not negative")
 	}
+	w.warnOfIgnored(ctx, "Partitions.Work", "Concurrency", "Drain", "MaxPause")
 	if err := w.enter(); err != nil {
 		return err
 	}

@@ -33,7 +33,11 @@ func (c *Client) Partitions(name string, count int, options ...PartitionsOption)
 }
 
 // A Partition is an owned partition, which is the held lock "<set>/<index>". The worker releases
-// it. Its Context stays live during a hand-over, so use that context to save the progress.
+// it.
+//
+// Context and Err describe the lock, which is still held during a hand-over. Use that context to
+// save the progress. To learn when to stop, consult the handler's own context instead: a loop that
+// checks only Err delays each hand-over by the whole [Grace] period.
 type Partition struct {
 	*Held
 	// Index is between 0 and Count - 1.

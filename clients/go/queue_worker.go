@@ -50,6 +50,7 @@ func (q *Queue[T]) Work(
 	if w.maxPause < 0 {
 		return invalid("MaxPause must be at least 0, not %v", w.maxPause)
 	}
+	w.warnOfIgnored(ctx, "Queue.Work", "Grace")
 	w.pause.limit = w.maxPause
 	return w.run(ctx, w.claimItems, w.drainItems)
 }

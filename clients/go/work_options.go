@@ -2,24 +2,51 @@ package holdfast
 
 import (
 	"cmp"
+	"context"
+	"slices"
 	"time"
 )
 
 // A WorkOption configures [Queue.Work], [Schedule.Work] or [Partitions.Work].
 type WorkOption func(*worker)
 
+// named returns an option that does not apply to every kind of worker.
+func named(name string, set func(*worker)) WorkOption {
+	return func(w *worker) {
+		w.given = append(w.given, name)
+		set(w)
+	}
+}
+
+// warnOfIgnored logs the given options that method ignores. It does not reject them, because a
+// program may pass one list of options to several kinds of worker.
+func (w *worker) warnOfIgnored(ctx context.Context, method string, ignored ...string) {
+	for _, name := range ignored {
+		if slices.Contains(w.given, name) {
+			w.c.warnOnce(ctx, "holdfast: "+method+" ignores the option "+name+"; remove it")
+		}
+	}
+}
+
 // Concurrency sets how many items a queue's worker processes at the same time. The default is 1.
 // It does not apply to a schedule, whose [Overlap] setting decides that.
-func Concurrency(n int) WorkOption { return func(w *worker) { w.concurrency = n } }
+func Concurrency(n int) WorkOption {
+	return named("Concurrency", func(w *worker) { w.concurrency = n })
+}
 
 // Drain sets how long handlers may continue after the context of Work is done. Their own contexts
 // are cancelled after that time. The default is 30 seconds for a queue, and no limit for a
 // schedule.
-func Drain(d time.Duration) WorkOption { return func(w *worker) { w.drain = d } }
+func Drain(d time.Duration) WorkOption {
+	return named("Drain", func(w *worker) { w.drain = d })
+}
 
 // Grace sets how long the handler of a partition may continue during a hand-over. The partition is
-// then released even if the handler is still running. The default is 30 seconds.
-func Grace(d time.Duration) WorkOption { return func(w *worker) { w.grace = d } }
+// then released even if the handler is still running. The default is 30 seconds. For a queue or a
+// schedule, use [Drain] instead.
+func Grace(d time.Duration) WorkOption {
+	return named("Grace", func(w *worker) { w.grace = d })
+}
 
 // WorkerTTL sets the time after which the work of a crashed worker passes to other workers. The
 // default is 30 seconds for a queue, and otherwise [Options.TTL]. The margin is a fifth of d.
@@ -34,7 +61,9 @@ func UntilEmpty() WorkOption { return func(w *worker) { w.untilEmpty = true } }
 // MaxPause limits how long a queue's worker pauses its claims while its items fail immediately. The
 // pause begins after five such items in a row, doubles from 250 milliseconds, and ends when a
 // handler returns nil. The default is 10 seconds, and 0 turns the pause off.
-func MaxPause(d time.Duration) WorkOption { return func(w *worker) { w.maxPause = d } }
+func MaxPause(d time.Duration) WorkOption {
+	return named("MaxPause", func(w *worker) { w.maxPause = d })
+}
 
 // OnError sets a function that receives a worker's errors, which are also logged: the failures of
 // handlers, items that cannot be decoded, and results that could not be recorded. The error for a
