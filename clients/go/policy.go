@@ -14,8 +14,11 @@ const (
 	// After eagerProbes probes without a new request, the client probes half as often.
 	eagerProbes = 4
 	// bytesPerMs is the assumed speed of a slow connection, which is 1 Mbit/s.
-	bytesPerMs    = 128
-	delayHalfLife = 10 * time.Second
+	bytesPerMs = 128
+	// longestSending limits the time for earlier requests. A slower connection gets more time after
+	// each attempt; see replaced.
+	longestSending = 3 * time.Second
+	delayHalfLife  = 10 * time.Second
 	// A connection is closed if it stays silent for this many paces after a probe was overdue.
 	deadAfterPaces = 20
 	minGap         = 300 * time.Millisecond
@@ -159,7 +162,8 @@ func (p *policy) probeAt() instant {
 
 // probed takes the size of the requests that may still be on their way to the node.
 func (p *policy) probed(now instant, bytesAhead int) {
-	p.allowed = p.pace + 2*max(p.roundTrip, p.delay(now)) + fromMillis(int64(bytesAhead/bytesPerMs))
+	sending := min(fromMillis(int64(bytesAhead/bytesPerMs)), longestSending)
+	p.allowed = p.pace + 2*max(p.roundTrip, p.delay(now)) + sending
 	p.probedAt, p.isExcused = now, false
 	p.probes++
 }
