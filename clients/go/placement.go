@@ -84,11 +84,11 @@ func (c *Client) considerMove(k *call) {
 	}
 }
 
-// mayMove is false during a stream, whose history may have been compacted, and with a password,
+// mayMove is false during a stream whose history may have been compacted, and with a password,
 // which is expensive for a node to check.
 func (c *Client) mayMove() bool {
 	return c.link.conn != nil && c.link.stop == nil && c.link.doubt == noDoubt &&
-		len(c.streams) == 0 && len(c.settings.Endpoints) > 1 && c.settings.User == ""
+		len(c.settings.Endpoints) > 1 && c.settings.User == "" && !c.hasStreamWithHistory()
 }
 
 type nodeStatus struct {
@@ -201,5 +201,5 @@ func (c *Client) isDrained() bool {
 			return false
 		}
 	}
-	return len(c.streams) == 0
+	return !c.hasStreamWithHistory()
 }

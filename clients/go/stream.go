@@ -31,12 +31,13 @@ type subscription struct {
 
 // A stream receives the events of one request on one connection.
 type stream struct {
-	op     string
-	unread []*message
-	bytes  int
-	ready  chan struct{} // signals a change of unread or ended
-	ended  bool
-	err    *Error // why the node ended the stream, if it did
+	op         string
+	hasHistory bool // the stream resumes from a revision
+	unread     []*message
+	bytes      int
+	ready      chan struct{} // signals a change of unread or ended
+	ended      bool
+	err        *Error // why the node ended the stream, if it did
 }
 
 func (s *stream) notify() {
@@ -78,7 +79,7 @@ func (c *Client) hasFoundNoCluster() bool {
 func (c *Client) followStream(
 	ctx context.Context, sub *subscription, deliver func(*message) bool,
 ) (bool, *Error) {
-	s := &stream{op: sub.op, ready: make(chan struct{}, 1)}
+	s := &stream{op: sub.op, hasHistory: !sub.noHistory, ready: make(chan struct{}, 1)}
 	k := c.newStreamCall(sub, s)
 	defer func() {
 		c.mu.Lock()
@@ -180,6 +181,15 @@ func (c *Client) endStream(id int64) {
 	delete(c.streams, id)
 	s.ended = true
 	s.notify()
+}
+
+func (c *Client) hasStreamWithHistory() bool {
+	for _, s := range c.streams {
+		if s.hasHistory {
+			return true
+		}
+	}
+	return false
 }
 
 func (c *Client) interruptStreams() {
