@@ -24,33 +24,56 @@ type attempt struct {
 type stage uint8
 
 const (
-	dialled stage = iota
-	reached       // The host has accepted the connection.
-	opened        // The node has accepted the WebSocket.
+	authorizing stage = iota // The attempt is waiting for its token.
+	resolving                // The attempt is waiting for the addresses of the name.
+	dialled
+	reached // The host has accepted the connection.
+	opened  // The node has accepted the WebSocket.
 )
 
 func (c *Client) handshakeTime(endpoint int) time.Duration {
 	return c.policy.handshake(c.settings.User != "" || isSecure(c.settings.Endpoints[endpoint]))
 }
 
-func silentFor(d time.Duration) error {
-	return fmt.Errorf("no response within %v", d.Round(time.Millisecond))
+// lateness explains why the attempt has made no progress for d.
+func (a *attempt) lateness(d time.Duration) error {
+	what := "no response"
+	switch a.stage {
+	case authorizing:
+		what = "no token was obtained"
+	case resolving:
+		what = "the name was not resolved"
+	}
+	return fmt.Errorf("%s within %v", what, d.Round(time.Millisecond))
 }
 
 func (a *attempt) start() {
+	a.ctx, a.cancel = context.WithCancel(a.s.c.closed)
+	a.begin(authorizing)
+	a.s.c.spawn(a.run)
+}
+
+// begin starts the time limit again, because the node is not responsible for the time that a token
+// or a lookup takes. An overdue attempt keeps waiting for those, because a new attempt would need
+// just as long.
+func (a *attempt) begin(step stage) {
 	c := a.s.c
-	a.ctx, a.cancel = context.WithCancel(c.closed)
 	within := c.handshakeTime(a.endpoint)
-	a.timer = c.after(a.ctx, within, func() {
-		if a.stage == dialled {
-			a.s.fail(a, silentFor(within))
-			return
+	a.stage, a.overdue = step, false
+	stopTimer(&a.timer)
+	var timer *time.Timer
+	timer = c.after(a.ctx, within, func() {
+		switch {
+		case a.timer != timer: // The timer was stopped while it waited for the lock.
+		case a.stage == dialled:
+			a.s.fail(a, a.lateness(within))
+		default:
+			a.overdue = true
+			a.timer = c.after(a.ctx, longestWait-within, func() { a.s.fail(a, a.lateness(longestWait)) })
+			a.s.overdue(a, a.lateness(within))
 		}
-		a.overdue = true
-		a.timer = c.after(a.ctx, longestWait-within, func() { a.s.fail(a, silentFor(longestWait)) })
-		a.s.overdue(a, silentFor(within))
 	})
-	c.spawn(a.run)
+	a.timer = timer
 }
 
 func (a *attempt) run() {
@@ -78,6 +101,7 @@ func (a *attempt) run() {
 func (a *attempt) open(ctx context.Context, network, address string) (net.Conn, error) {
 	c := a.s.c
 	if lookup := c.settings.lookup; lookup != nil {
+		c.locked(a.ctx, func() { a.begin(resolving) })
 		host, port, _ := net.SplitHostPort(address)
 		found, err := lookup(ctx, host)
 		if err != nil {
@@ -94,6 +118,12 @@ func (a *attempt) open(ctx context.Context, network, address string) (net.Conn, 
 			})
 		}
 	}
+	c.locked(a.ctx, func() {
+		// The name may have further addresses, which must not wait until this attempt is overdue.
+		if a.begin(dialled); a.s.dialling && a.s.timer == nil {
+			a.s.dialAfter(a.s.gap())
+		}
+	})
 	socket, err := c.settings.dialer(0)(ctx, network, address)
 	if err == nil {
 		a.advance(reached)

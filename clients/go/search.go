@@ -118,7 +118,8 @@ func (s *search) dialNext() {
 	}
 	if endpoint := s.untried(); endpoint >= 0 {
 		s.dial(endpoint)
-	} else if s.allOverdue() || s.mayBeBalancer() && s.count(reached) < balancerAttempts {
+	} else if s.allOverdue() ||
+		s.mayBeBalancer() && s.count(reached) < balancerAttempts && !s.isPreparing() {
 		// An address may be a load balancer, where only a new connection can reach another node.
 		s.dial(slices.MinFunc(r.order, func(a, b int) int { return r.dials[a] - r.dials[b] }))
 	}
@@ -147,6 +148,10 @@ func (s *search) mayBeBalancer() bool {
 func (s *search) isLoggingIn() bool {
 	return s.c.settings.User != "" && s.count(opened) > 0
 }
+
+// isPreparing reports whether all attempts are waiting for a token or a lookup. Further attempts
+// would only wait too, and then reach the node together.
+func (s *search) isPreparing() bool { return s.count(dialled) == 0 }
 
 func (s *search) allOverdue() bool {
 	return !slices.ContainsFunc(s.attempts, func(a *attempt) bool { return !a.overdue })
