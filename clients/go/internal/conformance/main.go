@@ -47,6 +47,9 @@ type command struct {
 	Set      string
 	Count    int
 	SettleMs *int64
+
+	MaxPauseMs                       *int64
+	Watches, Wraps, Lingers, Reports bool
 }
 
 func duration(ms *int64) time.Duration {
@@ -89,13 +92,24 @@ func (c *command) acquireOptions() (options []holdfast.AcquireOption) {
 	return options
 }
 
-func (c *command) workOptions() []holdfast.WorkOption {
+func (c *command) workOptions(t *task) []holdfast.WorkOption {
 	options := []holdfast.WorkOption{holdfast.WorkerTTL(duration(c.TTLMs))}
 	if c.DrainMs != nil {
 		options = append(options, holdfast.Drain(duration(c.DrainMs)))
 	}
 	if c.GraceMs != nil {
 		options = append(options, holdfast.Grace(duration(c.GraceMs)))
+	}
+	if c.MaxPauseMs != nil {
+		options = append(options, holdfast.MaxPause(duration(c.MaxPauseMs)))
+	}
+	if c.Reports {
+		options = append(options, holdfast.OnError(func(err error) {
+			if errors.Is(err, holdfast.ErrStuck) {
+				t.tell(fields{"event": "stuck"})
+			}
+			panic("a faulty callback")
+		}))
 	}
 	if c.Concurrency > 0 {
 		options = append(options, holdfast.Concurrency(c.Concurrency))
@@ -152,10 +166,11 @@ func (c *command) control(ctx context.Context, job *holdfast.Schedule) (any, err
 
 // A task is a command that has been started.
 type task struct {
-	name   string
-	cancel context.CancelFunc
-	done   chan struct{}
-	result any // set before done is closed
+	name    string
+	lingers bool
+	cancel  context.CancelFunc
+	done    chan struct{}
+	result  any // set before done is closed
 
 	mu    sync.Mutex
 	calls []chan error // ends each function in progress, oldest first
@@ -183,18 +198,34 @@ func (t *task) perform(ctx context.Context, token int64, event fields) error {
 	t.mu.Unlock()
 	event["event"], event["token"] = "run", token
 	t.tell(event)
-	select {
-	case err := <-finish:
-		return err
-	case <-ctx.Done():
+	interrupted := func() {
 		event := fields{"event": "interrupted", "token": token}
 		event["handOver"] = errors.Is(context.Cause(ctx), holdfast.ErrHandOver)
 		if stop := new(holdfast.StoppedError); errors.As(context.Cause(ctx), &stop) {
 			event["by"], event["why"] = stop.By, stop.Why
 		}
 		t.tell(event)
+	}
+	select {
+	case err := <-finish:
+		if t.lingers {
+			context.AfterFunc(ctx, interrupted)
+		}
+		return err
+	case <-ctx.Done():
+		interrupted()
 		return <-finish
 	}
+}
+
+func (t *task) watchUntilEnd(hf *holdfast.Client, token int64) error {
+	t.tell(fields{"event": "run", "token": token})
+	for _, err := range hf.KV.Watch(context.Background(), "w/") {
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (t *task) quitAt(stopped <-chan struct{}, token int64) error {
@@ -339,6 +370,9 @@ func (t *task) executeLasting(ctx context.Context, hf *holdfast.Client, c *comma
 		lead := func(ctx context.Context, l *holdfast.Leadership) error {
 			if c.Writes {
 				_, err := hf.KV.Put(ctx, "a", []byte("1"))
+				if err != nil && c.Wraps {
+					return fmt.Errorf("the write failed: %w", err)
+				}
 				return err
 			}
 			return t.perform(ctx, l.Token(), fields{})
@@ -352,6 +386,9 @@ func (t *task) executeLasting(ctx context.Context, hf *holdfast.Client, c *comma
 				t.tell(fields{"event": "closed"})
 				return nil
 			}
+			if c.Watches {
+				return t.watchUntilEnd(hf, item.Token())
+			}
 			if c.Quits {
 				return t.quitAt(stopped, item.Token())
 			}
@@ -361,7 +398,7 @@ func (t *task) executeLasting(ctx context.Context, hf *holdfast.Client, c *comma
 			}
 			return item.Ack(ctx)
 		}
-		return holdfast.NewQueue[any](hf, c.Queue).Work(ctx, handle, c.workOptions()...)
+		return holdfast.NewQueue[any](hf, c.Queue).Work(ctx, handle, c.workOptions(t)...)
 	case "own":
 		var options []holdfast.PartitionsOption
 		if c.SettleMs != nil {
@@ -371,7 +408,7 @@ func (t *task) executeLasting(ctx context.Context, hf *holdfast.Client, c *comma
 		handle := func(ctx context.Context, p *holdfast.Partition) error {
 			return t.perform(ctx, p.Token(), fields{"index": p.Index, "call": calls.Add(1)})
 		}
-		return hf.Partitions(c.Set, c.Count, options...).Work(ctx, handle, c.workOptions()...)
+		return hf.Partitions(c.Set, c.Count, options...).Work(ctx, handle, c.workOptions(t)...)
 	case "work":
 		stopped := ctx.Done()
 		handle := func(ctx context.Context, run *holdfast.Run) error {
@@ -384,7 +421,7 @@ func (t *task) executeLasting(ctx context.Context, hf *holdfast.Client, c *comma
 			}
 			return run.Finish(nil)
 		}
-		return c.schedule(hf).Work(ctx, handle, c.workOptions()...)
+		return c.schedule(hf).Work(ctx, handle, c.workOptions(t)...)
 	}
 	return fmt.Errorf("unknown command %q", c.Do)
 }
@@ -483,7 +520,7 @@ func main() {
 		if input.Decode(c) != nil {
 			break
 		}
-		t := &task{name: c.As, done: make(chan struct{})}
+		t := &task{name: c.As, lingers: c.Lingers, done: make(chan struct{})}
 		tasks[c.As] = t
 		switch c.Do {
 		case "connect":
