@@ -83,7 +83,7 @@ func Connect(options Options) (*Client, error) {
 		permits:   make(chan struct{}, maxInFlight),
 		calls:     callTable{open: map[int64]*call{}, low: 1},
 		link:      link{home: home, last: -1, failures: map[int]error{}},
-		policy:    policy{pace: defaultPace},
+		policy:    policy{pace: defaultPace, probe: probeIdle{}},
 		addresses: addresses{},
 		leases:    map[string]*lease{},
 		streams:   map[int64]*stream{},

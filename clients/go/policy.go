@@ -55,26 +55,52 @@ type progress struct {
 	leaseLeft   time.Duration // the remaining time of the most urgent lease, or never
 }
 
+// A probeState is one of probeIdle, probeExpecting, probeProbing and probeSilent.
+type probeState interface{ isProbeState() }
+
+type (
+	// probeIdle means that the client expects nothing from the node.
+	probeIdle struct{}
+	// probeExpecting means that the client has expected something since the given time, and has neither
+	// sent a probe nor had a response to one.
+	probeExpecting struct{ since instant }
+	// probeProbing means that a probe is unanswered. isExcused is true once a late timer has given the
+	// node its one extra chance.
+	probeProbing struct {
+		sentProbe
+		isExcused bool
+	}
+	// probeSilent means that the probe is overdue, and that no byte has arrived since.
+	probeSilent struct{ sentProbe }
+)
+
+func (probeIdle) isProbeState()      {}
+func (probeExpecting) isProbeState() {}
+func (probeProbing) isProbeState()   {}
+func (probeSilent) isProbeState()    {}
+
+// A sentProbe is a probe that the node has not answered yet.
+type sentProbe struct {
+	probedAt, heardAt instant
+	allowed           time.Duration // how long the connection may be silent
+}
+
+func (s sentProbe) silentAt() instant { return max(s.probedAt, s.heardAt) + s.allowed }
+
 // A policy decides when to probe a connection, when to doubt it, and how long to wait between
 // dials. It does no I/O and reads no clock. policy.ts and policy.py have the same names and
 // constants, and "Leaving a node" in the client rules explains them.
 //
 // Nothing here changes the deadline of a lease.
 type policy struct {
-	pace      time.Duration
-	isServing bool
-	heardAt   instant
-	// Since expectingSince, the client has expected something and has had no response to a probe.
-	expectingSince instant
-	probedAt       instant
-	probes         int
-	allowed        time.Duration // how long the connection may be silent during the current probe
-	isExcused      bool
-	isSilent       bool
-	renewBy        instant
-	roundTrip      time.Duration
-	longestDelay   time.Duration // the slowest recent probe, on this or an earlier connection
-	delayedAt      instant
+	pace         time.Duration
+	isServing    bool
+	probe        probeState
+	probes       int
+	renewBy      instant
+	roundTrip    time.Duration
+	longestDelay time.Duration // the slowest recent probe, on this or an earlier connection
+	delayedAt    instant
 }
 
 func clamp(value, least, most time.Duration) time.Duration { return min(max(value, least), most) }
@@ -96,28 +122,37 @@ func (p *policy) paced(paceMs float64, isCrowded *bool) {
 
 // connected is called for each new connection. roundTrip is the time from the hello to the welcome.
 func (p *policy) connected(now instant, roundTrip time.Duration, isServing bool) {
-	p.expectingSince, p.probedAt, p.renewBy = never, never, never
-	p.isServing, p.isSilent, p.roundTrip = isServing, false, min(roundTrip, p.pace)
+	p.probe, p.renewBy = probeIdle{}, never
+	p.isServing, p.roundTrip = isServing, min(roundTrip, p.pace)
 	if !isServing {
-		p.expectingSince = now
+		p.expect(now)
+	}
+}
+
+func (p *policy) expect(now instant) {
+	if _, ok := p.probe.(probeIdle); ok {
+		p.probe = probeExpecting{since: now}
 	}
 }
 
 // replaced is called when another connection replaces this one. A large message on a slow link can
 // look like silence, so the next connection gets more time, or the message would be resent forever.
 func (p *policy) replaced(now instant) {
-	if p.isSilent {
-		p.delayed(now, p.allowed)
+	if s, ok := p.probe.(probeSilent); ok {
+		p.delayed(now, s.allowed)
 	}
 }
 
 // requested is called when requests other than keep-alives are sent.
-func (p *policy) requested(now instant) { p.expectingSince, p.probes = min(p.expectingSince, now), 0 }
+func (p *policy) requested(now instant) {
+	p.expect(now)
+	p.probes = 0
+}
 
 // renewing is called when a keep-alive is sent. Half of the lease's time remains for another
 // connection.
 func (p *policy) renewing(now instant, leaseLeft time.Duration) {
-	p.expectingSince = min(p.expectingSince, now)
+	p.expect(now)
 	if leaseLeft < never {
 		p.renewBy = min(p.renewBy, now+max(leaseLeft/2, minPace))
 	}
@@ -129,57 +164,84 @@ func (p *policy) renewed() { p.renewBy = never }
 // rested is called when a response leaves no call, wait or stream open. A caller's timeout does not
 // count, or a client with short timeouts would never probe.
 func (p *policy) rested() {
-	if p.isServing && p.renewBy == never {
-		p.expectingSince = never
+	if _, ok := p.probe.(probeExpecting); ok && p.isServing && p.renewBy == never {
+		p.probe = probeIdle{}
 	}
 }
 
 // heard is called when bytes arrive.
-func (p *policy) heard(now instant) { p.heardAt, p.isSilent = now, false }
+func (p *policy) heard(now instant) {
+	switch s := p.probe.(type) {
+	case probeProbing:
+		s.heardAt = now
+		p.probe = s
+	case probeSilent:
+		s.heardAt = now
+		p.probe = probeProbing{s.sentProbe, true}
+	}
+}
 
 // woke is called when the timer fires. If it fires late, the client itself was held up and may not
 // have read its socket yet, so the node gets one more chance.
 func (p *policy) woke(now instant) {
-	if p.isSilent || now < p.silentAt() {
-		return
-	}
-	p.isSilent = p.isExcused || now < p.silentAt()+p.pace/2
-	p.isExcused = true
-	if !p.isSilent {
-		p.heardAt = now
+	switch s, ok := p.probe.(probeProbing); {
+	case !ok || now < s.silentAt():
+	case s.isExcused || now < s.silentAt()+p.pace/2:
+		p.probe = probeSilent{s.sentProbe}
+	default:
+		s.heardAt, s.isExcused = now, true
+		p.probe = s
 	}
 }
 
 func (p *policy) probeAt() instant {
-	switch {
-	case p.probedAt < never:
+	switch s, ok := p.probe.(probeExpecting); {
+	case !ok:
 		return never
 	case p.probes < eagerProbes:
-		return p.expectingSince + p.pace
+		return s.since + p.pace
+	default:
+		return s.since + 2*p.pace
 	}
-	return p.expectingSince + 2*p.pace
 }
 
 // probed takes the size of the requests that may still be on their way to the node.
 func (p *policy) probed(now instant, bytesAhead int) {
 	sending := min(fromMillis(int64(bytesAhead/bytesPerMs)), longestSending)
-	p.allowed = p.pace + 2*max(p.roundTrip, p.delay(now)) + sending
-	p.probedAt, p.isExcused = now, false
+	allowed := p.pace + 2*max(p.roundTrip, p.delay(now)) + sending
+	p.probe = probeProbing{sentProbe: sentProbe{probedAt: now, heardAt: now, allowed: allowed}}
 	p.probes++
 }
 
 // answered is called for the response to a probe.
 func (p *policy) answered(now instant, isServing bool) {
-	took := now - p.probedAt
-	p.roundTrip = min(p.roundTrip, took)
-	// One long pause of either process must not blind the client for a minute.
-	p.delayed(now, min(took, p.allowed))
-	p.isServing, p.probedAt, p.expectingSince = isServing, never, now
+	if s, ok := p.unanswered(); ok {
+		took := now - s.probedAt
+		p.roundTrip = min(p.roundTrip, took)
+		// One long pause of either process must not blind the client for a minute.
+		p.delayed(now, min(took, s.allowed))
+	}
+	p.isServing, p.probe = isServing, probeExpecting{since: now}
+}
+
+func (p *policy) unanswered() (sentProbe, bool) {
+	switch s := p.probe.(type) {
+	case probeProbing:
+		return s.sentProbe, true
+	case probeSilent:
+		return s.sentProbe, true
+	}
+	return sentProbe{}, false
+}
+
+func (p *policy) isSilent() bool {
+	_, ok := p.probe.(probeSilent)
+	return ok
 }
 
 func (p *policy) doubt(now instant) doubt {
 	switch {
-	case p.isSilent:
+	case p.isSilent():
 		return silent
 	case !p.isServing:
 		return notServing
@@ -189,14 +251,19 @@ func (p *policy) doubt(now instant) doubt {
 	return noDoubt
 }
 
-func (p *policy) silentAt() instant { return max(p.probedAt, p.heardAt) + p.allowed }
+func (p *policy) silentAt() instant {
+	if s, ok := p.unanswered(); ok {
+		return s.silentAt()
+	}
+	return never
+}
 
 func (p *policy) deadAt() instant { return p.silentAt() + deadAfterPaces*p.pace }
 
 // next returns when a probe is due, or when the verdict changes unless something arrives.
 func (p *policy) next(now instant) instant {
 	at := p.silentAt()
-	if p.isSilent {
+	if p.isSilent() {
 		at = p.deadAt()
 	}
 	if now < p.renewBy {
