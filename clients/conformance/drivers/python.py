@@ -29,12 +29,14 @@ class Driver:
     def __init__(self) -> None:
         self.clients: dict[str, aio.Client] = {}
         self.endpoints: dict[str, list[str]] = {}
+        self.ttls: dict[str, float] = {}
         self.threaded: dict[str, Any] = {}
         self.results: dict[str, Any] = {}
         self.tasks: dict[str, asyncio.Task[None]] = {}
         self.stops: dict[str, asyncio.Event] = {}
         #: For each command, the futures that end its functions in progress, oldest first.
         self.runs: dict[str, list[asyncio.Future[bool]]] = {}
+        self.lingering: list[asyncio.Task[None]] = []
         self.is_exiting = False
 
     def tell(self, of: str, **what: Any) -> None:
@@ -76,6 +78,7 @@ class Driver:
         if "marginMs" in command:
             how["margin"] = command["marginMs"] / 1000
         self.endpoints[command["as"]] = command["endpoints"]
+        self.ttls[command["as"]] = how["ttl"]
         self.clients[command["as"]] = aio.connect(command["endpoints"], **how)
 
     @contextmanager
@@ -111,12 +114,13 @@ class Driver:
 
     async def do_acquire(self, command: dict[str, Any]) -> aio.Held:
         wait = command.get("waitMs")
-        lock = self.clients[command["client"]].lock(
+        threaded = self.threaded.get(command["client"])
+        lock = (threaded or self.clients[command["client"]]).lock(
             command["lock"],
             wait=None if wait is None else wait / 1000,
             labels=command.get("labels"),
         )
-        held = await lock.acquire()
+        held = await (asyncio.to_thread(lock.acquire) if threaded else lock.acquire())
         name = command["as"]
         held.on_lost(lambda loss: self.tell(name, event="lost", reason=loss.reason))
         return held
@@ -183,48 +187,76 @@ class Driver:
         async for leader in self.clients[command["client"]].election(command["election"]).observe():
             self.tell(command["as"], event="leader", value=leader and leader.value)
 
-    def function(self, name: str, *fields: str) -> Callable[[Any], Awaitable[None]]:
+    def function(self, command: dict[str, Any], *fields: str) -> Callable[[Any], Awaitable[None]]:
         """Returns the function for `guard`, `lead`, `consume`, `work` and `own`."""
+        name = command["as"]
         runs = self.runs[name] = []
         calls = itertools.count(1)
+
+        async def wait(held: Any, finished: asyncio.Future[bool]) -> None:
+            try:
+                await asyncio.wait([finished])
+            except asyncio.CancelledError:
+                if self.is_exiting:
+                    raise
+                stop = getattr(held, "stopped", None)
+                blame = {} if stop is None else {"by": stop.by, "why": stop.why}
+                if isinstance(held, aio.Partition):
+                    blame["handOver"] = held.is_held
+                self.tell(name, event="interrupted", token=held.token, **blame)
+                # Outside this block, the function would look as if it had dropped the cancellation.
+                await wait(held, finished)
+
+        async def linger(held: Any) -> None:
+            while not held.lost:
+                await asyncio.sleep(0.01)
+            self.tell(name, event="interrupted", token=held.token)
 
         async def perform(held: Any) -> None:
             described = {field: getattr(held, field) for field in fields}
             self.tell(name, event="run", token=held.token, call=next(calls), **described)
             finished = asyncio.get_running_loop().create_future()
             runs.append(finished)
-            while not finished.done():
-                try:
-                    await asyncio.wait([finished])
-                except asyncio.CancelledError:
-                    if self.is_exiting:
-                        raise
-                    stop = getattr(held, "stopped", None)
-                    blame = {} if stop is None else {"by": stop.by, "why": stop.why}
-                    if isinstance(held, aio.Partition):
-                        blame["handOver"] = held.is_held
-                    self.tell(name, event="interrupted", token=held.token, **blame)
+            await wait(held, finished)
+            if command.get("lingers"):
+                self.lingering.append(asyncio.ensure_future(linger(held)))
             if finished.result():
                 await (held.ack() if isinstance(held, aio.Item) else held.done())
 
         return perform
 
+    def on_error(self, command: dict[str, Any]) -> Callable[[Exception, Any], None]:
+        def callback(error: Exception, _held: Any) -> None:
+            if command.get("reports"):
+                if isinstance(error, Stuck):
+                    self.tell(command["as"], event="stuck")
+                raise RuntimeError("a faulty callback")
+
+        return callback
+
     async def work_unaware(self, command: dict[str, Any], source: Callable[[Any], Any]) -> None:
         """Uses the threaded client, because the asyncio client cancels every function."""
         name, loop = command["as"], asyncio.get_running_loop()
-        perform, stop = self.function(name), self.stops[name]
-        hf = self.threaded[command["client"]] = connect(self.endpoints[command["client"]])
+        perform, stop = self.function(command), self.stops[name]
+        client = command["client"]
+        hf = self.threaded[client] = connect(self.endpoints[client], ttl=self.ttls[client])
 
         async def quit_at_stop(held: Any) -> None:
             self.tell(name, event="run", token=held.token)
             await stop.wait()
 
         def handle(held: Any) -> None:
+            if command.get("watches"):
+                self.tell(name, event="run", token=held.token)
+                list(hf.kv.watch(prefix="w/"))
+                return
             function = quit_at_stop if command.get("quits") else perform
             asyncio.run_coroutine_threadsafe(function(held), loop).result()
 
         def work() -> None:
             more = {"concurrency": command["concurrency"]} if "concurrency" in command else {}
+            if "ttlMs" in command:
+                more["ttl"] = command["ttlMs"] / 1000
             source(hf).work(handle, stop=stop, drain=command.get("drainMs", 30_000) / 1000, **more)
             loop.call_soon_threadsafe(done.set)
 
@@ -234,15 +266,20 @@ class Driver:
 
     async def do_guard(self, command: dict[str, Any]) -> None:
         async with self.clients[command["client"]].lock(command["lock"]) as held:
-            await self.function(command["as"])(held)
+            await self.function(command)(held)
 
     async def do_lead(self, command: dict[str, Any]) -> None:
         hf = self.clients[command["client"]]
 
         async def write(_leadership: Any) -> None:
-            await hf.kv.put("a", "1")
+            try:
+                await hf.kv.put("a", "1")
+            except HoldfastError as error:
+                if command.get("wraps"):
+                    raise WorkFailed("the write failed") from error
+                raise
 
-        lead = write if command.get("writes") else self.function(command["as"])
+        lead = write if command.get("writes") else self.function(command)
         await hf.election(command["election"]).run_while_leading(command["value"], lead)
 
     async def do_consume(self, command: dict[str, Any]) -> None:
@@ -258,12 +295,13 @@ class Driver:
 
         queue = self.clients[command["client"]].queue(command["queue"])
         await queue.work(
-            close if command.get("closes") else self.function(name, "attempt", "value"),
+            close if command.get("closes") else self.function(command, "attempt", "value"),
             concurrency=command.get("concurrency", 1),
             stop=stop,
             drain=command.get("drainMs", 30_000) / 1000,
             ttl=command.get("ttlMs", 30_000) / 1000,
-            on_error=lambda _error, _item: None,
+            max_pause=command.get("maxPauseMs", 10_000) / 1000,
+            on_error=self.on_error(command),
         )
 
     async def do_work(self, command: dict[str, Any]) -> None:
@@ -274,11 +312,12 @@ class Driver:
                 command, lambda hf: hf.job(command["job"], cron=command["cron"])
             )
             return
-        perform = self.function(name, "attempt", "slot")
+        perform = self.function(command, "attempt", "slot")
         job = self.job(
             command, description=command.get("description"), private=command.get("private")
         )
-        await job.work(perform, stop=stop, drain=None if drain is None else drain / 1000)
+        seconds = None if drain is None else drain / 1000
+        await job.work(perform, stop=stop, drain=seconds, on_error=self.on_error(command))
 
     async def do_own(self, command: dict[str, Any]) -> None:
         def seconds(field: str) -> Any:
@@ -288,11 +327,11 @@ class Driver:
         stop = self.stops[name] = asyncio.Event()
         shared = hf.partitions(command["set"], count=command["count"], settle=seconds("settleMs"))
         await shared.work(
-            self.function(name, "index"),
+            self.function(command, "index"),
             stop=stop,
             grace=command.get("graceMs", 30_000) / 1000,
             ttl=seconds("ttlMs"),
-            on_error=lambda _error, _partition: None,
+            on_error=self.on_error(command),
         )
 
     async def do_once(self, command: dict[str, Any]) -> Any:

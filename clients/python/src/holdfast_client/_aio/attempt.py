@@ -12,9 +12,13 @@ from contextvars import ContextVar
 from typing import Any, Callable, Literal, NamedTuple
 
 from ..errors import LockLost, invalid
-from .executor_calls import ExecutorCalls
+from .dropped_cancellation import has_dropped_cancellation
+from .executor_calls import ExecutorCalls, holds_of_task
 from .held import Held
 from .item import Item
+
+#: The interval in seconds at which a cancellation is repeated while the function keeps dropping it.
+REPEAT_EVERY = 0.02
 
 current_attempt: ContextVar[Attempt | None] = ContextVar("holdfast_attempt", default=None)
 
@@ -52,6 +56,7 @@ def note_of(error: Exception) -> str:
 async def wait_for_thread(finished: asyncio.Event) -> asyncio.CancelledError | None:
     """Waits even if the task is cancelled, and returns the last cancellation."""
     cancellation: asyncio.CancelledError | None = None
+    reports: list[asyncio.TimerHandle | None] = []
     while not finished.is_set():
         try:
             await finished.wait()
@@ -59,6 +64,9 @@ async def wait_for_thread(finished: asyncio.Event) -> asyncio.CancelledError | N
             if (attempt := current_attempt.get()) is not None and attempt.is_orphaned:
                 raise  # `asyncio.run` waits for this task before it can raise `Stuck`.
             cancellation = error
+            reports = reports or [hold._expect_stop() for hold in holds_of_task()]
+    for report in filter(None, reports):
+        report.cancel()
     return cancellation
 
 
@@ -77,12 +85,31 @@ class Attempt:
         self._calls: ExecutorCalls | None = None
         #: True if the function has outlived both its claim and its worker.
         self.is_orphaned = False
+        #: True if the function has returned normally.
+        self.has_returned = False
+        self._is_over = False
 
     def cancel(self) -> None:
-        if self._cancels and self._task is not None and not self._held.calls_close:
-            if self._calls is not None:
-                self._calls.search_threads()
-            self._task.cancel()
+        held = self._held
+        if not self._cancels or self._task is None or self._is_over or held.calls_close:
+            return
+        self._cancel(self._task)
+        if held.loss is not None and not held.is_stopped:
+            loop, margin = self._task.get_loop(), held._lease.margin / 1000
+            loop.call_later(margin / 2, self._cancel_again, loop.time() + held.stop_within)
+
+    def _cancel(self, task: asyncio.Task[Ending]) -> None:
+        if self._calls is not None:
+            self._calls.search_threads()
+        task.cancel()
+
+    def _cancel_again(self, until: float) -> None:
+        """A function that has lost its claim must stop before another worker takes over."""
+        task = self._task
+        if task is not None and not self._is_over and has_dropped_cancellation(task):
+            self._cancel(task)
+            if task.get_loop().time() < until:
+                task.get_loop().call_later(REPEAT_EVERY, self._cancel_again, until)
 
     async def run(self, work: Callable[[Any], Any]) -> Ending:
         """At a shutdown, waits for `work`, gives the claim back and raises `CancelledError`."""
@@ -97,6 +124,7 @@ class Attempt:
             try:
                 await asyncio.wait([task])
             finally:
+                self._held._abort("was cancelled")
                 self._held.abandon()
             raise
         finally:
@@ -109,7 +137,7 @@ class Attempt:
 
     async def _call(self, work: Callable[[Any], Any]) -> Ending:
         current_attempt.set(self)
-        calls = self._calls = ExecutorCalls() if self._cancels else None
+        calls = self._calls = ExecutorCalls(self._held) if self._cancels else None
         raised: BaseException | None = None
         try:
             result = work(self._held)
@@ -122,9 +150,13 @@ class Attempt:
         except BaseException as error:
             raised = error
         ending = self._ending(raised)
+        self._is_over, self.has_returned = True, raised is None
+        if raised is not None:
+            self._held._abort()
         is_cancelled = bool(self._held.stop_cause) or isinstance(raised, asyncio.CancelledError)
         del raised  # Its traceback refers to this frame.
         if calls is not None and calls.close(was_cancelled=is_cancelled):
+            self._held._expect_stop()
             await wait_for_thread(calls.finished())
         return ending
 

@@ -78,10 +78,12 @@ class BaseWorker(ABC, Generic[Work]):
         """A drain time of 0 is over as soon as the worker is stopped, even before it reacts."""
         if self._has_drained:
             return True
+        if self._context.is_closing:  # `close` stops the worker without setting a thread's event.
+            return self.drain <= 0 and self.is_told_to_stop()
         return self.drain <= 0 and (self._stopped.is_set() or self.is_told_to_stop())
 
     async def _close(self) -> None:
-        self.stop(0)
+        self.stop(self.drain)
         self._drained.set()
         await self._is_over.wait()
 
@@ -145,7 +147,7 @@ class BaseWorker(ABC, Generic[Work]):
             await asyncio.sleep(0)
             raise
         finally:
-            self._has_drained = True
+            self._has_drained = not self._context.is_closing
             for work in self._running.values():
                 self._interrupt(work)
             await asyncio.wait(working, timeout=STOP_WITHIN)

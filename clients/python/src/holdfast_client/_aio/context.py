@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import inspect
+import itertools
 import logging
 import secrets
 import weakref
@@ -50,6 +51,10 @@ class Context:
         self.is_closing = False
         #: True once the running functions have had their time to stop, and to make last requests.
         self.is_closed = False
+        #: Numbers the holds and streams in the order of their creation.
+        self.serials = itertools.count(1)
+        #: The number of the newest lock or stream that `close` has interrupted.
+        self.newest_closed = 0
         #: Closes the client when the event loop shuts down.
         self.guard: AsyncGenerator[None, None] | None = None
         #: Callbacks that stop background work before the leases are revoked.
@@ -201,6 +206,11 @@ class Context:
         task.add_done_callback(self._background.discard)
         return task
 
+    def note_interrupted(self, serial: int) -> None:
+        """Records that a lock or stream was interrupted, which matters only during `close`."""
+        if self.is_closing:
+            self.newest_closed = max(self.newest_closed, serial)
+
     def warn_once(self, kind: str, message: str) -> None:
         """Logs only the first mistake of each kind. The set of kinds must be bounded."""
         if kind not in self._warned:
@@ -229,6 +239,12 @@ def call_safely(callback: Callable[..., Any], *args: Any) -> None:
         if inspect.iscoroutine(result):
             task = asyncio.ensure_future(result)
             _async_callbacks.add(task)
-            task.add_done_callback(_async_callbacks.discard)
-    except Exception:
+            task.add_done_callback(_callback_done)
+    except (Exception, asyncio.CancelledError):  # Nothing can cancel a synchronous call.
         log.exception("a callback raised an exception")
+
+
+def _callback_done(task: asyncio.Task[Any]) -> None:
+    _async_callbacks.discard(task)
+    if not task.cancelled() and (error := task.exception()) is not None:
+        log.error("a callback raised an exception", exc_info=error)

@@ -23,6 +23,8 @@ from .session import Session
 from .waiting import wait_for
 
 T = TypeVar("T")
+#: A chain of causes can be circular.
+MAX_CAUSES = 16
 
 
 @dataclass(frozen=True)
@@ -57,7 +59,19 @@ def ends_only_term(leadership: Leadership, error: Exception) -> bool:
     if leadership.loss is not None:
         return True
     # In an outage, a call of the function can time out before the leadership is lost.
-    return isinstance(error, OutcomeUnknown) or (isinstance(error, Unavailable) and error.retryable)
+    return _is_outage(error)
+
+
+def _is_outage(error: BaseException | None, depth: int = 0) -> bool:
+    """Follows ``raise … from``, and looks into the exception group of a `TaskGroup`."""
+    if error is None or depth > MAX_CAUSES:
+        return False
+    if isinstance(error, OutcomeUnknown) or (isinstance(error, Unavailable) and error.retryable):
+        return True
+    members = getattr(error, "exceptions", None)
+    if isinstance(members, tuple) and members:
+        return all(isinstance(one, Exception) and _is_outage(one, depth + 1) for one in members)
+    return _is_outage(error.__cause__, depth + 1)
 
 
 class Election:

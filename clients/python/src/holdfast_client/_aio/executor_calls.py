@@ -24,6 +24,7 @@ from typing import Any, Callable
 from weakref import WeakSet
 
 from .anyio_calls import anyio_calls
+from .tenancy import Tenancy
 
 _owners: ContextVar[tuple[ExecutorCalls, ...]] = ContextVar("holdfast_executor_calls", default=())
 
@@ -31,7 +32,8 @@ _owners: ContextVar[tuple[ExecutorCalls, ...]] = ContextVar("holdfast_executor_c
 class ExecutorCalls:
     """The executor calls of the current task and its subtasks, from now until `close`."""
 
-    def __init__(self) -> None:
+    def __init__(self, hold: Tenancy) -> None:
+        self.hold: Tenancy | None = hold
         self._loop = asyncio.get_running_loop()
         #: Maps each executor's future to the asyncio future that wraps it.
         self._calls: dict[Future[Any], asyncio.Future[Any]] = {}
@@ -103,6 +105,7 @@ class ExecutorCalls:
     def close(self, *, was_cancelled: bool) -> bool:
         """Called when the function has stopped. Returns True if a cancelled call is running."""
         self._is_open = False
+        self.hold = None  # This object stays in the task's context.
         self._start.cancel()
         if not was_cancelled:
             self._calls.clear()
@@ -129,6 +132,12 @@ class ExecutorCalls:
         event = asyncio.Event()
         self.when_finished(event.set)
         return event
+
+
+def holds_of_task() -> list[Tenancy]:
+    """Returns the holds whose function or `async with` block the current task is running."""
+    task = asyncio.current_task()
+    return [one.hold for one in _owners.get() if one.hold and one.hold.runs_in is task]
 
 
 def _chained(callback: Any, end: str) -> object:

@@ -37,6 +37,8 @@ class Held(Tenancy):
     """A lock that is held."""
 
     _releasing = "lock.release"
+    #: The latest progress note, whether or not it has been sent.
+    _annotated: str | None = None
 
     def __init__(self, context: Context, lease: Lease, granted: Fields) -> None:
         super().__init__(context, lease)
@@ -107,7 +109,7 @@ class Held(Tenancy):
 
     def annotate(self, progress: str) -> None:
         """Attaches a progress note to the lock for operators to see, replacing any earlier note."""
-        self._progress = clipped(progress)
+        self._progress = self._annotated = clipped(progress)
         if self._reports is None or self._reports.done():
             self._reports = self._context.spawn(self._report())
 
@@ -185,7 +187,7 @@ class Held(Tenancy):
         self.abandon()
 
     def _send_release(self) -> None:
-        was_lost = self.lost
+        was_lost = self._is_interrupted
         self._is_given_back = True
         self._listeners = []
 
@@ -257,7 +259,7 @@ class Held(Tenancy):
             report(None, self.loss if self._outcome is False else None)
 
         self.was_let_go = True
-        if self.lost:
+        if self._is_interrupted:
             self._lease.check()
             loss = self.loss or self.unproven()
             self.abandon()
@@ -300,6 +302,8 @@ class Leadership(Held):
 
 class Run(Held):
     """The claim of one scheduled run."""
+
+    _announces_failure = True
 
     def __init__(self, context: Context, lease: Lease, granted: Fields) -> None:
         super().__init__(context, lease, granted)

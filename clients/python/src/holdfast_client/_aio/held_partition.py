@@ -10,6 +10,7 @@ from .._core.platform import FOREVER, Fields
 from ..errors import HoldfastError, LockLost
 from .attempt import Attempt
 from .context import Context
+from .failure_progress import HEALTHY_AFTER, FailureProgress
 from .held import Held
 from .waiting import wait_for
 
@@ -23,6 +24,7 @@ class Partition(Held):
 
     # The worker logs the loss of its lease once, instead of once for each partition.
     _logs_loss_of_lease = False
+    _announces_failure = True
 
     def __init__(self, count: int, context: Context, lease: Lease, granted: Fields) -> None:
         super().__init__(context, lease, granted)
@@ -34,10 +36,24 @@ class Partition(Held):
         self._attempt: Attempt | None = None
         self._grace: asyncio.TimerHandle | None = None
 
+    def __eq__(self, other: object) -> bool:
+        """The objects of all calls under one grant are equal."""
+        return isinstance(other, Partition) and other.__dict__ is self.__dict__
+
+    def __hash__(self) -> int:
+        return id(self.__dict__)
+
     @property
     def lost(self) -> bool:
-        """True if the function must stop, because the partition is lost or being handed over."""
-        return self._hand_over is not None or super().lost
+        """True if the partition is lost or being handed over, or this call of the function is over.
+
+        The function, and the tasks and threads that it has started, must then stop.
+        """
+        return super().lost
+
+    @property
+    def _is_interrupted(self) -> bool:
+        return self._hand_over is not None or super()._is_interrupted
 
     @property
     def is_held(self) -> bool:
@@ -47,7 +63,7 @@ class Partition(Held):
     @property
     def stop_error(self) -> LockLost:
         """The error that `check` raises once `lost` is true."""
-        return self.loss or self._hand_over or self.unproven()
+        return self.loss or self._hand_over or self._aborted or self.unproven()
 
     def check(self) -> None:
         """Raises :class:`LockLost` if the function must stop."""
@@ -72,13 +88,11 @@ class Partition(Held):
             self._attempt.cancel()  # The function's cleanup is no longer protected by the lock.
 
     def stop(self, error: LockLost) -> None:
-        if self.lost:
+        if self._is_interrupted:
             return
         self._hand_over, self.stop_cause = error, "interruption"
         self._told.set()
-        listeners, self._listeners = self._listeners, []
-        for callback in listeners:
-            self._context.notify(callback, error)
+        self._announce(error)
         if self.is_released and self._attempt is not None:
             self._attempt.cancel()  # The release has removed the listeners.
 
@@ -90,7 +104,7 @@ class Partition(Held):
 
     def _end_grace(self) -> None:
         if self.is_released:  # The function has released the lock itself.
-            self._context.loop.call_later(self.stop_within, self.report_if_running)
+            self._expect_stop(self._check_outlived)
         cause = "the grace period of its hand-over has ended"
         self.lose(LockLost(f"{self.name} is no longer held: {cause}; stop the work"))
         self.abandon()
@@ -108,18 +122,47 @@ class Partition(Held):
         self, work: Callable[[Any], Any], report: Callable[[Exception], None], *, cancels: bool
     ) -> None:
         """Calls `work` repeatedly until it is told to stop or has released the lock."""
-        pause = FIRST_PAUSE
+        pause, progress = FIRST_PAUSE, FailureProgress(self)
         while not (self.lost or self.is_released or self._context.is_closing):
             since = self._context.now()
-            self._attempt = Attempt(self, cancels=cancels)
-            error = (await self._attempt.run(work)).error
+            call = _Call(self)
+            self._attempt = Attempt(call, cancels=cancels)
+            healthy = self._context.loop.call_later(HEALTHY_AFTER, progress.end_series)
+            try:
+                error = (await self._attempt.run(work)).error
+            finally:
+                healthy.cancel()
+                call._abort("has returned")
             # The listeners of finished calls would otherwise accumulate for as long as the grant.
             self._attempt, self._listeners, self._on_asked = None, [], []
             self._cancel_grace()
             is_echo = self.lost and isinstance(error, HoldfastError) and error.code == "NOT_HELD"
             if error is not None and not is_echo:
                 report(error)
+            if self.lost or self.is_released:
+                return
+            if error is None:
+                progress.end_series()
+            else:
+                progress.failed(error, since, self._context.now())
             if self._context.now() - since >= LONGEST_PAUSE * 1000:
                 pause = FIRST_PAUSE
             await wait_for(self._told, pause)
             pause = min(2 * pause, LONGEST_PAUSE)
+
+
+class _Call(Partition):
+    """The partition as one call of the function sees it.
+
+    Only the slot is separate, so that the helpers of a finished call stay stopped during the next
+    call. All other state is the grant's, including any attributes that the application has added.
+    """
+
+    __slots__ = ("_aborted",)
+
+    def __init__(self, grant: Partition) -> None:
+        self.__dict__ = grant.__dict__
+        self._aborted = None
+
+    def __repr__(self) -> str:
+        return f"<Partition {self.name} token={self.token}>"

@@ -7,7 +7,7 @@ from typing import Any, Generic
 
 from .._core.call import SETTLE, Call
 from .._core.lease import Lease
-from .._core.platform import Fields
+from .._core.platform import FOREVER, Fields
 from .._core.wire import Text, clipped, text_of
 from .._durations import Duration, ms_of
 from .._values import V
@@ -25,6 +25,7 @@ UNPROVEN = "the worker's lease was not renewed in time"
 class Item(Tenancy, Generic[V]):
     _what = "the item"
     _lost_code = "NOT_CLAIMED"
+    _announces_failure = True
 
     def __init__(self, context: Context, lease: Lease, queue: str, wire: Fields, value: V) -> None:
         super().__init__(context, lease)
@@ -44,6 +45,7 @@ class Item(Tenancy, Generic[V]):
         self.last_error: str | None = text_of(wire, "error") or None
         #: True once a worker has passed the item to its handler.
         self.is_started = False
+        self._stated_limit = FOREVER
         if not lease.has_ended:
             lease.items[self.token] = (queue, self)
 
@@ -121,7 +123,7 @@ class Item(Tenancy, Generic[V]):
 
         def extended(ok: Fields) -> None:
             if not self._is_given_back:
-                self._lease.deadlines.granted(self, ok.get("deadline"), sent_at)
+                self._limit(ok.get("deadline"), sent_at)
 
         try:
             self._check_deadline()
@@ -130,6 +132,19 @@ class Item(Tenancy, Generic[V]):
         except HoldfastError:
             self.is_watched = True  # A handler may take any failed extension as the order to stop.
             raise
+
+    def _limit(self, notice: Fields | None, sent_at: float) -> None:
+        """Applies the ``deadline`` of the response to a claim or an extension."""
+        self._lease.deadlines.granted(self, notice, sent_at)
+        self._stated_limit = FOREVER if notice is None else self._context.now() + notice["inMs"]
+
+    @property
+    def _limit_at(self) -> float:
+        """When the attempt exceeds the queue's ``maxRunMs``, even if the claim ends earlier."""
+        deadline = self.deadline
+        if deadline is not None and deadline.notice["reason"] == "overdue":
+            return deadline.ends_at  # Keep-alives also report a limit that was set after the claim.
+        return self._stated_limit
 
     @property
     def _is_overdue(self) -> bool:

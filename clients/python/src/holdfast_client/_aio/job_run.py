@@ -12,9 +12,9 @@ from .._core.call import Call
 from .._core.lease import Lease
 from .._core.platform import FOREVER, Fields
 from .._hook import Operation
-from ..errors import HoldfastError, LockLost, OutcomeUnknown, RunStopped, blame
+from ..errors import HoldfastError, LockLost, OutcomeUnknown, RunStopped, Stuck, blame
 from .attempt import Attempt, note_of
-from .context import Context, log
+from .context import Context, call_safely, log
 from .held import Run
 from .observed import ObservedAttempt
 from .tenancy import StopCause
@@ -41,6 +41,7 @@ class JobRun(Run):
         self.stopped: RunStopped | None = None
         #: Resolves when the claim is lost.
         self.claim_lost: asyncio.Future[None] = context.loop.create_future()
+        self._on_error: Callable[[Exception, Any], Any] | None = None
         # The limit comes with the claim, so that every worker follows the latest definition.
         self._max_run = float(granted.get("maxRunMs") or FOREVER) / 1000
 
@@ -51,10 +52,14 @@ class JobRun(Run):
     def lost(self) -> bool:
         """True if the work must stop.
 
-        The claim is lost, `max_run` has passed, an operator has stopped the run, or the worker's
-        `drain` time is over.
+        The claim is lost, `max_run` has passed, an operator has stopped the run, the worker's
+        `drain` time is over, or the function has failed.
         """
-        return self.interruption is not None or super().lost
+        return super().lost
+
+    @property
+    def _is_interrupted(self) -> bool:
+        return self.interruption is not None or super()._is_interrupted
 
     def check(self) -> None:
         """Raises :class:`LockLost` if the work must stop."""
@@ -94,9 +99,18 @@ class JobRun(Run):
             return
         self.interruption = error
         self.stop_cause = self.stop_cause or cause
-        listeners, self._listeners = self._listeners, []
-        for callback in listeners:
-            self._context.notify(callback, self.interruption)
+        self._announce(error)
+        self._expect_stop()
+
+    def _on_stuck(self, error: Stuck) -> None:
+        if self._on_error is not None:
+            call_safely(self._on_error, error, self)
+
+    def _report_failure(self, error: Exception, message: str) -> None:
+        if self._on_error is None:
+            log.error(message, self, exc_info=error)
+        else:
+            call_safely(self._on_error, error, self)
 
     async def perform(
         self, work: Callable[[JobRun], Any], *, cancels: bool, is_private: bool
@@ -116,9 +130,11 @@ class JobRun(Run):
         if self._max_run < FOREVER:
             why = f"the run exceeded its time limit (max_run) of {self._max_run:g} s"
             limit = self._context.loop.call_later(self._max_run, self.interrupt, why, True)
+        self.on_stuck = self._on_stuck
         try:
             kind, error = await Attempt(self, cancels=cancels).run(work)
         finally:
+            self.on_stuck = None  # Avoids a reference cycle.
             if limit is not None:
                 limit.cancel()
         self.note_failure(error)
@@ -126,7 +142,7 @@ class JobRun(Run):
             self.note_failure(self.interruption or self.loss or self.unproven())
         if kind == "settled":
             if error is not None:
-                log.error("%r raised an exception after it was finished", self, exc_info=error)
+                self._report_failure(error, "%r raised an exception after it was finished")
             return
         if kind == "interrupted" or (kind == "failed" and self.loss is not None):
             self.abandon()
@@ -136,9 +152,11 @@ class JobRun(Run):
             # The cluster itself records who stopped a run.
             note = str(self.interruption) if self.stop_cause == "max_run" else None
             log.error("%r has failed: %s", self, self.interruption)
+            if self._on_error is not None:
+                call_safely(self._on_error, self.interruption, self)
         elif error is not None:
             note = _PRIVATE_NOTE if is_private else note_of(error)
-            log.error("%r has failed", self, exc_info=error)
+            self._report_failure(error, "%r has failed")
         if error is not None and error is not self.interruption and not is_private:
             self._attach(error)
         # The request continues even if the claim is lost during an outage. The cluster may have

@@ -184,6 +184,8 @@ class JobWorker(BaseWorker[JobRun]):
         self._reported_lease = ""
         self._work = work
         self._cancels = cancels
+        #: Receives the failures of runs, and the reports of stuck functions.
+        self.on_error: Callable[[Exception, Any], Any] | None = None
         self._is_declared = self._is_described = False
         self._shared: SharedSession | None = None
         self._drain_timers: list[asyncio.TimerHandle] = []
@@ -269,6 +271,7 @@ class JobWorker(BaseWorker[JobRun]):
             shared.claims.discard(step)
         shared.users += 1
         run.is_past_drain = self._is_past_drain
+        run._on_error = self.on_error
         task = self._context.spawn(self._perform(run, shared))
         self._running[task] = run
         task.add_done_callback(self._running.pop)

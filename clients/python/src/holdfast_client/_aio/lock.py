@@ -269,6 +269,8 @@ class Lock:
 async def end_of(held: Held, scope: Scope | None, error: BaseException | None) -> None:
     """Releases the grant of a `with` block. Raises :class:`LockLost` if the lock was lost."""
     is_own = scope is not None and scope.leave(error)
+    if error is not None:
+        held._abort()
     if scope is not None and scope.is_outlived:
         held.was_let_go = True
         if held.loss is not None and (error is None or is_own):

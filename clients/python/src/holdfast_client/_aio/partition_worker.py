@@ -13,6 +13,7 @@ from typing import Any, Callable
 from .._core.call import Call
 from .._core.platform import FOREVER, Fields
 from ..errors import HoldfastError, LockLost, Stuck
+from .anyio_shield import shielded_from_anyio
 from .base_worker import PAUSE, is_temporary
 from .context import Context, call_safely, log
 from .held_partition import Partition
@@ -113,7 +114,8 @@ class PartitionWorker:
             self._stop()
             raise
         finally:
-            await self._leave(session)
+            with shielded_from_anyio():
+                await self._leave(session)
 
     async def _follow_share(self, session: Session) -> None:
         context = self._context
@@ -183,7 +185,8 @@ class PartitionWorker:
         if held is None:
             return
         self._held[index] = held
-        held.on_stuck = partial(self._on_stuck, held, STUCK_TTLS * session.ttl / 1000)
+        held.on_stuck = partial(self._report, held)
+        held._on_outlived = partial(self._on_outlived, held, STUCK_TTLS * session.ttl / 1000)
         try:
             if self._is_assigned(index):
                 report = partial(self._report, held)
@@ -212,12 +215,11 @@ class PartitionWorker:
                 raise
         return None
 
-    def _on_stuck(self, held: Partition, patience: float, error: Stuck) -> None:
+    def _on_outlived(self, held: Partition, patience: float) -> None:
         held.abandon()
         self._stuck[held.index] = self._context.loop.call_later(
             patience, lambda: self._stop(self._stuck_error())
         )
-        self._report(held, error)
         self._change.set()
 
     def _stuck_error(self) -> Stuck:
@@ -229,9 +231,7 @@ class PartitionWorker:
     def _report(self, held: Partition, error: Exception) -> None:
         if self.on_error is not None:
             call_safely(self.on_error, error, held)
-        elif isinstance(error, Stuck):
-            log.warning("%s", error)
-        elif self._may_warn("failure"):
+        elif not isinstance(error, Stuck) and self._may_warn("failure"):
             message = "the function for %r failed; pass on_error to work() to see every failure"
             log.warning(message, held, exc_info=error)
 

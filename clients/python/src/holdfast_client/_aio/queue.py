@@ -25,6 +25,7 @@ from .kv import HeldBy, conditions
 from .session import Session
 from .worker import Worker
 
+MAX_PAUSE = 10
 WORKER_TTL = 30
 #: The default of `group`. It is not None, because a missing name must not select the whole queue.
 ANY_GROUP: Any = ...
@@ -166,6 +167,7 @@ class Queue(Generic[V]):
         until_empty: bool = False,
         drain: Duration = 30,
         ttl: Duration = WORKER_TTL,
+        max_pause: Duration = MAX_PAUSE,
         on_error: Callable[[Exception, Item[V]], Any] | None = None,
     ) -> None:
         """Calls `handle` for each item, up to `concurrency` at a time, until `stop` is set.
@@ -178,10 +180,14 @@ class Queue(Generic[V]):
 
         If `on_error` is given, it receives the failures of handlers and acknowledgements, which are
         otherwise logged. It also receives stuck handlers, and items that cannot be decoded, whose
-        `value` is None. Raises :class:`Stuck` if all handlers stay stuck for twice `ttl`.
+        `value` is None. Raises :class:`Stuck` if all handlers stay stuck for twice `ttl` beyond
+        the queue's ``maxRunMs``.
+
+        While items keep failing immediately, the worker pauses between its claims, for up to
+        `max_pause`. A `max_pause` of 0 turns the pauses off.
         """
         reject_generator("handle", handle)
-        worker = self.worker(handle, concurrency, stop or asyncio.Event(), drain, ttl)
+        worker = self.worker(handle, concurrency, stop or asyncio.Event(), drain, ttl, max_pause)
         worker.until_empty = until_empty
         worker.on_error = on_error
         await worker.run()
@@ -193,6 +199,7 @@ class Queue(Generic[V]):
         stop: asyncio.Event,
         drain: Duration,
         ttl: Duration,
+        max_pause: Duration = MAX_PAUSE,
     ) -> Worker:
         if not 1 <= concurrency <= 1000:
             raise invalid("concurrency", "from 1 to 1,000")
@@ -201,8 +208,8 @@ class Queue(Generic[V]):
         def new_session() -> Session:
             return Session(self._context, ttl_ms, None, renews=True)
 
-        seconds = ms_of("drain", drain) / 1000
-        return Worker(self._context, self, new_session, handle, concurrency, stop, seconds)
+        seconds, pause = ms_of("drain", drain) / 1000, ms_of("max_pause", max_pause)
+        return Worker(self._context, self, new_session, handle, concurrency, stop, seconds, pause)
 
     async def take(
         self,
@@ -234,7 +241,7 @@ class Queue(Generic[V]):
             def decode(ok: Fields, lease: Lease = lease, sent_at: float = sent_at) -> _Items:
                 items = self._items(lease, ok)
                 for item in items if "deadline" in ok else ():
-                    lease.deadlines.granted(item, ok["deadline"], sent_at)
+                    item._limit(ok["deadline"], sent_at)
                 return items
 
             try:
@@ -250,6 +257,8 @@ class Queue(Generic[V]):
             # None of the claimed items could be decoded, but the queue may contain more items. Wait
             # until the failures are recorded, because a dead item may unblock its group.
             await asyncio.wait(items.undecodable)
+            if on_undecodable is not None:
+                return items  # The worker may have to pause before its next claim.
 
     def _items(self, lease: Lease, ok: Fields) -> _Items:
         items = _Items()

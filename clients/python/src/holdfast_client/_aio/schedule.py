@@ -72,6 +72,7 @@ class Schedule(JobControl):
         *,
         stop: asyncio.Event | None = None,
         drain: Duration | None = None,
+        on_error: Callable[[Exception, JobRun], Any] | None = None,
     ) -> None:
         """Stores the definition, and calls `work` for each run that this worker gets.
 
@@ -82,9 +83,14 @@ class Schedule(JobControl):
 
         After `stop` is set, runs may continue for `drain`, by default without a limit. They are
         then cancelled and abandoned, as they are if this call is cancelled or the client is closed.
+
+        `on_error` receives the failures of runs, which are otherwise logged. It also receives
+        :class:`Stuck` if `work` continues after it was told to stop.
         """
         reject_generator("work", work)
-        await work_until(self.worker(work, cancels=True), stop, drain_of(drain))
+        worker = self.worker(work, cancels=True)
+        worker.on_error = on_error
+        await work_until(worker, stop, drain_of(drain))
 
     def worker(self, work: Callable[[JobRun], Any], *, cancels: bool) -> JobWorker:
         return JobWorker(self.workers, self.settings, work, cancels=cancels)
@@ -285,9 +291,10 @@ async def perform(claim: Run, work: Callable[[Run], Awaitable[T]], *, cancels: b
         # A `CancelledError` that nobody has requested comes from the work's own code.
         is_stray = scope is not None and not scope.is_cancelled_from_outside
         is_stray = is_stray and isinstance(error, asyncio.CancelledError)
+        claim._abort()
         if scope is not None and scope.is_outlived:
             pass  # The scope abandons the run.
-        elif claim.lost or not (isinstance(error, Exception) or is_stray):
+        elif claim._is_interrupted or not (isinstance(error, Exception) or is_stray):
             claim.abandon()  # Being asked to stop is not a failure.
         elif not claim.is_released:
             await _fail(claim, as_failure(error))

@@ -31,7 +31,7 @@ class Scope:
         self._observed: Cancellations | None = None
         if self._task is None:
             return
-        self._calls = ExecutorCalls()
+        self._calls = ExecutorCalls(tenancy)
         if TASKS_COUNT:
             self._at_entry: int = self._task.cancelling()
         else:
@@ -68,6 +68,7 @@ class Scope:
             # The block does not wait, because the code after it may be what stops the thread.
             self.is_outlived = True
             self._tenancy.runs_in = self._calls
+            self._tenancy._expect_stop()
             self._calls.when_finished(self._give_back)
         return is_cancellation and self._has_cancelled and not self.is_cancelled_from_outside
 

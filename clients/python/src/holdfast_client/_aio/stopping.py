@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from .._core.lease import Lease
 from .._core.platform import FOREVER
 from ..errors import LockLost
-from .context import Context, log
+from .context import Context
 from .tenancy import Tenancy
 
 _POLL_INTERVAL = 0.01
@@ -53,6 +53,10 @@ async def stop_functions(
         lease.waits += 1
         details = {"lease": lease.id, "cause": cause}
         for tenant in lease.tenants():
+            tenant._is_closing = True
+            # A function cannot have acquired what a worker has claimed for another function.
+            if tenant.on_stuck is None:
+                context.note_interrupted(tenant._serial)
             tenant.stop(LockLost(f"{cause}; stop the work", reason="revoked", details=details))
     try:
         while context.now() < end:
@@ -64,11 +68,7 @@ async def stop_functions(
             lease.leave()
         left = [one for one in running if one.is_claimed and one.runs_in is not None]
         for one in left:
+            one.report_if_running()
             one.abandon()
-            log.warning(
-                "the function for %r is still running after close() told it to stop, so "
-                "another client may overlap with it; return sooner, or raise the margin",
-                one,
-            )
         await asyncio.sleep(0)  # Items are given back in tasks of their own.
     return not left

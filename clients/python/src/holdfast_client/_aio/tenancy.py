@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import logging
 from contextlib import AbstractContextManager
 from contextvars import copy_context
@@ -25,13 +26,23 @@ class Tenancy:
     _what = "the lock"
     _lost_code = "NOT_HELD"
     _logs_loss_of_lease = True
+    #: Whether `on_lost` also reports a failure. A lock's callback may exit the process, and an
+    #: exception in a `with` block is ordinary control flow.
+    _announces_failure = False
+    _is_reported = False
+    #: Set when the function has failed, so that its helpers stop. The hold itself is not lost.
+    _aborted: LockLost | None = None
+    #: True once the client or the session is waiting for the function in `close`.
+    _is_closing = False
+    #: Called one stop time after a loss, if the function is still running.
+    _on_outlived: Callable[[], None] | None = None
     #: The task or thread in which a function or a `with` block is running under this hold.
     runs_in: object = None
     #: True if that function has called `close` itself.
     calls_close = False
     #: True if the function has used a member that reveals an order to stop, such as `lost`.
     is_watched = False
-    #: Receives the report that the function has outlived the hold, which is otherwise logged.
+    #: Receives the report that the function has ignored an order to stop, which is also logged.
     on_stuck: Callable[[Stuck], None] | None = None
     #: True if the client has told the holder to stop although the hold is not lost.
     is_stopped = False
@@ -44,6 +55,8 @@ class Tenancy:
         self._context = context
         self._lease = lease
         self._variables = copy_context()
+        #: Orders the creation of this hold among the client's other holds and streams.
+        self._serial = next(context.serials)
         self.loss: LockLost | None = lease.loss if lease.has_ended else None
         #: Why the holder was first told to stop. A missed deadline counts only once the holder can
         #: notice it. A function that blocks the event loop past the deadline finishes its work.
@@ -70,8 +83,8 @@ class Tenancy:
 
     @property
     def may_know_of_stop(self) -> bool:
-        """`close` also reaches a thread through the thread's own locks, waits and streams."""
-        return self.is_watched or self.calls_close or self._context.is_closing
+        """`close` also reaches a thread through the locks and streams that it may have opened."""
+        return self.is_watched or self.calls_close or self._context.newest_closed > self._serial
 
     @property
     def stop_within(self) -> float:
@@ -80,11 +93,16 @@ class Tenancy:
 
     @property
     def lost(self) -> bool:
-        """True if the lock or item is lost.
+        """True if the work must stop, because the lock or item is lost or its function has failed.
 
         The value becomes true before another client can take over. Reading this property is cheap,
         because it only checks the clock.
         """
+        return self._aborted is not None or self._is_interrupted
+
+    @property
+    def _is_interrupted(self) -> bool:
+        """Like `lost`, but ignores a failure of the function."""
         return self._notices_loss()
 
     def _notices_loss(self) -> bool:
@@ -105,18 +123,20 @@ class Tenancy:
     @property
     def remaining(self) -> float:
         """The number of seconds for which ownership is guaranteed without another keep-alive."""
-        return 0 if self.is_over or self._notices_loss() else self._left_ms() / 1000
+        is_over = self.is_over or self._aborted is not None or self._notices_loss()
+        return 0 if is_over else self._left_ms() / 1000
 
     def check(self) -> None:
         """Raises :class:`LockLost` if the lock or item is lost."""
         if self.lost:
             self._lease.check()
-            raise self.loss or self.unproven()
+            raise self.loss or self._aborted or self.unproven()
 
     def on_lost(self, callback: Callable[[LockLost], None]) -> None:
         """Calls `callback` once if the lock or item is lost."""
-        if self.loss is not None:
-            self._context.notify(callback, self.loss)
+        error = self.loss or (self._aborted if self._announces_failure else None)
+        if error is not None:
+            self._context.notify(callback, error)
         else:
             self._listeners.append(bound(callback))
 
@@ -128,13 +148,34 @@ class Tenancy:
         is_quiet = error is self._lease.loss and not self._logs_loss_of_lease
         level = logging.DEBUG if is_quiet or self._context.is_closing else logging.WARNING
         self._variables.run(log.log, level, "%s: %s", self, error)
+        self._announce(error)
+        self._expect_stop(self.report_if_running if self.is_stopped else self._check_outlived)
+
+    def _announce(self, error: LockLost) -> None:
         listeners, self._listeners = self._listeners, []
         for callback in listeners:
             self._context.notify(callback, error)
-        if self.runs_in is not None and not self.is_stopped:
-            self._context.loop.call_later(
-                self.stop_within, self.report_if_running, context=self._variables.copy()
-            )
+
+    def _abort(self, cause: str = "has failed") -> None:
+        """Tells the threads and tasks that the function has left behind to stop."""
+        if self._aborted is None:
+            message = f"the function for {self!r} {cause}; stop the work"
+            self._aborted = LockLost(message, reason="revoked", code=self._lost_code)
+            if self._announces_failure:
+                self._announce(self._aborted)
+
+    def _expect_stop(self, check: Callable[[], None] | None = None) -> asyncio.TimerHandle | None:
+        """Reports the function if it is still running after its stop time."""
+        if self.runs_in is None:
+            return None
+        return self._context.loop.call_later(
+            self.stop_within, check or self.report_if_running, context=self._variables.copy()
+        )
+
+    def _check_outlived(self) -> None:
+        self.report_if_running()
+        if self.runs_in is not None and self._on_outlived and not self._context.is_closing:
+            self._on_outlived()
 
     def stop(self, error: LockLost) -> None:
         """Tells the holder to stop as if the hold were lost. The hold stays claimed."""
@@ -153,16 +194,27 @@ class Tenancy:
 
     def report_if_running(self) -> None:
         """Called when the function's time to stop has passed."""
-        if self.runs_in is None or self._context.is_closing:
+        if self.runs_in is None or self._is_reported:
             return
-        error = Stuck(
-            f"the function for {self!r} is stuck: it is still running although it was told to "
-            "stop, and another client may have taken over; give the calls that it makes a timeout"
-        )
-        if self.on_stuck is None:
-            log.warning("%s", error)
-        else:
+        self._is_reported = True
+        error = Stuck(f"the function for {self!r} is stuck: it is still running {self._why_stuck}")
+        log.warning("%s", error)
+        if self.on_stuck is not None:
             self.on_stuck(error)
+
+    @property
+    def _why_stuck(self) -> str:
+        if self._is_closing:
+            return (
+                "after close() told it to stop, so another client may overlap with it; return "
+                "sooner, or raise the margin"
+            )
+        is_kept = self.is_claimed and (self.loss is None or self.is_stopped)
+        effect = f"keeps {self._what}" if is_kept else "another client may have taken over"
+        return (
+            f"although it was told to stop, and {effect}; check `lost` in its loops, and limit "
+            "the time of its blocking calls"
+        )
 
     def reach_deadline(self) -> None:
         self.lose(self.unproven())

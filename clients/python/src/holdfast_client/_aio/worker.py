@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Coroutine, Iterator
+from collections.abc import Awaitable, Coroutine, Iterator, Sized
 from functools import partial
 from typing import Any, Callable, Protocol
 
@@ -13,6 +13,7 @@ from .._hook import Operation
 from ..errors import HoldfastError, LockLost, Stuck
 from .attempt import Attempt, note_of
 from .base_worker import STOP_WITHIN, BaseWorker
+from .claim_pause import ClaimPause
 from .context import Context, call_safely, log
 from .item import Item
 from .observed import ObservedAttempt
@@ -22,7 +23,8 @@ from .waiting import wait_for
 MAX_ITEMS = 100
 #: While a rate limit holds items back, other workers may empty the queue, or the limit may change.
 MAX_LIMITED = 5
-#: The worker fails once all of its handlers have been stuck for this many TTLs.
+#: The worker fails once all of its handlers have been stuck beyond ``maxRunMs`` for this many
+#: TTLs.
 STUCK_TTLS = 2
 
 
@@ -31,6 +33,9 @@ class Taken(Protocol):
 
     #: If only the queue's rate limit prevented a claim, the seconds until it allows one.
     limited_for: float
+
+    @property
+    def undecodable(self) -> Sized: ...
 
     def __iter__(self) -> Iterator[Item]: ...
 
@@ -62,12 +67,14 @@ class Worker(BaseWorker[tuple[Item, Attempt]]):
         concurrency: int,
         stop: asyncio.Event,
         drain: float,
+        max_pause_ms: float,
     ) -> None:
         super().__init__(context, stop, drain)
         self._queue = queue
         self._new_session = new_session
         self._handle = handle
         self._concurrency = concurrency
+        self._pause = ClaimPause(max_pause_ms)
         self.until_empty = False
         #: Receives failures of handlers and acknowledgements, which are otherwise logged.
         self.on_error: Callable[[Exception, Any], Any] | None = None
@@ -85,21 +92,23 @@ class Worker(BaseWorker[tuple[Item, Attempt]]):
     async def _next_step(self) -> bool:
         while len(self._running) == self._concurrency:
             await self._changed()
+        await self._wait_for_pause()
         if self._stopped.is_set():
             return False
         running, ended = len(self._running), self._ended
-        limit = min(self._concurrency - running, MAX_ITEMS)
+        limit = min(self._concurrency - running, 1 if self._pause.is_active else MAX_ITEMS)
         wait_ms = 0 if self.until_empty else FOREVER
         # If the step is cancelled, any items that still arrive are returned to the queue.
-        items = await self._queue.take(self._session, limit, wait_ms, 10_000, self._failed)
+        items = await self._queue.take(self._session, limit, wait_ms, 10_000, self._undecodable)
         for item in items:
             attempt = Attempt(item, cancels=self.cancels)
             task = asyncio.ensure_future(self._observed(item, attempt))
             self._running[task] = item, attempt
             item.is_past_drain = self._is_past_drain
-            item.on_stuck = partial(self._on_stuck, task)
+            item.on_stuck = partial(self._on_stuck, item)
+            item._on_outlived = partial(self._on_outlived, task)
             task.add_done_callback(self._done)
-        if items or not self.until_empty:
+        if items or items.undecodable or not self.until_empty:
             return True
         if items.limited_for > 0:
             await asyncio.sleep(min(items.limited_for, MAX_LIMITED))
@@ -109,30 +118,59 @@ class Worker(BaseWorker[tuple[Item, Attempt]]):
             await self._changed()
         return running > 0
 
+    async def _wait_for_pause(self) -> None:
+        while (left := self._pause.until - self._context.now()) > 0:
+            self._change.clear()
+            await wait_for(self._change, left / 1000)
+
+    def _note_failure(self, item: Item, took_ms: float) -> None:
+        was_active = self._pause.is_active
+        self._pause.failed(self._context.now(), item.attempt, took_ms)
+        if self._pause.is_active and not was_active:
+            log.warning(
+                "items of queue %s keep failing immediately, so this worker pauses between its "
+                "claims until an item succeeds (see max_pause)",
+                self._queue.name,
+            )
+
+    def _undecodable(self, error: Exception, item: Item) -> None:
+        self._note_failure(item, 0)
+        self._failed(error, item)
+
     def _done(self, task: asyncio.Task[None]) -> None:
         self._running.pop(task, None)
         self._ended += 1
         self._change.set()
 
-    def _on_stuck(self, task: asyncio.Task[None], error: Stuck) -> None:
-        if task not in self._stuck:
-            self._stuck.add(task)
-            self._change.set()
-            self._report(error, self._running[task][0], "the handler has outlived its claim")
+    def _on_stuck(self, item: Item, error: Stuck) -> None:
+        item.note_failure(error)
+        if self.on_error is not None:
+            call_safely(self.on_error, error, item)
+
+    def _on_outlived(self, task: asyncio.Task[None]) -> None:
+        self._stuck.add(task)
+        self._change.set()
 
     def _warn_of_retry(self, error: HoldfastError) -> None:
         log.warning("could not claim items from queue %s: %s", self._queue.name, error)
 
     async def _changed(self) -> None:
-        """Waits until a handler finishes or gets stuck. Raises if all handlers stay stuck."""
+        """Waits until a handler finishes or gets stuck.
+
+        Raises if all handlers stay stuck beyond ``maxRunMs``. Without that limit, a stuck handler
+        may merely be slow.
+        """
         self._change.clear()
         if len(self._stuck) < len(self._running):
             await self._change.wait()
-        elif not await wait_for(self._change, STUCK_TTLS * self._session.ttl / 1000):
+            return
+        limit_at = max((item._limit_at for item, _ in self._running.values()), default=0)
+        patience = max(limit_at - self._context.now(), 0) + STUCK_TTLS * self._session.ttl
+        if not await wait_for(self._change, patience / 1000):
             ids = ", ".join(dict.fromkeys(str(item.id) for item, _ in self._running.values()))
             error = Stuck(
-                f"all handlers of queue {self._queue.name} are stuck, although their claims have "
-                f"ended (items {ids}); restart the process"
+                f"all handlers of queue {self._queue.name} are stuck, and have exceeded the "
+                f"queue's maxRunMs (items {ids}); restart the process"
             )
             # `asyncio.run` waits for hanging executor threads before it lets the error escape.
             log.error("%s", error)
@@ -153,7 +191,12 @@ class Worker(BaseWorker[tuple[Item, Attempt]]):
         return ObservedAttempt(hook, operation, item).run(work, in_thread=not self.cancels)
 
     async def _work(self, item: Item, attempt: Attempt) -> None:
+        since = self._context.now()
         kind, error = await attempt.run(self._start)
+        if kind == "failed":
+            self._note_failure(item, self._context.now() - since)
+        elif attempt.has_returned and item.is_started and self._pause.reset():
+            self._change.set()
         if (task := asyncio.current_task()) in self._stuck:
             self._stuck.remove(task)
             self._change.set()

@@ -65,7 +65,7 @@ class Holding(Generic[A]):
 
     @property
     def lost(self) -> bool:
-        """True if the lock or item is lost.
+        """True if the work must stop, because the lock or item is lost or its function has failed.
 
         The value becomes true before another client can take over. Reading this property is cheap,
         because it only checks the clock.
@@ -92,7 +92,7 @@ class Holding(Generic[A]):
         if not self.is_own:
             raise LockLost(f"{self!r} belongs to the parent process", reason="unproven")
         if self.lost:
-            raise self._inner.loss or self._inner.unproven()
+            raise self._inner.loss or self._inner._aborted or self._inner.unproven()
 
     def on_lost(self, callback: Callable[[LockLost], None]) -> None:
         """Calls `callback` once, in another thread, if the lock or item is lost."""
@@ -102,6 +102,11 @@ class Holding(Generic[A]):
             self._runner.notify(callback, error)
 
         self._runner.soon(self._watch().on_lost, told)
+
+    def _abort(self) -> None:
+        """Tells the helpers of a failed function to stop, ahead of any later release."""
+        if self.is_own:
+            self._runner.soon(self._inner._abort)
 
     def _run(self, work: Coroutine[Any, Any, T]) -> T:
         if not self.is_own:
@@ -196,6 +201,8 @@ class Held(Holding[AioHeld]):
             return  # The parent process is still using the lock.
         self._inner.runs_in = None
         try:
+            if error is not None:
+                self._abort()
             self._runner.call(self._inner.start_finish)
         except LockLost:
             if error is None:

@@ -11,7 +11,7 @@ from .._aio.partitions import GRACE, checked_count, partition_of
 from .._aio.partitions import Partitions as AioPartitions
 from .._durations import Duration, ms_of
 from .._threads import Wakeup, starter
-from ..errors import Unavailable
+from ..errors import Stuck, Unavailable
 from .blocking import NotBlocking, call_blocking, require_blocking
 from .bridge import Bridge
 from .connection import Connection
@@ -110,7 +110,7 @@ class Partitions(Bridge[AioPartitions]):
                 tell()
 
         def report(error: Exception, held: AioPartition) -> None:
-            if on_error is not None and client.is_open:
+            if on_error is not None and (client.is_open or isinstance(error, Stuck)):
                 runner.notify(on_error, error, Partition(client, held))
 
         async def work(hf: AioClient) -> None:

@@ -10,13 +10,13 @@ from typing import Any, Callable, Literal, Protocol, TypeVar, Union
 from .._aio.client import Client as AioClient
 from .._aio.item import Item as AioItem
 from .._aio.kv import Guard, HeldBy
-from .._aio.queue import ANY_GROUP, WORKER_TTL, Pushed
+from .._aio.queue import ANY_GROUP, MAX_PAUSE, WORKER_TTL, Pushed
 from .._aio.queue import Queue as AioQueue
 from .._aio.sequence import Sequence as AioSequence
 from .._durations import Duration
 from .._threads import starter
 from .._values import V
-from ..errors import Unavailable
+from ..errors import Stuck, Unavailable
 from .blocking import NotBlocking, call_blocking, require_blocking
 from .bridge import Bridge
 from .connection import Connection
@@ -131,6 +131,7 @@ class Queue(Bridge[AioQueue[V]]):
         until_empty: bool = False,
         drain: Duration = 30,
         ttl: Duration = WORKER_TTL,
+        max_pause: Duration = MAX_PAUSE,
         on_error: Callable[[Exception, Item[V]], Any] | None = None,
     ) -> None:
         """Calls `handle` for each item in `concurrency` threads.
@@ -141,7 +142,10 @@ class Queue(Bridge[AioQueue[V]]):
         handlers should check ``item.lost``. After `stop` is set, running handlers may continue for
         up to `drain`. Once ``item.lost`` is true, the item of a handler that checks it is given
         back even if `handle` returns, so such a handler must call `ack` if it did finish. Raises
-        :class:`Stuck` if all handlers stay stuck for twice `ttl` after their claims have ended.
+        :class:`Stuck` if all handlers stay stuck for twice `ttl` beyond the queue's ``maxRunMs``.
+
+        While items keep failing immediately, the worker pauses between its claims, for up to
+        `max_pause`. A `max_pause` of 0 turns the pauses off.
 
         If `on_error` is given, it receives the failures of handlers and acknowledgements, which are
         otherwise logged. Calling ``sys.exit()`` in `handle` fails the attempt and stops the worker,
@@ -180,7 +184,7 @@ class Queue(Bridge[AioQueue[V]]):
                 raise
 
         def report(error: Exception, item: AioItem[V]) -> None:
-            if on_error is not None and client.is_open:
+            if on_error is not None and (client.is_open or isinstance(error, Stuck)):
                 runner.notify(on_error, error, Item(client, item))
 
         async def work(hf: AioClient) -> None:
@@ -188,7 +192,7 @@ class Queue(Bridge[AioQueue[V]]):
             if stop is not None and stop.is_set():
                 event.set()
             stopping.append(event)
-            worker = self._make(hf).worker(in_thread, concurrency, event, drain, ttl)
+            worker = self._make(hf).worker(in_thread, concurrency, event, drain, ttl, max_pause)
             worker.until_empty = until_empty
             worker.cancels = False
             if stop is not None:

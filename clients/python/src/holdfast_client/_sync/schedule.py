@@ -9,6 +9,7 @@ from typing import Any, Callable, TypeVar, cast
 
 from .._aio.client import Client as AioClient
 from .._aio.held import Run as AioRun
+from .._aio.job_run import JobRun as AioJobRun
 from .._aio.job_worker import JobWorker
 from .._aio.schedule import Schedule as AioSchedule
 from .._aio.schedule import Slot, drain_of, perform, perform_logged, work_until
@@ -55,6 +56,7 @@ class Schedule(JobControl):
             result = call_blocking("work", work, claim)
         except BaseException as error:
             if _is_interrupt(error):
+                claim._abort()
                 claim.release_soon()
                 raise
             raised = error
@@ -75,6 +77,7 @@ class Schedule(JobControl):
         *,
         stop: Event | None = None,
         drain: Duration | None = None,
+        on_error: Callable[[Exception, JobRun], Any] | None = None,
     ) -> None:
         """Stores the definition, and calls `work` in a thread for each run that this worker gets.
 
@@ -84,7 +87,11 @@ class Schedule(JobControl):
         After `stop` is set or Ctrl-C is pressed, runs may continue for `drain`, by default without
         a limit. ``run.lost`` then becomes true, and a run whose `work` checks it is abandoned
         unless `work` calls ``run.done()``.
+
+        `on_error` receives the failures of runs, which are otherwise logged. It also receives
+        :class:`Stuck` if `work` continues after it was told to stop.
         """
+        require_blocking("on_error", on_error)
         require_blocking("work", work)
         within = drain_of(drain)
         stopping: list[asyncio.Event] = []
@@ -96,8 +103,16 @@ class Schedule(JobControl):
             stopping[0].set()  # The loop creates the event before this function can be called.
 
         async def run(hf: AioClient) -> None:
+            client, runner = self._client, self._client.runner
+
+            def report(error: Exception, inner: AioJobRun) -> None:
+                if on_error is not None:
+                    runner.notify(on_error, error, JobRun(client, inner))
+
             stopping.append(asyncio.Event())
-            await work_until(self._worker(self._make(hf), work), stopping[0], within, is_stopped)
+            worker = self._worker(self._make(hf), work)
+            worker.on_error = None if on_error is None else report
+            await work_until(worker, stopping[0], within, is_stopped)
 
         was_open = self._client.is_open
         try:
