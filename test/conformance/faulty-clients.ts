@@ -171,7 +171,7 @@ export const FAULTS: readonly Fault[] = [
   },
   {
     name: "an overdue handshake is abandoned",
-    find: /(?<=if )self\.stage == "dialled"(?=:)/,
+    find: /(?<=is None and )self\.stage == "dialled"(?=:)/,
     replace: "True",
     scenario: "a client keeps a handshake that a host has accepted",
     step: { admit: 1 },

@@ -2,11 +2,14 @@
 
 import json
 
+import pytest
+from fake_cluster import World
 from fake_platform import FakePlatform
 
 from holdfast_client._core.call import Call
 from holdfast_client._core.endpoints import urls_of
 from holdfast_client._core.engine import Engine
+from holdfast_client._core.streams import Stream
 
 
 class Connection:
@@ -54,3 +57,19 @@ def test_only_a_busy_client_moves_to_the_leader():
     assert nodes_after(1) == ["b"]
     assert nodes_after(1) == ["b"]
     assert errors == [None] * 51
+
+
+@pytest.mark.parametrize(("has_history", "expected"), [(False, [1, 0, 0]), (True, [0, 1, 0])])
+def test_only_a_stream_with_a_history_keeps_a_client_from_returning(has_history, expected):
+    world = World()
+    world.states[0] = "down"
+    engine, _lease = world.add_holder(preferred=urls_of("node0:1"))
+    stream = Stream(engine.streams, "partition.observe", {}, has_history=has_history)
+    starts = []
+    stream.on_start = starts.append
+    engine.streams.add(stream)
+    world.pass_time(1000)
+    world.states[0] = "healthy"
+    world.pass_time(60_000)
+    assert world.open == expected
+    assert len(starts) == (1 if has_history else 2)

@@ -20,6 +20,9 @@ class Events:
         self.socket = None
         self.reached = asyncio.Event()
 
+    def on_lookup(self):
+        pass
+
     def on_reached(self):
         self.reached.set()
 

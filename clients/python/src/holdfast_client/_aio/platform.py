@@ -10,11 +10,12 @@ import random
 import sys
 import time
 from functools import cached_property, partial
-from typing import Callable
+from typing import Any, Callable
 
 from .._core.platform import Cancel, WireEvents
 from .._settings import Settings, authorization
-from .socket import Socket
+from .shared_request import SharedRequest
+from .socket import Socket, look_up
 
 
 def _clock() -> Callable[[], float]:
@@ -44,7 +45,8 @@ class AsyncioPlatform:
         self.has_new_tokens = settings.has_new_tokens
         self._random = random.SystemRandom()
         self._sockets: set[Socket] = set()
-        self._tasks: set[asyncio.Task[None]] = set()
+        self._token = SharedRequest(self._ask_for_token)
+        self._lookups: dict[tuple[str, int], SharedRequest[Any]] = {}
 
     @cached_property
     def loop(self) -> asyncio.AbstractEventLoop:
@@ -86,39 +88,46 @@ class AsyncioPlatform:
         return self._random.random()
 
     def dial(self, url: str, events: WireEvents) -> Socket:
-        socket = contextvars.Context().run(Socket, url, events, self._settings.tls)
+        socket = contextvars.Context().run(Socket, url, events, self._settings.tls, self._resolve)
         self._sockets.add(socket)
         socket.ended.add_done_callback(lambda _: self._sockets.discard(socket))
         return socket
+
+    def _resolve(self, host: str, port: int) -> asyncio.Future[Any]:
+        lookup = self._lookups.setdefault((host, port), SharedRequest(partial(look_up, host, port)))
+        return asyncio.shield(lookup.join(self.loop))
 
     def token(self, callback: Callable[[str | None, str | None], None]) -> None:
         secret, user = self._settings.secret, self._settings.user
         if secret is None or isinstance(secret, str):
             callback(None if secret is None else authorization(user, secret), None)
             return
-        source = secret
 
-        async def ask() -> None:
-            try:
-                if inspect.iscoroutinefunction(source):
-                    text = await source()
-                else:
-                    # Call the user's token function in another thread, because it may block.
-                    found = await asyncio.to_thread(source)
-                    text = await found if inspect.isawaitable(found) else found
-                if not isinstance(text, str):
-                    raise TypeError("the token or password function must return a string")
-            except Exception as error:
-                callback(None, str(error) or type(error).__name__)
+        def finished(result: asyncio.Future[str]) -> None:
+            if (error := result.exception()) is None:
+                callback(authorization(user, result.result()), None)
             else:
-                callback(authorization(user, text), None)
+                callback(None, str(error) or type(error).__name__)
 
-        task = self._settings.variables.copy().run(self.loop.create_task, ask())
-        self._tasks.add(task)
-        task.add_done_callback(self._tasks.discard)
+        result = self._settings.variables.copy().run(self._token.join, self.loop)
+        result.add_done_callback(finished, context=contextvars.Context())
+
+    async def _ask_for_token(self) -> str:
+        source: Any = self._settings.secret
+        if inspect.iscoroutinefunction(source):
+            text = await source()
+        else:
+            # Call the user's token function in another thread, because it may block.
+            found = await asyncio.to_thread(source)
+            text = await found if inspect.isawaitable(found) else found
+        if not isinstance(text, str):
+            raise TypeError("the token or password function must return a string")
+        return text
 
     async def sockets_closed(self) -> None:
         """Waits for the sockets to close, so the last releases are sent before the loop stops."""
+        for request in (self._token, *self._lookups.values()):
+            request.cancel()
         ended = [socket.ended for socket in self._sockets]
         if ended:
             await asyncio.wait(ended, timeout=1)

@@ -8,8 +8,9 @@ import json
 import logging
 import socket as sockets
 import ssl
+from collections.abc import Awaitable
 from contextlib import suppress
-from typing import Any, Union, cast
+from typing import Any, Callable, Union, cast
 
 from websockets.client import ClientProtocol
 from websockets.exceptions import InvalidStatus
@@ -39,8 +40,19 @@ _UNTRUSTED = (
 )
 
 
+async def look_up(host: str, port: int) -> Any:
+    return await asyncio.get_running_loop().getaddrinfo(host, port, type=sockets.SOCK_STREAM)
+
+
 class Socket(asyncio.BufferedProtocol):
-    def __init__(self, url: str, events: WireEvents, tls: Union[Tls, ssl.SSLContext, None]) -> None:
+    def __init__(
+        self,
+        url: str,
+        events: WireEvents,
+        tls: Union[Tls, ssl.SSLContext, None],
+        resolve: Callable[[str, int], Awaitable[Any]] = look_up,
+    ) -> None:
+        self._resolve = resolve
         self._loop = asyncio.get_running_loop()
         self._uri = parse_uri(url)
         self._events = events
@@ -89,7 +101,8 @@ class Socket(asyncio.BufferedProtocol):
         host, port = self._uri.host, self._uri.port
         if _is_address(host):  # The resolver needs a thread, and all threads may be busy.
             return await self._connect((host, port))
-        resolved = await self._loop.getaddrinfo(host, port, type=sockets.SOCK_STREAM)
+        self._events.on_lookup()
+        resolved = await self._resolve(host, port)
         targets = {str(target[0]): target for *_, target in resolved}
         chosen = self._events.choose(list(targets))
         *others, last = targets.values() if chosen is None else [targets[chosen]]

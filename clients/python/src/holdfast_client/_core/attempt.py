@@ -30,7 +30,7 @@ class AttemptOwner(Protocol):
         """Called when the attempt has reached a new stage."""
 
     def on_overdue(self, attempt: Attempt, reason: str) -> None:
-        """Called when an attempt that the host has accepted is overdue. The attempt continues."""
+        """Called when a preparation or an accepted handshake is overdue. The attempt continues."""
 
     def on_welcome(self, attempt: Attempt, welcome: Fields) -> None:
         """Called when the node's welcome arrives, and after each further frame until `use`."""
@@ -54,6 +54,8 @@ class Attempt:
         self.address: str | None = None
         self.stage: Stage = "dialled"
         self.is_overdue = self._is_used = self._is_over = False
+        #: The local step that the attempt is waiting for. Its time does not count against the node.
+        self.preparing: str | None = None
         self.wire: Wire | None = None
         #: The keep-alive that was sent with the hello message.
         self.renewal: Renewal | None = None
@@ -67,9 +69,14 @@ class Attempt:
         self._early: list[dict[str, Any]] = []
 
     def start(self) -> None:
+        self._begin_step("the request for a token")
+        self._platform.token(self._dial)
+
+    def _begin_step(self, preparing: str | None) -> None:
+        self.preparing, self.is_overdue = preparing, False
+        self._cancel_timer()
         within = self._link.policy.handshake(self._link.has_password or self.url.startswith("wss:"))
         self._timer = self._platform.after(within, lambda: self._overdue(within))
-        self._platform.token(self._dial)
 
     def _leases(self) -> list[str]:
         return self._link.owner.leases()[:MAX_LEASES_IN_HELLO]
@@ -83,15 +90,19 @@ class Attempt:
         return set(self._leases()) <= set(self._leases_in_hello)
 
     def _overdue(self, within_ms: float) -> None:
-        reason = f"no answer within {within_ms:.0f} ms"
-        if self.stage == "dialled":
-            self.fail(reason)
+        if self.preparing is None and self.stage == "dialled":
+            self.fail(self._lateness(within_ms))
             return
         self.is_overdue = True
         self._timer = self._platform.after(
-            LONGEST_WAIT_MS - within_ms, lambda: self.fail(f"no answer within {LONGEST_WAIT_MS} ms")
+            LONGEST_WAIT_MS - within_ms, lambda: self.fail(self._lateness(LONGEST_WAIT_MS))
         )
-        self._owner.on_overdue(self, reason)
+        self._owner.on_overdue(self, self._lateness(within_ms))
+
+    def _lateness(self, ms: float) -> str:
+        if self.preparing is None:
+            return f"no answer within {ms:.0f} ms"
+        return f"{self.preparing} has not finished within {ms:.0f} ms"
 
     def use(self) -> list[dict[str, Any]]:
         """Hands the connection to the link, and returns the messages that have arrived so far."""
@@ -121,9 +132,16 @@ class Attempt:
             return
         if token:
             self._hello["token"] = token
+        self._begin_step(None)
         self.wire = self._platform.dial(self.url, self)
 
+    def on_lookup(self) -> None:
+        if not self._is_over:
+            self._begin_step("the name lookup")
+
     def choose(self, addresses: list[str]) -> str | None:
+        if self.preparing is not None and not self._is_over:
+            self._begin_step(None)
         self.address = self._owner.choose(self, addresses)
         return self.address
 

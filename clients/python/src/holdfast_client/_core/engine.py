@@ -49,7 +49,7 @@ class Engine:
         self.keepalive = KeepAlive(platform, self.requests, self.link.policy)
         self.streams = Streams(platform, self.requests, self.link)
         self.placement = Placement(
-            platform, self.link, self.requests, lambda: len(self.streams) > 0
+            platform, self.link, self.requests, lambda: self.streams.needs_history
         )
         self.requests.on_served = self.placement.served
         self.link.owner = self
@@ -153,6 +153,7 @@ class Engine:
 
     def on_moving(self) -> None:
         self._stop_discovery()
+        self.streams.disconnected()
         self.requests.disconnected()
 
     def on_down(self, reason: str) -> None:

@@ -43,7 +43,7 @@ class Placement:
         self.platform = platform
         self.link = link
         self.requests = requests
-        #: A stream prevents a move, because its history may have been compacted.
+        #: A stream with a history prevents a move, because the history may have been compacted.
         self.has_streams = has_streams
         self._count = self._seeks = self._returns = 0
         self._counted_since = platform.now()

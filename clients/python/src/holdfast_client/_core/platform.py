@@ -24,6 +24,9 @@ class Wire(Protocol):
 
 
 class WireEvents(Protocol):
+    def on_lookup(self) -> None:
+        """Called before a name is resolved. `choose` follows if the lookup succeeds."""
+
     def choose(self, addresses: list[str]) -> str | None:
         """Returns which of the name's addresses to dial, or None to try them in turn."""
 

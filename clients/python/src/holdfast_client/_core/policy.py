@@ -21,6 +21,8 @@ MIN_PACE_MS = 100
 EAGER_PROBES = 4
 #: The assumed speed of a slow connection, which is 1 Mbit/s.
 BYTES_PER_MS = 128
+#: A slower connection gets more time after each attempt; see `replaced`.
+LONGEST_SENDING_MS = 3000
 DELAY_HALF_LIFE_MS = 10_000
 #: A connection is closed if it stays silent for this many paces after a probe was overdue.
 DEAD_AFTER_PACES = 20
@@ -149,7 +151,7 @@ class Policy:
     def probed(self, now: float, bytes_ahead: int) -> None:
         """`bytes_ahead` is the size of the requests that may still be on their way to the node."""
         delay = max(self._round_trip, self._delay(now))
-        self._allowed = self.pace + 2 * delay + bytes_ahead / BYTES_PER_MS
+        self._allowed = self.pace + 2 * delay + min(bytes_ahead / BYTES_PER_MS, LONGEST_SENDING_MS)
         self._probed_at = now
         self._probes += 1
         self._is_excused = False

@@ -129,6 +129,8 @@ class Search:
         is_early = self._may_be_balancer and self._accepted < BALANCER_ATTEMPTS
         if self._untried:
             self._dial(self._untried[0])
+        elif any(one.preparing and not one.is_overdue for one in self._attempts):
+            self._dial_after(self._gap)  # Another attempt would wait for the same lookup or token.
         elif is_early or self._are_all_overdue:
             # An address may be a load balancer, where only a new connection can reach another node.
             self._dial(min(self._round, key=lambda at: self._round[at]))
@@ -160,6 +162,11 @@ class Search:
         return link.policy.gap(progress)
 
     def _dial(self, at: int) -> None:
+        # Otherwise all attempts that have waited for a slow lookup or token would dial at once.
+        for old in [one for one in self._attempts if one.at == at and one.preparing]:
+            if old.is_overdue:
+                self._attempts.remove(old)
+                old.drop()
         attempt = Attempt(self._platform, self._link, self, at)
         self._had_connection |= self._link.is_open
         self._round[at] = self._round.get(at, 0) + 1

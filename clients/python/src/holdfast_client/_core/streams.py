@@ -35,6 +35,11 @@ class Streams:
     def __len__(self) -> int:
         return len(self._all)
 
+    @property
+    def needs_history(self) -> bool:
+        """Whether a stream would have to resume from a revision on another node."""
+        return any(stream.has_history for stream in self._all)
+
     def add(self, stream: Stream) -> None:
         if self.closed is not None:
             stream.fail(self.closed)
@@ -105,7 +110,7 @@ class Stream:
         #: The first revision that has not been delivered, or 0 to start at the current revision.
         self.next = start
         self._begins_anew = begins_anew
-        self._has_history = has_history
+        self.has_history = has_history
         #: How long to keep retrying with new tokens after a token is rejected.
         self._denied_ms = denied_ms
         self._denied_at = FOREVER
@@ -160,7 +165,7 @@ class Stream:
         revision = int(event.get("revision") or 0)
         if revision < self.next and not self._begins_anew:
             return  # The event was already delivered.
-        self.next = revision + 1 if self._has_history else 0
+        self.next = revision + 1 if self.has_history else 0
         self._unread += 1
         self._unread_bytes += size_of(event)
         self.on_item(event)
