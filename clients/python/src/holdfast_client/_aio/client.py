@@ -18,6 +18,7 @@ from .._durations import Duration, ms_of
 from .._hook import Interceptor
 from .._job_settings import JobSettings
 from .._job_table import JobTable
+from .._private import HidesInternals
 from .._settings import Secret, Settings, Tls, settings_from
 from .._signals import close_at_signals
 from .._values import JSON, Codec, V
@@ -104,8 +105,13 @@ def connect(
     return client
 
 
-class Client:
+class Client(HidesInternals):
     """Created by :func:`connect`. A client is bound to the event loop that first uses it."""
+
+    _internal = (
+        "caller_can_stop close_from close_then context forget holds_of is_idle job_workers "
+        "schedule_of"
+    )
 
     def __init__(self, settings: Settings) -> None:
         self._settings = settings

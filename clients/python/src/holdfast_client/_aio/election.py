@@ -10,6 +10,7 @@ from typing import Callable, TypeVar
 from .._core.platform import FOREVER, Fields
 from .._core.wire import Text, bytes_of, text_of
 from .._durations import Duration, ms_of
+from .._private import HidesInternals
 from ..errors import HoldfastError, LockLost, OutcomeUnknown, Unavailable
 from .base_worker import PAUSE, is_temporary
 from .cancellations import observably
@@ -74,7 +75,9 @@ def _is_outage(error: BaseException | None, depth: int = 0) -> bool:
     return _is_outage(error.__cause__, depth + 1)
 
 
-class Election:
+class Election(HidesInternals):
+    _internal = "next_term"
+
     def __init__(self, session: Session, name: str) -> None:
         self.name = name
         self._session = session

@@ -36,6 +36,10 @@ class YieldAsked:
 class Held(Tenancy):
     """A lock that is held."""
 
+    _internal = (
+        "finish give_back_unused on_yield release_soon released_error start_finish start_release "
+        "was_let_go"
+    )
     _releasing = "lock.release"
     #: The latest progress note, whether or not it has been sent.
     _annotated: str | None = None

@@ -22,6 +22,7 @@ LONGEST_PAUSE = 30.0
 class Partition(Held):
     """An owned partition, which is the held lock ``<set>/<index>``. The worker releases it."""
 
+    _internal = "begin_hand_over keep_running orphan stop_error"
     # The worker logs the loss of its lease once, instead of once for each partition.
     _logs_loss_of_lease = False
     _announces_failure = True

@@ -23,6 +23,7 @@ UNPROVEN = "the worker's lease was not renewed in time"
 
 
 class Item(Tenancy, Generic[V]):
+    _internal = "give_back give_back_unused is_released is_settled is_started stop_error"
     _what = "the item"
     _lost_code = "NOT_CLAIMED"
     _announces_failure = True

@@ -28,6 +28,8 @@ _PRIVATE_NOTE = "the function failed"
 class JobRun(Run):
     """One attempt at a run of a job whose schedule is stored in the cluster."""
 
+    _internal = "claim_lost interrupt interruption perform"
+
     def __init__(self, context: Context, lease: Lease, granted: Fields) -> None:
         super().__init__(context, lease, granted)
         self.job = self.name.rpartition("/")[0]

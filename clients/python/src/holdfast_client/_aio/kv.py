@@ -9,6 +9,7 @@ from typing import Any, Literal, Protocol, Union
 from .._core.platform import Fields
 from .._core.wire import Text, text_of
 from .._durations import Duration, ms_of
+from .._private import HidesInternals
 from ..errors import HoldfastError, invalid
 from .context import Context
 from .live import LiveMap
@@ -80,7 +81,9 @@ class Listing:
         await self._pages.aclose()
 
 
-class Kv:
+class Kv(HidesInternals):
+    _internal = "pages"
+
     def __init__(self, context: Context) -> None:
         self._context = context
 

@@ -13,6 +13,7 @@ from typing import Any, Callable, Protocol, TypeVar
 from .._core.failures import closed
 from .._core.platform import FOREVER
 from .._durations import Duration
+from .._private import HidesInternals
 from .._threads import Mutex
 from ..errors import HoldfastError
 from .context import Context, bound, log
@@ -32,11 +33,13 @@ class Pages(Protocol):
     ) -> AsyncIterator[tuple[Sequence[Entry], int]]: ...
 
 
-class LiveMap(Mapping[str, str]):
+class LiveMap(HidesInternals, Mapping[str, str]):
     """Maps keys, without the prefix, to values.
 
     During an outage, the map keeps its last contents.
     """
+
+    _internal = "differences on_end open"
 
     def __init__(self, context: Context, kv: Pages, prefix: str) -> None:
         self.prefix = prefix

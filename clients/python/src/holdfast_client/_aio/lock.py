@@ -13,6 +13,7 @@ from .._core.platform import FOREVER, Fields
 from .._durations import Duration, ms_of
 from .._holds import Block, Hold, Holds, per_block
 from .._hook import Hook, Interception, Operation
+from .._private import HidesInternals
 from ..errors import HoldfastError, LockLost, WaitTimeout, invalid, reason_of
 from .context import bound, nothing
 from .expect import declare_normal
@@ -41,12 +42,14 @@ def _current() -> object:
         return None
 
 
-class Lock:
+class Lock(HidesInternals):
     """One or more named locks. Nothing is sent to the cluster until the lock is acquired.
 
     ``async with lock as held`` waits for the lock and releases it when the block exits. If the lock
     is lost, the task is cancelled and the block raises :class:`LockLost`.
     """
+
+    _internal = "grant patience"
 
     def __init__(
         self,

@@ -8,6 +8,7 @@ from collections.abc import Awaitable
 from typing import Any, Callable
 
 from .._durations import Duration, ms_of
+from .._private import HidesInternals
 from ..errors import invalid
 from .attempt import reject_generator
 from .held_partition import Partition
@@ -31,8 +32,10 @@ def partition_of(key: str | bytes, count: int) -> int:
     return zlib.crc32(key.encode() if isinstance(key, str) else key) % checked_count(count)
 
 
-class Partitions:
+class Partitions(HidesInternals):
     """A set of partitions, which the cluster divides evenly among the set's workers."""
+
+    _internal = "worker"
 
     def __init__(self, session: Session, name: str, count: int, settle: Duration | None) -> None:
         self.name = name

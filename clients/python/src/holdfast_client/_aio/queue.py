@@ -14,6 +14,7 @@ from .._core.lease import Lease
 from .._core.platform import FOREVER, Fields
 from .._core.wire import bytes_of
 from .._durations import Duration, ms_of
+from .._private import HidesInternals
 from .._values import JSON, Codec, V
 from ..errors import HoldfastError, invalid, reason_of
 from .attempt import reject_generator
@@ -38,8 +39,10 @@ class Pushed:
     duplicate: bool
 
 
-class Queue(Generic[V]):
+class Queue(HidesInternals, Generic[V]):
     """A stateless handle for a named work queue."""
+
+    _internal = "take worker"
 
     def __init__(
         self, context: Context, session: Session, name: str, codec: Codec[V] = JSON

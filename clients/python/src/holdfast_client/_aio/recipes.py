@@ -8,6 +8,7 @@ from collections.abc import Awaitable
 from typing import TypeVar, Union
 
 from .._durations import Duration, ms_of
+from .._private import HidesInternals
 from ..errors import HoldfastError, LockLost, WaitTimeout, invalid
 from .context import Context
 from .kv import Condition, Kv
@@ -230,8 +231,10 @@ class DoubleBarrier(_Recipe):
         return entered
 
 
-class Round(_Recipe):
+class Round(HidesInternals, _Recipe):
     """One member's participation in a round of a :class:`DoubleBarrier`."""
+
+    _internal = "give_back_unused join"
 
     def __init__(self, context: Context, name: str, member: str) -> None:
         super().__init__(context, name)

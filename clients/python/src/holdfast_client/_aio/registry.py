@@ -11,6 +11,7 @@ from types import TracebackType
 from typing import Any, Callable, TypeVar
 
 from .._durations import Duration, ms_of
+from .._private import HidesInternals
 from .._values import to_json
 from ..errors import HoldfastError, LockLost, invalid
 from .context import Context, log
@@ -74,7 +75,9 @@ class Registry:
         return Members(await self._kv.live(f"{self.name}/", timeout))
 
 
-class Registration:
+class Registration(HidesInternals):
+    _internal = "begin"
+
     def __init__(
         self, context: Context, kv: Kv, session: Session, key: str, name: str, value: Any
     ) -> None:
@@ -217,8 +220,10 @@ class Registration:
             self._replaced()
 
 
-class Members:
+class Members(HidesInternals):
     """The live instances of a service. :attr:`list` returns a new list after each change."""
+
+    _internal = "live"
 
     def __init__(self, live: LiveMap) -> None:
         self.live = self._map = live

@@ -19,6 +19,7 @@ from typing import Any, Callable, TypeVar, Union
 from .._core.platform import FOREVER
 from .._durations import Duration, ms_of
 from .._job_settings import JobSettings
+from .._private import HidesInternals
 from .._ticks import Ticks
 from ..errors import HoldfastError, invalid
 from .attempt import Attempt, as_failure, reject_generator
@@ -45,7 +46,9 @@ _AGAIN = 5.0
 _MAX_BACKOFF = 3600.0
 
 
-class Schedule(JobControl):
+class Schedule(HidesInternals, JobControl):
+    _internal = "keep needs_definition regular settings ticks worker workers"
+
     def __init__(self, session: Session, workers: Workers, settings: JobSettings) -> None:
         super().__init__(session.context, settings.job)
         self._session = session

@@ -11,6 +11,7 @@ from .._core.call import GRANT, ORDINARY, QUEUED, RELEASE, Call
 from .._core.failures import closed, nobody_here, wait_over
 from .._core.lease import Lease
 from .._core.platform import FOREVER, Fields
+from .._private import HidesInternals
 from ..errors import HoldfastError, LockLost, OutcomeUnknown, Unavailable, invalid
 from .context import Context
 from .held import Held
@@ -22,12 +23,17 @@ CLOSE_WITHIN = 2.0
 LONGEST_WAIT_MS = 2_147_483_647
 
 
-class Session:
+class Session(HidesInternals):
     """A lease and the locks acquired on it.
 
     If `renews` is true, a lost lease is replaced. Otherwise the session is lost when its lease is
     lost.
     """
+
+    _internal = (
+        "acquire attach close_from context forsake has_ended lease obtain on_forsaken on_lost "
+        "renews"
+    )
 
     def __init__(self, context: Context, ttl: float, margin: float | None, *, renews: bool) -> None:
         if not 1000 <= ttl <= 86_400_000:

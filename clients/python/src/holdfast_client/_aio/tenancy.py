@@ -11,6 +11,7 @@ from typing import Callable, Literal
 from .._core.hold_deadlines import Deadline
 from .._core.lease import Lease
 from .._core.platform import FOREVER
+from .._private import HidesInternals
 from ..errors import LockLost, Stuck, blame
 from .context import Context, bound, log
 
@@ -20,9 +21,14 @@ StopCause = Literal["interruption", "max_run", "operator"]
 MIN_STOP = 2.0
 
 
-class Tenancy:
+class Tenancy(HidesInternals):
     """A lock or item that this process holds for as long as its lease is known to be valid."""
 
+    _internal = (
+        "abandon around calls_close deadline first_failure is_claimed is_over is_past_drain "
+        "is_stopped is_watched lose may_know_of_stop note_failure on_stuck reach_deadline "
+        "report_if_running runs_in stop stop_cause stop_within unproven"
+    )
     _what = "the lock"
     _lost_code = "NOT_HELD"
     _logs_loss_of_lease = True

@@ -11,13 +11,16 @@ from typing import Any, Callable, Generic, TypeVar
 
 from .._aio.client import Client as AioClient
 from .._aio.reader import Reader
+from .._private import HidesInternals
 from .connection import Connection
 
 A = TypeVar("A")
 T = TypeVar("T")
 
 
-class Bridge(Generic[A]):
+class Bridge(HidesInternals, Generic[A]):
+    _internal = "each"
+
     def __init__(self, client: Connection, make: Callable[[AioClient], A]) -> None:
         self._client = client
         self._make = make

@@ -22,6 +22,7 @@ from .._core.labels import queue_of
 from .._core.platform import FOREVER
 from .._hook import Interception, Operation, entered_push
 from .._job_table import JobTable
+from .._private import HidesInternals
 from .._settings import Settings
 from .._signals import is_in_signal_handler
 from .._threads import Mutex, current
@@ -33,8 +34,13 @@ T = TypeVar("T")
 _connections: weakref.WeakSet[Connection] = weakref.WeakSet()
 
 
-class Connection:
+class Connection(HidesInternals):
     """The base class of `Client`. Locks, queues and other handles depend only on this class."""
+
+    _internal = (
+        "after_fork caller_can_stop close_then followers hook job_table notice_fork pushing run "
+        "run_until runner unattended workers"
+    )
 
     def __init__(self, settings: Settings) -> None:
         self._settings = settings

@@ -17,6 +17,7 @@ from .._aio.job_run import JobRun as AioJobRun
 from .._aio.tenancy import Tenancy
 from .._core.wire import Text
 from .._durations import Duration
+from .._private import HidesInternals
 from .._values import V
 from ..errors import LockLost, RunStopped, Unavailable
 from .blocking import require_blocking
@@ -26,11 +27,13 @@ T = TypeVar("T")
 A = TypeVar("A", bound=Tenancy)
 
 
-class Holding(Generic[A]):
+class Holding(HidesInternals, Generic[A]):
     """A held lock or claimed item.
 
     The lock or item belongs to the process that acquired it, and counts as lost in a forked child.
     """
+
+    _internal = "inner is_own"
 
     def __init__(self, client: Connection, inner: A) -> None:
         # Keeps the client alive, because the client renews the lease.
@@ -117,6 +120,8 @@ class Holding(Generic[A]):
 
 class Held(Holding[AioHeld]):
     """A lock that is held."""
+
+    _internal = "finish release_soon was_let_go"
 
     @property
     def name(self) -> str:

@@ -11,6 +11,7 @@ from .._aio.client import Client as AioClient
 from .._aio.lock import names_of
 from .._aio.own_session import SessionOf
 from .._durations import Duration
+from .._private import HidesInternals
 from .._threads import current
 from ..errors import LockLost
 from .blocking import require_blocking
@@ -37,8 +38,10 @@ def lock_of(
     return Lock(client, lambda hf: session(hf).lock(names, **how), ", ".join(names), names[0])
 
 
-class Session:
+class Session(HidesInternals):
     """A session belongs to the process that created it. A forked child cannot use it."""
+
+    _internal = "inner own"
 
     def __init__(self, client: Connection, inner: SessionOf) -> None:
         self._client = client
