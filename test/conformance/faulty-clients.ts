@@ -206,8 +206,8 @@ export const FAULTS: readonly Fault[] = [
   },
   {
     name: "a probe is never overdue",
-    find: /self\._allowed = self\.pace .*/,
-    replace: "self._allowed = FOREVER",
+    find: /allowed = self\.pace .*/,
+    replace: "allowed = FOREVER",
     scenario: "a watcher leaves a node that stops responding",
     step: { request: "second" },
   },

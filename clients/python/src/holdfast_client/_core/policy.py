@@ -8,7 +8,7 @@ Nothing here changes the deadline of a lease.
 
 from __future__ import annotations
 
-from typing import Literal, NamedTuple
+from typing import Literal, NamedTuple, Union
 
 from .platform import FOREVER
 
@@ -57,6 +57,39 @@ class Progress(NamedTuple):
     lease_left: float
 
 
+class Idle(NamedTuple):
+    """The client expects nothing from the node."""
+
+
+class Expecting(NamedTuple):
+    """The client has expected something since this time, or since the last probe's response."""
+
+    since: float
+
+
+class Probing(NamedTuple):
+    """A probe is unanswered, but not overdue."""
+
+    probed_at: float
+    #: When the last bytes arrived, or `probed_at` if none have.
+    heard_at: float
+    #: How long the connection may be silent.
+    allowed: float
+    #: True if a late timer no longer gives the node another chance.
+    is_excused: bool
+
+
+class Silent(NamedTuple):
+    """A probe is overdue, and nothing has arrived since."""
+
+    probed_at: float
+    heard_at: float
+    allowed: float
+
+
+ProbeState = Union[Idle, Expecting, Probing, Silent]
+
+
 def _clamp(value: float, least: float, most: float) -> float:
     return min(max(value, least), most)
 
@@ -65,14 +98,10 @@ class Policy:
     def __init__(self) -> None:
         self.pace: float = DEFAULT_PACE_MS
         self._is_serving = True
-        self._is_excused = self._is_silent = False
-        self._heard_at = self._round_trip = 0.0
-        #: Since when the client has been expecting something, and has had no response to a probe.
-        self._expecting_since = FOREVER
-        self._probed_at = self._renew_by = FOREVER
+        self._probe: ProbeState = Idle()
+        self._round_trip = 0.0
+        self._renew_by = FOREVER
         self._probes = 0
-        #: How long the connection may be silent while the current probe is unanswered.
-        self._allowed = 0.0
         #: The longest recent delay of a probe, on this or an earlier connection.
         self._longest_delay = self._delayed_at = 0.0
 
@@ -88,9 +117,8 @@ class Policy:
     def connected(self, now: float, round_trip: float, is_serving: bool) -> None:
         """`round_trip` is the time from the hello to the welcome."""
         self._is_serving = is_serving
-        self._expecting_since = FOREVER if is_serving else now
-        self._probed_at = self._renew_by = FOREVER
-        self._is_silent = False
+        self._probe = Idle() if is_serving else Expecting(now)
+        self._renew_by = FOREVER
         self._round_trip = min(round_trip, self.pace)
 
     def replaced(self, now: float) -> None:
@@ -99,18 +127,22 @@ class Policy:
         A large message on a slow link can look like silence, so the next connection gets more time,
         or the message would be resent forever.
         """
-        if self._is_silent:
-            self._delayed(now, self._allowed)
+        if isinstance(self._probe, Silent):
+            self._delayed(now, self._probe.allowed)
 
     def requested(self, now: float) -> None:
         """Called when requests other than keep-alives are sent."""
-        self._expecting_since = min(self._expecting_since, now)
+        self._expect(now)
         self._probes = 0
 
     def renewing(self, now: float, lease_left: float) -> None:
         """Called when a keep-alive is sent. Half of the lease's time remains for another node."""
-        self._expecting_since = min(self._expecting_since, now)
+        self._expect(now)
         self._renew_by = min(self._renew_by, now + max(lease_left / 2, MIN_PACE_MS))
+
+    def _expect(self, now: float) -> None:
+        if isinstance(self._probe, Idle):
+            self._probe = Expecting(now)
 
     def renewed(self) -> None:
         """Called for a final response to a keep-alive, or to a probe if no lease is valid."""
@@ -121,13 +153,16 @@ class Policy:
 
         A caller's timeout does not count, or a client with short timeouts would never probe.
         """
-        if self._is_serving and self._renew_by == FOREVER:
-            self._expecting_since = FOREVER
+        if isinstance(self._probe, Expecting) and self._is_serving and self._renew_by == FOREVER:
+            self._probe = Idle()
 
     def heard(self, now: float) -> None:
         """Called when bytes arrive while a probe is unanswered."""
-        self._heard_at = now
-        self._is_silent = False
+        probe = self._probe
+        if isinstance(probe, Probing):
+            self._probe = probe._replace(heard_at=now)
+        elif isinstance(probe, Silent):
+            self._probe = Probing(probe.probed_at, now, probe.allowed, is_excused=True)
 
     def woke(self, now: float) -> None:
         """Called when the timer fires.
@@ -135,39 +170,41 @@ class Policy:
         If it fires late, the client itself was held up and may not have read its socket yet, so the
         node gets one more chance.
         """
-        if self._is_silent or now < self._silent_at:
+        probe = self._probe
+        if not isinstance(probe, Probing) or now < self._silent_at:
             return
-        self._is_silent = self._is_excused or now < self._silent_at + self.pace / 2
-        self._is_excused = True
-        if not self._is_silent:
-            self._heard_at = now
+        if probe.is_excused or now < self._silent_at + self.pace / 2:
+            self._probe = Silent(probe.probed_at, probe.heard_at, probe.allowed)
+        else:
+            self._probe = probe._replace(heard_at=now, is_excused=True)
 
     @property
     def probe_at(self) -> float:
-        if self._probed_at < FOREVER:
+        if not isinstance(self._probe, Expecting):
             return FOREVER
-        return self._expecting_since + self.pace * (1 if self._probes < EAGER_PROBES else 2)
+        return self._probe.since + self.pace * (1 if self._probes < EAGER_PROBES else 2)
 
     def probed(self, now: float, bytes_ahead: int) -> None:
         """`bytes_ahead` is the size of the requests that may still be on their way to the node."""
         delay = max(self._round_trip, self._delay(now))
-        self._allowed = self.pace + 2 * delay + min(bytes_ahead / BYTES_PER_MS, LONGEST_SENDING_MS)
-        self._probed_at = now
+        allowed = self.pace + 2 * delay + min(bytes_ahead / BYTES_PER_MS, LONGEST_SENDING_MS)
+        self._probe = Probing(now, now, allowed, is_excused=False)
         self._probes += 1
-        self._is_excused = False
 
     def answered(self, now: float, is_serving: bool) -> None:
         """Called for the response to a probe."""
-        took = now - self._probed_at
+        probe = self._probe
+        if not isinstance(probe, (Probing, Silent)):
+            return
+        took = now - probe.probed_at
         self._round_trip = min(self._round_trip, took)
         # One long pause of either process must not blind the client for a minute.
-        self._delayed(now, min(took, self._allowed))
+        self._delayed(now, min(took, probe.allowed))
         self._is_serving = is_serving
-        self._probed_at = FOREVER
-        self._expecting_since = now
+        self._probe = Expecting(now)
 
     def doubt(self, now: float) -> Doubt | None:
-        if self._is_silent:
+        if isinstance(self._probe, Silent):
             return "silent"
         if not self._is_serving:
             return "not_serving"
@@ -179,12 +216,13 @@ class Policy:
 
     def next(self, now: float) -> float:
         """Returns when a probe is due, or when the verdict changes unless something arrives."""
-        silence = self.dead_at if self._is_silent else self._silent_at
+        silence = self.dead_at if isinstance(self._probe, Silent) else self._silent_at
         return min(self.probe_at, silence, self._renew_by if now < self._renew_by else FOREVER)
 
     @property
     def _silent_at(self) -> float:
-        return max(self._probed_at, self._heard_at) + self._allowed
+        probe = self._probe
+        return probe.heard_at + probe.allowed if isinstance(probe, (Probing, Silent)) else FOREVER
 
     def _delay(self, now: float) -> float:
         # A power of 2 would raise OverflowError after three hours.
