@@ -32,6 +32,7 @@
     - { call: fails, do: finish, of: worker, error: boom }
     - { told: worker, event: interrupted, token: 7 }
     - { request: nack, op: queue.nack, contains: { error: boom }, not: { outcome: [return, dead] } }
+    - { answer: nack }
     - { request: second, op: queue.claim }
 
 - name: a job's function that fails is told to stop, and a failing error callback stops nothing
