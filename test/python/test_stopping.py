@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import sys
 import threading
 
 import anyio
@@ -161,6 +162,36 @@ def test_only_a_dropped_cancellation_is_repeated(holdfast):
 
     asyncio.run(main())
     assert events == ["cleaning", "cancelled again", "cleaned"]
+
+
+def test_a_loop_around_wait_for_that_never_waits_is_stopped_after_a_loss(holdfast):
+    async def main():
+        hf, stop, running, cancelled = aio.connect(margin=0.02), asyncio.Event(), [], []
+
+        async def read():
+            return "entry"
+
+        async def handle(partition):
+            running.append(partition)
+            try:
+                while not stop.is_set():
+                    await asyncio.wait_for(read(), PATIENCE)
+                    if sys.version_info >= (3, 12):  # `wait_for` no longer yields.
+                        await asyncio.sleep(0)
+            except asyncio.CancelledError:
+                cancelled.append(partition)
+                stop.set()
+
+        work = asyncio.ensure_future(hf.partitions("busy", count=1).work(handle, stop=stop))
+        await soon(lambda: running)
+        await hf.lock("busy/0").break_(running[0].token, "test", force=True)
+        try:
+            await soon(lambda: cancelled)
+        finally:
+            stop.set()
+            await work
+
+    asyncio.run(main())
 
 
 def test_cancelling_an_anyio_task_group_waits_for_the_hand_over(holdfast):

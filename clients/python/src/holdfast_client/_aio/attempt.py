@@ -12,13 +12,14 @@ from contextvars import ContextVar
 from typing import Any, Callable, Literal, NamedTuple
 
 from ..errors import LockLost, invalid
-from .dropped_cancellation import has_dropped_cancellation
+from .dropped_cancellation import cancel_ready_argument, has_dropped_cancellation
 from .executor_calls import ExecutorCalls, holds_of_task
 from .held import Held
 from .item import Item
 
-#: The interval in seconds at which a cancellation is repeated while the function keeps dropping it.
-REPEAT_EVERY = 0.02
+#: A dropped cancellation is repeated in up to this many iterations of the event loop. A busy loop
+#: around `wait_for` can be cancelled in only one of its three iterations.
+MAX_REPEATS = 12
 
 current_attempt: ContextVar[Attempt | None] = ContextVar("holdfast_attempt", default=None)
 
@@ -95,21 +96,22 @@ class Attempt:
             return
         self._cancel(self._task)
         if held.loss is not None and not held.is_stopped:
-            loop, margin = self._task.get_loop(), held._lease.margin / 1000
-            loop.call_later(margin / 2, self._cancel_again, loop.time() + held.stop_within)
+            margin = held._lease.margin / 1000
+            self._task.get_loop().call_later(margin / 2, self._cancel_again, MAX_REPEATS)
 
     def _cancel(self, task: asyncio.Task[Ending]) -> None:
         if self._calls is not None:
             self._calls.search_threads()
         task.cancel()
 
-    def _cancel_again(self, until: float) -> None:
+    def _cancel_again(self, repeats: int) -> None:
         """A function that has lost its claim must stop before another worker takes over."""
         task = self._task
         if task is not None and not self._is_over and has_dropped_cancellation(task):
+            cancel_ready_argument(task)
             self._cancel(task)
-            if task.get_loop().time() < until:
-                task.get_loop().call_later(REPEAT_EVERY, self._cancel_again, until)
+            if repeats > 1:
+                task.get_loop().call_soon(self._cancel_again, repeats - 1)
 
     async def run(self, work: Callable[[Any], Any]) -> Ending:
         """At a shutdown, waits for `work`, gives the claim back and raises `CancelledError`."""

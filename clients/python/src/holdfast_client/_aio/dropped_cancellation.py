@@ -16,6 +16,22 @@ def has_dropped_cancellation(task: asyncio.Future[Any]) -> bool:
     return not task.done() and not _may_be_cleaning_up(task)
 
 
+def cancel_ready_argument(task: Any) -> None:
+    """Cancels the argument of the task's `wait_for` if that argument is ready to run.
+
+    Such an argument, for example a read from a full buffer, would otherwise finish before the task
+    wakes up, so that `wait_for` would drop every cancellation.
+    """
+    awaited = task.get_coro()
+    while (frame := getattr(awaited, "cr_frame", None)) is not None:
+        if frame.f_code.co_name == "wait_for" and frame.f_globals is vars(asyncio.tasks):
+            inner = frame.f_locals.get("fut")
+            if isinstance(inner, asyncio.Task) and getattr(inner, "_fut_waiter", True) is None:
+                inner.cancel()
+            return
+        awaited = awaited.cr_await
+
+
 def _may_be_cleaning_up(future: Any) -> bool:
     if future is None or future.done():
         return False
