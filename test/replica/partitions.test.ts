@@ -9,6 +9,7 @@ const TTL_MS = 600_000;
 
 class Fleet extends Cluster {
   readonly root = this.known({ token: ADMIN_TOKEN });
+  readonly workers: { readonly lease: string }[] = [];
 
   constructor(...settings: ConstructorParameters<typeof Cluster>) {
     super(...settings);
@@ -18,6 +19,7 @@ class Fleet extends Cluster {
   /** Starts a worker that observes its share, but acquires no locks. */
   worker({ client = this.client(), ttlMs = TTL_MS, ...set }: WorkerOptions = {}) {
     const { lease } = this.result(client.call("lease.grant", { ttlMs, owner: "host" }));
+    this.workers.push({ lease });
     const params = { name: set.name ?? name, lease };
     this.result(client.call("partition.join", { count: 6, ...set, ...params }));
     const stream = client.call("partition.observe", params, { id: 1 });
@@ -35,7 +37,7 @@ class Fleet extends Cluster {
   }
 
   /** Renews the workers' leases once, and then lets `ms` pass. */
-  renewFor(ms: number, workers: readonly { readonly lease: string }[]): void {
+  renewFor(ms: number, workers: readonly { readonly lease: string }[] = this.workers): void {
     this.result(this.root.call("lease.keepalive", { leases: workers.map(({ lease }) => lease) }));
     this.loop.advance(ms);
   }
@@ -79,7 +81,7 @@ describe("the planner", () => {
     s.worker();
     s.loop.advance(3_000);
     s.worker();
-    s.loop.advance(4_800);
+    s.renewFor(4_800);
     expect(s.sizes()).toEqual([0, 0, 6]);
     s.loop.advance(200);
     expect([s.sizes(), s.plans()]).toEqual([[2, 2, 2], 2]);
@@ -115,7 +117,7 @@ describe("the planner", () => {
   test("moves each partition once in a rolling deployment", () => {
     const s = new Fleet();
     const old = [s.worker(), s.worker(), s.worker()];
-    s.loop.advance(6_000);
+    s.renewFor(6_000);
     const shares = old.map(worker => worker.share());
     const replacements = old.map(worker => {
       const replacement = s.worker();
@@ -124,7 +126,7 @@ describe("the planner", () => {
       s.loop.advance(100);
       return replacement;
     });
-    s.loop.advance(6_000);
+    s.renewFor(6_000);
     expect(replacements.map(({ client }) => client.of("share").map(one => one.partitions))).toEqual(
       shares.map(share => [[], share]),
     );
@@ -169,6 +171,7 @@ describe("the planner", () => {
   test("leaves a silent worker its share, and includes that worker again when it renews", () => {
     const s = new Fleet();
     const [silent, leaving, live] = [s.worker({ ttlMs: 40_000 }), s.worker(), s.worker()];
+    s.renewFor(0);
     s.renewFor(21_000, [live]);
     leaving.leave();
     s.renewFor(10_000, [live]);
@@ -177,10 +180,30 @@ describe("the planner", () => {
     expect(s.sizes()).toEqual([3, 3]);
   });
 
+  test("takes no partitions from live workers for a worker that dies after it has joined", () => {
+    const s = new Fleet();
+    const live = [s.worker({ ttlMs: 15_000 }), s.worker({ ttlMs: 15_000 })];
+    s.renewFor(6_000);
+    const plans = s.plans();
+    s.worker({ ttlMs: 15_000 });
+    for (let n = 0; n < 10; n++) s.renewFor(3_000, live);
+    expect([s.sizes(), s.plans()]).toEqual([[3, 3], plans]);
+  });
+
+  test("rebalances after six settling times for workers that renew rarely", () => {
+    const s = new Fleet();
+    s.worker();
+    s.worker();
+    s.loop.advance(29_000);
+    expect(s.sizes()).toEqual([0, 6]);
+    s.loop.advance(1_500);
+    expect(s.sizes()).toEqual([3, 3]);
+  });
+
   test("does not restart the settling time for a repeated join", () => {
     const s = new Fleet();
     const [{ lease }] = [s.worker(), s.worker()];
-    s.loop.advance(4_000);
+    s.renewFor(4_000);
     s.result(s.root.call("partition.join", { name, count: 6, lease }));
     expect(s.sizes()).toEqual([0, 6]);
     s.loop.advance(1_000);
@@ -192,7 +215,8 @@ describe("the planner", () => {
     for (let n = 0; n < 4; n++) s.worker();
     for (const node of [2, 3]) {
       s.logs.elect(s.log(node));
-      s.loop.advance(6_000);
+      s.loop.advance(100);
+      s.renewFor(6_000);
       expect([s.sizes(), s.plans()]).toEqual([[1, 1, 2, 2], 2]);
     }
   });
@@ -201,12 +225,13 @@ describe("the planner", () => {
     const s = new Fleet(3);
     s.worker({ settleMs: 500 });
     s.worker();
+    s.renewFor(0);
     s.logs.autoCommit = false;
     s.loop.advance(1_000);
     expect(s.logs.uncommitted).toHaveLength(1);
     s.logs.autoCommit = true;
     s.logs.elect(s.log(1));
-    s.loop.advance(1_000);
+    s.renewFor(1_000);
     expect(s.sizes()).toEqual([3, 3]);
   });
 
@@ -230,7 +255,7 @@ describe("the planner", () => {
     const s = new Fleet();
     s.worker();
     s.worker();
-    s.loop.advance(400);
+    s.renewFor(400);
     expect(s.sleepMs()).toBe(4_500);
     s.loop.advance(5_000);
     const entries = s.logs.committed.length;

@@ -14,7 +14,7 @@ import { firstWave, isEven, planEven, planUnassigned, type Share } from "./plan.
 /** Limits the wait in units of `settleMs`, so that a crash loop cannot prevent balance. */
 const MAX_SETTLING_TIMES = 6;
 const RETRY_MS = 200;
-/** The polling interval for excluded workers, because keep-alives do not wake the planner. */
+/** The polling interval for keep-alives, which do not wake the planner. */
 const RECHECK_MS = 1_000;
 /** Thousands of simultaneous hand-overs would delay the workers' keep-alives. */
 const MOVES_PER_WAVE = 512;
@@ -102,10 +102,7 @@ export class PartitionPlanner {
       return;
     }
     const shares = state.partitions.workersOf(name);
-    const settledMs = Math.min(
-      unsettled.lastChangeMs + set.settleMs,
-      unsettled.firstChangeMs + MAX_SETTLING_TIMES * set.settleMs,
-    );
+    const settledMs = this.#settledMs(set.settleMs, shares, unsettled, nowMs);
     const holds = (lease: string, index: number): boolean =>
       partitionHolder(state, name, index)?.lease === lease;
     const isWaveMoving = isMoving(unsettled.wave, holds, nowMs);
@@ -126,6 +123,25 @@ export class PartitionPlanner {
       unsettled.firstChangeMs = nowMs;
       this.#due.set(name, nowMs + RECHECK_MS);
     }
+  }
+
+  /**
+   * Returns the earliest time at which the set may be rebalanced. A worker that has died is noticed
+   * only after half of its TTL, so every worker must first renew its lease after the last change.
+   */
+  #settledMs(
+    settleMs: number,
+    shares: readonly Share[],
+    { firstChangeMs, lastChangeMs }: Unsettled,
+    nowMs: number,
+  ): number {
+    const hasRenewed = ({ lease }: Share): boolean => {
+      const last = this.#leaseClock.lastKeepAlive(lease);
+      return this.#leaseClock.wasRenewed(lease) && nowMs - (last?.silentMs ?? 0) >= lastChangeMs;
+    };
+    const calmMs = lastChangeMs + settleMs;
+    const provenMs = calmMs > nowMs || shares.every(hasRenewed) ? calmMs : nowMs + RECHECK_MS;
+    return Math.min(provenMs, firstChangeMs + MAX_SETTLING_TIMES * settleMs);
   }
 
   /**
