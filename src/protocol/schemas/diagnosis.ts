@@ -50,6 +50,7 @@ const Code = Type.Union(
     Type.Literal("hold-long"),
     Type.Literal("no-holder"),
     Type.Literal("no-owner"),
+    Type.Literal("partitions-failing"),
     Type.Literal("progress-stuck"),
     Type.Literal("queue-paused"),
     Type.Literal("queue-full"),

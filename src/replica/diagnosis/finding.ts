@@ -45,6 +45,7 @@ export const FINDING_CODES: readonly FindingCode[] = [
   "hold-long",
   "no-holder",
   "no-owner",
+  "partitions-failing",
   "schedule-unknown",
   "no-worker",
   "definition-stale",

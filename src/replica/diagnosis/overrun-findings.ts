@@ -9,8 +9,8 @@ import { runText } from "./runs.js";
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
-/** A worker has this long after `maxRun` to stop the work and report the failure. */
-const STOPPING_MS = 300_000;
+/** A worker that obeys `maxRun` needs a moment to record the failure. */
+const STOPPING_MS = 2_000;
 /** These records cover a day of an hourly job, which may have one slow run each day. */
 const COMPARED_RUNS = 32;
 /** The share of skipped runs is taken from this many records, and needs `FEWEST_SKIPS`. */
@@ -30,8 +30,8 @@ export function longRunFinding(subject: JobSubject): Finding | null {
   const [run] = lastAttempts(runs(1, open.slot + 1));
   if (run?.state !== "running" || run.stopping !== undefined) return null;
   const { slot, heldMs = 0 } = run;
-  // No norm is shorter, so most runs need no look at the history.
-  if (heldMs < longestUsualMs([])) return null;
+  // Most runs are below every norm, and need no look at the history.
+  if (heldMs < (job.definition.maxRunMs || longestUsualMs([]))) return null;
   const earlier = lastAttempts(runs(COMPARED_RUNS, open.slot));
   const usual = earlier.flatMap(one => (one.state === "done" ? (one.heldMs ?? []) : []));
   const norm = normsOf(subject, slot, usual).find(({ limitMs }) => heldMs >= limitMs);

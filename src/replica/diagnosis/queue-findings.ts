@@ -40,14 +40,18 @@ const subject = ({ name }: WorkQueueView) => ({ kind: "queue", name }) as const;
 function fullQueue(state: ReadonlyState, moment: Moment, queue: WorkQueueView): Finding | null {
   const filledMs = filledAtMs(state, queue.name);
   if (filledMs === null) return null;
-  const sinceMs = Math.max(0, moment.nowMs - filledMs);
+  // A slow worker frees a place now and then, so the newest item alone would always look recent.
+  const waitingSinceMs = Math.min(queue.waitingSinceMs ?? filledMs, filledMs);
+  const sinceMs = Math.max(0, moment.nowMs - waitingSinceMs);
   return {
     ...subject(queue),
     code: "queue-full",
     severity: sinceMs >= BRIEF_MS ? "warning" : "notice",
     ...stated(
       `The queue has reached its limit of ${plural(queue.settings.maxItems, "item")}, and rejects pushes.`,
-      `Its newest item was pushed ${formatDuration(sinceMs)} ago.`,
+      waitingSinceMs < filledMs
+        ? `Its items have been waiting for up to ${formatDuration(sinceMs)}.`
+        : `Its newest item was pushed ${formatDuration(sinceMs)} ago.`,
     ),
     sinceMs,
     waitingCount: queue.counts.ready + queue.counts.blocked,

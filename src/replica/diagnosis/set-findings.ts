@@ -1,5 +1,5 @@
 /** Examines a partition set. The set has at most one finding, which replaces those of its locks. */
-import { formatDuration, formatRanges, plural } from "holdfast-protocol";
+import { failureIn, formatDuration, formatRanges, maskSecrets, plural } from "holdfast-protocol";
 import {
   expectationOf,
   lockFacts,
@@ -18,7 +18,7 @@ import {
   stated,
 } from "./finding.js";
 import { type Held, isHeld, waitOf } from "./lock-findings.js";
-import { ownerText } from "./words.js";
+import { ownerText, shownNote } from "./words.js";
 
 /** How long a partition may be without an owner, for example while the only worker restarts. */
 const NO_OWNER_MS = 60_000;
@@ -33,6 +33,8 @@ const CRASHES = 5;
 const CRASH_LOOP_MS = 600_000;
 /** A crash loop is over after this time without an expiry. */
 const RECOVERED_MS = 120_000;
+/** A function that fails for a shorter time has probably met a restart of its database. */
+const FAILING_MS = 60_000;
 const MAX_RANGES = 10;
 
 /** Whether the lock is a partition for which nothing is declared. */
@@ -54,6 +56,14 @@ interface SilentOwner extends LastKeepAlive {
   readonly facts: Held;
 }
 
+/** A partition whose owner reports that its function keeps failing. */
+interface Failing {
+  readonly index: number;
+  readonly facts: Held;
+  readonly forMs: number;
+  readonly error: string;
+}
+
 /** `silent` contains the silent leases, and `before` is the result of the previous survey. */
 export function examineSet(
   state: ReadonlyState,
@@ -67,6 +77,7 @@ export function examineSet(
   const ofSilent: SilentOwner[] = [];
   const blocked: Held[] = [];
   const crashing: number[] = [];
+  const failing: Failing[] = [];
   let crashingSinceMs = moment.wallMs;
   const firstSeenMs = Math.min(before?.observedWallMs ?? moment.wallMs, moment.wallMs);
   let observedWallMs: number | null = null;
@@ -81,6 +92,9 @@ export function examineSet(
     if (isHeld(facts)) {
       const lastKeepAlive = silent.get(facts.holder.lease);
       if (lastKeepAlive !== undefined) ofSilent.push({ ...lastKeepAlive, facts });
+      const failure = failureIn(facts.holder.request.extra.progress);
+      if (failure !== null && failure.forMs >= FAILING_MS)
+        failing.push({ ...failure, index, facts });
       if (waitOf(moment, facts) >= HAND_OVER_MS) blocked.push(facts);
       continue;
     }
@@ -93,6 +107,7 @@ export function examineSet(
   const found = [
     sinceMs < NO_OWNER_MS || moment.isQuiet ? null : noOwner(state, moment, set, unowned, sinceMs),
     crashingOwners(moment, name, crashing, moment.wallMs - crashingSinceMs),
+    failingFunctions(moment, set, failing),
     silentOwners(moment, name, ofSilent),
     blockedMoves(moment, name, blocked),
   ].filter(one => one !== null);
@@ -177,6 +192,32 @@ function noOwner(
 
 const holderText = ({ bytes }: Moment, { holder }: Held): string =>
   ownerText(bytes, holder.request.owner, holder.lease);
+
+function failingFunctions(
+  moment: Moment,
+  { name, count }: PartitionSet,
+  partitions: readonly Failing[],
+): Finding | null {
+  if (partitions.length === 0) return null;
+  const reportedMs = ({ facts }: Failing): number => facts.holder.request.extra.progressMs;
+  const last = partitions.reduce((a, b) => (reportedMs(b) > reportedMs(a) ? b : a));
+  const sinceMs = partitions.reduce((longest, { forMs }) => Math.max(longest, forMs), 0);
+  const indexes = partitions.map(({ index }) => index);
+  return {
+    kind: "partitions",
+    name,
+    code: "partitions-failing",
+    severity: "warning",
+    ...stated(
+      `The work on ${partitions.length} of ${plural(count, "partition")} has been failing for ${formatDuration(sinceMs)}.`,
+      `Affected: ${formatRanges(indexes, MAX_RANGES)}. The last error, on ${holderText(moment, last.facts)}: "${shownNote(moment.bytes, maskSecrets(last.error))}".`,
+    ),
+    sinceMs,
+    waitingCount: 0,
+    advice: "Check the workers' logs, and fix the cause. The workers retry automatically.",
+    ...command(moment, "partitions", "show", name),
+  };
+}
 
 /** `partitions` contains one entry for each partition of a silent owner. */
 function silentOwners(

@@ -97,10 +97,9 @@ function oldBacklog(state: ReadonlyState, moment: Moment, queue: WorkQueueView):
   const { name, counts, waitingSinceMs, hasGroups } = queue;
   const declaredMs = expectationOf(state, "queue", name)?.waitMs ?? 0;
   if (declaredMs === 0 || waitingSinceMs === null) return null;
-  // Items that the rate limit holds back are not waiting for a worker.
-  const lateMs = moment.nowMs - Math.max(waitingSinceMs, queue.rateLimitedUntilMs) - declaredMs;
-  if (lateMs <= 0) return null;
   const waitedMs = moment.nowMs - waitingSinceMs;
+  const lateMs = waitedMs - declaredMs;
+  if (lateMs <= 0) return null;
   const waitingCount = counts.ready + counts.blocked;
   return {
     kind: "queue",
@@ -112,9 +111,12 @@ function oldBacklog(state: ReadonlyState, moment: Moment, queue: WorkQueueView):
       `${formatDuration(waitedMs)}, but at most ${formatDuration(declaredMs)} is expected.`,
     sinceMs: lateMs,
     waitingCount,
-    advice: hasGroups
-      ? "Check which groups are behind, and why. More workers help only if many groups are ready."
-      : "Add workers, and check whether a setting of the queue limits them.",
+    advice:
+      queue.rateLimitedUntilMs > moment.nowMs
+        ? "The queue's rate limit is holding items back. Raise the limit, or push fewer items."
+        : hasGroups
+          ? "Check which groups are behind, and why. More workers help only if many groups are ready."
+          : "Add workers, and check whether a setting of the queue limits them.",
     ...command(moment, "queue", hasGroups ? "groups" : "inspect", name),
   };
 }
