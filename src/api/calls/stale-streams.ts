@@ -11,7 +11,8 @@ interface Context {
   readonly coordinator: Coordinator;
 }
 
-const CHECK_EVERY_MS = 5_000;
+/** The node forgets a failed read barrier after 3 s, so rarer checks would never notice a stall. */
+const CHECK_EVERY_MS = 2_000;
 
 export class StaleStreams {
   readonly #context: Context;
