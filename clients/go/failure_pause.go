@@ -1,6 +1,9 @@
 package holdfast
 
-import "time"
+import (
+	"math"
+	"time"
+)
 
 const (
 	// A failure that takes longer than immediateWithin limits the rate of attempts well enough.
@@ -8,6 +11,7 @@ const (
 	// Fewer than suspectFailures failures in a row are more likely bad items than a bad worker.
 	suspectFailures   = 5
 	firstFailurePause = 250 * time.Millisecond
+	unsetPause        = time.Duration(math.MinInt64)
 	defaultMaxPause   = 10 * time.Second
 	// Retries are claimed first, so long pauses after them would starve the other groups.
 	maxPauseAfterRetry = time.Second

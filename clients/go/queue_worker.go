@@ -40,9 +40,14 @@ func (q *Queue[T]) Work(
 	w := &queueWorker[T]{queue: q, handle: handle, changed: make(chan struct{}, 1)}
 	w.running = map[*Item[T]]bool{}
 	w.c, w.concurrency, w.drain, w.ttl = q.c, 1, 30*time.Second, 30*time.Second
-	w.maxPause = defaultMaxPause
+	w.maxPause = unsetPause
 	for _, option := range options {
 		option(&w.worker)
+	}
+	if w.maxPause == unsetPause {
+		if w.maxPause = defaultMaxPause; w.untilEmpty {
+			w.maxPause = 0
+		}
 	}
 	if w.concurrency < 1 || w.concurrency > 1000 {
 		return invalid("the concurrency must be between 1 and 1000, not %d", w.concurrency)

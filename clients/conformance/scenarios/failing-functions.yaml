@@ -33,6 +33,7 @@
     - { told: worker, event: interrupted, token: 7 }
     - { request: nack, op: queue.nack, contains: { error: boom }, not: { outcome: [return, dead] } }
     - { answer: nack }
+    - { answer: nack }
     - { request: second, op: queue.claim }
 
 - name: a job's function that fails is told to stop, and a failing error callback stops nothing

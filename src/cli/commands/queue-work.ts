@@ -175,7 +175,7 @@ export function work(command: readonly string[]): Command {
     )
     .option(
       "--max-pause <duration>",
-      "longest pause between items while CMD keeps failing at once, or 0 (default 10s)",
+      "longest pause between items while CMD keeps failing at once (default 10s, or 0 with --until-empty)",
       durationWithin("0", "24h"),
     )
     .addOption(

@@ -156,7 +156,7 @@ async function giveUp(
  * Returns options that retry a call for as long as the claim is held. The retries matter because
  * another client runs the job again if the outcome is not recorded.
  */
-const whileClaimed = ({ signal }: HeldClaim): CallOptions => ({
-  signal,
+const whileClaimed = ({ lossSignal }: HeldClaim): CallOptions => ({
+  signal: lossSignal,
   timeoutMs: Number.POSITIVE_INFINITY,
 });

@@ -52,6 +52,7 @@ export class HeldGrant implements Held, LeasedGrant, WorkedHold {
    */
   readonly #keys: readonly string[];
   #controller: AbortController | null = null;
+  #lossController: AbortController | null = null;
   #yield: AbortController | null = null;
   /** The most recent request to release the lock. */
   #yieldRequest: YieldAsked | null = null;
@@ -202,6 +203,14 @@ export class HeldGrant implements Held, LeasedGrant, WorkedHold {
     return this.#controller.signal;
   }
 
+  /** Unlike `signal`, this signal fires only if the grant is lost. */
+  get lossSignal(): AbortSignal {
+    this.#check();
+    this.#lossController ??= new AbortController();
+    if (this.#lost !== null) this.#lossController.abort(this.#lost);
+    return this.#lossController.signal;
+  }
+
   get remainingMs(): number {
     const remainingMs = Math.min(this.#lease.remainingMs, this.#lease.deadlines.check(this));
     return this.#lost === null && this.#release === null ? remainingMs : 0;
@@ -301,6 +310,7 @@ export class HeldGrant implements Held, LeasedGrant, WorkedHold {
     this.scope(() => {
       if (isLogged) this.context.log.loss(this.description, error);
       this.#controller?.abort(error);
+      this.#lossController?.abort(error);
     });
     this.#function?.told();
   }

@@ -27,10 +27,6 @@ export class HeldPartition extends HeldGrant implements Partition {
     return this.#stop.signal;
   }
 
-  get lossSignal(): AbortSignal {
-    return super.signal;
-  }
-
   override annotate(progress: string): void {
     super.annotate(progress);
     this.#failures.replaced();

@@ -72,7 +72,9 @@ export class QueueWorker<T> {
     this.#shared = new SharedSession(newSession()).enter();
     this.#fn = fn;
     this.#options = options;
-    this.#pause = new FailurePause(options.maxPauseMs ?? MAX_PAUSE_MS);
+    // A worker that ends by itself cannot use up a backlog, and its caller is waiting.
+    const { untilEmpty = false, maxPauseMs = untilEmpty ? 0 : MAX_PAUSE_MS } = options;
+    this.#pause = new FailurePause(maxPauseMs);
   }
 
   async run(): Promise<void> {
@@ -173,6 +175,11 @@ export class QueueWorker<T> {
     return false;
   }
 
+  /** Closing the client ends the drain time. */
+  get #drainMs(): number {
+    return this.#isClosing ? 0 : (this.#options.drainMs ?? DRAIN_MS);
+  }
+
   get #nowMs(): number {
     return this.#context.platform.monotonicMs();
   }
@@ -236,10 +243,7 @@ export class QueueWorker<T> {
         isSettled: item.isSettled,
         stop: item.told.aborted ? INTERRUPTION : null,
         isWatched: item.isWatched || running.hasToldItsLock,
-        isPastDrain: this.#life.isPastDrain(
-          this.#options.drainMs ?? DRAIN_MS,
-          this.#options.signal,
-        ),
+        isPastDrain: this.#life.isPastDrain(this.#drainMs, this.#options.signal),
       }),
     );
     running.end();
@@ -328,11 +332,11 @@ export class QueueWorker<T> {
   }
 
   async #drain(): Promise<void> {
-    const { drainMs = DRAIN_MS, signal } = this.#options;
+    const { signal } = this.#options;
     await this.#life.drain(
-      drainMs,
+      this.#drainMs,
       () => this.#running.size + this.#settling === this.#abandoned.length,
-      () => drainMs <= 0 || this.#isClosing,
+      () => this.#drainMs <= 0,
       () => {
         for (const item of this.#running.keys())
           item.interrupt(signal?.reason ?? new Error("the worker is stopping"));

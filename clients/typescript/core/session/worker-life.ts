@@ -92,7 +92,7 @@ export class WorkerLife {
     interrupt: () => void,
   ): Promise<void> {
     await this.until(() => isIdle() || isUrgent(), drainMs);
-    this.#hasDrained = !isUrgent();
+    this.#hasDrained = true;
     interrupt();
     await this.until(isIdle, STOP_WITHIN_MS);
   }

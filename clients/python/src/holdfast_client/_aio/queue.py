@@ -32,6 +32,13 @@ WORKER_TTL = 30
 ANY_GROUP: Any = ...
 
 
+def longest_pause(max_pause: Duration | None, *, until_empty: bool) -> Duration:
+    """A worker that ends by itself cannot use up a backlog, and its caller is waiting."""
+    if max_pause is not None:
+        return max_pause
+    return 0 if until_empty else MAX_PAUSE
+
+
 @dataclass(frozen=True)
 class Pushed:
     #: The item's id. For a duplicate, this is the id of the original item.
@@ -170,7 +177,7 @@ class Queue(HidesInternals, Generic[V]):
         until_empty: bool = False,
         drain: Duration = 30,
         ttl: Duration = WORKER_TTL,
-        max_pause: Duration = MAX_PAUSE,
+        max_pause: Duration | None = None,
         on_error: Callable[[Exception, Item[V]], Any] | None = None,
     ) -> None:
         """Calls `handle` for each item, up to `concurrency` at a time, until `stop` is set.
@@ -187,10 +194,13 @@ class Queue(HidesInternals, Generic[V]):
         the queue's ``maxRunMs``.
 
         While items keep failing immediately, the worker pauses between its claims, for up to
-        `max_pause`. A `max_pause` of 0 turns the pauses off.
+        `max_pause`. The default is 10 seconds, or 0 with `until_empty`, and 0 turns the pauses off.
         """
         reject_generator("handle", handle)
-        worker = self.worker(handle, concurrency, stop or asyncio.Event(), drain, ttl, max_pause)
+        pause = longest_pause(max_pause, until_empty=until_empty)
+        worker = self.worker(handle, concurrency, stop or asyncio.Event(), drain, ttl, pause)
+        if stop is not None:
+            worker.is_told_to_stop = lambda: stop.is_set() and not worker.is_stopped_by_close
         worker.until_empty = until_empty
         worker.on_error = on_error
         await worker.run()

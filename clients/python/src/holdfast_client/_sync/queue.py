@@ -10,7 +10,7 @@ from typing import Any, Callable, Literal, Protocol, TypeVar, Union
 from .._aio.client import Client as AioClient
 from .._aio.item import Item as AioItem
 from .._aio.kv import Guard, HeldBy
-from .._aio.queue import ANY_GROUP, MAX_PAUSE, WORKER_TTL, Pushed
+from .._aio.queue import ANY_GROUP, WORKER_TTL, Pushed, longest_pause
 from .._aio.queue import Queue as AioQueue
 from .._aio.sequence import Sequence as AioSequence
 from .._durations import Duration
@@ -131,7 +131,7 @@ class Queue(Bridge[AioQueue[V]]):
         until_empty: bool = False,
         drain: Duration = 30,
         ttl: Duration = WORKER_TTL,
-        max_pause: Duration = MAX_PAUSE,
+        max_pause: Duration | None = None,
         on_error: Callable[[Exception, Item[V]], Any] | None = None,
     ) -> None:
         """Calls `handle` for each item in `concurrency` threads.
@@ -145,7 +145,7 @@ class Queue(Bridge[AioQueue[V]]):
         :class:`Stuck` if all handlers stay stuck for twice `ttl` beyond the queue's ``maxRunMs``.
 
         While items keep failing immediately, the worker pauses between its claims, for up to
-        `max_pause`. A `max_pause` of 0 turns the pauses off.
+        `max_pause`. The default is 10 seconds, or 0 with `until_empty`, and 0 turns the pauses off.
 
         If `on_error` is given, it receives the failures of handlers and acknowledgements, which are
         otherwise logged. Calling ``sys.exit()`` in `handle` fails the attempt and stops the worker,
@@ -192,7 +192,8 @@ class Queue(Bridge[AioQueue[V]]):
             if stop is not None and stop.is_set():
                 event.set()
             stopping.append(event)
-            worker = self._make(hf).worker(in_thread, concurrency, event, drain, ttl, max_pause)
+            pause = longest_pause(max_pause, until_empty=until_empty)
+            worker = self._make(hf).worker(in_thread, concurrency, event, drain, ttl, pause)
             worker.until_empty = until_empty
             worker.cancels = False
             if stop is not None:
