@@ -51,21 +51,49 @@ export interface Progress {
   readonly leaseLeftMs: number;
 }
 
+/** The client expects nothing from the node. */
+interface Idle {
+  readonly is: "idle";
+}
+
+/** The client has expected something since this time, or since the last probe's response. */
+interface Expecting {
+  readonly is: "expecting";
+  readonly sinceMs: number;
+}
+
+interface Unanswered {
+  readonly probedAtMs: number;
+  /** When the last bytes arrived, or `probedAtMs` if none have. */
+  readonly heardAtMs: number;
+  /** How long the connection may be silent. */
+  readonly allowedMs: number;
+}
+
+/** A probe is unanswered, but not overdue. */
+interface Probing extends Unanswered {
+  readonly is: "probing";
+  /** True if a late timer no longer gives the node another chance. */
+  readonly isExcused: boolean;
+}
+
+/** A probe is overdue, and nothing has arrived since. */
+interface Silent extends Unanswered {
+  readonly is: "silent";
+}
+
+type ProbeState = Idle | Expecting | Probing | Silent;
+
+const IDLE: Idle = { is: "idle" };
+
 const clamp = (value: number, least: number, most: number): number =>
   Math.min(Math.max(value, least), most);
 
 export class Policy {
   paceMs: number = DEFAULT_PACE_MS;
   #isServing = true;
-  #heardAtMs = 0;
-  /** Since when the client has been expecting something, and has had no response to a probe. */
-  #expectingSinceMs = NEVER;
-  #probedAtMs = NEVER;
+  #probe: ProbeState = IDLE;
   #probes = 0;
-  /** How long the connection may be silent while the current probe is unanswered. */
-  #allowedMs = 0;
-  #isExcused = false;
-  #isSilent = false;
   #renewByMs = NEVER;
   #roundTripMs = 0;
   /** The longest recent delay of a probe, on this or an earlier connection. */
@@ -83,9 +111,7 @@ export class Policy {
   /** `roundTripMs` is the time from the hello to the welcome. */
   connected(nowMs: number, roundTripMs: number, isServing: boolean): void {
     this.#isServing = isServing;
-    this.#expectingSinceMs = isServing ? NEVER : nowMs;
-    this.#probedAtMs = NEVER;
-    this.#isSilent = false;
+    this.#probe = isServing ? IDLE : { is: "expecting", sinceMs: nowMs };
     this.#renewByMs = NEVER;
     this.#roundTripMs = Math.min(roundTripMs, this.paceMs);
   }
@@ -95,19 +121,23 @@ export class Policy {
    * silence, so the next connection gets more time, or the message would be resent forever.
    */
   replaced(nowMs: number): void {
-    if (this.#isSilent) this.#delayed(nowMs, this.#allowedMs);
+    if (this.#probe.is === "silent") this.#delayed(nowMs, this.#probe.allowedMs);
   }
 
   /** Called when requests other than keep-alives are sent. */
   requested(nowMs: number): void {
-    this.#expectingSinceMs = Math.min(this.#expectingSinceMs, nowMs);
+    this.#expect(nowMs);
     this.#probes = 0;
   }
 
   /** Called when a keep-alive is sent. Half of the lease's time remains for another connection. */
   renewing(nowMs: number, leaseLeftMs: number): void {
-    this.#expectingSinceMs = Math.min(this.#expectingSinceMs, nowMs);
+    this.#expect(nowMs);
     this.#renewByMs = Math.min(this.#renewByMs, nowMs + Math.max(leaseLeftMs / 2, MIN_PACE_MS));
+  }
+
+  #expect(nowMs: number): void {
+    if (this.#probe.is === "idle") this.#probe = { is: "expecting", sinceMs: nowMs };
   }
 
   /** Called for a final response to a keep-alive, or to a probe if no lease is valid any more. */
@@ -120,13 +150,16 @@ export class Policy {
    * or a client with short timeouts would never probe.
    */
   rested(): void {
-    if (this.#isServing && this.#renewByMs === NEVER) this.#expectingSinceMs = NEVER;
+    if (this.#probe.is === "expecting" && this.#isServing && this.#renewByMs === NEVER)
+      this.#probe = IDLE;
   }
 
   /** Called when bytes arrive while a probe is unanswered. */
   heard(nowMs: number): void {
-    this.#heardAtMs = nowMs;
-    this.#isSilent = false;
+    const probe = this.#probe;
+    if (probe.is === "probing") this.#probe = { ...probe, heardAtMs: nowMs };
+    if (probe.is === "silent")
+      this.#probe = { ...probe, is: "probing", heardAtMs: nowMs, isExcused: true };
   }
 
   /**
@@ -134,40 +167,49 @@ export class Policy {
    * read its socket yet, so the node gets one more chance.
    */
   woke(nowMs: number): void {
-    if (this.#isSilent || nowMs < this.#silentAtMs) return;
-    this.#isSilent = this.#isExcused || nowMs < this.#silentAtMs + this.paceMs / 2;
-    this.#isExcused = true;
-    if (!this.#isSilent) this.#heardAtMs = nowMs;
+    const probe = this.#probe;
+    if (probe.is !== "probing" || nowMs < this.#silentAtMs) return;
+    const { probedAtMs, heardAtMs, allowedMs, isExcused } = probe;
+    this.#probe =
+      isExcused || nowMs < this.#silentAtMs + this.paceMs / 2
+        ? { is: "silent", probedAtMs, heardAtMs, allowedMs }
+        : { ...probe, heardAtMs: nowMs, isExcused: true };
   }
 
   get probeAtMs(): number {
-    if (this.#probedAtMs < NEVER) return NEVER;
-    return this.#expectingSinceMs + this.paceMs * (this.#probes < EAGER_PROBES ? 1 : 2);
+    if (this.#probe.is !== "expecting") return NEVER;
+    return this.#probe.sinceMs + this.paceMs * (this.#probes < EAGER_PROBES ? 1 : 2);
   }
 
   /** `bytesAhead` is the size of the requests that may still be on their way to the node. */
   probed(nowMs: number, bytesAhead: number): void {
     const delayMs = Math.max(this.#roundTripMs, this.#delayMs(nowMs));
-    this.#allowedMs =
-      this.paceMs + 2 * delayMs + Math.min(bytesAhead / BYTES_PER_MS, LONGEST_SENDING_MS);
-    this.#probedAtMs = nowMs;
+    const sendingMs = Math.min(bytesAhead / BYTES_PER_MS, LONGEST_SENDING_MS);
+    const allowedMs = this.paceMs + 2 * delayMs + sendingMs;
+    this.#probe = {
+      is: "probing",
+      probedAtMs: nowMs,
+      heardAtMs: nowMs,
+      allowedMs,
+      isExcused: false,
+    };
     this.#probes += 1;
-    this.#isExcused = false;
   }
 
   /** Called for the response to a probe. */
   answered(nowMs: number, isServing: boolean): void {
-    const tookMs = nowMs - this.#probedAtMs;
+    const probe = this.#probe;
+    if (probe.is !== "probing" && probe.is !== "silent") return;
+    const tookMs = nowMs - probe.probedAtMs;
     this.#roundTripMs = Math.min(this.#roundTripMs, tookMs);
     // One long pause of either process must not blind the client for a minute.
-    this.#delayed(nowMs, Math.min(tookMs, this.#allowedMs));
+    this.#delayed(nowMs, Math.min(tookMs, probe.allowedMs));
     this.#isServing = isServing;
-    this.#probedAtMs = NEVER;
-    this.#expectingSinceMs = nowMs;
+    this.#probe = { is: "expecting", sinceMs: nowMs };
   }
 
   doubt(nowMs: number): Doubt | null {
-    if (this.#isSilent) return "silent";
+    if (this.#probe.is === "silent") return "silent";
     if (!this.#isServing) return "notServing";
     return nowMs >= this.#renewByMs ? "notRenewing" : null;
   }
@@ -178,12 +220,12 @@ export class Policy {
 
   /** Returns when a probe is due, or when the verdict changes unless something arrives. */
   nextMs(nowMs: number): number {
-    const silenceMs = this.#isSilent ? this.deadAtMs : this.#silentAtMs;
+    const silenceMs = this.#probe.is === "silent" ? this.deadAtMs : this.#silentAtMs;
     return Math.min(this.probeAtMs, silenceMs, nowMs < this.#renewByMs ? this.#renewByMs : NEVER);
   }
 
   get #silentAtMs(): number {
-    return Math.max(this.#probedAtMs, this.#heardAtMs) + this.#allowedMs;
+    return "heardAtMs" in this.#probe ? this.#probe.heardAtMs + this.#probe.allowedMs : NEVER;
   }
 
   #delayMs(nowMs: number): number {
