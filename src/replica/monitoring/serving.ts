@@ -24,15 +24,21 @@ export interface ServingParts {
   readonly life: { readonly phase: string };
 }
 
+/** `sinceMs` is when the first barrier after the last confirmed barrier was sent. */
+type Barrier =
+  /** No barrier is pending, and nothing counts against the node. */
+  | { readonly is: "settled"; readonly finishedAtMs: number }
+  | { readonly is: "pending"; readonly sinceMs: number }
+  /** A barrier is pending, but its time counts only from the next probe. */
+  | { readonly is: "excused" }
+  | { readonly is: "failed"; readonly sinceMs: number; readonly finishedAtMs: number };
+
 export class Serving {
   /** The number of open client connections. */
   connections = 0;
   readonly #parts: ServingParts;
   #leaderlessSinceMs: number | null = null;
-  /** When the first barrier after the last confirmed barrier was sent. */
-  #unconfirmedSinceMs: number | null = null;
-  /** When the last barrier finished, or Infinity while a barrier is pending. */
-  #finishedAtMs = Number.NEGATIVE_INFINITY;
+  #barrier: Barrier = { is: "settled", finishedAtMs: Number.NEGATIVE_INFINITY };
 
   constructor(parts: ServingParts) {
     this.#parts = parts;
@@ -62,9 +68,11 @@ export class Serving {
       return nowMs - this.#leaderlessSinceMs < this.#unitMs / 2;
     }
     const stalledMs = STALLED_UNITS * this.#unitMs;
+    const isOld = this.#barrier.is === "failed" && nowMs - this.#barrier.finishedAtMs > stalledMs;
     // A large command holds up all nodes alike, and an old failure says nothing about the present.
-    if (gate.isClosed || nowMs - this.#finishedAtMs > stalledMs) this.#unconfirmedSinceMs = null;
-    return proposals.blockedMs === 0 && nowMs - (this.#unconfirmedSinceMs ?? nowMs) < stalledMs;
+    if (gate.isClosed || isOld) this.#excuse();
+    const isStalled = "sinceMs" in this.#barrier && nowMs - this.#barrier.sinceMs >= stalledMs;
+    return proposals.blockedMs === 0 && !isStalled;
   }
 
   /** Like `isServing`, but also tests the node's progress for later calls. */
@@ -72,20 +80,34 @@ export class Serving {
     const { isServing } = this;
     const { time, log, life } = this.#parts;
     const nowMs = time.nowMs();
-    const isDue = nowMs - this.#finishedAtMs >= BARRIER_EVERY_UNITS * this.#unitMs;
-    if (isDue || this.#finishedAtMs > nowMs) this.#unconfirmedSinceMs ??= nowMs;
+    const last = this.#barrier;
+    if (last.is === "excused") this.#barrier = { is: "pending", sinceMs: nowMs };
+    if (last.is === "excused" || last.is === "pending") return isServing;
+    const isDue = nowMs - last.finishedAtMs >= BARRIER_EVERY_UNITS * this.#unitMs;
     if (!isDue || life.phase !== "running") return isServing;
-    this.#finishedAtMs = Number.POSITIVE_INFINITY;
-    log.barrier(confirmed => {
-      this.#finishedAtMs = time.nowMs();
-      if (confirmed) this.#unconfirmedSinceMs = null;
-    });
+    this.#barrier = { is: "pending", sinceMs: last.is === "failed" ? last.sinceMs : nowMs };
+    log.barrier(confirmed => this.#finished(confirmed));
     return isServing;
+  }
+
+  #finished(isConfirmed: boolean): void {
+    const finishedAtMs = this.#parts.time.nowMs();
+    this.#barrier =
+      isConfirmed || this.#barrier.is !== "pending"
+        ? { is: "settled", finishedAtMs }
+        : { is: "failed", sinceMs: this.#barrier.sinceMs, finishedAtMs };
+  }
+
+  /** Forgets the time for which barriers have been unconfirmed. */
+  #excuse(): void {
+    const last = this.#barrier;
+    if (last.is === "pending") this.#barrier = { is: "excused" };
+    if (last.is === "failed") this.#barrier = { is: "settled", finishedAtMs: last.finishedAtMs };
   }
 
   leadershipChanged(): void {
     const { time, log } = this.#parts;
-    this.#unconfirmedSinceMs = null;
+    this.#excuse();
     if (log.leadership().leader === null) this.#leaderlessSinceMs ??= time.nowMs();
     else this.#leaderlessSinceMs = null;
   }
