@@ -99,7 +99,10 @@ export class Operator extends ClientProcess {
     freed.add(name);
     let nextNumber = site.ledger.last(name) + 1;
     while (!used.has(name)) {
-      const call = { op: "sequence.set" as const, params: { name, nextNumber } };
+      const call = {
+        op: "sequence.set" as const,
+        params: { name, nextNumber, afterRestore: true },
+      };
       const outcome = await this.#must(call, "SEQUENCE_MISMATCH");
       if (outcome.ok) {
         setTo.set(name, nextNumber);
