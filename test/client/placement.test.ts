@@ -118,6 +118,26 @@ test("a busy client stays at its preferred endpoint, and returns there after a f
   expect(near.connection.isOpen).toBe(true);
 });
 
+test.each([
+  ["a partition worker", true, (hf: Client) => hf.partitions("p", { count: 1 }).work(() => {})],
+  ["a watcher", false, (hf: Client) => hf.kv.watch({ key: "k" })[Symbol.asyncIterator]().next()],
+])("whether %s returns to its preferred endpoint: %s", async (_who, returns, start) => {
+  const near = cluster.nodes[2] as FakeNode;
+  cluster.scripts["partition.join"] = request => request.ok({});
+  near.isDown = true;
+  watchFate<unknown>(start(cluster.connect({ preferredEndpoints: "node2:2379" })));
+  await cluster.advance(1000);
+  const streams = cluster.nodes.flatMap(node => [
+    ...node.of("partition.observe"),
+    ...node.of("watch.start"),
+  ]);
+  expect(streams).toHaveLength(1);
+  streams[0]?.connection.send({ id: streams[0].id, ok: { revision: 1 } });
+  near.isDown = false;
+  await cluster.advance(60_000);
+  expect(near.connections.at(-1)?.isOpen === true).toBe(returns);
+});
+
 test("a preferred endpoint must be one of the endpoints", () => {
   expect(() => cluster.connect({ preferredEndpoints: "node7:2379" })).toThrow(
     /"node7:2379" is not/,

@@ -122,7 +122,7 @@ test.each<[string, (s: Story) => unknown, readonly string[], RegExp]>([
   ],
   [
     "a run that its worker does not stop after maxRun",
-    s => [s.define({ maxRunMs: MINUTE }).start(), s.pass(7 * MINUTE)],
+    s => [s.define({ maxRunMs: MINUTE }).start(), s.pass(MINUTE + 10_000)],
     ["run-long"],
     /should have stopped/,
   ],

@@ -1,5 +1,7 @@
 /** What a node tells the probes of its clients. */
+
 import { expect, test } from "vitest";
+import { StaleStreams } from "../../src/api/calls/stale-streams.js";
 import { REPLICA_LIMITS } from "../../src/replica/limits.js";
 import { Serving, type ServingParts } from "../../src/replica/monitoring/serving.js";
 
@@ -67,4 +69,18 @@ test("a node whose writes the leader does not accept is not serving", () => {
   const { proposals, probeAt } = node();
   proposals.blockedMs = 3000;
   expect(probeAt(0)).toBe(false);
+});
+
+test("a lone event stream is enough to notice a stall, and is then disconnected", () => {
+  const { barriers, now, serving } = node();
+  const timers: { ms: number; run: () => void }[] = [];
+  const clock = { after: (ms: number, run: () => void) => timers.push({ ms, run }) };
+  new StaleStreams({ clock, coordinator: { serving } } as never, () => {}).streamStarted();
+  while (timers.length > 0 && now.ms < 60_000) {
+    const { ms, run } = timers.pop()!;
+    now.ms += ms;
+    run();
+    barriers.pop()?.(false);
+  }
+  expect(now.ms).toBeLessThanOrEqual(10_000);
 });

@@ -66,8 +66,13 @@ it("two workers that exchange partitions are not a deadlock", () => {
 
 it("a vanished fleet has one finding at a time, until the set is muted or forgotten", () => {
   const w = new Fleet();
-  for (const owner of ["a", "b"])
-    w.join(owner, w.do("lease.grant", { ttlMs: 10 * MINUTE, owner }).lease);
+  const leases = ["a", "b"].map(owner =>
+    w.join(owner, w.do("lease.grant", { ttlMs: 10 * MINUTE, owner }).lease),
+  );
+  for (const lease of leases) {
+    w.do("lease.keepalive", { leases: [lease] });
+    w.pass(15_000);
+  }
   w.handOver(6 * MINUTE);
   const summary = "b and 1 other worker are probably dead.";
   expect(w.findings()).toMatchObject([{ code: "holder-silent", name, summary }]);
@@ -95,6 +100,28 @@ it("a worker that acquires nothing is reported even if nobody has asked before",
   expect(w.warningsLater()).toMatchObject([
     { details: "The set has 1 worker. Not acquired: 0-11." },
   ]);
+});
+
+it("functions that have been failing for a minute cause a warning with the last error", () => {
+  const w = new Fleet();
+  w.join("a");
+  w.handOver();
+  const report = (index: number, progress: string): void => {
+    const { key } = w.do("lock.inspect", { name: `${name}/${index}` }).holders[0]!;
+    w.do("lock.annotate", { key, progress });
+    w.pass(MINUTE);
+  };
+  report(0, "failing for 59 s: timeout");
+  report(1, "row 7 of 9");
+  expect(w.findings()).toEqual([]);
+  report(3, "failing for 90 s: timeout");
+  report(2, "failing for 60 s: no route to postgres://app:hunter2@db");
+  const [finding] = w.findings();
+  expect(finding).toMatchObject({ code: "partitions-failing", severity: "warning" });
+  expect(finding?.cause).toMatch(/2 of 12 partitions.*Affected: 2-3.*no route to postgres/);
+  expect(finding?.cause).not.toContain("hunter2");
+  for (const index of [2, 3]) report(index, "");
+  expect(w.findings()).toEqual([]);
 });
 
 it("a crash loop does not hide partitions without an owner", () => {

@@ -26,6 +26,16 @@ describe("a call that a healthy cluster answers at once", () => {
     expect(t.nowMs).toBe(0);
   });
 
+  test("includes closing a client whose function never returns", async () => {
+    const t = await begin();
+    const hf = t.connect();
+    await new Promise<void>(elected => {
+      fateOf(hf.election("e").runWhileLeading("a", () => new Promise(() => elected())));
+    });
+    await hf.close();
+    expect(t.nowMs).toBeGreaterThan(0);
+  });
+
   test("is answered on a single node as well, and ten thousand of them", async () => {
     const t = await begin({ nodes: 1 });
     const { kv } = t.connect();
