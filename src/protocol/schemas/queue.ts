@@ -97,6 +97,7 @@ export const QueueClaimResult = record({
   ttlMs: Type.Optional(LeaseTtlMs),
   remainingMs: Type.Optional(RemainingMs),
   deadline: Type.Optional(Deadline),
+  othersClaimed: Type.Optional(count("Present if other leases hold items: their number.", 1)),
   limitedForMs: Type.Optional(
     count("Present if only the rate limit prevented a claim: the time until it allows one.", 1),
   ),

@@ -4,6 +4,7 @@ import type { ResultOf } from "holdfast-protocol";
 import {
   type ClaimedResult,
   claimDeadline,
+  claimedByOthers,
   claimedItems,
   type HoldDeadline,
   isRestoredLease,
@@ -57,7 +58,8 @@ function itemsOf(
     deadline: earliestDeadline(core, items),
     response: remainingMs => {
       const shown = items.map(item => shownItem(item, core.machine.clusterTimeMs));
-      return { items: shown, lease, ttlMs, remainingMs };
+      const othersClaimed = claimedByOthers(core.machine.state, name, lease) || undefined;
+      return { items: shown, lease, ttlMs, remainingMs, ...given({ othersClaimed }) };
     },
     givingBack: () =>
       items.map(({ token }) => ({ kind: "queue.nack", name, token, outcome: "return" })),

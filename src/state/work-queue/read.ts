@@ -214,6 +214,14 @@ export function claimedItems(
   return items;
 }
 
+/** Counts a queue's items that other leases have claimed. A worker's lease serves one queue. */
+export const claimedByOthers = (
+  { workQueues }: ReadonlyState,
+  name: string,
+  lease: string,
+): number =>
+  Math.max((workQueues.get(name)?.counts.claimed ?? 0) - workQueues.countClaims(lease), 0);
+
 export interface RateView {
   /** The number of claims that count against the limit. */
   readonly used: number;
