@@ -291,7 +291,7 @@ export class Player {
     const adding = { ...(step.adding as Fields), ...deadlineFields(step, request, this.#cluster) };
     const { id, connection } = request;
     if (items !== undefined)
-      this.#cluster.answer(request, { items: (items as Fields[]).map(itemOf), ...adding });
+      this.#cluster.answer(request, { items: (items as Fields[]).flatMap(itemsOf), ...adding });
     else if (error === undefined && ok === undefined) this.#cluster.answer(request, adding, token);
     else if (error === undefined) connection.send({ id, ok });
     else connection.send({ id, error: wireError(String(error), details as Fields) });
@@ -417,13 +417,12 @@ function asText(value: unknown): unknown {
   return Object.fromEntries(Object.entries(value).map(([name, one]) => [name, asText(one)]));
 }
 
-const itemOf = (item: Fields): Fields => ({
-  id: item.token,
-  attempt: 1,
-  value: "1",
-  ageMs: 0,
-  ...item,
-});
+/** `times` repeats an item with consecutive tokens. */
+const itemsOf = ({ times = 1, ...item }: Fields): Fields[] =>
+  Array.from({ length: Number(times) }, (_, at) => {
+    const token = Number(item.token) + at;
+    return { id: token, attempt: 1, value: "1", ageMs: 0, ...item, token };
+  });
 
 function expectEqual(what: string, found: unknown, expected: unknown): void {
   if (!isDeepStrictEqual(found, expected))

@@ -55,7 +55,6 @@ type Client struct {
 	jobs      *session // shared by all job workers; nil while there are none
 	workers   int      // the number of Run, Lead and Work calls in progress
 	functions map[*function]struct{}
-	lastHold  int64  // the number of the newest hold
 	changed   signal // fires when workers decreases, and when a lease or a session changes
 	timer     *time.Timer
 	wakeAt    instant // when timer fires

@@ -13,8 +13,6 @@ const (
 	firstFailurePause = 250 * time.Millisecond
 	unsetPause        = time.Duration(math.MinInt64)
 	defaultMaxPause   = 10 * time.Second
-	// Retries are claimed first, so long pauses after them would starve the other groups.
-	maxPauseAfterRetry = time.Second
 )
 
 // A failurePause holds back the claims of a worker whose items fail immediately, so that one old or
@@ -23,21 +21,19 @@ const (
 type failurePause struct {
 	limit    time.Duration // 0 turns the pause off
 	failures int           // the first attempts that have failed immediately since the last success
-	until    instant       // the worker claims nothing before this time
+	until    instant       // while others are busy, the worker claims nothing before this time
 }
 
 // isSuspect reports whether the worker must claim one item at a time.
 func (p *failurePause) isSuspect() bool { return p.limit > 0 && p.failures >= suspectFailures }
 
 func (p *failurePause) failedImmediately(attempt int, now instant) {
-	limit := min(p.limit, maxPauseAfterRetry)
-	if attempt == 1 {
-		limit = p.limit
-		p.failures++
+	if attempt > 1 { // Retries are claimed first, so pauses after them would starve other groups.
+		return
 	}
-	if p.isSuspect() {
+	if p.failures++; p.isSuspect() {
 		doublings := min(p.failures-suspectFailures, 30) // More would overflow.
-		p.until = max(p.until, now+min(firstFailurePause<<doublings, limit))
+		p.until = now + min(firstFailurePause<<doublings, p.limit)
 	}
 }
 

@@ -26,7 +26,7 @@ func (n *virtualNode) deliver(count, attempt int, value string) string {
 		r := n.next("queue.claim")
 		waits = append(waits, time.Since(began))
 		item := fields{"token": r.ID, "attempt": attempt, "value": value}
-		r.send(fields{"id": r.ID, "ok": fields{"items": []fields{item}}})
+		r.send(fields{"id": r.ID, "ok": fields{"items": []fields{item}, "othersClaimed": 1}})
 	}
 	return fmt.Sprint(waits)
 }
@@ -34,12 +34,12 @@ func (n *virtualNode) deliver(count, attempt int, value string) string {
 func TestImmediateFailuresPauseTheClaims(t *testing.T) {
 	for _, value := range []string{"0", "undecodable"} {
 		atVirtualNode(t, "", func(n *virtualNode) {
-			n.consume(failAfter, UntilEmpty())
+			n.consume(failAfter)
 			wantEqual(n.t, "the pauses", n.deliver(13, 1, value), "[0s 0s 0s 0s 0s 250ms 500ms 1s 2s 4s 8s 10s 10s]")
-			wantEqual(n.t, "the pauses after retries", n.deliver(3, 2, value), "[10s 1s 1s]")
+			wantEqual(n.t, "the pauses after retries", n.deliver(3, 2, value), "[10s 0s 0s]")
 			n.deliver(1, 1, "-1")
 			wantEqual(n.t, "the pauses after a success", n.deliver(6, 1, value), "[0s 0s 0s 0s 0s 250ms]")
-			wantEqual(n.t, "the number of warnings", n.logged("pauses its claims"), 1)
+			wantEqual(n.t, "the number of warnings", n.logged("gives way"), 1)
 		})
 	}
 }
@@ -71,7 +71,7 @@ func TestPausedWorkerClaimsOneItemUntilASuccessOrAStopEndsThePause(t *testing.T)
 			n.deliver(10, 1, "undecodable")
 			r := n.next("queue.claim")
 			wantEqual(n.t, "the limit", r.Params["limit"], any(1.0))
-			r.send(fields{"id": r.ID, "ok": fields{"items": []fields{{"token": 99, "attempt": 1}}}})
+			r.send(fields{"id": r.ID, "ok": fields{"items": []fields{{"token": 99, "attempt": 1}}, "othersClaimed": 1}})
 			if pass(time.Second); stops {
 				n.stop()
 			}

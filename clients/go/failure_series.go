@@ -16,7 +16,7 @@ const (
 // the lock between calls, so the cluster would otherwise take ownership for progress.
 type failureSeries struct {
 	hold  *hold
-	since instant // when the first call of the series began, or never
+	since instant // when the first call of the series failed, or never
 }
 
 // failed records the failure of a call that began at the given time.
@@ -25,7 +25,7 @@ func (s *failureSeries) failed(began instant, err error) {
 	case now-began >= recoveredAfter:
 		s.end()
 	case s.since == never:
-		s.since = began
+		s.since = now
 	default:
 		progress := fmt.Sprintf("failing for %d s: %s", (now-s.since)/time.Second, err.Error())
 		s.hold.showsFailure.Store(true)

@@ -9,7 +9,6 @@ import (
 // guards it.
 type function struct {
 	hold       *hold
-	lastHold   int64 // the number of the newest hold when the function started
 	onStuck    func()
 	timer      *time.Timer // nil until the function is told to stop
 	isReported bool        // onStuck has returned
@@ -20,7 +19,6 @@ type function struct {
 func (h *hold) perform(f func() error, onStuck func()) error {
 	c, running := h.c, &function{hold: h, onStuck: onStuck}
 	c.mu.Lock()
-	running.lastHold = c.lastHold
 	h.function, c.functions[running] = running, struct{}{}
 	if h.loss.Load() != nil || h.ctx.Context.Err() != nil || c.closing.Err() != nil {
 		running.told()
@@ -62,25 +60,16 @@ func (f *function) told() {
 	})
 }
 
-// noteToldHolders is called before Close tells the caller's holders to stop. A function may return
-// early and without an error if one of those holds is its own, which only a newer hold can be.
-// Streams need no such rule, because they end only after Close has given the work back.
+// noteToldHolders is called before Close tells the caller's holders to stop. A function that
+// watches one of those holds may return early and without an error. Streams need no such rule,
+// because they end only after Close has given the work back.
 func (c *Client) noteToldHolders() {
-	var newest int64
 	for _, l := range c.leases {
-		if l.session != c.session {
-			continue
-		}
-		if l.handle != nil {
-			newest = max(newest, l.handle.hold.number)
-		}
-		for _, h := range l.holds {
-			newest = max(newest, h.number)
-		}
-	}
-	for f := range c.functions {
-		if newest > f.lastHold {
-			f.hold.watched.Store(true)
+		if l.session == c.session && (l.handle != nil || len(l.holds) > 0) {
+			for f := range c.functions {
+				f.hold.watched.Store(true)
+			}
+			return
 		}
 	}
 }

@@ -27,13 +27,12 @@ const (
 // A hold is something that the client holds on a lease: a lock, a leadership, a run or an item.
 // Its exported methods are promoted to [Held], [Leadership], [Run] and [Item].
 type hold struct {
-	c      *Client
-	lease  *lease
-	kind   holdKind
-	ids    []holdID // a grant of several names has several keys
-	name   string
-	token  int64
-	number int64 // counts the client's holds, in order of their arrival
+	c     *Client
+	lease *lease
+	kind  holdKind
+	ids   []holdID // a grant of several names has several keys
+	name  string
+	token int64
 	// stoppable is true for the run of a job's worker, which obeys job.stop.
 	stoppable bool
 
@@ -73,8 +72,7 @@ type hold struct {
 // attach completes h and adds it to l. The context of h is a child of parent.
 func (h *hold) attach(parent context.Context, l *lease) {
 	h.c, h.lease, h.lost = l.session.c, l, make(chan struct{})
-	h.c.lastHold++
-	h.number, h.parent, h.ctx.hold = h.c.lastHold, parent, h
+	h.parent, h.ctx.hold = parent, h
 	h.ctx.Context, h.cancel = context.WithCancelCause(parent)
 	for _, id := range h.ids {
 		l.holds[id] = h

@@ -29,6 +29,11 @@ type Options struct {
 	// HOLDFAST_PREFERRED_ENDPOINTS.
 	PreferredEndpoints []string
 
+	// FinishOnClose records the item or run of a handler as done if the handler returns nil during
+	// [Client.Close] and has never consulted its context. Set it unless a handler returns early for
+	// another reason, such as the program's own shutdown flag. By default, such work is repeated.
+	FinishOnClose bool
+
 	// TTL is the time after which the locks of a crashed process expire. It must be between one
 	// second and one day. The default is 15 seconds.
 	TTL time.Duration

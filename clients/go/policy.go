@@ -17,7 +17,7 @@ const (
 	bytesPerMs = 128
 	// longestSending limits the time for earlier requests. A slower connection gets more time after
 	// each attempt; see replaced.
-	longestSending = 4 * time.Second
+	longestSending = 5 * time.Second
 	delayHalfLife  = 10 * time.Second
 	// A connection is closed if it stays silent for this many paces after a probe was overdue.
 	deadAfterPaces = 20

@@ -24,7 +24,7 @@ const stuckTTLs = 2
 // cancelled before the item can pass to another worker. A handler that consults its context may
 // then return early, so its nil no longer means that the item is done, and it must call [Item.Ack]
 // if it did finish. If the worker's lease could not be renewed in time, the attempt counts. While
-// its items fail immediately, the worker pauses its claims for up to [MaxPause].
+// its items fail immediately, the worker pauses for up to [MaxPause] if others are busy.
 //
 // A handler that is still running a margin after its context was cancelled is reported as stuck,
 // to the log and to [OnError]. If the worker has waited for twice its [WorkerTTL] only for stuck
@@ -77,6 +77,9 @@ func (w *queueWorker[T]) claimItems() error {
 	if w.untilEmpty {
 		wait = 0
 	}
+	// Unless other workers are busy, nobody would do better, and a pause would only hold up the
+	// items behind a run of bad ones.
+	othersBusy := false
 	for w.claiming.Err() == nil {
 		running := w.count()
 		if running == w.concurrency {
@@ -88,7 +91,7 @@ func (w *queueWorker[T]) claimItems() error {
 		w.mu.Lock()
 		pause := w.pause
 		w.mu.Unlock()
-		if left := pause.until - w.c.clock.now(); left > 0 {
+		if left := pause.until - w.c.clock.now(); left > 0 && othersBusy {
 			select {
 			case <-time.After(left):
 			case <-w.changed:
@@ -102,6 +105,7 @@ func (w *queueWorker[T]) claimItems() error {
 		}
 		request := claim{params: fields{}, wait: wait}
 		got, err := w.queue.claim(w.claiming, w.working, w.session, limit, request)
+		othersBusy = got.othersBusy
 		for _, item := range got.items {
 			w.start(item)
 		}
@@ -139,7 +143,7 @@ func (w *queueWorker[T]) failedImmediately(item *Item[T]) {
 	}
 	w.mu.Unlock()
 	if warns {
-		w.c.settings.Logger.WarnContext(item.logValues(), "holdfast: the worker pauses its claims "+
+		w.c.settings.Logger.WarnContext(item.logValues(), "holdfast: the worker gives way to others "+
 			"until an item succeeds, because its items fail immediately (see MaxPause)",
 			"queue", item.name)
 	}

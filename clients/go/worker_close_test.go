@@ -19,7 +19,7 @@ func (n *virtualNode) closeBefore(finish chan struct{}) {
 func TestWorkThatFinishesDuringCloseIsRecorded(t *testing.T) {
 	for _, isDraining := range []bool{false, true} {
 		atVirtualNode(t, "", func(n *virtualNode) {
-			must(n.c.Lock("older").Acquire(n.ctx))
+			n.c.settings.FinishOnClose = true
 			finish := make(chan struct{})
 			n.run(0, hanging[*Run](finish))
 			n.consume(func(context.Context, *Item[int]) error {
@@ -51,6 +51,10 @@ func TestWorkThatCloseMayHaveCutShortIsGivenBack(t *testing.T) {
 			n.consume(hanging[*Item[int]](n.ctx.Done()))
 			n.grant(0)
 		},
+		"an older lock": func(n *virtualNode, _ chan struct{}) {
+			n.consume(hanging[*Item[int]](must(n.c.Lock("a").Acquire(n.ctx)).Context().Done()))
+			n.grant(0)
+		},
 		"the end of the drain time": func(n *virtualNode, finish chan struct{}) {
 			n.consume(hanging[*Item[int]](finish), Drain(time.Second/2))
 			n.grant(0)
@@ -58,6 +62,7 @@ func TestWorkThatCloseMayHaveCutShortIsGivenBack(t *testing.T) {
 		},
 	} {
 		atVirtualNode(t, "", func(n *virtualNode) {
+			n.c.settings.FinishOnClose = true
 			finish := make(chan struct{})
 			start(n, finish)
 			n.closeBefore(finish)

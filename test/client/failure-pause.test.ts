@@ -13,9 +13,10 @@ test("one broken worker does not use up the attempts of a backlog", async () => 
   const queue = t.connect().queue("q");
   await queue.configure({ maxAttempts: 5 });
   await queue.pushAll(items(40));
-  fateOf(t.connect().queue("q").work(fail, { concurrency: 8, onError }));
   const running: (() => void)[] = [];
   fateOf(queue.work(() => new Promise<void>(done => running.push(done)), { concurrency: 2 }));
+  await t.advance(100);
+  fateOf(t.connect().queue("q").work(fail, { concurrency: 8, onError }));
   for (let round = 0; round < 30; round++) {
     await t.advance(2000);
     for (const finish of running.splice(0)) finish();
@@ -26,10 +27,10 @@ test("one broken worker does not use up the attempts of a backlog", async () => 
 test("a few bad items do not starve the other groups", async () => {
   const t = await begin({ nodes: 1 });
   const queue = t.connect().queue<number>("q");
-  await queue.pushAll(items(108).map(({ value }) => ({ value, group: `g${value}` })));
+  await queue.pushAll(items(120).map(({ value }) => ({ value, group: `g${value}` })));
   let done = 0;
-  fateOf(queue.work(({ value }) => (value < 8 ? fail() : done++), { onError }));
-  await t.advance(40_000);
+  fateOf(queue.work(({ value }) => (value < 20 ? fail() : done++), { onError }));
+  await t.advance(100);
   expect(done).toBe(100);
 });
 
@@ -37,6 +38,8 @@ test("a worker that ends by itself does not pause", async () => {
   const t = await begin({ nodes: 1 });
   const queue = t.connect().queue("q");
   await queue.pushAll(items(20));
-  await t.until(queue.work(fail, { untilEmpty: true, onError }));
-  expect(t.nowMs).toBeLessThan(250);
+  await t.connect().queue("q").claim();
+  const ended = fateOf(queue.work(fail, { untilEmpty: true, onError }).then(() => true));
+  await t.advance(100);
+  expect(ended.value).toBe(true);
 });

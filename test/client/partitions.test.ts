@@ -75,5 +75,8 @@ test("a failure is logged if an async onError rejects", async () => {
   const fail = (): Promise<void> => Promise.reject(new Error("boom"));
   void hf.partitions("s", { count: 1 }).work(fail, { onError: fail });
   await t.advance(500);
-  expect(warnings).toEqual([expect.stringContaining("boom")]);
+  expect(warnings).toEqual([
+    expect.stringContaining("an onError callback has failed: boom"),
+    expect.stringMatching(/s\/0 .* failed.*boom/s),
+  ]);
 });

@@ -6,14 +6,15 @@ import { Cluster, watchFate } from "./cluster.js";
 
 afterEach(() => vi.restoreAllMocks());
 
-test("a client waits for a slow token, and asks for it once", async () => {
+test("a client waits for a slow token, without piling up requests", async () => {
   const cluster = new Cluster(3);
   const token = vi.fn(
     () => new Promise<string>(done => cluster.platform.after(8000, () => done("t"))),
   );
   const held = watchFate(cluster.connect({ token }).lock("a").acquire());
   await cluster.advance(8100);
-  expect([held.value?.name, token.mock.calls.length]).toEqual(["a", 1]);
+  expect(held.value?.name).toBe("a");
+  expect(token.mock.calls.length).toBeLessThanOrEqual(4);
   await cluster.close();
 });
 
@@ -38,16 +39,24 @@ test("a slow lookup does not count against the node", async () => {
   await cluster.close();
 });
 
-test("attempts share a pending lookup, but not its result", () => {
+test("a request for a token that hangs is repeated", async () => {
+  const cluster = new Cluster(3);
+  const token = vi.fn(async () => "t").mockReturnValueOnce(new Promise(() => {}));
+  const held = watchFate(cluster.connect({ token }).lock("a").acquire());
+  await cluster.advance(4000);
+  expect(held.value?.name).toBe("a");
+  await cluster.close();
+});
+
+test("attempts share a pending lookup, but not its result", async () => {
   const lookup = vi.spyOn(dns, "lookup").mockImplementation((() => {}) as never);
-  const done = vi.fn();
-  const start = () => lookupFor({} as never)("db.example", {}, done);
+  vi.spyOn(performance, "now").mockReturnValue(0);
+  const start = () => new Promise(done => lookupFor({} as never)("db.example", {}, done));
   const answer = () => (lookup.mock.lastCall as unknown[]).at(-1) as (...all: unknown[]) => void;
-  start();
-  start();
+  const both = [start(), start()];
   answer()(null, [{ address: "10.0.0.1", family: 4 }]);
-  expect([lookup.mock.calls.length, done.mock.calls.length]).toEqual([1, 2]);
-  start();
+  expect(await Promise.all(both)).toEqual([null, null]);
+  const third = start();
   answer()(new Error("not found"));
-  expect([lookup.mock.calls.length, done.mock.calls.length]).toEqual([2, 3]);
+  expect([await third, lookup.mock.calls.length]).toEqual([new Error("not found"), 2]);
 });

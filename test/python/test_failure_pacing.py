@@ -15,7 +15,7 @@ def test_the_pause_doubles_from_the_fifth_immediate_failure_up_to_its_limit():
         pauses.append(pause.until)
     assert pauses == [0, 0, 0, 0, 250, 500, 1000, 2000, 3000]
     pause.failed(10_000, attempt=2, took_ms=0)
-    assert pause.until == 11_000
+    assert pause.until == 3000
     pause.reset()
     assert (pause.until, pause.is_active) == (0, False)
 
@@ -32,7 +32,7 @@ class Held:
 def test_a_long_call_ends_a_series_of_failures():
     held = Held()
     progress = FailureProgress(held)
-    for began_at, now in [(0, 100), (1000, 2999), (5000, 95_000), (96_000, 96_001)]:
+    for began_at, now in [(0, 500), (1000, 2999), (5000, 95_000), (96_000, 96_000)]:
         progress.failed(KeyError("id"), began_at, now)
     assert held.notes == ["failing for 2 s: 'id' (KeyError)", ""]
     progress.failed(ValueError("é" * 300), 97_000, 97_000)

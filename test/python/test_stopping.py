@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import sys
 import threading
+from queue import SimpleQueue
 
 import anyio
 import pytest
@@ -33,18 +34,19 @@ def test_a_failed_block_is_told_to_stop_but_has_not_lost_its_lock(holdfast):
     assert not holdfast.lock("x").locked()
 
 
-def test_the_helper_of_a_failed_handler_is_woken(holdfast):
-    queue, woken = holdfast.queue("fails"), threading.Event()
+def test_a_failed_handler_is_told_to_stop_but_has_not_lost_its_item(holdfast):
+    queue, items, losses, seen = holdfast.queue("fails"), [], [], SimpleQueue()
     queue.configure(maxAttempts=1)
     queue.push(1)
 
     def handle(item):
-        item.on_lost(lambda _error: woken.set())
+        items.append(item)
+        item.on_lost(losses.append)
         raise KeyError("boom")
 
-    queue.work(handle, until_empty=True)
+    queue.work(handle, until_empty=True, on_error=lambda _error, item: seen.put(item.lost))
     assert [item["state"] for item in queue.items()] == ["dead"]
-    assert woken.wait(PATIENCE)
+    assert (items[0].lost, seen.get(timeout=PATIENCE), losses) == (True, False, [])
 
 
 def test_a_failed_scheduled_run_is_told_to_stop_and_recorded(holdfast):
@@ -57,18 +59,22 @@ def test_a_failed_scheduled_run_is_told_to_stop_and_recorded(holdfast):
 
 def test_each_call_for_a_partition_is_stopped_on_its_own(holdfast, monkeypatch):
     monkeypatch.setattr(held_partition, "FIRST_PAUSE", 0.01)
-    stop, calls, seen = threading.Event(), [], []
+    stop, calls, seen, helpers = threading.Event(), [], [], []
 
     def handle(partition):
         calls.append(partition)
         if len(calls) == 1:
+            helpers.append(threading.Thread(target=partition.wait, daemon=True))
+            helpers[0].start()
             raise KeyError
         if len(calls) == 3:
+            helpers[0].join(PATIENCE)
+            assert not helpers[0].is_alive()
             seen.extend((call.wait(0), call.is_held) for call in calls)
             stop.set()
 
     holdfast.partitions("calls", count=1).work(handle, stop=stop)
-    assert seen == [(True, False), (True, False), (False, True)]
+    assert seen == [(True, False), (False, True), (False, True)]
 
 
 def test_a_thread_that_outlasts_close_is_reported_once(holdfast, caplog, short_stop_time):

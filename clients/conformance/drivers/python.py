@@ -29,7 +29,7 @@ class Driver:
     def __init__(self) -> None:
         self.clients: dict[str, aio.Client] = {}
         self.endpoints: dict[str, list[str]] = {}
-        self.ttls: dict[str, float] = {}
+        self.for_threads: dict[str, dict[str, Any]] = {}
         self.threaded: dict[str, Any] = {}
         self.results: dict[str, Any] = {}
         self.tasks: dict[str, asyncio.Task[None]] = {}
@@ -78,7 +78,8 @@ class Driver:
         if "marginMs" in command:
             how["margin"] = command["marginMs"] / 1000
         self.endpoints[command["as"]] = command["endpoints"]
-        self.ttls[command["as"]] = how["ttl"]
+        finishes = command.get("finishOnClose", False)
+        self.for_threads[command["as"]] = {"ttl": how["ttl"], "finish_on_close": finishes}
         self.clients[command["as"]] = aio.connect(command["endpoints"], **how)
 
     @contextmanager
@@ -239,7 +240,7 @@ class Driver:
         name, loop = command["as"], asyncio.get_running_loop()
         perform, stop = self.function(command), self.stops[name]
         client = command["client"]
-        hf = self.threaded[client] = connect(self.endpoints[client], ttl=self.ttls[client])
+        hf = self.threaded[client] = connect(self.endpoints[client], **self.for_threads[client])
 
         async def quit_at_stop(held: Any) -> None:
             self.tell(name, event="run", token=held.token)

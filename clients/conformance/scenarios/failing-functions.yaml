@@ -118,8 +118,9 @@
     - { call: returns, do: finish, of: worker }
     - { request: second, op: queue.claim }
 
-- name: an unaware handler that finishes while the client closes is acknowledged
+- name: with finishOnClose, an unaware handler that finishes while the client closes is acknowledged
   why: each deployment would otherwise repeat the items that were in progress
+  client: { finishOnClose: true }
   hold: [queue.claim, queue.ack, queue.nack, lease.revoke]
   steps:
     - { call: worker, do: consume, queue: q, ttlMs: 300000, unaware: true }
@@ -132,9 +133,9 @@
     - { request: ack, op: queue.ack }
     - { request: revoke, op: lease.revoke, after: ack }
 
-- name: an unaware function that finishes while the client closes has finished its run
+- name: with finishOnClose, an unaware function that finishes while the client closes has finished its run
   why: another worker would otherwise repeat the run
-  client: { ttlMs: 300000 }
+  client: { ttlMs: 300000, finishOnClose: true }
   hold: [job.claim, slot.finish, lease.revoke]
   steps:
     - { call: worker, do: work, job: j, cron: "0 3 * * *", unaware: true }
@@ -149,6 +150,7 @@
 
 - name: a handler whose watch is ended by closing the client has not finished
   why: its item would otherwise be lost
+  client: { finishOnClose: true }
   hold: [queue.claim, queue.ack, queue.nack, watch.start]
   steps:
     - { call: worker, do: consume, queue: q, ttlMs: 10000, unaware: true, watches: true }
@@ -160,21 +162,41 @@
     - { request: back, op: queue.nack, params: { token: 7, outcome: return } }
     - { untold: queue.ack }
 
-- name: a handler whose lock may have been stopped by closing the client has not finished
+- name: a handler that may watch a lock that closing the client stops has not finished
   why: it may have returned early, and its item would be lost
-  client: { ttlMs: 300000 }
+  client: { ttlMs: 300000, finishOnClose: true }
   hold: [queue.claim, queue.ack, queue.nack]
   steps:
+    - { call: holder, do: acquire, lock: a }
+    - { result: holder }
     - { call: worker, do: consume, queue: q, ttlMs: 300000, unaware: true }
     - { request: first, op: queue.claim }
     - { answer: first, items: [{ token: 7 }] }
     - { told: worker, event: run }
-    - { call: holder, do: acquire, lock: a }
-    - { result: holder }
     - { call: closing, do: close }
     - { told: holder, event: lost }
     - { call: returns, do: finish, of: worker }
     - { request: back, op: queue.nack, params: { token: 7, outcome: return } }
+
+- name: a worker whose items fail immediately does not pause while no other worker is busy
+  why: a run of bad items would hold up the whole queue
+  hold: [queue.claim]
+  steps:
+    - { call: worker, do: consume, queue: q, concurrency: 100, maxPauseMs: 600000 }
+    - { request: first, op: queue.claim }
+    - { answer: first, items: [{ token: 101, value: "{", times: 20 }] }
+    - { request: second, op: queue.claim, params: { limit: 1 } }
+
+- name: a worker whose retries fail immediately does not pause
+  why: retries are claimed first, so a few bad items would starve the other groups
+  hold: [queue.claim]
+  steps:
+    - { call: worker, do: consume, queue: q, concurrency: 100 }
+    - { request: first, op: queue.claim }
+    - answer: first
+      items: [{ token: 101, value: "{", attempt: 2, times: 90 }]
+      adding: { othersClaimed: 3 }
+    - { request: second, op: queue.claim, atLeast: { limit: 10 } }
 
 - name: a worker whose items fail immediately pauses its claims until an item succeeds
   why: one old host would otherwise use up the attempts of a backlog
@@ -182,17 +204,7 @@
   steps:
     - { call: worker, do: consume, queue: q, concurrency: 10 }
     - { request: first, op: queue.claim, params: { limit: 10 } }
-    - answer: first
-      items:
-        - { token: 1, value: "{" }
-        - { token: 2, value: "{" }
-        - { token: 3, value: "{" }
-        - { token: 4, value: "{" }
-        - { token: 5, value: "{" }
-        - { token: 6, value: "{" }
-        - { token: 7, value: "{" }
-        - { token: 8, value: "{" }
-        - { token: 9, value: "{" }
+    - { answer: first, items: [{ token: 1, value: "{", times: 9 }], adding: { othersClaimed: 3 } }
     - { untold: queue.claim, forMs: 1500 }
     - { request: second, op: queue.claim, params: { limit: 1 } }
     - { answer: second, items: [{ token: 10 }] }
@@ -210,13 +222,7 @@
   steps:
     - { call: worker, do: consume, queue: q, concurrency: 10, maxPauseMs: 0 }
     - { request: first, op: queue.claim }
-    - answer: first
-      items:
-        - { token: 1, value: "{" }
-        - { token: 2, value: "{" }
-        - { token: 3, value: "{" }
-        - { token: 4, value: "{" }
-        - { token: 5, value: "{" }
+    - { answer: first, items: [{ token: 1, value: "{", times: 5 }], adding: { othersClaimed: 3 } }
     - { request: second, op: queue.claim, atLeast: { limit: 5 } }
 
 - name: a leader that wraps the error of a write that timed out campaigns again

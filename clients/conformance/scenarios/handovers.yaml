@@ -30,6 +30,38 @@
     - { answer: back }
     - { request: revoke, op: lease.revoke }
 
+- name: closing a client causes a handover of an unaware handler's item
+  why: the program may also have set a flag that made the handler return early
+  client: { ttlMs: 300000 }
+  hold: [queue.claim, queue.nack]
+  steps:
+    - { call: worker, do: consume, queue: q, ttlMs: 300000, unaware: true, concurrency: 2 }
+    - { request: first, op: queue.claim }
+    - { answer: first, items: [{ token: 7 }] }
+    - { told: worker, event: run }
+    - { request: second, op: queue.claim }
+    - { call: closing, do: close }
+    - { cancelled: second }
+    - { call: returns, do: finish, of: worker }
+    - { request: back, op: queue.nack, params: { token: 7, outcome: return } }
+
+- name: closing a client causes a handover of an unaware function's run
+  why: the program may also have set a flag that made the function return early
+  client: { ttlMs: 300000 }
+  hold: [job.claim, slot.finish, lease.revoke]
+  steps:
+    - { call: worker, do: work, job: j, cron: "0 3 * * *", unaware: true }
+    - { request: first, op: job.claim }
+    - { answer: first }
+    - { told: worker, event: run }
+    - { request: second, op: job.claim }
+    - { call: closing, do: close }
+    - { cancelled: second }
+    - { answer: second, error: CANCELLED }
+    - { call: returns, do: finish, of: worker }
+    - { request: revoke, op: lease.revoke }
+    - { untold: slot.finish }
+
 - name: a campaign with an unknown outcome causes a handover to a new lease
   why: the old lease may hold a leadership under which no function runs
   hold: [election.campaign, lease.revoke]

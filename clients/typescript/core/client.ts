@@ -72,6 +72,7 @@ const CONNECT_OPTIONS = new Set([
   "labels",
   "discover",
   "preferredEndpoints",
+  "finishOnClose",
   "logger",
   "quiet",
   "intercept",
@@ -172,6 +173,7 @@ class ClientImpl implements Client {
       log,
       options.intercept === undefined ? null : new Hook(platform, log, options.intercept),
     );
+    context.finishesOnClose = options.finishOnClose === true;
     this.#context = context;
     this.#session = new SessionImpl(context, times, true);
     this.kv = new KvImpl(context, session => {

@@ -27,6 +27,8 @@ export class ClientContext {
   readonly requesting = new Set<() => Promise<void>>();
   /** Set once the client starts closing. No session can obtain a lease afterwards. */
   closing: HoldfastError | null = null;
+  /** The option `finishOnClose`. */
+  finishesOnClose = false;
   /**
    * The rejections that are deferred until `close` has released all locks and leases. Null once the
    * release has finished.

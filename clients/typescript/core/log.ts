@@ -5,6 +5,7 @@
 import { invalid, type Options, unknownOption } from "./arguments.js";
 import { callOr, notify } from "./base/callbacks.js";
 import { emptyScope } from "./base/scope.js";
+import { messageOf } from "./base/thrown.js";
 import { type LockLostError, StuckError } from "./errors.js";
 import type { Platform } from "./platform.js";
 import type { Logger } from "./types.js";
@@ -46,7 +47,11 @@ export class ClientLog {
   workerError(error: unknown, callback: (() => unknown) | undefined, fallback: () => void): void {
     if (!(error instanceof StuckError)) {
       if (callback === undefined) fallback();
-      else callOr(callback, fallback);
+      else
+        callOr(callback, failure => {
+          this.once("onError", `an onError callback has failed: ${messageOf(failure)}`);
+          fallback();
+        });
     } else if (callback === undefined) this.#platform.warn?.(error.message);
     else {
       this.incident(error.message);

@@ -70,6 +70,12 @@ export interface ConnectOptions {
    */
   readonly preferredEndpoints?: string | readonly string[];
   /**
+   * Records the item or run of a handler as done if the handler returns during `close()` and has
+   * never used its signal. Set it unless a handler returns early for another reason, such as the
+   * program's own shutdown flag. By default, such work is repeated.
+   */
+  readonly finishOnClose?: boolean;
+  /**
    * Receives warnings about lost locks, outages, failed handlers and likely mistakes. Default:
    * `process.emitWarning` in Node, and the console in a browser.
    */

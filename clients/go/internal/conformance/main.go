@@ -36,6 +36,7 @@ type command struct {
 	Hook                                        *hook
 	FixedToken, User, Password                  string
 	TLS, Settles, Unaware, Closes, Writes       bool
+	FinishOnClose                               bool
 	TZ, OnAbandon                               string
 	EveryMs, AtMs, FromMs, ToMs, ForMs, GraceMs *int64
 	Description, Reason                         string
@@ -506,7 +507,7 @@ func connect(c *command) (*holdfast.Client, error) {
 	}
 	return holdfast.Connect(holdfast.Options{
 		Token: c.FixedToken, TLS: config, Labels: c.Labels, Intercept: c.Hook.interceptor(c.As),
-		User: c.User, Password: c.Password,
+		User: c.User, Password: c.Password, FinishOnClose: c.FinishOnClose,
 		Endpoints: c.Endpoints, PreferredEndpoints: c.PreferredEndpoints,
 		TokenFile: c.TokenFile, Timeout: duration(c.TimeoutMs),
 		TTL: cmp.Or(duration(c.TTLMs), 6*time.Second), Margin: duration(c.MarginMs),

@@ -60,6 +60,7 @@ class Settings:
     discover: Sequence[HostPattern] | None = None
     #: The URLs that the client uses whenever it can.
     preferred: Sequence[str] = ()
+    finishes_on_close: bool = False
     hook: Hook | None = None
     discovered: Memory = field(default_factory=Memory)
     #: The context of the call to `connect`, in which a token or password function runs.
@@ -125,6 +126,7 @@ def settings_from(
     labels: Mapping[str, str] | None,
     discover: Union[bool, str, Sequence[str], None] = None,
     preferred_endpoints: Union[str, Sequence[str], None] = None,
+    finish_on_close: bool = False,
     intercept: Interceptor | None = None,
 ) -> Settings:
     told = endpoints or os.environ.get("HOLDFAST_ENDPOINTS")
@@ -145,6 +147,7 @@ def settings_from(
     return Settings(
         urls=urls,
         preferred=preferred_among(urls, preferred_endpoints, tls is not None),
+        finishes_on_close=finish_on_close,
         is_guess=not told,
         ttl=ms_of("ttl", ttl, 1000),
         margin=None if margin is None else ms_of("margin", margin),

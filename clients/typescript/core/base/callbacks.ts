@@ -67,6 +67,6 @@ export function notify<T>(callback: (value: T) => void, value: T): void {
  * Invokes a user's error callback, and calls `fallback` if the callback throws or rejects. A faulty
  * callback must neither stop a worker nor hide the failure that it was given.
  */
-export function callOr(callback: () => unknown, fallback: Callback): void {
+export function callOr(callback: () => unknown, fallback: (error: unknown) => void): void {
   new Promise(resolve => resolve(callback())).catch(fallback);
 }

@@ -1,13 +1,12 @@
 /** Chooses the endpoints to dial, and prepares the attempts and their hello messages. */
+
 import { LIMITS } from "holdfast-protocol";
+import { SharedRequest } from "../base/shared-request.js";
 import type { Platform } from "../platform.js";
 import { type AttemptOwner, ConnectionAttempt } from "./connection-attempt.js";
 import type { LinkOptions, LinkOwner } from "./link-types.js";
 import type { Policy } from "./policy.js";
 import { Renewal } from "./renewal.js";
-
-/** A call of the token function that takes longer than this may never return. */
-const SHARED_TOKEN_MS = 10_000;
 
 export class Dialler {
   readonly #home: number;
@@ -15,7 +14,7 @@ export class Dialler {
   readonly #options: LinkOptions;
   readonly #owner: LinkOwner;
   readonly #policy: Policy;
-  #pendingToken: { readonly result: Promise<string>; readonly sinceMs: number } | null = null;
+  readonly #tokens = new SharedRequest<string>();
 
   constructor(platform: Platform, policy: Policy, options: LinkOptions, owner: LinkOwner) {
     const { preferred, urls } = options;
@@ -74,27 +73,18 @@ export class Dialler {
       ...(book === undefined && !isMove ? {} : { objectionTo }),
       ...(token === undefined
         ? {}
-        : { token: typeof token === "function" ? () => this.#sharedToken(token) : token }),
+        : {
+            token:
+              typeof token === "function"
+                ? () => this.#tokens.join(this.#platform.monotonicMs(), token)
+                : token,
+          }),
     };
     const url = urls[at] ?? "";
     const isSlow = hasPassword || url.startsWith("wss:");
     const withinMs = Math.ceil(this.#policy.handshakeMs(isSlow));
     const target = { at, url, withinMs, defersHello: isMove };
     return new ConnectionAttempt(this.#platform, target, hello, owner);
-  }
-
-  /** Calls the token function, unless an earlier call may still return. */
-  #sharedToken(token: () => Promise<string>): Promise<string> {
-    const sinceMs = this.#platform.monotonicMs();
-    const earlier = this.#pendingToken;
-    if (earlier !== null && sinceMs - earlier.sinceMs < SHARED_TOKEN_MS) return earlier.result;
-    const pending = { result: Promise.resolve(token()), sinceMs };
-    const forget = (): void => {
-      if (this.#pendingToken === pending) this.#pendingToken = null;
-    };
-    this.#pendingToken = pending;
-    pending.result.then(forget, forget);
-    return pending.result;
   }
 
   /** Creates a keep-alive for a new connection, or returns null if no lease is valid. */

@@ -18,7 +18,7 @@ const EAGER_PROBES = 4;
 /** The assumed speed of a slow connection, which is 1 Mbit/s. */
 const BYTES_PER_MS = 128;
 /** A slower connection gets more time after each attempt; see `replaced`. */
-const LONGEST_SENDING_MS = 4000;
+const LONGEST_SENDING_MS = 5000;
 const DELAY_HALF_LIFE_MS = 10_000;
 /** A connection is closed if it stays silent for this many paces after a probe was overdue. */
 const DEAD_AFTER_PACES = 20;

@@ -8,7 +8,7 @@ import { HeldClaim, isLossOf } from "../lock/held.js";
 import { textWithin } from "../protocol/text.js";
 import type { Fields } from "../request/call.js";
 import type { Lease } from "../session/lease.js";
-import { functionEnded, type RunningFunction } from "../session/running-functions.js";
+import { functionFailure, type RunningFunction } from "../session/running-functions.js";
 import { endingOf, type Failure, INTERRUPTION, type Stop } from "../session/work-ending.js";
 import type { JobRun } from "./job-types.js";
 import { outputOf } from "./stack-trace.js";
@@ -142,20 +142,23 @@ export class HeldRun extends HeldClaim implements JobRun {
     this.#running = running;
     this.#isWatched = false;
     const { kind, failure, thrown } = await endingOf(
+      this.context,
+      running,
       () => fn(this),
       () => ({
         isSettled: this.#hasOutcome || (this.isOver && !this.isLost),
         stop: this.#stopped,
-        isWatched: this.#isWatched || this.hasYieldListener || running.hasToldItsLock,
+        isWatched: this.#isWatched || this.hasYieldListener,
         isPastDrain: isPastDrain(),
       }),
     );
     this.#cancelLimit();
     running.end();
-    if (thrown !== null)
-      this.scope(() => this.#abort.abort(functionEnded(this.description, thrown)));
     if (kind !== "interrupted" && failure !== null) report(failure.error);
     else if (kind === "interrupted" && this.isLost) report(this.loss);
+    // An error callback may read the signal to tell a failure from an interruption.
+    if (thrown !== null)
+      this.scope(() => this.#abort.abort(functionFailure(this.description, thrown.error)));
     if (kind === "settled") return;
     if (
       kind === "interrupted" ||

@@ -150,11 +150,7 @@ export class JobWorker {
       this.#fn,
       this.#declaration.isPrivate,
       error => this.#report(error, run),
-      () =>
-        this.#life.isPastDrain(
-          this.#context.closing === null ? this.#drainMs : 0,
-          this.#options.signal,
-        ),
+      () => this.#life.isPastDrain(this.#drainMs, this.#options.signal),
     );
     this.#running.delete(run);
     void shared.leave();

@@ -164,7 +164,7 @@ export class AcquireFlow<H extends HeldGrant> {
     const { isProven } = lease;
     const held = new this.#make(this.#context, lease, ok, actorOf(call.params));
     held.scope = scope;
-    if (!this.isWorkersHold) held.lockNumber = ++this.#context.functions.locks;
+    held.isWorkersHold = this.isWorkersHold;
     if (call.firstSending !== null) lease.deadlines.granted(held, ok.deadline, call.firstSending);
     lease.deadlines.arrived(held);
     // A grant whose deadline has already come is not worth having either.

@@ -23,7 +23,7 @@ import { Call, type Fields, RELEASE } from "../request/call.js";
 import { lateOutcome } from "../request/late-outcome.js";
 import { CLOCK_RATE } from "../session/clock.js";
 import type { Lease, LeasedGrant } from "../session/lease.js";
-import { functionEnded, RunningFunction, type WorkedHold } from "../session/running-functions.js";
+import { functionFailure, RunningFunction, type WorkedHold } from "../session/running-functions.js";
 import type { CallOptions } from "../types.js";
 import type { Held, Leadership } from "./lock-types.js";
 
@@ -44,8 +44,8 @@ export class HeldGrant implements Held, LeasedGrant, WorkedHold {
   after: LeasedGrant | null = null;
   /** The ambient context of the acquisition, in which the signals fire. */
   scope: Scope;
-  /** Counts the caller's locks from 1. It is 0 for the hold of a worker. */
-  lockNumber = 0;
+  /** True for the run or partition of a worker, and false for a lock of the caller. */
+  isWorkersHold = false;
   readonly #lease: Lease;
   /**
    * The keys of a grant that covers several lock names. Empty if the grant covers a single name.
@@ -132,7 +132,7 @@ export class HeldGrant implements Held, LeasedGrant, WorkedHold {
 
   /** Tells the tasks of a function that has thrown `error` to stop. The lock is still held. */
   functionFailed(error: unknown): void {
-    const reason = functionEnded(this.description, { error });
+    const reason = functionFailure(this.description, error);
     this.#failed = reason;
     this.scope(() => this.#controller?.abort(reason));
   }

@@ -15,7 +15,7 @@ export class FailureSeries {
   readonly #platform: Platform;
   readonly #annotate: (progress: string) => void;
   #callSinceMs = 0;
-  /** When the first call of the series began, or null if there is no series. */
+  /** When the first call of the series failed, or null if there is no series. */
   #sinceMs: number | null = null;
   #isShown = false;
   #cancelRecovery: Cancel | null = null;
@@ -35,7 +35,7 @@ export class FailureSeries {
     this.stop();
     const nowMs = this.#platform.monotonicMs();
     if (this.#sinceMs === null) {
-      this.#sinceMs = nowMs - this.#callSinceMs < RECOVERED_MS ? this.#callSinceMs : null;
+      this.#sinceMs = nowMs - this.#callSinceMs < RECOVERED_MS ? nowMs : null;
       return;
     }
     const progress = failingProgress(nowMs - this.#sinceMs, messageOf(error));

@@ -3,7 +3,7 @@ import { afterAny, pause } from "../base/pause.js";
 import { HandOverAsked, LockLostError, StuckError } from "../errors.js";
 import { HeldGrant, isLossOf } from "../lock/held.js";
 import type { Cancel } from "../platform.js";
-import { functionEnded, type RunningFunction } from "../session/running-functions.js";
+import { functionFailure, type RunningFunction } from "../session/running-functions.js";
 import type { Failure } from "../session/work-ending.js";
 import { FailureSeries } from "./failure-series.js";
 import { PartitionCall } from "./partition-call.js";
@@ -77,9 +77,10 @@ export class HeldPartition extends HeldGrant implements Partition {
   ): Promise<void> {
     const { platform } = this.context;
     let pauseMs = FIRST_PAUSE_MS;
+    let kept: PartitionCall | null = null;
     while (!this.signal.aborted && !this.isOver && !this.isClosing) {
       const sinceMs = platform.monotonicMs();
-      const call = new PartitionCall(this);
+      const call: PartitionCall = kept ?? new PartitionCall(this);
       this.#running = this.begin(message => onStuck(new StuckError(message), call));
       this.#failures.callBegan();
       let thrown: Failure | null = null;
@@ -93,7 +94,9 @@ export class HeldPartition extends HeldGrant implements Partition {
         onError(thrown.error, call);
         this.#failures.callFailed(thrown.error);
       }
-      call.end(functionEnded(this.description, thrown));
+      // A function may subscribe to something and return, so only a failure stops its tasks.
+      kept = thrown === null ? call : null;
+      if (thrown !== null) call.end(functionFailure(this.description, thrown.error));
       this.#running.end();
       this.#cancelGrace?.();
       if (platform.monotonicMs() - sinceMs >= LONGEST_PAUSE_MS) pauseMs = FIRST_PAUSE_MS;

@@ -1,6 +1,6 @@
 /**
- * The partition as one call of the worker's function sees it. The lock outlasts a call, so the
- * tasks that the call has left behind could otherwise not tell that they must stop.
+ * The partition as the worker's function sees it until a call fails. The lock outlasts a failure,
+ * so the tasks that the call has left behind could otherwise not tell that they must stop.
  */
 import { onAbort } from "../base/callbacks.js";
 import type { YieldAsked } from "../errors.js";
@@ -31,7 +31,7 @@ export class PartitionCall implements Partition {
     this.#stopListening = onAbort(signal, () => this.#stop.abort(signal.reason));
   }
 
-  /** Must be called when the function has returned or thrown. */
+  /** Must be called when the function has thrown. */
   end(reason: Error): void {
     this.#ended = reason;
     this.#stopListening();

@@ -9,12 +9,14 @@ export const IMMEDIATE_MS = 1_000;
 /** Fewer failures in a row are more likely bad items than a bad worker. */
 const SUSPECT_FAILURES = 5;
 const FIRST_PAUSE_MS = 250;
-/** Retries are claimed first, so long pauses after them would starve the other groups. */
-const RETRY_PAUSE_MS = 1_000;
 
 export class FailurePause {
-  /** The monotonic time before which the worker claims nothing. */
-  untilMs = Number.NEGATIVE_INFINITY;
+  /**
+   * Whether other workers held items at the last claim. Otherwise nobody would do better, and a
+   * pause would only hold up the items behind a run of bad ones.
+   */
+  areOthersBusy = false;
+  #untilMs = Number.NEGATIVE_INFINITY;
   readonly #maxPauseMs: number;
   /** The first attempts that have failed immediately since the last success. */
   #failures = 0;
@@ -23,23 +25,25 @@ export class FailurePause {
     this.#maxPauseMs = maxPauseMs;
   }
 
+  /** Returns how long the worker must wait before its next claim. */
+  leftMs(nowMs: number): number {
+    return this.areOthersBusy ? this.#untilMs - nowMs : 0;
+  }
+
   /** Whether the worker must claim one item at a time. */
   get isSuspect(): boolean {
     return this.#maxPauseMs > 0 && this.#failures >= SUSPECT_FAILURES;
   }
 
   failedImmediately(attempt: number, nowMs: number): void {
-    if (attempt === 1) this.#failures++;
-    if (!this.isSuspect) return;
-    const pauseMs = Math.min(
-      FIRST_PAUSE_MS * 2 ** (this.#failures - SUSPECT_FAILURES),
-      attempt === 1 ? this.#maxPauseMs : Math.min(this.#maxPauseMs, RETRY_PAUSE_MS),
-    );
-    this.untilMs = Math.max(this.untilMs, nowMs + pauseMs);
+    // Retries are claimed first, so pauses after them would starve the other groups.
+    if (attempt > 1) return;
+    const pauseMs = FIRST_PAUSE_MS * 2 ** (++this.#failures - SUSPECT_FAILURES);
+    if (this.isSuspect) this.#untilMs = nowMs + Math.min(pauseMs, this.#maxPauseMs);
   }
 
   succeeded(): void {
     this.#failures = 0;
-    this.untilMs = Number.NEGATIVE_INFINITY;
+    this.#untilMs = Number.NEGATIVE_INFINITY;
   }
 }

@@ -25,6 +25,8 @@ export interface Claimed<T> {
   readonly undecodable: { readonly item: ClaimedItem<T>; readonly error: Error }[];
   /** If only the queue's rate limit prevented a claim, the time until it allows one. Otherwise 0. */
   readonly limitedForMs: number;
+  /** Whether other workers held items of the queue. */
+  readonly areOthersBusy: boolean;
 }
 
 export class QueueClaims<T> {
@@ -138,7 +140,7 @@ export class QueueClaims<T> {
       items.push(new ClaimedItem(this.#context, claimedOn, one, value));
     }
     const limitedForMs = Number(ok.limitedForMs ?? 0);
-    return { items, undecodable, limitedForMs };
+    return { items, undecodable, limitedForMs, areOthersBusy: ok.othersClaimed !== undefined };
   }
 
   #giveBack(ok: Fields, lease: string): void {

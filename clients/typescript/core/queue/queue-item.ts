@@ -17,7 +17,7 @@ import { Call, type Fields, SETTLE } from "../request/call.js";
 import { lateOutcome } from "../request/late-outcome.js";
 import type { Sending } from "../session/clock.js";
 import type { Lease, LeasedItem } from "../session/lease.js";
-import { functionEnded, RunningFunction, type WorkedHold } from "../session/running-functions.js";
+import { functionFailure, RunningFunction, type WorkedHold } from "../session/running-functions.js";
 import type { CallOptions } from "../types.js";
 import type { AckOptions, Item, NackOptions } from "./queue-types.js";
 
@@ -144,7 +144,7 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
 
   /** Tells the tasks of a handler that has thrown `error` to stop. */
   functionFailed(error: unknown): void {
-    this.#scope(() => this.#controller.abort(functionEnded(this.description, { error })));
+    this.#scope(() => this.#controller.abort(functionFailure(this.description, error)));
   }
 
   surrender(): Promise<void> {

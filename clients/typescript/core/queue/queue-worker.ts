@@ -153,7 +153,7 @@ export class QueueWorker<T> {
     let claimed: Claimed<T>;
     try {
       claimed = await this.#claims.claim(shared.session, free, waitMs, options, (error, item) => {
-        this.#pause.failedImmediately(item.attempt, this.#nowMs);
+        this.#failedImmediately(item);
         this.#report(error, item);
       });
     } catch (error) {
@@ -162,6 +162,7 @@ export class QueueWorker<T> {
       throw error;
     }
     const { items, undecodable, limitedForMs } = claimed;
+    this.#pause.areOthersBusy = claimed.areOthersBusy;
     for (const item of items) this.#start(item, shared.enter());
     // If an item finished while the claim request was in flight, the next item of its group may
     // have become claimable, so claim again.
@@ -175,9 +176,8 @@ export class QueueWorker<T> {
     return false;
   }
 
-  /** Closing the client ends the drain time. */
   get #drainMs(): number {
-    return this.#isClosing ? 0 : (this.#options.drainMs ?? DRAIN_MS);
+    return this.#options.drainMs ?? DRAIN_MS;
   }
 
   get #nowMs(): number {
@@ -188,7 +188,7 @@ export class QueueWorker<T> {
     if (!this.#pause.isSuspect) return 0;
     return this.#context.platform.virtualClock?.isRunning === false
       ? 0
-      : this.#pause.untilMs - this.#nowMs;
+      : this.#pause.leftMs(this.#nowMs);
   }
 
   /**
@@ -235,6 +235,8 @@ export class QueueWorker<T> {
     this.#running.set(item, running);
     const sinceMs = this.#nowMs;
     const ending = await endingOf(
+      this.#context,
+      running,
       () => {
         if (!starts) throw item.signal.reason;
         return this.#fn(item);
@@ -242,7 +244,7 @@ export class QueueWorker<T> {
       () => ({
         isSettled: item.isSettled,
         stop: item.told.aborted ? INTERRUPTION : null,
-        isWatched: item.isWatched || running.hasToldItsLock,
+        isWatched: item.isWatched,
         isPastDrain: this.#life.isPastDrain(this.#drainMs, this.#options.signal),
       }),
     );
@@ -251,10 +253,19 @@ export class QueueWorker<T> {
     this.#stuck.delete(item);
     if (ending.thrown === null) this.#pause.succeeded();
     else if (ending.kind === "failed" && this.#nowMs - sinceMs < IMMEDIATE_MS)
-      this.#pause.failedImmediately(item.attempt, this.#nowMs);
-    if (ending.thrown !== null && starts) item.functionFailed(ending.thrown.error);
+      this.#failedImmediately(item);
     running.recording = this.#record(item, shared, ending, starts);
     return running;
+  }
+
+  #failedImmediately({ attempt, queue }: ClaimedItem<T>): void {
+    const wasSuspect = this.#pause.isSuspect;
+    this.#pause.failedImmediately(attempt, this.#nowMs);
+    if (wasSuspect || !this.#pause.isSuspect) return;
+    this.#context.log.incident(
+      `items of queue ${queue} keep failing immediately, so this worker gives way to other ` +
+        "workers until an item succeeds (see maxPauseMs)",
+    );
   }
 
   /** Never rejects. */
@@ -267,6 +278,8 @@ export class QueueWorker<T> {
     this.#settling++;
     this.#life.notify();
     if (ending.failure !== null) this.#report(ending.failure.error, item);
+    // An error callback may read the signal to tell a failure from an interruption.
+    if (ending.thrown !== null && hasStarted) item.functionFailed(ending.thrown.error);
     try {
       await this.#settle(item, ending, hasStarted);
     } catch (error) {

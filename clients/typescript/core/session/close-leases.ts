@@ -74,12 +74,10 @@ async function stopFunctions(
   functions: readonly RunningFunction[],
   cause: string,
 ): Promise<void> {
-  let newestLock = 0;
-  for (const lease of leases)
-    for (const grant of lease.grants.all()) newestLock = Math.max(newestLock, grant.lockNumber);
+  const tellsLock = leases.some(lease => [...lease.grants.all()].some(one => !one.isWorkersHold));
   for (const one of functions) {
     one.silence();
-    one.hasToldItsLock ||= newestLock > one.locksBefore;
+    one.hasToldLock ||= tellsLock;
   }
   for (const lease of leases) {
     // A lease that its session has replaced would otherwise look unused, and be revoked early.

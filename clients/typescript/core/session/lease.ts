@@ -27,7 +27,7 @@ const SLEEP_GRAIN = (1 - CLOCK_RATE) / 2;
 
 /** A grant that is attached to a lease and is lost when the lease ends. */
 export interface LeasedGrant extends Linked<LeasedGrant>, TimedHold {
-  readonly lockNumber: number;
+  readonly isWorkersHold: boolean;
   readonly keyId: string;
   readonly isLost: boolean;
   /** The actor that holds the grant, or "" if none was given. */

@@ -28,10 +28,8 @@ export class RunningFunction {
   readonly lease: Lease;
   /** The request that records the function's result. Never rejects. */
   recording: Promise<void> | undefined;
-  /** The number of locks that the caller had acquired when the function began. */
-  readonly locksBefore: number;
-  /** True if closing has told the holder of a lock to stop, which may be the function's lock. */
-  hasToldItsLock = false;
+  /** True if closing has told the holder of a lock to stop. The function may watch that lock. */
+  hasToldLock = false;
   readonly #all: RunningFunctions;
   readonly #onStuck: (message: string) => void;
   #cancelTimer: Cancel | null = null;
@@ -49,7 +47,6 @@ export class RunningFunction {
     this.hold = hold;
     this.lease = lease;
     this.#onStuck = onStuck;
-    this.locksBefore = all.locks;
     all.running.add(this);
   }
 
@@ -109,8 +106,6 @@ export class RunningFunction {
 export class RunningFunctions {
   readonly platform: Platform;
   readonly running = new Set<RunningFunction>();
-  /** The number of locks that the caller has acquired. The holds of workers do not count. */
-  locks = 0;
 
   constructor(platform: Platform) {
     this.platform = platform;
@@ -127,14 +122,11 @@ export class RunningFunctions {
   }
 }
 
-/** The reason with which the tasks that a function has started are told to stop. */
-export function functionEnded(
-  description: string,
-  thrown: { error: unknown } | null,
-): LockLostError {
-  const cause = thrown === null ? "its function has returned" : "its function has failed";
+/** The reason with which the tasks of a function that has thrown `error` are told to stop. */
+export function functionFailure(description: string, error: unknown): LockLostError {
+  const cause = "its function has failed";
   const message = `the work on ${description} must stop: ${cause}`;
-  return new LockLostError("revoked", { message, details: { cause }, cause: thrown?.error });
+  return new LockLostError("revoked", { message, details: { cause, failed: true }, cause: error });
 }
 
 const nothing = (): void => {};

@@ -2,6 +2,8 @@
  * Calls a worker's function, and decides what its result means. Queue workers and job workers share
  * this rule; see "Work that was told to stop" in docs/internals/client-rules.md.
  */
+import type { ClientContext } from "../context.js";
+import type { RunningFunction } from "./running-functions.js";
 
 /** An order to stop the work. */
 export interface Stop {
@@ -25,10 +27,7 @@ export interface WorkState {
    * that blocked the event loop past the deadline was never told to stop, so it has finished.
    */
   readonly stop: Stop | null;
-  /**
-   * Whether the order can have reached the function, either through a member such as `signal`, or
-   * because `close()` has stopped a lock of its own. Its waits and streams fail instead.
-   */
+  /** Whether the function has used a member that can reveal the order, such as `signal`. */
   readonly isWatched: boolean;
   /** Whether the drain time is over. The function may have obeyed the worker's own signal. */
   readonly isPastDrain: boolean;
@@ -49,7 +48,12 @@ export interface Ending {
 }
 
 /** Never rejects. */
-export async function endingOf(work: () => unknown, state: () => WorkState): Promise<Ending> {
+export async function endingOf(
+  context: ClientContext,
+  running: RunningFunction,
+  work: () => unknown,
+  state: () => WorkState,
+): Promise<Ending> {
   let failure: Failure | null = null;
   try {
     await work();
@@ -63,5 +67,14 @@ export async function endingOf(work: () => unknown, state: () => WorkState): Pro
   if (stop === null) return { kind: failure === null ? returned : "failed", ...ended };
   if (stop.failure !== null) return { kind: "failed", failure: stop.failure, thrown: failure };
   // Work that watches its signal may return early, so a normal return does not mean success.
-  return { kind: isWatched || failure !== null ? "interrupted" : returned, ...ended };
+  if (isWatched || failure !== null || running.hasToldLock)
+    return { kind: "interrupted", ...ended };
+  // A program that closes its client may also have set a flag that the function obeys.
+  if (context.closing === null || context.finishesOnClose) return { kind: returned, ...ended };
+  context.log.once(
+    "finishOnClose",
+    `the function for ${running.hold.description} returned during close(), and will run again; ` +
+      "connect with finishOnClose if it returns only when its work is done",
+  );
+  return { kind: "interrupted", ...ended };
 }

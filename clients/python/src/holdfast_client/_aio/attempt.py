@@ -88,6 +88,8 @@ class Attempt:
         self.is_orphaned = False
         #: True if the function has returned normally.
         self.has_returned = False
+        #: True if the caller reports a failure first, and then tells the function's tasks to stop.
+        self.defers_abort = False
         self._is_over = False
 
     def cancel(self) -> None:
@@ -153,11 +155,13 @@ class Attempt:
             raised = error
         ending = self._ending(raised)
         self._is_over, self.has_returned = True, raised is None
-        if raised is not None:
+        if raised is not None and not (self.defers_abort and ending.kind == "failed"):
             self._held._abort()
         is_cancelled = bool(self._held.stop_cause) or isinstance(raised, asyncio.CancelledError)
         del raised  # Its traceback refers to this frame.
         if calls is not None and calls.close(was_cancelled=is_cancelled):
+            if not self.has_returned:
+                self._held._abort()
             self._held._expect_stop()
             await wait_for_thread(calls.finished())
         return ending
@@ -167,6 +171,18 @@ class Attempt:
         """Whether an order to stop can have reached the function."""
         return self._cancels or self._held.may_know_of_stop
 
+    def _ending_of_unaware_function(self) -> Ending:
+        context = self._held._context
+        if not context.is_closing or context.settings.finishes_on_close:
+            return Ending("done")
+        # A program that closes its client may also have set a flag that the function obeys.
+        context.warn_once(
+            "finish_on_close",
+            f"the function for {self._held!r} returned while the client was closing, and will run "
+            "again; connect with finish_on_close if it returns only when its work is done",
+        )
+        return Ending("interrupted")
+
     def _ending(self, raised: BaseException | None) -> Ending:
         cause = self._held.stop_cause
         error = raised if isinstance(raised, Exception) else None
@@ -175,7 +191,7 @@ class Attempt:
         if cause in (None, "interruption") and raised is None and self._held.is_past_drain():
             return Ending("interrupted")
         if cause == "interruption" and raised is None and not self._may_know:
-            return Ending("done")
+            return self._ending_of_unaware_function()
         if cause is None:
             return Ending("done") if raised is None else Ending("failed", as_failure(raised))
         # Work that was told to stop may return early, so a normal return does not mean success.

@@ -41,8 +41,7 @@ class BaseWorker(ABC, Generic[Work]):
         self.drain = drain
         #: Reads the application's own stop event, which a handler can see before the worker does.
         self.is_told_to_stop: Callable[[], bool] = lambda: False
-        #: True if `close` has set the stop event, and the application had not.
-        self.is_stopped_by_close = False
+        self._serial = next(context.serials)
         self._has_drained = False
         self._context = context
         self._stopped = stopped
@@ -80,12 +79,12 @@ class BaseWorker(ABC, Generic[Work]):
         """A drain time of 0 is over as soon as the worker is stopped, even before it reacts."""
         if self._has_drained:
             return True
-        if self._context.is_closing:  # `close` ends a drain that the application has begun.
-            return self.is_told_to_stop()
+        if self._context.is_closing:  # `close` stops the worker without setting a thread's event.
+            return self.drain <= 0 and self.is_told_to_stop()
         return self.drain <= 0 and (self._stopped.is_set() or self.is_told_to_stop())
 
     async def _close(self) -> None:
-        self.is_stopped_by_close = not self._stopped.is_set()
+        self._context.note_interrupted(self._serial)
         self.stop(self.drain)
         self._drained.set()
         await self._is_over.wait()

@@ -10,8 +10,6 @@ IMMEDIATE_MS = 1000
 #: Claims are paused from this number of immediate failures on.
 FAILURES = 5
 FIRST_PAUSE_MS = 250
-#: The retries of a few bad items must not starve other groups.
-RETRY_PAUSE_MS = 1000
 MAX_DOUBLINGS = 30
 
 
@@ -20,8 +18,11 @@ class ClaimPause:
         """A `longest_ms` of 0 turns the pauses off."""
         self._longest_ms = longest_ms
         self._failures = 0
-        #: The worker claims nothing before this time.
+        #: While other workers are busy, the worker claims nothing before this time.
         self.until = 0.0
+        #: Whether other workers held items at the last claim. Otherwise nobody would do better, and
+        #: a pause would only hold up the items behind a run of bad ones.
+        self.are_others_busy = False
 
     @property
     def is_active(self) -> bool:
@@ -29,15 +30,13 @@ class ClaimPause:
         return self._longest_ms > 0 and self._failures >= FAILURES
 
     def failed(self, now: float, attempt: int, took_ms: float) -> None:
-        if took_ms >= IMMEDIATE_MS:
+        # Retries are claimed first, so pauses after them would starve the other groups.
+        if took_ms >= IMMEDIATE_MS or attempt > 1:
             return
-        if attempt == 1:
-            self._failures += 1
+        self._failures += 1
         if self.is_active:
             doubled = FIRST_PAUSE_MS * 2 ** min(self._failures - FAILURES, MAX_DOUBLINGS)
-            pause = min(doubled, self._longest_ms)
-            pause = pause if attempt == 1 else min(pause, RETRY_PAUSE_MS)
-            self.until = max(self.until, now + pause)
+            self.until = now + min(doubled, self._longest_ms)
 
     def reset(self) -> bool:
         """Returns True if claims were being paused."""

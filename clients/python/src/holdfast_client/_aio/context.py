@@ -53,7 +53,7 @@ class Context:
         self.is_closed = False
         #: Numbers the holds and streams in the order of their creation.
         self.serials = itertools.count(1)
-        #: The number of the newest lock or stream that `close` has interrupted.
+        #: Functions with a lower number may have noticed `close`.
         self.newest_closed = 0
         #: Closes the client when the event loop shuts down.
         self.guard: AsyncGenerator[None, None] | None = None
@@ -206,10 +206,13 @@ class Context:
         task.add_done_callback(self._background.discard)
         return task
 
-    def note_interrupted(self, serial: int) -> None:
-        """Records that a lock or stream was interrupted, which matters only during `close`."""
+    def note_interrupted(self, worker: int | None = None) -> None:
+        """Records that `close` has interrupted a lock, a stream or the worker with this number.
+
+        Any function may watch a lock or stream, but can have started only a newer worker.
+        """
         if self.is_closing:
-            self.newest_closed = max(self.newest_closed, serial)
+            self.newest_closed = max(self.newest_closed, worker or next(self.serials))
 
     def warn_once(self, kind: str, message: str) -> None:
         """Logs only the first mistake of each kind. The set of kinds must be bounded."""

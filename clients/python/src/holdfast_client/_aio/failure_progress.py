@@ -20,7 +20,7 @@ def _message_of(error: Exception) -> str:
 class FailureProgress:
     def __init__(self, held: Held) -> None:
         self._held = held
-        #: When the first call of the current series of failures began.
+        #: When the first call of the current series failed.
         self._since: float | None = None
         self._note: str | None = None
 
@@ -28,7 +28,7 @@ class FailureProgress:
         if now - began_at >= HEALTHY_AFTER * 1000:
             self.end_series()
         elif self._since is None:
-            self._since = began_at
+            self._since = now
         else:
             seconds = int((now - self._since) / 1000)
             self._note = clipped(f"failing for {seconds} s: {_message_of(error)}", MAX_BYTES)

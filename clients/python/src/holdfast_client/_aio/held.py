@@ -307,8 +307,6 @@ class Leadership(Held):
 class Run(Held):
     """The claim of one scheduled run."""
 
-    _announces_failure = True
-
     def __init__(self, context: Context, lease: Lease, granted: Fields) -> None:
         super().__init__(context, lease, granted)
         #: The scheduled time of the run, in milliseconds since 1970.

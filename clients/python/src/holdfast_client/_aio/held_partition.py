@@ -25,7 +25,8 @@ class Partition(Held):
     _internal = "begin_hand_over keep_running orphan stop_error"
     # The worker logs the loss of its lease once, instead of once for each partition.
     _logs_loss_of_lease = False
-    _announces_failure = True
+    #: Wakes the threads that sleep in `wait`.
+    _wake: Callable[[], None] | None = None
 
     def __init__(self, count: int, context: Context, lease: Lease, granted: Fields) -> None:
         super().__init__(context, lease, granted)
@@ -46,7 +47,7 @@ class Partition(Held):
 
     @property
     def lost(self) -> bool:
-        """True if the partition is lost or being handed over, or this call of the function is over.
+        """True if the partition is lost or being handed over, or this call of the function failed.
 
         The function, and the tasks and threads that it has started, must then stop.
         """
@@ -124,16 +125,17 @@ class Partition(Held):
     ) -> None:
         """Calls `work` repeatedly until it is told to stop or has released the lock."""
         pause, progress = FIRST_PAUSE, FailureProgress(self)
+        call = _Call(self)
         while not (self.lost or self.is_released or self._context.is_closing):
             since = self._context.now()
-            call = _Call(self)
+            if call._aborted is not None:  # A function may start tasks and return.
+                call = _Call(self)
             self._attempt = Attempt(call, cancels=cancels)
             healthy = self._context.loop.call_later(HEALTHY_AFTER, progress.end_series)
             try:
                 error = (await self._attempt.run(work)).error
             finally:
                 healthy.cancel()
-                call._abort("has returned")
             # The listeners of finished calls would otherwise accumulate for as long as the grant.
             self._attempt, self._listeners, self._on_asked = None, [], []
             self._cancel_grace()
@@ -153,9 +155,9 @@ class Partition(Held):
 
 
 class _Call(Partition):
-    """The partition as one call of the function sees it.
+    """The partition as the function sees it until a call fails.
 
-    Only the slot is separate, so that the helpers of a finished call stay stopped during the next
+    Only the slot is separate, so that the helpers of a failed call stay stopped during the next
     call. All other state is the grant's, including any attributes that the application has added.
     """
 
@@ -164,6 +166,11 @@ class _Call(Partition):
     def __init__(self, grant: Partition) -> None:
         self.__dict__ = grant.__dict__
         self._aborted = None
+
+    def _abort(self, cause: str = "has failed") -> None:
+        super()._abort(cause)
+        if self._wake is not None:
+            self._wake()
 
     def __repr__(self) -> str:
         return f"<Partition {self.name} token={self.token}>"

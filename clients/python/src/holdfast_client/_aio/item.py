@@ -26,7 +26,6 @@ class Item(Tenancy, Generic[V]):
     _internal = "give_back give_back_unused is_released is_settled is_started stop_error"
     _what = "the item"
     _lost_code = "NOT_CLAIMED"
-    _announces_failure = True
 
     def __init__(self, context: Context, lease: Lease, queue: str, wire: Fields, value: V) -> None:
         super().__init__(context, lease)

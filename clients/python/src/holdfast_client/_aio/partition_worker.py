@@ -40,6 +40,7 @@ class PartitionWorker:
     ) -> None:
         """`joining` contains the parameters of ``partition.join``, except for the lease."""
         self._context = context
+        self._serial = next(context.serials)
         self._joining = joining
         self._name = joining["name"]
         self._new_session = new_session
@@ -85,6 +86,7 @@ class PartitionWorker:
             raise self._stuck_error()
 
     async def _close(self) -> None:
+        self._context.note_interrupted(self._serial)
         self._stop()
         await self._is_over.wait()
 

@@ -199,8 +199,6 @@ class Queue(HidesInternals, Generic[V]):
         reject_generator("handle", handle)
         pause = longest_pause(max_pause, until_empty=until_empty)
         worker = self.worker(handle, concurrency, stop or asyncio.Event(), drain, ttl, pause)
-        if stop is not None:
-            worker.is_told_to_stop = lambda: stop.is_set() and not worker.is_stopped_by_close
         worker.until_empty = until_empty
         worker.on_error = on_error
         await worker.run()
@@ -276,6 +274,7 @@ class Queue(HidesInternals, Generic[V]):
     def _items(self, lease: Lease, ok: Fields) -> _Items:
         items = _Items()
         items.limited_for = ok.get("limitedForMs", 0) / 1000
+        items.are_others_busy = "othersClaimed" in ok
         for wire in ok.get("items") or []:
             try:
                 value = self._codec.decode(bytes_of(wire, "value"))
@@ -477,6 +476,7 @@ class _Items(list[Item]):
         self.undecodable: dict[asyncio.Task[None], tuple[Exception, Item]] = {}
         #: If only the queue's rate limit prevented a claim, the seconds until it allows one.
         self.limited_for: float = 0
+        self.are_others_busy = False
 
     def give_back_unused(self) -> None:
         for item in self:

@@ -30,7 +30,6 @@ class Reader(Generic[T]):
         **how: Any,
     ) -> None:
         self._context = context
-        self._serial = next(context.serials)
         self._items = items
         self._events: deque[Fields] = deque()
         self._ready: deque[T] = deque()
@@ -93,7 +92,7 @@ class Reader(Generic[T]):
         self._wake()
 
     def _on_end(self, error: HoldfastError) -> None:
-        self._context.note_interrupted(self._serial)
+        self._context.note_interrupted()
         self._error = error
         if not self._started.done():
             self._started.set_exception(error)

@@ -11,7 +11,7 @@ from .waiting import ignore_outcome
 T = TypeVar("T")
 #: A request may hang forever, so a new caller starts another request after this many seconds. The
 #: time doubles, because threads cannot be cancelled and would pile up.
-FIRST_PATIENCE = 3.0
+FIRST_PATIENCE = 1.0
 LONGEST_PATIENCE = 60.0
 
 

@@ -56,7 +56,7 @@ async def stop_functions(
             tenant._is_closing = True
             # A function cannot have acquired what a worker has claimed for another function.
             if tenant.on_stuck is None:
-                context.note_interrupted(tenant._serial)
+                context.note_interrupted()
             tenant.stop(LockLost(f"{cause}; stop the work", reason="revoked", details=details))
     try:
         while context.now() < end:

@@ -32,9 +32,6 @@ class Tenancy(HidesInternals):
     _what = "the lock"
     _lost_code = "NOT_HELD"
     _logs_loss_of_lease = True
-    #: Whether `on_lost` also reports a failure. A lock's callback may exit the process, and an
-    #: exception in a `with` block is ordinary control flow.
-    _announces_failure = False
     _is_reported = False
     #: Set when the function has failed, so that its helpers stop. The hold itself is not lost.
     _aborted: LockLost | None = None
@@ -61,7 +58,7 @@ class Tenancy(HidesInternals):
         self._context = context
         self._lease = lease
         self._variables = copy_context()
-        #: Orders the creation of this hold among the client's other holds and streams.
+        #: Orders the creation of this hold among the client's other holds and workers.
         self._serial = next(context.serials)
         self.loss: LockLost | None = lease.loss if lease.has_ended else None
         #: Why the holder was first told to stop. A missed deadline counts only once the holder can
@@ -89,7 +86,7 @@ class Tenancy(HidesInternals):
 
     @property
     def may_know_of_stop(self) -> bool:
-        """`close` also reaches a thread through the locks and streams that it may have opened."""
+        """`close` also reaches a thread through locks, streams and its own workers."""
         return self.is_watched or self.calls_close or self._context.newest_closed > self._serial
 
     @property
@@ -140,9 +137,8 @@ class Tenancy(HidesInternals):
 
     def on_lost(self, callback: Callable[[LockLost], None]) -> None:
         """Calls `callback` once if the lock or item is lost."""
-        error = self.loss or (self._aborted if self._announces_failure else None)
-        if error is not None:
-            self._context.notify(callback, error)
+        if self.loss is not None:
+            self._context.notify(callback, self.loss)
         else:
             self._listeners.append(bound(callback))
 
@@ -163,12 +159,13 @@ class Tenancy(HidesInternals):
             self._context.notify(callback, error)
 
     def _abort(self, cause: str = "has failed") -> None:
-        """Tells the threads and tasks that the function has left behind to stop."""
+        """Tells the threads and tasks that the function has left behind to stop.
+
+        The callbacks of `on_lost` are not called, because they often exit the process.
+        """
         if self._aborted is None:
             message = f"the function for {self!r} {cause}; stop the work"
             self._aborted = LockLost(message, reason="revoked", code=self._lost_code)
-            if self._announces_failure:
-                self._announce(self._aborted)
 
     def _expect_stop(self, check: Callable[[], None] | None = None) -> asyncio.TimerHandle | None:
         """Reports the function if it is still running after its stop time."""

@@ -33,6 +33,8 @@ class Taken(Protocol):
 
     #: If only the queue's rate limit prevented a claim, the seconds until it allows one.
     limited_for: float
+    #: Whether other workers held items of the queue.
+    are_others_busy: bool
 
     @property
     def undecodable(self) -> Sized: ...
@@ -100,6 +102,7 @@ class Worker(BaseWorker[tuple[Item, Attempt]]):
         wait_ms = 0 if self.until_empty else FOREVER
         # If the step is cancelled, any items that still arrive are returned to the queue.
         items = await self._queue.take(self._session, limit, wait_ms, 10_000, self._undecodable)
+        self._pause.are_others_busy = items.are_others_busy
         for item in items:
             attempt = Attempt(item, cancels=self.cancels)
             task = asyncio.ensure_future(self._observed(item, attempt))
@@ -119,7 +122,7 @@ class Worker(BaseWorker[tuple[Item, Attempt]]):
         return running > 0
 
     async def _wait_for_pause(self) -> None:
-        while (left := self._pause.until - self._context.now()) > 0:
+        while self._pause.are_others_busy and (left := self._pause.until - self._context.now()) > 0:
             self._change.clear()
             await wait_for(self._change, left / 1000)
 
@@ -128,8 +131,8 @@ class Worker(BaseWorker[tuple[Item, Attempt]]):
         self._pause.failed(self._context.now(), item.attempt, took_ms)
         if self._pause.is_active and not was_active:
             log.warning(
-                "items of queue %s keep failing immediately, so this worker pauses between its "
-                "claims until an item succeeds (see max_pause)",
+                "items of queue %s keep failing immediately, so this worker gives way to other "
+                "workers until an item succeeds (see max_pause)",
                 self._queue.name,
             )
 
@@ -192,6 +195,7 @@ class Worker(BaseWorker[tuple[Item, Attempt]]):
 
     async def _work(self, item: Item, attempt: Attempt) -> None:
         since = self._context.now()
+        attempt.defers_abort = True
         kind, error = await attempt.run(self._start)
         if kind == "failed":
             self._note_failure(item, self._context.now() - since)
@@ -207,6 +211,7 @@ class Worker(BaseWorker[tuple[Item, Attempt]]):
             await self._settle(item, item.ack(timeout=self._patience))
         elif kind == "failed" and error is not None:
             self._failed(error, item)
+            item._abort()  # Until now, `on_error` could tell a failure from a loss by `lost`.
             await self._settle(item, item.nack(note_of(error), timeout=self._patience))
         else:
             item.note_failure(error or item.stop_error)

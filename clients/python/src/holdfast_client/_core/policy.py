@@ -22,7 +22,7 @@ EAGER_PROBES = 4
 #: The assumed speed of a slow connection, which is 1 Mbit/s.
 BYTES_PER_MS = 128
 #: A slower connection gets more time after each attempt; see `replaced`.
-LONGEST_SENDING_MS = 4000
+LONGEST_SENDING_MS = 5000
 DELAY_HALF_LIFE_MS = 10_000
 #: A connection is closed if it stays silent for this many paces after a probe was overdue.
 DEAD_AFTER_PACES = 20

@@ -46,6 +46,7 @@ def connect(
     owner: str | None = None,
     labels: Mapping[str, str] | None = None,
     close_on_signal: bool = False,
+    finish_on_close: bool = False,
     discover: Union[bool, str, Sequence[str], None] = None,
     preferred_endpoints: Union[str, Sequence[str], None] = None,
     intercept: Interceptor | None = None,
@@ -70,6 +71,10 @@ def connect(
     that may receive the credentials. With True, credentials go only to the hosts of `endpoints`,
     and to hosts that a :class:`Tls` verifies with a private CA or a server name.
 
+    With `finish_on_close`, the item or run of a handler is recorded as done if the handler returns
+    while the client closes, and has never checked `lost`. Set it unless a handler returns early for
+    another reason, such as the program's own shutdown flag. By default, such work is repeated.
+
     With `close_on_signal`, SIGTERM and SIGHUP close the client before they terminate the process,
     unless the program handles these signals itself.
     """
@@ -87,6 +92,7 @@ def connect(
             labels=labels,
             discover=discover,
             preferred_endpoints=preferred_endpoints,
+            finish_on_close=finish_on_close,
             intercept=intercept,
         )
     )

@@ -348,3 +348,11 @@ class Item(Holding[AioItem[V]]):
     def extend(self, timeout: Duration | None = None) -> None:
         """Restarts the claim's ``maxRunMs`` timer. Applies only to queues with that setting."""
         self._run(self._inner.extend(timeout))
+
+
+class FailedItem(Item[V]):
+    """The item that `on_error` receives, which may use `lost` to tell a failure from a loss."""
+
+    @property
+    def lost(self) -> bool:
+        return not self.is_own or self._inner._is_interrupted

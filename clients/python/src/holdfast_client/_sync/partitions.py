@@ -36,8 +36,9 @@ class Partition(Held):
         self.count = inner.count
         self._sleepers: set[Wakeup] = set()
         inner.on_lost(self._wake)  # The worker creates this object in the event loop's thread.
+        inner._wake = self._wake
 
-    def _wake(self, _error: object) -> None:
+    def _wake(self, _error: object = None) -> None:
         for sleeper in self._sleepers.copy():
             sleeper.set()
 

@@ -20,7 +20,7 @@ from ..errors import Stuck, Unavailable
 from .blocking import NotBlocking, call_blocking, require_blocking
 from .bridge import Bridge
 from .connection import Connection
-from .held import Item
+from .held import FailedItem, Item
 from .pool import Exited, Pool
 
 T = TypeVar("T")
@@ -185,7 +185,7 @@ class Queue(Bridge[AioQueue[V]]):
 
         def report(error: Exception, item: AioItem[V]) -> None:
             if on_error is not None and (client.is_open or isinstance(error, Stuck)):
-                runner.notify(on_error, error, Item(client, item))
+                runner.notify(on_error, error, FailedItem(client, item))
 
         async def work(hf: AioClient) -> None:
             event = asyncio.Event()
