@@ -23,7 +23,7 @@ beforeAll(async () => {
     monotonicMs: () => nodeClock.monotonicMs() + laterMs,
     after: (delayMs: number, callback: () => void) => {
       if (delayMs === 60_000) stalls.push(callback);
-      if (delayMs === 5_000) staleChecks.push(callback);
+      if (delayMs === 2_000) staleChecks.push(callback);
       if (delayMs !== 15_000) return nodeClock.after(delayMs, callback);
       keepAlives.push(callback);
       return () => {};

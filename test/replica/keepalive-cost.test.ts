@@ -72,6 +72,7 @@ test("keep-alives that are confirmed together are answered over several iteratio
   const state = {
     notices: () => ({ renewal: () => TTL_MS }),
     isEnding: () => false,
+    isRestored: () => false,
     breaks: { mark: 0, areApplied: () => true },
     appliedIndex: () => 0,
   };

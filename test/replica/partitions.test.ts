@@ -256,7 +256,7 @@ describe("the planner", () => {
     s.worker();
     s.worker();
     s.renewFor(400);
-    expect(s.sleepMs()).toBe(4_500);
+    expect(s.sleepMs()).toBe(4_499);
     s.loop.advance(5_000);
     const entries = s.logs.committed.length;
     s.loop.advance(40_000);

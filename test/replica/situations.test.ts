@@ -136,7 +136,9 @@ const HEALTHY: [title: string, play: Play][] = [
   ["a group's items were delayed for longer than its declared wait", w => [queue(w, { waitMs: HOUR }), backlog(w, 2, { group: "g", delayMs: 1.5 * HOUR })]],
   ["a group's only item takes longer than the declared wait", w => [queue(w, { waitMs: HOUR, holdMs: 9 * HOUR }), backlog(w, 1, { group: "g" }), claim(w)]],
   ["a claim ends at its time limit", w => [configure(w, { maxRunMs: 3 * HOUR }), working(w)]],
-  ["a rate limit holds items back", w => [configure(w, { rateLimit: 1, rateWindowMs: 9 * HOUR }), backlog(w, 2), work(w)]],
+  ["a rate limit holds items back", w => [
+    configure(w, { rateLimit: 1, rateWindowMs: 9 * HOUR }), backlog(w, 2), work(w),
+  ]],
   ["a slow item has used up the rate limit", w => [configure(w, { rateLimit: 1, rateWindowMs: 9 * HOUR }), working(w)]],
   ["a job has run too rarely to guess its schedule", w => runs(w, 2)],
   ["a job runs every ten minutes", w => w.every(10 * MINUTE, () => run(w, "done"))],
