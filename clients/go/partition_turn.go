@@ -20,6 +20,10 @@ func (w *partitionWorker) takeTurn(turn context.Context, index int) {
 	// After an unknown outcome, attempt gives up the lease, which ends the membership and turn.
 	switch holds, err := w.session.attempt(turn, cl); {
 	case err == nil:
+		// An event that arrived before the grant may have moved the partition, and ends the turn.
+		w.c.mu.Lock()
+		w.c.waitUntil(turn, time.Minute, w.shares.isDelivered)
+		w.c.mu.Unlock()
 		w.keepRunning(turn, &Partition{&Held{holds[0]}, index, w.set.count})
 		holds[0].discard()
 	case turn.Err() != nil:

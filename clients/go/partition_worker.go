@@ -70,6 +70,7 @@ type partitionWorker struct {
 	handle  func(context.Context, *Partition) error
 	stop    context.CancelCauseFunc // cancels claiming, with the error that Work returns
 	changed chan struct{}           // signals a change of turns or stuck
+	shares  *subscription           // changes only while there are no turns
 
 	mu    sync.Mutex
 	share map[int]bool
@@ -128,6 +129,7 @@ func (w *partitionWorker) followShare(ctx context.Context) error {
 		return err
 	}
 	shares := &subscription{op: "partition.observe", params: member, latest: true, noHistory: true}
+	w.shares = shares
 	err := c.follow(ctx, shares, func(m *message) bool {
 		if m.Joined {
 			w.setShare(ctx, m.Partitions)

@@ -27,17 +27,25 @@ type subscription struct {
 	cluster string // the cluster to which next refers
 	// noHistory is true if the operation takes no from, and always starts with the current state.
 	noHistory bool
+	stream    *stream // the current stream, or nil; the client's lock guards it
+}
+
+// isDelivered reports whether all events that have arrived were delivered. Only a subscription
+// without a history fires the client's changed signal for that.
+func (sub *subscription) isDelivered() bool {
+	return sub.stream == nil || len(sub.stream.unread) == 0 && !sub.stream.isDelivering
 }
 
 // A stream receives the events of one request on one connection.
 type stream struct {
-	op         string
-	hasHistory bool // the stream resumes from a revision
-	unread     []*message
-	bytes      int
-	ready      chan struct{} // signals a change of unread or ended
-	ended      bool
-	err        *Error // why the node ended the stream, if it did
+	op           string
+	hasHistory   bool // the stream resumes from a revision
+	unread       []*message
+	bytes        int
+	isDelivering bool
+	ready        chan struct{} // signals a change of unread or ended
+	ended        bool
+	err          *Error // why the node ended the stream, if it did
 }
 
 func (s *stream) notify() {
@@ -81,11 +89,18 @@ func (c *Client) followStream(
 ) (bool, *Error) {
 	s := &stream{op: sub.op, hasHistory: !sub.noHistory, ready: make(chan struct{}, 1)}
 	k := c.newStreamCall(sub, s)
-	defer func() {
+	update := func(change func()) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
+		if change(); sub.noHistory {
+			c.changed.fire()
+		}
+	}
+	update(func() { sub.stream = s })
+	defer update(func() {
+		sub.stream = nil
 		c.stopStream(k.id)
-	}()
+	})
 	if err := c.do(ctx, k, never); err != nil {
 		return true, err
 	}
@@ -97,7 +112,7 @@ func (c *Client) followStream(
 		}
 		c.mu.Lock()
 		events, ended := s.unread, s.ended
-		s.unread, s.bytes = nil, 0
+		s.unread, s.bytes, s.isDelivering = nil, 0, true
 		c.mu.Unlock()
 		for _, m := range events {
 			if ctx.Err() != nil {
@@ -113,6 +128,7 @@ func (c *Client) followStream(
 		if ended {
 			return true, s.err
 		}
+		update(func() { s.isDelivering = false })
 	}
 }
 
