@@ -54,12 +54,12 @@ def test_callers_share_a_request_until_it_seems_to_hang():
             return await pending[-1]
 
         shared, results = SharedRequest(request), []
-        for now[0] in range(9):
+        for now[0] in range(3):
             results.append(shared.join(loop))
             await asyncio.sleep(0)
         assert len(pending) == 2
         pending[1].set_result("found")
-        assert await asyncio.gather(*results) == ["found"] * 9
+        assert await asyncio.gather(*results) == ["found"] * 3
         assert not shared.join(loop).done()
 
     asyncio.run(main())

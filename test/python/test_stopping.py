@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import sys
 import threading
+from concurrent.futures import ThreadPoolExecutor
 from queue import SimpleQueue
 
 import anyio
@@ -28,7 +29,9 @@ def test_a_failed_block_is_told_to_stop_but_has_not_lost_its_lock(holdfast):
     with pytest.raises(KeyError), holdfast.lock("x", on_lost=losses.append) as failed:
         failed.on_lost(losses.append)
         raise KeyError
-    assert (returned.lost, failed.lost, failed.loss, losses) == (False, True, None, [])
+    assert (returned.lost, failed.lost, failed.loss, losses) == (False, False, None, [])
+    with ThreadPoolExecutor() as helper:
+        assert helper.submit(lambda: failed.lost).result()
     with pytest.raises(LockLost, match="has failed"):
         failed.check()
     assert not holdfast.lock("x").locked()

@@ -5,15 +5,19 @@ SIGINT needs no handler: Python raises `KeyboardInterrupt`, and the normal clean
 
 from __future__ import annotations
 
+import atexit
 import inspect
 import os
 import signal
+import time
 import weakref
 from typing import Callable, Protocol
 
 from .errors import invalid
 
 _SIGNALS = [getattr(signal, name) for name in ("SIGTERM", "SIGHUP") if hasattr(signal, name)]
+#: How many seconds a program that has ended after a signal waits to be killed by that signal.
+_EXIT_WITHIN = 5
 
 
 class Closable(Protocol):
@@ -66,6 +70,8 @@ def _on_signal(number: int, _frame: object) -> None:
                 os._exit(128 + number)
             os.kill(os.getpid(), number)
 
+    # A thread that resumes may end the program first. The exit status must still be the signal's.
+    atexit.register(time.sleep, _EXIT_WITHIN)
     for client in clients:
         client.close_then(done, resumes)
     done()

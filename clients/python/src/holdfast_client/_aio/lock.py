@@ -273,6 +273,7 @@ async def end_of(held: Held, scope: Scope | None, error: BaseException | None) -
     """Releases the grant of a `with` block. Raises :class:`LockLost` if the lock was lost."""
     is_own = scope is not None and scope.leave(error)
     if error is not None:
+        held._note_failed_block()
         held._abort()
     if scope is not None and scope.is_outlived:
         held.was_let_go = True

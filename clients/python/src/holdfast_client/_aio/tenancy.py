@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import threading
 from contextlib import AbstractContextManager
 from contextvars import copy_context
 from typing import Callable, Literal
@@ -21,6 +22,14 @@ StopCause = Literal["interruption", "max_run", "operator"]
 MIN_STOP = 2.0
 
 
+def _caller() -> object:
+    """Returns the current task, or else the current thread."""
+    try:
+        return asyncio.current_task() or threading.current_thread()
+    except RuntimeError:  # No event loop is running.
+        return threading.current_thread()
+
+
 class Tenancy(HidesInternals):
     """A lock or item that this process holds for as long as its lease is known to be valid."""
 
@@ -35,6 +44,9 @@ class Tenancy(HidesInternals):
     _is_reported = False
     #: Set when the function has failed, so that its helpers stop. The hold itself is not lost.
     _aborted: LockLost | None = None
+    #: The task or thread whose `with` block has failed. It needs no order to stop, and may use
+    #: `lost` to tell its own error from a loss.
+    _failed_in: object = None
     #: True once the client or the session is waiting for the function in `close`.
     _is_closing = False
     #: Called one stop time after a loss, if the function is still running.
@@ -101,7 +113,8 @@ class Tenancy(HidesInternals):
         The value becomes true before another client can take over. Reading this property is cheap,
         because it only checks the clock.
         """
-        return self._aborted is not None or self._is_interrupted
+        is_aborted = self._aborted is not None and _caller() is not self._failed_in
+        return is_aborted or self._is_interrupted
 
     @property
     def _is_interrupted(self) -> bool:
@@ -157,6 +170,10 @@ class Tenancy(HidesInternals):
         listeners, self._listeners = self._listeners, []
         for callback in listeners:
             self._context.notify(callback, error)
+
+    def _note_failed_block(self) -> None:
+        """Must be called in the task or thread that has run the block, before `_abort`."""
+        self._failed_in = _caller()
 
     def _abort(self, cause: str = "has failed") -> None:
         """Tells the threads and tasks that the function has left behind to stop.

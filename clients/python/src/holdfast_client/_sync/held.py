@@ -207,6 +207,7 @@ class Held(Holding[AioHeld]):
         self._inner.runs_in = None
         try:
             if error is not None:
+                self._inner._note_failed_block()
                 self._abort()
             self._runner.call(self._inner.start_finish)
         except LockLost:
