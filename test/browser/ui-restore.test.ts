@@ -114,7 +114,7 @@ test("every view reports a restore, until the quiet time and the hold have ended
   await page.send("Emulation.setDeviceMetricsOverride", phone);
   expect(await page.evaluate("document.documentElement.scrollWidth")).toBeLessThanOrEqual(390);
   await page.send("Emulation.clearDeviceMetricsOverride");
-  await hf.call("sequence.set", { name: "invoices", nextNumber: 640 });
+  await hf.call("sequence.set", { name: "invoices", nextNumber: 640, afterRestore: true });
   await lacks("tbody tr", "Held");
   await hf.call("recovery.update", { quietMs: 180_000 });
   await shows(".restore", "ends in 2 min");

@@ -33,12 +33,14 @@ afterAll(() => cluster.close());
 
 const METRIC = /\b(?:holdfast|nodejs|process)_[a-z0-9_]+/g;
 
-/** Only nodes with TLS have the first metric, and the others come with the first finding or set. */
+/** The first metric needs TLS, and the others appear with the first finding, set or standby. */
 const ABSENT = [
   "holdfast_certificate_expiry_timestamp_seconds",
   "holdfast_findings",
   "holdfast_job_finding",
   "holdfast_partitions_unowned",
+  "holdfast_standby_connected",
+  "holdfast_standby_lag_seconds",
 ];
 
 const missing = (expressions: readonly string[]): string[] => {

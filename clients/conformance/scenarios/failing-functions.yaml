@@ -167,10 +167,10 @@
   client: { ttlMs: 300000, finishOnClose: true }
   hold: [queue.claim, queue.ack, queue.nack]
   steps:
-    - { call: holder, do: acquire, lock: a }
-    - { result: holder }
     - { call: worker, do: consume, queue: q, ttlMs: 300000, unaware: true }
     - { request: first, op: queue.claim }
+    - { call: holder, do: acquire, lock: a }
+    - { result: holder }
     - { answer: first, items: [{ token: 7 }] }
     - { told: worker, event: run }
     - { call: closing, do: close }

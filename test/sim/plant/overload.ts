@@ -24,7 +24,7 @@ export const OVERLOAD: readonly Bug[] = [
   {
     name: "overload: a client abandons an accepted handshake",
     file: `${CLIENT}/connection/connection-attempt.js`,
-    find: 'this.stage === "dialled" || this.#owner.onOverdue === undefined',
+    find: "isUnreached || this.#owner.onOverdue === undefined",
     replace: "true",
     withinSeeds: 3,
     why: "clients join the end of the queue again and again",
