@@ -103,7 +103,9 @@ test("`backup save` reports why a download was aborted, and tries the next node"
   const file = join(directory, "backup");
   const cause = expect.stringContaining(copyAborted("backup").message);
   offer(3, false, 1);
-  expect(await saveBackup(file, { endpoints: node.url })).toHaveProperty("failure.message", cause);
+  expect(await saveBackup(file, { endpoints: node.url })).toMatchObject({
+    failure: { message: cause },
+  });
   expect(readdirSync(directory)).toEqual([]);
   offer(3, false, 1);
   const warnings: string[] = [];

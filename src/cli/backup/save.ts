@@ -226,8 +226,13 @@ async function copied(
     }
   }
   let failure: unknown = null;
+  // The pipeline passes the response's error on to the file, so only the first error counts.
+  let isBroken = response.destroyed;
+  response.once("error", () => {
+    isBroken = true;
+  });
   into.once("error", (error: Error) => {
-    failure = error;
+    if (!isBroken) failure = error;
   });
   try {
     await pipeline(response, counted, into, { end: into !== process.stdout });
