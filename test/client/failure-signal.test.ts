@@ -4,7 +4,7 @@ import { begin, fateOf } from "../testing/begin.js";
 
 test("onError sees the signal of a failed handler before it fires", async () => {
   const t = await begin({ nodes: 1 });
-  const queue = t.connect().queue("q");
+  const queue = t.connect({ abortOnFailure: true }).queue("q");
   await queue.push(1);
   const seen: [AbortSignal, boolean][] = [];
   await queue.work(() => Promise.reject(new Error("boom")), {
@@ -12,6 +12,23 @@ test("onError sees the signal of a failed handler before it fires", async () => 
     onError: (_error, { signal }) => seen.push([signal, signal.aborted]),
   });
   expect(seen.map(([signal, was]) => [was, signal.reason.details.failed])).toEqual([[false, true]]);
+});
+
+test("without the option, a failure fires no signal, whose abort could end the process", async () => {
+  const t = await begin({ nodes: 1 });
+  const hf = t.connect();
+  const signals: AbortSignal[] = [];
+  const fail = async ({ signal }: { signal: AbortSignal }): Promise<void> => {
+    signals.push(signal);
+    throw new Error("boom");
+  };
+  const onError = (): void => {};
+  await expect(hf.lock("l").run(fail)).rejects.toThrow("boom");
+  await hf.queue("q").push(1);
+  await hf.queue("q").work(fail, { untilEmpty: true, onError });
+  fateOf(hf.schedule("j", { every: "1m" }).work(fail, { onError }));
+  await t.advance(61_000);
+  expect(signals.slice(0, 3).map(({ aborted }) => aborted)).toEqual([false, false, false]);
 });
 
 test("the tasks of a partition's function outlast its return, but not its failure", async () => {

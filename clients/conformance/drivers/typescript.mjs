@@ -108,6 +108,7 @@ const ACTIONS = {
         timeoutMs,
         preferredEndpoints,
         finishOnClose,
+        abortOnFailure: true,
         ...margin,
         ...security,
         labels,

@@ -73,6 +73,7 @@ const CONNECT_OPTIONS = new Set([
   "discover",
   "preferredEndpoints",
   "finishOnClose",
+  "abortOnFailure",
   "logger",
   "quiet",
   "intercept",
@@ -174,6 +175,7 @@ class ClientImpl implements Client {
       options.intercept === undefined ? null : new Hook(platform, log, options.intercept),
     );
     context.finishesOnClose = options.finishOnClose === true;
+    context.abortsOnFailure = options.abortOnFailure === true;
     this.#context = context;
     this.#session = new SessionImpl(context, times, true);
     this.kv = new KvImpl(context, session => {

@@ -29,6 +29,8 @@ export class ClientContext {
   closing: HoldfastError | null = null;
   /** The option `finishOnClose`. */
   finishesOnClose = false;
+  /** The option `abortOnFailure`. */
+  abortsOnFailure = false;
   /**
    * The rejections that are deferred until `close` has released all locks and leases. Null once the
    * release has finished.

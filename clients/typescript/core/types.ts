@@ -76,6 +76,12 @@ export interface ConnectOptions {
    */
   readonly finishOnClose?: boolean;
   /**
+   * Fires the signal of a lock's, leader's, job's or item's function when the function throws, so
+   * that the tasks that it has started stop too. Those tasks must handle their `AbortError`. The
+   * signal of a partition's function always fires then.
+   */
+  readonly abortOnFailure?: boolean;
+  /**
    * Receives warnings about lost locks, outages, failed handlers and likely mistakes. Default:
    * `process.emitWarning` in Node, and the console in a browser.
    */

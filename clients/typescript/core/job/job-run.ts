@@ -157,7 +157,7 @@ export class HeldRun extends HeldClaim implements JobRun {
     if (kind !== "interrupted" && failure !== null) report(failure.error);
     else if (kind === "interrupted" && this.isLost) report(this.loss);
     // An error callback may read the signal to tell a failure from an interruption.
-    if (thrown !== null)
+    if (thrown !== null && this.context.abortsOnFailure)
       this.scope(() => this.#abort.abort(functionFailure(this.description, thrown.error)));
     if (kind === "settled") return;
     if (

@@ -132,6 +132,7 @@ export class HeldGrant implements Held, LeasedGrant, WorkedHold {
 
   /** Tells the tasks of a function that has thrown `error` to stop. The lock is still held. */
   functionFailed(error: unknown): void {
+    if (!this.context.abortsOnFailure) return;
     const reason = functionFailure(this.description, error);
     this.#failed = reason;
     this.scope(() => this.#controller?.abort(reason));

@@ -144,6 +144,7 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
 
   /** Tells the tasks of a handler that has thrown `error` to stop. */
   functionFailed(error: unknown): void {
+    if (!this.#context.abortsOnFailure) return;
     this.#scope(() => this.#controller.abort(functionFailure(this.description, error)));
   }
 

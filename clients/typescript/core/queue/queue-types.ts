@@ -113,8 +113,8 @@ export interface WorkOptions<T = unknown> {
    */
   readonly ttlMs?: number;
   /**
-   * The longest pause between claims after five items in a row have failed within a second. The
-   * pause ends when an item succeeds, and 0 turns it off. Default: 10,000, or 0 with `untilEmpty`.
+   * The longest pause between claims while this worker's items fail immediately and other workers
+   * are busy. 0 turns the pause off. Default: 10,000, or 0 with `untilEmpty`.
    */
   readonly maxPauseMs?: number;
   /**
