@@ -32,8 +32,8 @@ def test_a_failed_block_is_told_to_stop_but_has_not_lost_its_lock(holdfast):
     assert (returned.lost, failed.lost, failed.loss, losses) == (False, False, None, [])
     with ThreadPoolExecutor() as helper:
         assert helper.submit(lambda: failed.lost).result()
-    with pytest.raises(LockLost, match="has failed"):
-        failed.check()
+        with pytest.raises(LockLost, match="has failed"):
+            helper.submit(failed.check).result()
     assert not holdfast.lock("x").locked()
 
 
