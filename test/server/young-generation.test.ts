@@ -19,7 +19,9 @@ const PROGRAM = `
   while (kept.length < 128) {
     kept.push(Array.from({ length: 16_384 }, (_, n) => ({ a: n, b: n, c: n, d: n })));
     const young = getHeapSpaceStatistics().find(space => space.space_name === "new_space");
-    largest = Math.max(largest, young.space_used_size + young.space_available_size);
+    // V8 overfills a full space while it waits for concurrent marking. That is not its size.
+    if (young.space_available_size > 2 ** 20)
+      largest = Math.max(largest, young.space_used_size + young.space_available_size);
     await setImmediate();
   }
   process.stdout.write(String(largest / 2 ** 20));
