@@ -178,6 +178,11 @@ test("the permission that a notifier asks for is sufficient", async () => {
   await client.queue("app/paused").push("item");
   await succeeds("holdfast queue configure app/paused --pause");
   await succeeds("holdfast expect queue app/paused --wait 1s", root);
+  // The first message reports the earlier tests' findings, and the next one follows much later.
+  await until("a warning", async () => {
+    const { findings } = await client.call("diagnosis.list", {});
+    return findings.some(({ code, severity }) => code === "queue-paused" && severity !== "notice");
+  });
   start(notify);
   await until("a notification", () => existsSync(join(authority.directory, "notified")));
 });
