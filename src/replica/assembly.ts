@@ -11,6 +11,7 @@ import { claimableItems, EntryBuilder, isRestoredLease, StateMachine } from "../
 import { Audit } from "./access/audit.js";
 import { Identification } from "./access/identification.js";
 import { Rechecks } from "./access/rechecks.js";
+import { Activity } from "./activity/activity.js";
 import { Entries } from "./apply/entries.js";
 import { NodeCoordinator } from "./calls/node-coordinator.js";
 import { Outbox } from "./calls/outbox.js";
@@ -18,6 +19,7 @@ import { ClusterTime, NodeTime } from "./clock/time.js";
 import { TrustedClock } from "./clock/trusted-clock.js";
 import { type Life, ReplicaCore } from "./core.js";
 import { Diagnosis } from "./diagnosis/diagnosis.js";
+import { LongPolls } from "./diagnosis/long-polls.js";
 import { RunWaits } from "./jobs/run-waits.js";
 import { NEVER_MEASURED } from "./leader/fitting-state.js";
 import { LeaderDuties } from "./leader/leader-duties.js";
@@ -29,11 +31,13 @@ import { LeaseSubscriptions } from "./leases/lease-subscriptions.js";
 import { keepAliveMethod, type LeaseMethod, REMAINING } from "./leases/methods.js";
 import { UnappliedBreaks } from "./leases/unapplied-breaks.js";
 import { limitsFor, type ReplicaLimits } from "./limits.js";
+import { MemberNotices } from "./members/member-notices.js";
 import { STATUS } from "./members/member-status.js";
 import { MembershipService } from "./members/membership-service.js";
 import { PreferredLeader } from "./members/preferred-leader.js";
 import { countersOf } from "./monitoring/counters.js";
 import { HealthChecks } from "./monitoring/health-checks.js";
+import { LockMetrics } from "./monitoring/lock-metrics.js";
 import { Serving } from "./monitoring/serving.js";
 import { statusOf } from "./monitoring/status.js";
 import { statusView } from "./operations/cluster.js";
@@ -55,6 +59,7 @@ import { HeldCopies } from "./snapshots/held-copies.js";
 import { Snapshots } from "./snapshots/snapshots.js";
 import { FlushScheduler } from "./turns/flush-scheduler.js";
 import { type TurnParts, Turns } from "./turns/turns.js";
+import { GrantEndWaiters } from "./waits/grant-end-waiters.js";
 import { ItemWaits } from "./waits/item-waits.js";
 import { PendingWaits } from "./waits/pending-waits.js";
 import { PostponedGrants } from "./waits/postponed-grants.js";
@@ -175,17 +180,28 @@ function assembleCore(options: ReplicaOptions, life: Life, scheduler: FlushSched
     rechecks: new Rechecks(() => scheduler.schedule()),
     copies: heldCopies(options, limits, forLeases.core),
     life,
+    machine,
   };
-  const core: ReplicaCore = new ReplicaCore(parts, machine, {
-    waits: core => new PendingWaits(core),
-    itemWaits: core => new ItemWaits(core, claimableItems, () => scheduler.schedule()),
-    runWaits: core => new RunWaits(core, () => scheduler.schedule()),
-    watches: core => new WatchHub(core, () => scheduler.schedule()),
-    identification: core => new Identification(core, options.localAdminToken ?? null),
-    diagnosis: core => new Diagnosis(core, rpc, warn, options.health),
-  });
+  const core: ReplicaCore = new ReplicaCore(parts, core => lateParts(core, options, scheduler));
   rpc.serve(STATUS, (_request, respond) => respond(statusView(core, statusOf(core))));
   return { core, clock, batcher, forwardingServer, leader };
+}
+
+function lateParts(core: ReplicaCore, options: ReplicaOptions, scheduler: FlushScheduler) {
+  const schedule = (): void => scheduler.schedule();
+  return {
+    waits: new PendingWaits(core),
+    itemWaits: new ItemWaits(core, claimableItems, schedule),
+    runWaits: new RunWaits(core, schedule),
+    grantEnds: new GrantEndWaiters(core),
+    lockMetrics: new LockMetrics(() => core.log.leadership().serving),
+    watches: new WatchHub(core, schedule),
+    identification: new Identification(core, options.localAdminToken ?? null),
+    diagnosis: new Diagnosis(core, core.rpc, options.onWarning ?? (() => {}), options.health),
+    activity: new Activity(core),
+    memberNotices: new MemberNotices(core.log),
+    longPolls: new LongPolls(),
+  };
 }
 
 function gatedPorts(options: ReplicaOptions, limits: ReplicaLimits, scheduler: FlushScheduler) {

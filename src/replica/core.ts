@@ -25,7 +25,7 @@ import type { Audit } from "./access/audit.js";
 import { UNKNOWN } from "./access/caller.js";
 import type { Identification } from "./access/identification.js";
 import type { Rechecks } from "./access/rechecks.js";
-import { Activity } from "./activity/activity.js";
+import type { Activity } from "./activity/activity.js";
 import { notReadyFor, notUpgraded, notUpgradedFor, unavailable } from "./calls/failure.js";
 import type { Outbox } from "./calls/outbox.js";
 import { failureOf } from "./calls/refusals.js";
@@ -33,16 +33,16 @@ import type { ClusterTime, NodeTime } from "./clock/time.js";
 import type { TrustedClock } from "./clock/trusted-clock.js";
 import type { Caller, Failure } from "./coordinator/index.js";
 import type { Diagnosis } from "./diagnosis/diagnosis.js";
-import { LongPolls } from "./diagnosis/long-polls.js";
+import type { LongPolls } from "./diagnosis/long-polls.js";
 import type { RunWaits } from "./jobs/run-waits.js";
 import type { FleetLoad } from "./leases/fleet-load.js";
 import type { LastKeepAlives } from "./leases/last-keepalives.js";
 import type { LeaseRpc } from "./leases/lease-rpc.js";
 import type { LeaseSubscriptions } from "./leases/lease-subscriptions.js";
 import type { ReplicaLimits } from "./limits.js";
-import { MemberNotices } from "./members/member-notices.js";
+import type { MemberNotices } from "./members/member-notices.js";
 import type { MembershipService } from "./members/membership-service.js";
-import { LockMetrics } from "./monitoring/lock-metrics.js";
+import type { LockMetrics } from "./monitoring/lock-metrics.js";
 import type { Serving } from "./monitoring/serving.js";
 import type { Gate } from "./pause/gate.js";
 import type { Proposer } from "./proposals/proposal.js";
@@ -50,7 +50,7 @@ import type { Proposals } from "./proposals/proposals.js";
 import type { Reads } from "./reads/reads.js";
 import type { PeerRpc } from "./rpc/peer-rpc.js";
 import type { HeldCopies } from "./snapshots/held-copies.js";
-import { GrantEndWaiters } from "./waits/grant-end-waiters.js";
+import type { GrantEndWaiters } from "./waits/grant-end-waiters.js";
 import type { ItemWaits } from "./waits/item-waits.js";
 import type { PendingWaits } from "./waits/pending-waits.js";
 import type { WatchHub } from "./watch/hub.js";
@@ -61,8 +61,8 @@ export interface Life {
   readonly counters: () => Readonly<Record<string, number>>;
 }
 
-/** The parts that exist before the core does. Each becomes a field of the core. */
-class IndependentParts {
+/** The parts that assembly.ts creates before the core. Each becomes a field of the core. */
+class EarlyParts {
   readonly boot!: number;
   readonly version!: string;
   readonly log!: ReplicatedLog;
@@ -90,20 +90,22 @@ class IndependentParts {
   readonly rechecks!: Rechecks;
   readonly copies!: HeldCopies;
   readonly life!: Life;
-
-  constructor(parts: IndependentParts) {
-    Object.assign(this, parts);
-  }
+  machine!: StateMachine;
 }
 
-/** Factories for the parts that depend on the core and therefore cannot be imported here. */
-interface DependentParts {
-  waits(core: ReplicaCore): PendingWaits;
-  itemWaits(core: ReplicaCore): ItemWaits;
-  runWaits(core: ReplicaCore): RunWaits;
-  watches(core: ReplicaCore): WatchHub;
-  identification(core: ReplicaCore): Identification;
-  diagnosis(core: ReplicaCore): Diagnosis;
+/** The parts that are given the core. Their constructors may use only the early parts. */
+class LateParts extends EarlyParts {
+  readonly waits!: PendingWaits;
+  readonly itemWaits!: ItemWaits;
+  readonly runWaits!: RunWaits;
+  readonly grantEnds!: GrantEndWaiters;
+  readonly lockMetrics!: LockMetrics;
+  readonly watches!: WatchHub;
+  readonly identification!: Identification;
+  readonly diagnosis!: Diagnosis;
+  readonly activity!: Activity;
+  readonly memberNotices!: MemberNotices;
+  readonly longPolls!: LongPolls;
 }
 
 const invalidCommand = (kind: string, why: string): Failure => ({
@@ -114,20 +116,8 @@ const invalidCommand = (kind: string, why: string): Failure => ({
 /** How long the members of a new cluster may need to agree on the entry format. */
 const FORMAT_AGREEMENT_MS = 3_000;
 
-export class ReplicaCore extends IndependentParts {
+export class ReplicaCore extends LateParts {
   #formatAwaitedUntilMs: number | null = null;
-  readonly waits: PendingWaits;
-  readonly itemWaits: ItemWaits;
-  readonly runWaits: RunWaits;
-  readonly grantEnds: GrantEndWaiters;
-  readonly lockMetrics: LockMetrics;
-  readonly watches: WatchHub;
-  readonly identification: Identification;
-  readonly diagnosis: Diagnosis;
-  readonly activity: Activity = new Activity(this);
-  readonly memberNotices = new MemberNotices(this.log);
-  readonly longPolls = new LongPolls();
-  machine: StateMachine;
   /**
    * The lease that the command being applied has just created, or to which the command has just
    * granted a lock. The field is "" between commands. The field is not set if the response comes
@@ -136,17 +126,10 @@ export class ReplicaCore extends IndependentParts {
    */
   justGranted = "";
 
-  constructor(parts: IndependentParts, machine: StateMachine, create: DependentParts) {
-    super(parts);
-    this.machine = machine;
-    this.waits = create.waits(this);
-    this.itemWaits = create.itemWaits(this);
-    this.runWaits = create.runWaits(this);
-    this.grantEnds = new GrantEndWaiters(this);
-    this.lockMetrics = new LockMetrics(() => parts.log.leadership().serving);
-    this.watches = create.watches(this);
-    this.identification = create.identification(this);
-    this.diagnosis = create.diagnosis(this);
+  constructor(early: EarlyParts, late: (core: ReplicaCore) => Omit<LateParts, keyof EarlyParts>) {
+    super();
+    Object.assign(this, early);
+    Object.assign(this, late(this));
   }
 
   /**

@@ -6,7 +6,9 @@
 import { LIMITS } from "holdfast-protocol";
 import { allowingForElection, DEFAULT_ELECTION_TIMING } from "../base/election-timing.js";
 import { SHARED_LIMITS } from "../base/limits.js";
-import { RECONNECT_MS } from "./leases/fleet-load.js";
+
+/** The main thread's time for one reconnect on a 2 GHz core, without and with a TLS handshake. */
+export const RECONNECT_MS = { plain: 1.2, tls: 3.2 } as const;
 
 export const REPLICA_LIMITS = {
   /** The minimum election timeout of the log. */

@@ -11,9 +11,6 @@ const USABLE_TTL = 0.35;
 /** Weights are integers, so that adding and removing them leaves no rounding error. */
 const SCALE = 1e9;
 
-/** The main thread's time for one reconnect on a 2 GHz core, without and with a TLS handshake. */
-export const RECONNECT_MS = { plain: 1.2, tls: 3.2 } as const;
-
 const weightOf = (ttlMs: number | null): number => (ttlMs === null ? 0 : Math.ceil(SCALE / ttlMs));
 
 export class FleetLoad {

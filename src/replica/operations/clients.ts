@@ -1,15 +1,13 @@
-/** Lists for operators: clients with their locks and items, and elections with their leaders. */
+/** Lists the clients with their locks and items, for operators. */
 
 import type { ParamsOf, ResultOf } from "holdfast-protocol";
 import {
   ByteBudget,
-  firstHolder,
   type Holding,
   holdingsOf,
   type LeaseView,
   leasesInQueue,
   listLeases,
-  lockFacts,
   type QueuePosition,
 } from "../../state/index.js";
 import { anyUser } from "../access/operation-permissions.js";
@@ -17,9 +15,10 @@ import { invalid } from "../calls/failure.js";
 import { lifeOf } from "../calls/views.js";
 import type { Sees } from "../diagnosis/finding.js";
 import type { LastKeepAlive } from "../leases/lease-clock.js";
-import { type Handler, type PendingCall, withState } from "./call.js";
-import { seenBy, withSurvey } from "./diagnosis.js";
+import type { Handler, PendingCall } from "./call.js";
 import { needing, type Operations } from "./operation.js";
+import { seenBy } from "./visibility.js";
+import { withSurvey } from "./with-survey.js";
 
 type Client = ResultOf<"client.list">["clients"][number];
 type Tie = Client["holds"][number];
@@ -217,53 +216,6 @@ function placeOf(text: string): Place | undefined {
   const [, revision, sub] = PLACE.exec(text) ?? [];
   if (revision === undefined || sub === undefined) return undefined;
   return { revision: Number.parseInt(revision, 36), sub: Number.parseInt(sub, 36) };
-}
-
-export const listElections: Handler<"election.list"> = (call, params) =>
-  withSurvey(call, ({ locks }) => {
-    const { core } = call;
-    const { prefix = "", after = "", limit = DEFAULT_SHOWN } = params;
-    const sees = seenBy(call);
-    const found = locks
-      .filter(row => row.kind === "election" && row.name.startsWith(prefix) && row.name > after)
-      .filter(sees)
-      .map(({ name }) => name)
-      .sort();
-    const shown = found.slice(0, limit);
-    const answer = (): void => {
-      const leases = shown.map(name => firstHolder(core.machine.state, name)?.lease ?? "");
-      core.lastKeepAlives.of(leases, lastKeepAlives => {
-        const budget = new ByteBudget(core.machine.state.limits.maxRangeBytes);
-        const elections = shown
-          .map(name => electionOf(call, name, lastKeepAlives))
-          .filter(({ name, owner = "", value = "" }) =>
-            budget.take(ENTRY_BYTES + name.length + owner.length + value.length),
-          );
-        const more = found.length > elections.length;
-        call.succeed({ elections, more, ...core.diagnosis.lastKnown() });
-      });
-    };
-    withState(call, { consistency: "serializable" }, answer);
-  });
-
-function electionOf(
-  { core }: PendingCall<"election.list">,
-  name: string,
-  lastKeepAlives: ReadonlyMap<string, LastKeepAlive>,
-): ResultOf<"election.list">["elections"][number] {
-  const head = firstHolder(core.machine.state, name);
-  const candidateCount = lockFacts(core.machine.state, name).waiterCount;
-  if (head === undefined) return { name, candidateCount };
-  const { owner, value, sinceMs, lease } = head;
-  const lastKeepAlive = lastKeepAlives.get(lease);
-  return {
-    name,
-    ...(owner === undefined ? {} : { owner }),
-    value,
-    sinceMs: Math.max(0, core.clusterNowMs() - sinceMs),
-    ...(lastKeepAlive?.isKnown === true ? { aliveMs: lastKeepAlive.silentMs } : {}),
-    candidateCount,
-  };
 }
 
 /** The list omits entries that the caller may not see. */

@@ -1,20 +1,12 @@
 /** The diagnosis operations. Reads use this node's own state, so they work without a leader. */
 
-import { prefixEnd } from "../../base/byte-string.js";
 import { formatNodeId } from "../../base/ids.js";
-import {
-  lockFacts,
-  NEED,
-  type Permissions,
-  permissionsOf,
-  type Refusal,
-} from "../../state/index.js";
+import { lockFacts } from "../../state/index.js";
 import { anyUser, seeing } from "../access/operation-permissions.js";
-import { overloaded } from "../calls/failure.js";
 import { deadlockFinding } from "../diagnosis/deadlocks.js";
 import type { Diagnosed } from "../diagnosis/diagnosis.js";
 import { explain } from "../diagnosis/explain.js";
-import { byUrgency, type Finding, type Sees } from "../diagnosis/finding.js";
+import { byUrgency, type Finding } from "../diagnosis/finding.js";
 import { reserveOf } from "../diagnosis/member-findings.js";
 import { mutedAs } from "../diagnosis/muting.js";
 import { findNames } from "../diagnosis/names.js";
@@ -22,73 +14,15 @@ import { descriptionOf, presented, presentedPast } from "../diagnosis/presentati
 import { isRestoreRecent } from "../diagnosis/restore-findings.js";
 import { isAboutBudget, stateFindings } from "../diagnosis/state-findings.js";
 import { tokenFindings } from "../diagnosis/token-finding.js";
-import { type Handler, isRefusal, type PendingCall, withState, writing } from "./call.js";
+import { type Handler, writing } from "./call.js";
 import { DECLARED_OPERATIONS } from "./declared.js";
 import { inLog, needing, type Operations } from "./operation.js";
 import { restoreView } from "./recovery.js";
-import { type Page, type Place, visiblePage } from "./visible-page.js";
+import { seenBy } from "./visibility.js";
+import { type AnyCall, asLongRead, withSurvey } from "./with-survey.js";
 
 const DEFAULT_SHOWN = 100;
 const DEFAULT_MATCHES = 20;
-
-type AnyCall = Pick<PendingCall<"diagnosis.list">, "core" | "caller" | "fail">;
-
-/**
- * Returns the permissions that limit what the caller may see, or null if the caller may see
- * everything.
- */
-function limitsOf({
-  core,
-  caller,
-}: Pick<AnyCall, "core" | "caller">): Permissions | Refusal | null {
-  const { machine } = core;
-  if (machine.access.mode !== "on") return null;
-  const permissions = permissionsOf(machine.state, caller);
-  return isRefusal(permissions) || !permissions.hasAll ? permissions : null;
-}
-
-/** Members are visible to every user, as they are in `cluster.members`. */
-export function seenBy(call: Pick<AnyCall, "core" | "caller">): Sees {
-  const permissions = limitsOf(call);
-  if (permissions === null) return () => true;
-  if (isRefusal(permissions)) return () => false;
-  return ({ kind, name }) => {
-    if (kind === "user") return permissions.sees(name) === null;
-    if (kind === "prefix")
-      return permissions.span(NEED.read, { from: name, to: prefixEnd(name) }) === null;
-    return kind === "cluster" || kind === "member" || permissions.name(NEED.see, name) === null;
-  };
-}
-
-/**
- * Reads one page of a list that is sorted by name. With `onlyVisible`, omits entries that the
- * caller may not see.
- */
-export function pageFor<Item extends { readonly name: string }>(
-  call: Pick<AnyCall, "core" | "caller">,
-  { onlyVisible, ...place }: Place & { readonly onlyVisible: boolean | undefined },
-  read: (place: Place) => Page<Item>,
-): Page<Item> {
-  if (onlyVisible !== true) return read(place);
-  const permissions = limitsOf(call);
-  if (permissions !== null && isRefusal(permissions)) return { items: [], more: false };
-  return visiblePage(place, permissions, read);
-}
-
-/** Runs `read` on this node's state, after the pending quick calls. */
-const asLongRead = (call: AnyCall, read: () => void): void =>
-  withState(call, { consistency: "serializable" }, read, true);
-
-/**
- * Passes a survey to `use`. The callback runs as a long read, because it may search all names in
- * the survey, and because any number of calls may have been waiting for that survey.
- */
-export function withSurvey(call: AnyCall, use: (diagnosed: Diagnosed) => void): void {
-  call.core.diagnosis.latest(diagnosed => {
-    if (diagnosed === null) call.fail(overloaded("surveys", 1));
-    else asLongRead(call, () => use(diagnosed));
-  });
-}
 
 /** Findings about deadlocks, tokens and budgets show several names, so each caller gets its own. */
 function visibleFindings(call: AnyCall, diagnosed: Diagnosed): Finding[] {

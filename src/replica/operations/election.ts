@@ -8,7 +8,7 @@ import { leaderOf } from "../calls/views.js";
 import { campaign } from "../waits/acquire-operations.js";
 import { startObserving } from "../watch/observer.js";
 import { reading, writing } from "./call.js";
-import { listElections } from "./clients.js";
+import { listElections } from "./election-list.js";
 import { releaseCommand, releasedResult } from "./lock.js";
 import { inLog, needing, type Operations } from "./operation.js";
 

@@ -17,10 +17,10 @@ import { storedDefinition } from "../jobs/definition.js";
 import { reportDeclaration } from "../jobs/reports.js";
 import { jobRuns, jobStatus, MIN_DESCRIBED } from "../jobs/status.js";
 import { reading, writing } from "./call.js";
-import { pageFor } from "./diagnosis.js";
 import { JOB_OUTPUT_OPERATIONS } from "./job-output.js";
 import { JOB_REQUEST_OPERATIONS } from "./job-requests.js";
 import { inLog, needing, type Operations } from "./operation.js";
+import { pageFor } from "./visibility.js";
 
 const DEFAULT_LIMIT = 100;
 const DEFAULT_RUNS = 5;

@@ -35,9 +35,10 @@ import type { LastKeepAlive } from "../leases/lease-clock.js";
 import { acquire, awaitRequest } from "../waits/acquire-operations.js";
 import { breakGrant } from "../waits/break.js";
 import { type Handler, linearizable, type PendingCall, withState, writing } from "./call.js";
-import { seenBy, withSurvey } from "./diagnosis.js";
 import { withRemaining } from "./lease.js";
 import { inLog, needing, type Operations } from "./operation.js";
+import { seenBy } from "./visibility.js";
+import { withSurvey } from "./with-survey.js";
 
 export const release = writing<"lock.release">(releaseCommand, result =>
   result.kind === "released" ? releasedResult(result) : null,

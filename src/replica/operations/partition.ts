@@ -10,8 +10,8 @@ import {
 import { seeing, seeingList } from "../access/operation-permissions.js";
 import { observeShare } from "../partitions/share-stream.js";
 import { reading, writing } from "./call.js";
-import { pageFor } from "./diagnosis.js";
 import { inLog, needing, type Operations } from "./operation.js";
+import { pageFor } from "./visibility.js";
 
 const DEFAULT_LIMIT = 100;
 /** A summary looks up every lock of its set, so a page ends when it covers this many partitions. */

@@ -42,10 +42,11 @@ import {
   withState,
   writing,
 } from "./call.js";
-import { pageFor, withSurvey } from "./diagnosis.js";
 import { notRenewed } from "./lease.js";
 import { inLog, needing, type Operations } from "./operation.js";
 import { groups, items } from "./queue-contents.js";
+import { pageFor } from "./visibility.js";
+import { withSurvey } from "./with-survey.js";
 
 const DEFAULT_SHOWN = 1000;
 /** A queue has about twenty fields, and a page is encoded without interruption. */

@@ -25,9 +25,9 @@ import { failureNote } from "../jobs/failure-note.js";
 import type { Proposer } from "../proposals/proposal.js";
 import { DeadlineTiming } from "../waits/deadline-timing.js";
 import { type Handler, type PendingCall, reading, unexpectedResult, writing } from "./call.js";
-import { pageFor } from "./diagnosis.js";
 import { withTimeLeft } from "./lease.js";
 import { inLog, needing, type Operations } from "./operation.js";
+import { pageFor } from "./visibility.js";
 
 class Claim implements Proposer {
   readonly #call: PendingCall<"slot.claim">;
