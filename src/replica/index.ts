@@ -1,9 +1,9 @@
 /** The public interface of the replica. See `coordinator/index.ts` for what the replica does. */
-export type { NodeHealth, ReadHealth } from "./diagnosis/node-report.js";
-export type { ZoneOffsets, ZoneReport } from "./diagnosis/zone-report.js";
-export { HEAP_FOR_ALL_BYTES, type LiveHeap, stateWithin } from "./leader/fitting-state.js";
-export { RECONNECT_MS, type ReplicaLimits } from "./limits.js";
-export type { Replica, ReplicaOptions } from "./options.js";
-export { createReplica } from "./replica.js";
-export { APPLIED_BEFORE } from "./skipping/advice.js";
-export { type RecordKind, recordsInMemory, type SkipRecords } from "./skipping/records.js";
+export type { NodeHealth, ReadHealth } from "./diagnosis/members/node-report.js";
+export type { ZoneOffsets, ZoneReport } from "./diagnosis/members/zone-report.js";
+export { HEAP_FOR_ALL_BYTES, type LiveHeap, stateWithin } from "./host/leader/fitting-state.js";
+export type { Replica, ReplicaOptions } from "./host/options.js";
+export { createReplica } from "./host/replica.js";
+export { APPLIED_BEFORE } from "./host/skipping/advice.js";
+export { type RecordKind, recordsInMemory, type SkipRecords } from "./host/skipping/records.js";
+export { RECONNECT_MS, type ReplicaLimits } from "./kernel/limits.js";

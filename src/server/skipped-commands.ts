@@ -1,7 +1,7 @@
 /**
  * Manages the files in the data directory that record crashed and skipped commands (see
- * `src/replica/skipping/records.ts`). Also formats the final message that a member prints when a
- * command crashes it.
+ * `src/replica/host/skipping/records.ts`). Also formats the final message that a member prints when
+ * a command crashes it.
  */
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";

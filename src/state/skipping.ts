@@ -8,7 +8,7 @@
  *     restarted with that id, each node rejects the second command and applies the other two
  *
  * The list of skipped commands is part of the state. Members compare their lists (see
- * `src/replica/skipping/`), and snapshots carry the list to members that never saw the entry.
+ * `src/replica/host/skipping/`), and snapshots carry the list to members that never saw the entry.
  */
 import type { Command } from "./command/command.js";
 import { type Refusal, refuse } from "./command/result.js";

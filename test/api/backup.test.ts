@@ -7,7 +7,7 @@ import { finished } from "node:stream/promises";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { BackupDecoder } from "../../src/base/backup-format.js";
 import { saveBackup } from "../../src/cli/backup/save.js";
-import { copyAborted } from "../../src/replica/snapshots/held-copies.js";
+import { copyAborted } from "../../src/replica/host/snapshots/held-copies.js";
 import { nodeBytes, nodeChecksum } from "../../src/server/ports/index.js";
 import { until } from "../e2e/harness/until.js";
 import { type NodeUnderTest, startNode } from "./node-under-test.js";

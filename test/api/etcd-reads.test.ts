@@ -3,7 +3,7 @@ import { crc32 } from "node:zlib";
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
 import type { Reply } from "../../src/etcd/v3/messages.js";
 import { byteString, bytesOf, numberOf } from "../../src/etcd/v3/values.js";
-import { copyAborted } from "../../src/replica/snapshots/held-copies.js";
+import { copyAborted } from "../../src/replica/host/snapshots/held-copies.js";
 import type { FakeCall } from "./fake-coordinator.js";
 import { GrpcClient } from "./grpc-client.js";
 import { type NodeUnderTest, startNode } from "./node-under-test.js";

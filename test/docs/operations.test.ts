@@ -10,7 +10,7 @@ import { API_LIMITS } from "../../src/api/limits.js";
 import { SHARED_LIMITS } from "../../src/base/limits.js";
 import { EXIT, HELD_EXIT } from "../../src/cli/output/exit-codes.js";
 import { LOG_FAILURE } from "../../src/log/failure.js";
-import { REPLICA_LIMITS } from "../../src/replica/limits.js";
+import { REPLICA_LIMITS } from "../../src/replica/kernel/limits.js";
 import { RESERVED } from "../../src/server/descriptors.js";
 import { serveCommand } from "../../src/server/flags.js";
 import { raised, STATE_LIMITS } from "../../src/state/limits.js";

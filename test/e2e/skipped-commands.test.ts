@@ -1,6 +1,6 @@
 /**
  * A committed command that throws crashes a member at each start. Operators can skip it, but only
- * if it has crashed a majority. test/replica/skipping.test.ts covers the other situations.
+ * if it has crashed a majority. test/replica/host/skipping.test.ts covers the other situations.
  */
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
 import { Cluster, type Node } from "./harness/cluster.js";

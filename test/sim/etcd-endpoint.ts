@@ -9,8 +9,8 @@ import { Backend } from "../../src/etcd/v3/backend.js";
 import { electionService } from "../../src/etcd/v3/election.js";
 import { kvService } from "../../src/etcd/v3/kv.js";
 import { lockService } from "../../src/etcd/v3/lock.js";
-import { localAdminAt } from "../../src/replica/access/caller.js";
 import type { Caller, Coordinator } from "../../src/replica/coordinator/index.js";
+import { localAdminAt } from "../../src/replica/kernel/permissions/caller.js";
 import { ClientSource } from "../../src/transport/fairness/source.js";
 import { FrameWire } from "./framing.js";
 

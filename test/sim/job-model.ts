@@ -246,7 +246,7 @@ export class JobModel {
     job.changedMs = wallTimeMs;
   }
 
-  /** test/replica/job-catch-up.test.ts checks which times a delayed run blocks. */
+  /** test/replica/features/jobs/job-catch-up.test.ts checks which times a delayed run blocks. */
   #unblocked(job: ModelJob, slot: number, outcome: string): void {
     const { entryFormat, wallTimeMs } = this.#machine;
     const isFinished = outcome === "done" || outcome === "failed";

@@ -5,8 +5,8 @@
 
 import { Reader, Writer } from "../../src/base/codec.js";
 import type { ReplicatedLog } from "../../src/log/port/index.js";
-import { TAKEN, writeTaken } from "../../src/replica/proposals/streams.js";
-import { RPC, readRpc } from "../../src/replica/rpc/wire.js";
+import { TAKEN, writeTaken } from "../../src/replica/kernel/proposals/streams.js";
+import { RPC, readRpc } from "../../src/replica/kernel/rpc/wire.js";
 import { nodeBytes } from "../../src/server/ports/index.js";
 import type { Process } from "./process.js";
 

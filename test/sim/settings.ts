@@ -4,7 +4,7 @@
  */
 import type { SeededRandom } from "../../src/base/random.js";
 import { DEFAULT_LOG_LIMITS, type LogLimits } from "../../src/log/index.js";
-import type { ReplicaLimits } from "../../src/replica/limits.js";
+import type { ReplicaLimits } from "../../src/replica/kernel/limits.js";
 import { STATE_LIMITS, type StateLimits } from "../../src/state/index.js";
 import { type Drawn, type DrawnNode, PLAIN } from "./defaults.js";
 

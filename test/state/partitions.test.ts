@@ -1,4 +1,7 @@
-/** The commands of partition sets. `test/replica/partitions.test.ts` covers the planner. */
+/**
+ * The commands of partition sets. `test/replica/features/partitions/partitions.test.ts` covers the
+ * planner.
+ */
 import { LIMITS } from "holdfast-protocol";
 import { expect, test } from "vitest";
 import {

@@ -10,18 +10,16 @@ import type { Bytes } from "../../base/ports.js";
 import type { TimeBudget } from "../../base/time-budget.js";
 import type { ReplicatedLog } from "../../log/port/index.js";
 import type { StateMachine } from "../../state/index.js";
-import type { ExpiringTokens } from "../access/expiring-tokens.js";
-import type { ClusterTime, NodeTime } from "../clock/time.js";
-import type { TrustedClock } from "../clock/trusted-clock.js";
 import type { FindingCount } from "../coordinator/index.js";
-import type { FleetLoad } from "../leases/fleet-load.js";
-import type { LastKeepAlives, SilentLease } from "../leases/last-keepalives.js";
-import { StandbyWatch } from "../monitoring/standby-watch.js";
-import type { Reads } from "../reads/reads.js";
-import type { PeerRpc } from "../rpc/peer-rpc.js";
-import type { ItemWaits } from "../waits/item-waits.js";
-import type { Consumers } from "./consumers.js";
-import { dataFindings } from "./data-finding.js";
+import type { ExpiringTokens } from "../features/access/expiring-tokens.js";
+import type { FleetLoad } from "../features/leases/fleet-load.js";
+import type { LastKeepAlives, SilentLease } from "../features/leases/last-keepalives.js";
+import { StandbyWatch } from "../features/monitoring/standby-watch.js";
+import type { ItemWaits } from "../features/waits/item-waits.js";
+import type { ClusterTime, NodeTime } from "../kernel/clock/time.js";
+import type { TrustedClock } from "../kernel/clock/trusted-clock.js";
+import type { Reads } from "../kernel/reads/reads.js";
+import type { PeerRpc } from "../kernel/rpc/peer-rpc.js";
 import {
   byUrgency,
   FINDING_CODES,
@@ -29,22 +27,29 @@ import {
   type Moment,
   SEVERITIES,
   type Sees,
-} from "./finding.js";
-import { FindingHistory } from "./history.js";
-import { HistoryTransfer } from "./history-transfer.js";
-import { LeaderWatch } from "./leader-watch.js";
-import { type ClusterView, clusterFindings } from "./member-findings.js";
-import { MemberWatch } from "./member-watch.js";
-import { withMutes } from "./muting.js";
-import { MAX_WORKERS, NODE_REPORT, type NodeReport, type ReadHealth } from "./node-report.js";
-import { restoreFindings } from "./restore-findings.js";
-import { standbyFindings } from "./standby-findings.js";
-import { stateFindings } from "./state-findings.js";
+} from "./findings/finding.js";
+import { withMutes } from "./findings/muting.js";
+import { shownText } from "./findings/words.js";
+import { FindingHistory } from "./history/history.js";
+import { HistoryTransfer } from "./history/history-transfer.js";
+import { dataFindings } from "./members/data-finding.js";
+import { LeaderWatch } from "./members/leader-watch.js";
+import { type ClusterView, clusterFindings } from "./members/member-findings.js";
+import { MemberWatch } from "./members/member-watch.js";
+import {
+  MAX_WORKERS,
+  NODE_REPORT,
+  type NodeReport,
+  type ReadHealth,
+} from "./members/node-report.js";
+import { standbyFindings } from "./members/standby-findings.js";
+import { tokenFindings } from "./members/token-finding.js";
+import { type ZoneConflicts, zoneConflicts } from "./members/zone-conflicts.js";
+import { zonesOfJobs } from "./members/zone-report.js";
+import type { Consumers } from "./state/consumers.js";
+import { restoreFindings } from "./state/restore-findings.js";
+import { stateFindings } from "./state/state-findings.js";
 import { hasSubjects, type Survey, takeSurvey } from "./survey.js";
-import { tokenFindings } from "./token-finding.js";
-import { shownText } from "./words.js";
-import { type ZoneConflicts, zoneConflicts } from "./zone-conflicts.js";
-import { zonesOfJobs } from "./zone-report.js";
 
 const FRESH_MS = 1_000;
 const SAMPLE_EVERY_MS = 60_000;

@@ -13,9 +13,7 @@ import {
   scanLocks,
   viewWorkQueue,
 } from "../../state/index.js";
-import type { LastKeepAlive } from "../leases/lease-clock.js";
-import { deadlockFinding, hasStandbys } from "./deadlocks.js";
-import { examineJob } from "./examine-job.js";
+import type { LastKeepAlive } from "../features/leases/lease-clock.js";
 import {
   byUrgency,
   command,
@@ -23,16 +21,18 @@ import {
   type Moment,
   needsPerson,
   type Sees,
-} from "./finding.js";
-import { jobUse } from "./jobs.js";
-import { lockFinding, missingHolder, restoredHolder, silentHolder } from "./lock-findings.js";
+} from "./findings/finding.js";
+import { presented } from "./findings/presentation.js";
+import { shownText } from "./findings/words.js";
+import { examineJob } from "./jobs/examine-job.js";
+import { jobUse } from "./jobs/job-use.js";
+import { deadlockFinding, hasStandbys } from "./locks/deadlocks.js";
+import { lockFinding, missingHolder, restoredHolder, silentHolder } from "./locks/lock-findings.js";
 import { similarNames } from "./names.js";
-import { presented } from "./presentation.js";
-import { examineSet, isJudgedAsSet } from "./set-findings.js";
-import { isAboutBudget } from "./state-findings.js";
+import { examineSet, isJudgedAsSet } from "./partitions/set-findings.js";
+import { isAboutBudget } from "./state/state-findings.js";
 import { findingsOfQueue, type Survey } from "./survey.js";
 import { lockUse, queueUse, setUse } from "./uses.js";
-import { shownText } from "./words.js";
 
 type Explained = ResultOf<"diagnosis.explain">;
 export type Use = Explained["uses"][number];

@@ -19,24 +19,24 @@ import {
   scanLocks,
   type WorkQueueView,
 } from "../../state/index.js";
-import { MAX_SILENT, type SilentLease } from "../leases/last-keepalives.js";
-import { type Consumers, findConsumers } from "./consumers.js";
-import { type Cycle, deadlockFinding, WaitCycles } from "./deadlocks.js";
-import { examineJob } from "./examine-job.js";
-import { byUrgency, type Finding, type Moment, needsPerson } from "./finding.js";
-import type { Observation, Observations } from "./job-observation.js";
+import { MAX_SILENT, type SilentLease } from "../features/leases/last-keepalives.js";
+import { byUrgency, type Finding, type Moment, needsPerson } from "./findings/finding.js";
+import { examineJob } from "./jobs/examine-job.js";
+import type { Observation, Observations } from "./jobs/job-observation.js";
+import { type Cycle, deadlockFinding, WaitCycles } from "./locks/deadlocks.js";
 import {
   isElection,
   lockFinding,
   missingHolder,
   restoredHolder,
   silentHolder,
-} from "./lock-findings.js";
-import type { WaitingWorker } from "./node-report.js";
-import { queueFindings } from "./queue-findings.js";
-import { type ExaminedSet, examineSet, isJudgedAsSet } from "./set-findings.js";
-import { silentWorker } from "./silent-worker.js";
-import { type Claims, workerFindings } from "./worker-findings.js";
+} from "./locks/lock-findings.js";
+import type { WaitingWorker } from "./members/node-report.js";
+import { type ExaminedSet, examineSet, isJudgedAsSet } from "./partitions/set-findings.js";
+import { queueFindings } from "./queues/queue-findings.js";
+import { silentWorker } from "./queues/silent-worker.js";
+import { type Claims, workerFindings } from "./queues/worker-findings.js";
+import { type Consumers, findConsumers } from "./state/consumers.js";
 
 /** Limits on how much is examined in one step. */
 const LOCKS_A_STEP = 100;

@@ -16,11 +16,11 @@ import {
   usualOf,
   type WorkQueueView,
 } from "../../state/index.js";
-import type { LastKeepAlive } from "../leases/lease-clock.js";
-import type { Moment, Sees } from "./finding.js";
-import { isElection, waitOf } from "./lock-findings.js";
+import type { LastKeepAlive } from "../features/leases/lease-clock.js";
+import type { Moment, Sees } from "./findings/finding.js";
+import { ownerText, shownText, waitersText } from "./findings/words.js";
+import { isElection, waitOf } from "./locks/lock-findings.js";
 import type { Workers } from "./survey.js";
-import { ownerText, shownText, waitersText } from "./words.js";
 
 type Use = ResultOf<"diagnosis.explain">["uses"][number];
 

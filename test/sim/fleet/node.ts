@@ -3,7 +3,7 @@ import { randomStream } from "../../../src/base/random.js";
 import { createEmbeddedLog, DEFAULT_LOG_LIMITS } from "../../../src/log/index.js";
 import type { LogFailure, LogHost, ReplicatedLog } from "../../../src/log/port/index.js";
 import { createReplica } from "../../../src/replica/index.js";
-import { REPLICA_LIMITS } from "../../../src/replica/limits.js";
+import { REPLICA_LIMITS } from "../../../src/replica/kernel/limits.js";
 import { nodeBytes, nodeChecksum } from "../../../src/server/ports/index.js";
 import { MemoryDisk } from "../../../src/testing/memory-disk.js";
 import { quickSecrets } from "../../../src/testing/secrets.js";

@@ -36,7 +36,7 @@ export const ACCESS: readonly Bug[] = [
   },
   {
     name: "a read is judged before it is read",
-    file: "dist/replica/operations/call.js",
+    file: "dist/replica/kernel/calls/call.js",
     find: "const refused = isRead ? this.denied() : null;",
     replace: "const refused = null;",
     withinSeeds: 10,
@@ -45,7 +45,7 @@ export const ACCESS: readonly Bug[] = [
   },
   {
     name: "a node refuses by what it knows",
-    file: "dist/replica/operations/dispatcher.js",
+    file: "dist/replica/host/dispatch/dispatcher.js",
     find: "linearizable(call, decide);",
     replace: "decide();",
     withinSeeds: 10,

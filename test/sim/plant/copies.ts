@@ -1,4 +1,6 @@
-/** Bugs in the handling of a waiting request that was resent and exists on a dead connection too. */
+/**
+ * Bugs in the handling of a waiting request that was resent and exists on a dead connection too.
+ */
 import type { Bug } from "./bug.js";
 
 const HALF_OPEN = {
@@ -14,7 +16,7 @@ const RETRIERS = { calm: true, workloads: ["retrier", "retrier", "retrier"] } as
 export const COPIES: readonly Bug[] = [
   {
     name: "an abandoned wait releases the grant of another call",
-    file: "dist/replica/waits/acquire.js",
+    file: "dist/replica/features/locks/acquire.js",
     find: "if (abandon && this.isOnlyCopy)",
     replace: "if (abandon)",
     withinSeeds: 5,
@@ -64,7 +66,7 @@ export const COPIES: readonly Bug[] = [
   },
   {
     name: "a dead copy of a resent claim takes the run",
-    file: "dist/replica/apply/applier.js",
+    file: "dist/replica/host/apply/applier.js",
     find: "this.#core.runWaits.executed(claim);",
     replace: ";",
     withinSeeds: 30,
@@ -74,7 +76,7 @@ export const COPIES: readonly Bug[] = [
   },
   {
     name: "a dead copy of a resent claim takes the item",
-    file: "dist/replica/apply/applier.js",
+    file: "dist/replica/host/apply/applier.js",
     find: "this.#core.itemWaits.executed(claim);",
     replace: ";",
     withinSeeds: 15,

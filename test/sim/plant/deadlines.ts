@@ -14,7 +14,7 @@ const by = /believes it holds/;
 export const DEADLINE_BUGS: readonly Bug[] = [
   {
     name: "a grant does not state its deadline",
-    file: "dist/replica/waits/deadline-timing.js",
+    file: "dist/replica/features/waits/deadline-timing.js",
     find: "const { reason, endsMs } = deadline;",
     replace: `const { reason, endsMs } = deadline;
         if (typeof deadline.hold === "string") return NONE;`,
@@ -35,7 +35,7 @@ export const DEADLINE_BUGS: readonly Bug[] = [
   },
   {
     name: "keep-alives do not report the deadline of a break",
-    file: "dist/replica/leases/deadline-notices.js",
+    file: "dist/replica/features/leases/deadline-notices.js",
     find: "notices.push(notice);",
     replace: 'if (notice.reason !== "broken") notices.push(notice);',
     withinSeeds: 6,
@@ -45,7 +45,7 @@ export const DEADLINE_BUGS: readonly Bug[] = [
   },
   {
     name: "the deadline of a break is less than a TTL away",
-    file: "dist/replica/waits/break.js",
+    file: "dist/replica/features/locks/break.js",
     find: "Math.min(LIMITS.graceMaxMs, ttlMs)",
     replace: "Math.ceil(ttlMs * 0.6)",
     withinSeeds: 10,
@@ -65,7 +65,7 @@ export const DEADLINE_BUGS: readonly Bug[] = [
   },
   {
     name: "cluster time keeps running behind an unapplied break",
-    file: "dist/replica/leases/unapplied-breaks.js",
+    file: "dist/replica/features/leases/unapplied-breaks.js",
     find: "this.#clusterTime.stopAt(oldestMs + BREAK_WAIT_MS);",
     replace: "",
     withinSeeds: 10,

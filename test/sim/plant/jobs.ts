@@ -64,7 +64,7 @@ export const JOB_BUGS: readonly Bug[] = [
   },
   {
     name: "waiting workers are not notified of a due run",
-    file: "dist/replica/apply/applier.js",
+    file: "dist/replica/host/apply/applier.js",
     find: "this.#core.runWaits.jobChanged(job);",
     replace: "",
     withinSeeds: 5,
@@ -74,7 +74,7 @@ export const JOB_BUGS: readonly Bug[] = [
   },
   {
     name: "log entries carry the leader's own wall clock",
-    file: "dist/replica/clock/trusted-clock.js",
+    file: "dist/replica/kernel/clock/trusted-clock.js",
     find: "return Math.max(0, ms);",
     replace: "return time.wallMs();",
     withinSeeds: 15,
@@ -95,7 +95,7 @@ export const JOB_BUGS: readonly Bug[] = [
   },
   {
     name: "a new leader skips a run for a lease that it has not renewed",
-    file: "dist/replica/jobs/scheduler.js",
+    file: "dist/replica/features/jobs/scheduler.js",
     find: "this.#awaitsKeepAlive(job, passed)",
     replace: "false",
     withinSeeds: 15,

@@ -21,7 +21,7 @@ export const LOCKS: readonly Bug[] = [
   },
   {
     name: "a postponed grant is never reported",
-    file: "dist/replica/waits/postponed-grants.js",
+    file: "dist/replica/features/locks/postponed-grants.js",
     find: "waits.catchUp(record.key);",
     replace: "",
     withinSeeds: 10,

@@ -16,7 +16,7 @@ const PREFERRED = {
 export const MEMBERSHIP: readonly Bug[] = [
   {
     name: "preferred leaders take over from each other",
-    file: "dist/replica/members/preferred-leader.js",
+    file: "dist/replica/features/members/preferred-leader.js",
     find: "if (!this.#isPreferred)",
     replace: "if (true)",
     withinSeeds: 20,
@@ -26,7 +26,7 @@ export const MEMBERSHIP: readonly Bug[] = [
   },
   {
     name: "a preferred leader takes over at its first offer",
-    file: "dist/replica/members/preferred-leader.js",
+    file: "dist/replica/features/members/preferred-leader.js",
     find: "< limits.preferredAfterMs",
     replace: "< 0",
     withinSeeds: 20,

@@ -41,7 +41,7 @@ export const OVERLOAD: readonly Bug[] = [
   },
   {
     name: "overload: a large fleet has the pace of a small one",
-    file: "dist/replica/monitoring/serving.js",
+    file: "dist/replica/features/monitoring/serving.js",
     find: "this.connections * pacePerConnectionMs",
     replace: "0",
     withinSeeds: 3,

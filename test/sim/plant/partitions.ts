@@ -23,7 +23,7 @@ export const PARTITION_BUGS: readonly Bug[] = [
   },
   {
     name: "partitions are not planned after the settling time",
-    file: "dist/replica/partitions/planner.js",
+    file: "dist/replica/features/partitions/planner.js",
     find: "this.#due.set(name, settledMs)",
     replace: "this.#unsettled.delete(name)",
     withinSeeds: 3,

@@ -4,7 +4,7 @@ import type { Bug } from "./bug.js";
 export const PAUSES: readonly Bug[] = [
   {
     name: "pause: a read barrier passes the gate",
-    file: "dist/replica/pause/gated-ports.js",
+    file: "dist/replica/kernel/gate/gated-ports.js",
     find: "log.barrier(gate.guard(done))",
     replace: "log.barrier(done)",
     withinSeeds: 10,

@@ -154,7 +154,7 @@ export const QUEUES: readonly Bug[] = [
   },
   {
     name: "waiting workers are not notified of new items",
-    file: "dist/replica/apply/applier.js",
+    file: "dist/replica/host/apply/applier.js",
     find: "this.#core.itemWaits.changed(queue);",
     replace: "",
     withinSeeds: 30,

@@ -4,7 +4,7 @@ import { type Bug, scenario } from "./bug.js";
 export const REPLICA: readonly Bug[] = [
   {
     name: "a follower that its leader rejects once does not retry in that term",
-    file: "dist/replica/proposals/forwarding-client.js",
+    file: "dist/replica/kernel/proposals/forwarding-client.js",
     find: 'this.#channel = "broken";\n        this.#retryAtMs = 0;',
     replace:
       'this.#channel = taken === TAKEN.notLeader ? "closed" : "broken"; this.#retryAtMs = 0;',
@@ -22,7 +22,7 @@ export const REPLICA: readonly Bug[] = [
   },
   {
     name: "a deposed leader answers keep-alives",
-    file: "dist/replica/leases/keepalive-service.js",
+    file: "dist/replica/features/leases/keepalive-service.js",
     find: "this.#log.confirmLeadership(term => {",
     replace: "(done => done(this.#log.leadership().term))(term => {",
     withinSeeds: 10,
@@ -31,7 +31,7 @@ export const REPLICA: readonly Bug[] = [
   },
   {
     name: "an expiry is proposed again in a later term",
-    file: "dist/replica/leases/expiry.js",
+    file: "dist/replica/features/leases/expiry.js",
     find: "new Expiry(done), false, term);",
     replace: "new Expiry(done), true, null);",
     withinSeeds: 10,
@@ -40,7 +40,7 @@ export const REPLICA: readonly Bug[] = [
   },
   {
     name: "a new leader gives leases less than their TTL",
-    file: "dist/replica/leases/lease-clock.js",
+    file: "dist/replica/features/leases/lease-clock.js",
     find: "has(lease.id))\n                this.#begin(lease, this.nowMs, false);",
     replace:
       "has(lease.id))\n                this.#begin({ id: lease.id, ttlMs: Math.floor(lease.ttlMs / 8) }, this.nowMs, false);",
@@ -49,7 +49,7 @@ export const REPLICA: readonly Bug[] = [
   },
   {
     name: "a lease lasts twenty seconds longer than its TTL",
-    file: "dist/replica/leases/lease-clock.js",
+    file: "dist/replica/features/leases/lease-clock.js",
     find: "new LeaseTimer(ttlMs, deadlineMs",
     replace: "new LeaseTimer(ttlMs, 20_000 + deadlineMs",
     withinSeeds: 10,
@@ -57,7 +57,7 @@ export const REPLICA: readonly Bug[] = [
   },
   {
     name: "a new leader forgets the leases' deadlines",
-    file: "dist/replica/leases/lease-clock.js",
+    file: "dist/replica/features/leases/lease-clock.js",
     find: "has(lease.id))\n                this.#begin(lease, this.nowMs, false);",
     replace: "has(lease.id)) ;",
     withinSeeds: 10,
@@ -65,7 +65,7 @@ export const REPLICA: readonly Bug[] = [
   },
   {
     name: "a private lease is not kept alive while its call waits",
-    file: "dist/replica/waits/pending-waits.js",
+    file: "dist/replica/features/locks/pending-waits.js",
     find: "this.#eachDue(this.#keepAliveDue, nowMs, wait => this.#keepAlive(wait));",
     replace: "this.#eachDue(this.#keepAliveDue, nowMs, () => {});",
     withinSeeds: 80,
@@ -74,7 +74,7 @@ export const REPLICA: readonly Bug[] = [
   },
   {
     name: "a wait is ended without a log entry",
-    file: "dist/replica/waits/pending-waits.js",
+    file: "dist/replica/features/locks/pending-waits.js",
     find: 'if (wait !== undefined && wait.phase !== "cancelling")\n            this.#proposeCancel(wait);',
     replace: `if (wait !== undefined && wait.phase !== "cancelling") {
             this.#proposeCancel(wait);
@@ -85,7 +85,7 @@ export const REPLICA: readonly Bug[] = [
   },
   {
     name: "watchers skip what a snapshot covers",
-    file: "dist/replica/watch/hub.js",
+    file: "dist/replica/features/watch/hub.js",
     find: "stream.nextRevision = Math.max(stream.nextRevision, next);",
     replace: "stream.nextRevision = this.#core.machine.revision + 1;",
     withinSeeds: 12,
@@ -106,7 +106,7 @@ export const REPLICA: readonly Bug[] = [
   },
   {
     name: "a watch from now begins early",
-    file: "dist/replica/watch/start.js",
+    file: "dist/replica/features/watch/start.js",
     find: "make(from > 0 ? from : revision + 1)",
     replace: "make(from > 0 ? from : Math.max(2, revision - 20))",
     withinSeeds: 10,
@@ -114,7 +114,7 @@ export const REPLICA: readonly Bug[] = [
   },
   {
     name: "a watch from now begins late",
-    file: "dist/replica/watch/start.js",
+    file: "dist/replica/features/watch/start.js",
     find: "make(from > 0 ? from : revision + 1)",
     replace: "make(from > 0 ? from : revision + 30)",
     withinSeeds: 10,
@@ -122,7 +122,7 @@ export const REPLICA: readonly Bug[] = [
   },
   {
     name: "observers only get the first leader",
-    file: "dist/replica/watch/observer.js",
+    file: "dist/replica/features/watch/observer.js",
     find: "            this.#push(turn.revision, turn.leader);",
     replace: `            if (this.wasTold !== true) this.#push(turn.revision, turn.leader);
             this.wasTold ||= turn.leader !== null;`,
@@ -131,7 +131,7 @@ export const REPLICA: readonly Bug[] = [
   },
   {
     name: "cluster time goes back",
-    file: "dist/replica/clock/time.js",
+    file: "dist/replica/kernel/clock/time.js",
     find: "this.#stampedMs = Math.max(this.#stampedMs, this.#appliedMs, ms);",
     replace: "this.#stampedMs = Math.max(0, ms - 200);",
     withinSeeds: 10,
@@ -139,7 +139,7 @@ export const REPLICA: readonly Bug[] = [
   },
   {
     name: "cluster time runs ahead",
-    file: "dist/replica/clock/time.js",
+    file: "dist/replica/kernel/clock/time.js",
     find: "this.#base = this.#appliedMs;",
     replace: "this.#base = this.#appliedMs + 5_000;",
     withinSeeds: 10,
@@ -147,7 +147,7 @@ export const REPLICA: readonly Bug[] = [
   },
   {
     name: "an unknown outcome is reported as not applied",
-    file: "dist/replica/proposals/proposals.js",
+    file: "dist/replica/kernel/proposals/proposals.js",
     find: "this.#fail(proposal, outcomeUnknown(why));",
     replace: "this.#fail(proposal, this.#whyNot());",
     withinSeeds: 40,

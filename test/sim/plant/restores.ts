@@ -15,7 +15,7 @@ export const RESTORE_BUGS: readonly Bug[] = [
   {
     ...inDisaster("outage=short"),
     name: "restore: an old lease is renewed",
-    file: "dist/replica/leases/keepalive-service.js",
+    file: "dist/replica/features/leases/keepalive-service.js",
     find: " || this.#state.isRestored(lease))",
     replace: ")",
     why: "its client keeps a lock that the cluster has forgotten",

@@ -17,7 +17,7 @@ export const SILENCE: readonly Bug[] = [
   {
     ...COMMON,
     name: "silence: a node without a leader says that it is serving",
-    file: "dist/replica/monitoring/serving.js",
+    file: "dist/replica/features/monitoring/serving.js",
     find: "nowMs - this.#leaderlessSinceMs < this.#unitMs / 2",
     replace: "true",
     why: "the clients of a cut-off node stay there",

@@ -137,7 +137,7 @@ export const STATE: readonly Bug[] = [
   },
   {
     name: "a node that begins with a snapshot does not skip commands",
-    file: "dist/replica/replica.js",
+    file: "dist/replica/host/replica.js",
     find: "machine.skip(skipped.ids);\n            core.machine = machine;",
     replace: "core.machine = machine;",
     withinSeeds: 10,
@@ -146,7 +146,7 @@ export const STATE: readonly Bug[] = [
   },
   {
     name: "a member does not record the command that crashes it",
-    file: "dist/replica/apply/entries.js",
+    file: "dist/replica/host/apply/entries.js",
     find: "this.#parts.skipped.failed(error.id);",
     replace: ";",
     withinSeeds: 10,

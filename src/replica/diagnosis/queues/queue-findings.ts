@@ -1,0 +1,156 @@
+/** Findings about a work queue's settings and items. See also `worker-findings.ts`. */
+import { formatDuration, plural } from "holdfast-protocol";
+import {
+  type DeadItems,
+  deadItemsOf,
+  expectationOf,
+  filledAtMs,
+  type ReadonlyState,
+  viewGroup,
+  type WorkQueueView,
+} from "../../../state/index.js";
+import { command, type Finding, type Moment, stated } from "../findings/finding.js";
+import { shownText, waiting } from "../findings/words.js";
+
+/** Dead items may be kept on purpose, so they are a warning only for this long after a death. */
+const RECENT_DEATH_MS = 24 * 3_600_000;
+/** A pause for a deployment, or back-pressure, may last this long without a warning. */
+const BRIEF_MS = 5 * 60_000;
+
+export function queueFindings(
+  state: ReadonlyState,
+  moment: Moment,
+  queue: WorkQueueView,
+): Finding[] {
+  const blocking = deadItemsOf(state, queue.name, "blocking");
+  const others = deadItemsOf(state, queue.name, "others");
+  const found: (Finding | null)[] = [
+    queue.settings.paused ? pausedQueue(state, moment, queue) : null,
+    fullQueue(state, moment, queue),
+    blocking?.count === 1
+      ? blockedGroup(state, moment, queue, blocking)
+      : blocking && blockedGroups(moment, queue, blocking),
+    others && deadItems(moment, queue, others),
+  ];
+  return found.filter(one => one !== null);
+}
+
+const subject = ({ name }: WorkQueueView) => ({ kind: "queue", name }) as const;
+
+function fullQueue(state: ReadonlyState, moment: Moment, queue: WorkQueueView): Finding | null {
+  const filledMs = filledAtMs(state, queue.name);
+  if (filledMs === null) return null;
+  // A slow worker frees a place now and then, so the newest item alone would always look recent.
+  const waitingSinceMs = Math.min(queue.waitingSinceMs ?? filledMs, filledMs);
+  const sinceMs = Math.max(0, moment.nowMs - waitingSinceMs);
+  return {
+    ...subject(queue),
+    code: "queue-full",
+    severity: sinceMs >= BRIEF_MS ? "warning" : "notice",
+    ...stated(
+      `The queue has reached its limit of ${plural(queue.settings.maxItems, "item")}, and rejects pushes.`,
+      waitingSinceMs < filledMs
+        ? `Its items have been waiting for up to ${formatDuration(sinceMs)}.`
+        : `Its newest item was pushed ${formatDuration(sinceMs)} ago.`,
+    ),
+    sinceMs,
+    waitingCount: queue.counts.ready + queue.counts.blocked,
+    advice: "Process or delete items, or raise the limit. Delayed and dead items count too.",
+    ...command(moment, "queue", "inspect", queue.name),
+  };
+}
+
+function pausedQueue(state: ReadonlyState, moment: Moment, queue: WorkQueueView): Finding {
+  const { counts, waitingSinceMs } = queue;
+  const { atMs = 0, by = "", why = "" } = queue.pause ?? {};
+  const sinceMs = atMs > 0 ? Math.max(0, moment.nowMs - atMs) : null;
+  const items = counts.ready + counts.blocked;
+  const who = by === "" ? "" : ` by ${shownText(moment.bytes, by)}`;
+  const since = sinceMs === null ? "" : ` ${formatDuration(sinceMs)} ago`;
+  const reason = why === "" ? "" : `: "${shownText(moment.bytes, why)}"`;
+  const oldestMs = waitingSinceMs === null ? 0 : moment.nowMs - waitingSinceMs;
+  const declaredMs = expectationOf(state, "queue", queue.name)?.waitMs ?? 0;
+  const isLate =
+    declaredMs > 0 ? oldestMs > declaredMs : Math.min(oldestMs, sinceMs ?? oldestMs) >= BRIEF_MS;
+  const oldest =
+    items === 0
+      ? "No items are waiting."
+      : `${waiting(items, "item")} for ${formatDuration(oldestMs)}.`;
+  return {
+    ...subject(queue),
+    code: "queue-paused",
+    severity: items > 0 && isLate ? "warning" : "notice",
+    cause: `The queue was paused${who}${since}${reason}. ${oldest}`,
+    summary: `The queue was paused${who}${since}.`,
+    details: `${why === "" ? "" : `Reason${reason}. `}${oldest}`,
+    ...(sinceMs === null ? {} : { sinceMs }),
+    waitingCount: items,
+    advice: "Resume the queue when the pause is no longer needed.",
+    action: "resume",
+    ...command(moment, "queue", "configure", queue.name, "--resume"),
+  };
+}
+
+function blockedGroup(
+  state: ReadonlyState,
+  moment: Moment,
+  queue: WorkQueueView,
+  { first: item }: DeadItems,
+): Finding {
+  const sinceMs = Math.max(0, moment.nowMs - item.sinceMs);
+  const error = item.error === "" ? "" : `: ${shownText(moment.bytes, item.error)}`;
+  const group = shownText(moment.bytes, item.group);
+  return {
+    ...subject(queue),
+    code: "dead-item-blocks",
+    severity: "warning",
+    cause: `Item ${item.id} failed ${plural(item.attempt, "time")} and is blocking its group "${group}"${error}.`,
+    summary: `Item ${item.id} is blocking its group "${group}".`,
+    details: `It failed ${plural(item.attempt, "time")}${error}.`,
+    sinceMs,
+    waitingCount: viewGroup(state, queue.name, item.group)?.backlog ?? 0,
+    advice: "Fix the cause and requeue the item, or delete the item.",
+    action: "requeue",
+    itemId: item.id,
+    ...command(moment, "queue", "requeue", queue.name, String(item.id)),
+  };
+}
+
+/** Describes the item that died last. */
+function lastDeathText({ bytes, nowMs }: Moment, { count, last }: DeadItems): string {
+  const group = last.group === "" ? "" : ` of group "${shownText(bytes, last.group)}"`;
+  const error = last.error === "" ? "" : `: ${shownText(bytes, last.error)}`;
+  const ago = formatDuration(Math.max(0, nowMs - last.sinceMs));
+  const item = count === 1 ? "Item" : "Most recently, item";
+  return `${item} ${last.id}${group} failed ${ago} ago${error}.`;
+}
+
+function blockedGroups(moment: Moment, queue: WorkQueueView, dead: DeadItems): Finding {
+  return {
+    ...subject(queue),
+    code: "dead-item-blocks",
+    severity: "warning",
+    ...stated(`${dead.count} groups are blocked by dead items.`, lastDeathText(moment, dead)),
+    sinceMs: Math.max(0, moment.nowMs - dead.first.sinceMs),
+    waitingCount: queue.counts.blocked,
+    advice: "Check the errors with holdfast queue groups, fix their cause, and requeue the items.",
+    // Requeueing all items would also repeat those that their groups have already passed.
+    ...(dead.count === queue.counts.dead
+      ? { action: "requeue", ...command(moment, "queue", "requeue", queue.name, "--all") }
+      : command(moment, "queue", "groups", queue.name)),
+  };
+}
+
+function deadItems(moment: Moment, queue: WorkQueueView, dead: DeadItems): Finding {
+  const summary = `${plural(dead.count, "item")} failed and will not be retried.`;
+  return {
+    ...subject(queue),
+    code: "dead-items",
+    severity: moment.nowMs - dead.last.sinceMs < RECENT_DEATH_MS ? "warning" : "notice",
+    ...stated(summary, lastDeathText(moment, dead)),
+    waitingCount: 0,
+    advice: "Check the errors, then requeue or delete the items.",
+    action: "requeue",
+    ...command(moment, "queue", "items", queue.name, "--dead"),
+  };
+}

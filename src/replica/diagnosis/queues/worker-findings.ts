@@ -1,0 +1,161 @@
+/** Findings about a queue's workers: there are none, they hang, or they cannot keep up. */
+import { formatDuration, plural } from "holdfast-protocol";
+import {
+  expectationOf,
+  lastWorkedMs,
+  type QueueItem,
+  type ReadonlyState,
+  retryingSinceMs,
+  usualOf,
+  type WorkQueueView,
+} from "../../../state/index.js";
+import { command, type Finding, type Moment } from "../findings/finding.js";
+import { overdue } from "../findings/overdue.js";
+import { ownerText, waiting } from "../findings/words.js";
+
+/**
+ * A waiting worker claims an item immediately. If an item has waited longer than this, no worker is
+ * waiting.
+ */
+const NO_WORKER_NOTICE_MS = 10_000;
+/** A deployment of the workers may take this long. */
+const NO_WORKER_WARNING_MS = 2 * 60_000;
+
+/** A summary of a queue's current claims. */
+export interface Claims {
+  oldest: QueueItem;
+  /** When the newest claim began. */
+  newestMs: number;
+}
+
+/** `claims` is undefined if no item is claimed, or if a silent worker already explains a delay. */
+export function workerFindings(
+  state: ReadonlyState,
+  moment: Moment,
+  queue: WorkQueueView,
+  claims: Claims | undefined,
+): Finding[] {
+  const stuck = claims === undefined ? null : stuckWorker(state, moment, queue, claims);
+  if (queue.settings.paused || moment.isQuiet || stuck?.severity === "warning")
+    return stuck === null ? [] : [stuck];
+  const slow =
+    withoutWorker(state, moment, queue) ??
+    longRetries(state, moment, queue) ??
+    oldBacklog(state, moment, queue);
+  return [stuck, slow].filter(one => one !== null);
+}
+
+function withoutWorker(state: ReadonlyState, moment: Moment, queue: WorkQueueView): Finding | null {
+  const { name, counts, readySinceMs } = queue;
+  if (counts.ready === 0 || counts.claimed > 0 || readySinceMs === null) return null;
+  // A worker that works through a backlog holds no item between two claims.
+  const sinceMs =
+    moment.nowMs - Math.max(readySinceMs, lastWorkedMs(state, name), queue.rateLimitedUntilMs);
+  const waitedMs = moment.nowMs - (queue.waitingSinceMs ?? readySinceMs);
+  const waitingCount = counts.ready + counts.blocked;
+  const declaredMs = expectationOf(state, "queue", name)?.waitMs ?? 0;
+  if (sinceMs < NO_WORKER_NOTICE_MS || (declaredMs > 0 && waitedMs <= declaredMs)) return null;
+  // Items regularly wait for long in a queue that a scheduled job drains.
+  const usualMs = usualOf(state, "wait", name)?.usualMs ?? 0;
+  const isLate = sinceMs >= Math.max(NO_WORKER_WARNING_MS, 1.5 * usualMs);
+  return {
+    kind: "queue",
+    name,
+    code: "no-worker",
+    severity: declaredMs > 0 || isLate ? "warning" : "notice",
+    cause: `No worker is claiming items. ${waiting(waitingCount, "item")} for ${formatDuration(waitedMs)}.`,
+    sinceMs,
+    waitingCount,
+    advice:
+      "Start a worker, or find out why the workers are not running. If the queue is drained on a schedule, use holdfast expect.",
+    ...command(moment, "queue", "items", name),
+  };
+}
+
+/** Items that are retried without end never die, and need not have other items behind them. */
+function longRetries(state: ReadonlyState, moment: Moment, queue: WorkQueueView): Finding | null {
+  const { name, counts, hasGroups } = queue;
+  const declaredMs = expectationOf(state, "queue", name)?.waitMs ?? 0;
+  const waitedMs = moment.nowMs - (retryingSinceMs(state, name) ?? moment.nowMs);
+  if (declaredMs === 0 || waitedMs <= declaredMs) return null;
+  return {
+    kind: "queue",
+    name,
+    code: "backlog-old",
+    severity: "warning",
+    cause:
+      `An item keeps failing or being returned. It has waited ${formatDuration(waitedMs)} for ` +
+      `its retries, but at most ${formatDuration(declaredMs)} is expected.`,
+    sinceMs: waitedMs - declaredMs,
+    waitingCount: counts.ready + counts.blocked,
+    advice: "Check the errors, and fix their cause. The items are retried automatically.",
+    ...command(moment, "queue", hasGroups ? "groups" : "items", name),
+  };
+}
+
+function oldBacklog(state: ReadonlyState, moment: Moment, queue: WorkQueueView): Finding | null {
+  const { name, counts, waitingSinceMs, hasGroups } = queue;
+  const declaredMs = expectationOf(state, "queue", name)?.waitMs ?? 0;
+  if (declaredMs === 0 || waitingSinceMs === null) return null;
+  const waitedMs = moment.nowMs - waitingSinceMs;
+  const lateMs = waitedMs - declaredMs;
+  if (lateMs <= 0) return null;
+  const waitingCount = counts.ready + counts.blocked;
+  return {
+    kind: "queue",
+    name,
+    code: "backlog-old",
+    severity: "warning",
+    cause:
+      `The queue is processed too slowly. ${waiting(waitingCount, "item")} for up to ` +
+      `${formatDuration(waitedMs)}, but at most ${formatDuration(declaredMs)} is expected.`,
+    sinceMs: lateMs,
+    waitingCount,
+    advice:
+      queue.rateLimitedUntilMs > moment.nowMs
+        ? "The queue's rate limit is holding items back. Raise the limit, or push fewer items."
+        : hasGroups
+          ? "Check which groups are behind, and why. More workers help only if many groups are ready."
+          : "Add workers, and check whether a setting of the queue limits them.",
+    ...command(moment, "queue", hasGroups ? "groups" : "inspect", name),
+  };
+}
+
+function stuckWorker(
+  state: ReadonlyState,
+  moment: Moment,
+  { name, counts, rateLimitedUntilMs }: WorkQueueView,
+  { oldest, newestMs }: Claims,
+): Finding | null {
+  const declaredMs = expectationOf(state, "queue", name)?.holdMs ?? 0;
+  // With `maxRunMs`, the claim ends without an operator unless the worker keeps extending it.
+  if (declaredMs === 0 && oldest.dueMs > 0) return null;
+  const heldMs = moment.nowMs - oldest.sinceMs;
+  const usual = usualOf(state, "claim", name);
+  const late = overdue(heldMs, declaredMs, usual);
+  if (late === null) return null;
+  const waitingCount = counts.ready + counts.blocked;
+  const stillMs = moment.nowMs - Math.max(newestMs, lastWorkedMs(state, name), rateLimitedUntilMs);
+  const isStill = waitingCount > 0 && overdue(stillMs, 0, usual)?.severity === "warning";
+  // While the rest of the queue moves, one slow item is given as much time as an unknown item.
+  const isLost = late.basis === "usual" && overdue(heldMs, 0, undefined)?.severity === "warning";
+  const owner = state.leases.get(oldest.lease)?.owner ?? "";
+  const who = owner === "" ? "A worker" : ownerText(moment.bytes, owner, "");
+  const behind =
+    waitingCount === 0
+      ? ""
+      : ` ${plural(waitingCount, "item")} ${waitingCount === 1 ? "is" : "are"} waiting.`;
+  return {
+    kind: "queue",
+    name,
+    code: "worker-stuck",
+    severity: late.basis === "declared" || isStill || isLost ? late.severity : "notice",
+    cause: `${who} has been processing item ${oldest.id} for ${formatDuration(heldMs)}${late.norm}.${behind}`,
+    sinceMs: heldMs,
+    waitingCount,
+    itemId: oldest.id,
+    advice:
+      "Check what the worker is doing. If it hangs, restart it, and the item is retried. If this is normal, use holdfast expect.",
+    ...command(moment, "queue", "items", name),
+  };
+}

@@ -1,0 +1,25 @@
+/**
+ * Keeps secrets out of the note of a failed attempt. The node does this before it proposes the
+ * note, so the rule covers every worker and the original text never enters the log.
+ */
+import { maskSecrets } from "holdfast-protocol";
+import { type GrantRef, lockNameOf, type ReadonlyState } from "../../../state/index.js";
+
+const PRIVATE_NOTE = "the function failed";
+/**
+ * The beginnings of the notes that the command line and the libraries write themselves. Releases up
+ * to 0.5.0 write "CMD".
+ */
+const HARMLESS = [
+  /^(?:the command|CMD)'s exit code was \d+/,
+  /^(?:the command|CMD) cannot be started/,
+  /^the run exceeded its time limit (?:\(max_?run\) )?of \d[\d.hms]*(?: s\b)?/i,
+];
+
+export function failureNote(state: ReadonlyState, grant: GrantRef, note: string): string {
+  // The name identifies the job even if this node has not applied the claim yet.
+  const run = "key" in grant ? lockNameOf(grant.key) : grant.name;
+  const job = run.slice(0, run.lastIndexOf("/"));
+  if (note === "" || state.descriptions.get(job)?.isPrivate !== true) return maskSecrets(note);
+  return HARMLESS.map(pattern => pattern.exec(note)?.[0]).find(Boolean) ?? PRIVATE_NOTE;
+}

@@ -1,0 +1,91 @@
+/**
+ * Determines what happened to the locks and items of one lease while this node was behind, by
+ * comparing the states before and after a snapshot was installed. This node never reported the
+ * events of the skipped entries, and the affected clients are still connected.
+ */
+import {
+  type ClaimEnd,
+  checkGrant,
+  claimsOf,
+  type EndReason,
+  type LockRequestView,
+  leaseKeysOf,
+  listQueueItems,
+  type RequestEnd,
+  requestStatus,
+  STATE_LIMITS,
+  type StateMachine,
+  type YieldAsk,
+} from "../../../state/index.js";
+
+export type Loss = Omit<RequestEnd, "revision" | "heldMs">;
+
+/**
+ * Returns why a held grant ended, or "forgotten" if the state no longer records the grant or how it
+ * ended.
+ */
+const reasonOf = (reason: EndReason | "waiting" | "never" | "ambiguous"): EndReason =>
+  reason === "waiting" || reason === "never" || reason === "ambiguous" ? "forgotten" : reason;
+
+export function* lostGrants(
+  lease: string,
+  before: StateMachine,
+  now: StateMachine,
+): Iterable<Loss> {
+  for (const key of leaseKeysOf(before.state, lease, STATE_LIMITS.maxKeysPerLease)) {
+    const was = requestStatus(before.state, key);
+    if (was.kind !== "granted") continue;
+    // A key whose suffix is the lease id may be reused by a later grant, so the tokens must be
+    // compared too.
+    const { token } = was.grant;
+    const standing = checkGrant(now.state, { key });
+    if (standing.held) {
+      if (standing.request.token !== token) yield { ...was.grant, reason: "forgotten" };
+      continue;
+    }
+    const blame = standing.blame === undefined ? {} : { blame: standing.blame };
+    yield { ...was.grant, reason: reasonOf(standing.reason), ...blame };
+  }
+}
+
+/** Yields the release requests that the holder has not seen yet. */
+export function* newYields(
+  lease: string,
+  before: StateMachine,
+  now: StateMachine,
+): Iterable<YieldAsk> {
+  for (const key of leaseKeysOf(now.state, lease, STATE_LIMITS.maxKeysPerLease)) {
+    const standing = checkGrant(now.state, { key });
+    if (!standing.held || standing.request.asked === undefined) continue;
+    const { name, request } = standing;
+    const { by, why, untilMs, breaks, stop } = standing.request.asked;
+    const known = checkGrant(before.state, { key });
+    if (known.held && isAsked(known.request, request)) continue;
+    const endsMs = Math.min(untilMs, request.endsMs ?? untilMs);
+    const ask = { name, key, lease, by, why, graceMs: Math.max(0, endsMs - now.clusterTimeMs) };
+    yield { ...ask, ...(breaks ? { breaks } : {}), ...(stop ? { stop } : {}) };
+  }
+}
+
+const isAsked = (was: LockRequestView, { token, asked }: LockRequestView): boolean =>
+  was.token === token &&
+  was.asked?.untilMs === asked?.untilMs &&
+  was.asked?.by === asked?.by &&
+  was.asked?.stop === asked?.stop;
+
+/**
+ * Yields the claims that the lease has lost. A claim may also be missing because the worker
+ * finished the item. In that case, the worker ignores the event.
+ */
+export function* lostClaims(
+  lease: string,
+  before: StateMachine,
+  now: StateMachine,
+): Iterable<ClaimEnd> {
+  const kept = new Set(claimsOf(now.state, lease).map(({ token }) => token));
+  for (const { queue, id, token } of claimsOf(before.state, lease)) {
+    if (kept.has(token)) continue;
+    const isThere = listQueueItems(now.state, queue, id - 1, 1, false).items[0]?.id === id;
+    yield { queue, token, lease, reason: isThere ? "overdue" : "deleted" };
+  }
+}

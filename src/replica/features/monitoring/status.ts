@@ -1,0 +1,34 @@
+/**
+ * The replica's status, which combines the log's status, the state's status and the counters for
+ * /metrics.
+ */
+
+import type { CoordinatorStatus } from "../../coordinator/index.js";
+import type { ReplicaCore } from "../../kernel/core.js";
+
+export function statusOf(core: ReplicaCore): CoordinatorStatus {
+  const { log, life } = core;
+  const status = log.status();
+  const { finishedRevision: revision, clusterTimeMs } = core.machine;
+  const members = log.members();
+  const leader = members.find(({ id }) => id === status.leader);
+  return {
+    ...status,
+    ...(leader === undefined ? {} : { leaderUrls: leader.clientUrls }),
+    memberUrls: members.flatMap(({ clientUrls }) => clientUrls),
+    revision,
+    clusterTimeMs,
+    state: stateOf(core),
+    isBlocked: core.proposals.blockedMs > 0,
+    // The counters are expensive to collect, and most callers, such as handshakes, do not use them.
+    get counters() {
+      return life.counters();
+    },
+  };
+}
+
+function stateOf(core: ReplicaCore): CoordinatorStatus["state"] {
+  const { log, life } = core;
+  if (life.phase !== "running") return life.phase;
+  return log.leadership().leader === null ? "no-quorum" : "ready";
+}

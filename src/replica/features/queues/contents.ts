@@ -1,0 +1,117 @@
+/** Lists the items and the groups of a work queue. */
+import type { ResultOf } from "holdfast-protocol";
+import {
+  type GroupItemsQuery,
+  type GroupView,
+  type ItemNumbers,
+  type ItemState,
+  listGroupItems,
+  listGroups,
+  listQueueItems,
+  type QueueItem,
+  type QueueItemList,
+  stateOf,
+  viewGroup,
+} from "../../../state/index.js";
+import { type Handler, type PendingCall, readInSteps, reading } from "../../kernel/calls/call.js";
+import type { ReplicaCore } from "../../kernel/core.js";
+
+const DEFAULT_ITEMS = 1_000;
+const DEFAULT_GROUPS = 100;
+
+type Group = ResultOf<"queue.groups">["groups"][number];
+
+export const items: Handler<"queue.items"> = (call, params) => {
+  const { name, group, state: only, afterId = 0, limit = DEFAULT_ITEMS } = params;
+  if (group === undefined) itemsOfQueue(call, params);
+  else readInSteps(call, itemsOfGroup(call.core, { name, group, only, afterId, limit }));
+};
+
+const itemsOfQueue = reading<"queue.items">(
+  ({ core }, { name, afterId = 0, limit = DEFAULT_ITEMS, state }) => {
+    const [isDead, isDelayed] = [state === "dead", state === "delayed"];
+    const found = listQueueItems(core.machine.state, name, afterId, limit, isDead, isDelayed);
+    return pageView(core, found);
+  },
+);
+
+function* itemsOfGroup(
+  core: ReplicaCore,
+  query: GroupItemsQuery,
+): Generator<void, ResultOf<"queue.items">, undefined> {
+  return pageView(core, yield* listGroupItems(core.machine.state, query));
+}
+
+const pageView = (core: ReplicaCore, { items, more }: QueueItemList): ResultOf<"queue.items"> => ({
+  items: items.map(item => itemView(core, item)),
+  more,
+});
+
+const numbersView = ({ sequence, first, last }: ItemNumbers) => ({ name: sequence, first, last });
+
+function itemView(core: ReplicaCore, item: QueueItem): ResultOf<"queue.items">["items"][number] {
+  const nowMs = core.clusterNowMs();
+  const { id, value, group, labels, attempt, error, dueMs, atMs, numbers } = item;
+  const owner = ownerOf(core, item);
+  return {
+    id,
+    state: stateOf(item),
+    value,
+    ...(group === "" ? {} : { group }),
+    ...(labels === null ? {} : { labels }),
+    attempt,
+    ...(error === "" ? {} : { error }),
+    ...(owner === "" ? {} : { owner }),
+    ageMs: Math.max(0, nowMs - item.pushedMs),
+    sinceMs: Math.max(0, nowMs - item.sinceMs),
+    ...(dueMs === 0 ? {} : { dueInMs: Math.max(0, dueMs - nowMs) }),
+    ...(atMs === 0 ? {} : { atMs, dueInMs: Math.max(0, atMs - core.wall.nowMs()) }),
+    ...(numbers.length === 0 ? {} : { numbers: numbers.map(numbersView) }),
+  };
+}
+
+const ownerOf = (core: ReplicaCore, { lease }: QueueItem): string =>
+  lease === "" ? "" : (core.machine.state.leases.get(lease)?.owner ?? "");
+
+export const groups: Handler<"queue.groups"> = call => readInSteps(call, findGroups(call));
+
+function* findGroups({
+  core,
+  params,
+}: PendingCall<"queue.groups">): Generator<void, ResultOf<"queue.groups">, undefined> {
+  const { name, group, limit = DEFAULT_GROUPS } = params;
+  const { state } = core.machine;
+  if (group !== undefined) {
+    const view = viewGroup(state, name, group);
+    return view === null ? { groups: [], total: 0 } : { groups: [groupView(core, view)], total: 1 };
+  }
+  const found = yield* listGroups(state, name, limit);
+  return { groups: found.groups.map(view => groupView(core, view)), total: found.total };
+}
+
+/** The state of a group, by the state of its first item. */
+const GROUP_STATES: Readonly<Record<ItemState, Group["state"]>> = {
+  ready: "ready",
+  claimed: "claimed",
+  delayed: "retrying",
+  dead: "blocked",
+  blocked: "blocked",
+};
+
+function groupView(core: ReplicaCore, view: GroupView): Group {
+  const { name: group, head, backlog, sinceMs, error } = view;
+  const state = head === undefined ? "idle" : GROUP_STATES[stateOf(head)];
+  const dead = view.dead?.count ?? 0;
+  const summary = { group, state, backlog, dead, ...(error === "" ? {} : { error }) };
+  if (head === undefined) return summary;
+  const nowMs = core.clusterNowMs();
+  const owner = ownerOf(core, head);
+  return {
+    ...summary,
+    ageMs: Math.max(0, nowMs - sinceMs),
+    itemId: head.id,
+    attempt: head.attempt,
+    ...(owner === "" ? {} : { owner }),
+    ...(state === "retrying" ? { dueInMs: Math.max(0, head.dueMs - nowMs) } : {}),
+  };
+}

@@ -1,0 +1,370 @@
+/**
+ * Operations on work queues and sequences, except waiting for an item (`features/queues/claim.ts`).
+ */
+
+import { isLongListing, type ParamsOf, type ResultOf } from "holdfast-protocol";
+import {
+  type CommandResult,
+  claimDeadline,
+  countDedupeKeys,
+  countSequenceKeys,
+  deadItemsOf,
+  expectationOf,
+  type HoldDeadline,
+  isHeldSequence,
+  listWorkQueues,
+  muteOf,
+  NEED,
+  nextInSequence,
+  type PushedItem,
+  type PushedResult,
+  readSequences,
+  viewRate,
+  viewWorkQueue,
+  type WorkQueueView,
+} from "../../../state/index.js";
+import type { Caller, Failure, MeasuredQueue } from "../../coordinator/index.js";
+import type { Workers } from "../../diagnosis/survey.js";
+import {
+  type Handler,
+  type PendingCall,
+  reading,
+  unexpectedResult,
+  withState,
+  writing,
+} from "../../kernel/calls/call.js";
+import { identityOf } from "../../kernel/calls/identity.js";
+import { inLog, needing, type Operations } from "../../kernel/calls/operation.js";
+import { pageFor } from "../../kernel/calls/visibility.js";
+import { withSurvey } from "../../kernel/calls/with-survey.js";
+import { clockDoubt } from "../../kernel/clock/doubt.js";
+import type { ReplicaCore } from "../../kernel/core.js";
+import { seeing, seeingAll, seeingList } from "../../kernel/permissions/operation-permissions.js";
+import type { Proposer } from "../../kernel/proposals/proposal.js";
+import { overloaded, unavailable } from "../../kernel/results/failure.js";
+import { given } from "../../kernel/results/given.js";
+import { saidBy } from "../../kernel/results/views.js";
+import type { LeaseOutcomes, LeaseWaiter } from "../leases/lease-rpc.js";
+import { notRenewed } from "../leases/operations.js";
+import { DeadlineTiming } from "../waits/deadline-timing.js";
+import { claimItems } from "./claim.js";
+import { groups, items } from "./contents.js";
+
+const DEFAULT_SHOWN = 1000;
+/** A queue has about twenty fields, and a page is encoded without interruption. */
+const MAX_LISTED_QUEUES = 4_000;
+type WorkersByQueue = ReadonlyMap<string, Workers>;
+
+export const push = writing<"queue.push">(
+  (params, { core }) => ({ kind: "queue.push", ...pushOf(params), ...clockDoubt(core) }),
+  (result, _call, params) =>
+    result.kind === "pushed" ? pushResult(result, "items" in params) : null,
+);
+
+/** Also used for a push in a transaction. */
+export const pushOf = (params: ParamsOf<"queue.push">) => ({
+  name: params.name,
+  items: ("items" in params ? params.items : [params]).map(withoutEmptyLabels),
+});
+
+/** Empty labels mean the same as no labels, so they do not require format 7. */
+function withoutEmptyLabels(item: PushedItem): PushedItem {
+  if (item.labels === undefined || Object.keys(item.labels).length > 0) return item;
+  const { labels: _, ...rest } = item;
+  return rest;
+}
+
+/** `isList` means that a list was pushed, so the response contains a list too. */
+export function pushResult(
+  { ids, duplicates }: PushedResult,
+  isList: boolean,
+): ResultOf<"queue.push"> {
+  const again = new Set(duplicates);
+  const items = ids.map((id, i) => (again.has(i) ? { id, duplicate: true } : { id }));
+  const [first] = items;
+  return isList || first === undefined ? { items } : first;
+}
+
+export const ack = writing<"queue.ack">(
+  ({ name, token, put: puts = [] }) => ({ kind: "queue.ack", name, token, puts }),
+  result => (result.kind === "itemAcked" ? {} : null),
+);
+
+/**
+ * Extends a claim. The log decides whether the claim is still valid, and the leader renews the
+ * claim's lease.
+ */
+class Extension implements Proposer, LeaseWaiter {
+  readonly #call: PendingCall<"queue.extend">;
+  readonly #arrivedMs: number;
+  readonly #timing: DeadlineTiming;
+  #lease = "";
+  #deadline: HoldDeadline | null = null;
+
+  constructor(call: PendingCall<"queue.extend">) {
+    this.#call = call;
+    this.#arrivedMs = call.core.time.nowMs();
+    this.#timing = new DeadlineTiming(call, this.#arrivedMs);
+  }
+
+  get caller(): Caller {
+    return this.#call.caller;
+  }
+
+  applied(result: CommandResult): void {
+    if (result.kind === "refused") {
+      this.#call.refuse(result);
+      return;
+    }
+    if (result.kind !== "itemExtended") {
+      this.#call.fail(unexpectedResult("queue.extend", result.kind));
+      return;
+    }
+    this.#lease = result.lease;
+    const { keepAlives, limits, machine } = this.#call.core;
+    this.#deadline = claimDeadline(machine.state, this.#call.params.token);
+    this.#timing.applied();
+    this.#timing.whenFresh(this.#deadline, () => {
+      if (!keepAlives.request([result.lease], this))
+        this.#call.fail(overloaded("keep-alives", limits.maxPendingKeepAlives));
+    });
+  }
+
+  failed(failure: Failure): void {
+    this.#call.fail(failure);
+  }
+
+  replied(replies: LeaseOutcomes): void {
+    const ttlMs = replies?.[0];
+    if (ttlMs === undefined) {
+      this.#call.fail(unavailable("the lease of the claim was not renewed", null));
+    } else if (typeof ttlMs === "string") {
+      this.#call.fail(notRenewed(this.#call.core, this.#lease, ttlMs));
+    } else {
+      this.#call.core.subscriptions.extended(this.#lease, this.#arrivedMs);
+      this.#call.succeed({ ttlMs, remainingMs: ttlMs, ...this.#timing.field(this.#deadline) });
+    }
+  }
+}
+
+export const extend: Handler<"queue.extend"> = (call, params) => {
+  const { core, context, connection } = call;
+  const identity = identityOf(context, "queue.extend", params, connection.sessionLease);
+  const command = { kind: "queue.extend", ...params } as const;
+  const refused = core.propose(command, identity, new Extension(call), true);
+  if (refused !== null) call.fail(refused);
+};
+
+export const nack = writing<"queue.nack">(
+  params => ({ kind: "queue.nack", outcome: "retry", ...params }),
+  result => {
+    if (result.kind !== "itemNacked") return null;
+    const { state, dueInMs } = result;
+    return dueInMs === 0 ? { state } : { state, dueInMs };
+  },
+);
+
+export const configure = writing<"queue.configure">(
+  ({ name, by, why, ...settings }) => {
+    const said = settings.paused === true ? { by, why } : {};
+    return { kind: "queue.configure", name, settings, ...given(said) };
+  },
+  result => (result.kind === "queueConfigured" ? { settings: result.settings } : null),
+);
+
+export const requeue = writing<"queue.requeue">(
+  ({ name, ids = [] }) => ({ kind: "queue.requeue", name, ids }),
+  result => (result.kind === "itemsChanged" ? { requeued: result.count, more: result.more } : null),
+);
+
+export const purge = writing<"queue.purge">(
+  ({ name, ids = [], state }) => ({
+    kind: "queue.purge",
+    name,
+    ids,
+    onlyDead: state === "dead",
+    ...(state === "delayed" ? { onlyDelayed: true } : {}),
+  }),
+  result => (result.kind === "itemsChanged" ? { purged: result.count, more: result.more } : null),
+);
+
+export const dropQueueKeys = writing<"queue.dropkeys">(
+  ({ name }) => ({ kind: "queue.dropKeys", name }),
+  result => (result.kind === "keysDropped" ? { dropped: result.count, more: result.more } : null),
+);
+
+export const nextNumbers = writing<"sequence.next">(
+  params => ({ kind: "sequence.next", ...drawOf(params) }),
+  result => (result.kind === "sequence" ? { first: result.first, last: result.last } : null),
+);
+
+/** Also used for an allocation in a transaction. */
+export const drawOf = ({ count = 1, ...rest }: ParamsOf<"sequence.next">) => ({ ...rest, count });
+
+function sequenceView({ machine: { state } }: ReplicaCore, name: string): ResultOf<"sequence.get"> {
+  const lowestNumber = state.workQueues.sequences.get(name)?.lowest;
+  return {
+    nextNumber: nextInSequence(state, name),
+    ...given({
+      keyCount: countSequenceKeys(state, name) || undefined,
+      isHeld: isHeldSequence(state, name) || undefined,
+      lowestNumber,
+    }),
+  };
+}
+
+export const getSequence = reading<"sequence.get">(({ core }, { name }) =>
+  sequenceView(core, name),
+);
+
+export const listSequences = reading<"sequence.list">(
+  ({ core }, { prefix = "", after = "", limit = DEFAULT_SHOWN }) => {
+    const { sequences, more } = readSequences(core.machine.state, prefix, after, limit);
+    const shown = sequences.map(({ name }) => ({ name, ...sequenceView(core, name) }));
+    return { sequences: shown, more };
+  },
+);
+
+export const setSequence = writing<"sequence.set">(
+  ({ name, nextNumber: next, afterRestore }) => ({
+    kind: "sequence.set",
+    name,
+    next,
+    ...given({ afterRestore: afterRestore || undefined }),
+  }),
+  result => (result.kind === "sequenceChanged" ? {} : null),
+);
+
+export const dropSequence = writing<"sequence.drop">(
+  ({ name, nextNumber: next }) => ({ kind: "sequence.drop", name, next }),
+  result => (result.kind === "sequenceChanged" ? {} : null),
+);
+
+export const dropSequenceKeys = writing<"sequence.dropkeys">(
+  ({ name }) => ({ kind: "sequence.dropKeys", name }),
+  result => (result.kind === "keysDropped" ? { dropped: result.count } : null),
+);
+
+type AnyCall = Pick<PendingCall<"queue.list">, "core" | "caller" | "fail">;
+
+/**
+ * Calls `answer` with the workers of each queue, or with null if the caller did not ask for
+ * workers.
+ */
+function withWorkers(
+  call: AnyCall,
+  { workers }: { readonly workers?: boolean },
+  answer: (workers: WorkersByQueue | null) => void,
+): void {
+  if (workers === true) withSurvey(call, survey => answer(survey.workers));
+  else answer(null);
+}
+
+export const inspect: Handler<"queue.inspect"> = (call, params) =>
+  withWorkers(call, params, workers => {
+    const { core } = call;
+    const read = (): void => {
+      const queue = viewOf(core, viewWorkQueue(core.machine.state, params.name), workers);
+      call.succeed({ ...queue, ...core.diagnosis.lastKnown() });
+    };
+    withState(call, params, read);
+  });
+
+export const list: Handler<"queue.list"> = (call, params) =>
+  withWorkers(call, params, workers => {
+    const { core } = call;
+    const { prefix = "", after = "" } = params;
+    const limit = Math.min(params.limit ?? DEFAULT_SHOWN, MAX_LISTED_QUEUES);
+    const read = (): void => {
+      const page = pageFor(call, { after, limit, onlyVisible: params.onlyVisible }, place => {
+        const { queues, more } = listWorkQueues(
+          core.machine.state,
+          prefix,
+          place.after,
+          place.limit,
+        );
+        return { items: queues, more };
+      });
+      const { items: queues, ...place } = page;
+      const shown = queues.map(queue => viewOf(core, queue, workers));
+      call.succeed({ queues: shown, ...place, ...core.diagnosis.lastKnown() });
+    };
+    withState(call, params, read, isLongListing(params));
+  });
+
+function viewOf(
+  core: ReplicaCore,
+  { name, settings, pause, counts, oldestMs, waitingSinceMs }: WorkQueueView,
+  workers: WorkersByQueue | null = null,
+): ResultOf<"queue.inspect"> {
+  const since = (ms: number): number => Math.max(0, core.clusterNowMs() - ms);
+  const blocking = deadItemsOf(core.machine.state, name, "blocking");
+  const rate = viewRate(core.machine.state, name, core.clusterNowMs());
+  const dedupeKeys = countDedupeKeys(core.machine.state, name);
+  return {
+    name,
+    settings,
+    ...counts,
+    ...(oldestMs === null ? {} : { oldestMs: since(oldestMs) }),
+    ...(waitingSinceMs === null ? {} : { waitingMs: since(waitingSinceMs) }),
+    ...(blocking === null ? {} : { blockedGroups: blocking.count }),
+    ...(dedupeKeys === 0 ? {} : { dedupeKeys }),
+    ...(pause === null ? {} : { pause: { sinceMs: since(pause.atMs), ...saidBy(pause) } }),
+    ...(rate === null ? {} : { rate: { used: rate.used, limitedForMs: rate.limitedForMs } }),
+    ...(workers === null ? {} : workersView(workers.get(name))),
+  };
+}
+
+/** The maximum number of owners listed. */
+const MAX_OWNERS = 20;
+
+function workersView(workers: Workers = new Map()) {
+  const owners = [...new Set(workers.values())].filter(owner => owner !== "");
+  return { workerCount: workers.size, workers: owners.sort().slice(0, MAX_OWNERS) };
+}
+
+/** The number of queues that get their own metrics. The first queues in name order are chosen. */
+const MEASURED_QUEUES = 100;
+
+/** The findings that explain why items wait. */
+const WAIT_CODES = [
+  "no-worker",
+  "worker-stuck",
+  "backlog-old",
+  "dead-item-blocks",
+  "queue-paused",
+] as const;
+
+export function queueMetrics(core: ReplicaCore): readonly MeasuredQueue[] {
+  const { state } = core.machine;
+  const wallMs = core.wall.nowMs();
+  const isWaitAccepted = (name: string): boolean =>
+    (expectationOf(state, "queue", name)?.waitMs ?? 0) > 0 ||
+    WAIT_CODES.some(code => muteOf(state, { subject: "queue", name, code }, wallMs) !== undefined);
+  return listWorkQueues(state, "", "", MEASURED_QUEUES).queues.map(queue => ({
+    ...viewOf(core, queue),
+    isWaitAccepted: isWaitAccepted(queue.name),
+  }));
+}
+
+export const QUEUE_OPERATIONS: Operations<"queue" | "sequence"> = {
+  "queue.push": inLog(push),
+  "queue.claim": inLog(claimItems),
+  "queue.extend": inLog(extend),
+  "queue.ack": inLog(ack),
+  "queue.nack": inLog(nack),
+  "queue.inspect": needing(seeing, inspect),
+  "queue.list": needing(seeingList, list),
+  "queue.groups": needing(({ name }, permissions) => permissions.name(NEED.read, name), groups),
+  "queue.items": needing(({ name }, permissions) => permissions.name(NEED.read, name), items),
+  "queue.requeue": inLog(requeue),
+  "queue.purge": inLog(purge),
+  "queue.dropkeys": inLog(dropQueueKeys),
+  "queue.configure": inLog(configure),
+  "sequence.next": inLog(nextNumbers),
+  "sequence.get": needing(seeing, getSequence),
+  "sequence.list": needing(seeingAll, listSequences),
+  "sequence.set": inLog(setSequence),
+  "sequence.drop": inLog(dropSequence),
+  "sequence.dropkeys": inLog(dropSequenceKeys),
+};

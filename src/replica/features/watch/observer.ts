@@ -1,0 +1,179 @@
+/**
+ * `election.observe` reports every leader of an election, in order. The leaders are derived from
+ * the changes to the requests in the election's queue. Every change that ends or updates a granted
+ * request includes the revision of the grant. The current head of the queue also includes that
+ * revision.
+ *
+ * A request can be first in this queue while it waits for other locks. Such a request is granted
+ * without any change to this queue, so the hub reports the grant separately.
+ */
+import type { Leader } from "holdfast-protocol";
+import {
+  type ActiveRequest,
+  type Change,
+  firstHolder,
+  isActiveRequest,
+  type KvRecord,
+  type LockRequest,
+  requestStatus,
+} from "../../../state/index.js";
+import type { Handler } from "../../kernel/calls/call.js";
+import type { ClientConnection } from "../../kernel/calls/connection.js";
+import type { ReplicaCore } from "../../kernel/core.js";
+import { leaderOf } from "../../kernel/results/views.js";
+import { startStream } from "./start.js";
+import { WatchStream } from "./watch-stream.js";
+
+interface LeaderChange {
+  readonly revision: number;
+  /**
+   * Within one revision, the order is: a leader leaves, a leader starts, a new value is published.
+   */
+  readonly order: 0 | 1 | 2;
+  readonly leader: Leader | null;
+}
+
+class Observer extends WatchStream {
+  readonly #core: ReplicaCore;
+  readonly #name: string;
+  /** Events before this revision are not sent. */
+  readonly #from: number;
+  /** The last leader that was reported, or "" if there was none. */
+  #present = "";
+  #changes: Change[] = [];
+  #toldFirst = true;
+  override followsGrants = true;
+
+  constructor(
+    core: ReplicaCore,
+    connection: ClientConnection,
+    name: string,
+    id: number,
+    nextRevision: number,
+  ) {
+    super(core.watches, connection, { from: `${name}/`, to: `${name}0` }, id, nextRevision);
+    this.#core = core;
+    this.#name = name;
+    this.#from = nextRevision;
+  }
+
+  /** Makes the current leader the first event. */
+  beginWithPresent(): void {
+    this.#toldFirst = false;
+  }
+
+  #tellPresent(): void {
+    this.#toldFirst = true;
+    const head = firstHolder(this.#core.machine.state, this.#name);
+    this.#present = head?.key ?? "";
+    const leader = head && leaderOf(this.#name, head, this.#core.clusterNowMs());
+    this.#push(this.#core.machine.revision, leader ?? null);
+  }
+
+  changed(changes: readonly Change[]): void {
+    for (const change of changes) if (this.#concerns(change)) this.#changes.push(change);
+  }
+
+  /**
+   * Reports the leaders. The successor of each leader is known only once the stream has caught up.
+   */
+  caughtUp(): void {
+    if (!this.#toldFirst) this.#tellPresent();
+    const changes = this.#changes;
+    this.#changes = [];
+    const turns = this.#turnsOf(changes).sort(
+      (a, b) => a.revision - b.revision || a.order - b.order,
+    );
+    for (let i = 0; i < turns.length; i++) {
+      const turn = turns[i];
+      const next = turns[i + 1];
+      if (turn === undefined || turn.revision < this.#from) continue;
+      // A new leader follows in the same revision, so report only the new leader.
+      if (turn.leader === null && next?.revision === turn.revision && next.leader !== null)
+        continue;
+      this.#push(turn.revision, turn.leader);
+    }
+  }
+
+  quiet(): void {}
+
+  #turnsOf(changes: readonly Change[]): LeaderChange[] {
+    const turns: LeaderChange[] = [];
+    const begin = (record: KvRecord, request: LockRequest): void => {
+      if (this.#present === record.key) return;
+      this.#present = record.key;
+      turns.push({
+        revision: request.grantRevision,
+        order: 1,
+        leader: this.#leader(record, request),
+      });
+    };
+    for (const { record, prev, revision } of changes) {
+      const [before, after] = [leading(prev), leading(record)];
+      if (before !== null) begin(before, before.request);
+      if (after !== null) {
+        if (prev === null) begin(after, after.request);
+        else turns.push({ revision, order: 2, leader: this.#leader(after, after.request) });
+      } else if (before !== null) {
+        this.#present = "";
+        turns.push({ revision, order: 0, leader: null });
+      }
+    }
+    this.#beginHead(turns);
+    return turns;
+  }
+
+  #beginHead(turns: LeaderChange[]): void {
+    const { machine } = this.#core;
+    const head = firstHolder(machine.state, this.#name);
+    if (head === undefined || head.key === this.#present) return;
+    const truth = requestStatus(machine.state, head.key);
+    if (truth.kind !== "granted") return;
+    this.#present = head.key;
+    const leader = leaderOf(this.#name, head, this.#core.clusterNowMs());
+    turns.push({ revision: truth.grant.revision, order: 1, leader });
+  }
+
+  /**
+   * Whether the change concerns a leader of this election. Changes to waiting candidates are
+   * dropped immediately, because a lagging observer would otherwise have to buffer them until it
+   * has caught up.
+   */
+  #concerns({ record, prev }: Change): boolean {
+    return (leading(record) ?? leading(prev))?.request.name === this.#name;
+  }
+
+  #leader(record: KvRecord, request: LockRequest): Leader {
+    const { owner, labels } = request;
+    return {
+      name: this.#name,
+      key: record.key,
+      token: record.createRevision,
+      lease: record.lease,
+      value: record.value,
+      ...(owner === "" ? {} : { owner }),
+      ...(labels === null ? {} : { labels }),
+      sinceMs: Math.max(0, this.#core.clusterNowMs() - request.grantedMs),
+    };
+  }
+
+  #push(revision: number, leader: Leader | null): void {
+    const event = { event: "observe", id: this.id, revision } as const;
+    this.push(leader === null ? event : { ...event, leader });
+  }
+}
+
+/**
+ * Returns the leader according to this record. A request in its lock delay is no longer the leader.
+ */
+const leading = (record: KvRecord | null): ActiveRequest | null =>
+  isActiveRequest(record) && record.request.granted ? record : null;
+
+export const startObserving: Handler<"election.observe"> = (call, { name, from = 0 }) => {
+  const { connection, context, core } = call;
+  startStream(call, from, next => {
+    const observer = new Observer(core, connection, name, context.id ?? 0, next);
+    if (from === 0) observer.beginWithPresent();
+    return observer;
+  });
+};

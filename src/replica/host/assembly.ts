@@ -1,0 +1,243 @@
+/**
+ * Creates the parts of a replica in dependency order and connects them. If two parts need each
+ * other, the part that is created first receives a getter for the other part, and calls the getter
+ * only after the log has started.
+ */
+
+import { Writer } from "../../base/codec.js";
+import type { NodeId, Term } from "../../base/ids.js";
+import type { LogFailure, ReplicatedLog } from "../../log/port/index.js";
+import { claimableItems, EntryBuilder, isRestoredLease, StateMachine } from "../../state/index.js";
+import { Diagnosis } from "../diagnosis/diagnosis.js";
+import { Audit } from "../features/access/audit.js";
+import { Identification } from "../features/access/identification.js";
+import { Rechecks } from "../features/access/rechecks.js";
+import { Activity } from "../features/activity/activity.js";
+import { RunWaits } from "../features/jobs/run-waits.js";
+import { FleetLoad } from "../features/leases/fleet-load.js";
+import { LastKeepAlives } from "../features/leases/last-keepalives.js";
+import { LeaseRpc, type LocalLeases } from "../features/leases/lease-rpc.js";
+import { LeaseSubscriptions } from "../features/leases/lease-subscriptions.js";
+import { keepAliveMethod, type LeaseMethod, REMAINING } from "../features/leases/methods.js";
+import { UnappliedBreaks } from "../features/leases/unapplied-breaks.js";
+import { LongPolls } from "../features/live/long-polls.js";
+import { GrantEndWaiters } from "../features/locks/grant-end-waiters.js";
+import { LockMetrics } from "../features/locks/metrics.js";
+import { PendingWaits } from "../features/locks/pending-waits.js";
+import { PostponedGrants } from "../features/locks/postponed-grants.js";
+import { MemberNotices } from "../features/members/member-notices.js";
+import { STATUS } from "../features/members/member-status.js";
+import { MembershipService } from "../features/members/membership-service.js";
+import { statusView } from "../features/members/operations.js";
+import { PreferredLeader } from "../features/members/preferred-leader.js";
+import { countersOf } from "../features/monitoring/counters.js";
+import { HealthChecks } from "../features/monitoring/health-checks.js";
+import { Serving } from "../features/monitoring/serving.js";
+import { statusOf } from "../features/monitoring/status.js";
+import { ItemWaits } from "../features/waits/item-waits.js";
+import { WatchHub } from "../features/watch/hub.js";
+import { Outbox } from "../kernel/calls/outbox.js";
+import { ClusterTime, NodeTime } from "../kernel/clock/time.js";
+import { TrustedClock } from "../kernel/clock/trusted-clock.js";
+import { type Life, ReplicaCore } from "../kernel/core.js";
+import { Gate } from "../kernel/gate/gate.js";
+import { gatedClock, gatedLog, gatedSecrets } from "../kernel/gate/gated-ports.js";
+import { WaitingRoom } from "../kernel/gate/room.js";
+import { limitsFor, type ReplicaLimits } from "../kernel/limits.js";
+import { EntryBatcher } from "../kernel/proposals/entry-batcher.js";
+import { EntryFormat } from "../kernel/proposals/entry-format.js";
+import { ForwardingServer } from "../kernel/proposals/forwarding-server.js";
+import { Proposals } from "../kernel/proposals/proposals.js";
+import { Reads } from "../kernel/reads/reads.js";
+import { PeerRpc } from "../kernel/rpc/peer-rpc.js";
+import { RPC } from "../kernel/rpc/wire.js";
+import { Entries } from "./apply/entries.js";
+import { NodeCoordinator } from "./dispatch/node-coordinator.js";
+import { NEVER_MEASURED } from "./leader/fitting-state.js";
+import { LeaderDuties } from "./leader/leader-duties.js";
+import { StateLimits } from "./leader/state-limits.js";
+import type { ReplicaOptions } from "./options.js";
+import { Shutdown } from "./shutdown.js";
+import { recordsInMemory } from "./skipping/records.js";
+import { SkippedCommands } from "./skipping/skipped-commands.js";
+import { HeldCopies } from "./snapshots/held-copies.js";
+import { Snapshots } from "./snapshots/snapshots.js";
+import { FlushScheduler } from "./turns/flush-scheduler.js";
+import { type TurnParts, Turns } from "./turns/turns.js";
+
+/** The parts of a replica. Operations and calls use only the core. */
+export interface Assembly extends TurnParts {
+  readonly coordinator: NodeCoordinator;
+  readonly scheduler: FlushScheduler;
+  readonly forwardingServer: ForwardingServer;
+  readonly skipped: SkippedCommands;
+  readonly turns: Turns;
+}
+
+export function assemble(options: ReplicaOptions): Assembly {
+  const { liveHeap = () => NEVER_MEASURED, onFatal } = options;
+  const scheduler: FlushScheduler = new FlushScheduler(options.endOfTurn, () => turns.flush());
+  const life: Life = {
+    phase: "starting",
+    counters: () =>
+      countersOf({ ...parts, connections: core.serving.connections, entries: entries.applied }),
+  };
+  const { core, clock, batcher, forwardingServer, leader } = assembleCore(options, life, scheduler);
+  const { log, rpc, limits, time } = core;
+  const health = new HealthChecks(core);
+  const coordinator = new NodeCoordinator(core, health);
+  const machine = (): StateMachine => core.machine;
+  const fatal = (failure: LogFailure): void => shutdown.fatal(failure);
+  const snapshots = new Snapshots(log, limits, machine, core.copies, () => time.nowMs());
+  const grants = new PostponedGrants(core, leader.leaseClock, () => scheduler.schedule());
+  const skipped = new SkippedCommands({
+    log,
+    rpc,
+    clock,
+    machine,
+    requested: options.skipCommands ?? [],
+    records: options.skipRecords ?? recordsInMemory(),
+    warn: options.onWarning ?? (() => {}),
+    fatal,
+  });
+  core.machine.skip(skipped.ids);
+  const stateLimits = new StateLimits(core, liveHeap);
+  const parts = { core, clock, batcher, leader, health, snapshots, grants, skipped, stateLimits };
+  const entries = new Entries({ ...parts, fatal });
+  const shutdown = new Shutdown({ ...parts, onFatal });
+  const preferred = new PreferredLeader(core, options);
+  const turns = new Turns({ ...parts, entries, shutdown, preferred });
+  return {
+    ...parts,
+    entries,
+    shutdown,
+    preferred,
+    turns,
+    coordinator,
+    scheduler,
+    forwardingServer,
+  };
+}
+
+function assembleCore(options: ReplicaOptions, life: Life, scheduler: FlushScheduler) {
+  const { log: ungatedLog, random, bytes, machine = new StateMachine(bytes) } = options;
+  const limits = { ...limitsFor(options.electionTimeoutMs), ...options.limits };
+  const { time, gate, log, clock, self, rpc } = gatedPorts(options, limits, scheduler);
+  const clusterTime = new ClusterTime(time);
+  const warn = options.onWarning ?? (() => {});
+  const compared = (): void => leader.jobs.wake();
+  const appliedWallMs = (): number => core.machine.wallTimeMs;
+  const wall = new TrustedClock({ log, rpc, time, self, appliedWallMs, warn, compared });
+  const entryFormat = new EntryFormat({
+    log,
+    rpc,
+    self,
+    applied: () => core.machine.entryFormat,
+    appendTime: term => batcher.appendTime(term),
+  });
+  const stamp = {
+    clusterTimeMs: () => clusterTime.stampMs(),
+    wallMs: () => wall.nowMs(),
+    format: (term: Term) => entryFormat.of(term),
+  };
+  const breaks = new UnappliedBreaks(clusterTime);
+  const batcher = new EntryBatcher(log, new EntryBuilder(bytes), stamp, limits, breaks);
+  const boot = random.below(2 ** 48);
+  const shared = { batcher, breaks, bytes, limits, scheduler, self };
+  const awaitsJump = (): boolean => core.machine.awaitsJump;
+  const proposals = new Proposals({ ...shared, log, boot, awaitsJump });
+  const forwardingServer = new ForwardingServer({ ...shared, log, life });
+  for (const code of [RPC.propose, RPC.openStream])
+    rpc.serveRaw(code, (from, respond) => forwardingServer.received(code, from, respond));
+  const forLeases = { log, clock, rpc, core: (): ReplicaCore => core };
+  const clocks = { time, clusterTime, wall };
+  const forLeader = { ...forLeases, ...shared, ...clocks };
+  const leader = new LeaderDuties({ ...forLeader, ungatedLog, entryFormat, warn });
+  const toLeader = { rpc, limits, time, scheduler, gate, local: localLeases(log, forLeases.core) };
+  const parts = {
+    boot,
+    version: options.version ?? "unknown",
+    log,
+    limits,
+    random,
+    bytes,
+    scratch: new Writer(bytes, 1024),
+    ...clocks,
+    outbox: new Outbox(scheduler, time),
+    gate,
+    proposals,
+    reads: new Reads(log, limits, time, scheduler, awaitsJump),
+    keepAlives: new LeaseRpc((): LeaseMethod => keepAliveMethod(core.machine), toLeader),
+    remaining: new LeaseRpc(() => REMAINING, toLeader),
+    lastKeepAlives: new LastKeepAlives({ ...forLeases, leases: leader.leaseClock }),
+    subscriptions: new LeaseSubscriptions(time),
+    fleet: new FleetLoad(limits.reconnectMs),
+    serving: new Serving({ log, time, limits, gate, proposals, life }),
+    members: new MembershipService(log, bytes, self, rpc),
+    rpc,
+    secrets: gatedSecrets(options.secrets, gate),
+    audit: new Audit(options.onAudit ?? (() => {}), () => time.nowMs()),
+    rechecks: new Rechecks(() => scheduler.schedule()),
+    copies: heldCopies(options, limits, forLeases.core),
+    life,
+    machine,
+  };
+  const core: ReplicaCore = new ReplicaCore(parts, core => lateParts(core, options, scheduler));
+  rpc.serve(STATUS, (_request, respond) => respond(statusView(core, statusOf(core))));
+  return { core, clock, batcher, forwardingServer, leader };
+}
+
+function lateParts(core: ReplicaCore, options: ReplicaOptions, scheduler: FlushScheduler) {
+  const schedule = (): void => scheduler.schedule();
+  return {
+    waits: new PendingWaits(core),
+    itemWaits: new ItemWaits(core, claimableItems, schedule),
+    runWaits: new RunWaits(core, schedule),
+    grantEnds: new GrantEndWaiters(core),
+    lockMetrics: new LockMetrics(() => core.log.leadership().serving),
+    watches: new WatchHub(core, schedule),
+    identification: new Identification(core, options.localAdminToken ?? null),
+    diagnosis: new Diagnosis(core, core.rpc, options.onWarning ?? (() => {}), options.health),
+    activity: new Activity(core),
+    memberNotices: new MemberNotices(core.log),
+    longPolls: new LongPolls(),
+  };
+}
+
+function gatedPorts(options: ReplicaOptions, limits: ReplicaLimits, scheduler: FlushScheduler) {
+  const time = new NodeTime(options.clock);
+  const gate = new Gate(time, () => scheduler.schedule());
+  const log = gatedLog(options.log, gate);
+  const self = ownIdOf(log);
+  const room = new WaitingRoom(limits);
+  const rpc = new PeerRpc({ log: options.log, bytes: options.bytes, self, gate, room });
+  return { time, gate, log, clock: gatedClock(options.clock, gate), self, rpc };
+}
+
+function heldCopies(
+  options: ReplicaOptions,
+  { heapBytes }: ReplicaLimits,
+  core: () => ReplicaCore,
+): HeldCopies {
+  const { liveHeap = () => NEVER_MEASURED, onWarning: warn = () => {} } = options;
+  const { usedHeapBytes = () => liveHeap().bytes } = options;
+  const stateBytes = (): number => core().machine.counters().stateBytes;
+  return new HeldCopies({ heapBytes, liveHeap, usedHeapBytes, stateBytes, warn });
+}
+
+const localLeases = (log: ReplicatedLog, core: () => ReplicaCore): LocalLeases => ({
+  barrier: done => log.barrier(done),
+  lives: lease => {
+    const { state } = core().machine;
+    return state.leases.has(lease) && !isRestoredLease(state, lease);
+  },
+});
+
+/** Returns a getter, because the log knows this node's id only after the log has started. */
+function ownIdOf(log: ReplicatedLog): () => NodeId {
+  let known: NodeId | null = null;
+  return () => {
+    known ??= log.status().nodeId;
+    return known;
+  };
+}

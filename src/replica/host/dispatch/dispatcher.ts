@@ -1,0 +1,108 @@
+/** Finds the function that serves the operation of a received call. */
+
+import { OPERATION_TABLE, type OperationName } from "holdfast-protocol";
+import { reportLeaseStatus } from "../../features/leases/lease-status.js";
+import { keepAliveOnly } from "../../features/leases/operations.js";
+import { linearizable, PendingCall } from "../../kernel/calls/call.js";
+import type { Dispatcher } from "../../kernel/calls/connection.js";
+import type { ReplicaCore } from "../../kernel/core.js";
+import { bytesOfParams, WaitingRoom } from "../../kernel/gate/room.js";
+import { denialOfCall } from "../../kernel/permissions/authorize.js";
+import { isCheckedOnlyOnce, leasesOf } from "../../kernel/permissions/operation-permissions.js";
+import { starting } from "../../kernel/results/failure.js";
+import { OPERATIONS } from "./table.js";
+
+/**
+ * Runs a call if the permissions in this node's state allow it. A call is denied only after this
+ * node has applied every entry that was committed before the call. The exception is a read of the
+ * node's own state while there is no leader. Operators need these reads most during an outage, and
+ * their results are as stale as the permissions.
+ */
+function admit<Name extends OperationName>(call: PendingCall<Name>, run: () => void): void {
+  const { machine } = call.core;
+  const { access } = machine;
+  if (access.mode === "off") {
+    run();
+    return;
+  }
+  call.core.identification.uses(call.caller);
+  const refused = denialOfCall(call);
+  const isEnforced = access.mode === "on";
+  if (
+    refused === null &&
+    !(isEnforced && isCheckedOnlyOnce(call.operation, call.params, machine))
+  ) {
+    run();
+    return;
+  }
+  const decide = (): void => {
+    if (call.connection.closed) return;
+    const still = denialOfCall(call);
+    if (still === null) run();
+    else call.fail(still);
+  };
+  if (call.core.log.leadership().leader === null && readsOwnState(call)) decide();
+  else linearizable(call, decide);
+}
+
+function readsOwnState<Name extends OperationName>({ operation, params }: PendingCall<Name>) {
+  const { kind, needs } = OPERATION_TABLE[operation];
+  const { consistency } = params as { readonly consistency?: string };
+  return kind === "read" && (needs !== "quorum" || consistency === "serializable");
+}
+
+const isKeepAlive = (call: { operation: string }): call is PendingCall<"lease.keepalive"> =>
+  call.operation === "lease.keepalive";
+
+/**
+ * Starts a keep-alive without waiting for the gate, or returns false. With access control, a lease
+ * that this node does not know may belong to another user, so only the known leases are renewed.
+ */
+function passGate(call: PendingCall<"lease.keepalive">): boolean {
+  const { machine } = call.core;
+  if (denialOfCall(call) !== null) return false;
+  const { leases } = machine.possiblyHalfApplied;
+  const isChecked = (lease: string): boolean => machine.access.mode !== "on" || leases.has(lease);
+  if (!leasesOf(call.params).some(isChecked)) return false;
+  keepAliveOnly(call, isChecked);
+  return true;
+}
+
+function waitAtGate<Name extends OperationName>(call: PendingCall<Name>, room: WaitingRoom): void {
+  const { held } = call.connection;
+  const bytes = bytesOfParams(call.params) + held.unchargedBytes;
+  const failure = room.enter(bytes);
+  if (failure !== null) {
+    call.fail(failure);
+    return;
+  }
+  held.call(() => {
+    room.leave(bytes);
+    start(call);
+  });
+}
+
+function start<Name extends OperationName>(call: PendingCall<Name>): void {
+  const { core, operation, params, connection } = call;
+  const { proposals } = core;
+  const { nextNumber } = proposals;
+  admit(call, () => OPERATIONS[operation].run(call, params));
+  if (proposals.nextNumber > nextNumber) connection.lastProposal = proposals.nextNumber - 1;
+}
+
+export const dispatcher = (core: ReplicaCore, room = new WaitingRoom(core.limits)): Dispatcher => ({
+  serve(request, connection, failure) {
+    const { permission } = OPERATIONS[request.operation];
+    const call = new PendingCall(core, connection, request, permission);
+    core.reads.callArrived();
+    // A node may wait hours for other members before it starts, so reject calls instead of
+    // queueing them.
+    const isTooEarly = core.starting && OPERATION_TABLE[request.operation].needs !== "startup";
+    if (failure !== null) call.fail(failure);
+    else if (isTooEarly) call.fail(starting());
+    else if (!core.gate.holdsClients) start(call);
+    else if (!(isKeepAlive(call) && passGate(call))) waitAtGate(call, room);
+    return call;
+  },
+  leaseStatuses: (leases, done) => reportLeaseStatus(core, leases, done),
+});

@@ -1,0 +1,168 @@
+/** The coordinator of a replica, through which the API layers open connections and read status. */
+
+import type { PushedEvent } from "holdfast-protocol";
+import { budgetsOf } from "../../../state/index.js";
+import type {
+  Caller,
+  Connection,
+  ConnectOptions,
+  Coordinator,
+  CoordinatorStatus,
+  Failure,
+  KeyRange,
+  KeyspaceCopy,
+  KeyVersion,
+  LockGroupMetrics,
+  Position,
+  Proof,
+  StateCopy,
+} from "../../coordinator/index.js";
+import { jobMetrics } from "../../diagnosis/jobs/metrics.js";
+import { keysIn, versionToDelete } from "../../features/kv/operations.js";
+import type { HealthChecks } from "../../features/monitoring/health-checks.js";
+import { Probe } from "../../features/monitoring/probe.js";
+import { standbyMetrics } from "../../features/monitoring/standby-metrics.js";
+import { statusOf } from "../../features/monitoring/status.js";
+import { queueMetrics } from "../../features/queues/operations.js";
+import { ClientConnection, type Dispatcher } from "../../kernel/calls/connection.js";
+import type { ReplicaCore } from "../../kernel/core.js";
+import { denialOfCaller } from "../../kernel/permissions/authorize.js";
+import { UNKNOWN } from "../../kernel/permissions/caller.js";
+import { starting } from "../../kernel/results/failure.js";
+import { copyKeyspace } from "../snapshots/keyspace-copy.js";
+import { CopyState } from "../snapshots/state-copy.js";
+import { dispatcher } from "./dispatcher.js";
+import { RequestNumbers } from "./request-numbers.js";
+
+export class NodeCoordinator implements Coordinator {
+  readonly #core: ReplicaCore;
+  readonly #dispatcher: Dispatcher;
+  readonly #health: HealthChecks;
+
+  constructor(core: ReplicaCore, health: HealthChecks) {
+    this.#core = core;
+    this.#dispatcher = dispatcher(core);
+    this.#health = health;
+  }
+
+  get serving(): Coordinator["serving"] {
+    return this.#core.serving;
+  }
+
+  get isStandby(): boolean {
+    const { log } = this.#core;
+    return log.members().some(({ id, standby }) => standby === true && id === log.status().nodeId);
+  }
+
+  get features(): readonly string[] {
+    return this.#core.machine.entryFormat < 7 ? [] : ["itemLabels"];
+  }
+
+  connect(
+    onEvent: ((event: PushedEvent) => void) | null,
+    { numbersRequests = false }: ConnectOptions = {},
+  ): Connection {
+    this.#core.serving.connections++;
+    const onClose = () => {
+      this.#core.serving.connections--;
+    };
+    const numbers = numbersRequests ? new RequestNumbers(this.#core.random) : null;
+    return new ClientConnection(this.#core, this.#dispatcher, onEvent, onClose, numbers);
+  }
+
+  identify(proof: Proof | null, address: string, done: (caller: Caller) => void): void {
+    this.#core.identification.identify(proof, address, done);
+  }
+
+  isOutdated(caller: Caller): boolean {
+    return this.#core.identification.isOutdated(caller);
+  }
+
+  get enforcesPermissions(): boolean {
+    return this.#core.machine.access.mode === "on";
+  }
+
+  refusalOf(caller: Caller | null, isForAdmins = false): Failure | null {
+    return denialOfCaller(this.#core, caller ?? UNKNOWN, isForAdmins);
+  }
+
+  status(): CoordinatorStatus {
+    return statusOf(this.#core);
+  }
+
+  get electionTimeoutMs(): number {
+    return this.#core.limits.electionTimeoutMs;
+  }
+
+  position(): Position {
+    const { term, leader } = this.#core.log.leadership();
+    return { revision: this.#core.machine.finishedRevision, term, hasLeader: leader !== null };
+  }
+
+  keysIn(range: KeyRange): number {
+    return keysIn(this.#core.machine, range);
+  }
+
+  versionToDelete(key: string, caller: Caller | null): KeyVersion | undefined {
+    return versionToDelete(this.#core.machine, key, caller ?? UNKNOWN);
+  }
+
+  whenReadable(read: () => void): void {
+    this.#core.gate.run(read);
+  }
+
+  lockMetrics(): readonly LockGroupMetrics[] {
+    return this.#core.lockMetrics.all();
+  }
+
+  findings() {
+    return this.#core.starting ? [] : this.#core.diagnosis.counts();
+  }
+
+  queueAttempts() {
+    return this.#core.activity.attempts.all();
+  }
+
+  queueMetrics() {
+    return queueMetrics(this.#core);
+  }
+
+  budgets() {
+    return budgetsOf(this.#core.machine.state);
+  }
+
+  standbyMetrics() {
+    return standbyMetrics(this.#core);
+  }
+
+  partitionMetrics() {
+    return this.#core.starting ? [] : (this.#core.diagnosis.last?.sets ?? []);
+  }
+
+  jobMetrics() {
+    const { diagnosis } = this.#core;
+    const findings = this.#core.starting ? [] : (diagnosis.last?.findings ?? []);
+    return jobMetrics(this.#core, diagnosis.withMutes(findings));
+  }
+
+  probe(done: (confirmed: boolean) => void): void {
+    const probe = new Probe(this.#core.outbox, done);
+    if (this.#core.starting) probe.fail(starting());
+    else this.#core.reads.read(probe);
+  }
+
+  checkHealth(done: (isHealthy: boolean) => void): void {
+    this.#health.check(done);
+  }
+
+  copyState(isLocal: boolean, done: (copy: StateCopy | Failure) => void): void {
+    const task = new CopyState(this.#core, done);
+    if (this.#core.starting) task.fail(starting());
+    else if (isLocal) this.#core.gate.run(() => this.#core.reads.readOwn(task));
+    else this.#core.reads.read(task);
+  }
+
+  copyKeyspace(revision: number | null, done: (copy: KeyspaceCopy | Failure) => void): void {
+    copyKeyspace(this.#core, revision, done);
+  }
+}

@@ -1,0 +1,164 @@
+/**
+ * The replica hosts the log. The log's callbacks enter here, and are passed to the parts that
+ * assembly.ts creates.
+ */
+import type { LogIndex, NodeId, Term } from "../../base/ids.js";
+import type { Leadership, LogFailure, LogHost, SnapshotSource } from "../../log/port/index.js";
+import { type Assembly, assemble } from "./assembly.js";
+import type { NodeCoordinator } from "./dispatch/node-coordinator.js";
+import type { Replica, ReplicaOptions } from "./options.js";
+import { readSnapshot } from "./snapshots/restoring.js";
+
+class Running implements Replica, LogHost {
+  readonly #parts: Assembly;
+
+  constructor(parts: Assembly) {
+    this.#parts = parts;
+  }
+
+  get coordinator(): NodeCoordinator {
+    return this.#parts.coordinator;
+  }
+
+  start(done: (failure: LogFailure | null) => void): void {
+    const { core, skipped, shutdown, forwardingServer, turns } = this.#parts;
+    core.log.start(this, failure => {
+      if (failure !== null) {
+        skipped.stop();
+        shutdown.startFailed();
+        done(failure);
+        return;
+      }
+      skipped.started(() => {
+        if (core.life.phase === "starting") core.life.phase = "running";
+        forwardingServer.leadershipChanged(core.log.leadership());
+        turns.startTicks();
+        done(null);
+      });
+    });
+  }
+
+  prepareStop(done: () => void): void {
+    this.#parts.preferred.stop();
+    this.#parts.shutdown.prepareStop(done);
+  }
+
+  stop(done: () => void): void {
+    this.#parts.shutdown.stop(done);
+  }
+
+  hash(): { readonly index: number; readonly hash: string } {
+    const { machine } = this.#parts.core;
+    return { index: machine.appliedIndex, hash: machine.hash() };
+  }
+
+  restore(source: SnapshotSource, done: () => void): void {
+    this.#parts.core.gate.run(() => this.#restore(source, done));
+  }
+
+  #restore(source: SnapshotSource, done: () => void): void {
+    const { snapshots, stateLimits, core, skipped, batcher, scheduler } = this.#parts;
+    snapshots.abort();
+    stateLimits.loading();
+    const isFirst = core.machine.appliedIndex === 0;
+    readSnapshot(
+      source,
+      core.bytes,
+      () => isFirst || !stateLimits.isCrowded,
+      machine => {
+        const before = core.machine;
+        skipped.restored();
+        machine.skip(skipped.ids);
+        core.machine = machine;
+        stateLimits.loaded();
+        core.clusterTime.applied(machine.clusterTimeMs);
+        // A node that installs a snapshot is not the leader, so this append is rejected and the
+        // current batch is emptied. That must happen before the batch's commands are requeued
+        // below.
+        batcher.appendNow();
+        core.proposals.restored();
+        // Recheck before anything is sent, because the skipped entries may have revoked
+        // permissions.
+        core.rechecks.permissionsRevoked(null);
+        core.waits.restored();
+        core.itemWaits.restored();
+        core.runWaits.restored();
+        core.runWaits.checkLeases();
+        core.grantEnds.restored();
+        core.watches.restored();
+        core.activity.restored();
+        core.subscriptions.restored(before, machine);
+        scheduler.schedule();
+        done();
+      },
+      failure => this.fatal(failure),
+    );
+  }
+
+  mayApply(index: LogIndex): boolean {
+    return !this.#parts.core.machine.isPaused && this.#parts.skipped.mayApply(index);
+  }
+
+  committed(index: LogIndex, term: Term, payload: Uint8Array): void {
+    if (!this.#parts.shutdown.isOver) this.#parts.entries.committed(index, term, payload);
+  }
+
+  isMidEntry(): boolean {
+    return this.#parts.core.machine.isPaused && !this.#parts.shutdown.isOver;
+  }
+
+  continueEntry(): void {
+    if (!this.#parts.shutdown.isOver) this.#parts.entries.resume();
+  }
+
+  isBusy(): boolean {
+    return this.#parts.entries.isBusy;
+  }
+
+  turnEnded(): void {
+    this.#parts.turns.turnEnded();
+  }
+
+  idleUntilMs(): number {
+    return this.#parts.turns.idleUntilMs();
+  }
+
+  leadershipChanged(now: Leadership): void {
+    const { core } = this.#parts;
+    core.serving.leadershipChanged();
+    if (core.gate.isClosed) core.keepAlives.leadershipChanged();
+    core.gate.run(() => this.#leadershipChanged(now));
+  }
+
+  #leadershipChanged(now: Leadership): void {
+    const { skipped, leader, batcher, scheduler, forwardingServer, core, stateLimits } =
+      this.#parts;
+    skipped.leadershipChanged();
+    const begins = leader.leadershipChanged(now);
+    batcher.leadershipChanged();
+    scheduler.schedule();
+    forwardingServer.leadershipChanged(now);
+    core.proposals.leadershipChanged(now);
+    core.keepAlives.leadershipChanged();
+    core.remaining.leadershipChanged();
+    core.reads.leadershipChanged();
+    if (begins) stateLimits.begin(now.term);
+  }
+
+  onRequest(_from: NodeId, request: Uint8Array, answer: (bytes: Uint8Array) => void): void {
+    this.#parts.core.reads.callArrived();
+    this.#parts.core.rpc.received(request, answer);
+  }
+
+  snapshotWanted(): void {
+    this.#parts.core.gate.run(() => this.#parts.snapshots.want());
+  }
+
+  fatal(failure: LogFailure): void {
+    this.#parts.shutdown.fatal(failure);
+  }
+}
+
+export function createReplica(options: ReplicaOptions): Replica {
+  return new Running(assemble(options));
+}

@@ -1,0 +1,79 @@
+/**
+ * Holds back the replica's input while a log entry is half applied. To all code behind the gate,
+ * the pause looks as if the thread had been busy with the entry. Only keep-alives go around the
+ * gate. See docs/internals/adr/0016-large-commands-are-applied-in-slices.md.
+ */
+import { Ring } from "../../../base/ring.js";
+import type { TimeBudget } from "../../../base/time-budget.js";
+import type { NodeTime } from "../clock/time.js";
+
+export class Gate {
+  readonly #budget: TimeBudget;
+  readonly #wake: () => void;
+  readonly #events = new Ring<() => void>();
+  readonly #fromClients = new Set<() => void>();
+  #isClosed = false;
+
+  /** `wake` must cause a call of `flush`. */
+  constructor(time: Pick<NodeTime, "budget">, wake: () => void) {
+    this.#budget = time.budget("heldInput", wake);
+    this.#wake = wake;
+  }
+
+  get isClosed(): boolean {
+    return this.#isClosed;
+  }
+
+  /** Whether `admit` would hold its callback back. */
+  get holdsClients(): boolean {
+    return this.#isClosed || this.#fromClients.size > 0;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+  }
+
+  /** Runs the events that were held back, in order. The clients' input follows in `flush`. */
+  open(): void {
+    this.#isClosed = false;
+    for (let event = this.#events.shift(); event !== undefined; event = this.#events.shift())
+      event();
+    this.#wake();
+  }
+
+  /** Handles an event now, or else before the next entry is applied. */
+  run(event: () => void): void {
+    if (this.#isClosed) this.#events.push(event);
+    else event();
+  }
+
+  /** Returns a function that passes its argument to `callback` through {@link run}. */
+  guard<Value>(callback: (value: Value) => void): (value: Value) => void {
+    return value => {
+      if (this.#isClosed) this.#events.push(() => callback(value));
+      else callback(value);
+    };
+  }
+
+  /** Handles a client's input now, or else after all input that was held back before it. */
+  admit(input: () => void): void {
+    if (this.holdsClients) this.#fromClients.add(input);
+    else input();
+  }
+
+  /** Drops an input that `admit` is holding back. */
+  withdraw(input: () => void): void {
+    this.#fromClients.delete(input);
+  }
+
+  /** Handles some of the clients' input. The gate must be open. */
+  flush(): void {
+    if (this.#fromClients.size === 0) return;
+    this.#budget.renew();
+    for (const input of this.#fromClients) {
+      if (!this.#budget.take()) break;
+      this.#fromClients.delete(input);
+      input();
+    }
+  }
+}

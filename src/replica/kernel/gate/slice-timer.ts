@@ -1,0 +1,33 @@
+/** Decides when a large command pauses. */
+import type { TimeBudget } from "../../../base/time-budget.js";
+import type { NodeTime } from "../clock/time.js";
+import type { ReplicaLimits } from "../limits.js";
+
+/** The clock is read once in this many steps, so small commands never read it. */
+const STEPS_PER_READING = 16;
+
+export class SliceTimer {
+  readonly #budget: TimeBudget;
+  readonly #limits: ReplicaLimits;
+  #mayPause = false;
+  #steps = 0;
+
+  constructor(time: NodeTime, limits: ReplicaLimits) {
+    this.#budget = time.budget("command");
+    this.#limits = limits;
+  }
+
+  /** Called before an entry is begun or resumed. */
+  begin(mayPause: boolean): void {
+    this.#mayPause = mayPause;
+    this.#steps = 0;
+    this.#budget.renew();
+  }
+
+  /** Counts a step, and returns whether the slice is over. */
+  step(): boolean {
+    if (!this.#mayPause) return false;
+    if (++this.#steps >= this.#limits.commandSliceSteps) return true;
+    return this.#steps % STEPS_PER_READING === 0 && !this.#budget.take();
+  }
+}

@@ -1,0 +1,246 @@
+/**
+ * Group commit on the leader. All local and forwarded commands that arrive in one event-loop
+ * iteration become one log entry, in order of arrival. The commands are split into several entries
+ * if a single entry would exceed the limits. Forwarded commands are not decoded. After an append is
+ * rejected, no more commands are accepted in that iteration. A later command could otherwise enter
+ * the log ahead of a rejected command that is retried.
+ *
+ * Each entry costs every node a write, a sync and several system calls, however many commands the
+ * entry contains. Under load, an entry is therefore held back to collect more commands. The entry
+ * is appended once it contains at least as many commands as the uncommitted entries do, or at the
+ * latest when those entries commit. A lone client that sends one command at a time is never
+ * delayed. See docs/internals/adr/0002-group-commit.md.
+ *
+ * In this file, a break is any command that can impose a deadline on a holder (`imposesDeadline`).
+ */
+import { assert } from "../../../base/assert.js";
+import type { LogIndex, Term } from "../../../base/ids.js";
+import { Ring } from "../../../base/ring.js";
+import type { AppendRefusal, ReplicatedLog } from "../../../log/port/index.js";
+import type { CommandHead, EntryBuilder } from "../../../state/index.js";
+import type { BreakEntry, UnappliedBreaks } from "../../features/leases/unapplied-breaks.js";
+import type { ReplicaLimits } from "../limits.js";
+
+/**
+ * A source of commands. The source is notified once for each entry that contains its commands, in
+ * order.
+ */
+export interface BatchSource {
+  /**
+   * Called when the source's next `count` commands have been appended in order in the requested
+   * term, or have been rejected.
+   */
+  appended(count: number, refusal: AppendRefusal | null): void;
+}
+
+/** Provides the timestamps for a new entry. */
+export interface EntryClock {
+  clusterTimeMs(): number;
+  wallMs(): number;
+  /** The format in which entries of this term are written. */
+  format(term: Term): number;
+}
+
+/** An appended entry that is not committed yet. */
+interface UnderWay {
+  readonly index: LogIndex;
+  readonly commands: number;
+}
+
+/**
+ * An entry of this size accepts no more commands. All commands in an entry are committed together,
+ * so a larger entry would delay each of its commands.
+ */
+const FULL_BYTES = 512 * 1024;
+/**
+ * Entries are not held back if their commands are larger than this on average. The overhead of
+ * another entry is small compared with such commands.
+ */
+const SMALL_COMMAND_BYTES = 4 * 1024;
+
+export class EntryBatcher {
+  readonly #log: Pick<ReplicatedLog, "append">;
+  readonly #builder: EntryBuilder;
+  readonly #clock: EntryClock;
+  readonly #limits: ReplicaLimits;
+  readonly #breaks: UnappliedBreaks;
+  readonly #contributors: BatchSource[] = [];
+  readonly #counts: number[] = [];
+  #term: Term | null = null;
+  #commands = 0;
+  #refusal: AppendRefusal | null = null;
+  /** True if the current entry was started in an earlier event-loop iteration and is held back. */
+  #held = false;
+  readonly #underWay = new Ring<UnderWay>();
+  #commandsUnderWay = 0;
+  /** The cluster time in the header of the current entry. */
+  #stampMs = 0;
+  /** Null unless the current entry contains a break. */
+  #breakEntry: BreakEntry | null = null;
+  entriesAppended = 0;
+  commandsAppended = 0;
+
+  constructor(
+    log: Pick<ReplicatedLog, "append">,
+    builder: EntryBuilder,
+    clock: EntryClock,
+    limits: ReplicaLimits,
+    breaks: UnappliedBreaks,
+  ) {
+    this.#log = log;
+    this.#builder = builder;
+    this.#clock = clock;
+    this.#limits = limits;
+    this.#breaks = breaks;
+  }
+
+  /**
+   * Adds a command to an entry of `term`, in which this node must be the serving leader. Returns
+   * false if the command is rejected immediately. Otherwise the source is notified when the entry
+   * is appended. Unless the entry is held back, that happens no later than the flush at the end of
+   * this event-loop iteration. The caller must schedule that flush.
+   */
+  add(term: Term, command: Uint8Array, contributor: BatchSource): boolean {
+    // The deadline of a break counts from the time in its entry's header. That time must not
+    // precede a keep-alive that was answered without knowledge of the break.
+    const head = this.#builder.headOf(command);
+    const isBreak = head.imposesDeadline;
+    if (this.#term !== term) this.#open(term);
+    else if (this.#full(command, head) || (isBreak && this.#isStampOld())) this.#reopen(term);
+    if (this.#refusal !== null) return false;
+    if (isBreak) this.#breakEntry ??= this.#breaks.add(this.#stampMs);
+    this.#builder.add(command, head);
+    this.#commands++;
+    const last = this.#contributors.length - 1;
+    if (last >= 0 && this.#contributors[last] === contributor) {
+      this.#counts[last] = (this.#counts[last] ?? 0) + 1;
+    } else {
+      this.#contributors.push(contributor);
+      this.#counts.push(1);
+    }
+    return true;
+  }
+
+  /**
+   * Runs at the end of an event-loop iteration. Appends the current entry unless it should be held
+   * back, and starts accepting commands again.
+   */
+  flush(): void {
+    this.#held = this.#waitsForCompany();
+    if (this.#term !== null && !this.#held) this.#append();
+    this.#refusal = null;
+  }
+
+  /**
+   * Called after entries may have been committed. Appends the entry that was held back, unless that
+   * entry still has to wait.
+   */
+  flushHeld(): void {
+    if (this.#held) this.flush();
+  }
+
+  /**
+   * Records that the entry with this index is committed. The next `flushHeld` appends any entry
+   * that was held back.
+   */
+  committed(index: LogIndex): void {
+    for (let first = this.#underWay.peek(); first !== undefined; first = this.#underWay.peek()) {
+      if (first.index > index) return;
+      this.#underWay.shift();
+      this.#commandsUnderWay -= first.commands;
+    }
+  }
+
+  /**
+   * Called before an entry of this term is applied. An unfinished entry for an earlier term can no
+   * longer be appended, so its sources are notified now, before their commands are submitted again.
+   */
+  entryOf(term: number): void {
+    if (this.#term !== null && term > this.#term) this.#append();
+  }
+
+  /** After a leadership change, uncommitted entries may never commit, so stop waiting for them. */
+  leadershipChanged(): void {
+    this.#underWay.clear();
+    this.#commandsUnderWay = 0;
+  }
+
+  /**
+   * Appends an entry that contains only the time, so that deadlines in cluster time can pass. Does
+   * nothing if other entries are in flight, because those entries also contain the time.
+   */
+  appendTime(term: Term, wallMs?: number): void {
+    if (this.#term !== null || this.#underWay.length > 0) return;
+    this.#open(term, wallMs);
+    if (this.#term !== null) this.#append();
+    this.#refusal = null;
+  }
+
+  #waitsForCompany(): boolean {
+    return (
+      this.#commands > 0 && this.#commands < this.#commandsUnderWay && this.#breakEntry === null
+    );
+  }
+
+  /** Appends the current entry immediately, without waiting for the end of the iteration. */
+  appendNow(): void {
+    if (this.#term !== null && this.#commands > 0) this.#append();
+  }
+
+  #open(term: Term, wallMs?: number): void {
+    if (this.#term !== null) this.#append();
+    if (this.#refusal !== null) return;
+    this.#term = term;
+    this.#stampMs = this.#clock.clusterTimeMs();
+    this.#builder.begin(this.#stampMs, wallMs ?? this.#clock.wallMs(), this.#clock.format(term));
+  }
+
+  #reopen(term: Term): void {
+    this.#append();
+    this.#open(term);
+  }
+
+  #isStampOld(): boolean {
+    return this.#clock.clusterTimeMs() > this.#stampMs;
+  }
+
+  #full(more: Uint8Array, head: CommandHead): boolean {
+    if (this.#commands === 0) return false;
+    return (
+      this.#builder.length >= FULL_BYTES ||
+      this.#commands >= this.#limits.maxCommandsPerEntry ||
+      this.#builder.length + more.length > this.#limits.maxEntryBytes ||
+      !this.#builder.hasRoomFor(head)
+    );
+  }
+
+  #append(): void {
+    const term = this.#term;
+    assert(term !== null, "an entry must have been begun");
+    const isSmall = this.#builder.length <= this.#commands * SMALL_COMMAND_BYTES;
+    const outcome = this.#log.append(this.#builder.finish(), term);
+    const refusal = outcome.ok ? null : outcome.refusal;
+    if (outcome.ok) {
+      this.entriesAppended++;
+      this.commandsAppended += this.#commands;
+      const commands = isSmall ? this.#commands : 0;
+      this.#underWay.push({ index: outcome.index, commands });
+      this.#commandsUnderWay += commands;
+    } else {
+      this.#refusal = refusal;
+    }
+    this.#term = null;
+    this.#commands = 0;
+    if (this.#breakEntry !== null) this.#breakEntry.index = outcome.ok ? outcome.index : 0;
+    this.#breakEntry = null;
+    this.#notify(refusal);
+  }
+
+  #notify(refusal: AppendRefusal | null): void {
+    const contributors = this.#contributors.splice(0);
+    const counts = this.#counts.splice(0);
+    for (let i = 0; i < contributors.length; i++) {
+      contributors[i]?.appended(counts[i] ?? 0, refusal);
+    }
+  }
+}

@@ -1,0 +1,272 @@
+/**
+ * Reads of the state. All linearizable reads that arrive in one event-loop iteration share one read
+ * barrier of the log and run after the barrier. Reads that no leader has confirmed are retried.
+ * Reads of this node's current state need no barrier. A read that has not run within its time limit
+ * fails, even if the log might still answer.
+ *
+ * All reads run on the node's only thread, so the reads of one client can delay all other clients.
+ * To limit the delay, there are two queues. Quick reads (one key, a short page) run in order of
+ * arrival, for a few milliseconds per iteration. Long reads (sorting 100,000 records takes 25 ms)
+ * run after all quick reads, and each long read is followed by a pause for other calls:
+ *
+ *     client A sends 1,000 sorted ranges, then client B sends one keep-alive and one `kv.get`
+ *     iteration 1: range 1                        25 ms
+ *     iteration 2: B's keep-alive and get        0.1 ms
+ *     iterations 3 to 5: nothing else arrives    0.1 ms
+ *     iteration 6: range 2                        25 ms
+ */
+import { formatNodeId } from "../../../base/ids.js";
+import { Ring } from "../../../base/ring.js";
+import type { TimeBudget } from "../../../base/time-budget.js";
+import type { ReplicatedLog } from "../../../log/port/index.js";
+import type { Failure } from "../../coordinator/index.js";
+import type { FlushScheduler } from "../../host/turns/flush-scheduler.js";
+import type { NodeTime } from "../clock/time.js";
+import type { ReplicaLimits } from "../limits.js";
+import { overloaded, shuttingDown, tooSlow, unavailable } from "../results/failure.js";
+import { Deadlines, type Timed } from "./deadlines.js";
+
+/** After a long read, any other calls get priority for this multiple of the read's duration. */
+const OTHERS_SHARE = 3;
+/**
+ * After this many iterations without a call, assume that no other client needs the thread. One
+ * quiet iteration is not enough, because Node accepts one connection per iteration and reads the
+ * connection's request only in a later iteration.
+ */
+const QUIET_ITERATIONS = 3;
+
+/** A pending read. Exactly one of the two methods is called, exactly once. */
+export interface ReadTask {
+  /** True if the read may take a millisecond or more. */
+  readonly isLong?: boolean;
+  /** Called once this node has applied every entry that was committed before the request. */
+  run(): void;
+  fail(failure: Failure): void;
+}
+
+class PendingRead implements Timed {
+  readonly deadlineMs: number;
+  readonly isLong: boolean;
+  /** The read has passed the barrier and waits only for other reads. */
+  isConfirmed = false;
+  #task: ReadTask | null;
+
+  constructor(task: ReadTask, deadlineMs: number) {
+    this.#task = task;
+    this.isLong = task.isLong === true;
+    this.deadlineMs = deadlineMs;
+  }
+
+  get answered(): boolean {
+    return this.#task === null;
+  }
+
+  /**
+   * Returns the task and drops the reference to the task. Returns null if the read was already
+   * answered.
+   */
+  take(): ReadTask | null {
+    const task = this.#task;
+    this.#task = null;
+    return task;
+  }
+}
+
+export class Reads {
+  readonly #log: ReplicatedLog;
+  readonly #limits: ReplicaLimits;
+  readonly #time: NodeTime;
+  readonly #scheduler: FlushScheduler;
+  readonly #awaitsJump: () => boolean;
+  readonly #deadlines = new Deadlines<PendingRead>();
+  /** The reads that no leader has confirmed yet. */
+  #waiting: PendingRead[] = [];
+  readonly #quick = new Ring<PendingRead>();
+  readonly #long = new Ring<PendingRead>();
+  /** The number of unanswered long reads, and the average duration of recent long reads. */
+  #longPending = 0;
+  #longMs = 0;
+  readonly #quickBudget: TimeBudget;
+  readonly #longBudget: TimeBudget;
+  /** Until this time, any other calls take priority over long reads. */
+  #restUntilMs = 0;
+  #quietIterations = 0;
+  #pending = 0;
+  #retryAtMs = 0;
+  #stopping = false;
+  barriers = 0;
+  served = 0;
+
+  constructor(
+    log: ReplicatedLog,
+    limits: ReplicaLimits,
+    time: NodeTime,
+    scheduler: FlushScheduler,
+    awaitsJump: () => boolean,
+  ) {
+    this.#log = log;
+    this.#limits = limits;
+    this.#time = time;
+    this.#scheduler = scheduler;
+    this.#awaitsJump = awaitsJump;
+    this.#quickBudget = time.budget("quickReads", () => scheduler.schedule());
+    this.#longBudget = time.budget("longReads");
+  }
+
+  /** Queues a linearizable read. A rejected task fails later, never inside this call. */
+  read(task: ReadTask): void {
+    if (!this.#admit(task)) return;
+    this.#waiting.push(this.#timed(task));
+    this.#scheduler.schedule();
+  }
+
+  /** Reads this node's current state, immediately or when the read's turn comes. */
+  readOwn(task: ReadTask): void {
+    if (this.#admit(task)) this.#confirm([this.#timed(task)]);
+  }
+
+  /** Records that a call has arrived, which means that another client needs the thread. */
+  callArrived(): void {
+    this.#quietIterations = 0;
+  }
+
+  flush(): void {
+    this.#quickBudget.renew();
+    const nowMs = this.#time.nowMs();
+    this.#failDue(nowMs);
+    this.#quickBudget.drain(this.#quick, this.#run);
+    if (this.#waiting.length === 0 || nowMs < this.#retryAtMs) return;
+    const waiting = this.#waiting;
+    this.#waiting = [];
+    this.barriers++;
+    this.#log.barrier(confirmed => {
+      // Before the jump, a watch from a revision of the lost cluster would look like a future one.
+      if (confirmed && !this.#awaitsJump()) this.#confirm(waiting);
+      else this.#again(waiting);
+    });
+  }
+
+  /** Runs after everything else in this event-loop iteration. */
+  flushLong(): void {
+    if (this.#long.length === 0) return;
+    const nowMs = this.#time.nowMs();
+    const isQuiet = this.#quietIterations >= QUIET_ITERATIONS;
+    this.#quietIterations++;
+    if (this.#quick.length === 0 && (isQuiet || nowMs >= this.#restUntilMs)) {
+      const before = this.served;
+      this.#longBudget.renew();
+      this.#longBudget.drain(this.#long, this.#run);
+      const endMs = this.#time.nowMs();
+      if (this.served > before) this.#measure((endMs - nowMs) / (this.served - before));
+      this.#restUntilMs = endMs + OTHERS_SHARE * (endMs - nowMs);
+      this.#quietIterations = 0;
+    }
+    if (this.#long.length > 0) this.#scheduler.schedule();
+  }
+
+  get isIdle(): boolean {
+    return this.#pending === 0;
+  }
+
+  tick(nowMs: number): void {
+    this.#failDue(nowMs);
+    if (this.#waiting.length > 0) this.#scheduler.schedule();
+  }
+
+  leadershipChanged(): void {
+    this.#retryAtMs = 0;
+    if (this.#waiting.length > 0) this.#scheduler.schedule();
+  }
+
+  /** Fails all pending and future reads. */
+  stop(): void {
+    this.#stopping = true;
+    this.#quick.clear();
+    this.#long.clear();
+    this.#waiting = [];
+    for (const read of this.#deadlines.takeAll()) this.#take(read)?.fail(shuttingDown());
+  }
+
+  /** Keeps a moving average, since a single slow read may be an outlier. */
+  #measure(tookMs: number): void {
+    this.#longMs += (tookMs - this.#longMs) / 8;
+  }
+
+  #timed(task: ReadTask): PendingRead {
+    const read = new PendingRead(task, this.#time.nowMs() + this.#limits.readTimeoutMs);
+    this.#deadlines.add(read);
+    return read;
+  }
+
+  #confirm(reads: readonly PendingRead[]): void {
+    const isFirst = this.#quick.length === 0;
+    for (const read of reads) {
+      read.isConfirmed = true;
+      if (read.isLong) this.#long.push(read);
+      else this.#quick.push(read);
+    }
+    if (this.#long.length > 0) this.#scheduler.schedule();
+    if (isFirst) this.#quickBudget.drain(this.#quick, this.#run);
+  }
+
+  readonly #run = (read: PendingRead): void => {
+    const task = this.#take(read);
+    if (task === null) return;
+    this.served++;
+    task.run();
+  };
+
+  #take(read: PendingRead): ReadTask | null {
+    const task = read.take();
+    if (task === null) return null;
+    this.#pending--;
+    if (read.isLong) this.#longPending--;
+    return task;
+  }
+
+  #admit(task: ReadTask): boolean {
+    const failure = this.#admissionFailure(task.isLong === true);
+    if (failure === null) {
+      this.#pending++;
+      if (task.isLong === true) this.#longPending++;
+    } else {
+      task.fail(failure);
+    }
+    return failure === null;
+  }
+
+  #admissionFailure(isLong: boolean): Failure | null {
+    const { maxPendingReads, readTimeoutMs } = this.#limits;
+    if (this.#stopping) return shuttingDown();
+    // If the queued long reads would take longer than the time limit, reject this read now instead
+    // of letting it time out.
+    const isTooLate = isLong && this.#longPending * this.#longMs > readTimeoutMs;
+    if (this.#pending < maxPendingReads && !isTooLate) return null;
+    // If most reads are waiting for a leader, as on a partitioned node, the node is not overloaded.
+    const hasNoLeader = this.#quick.length + this.#long.length < this.#pending / 2;
+    if (hasNoLeader) return this.#unconfirmed();
+    return isTooLate
+      ? overloaded("long reads", this.#longPending)
+      : overloaded("reads", maxPendingReads);
+  }
+
+  #unconfirmed(): Failure {
+    const { leader } = this.#log.leadership();
+    return unavailable("the read was not confirmed", leader === null ? null : formatNodeId(leader));
+  }
+
+  #again(reads: readonly PendingRead[]): void {
+    this.#retryAtMs = this.#time.nowMs() + this.#limits.askRetryMs;
+    for (const read of reads) if (!read.answered) this.#waiting.push(read);
+  }
+
+  #failDue(nowMs: number): void {
+    const late = this.#deadlines.takeDue(nowMs);
+    if (late.length === 0) return;
+    this.#waiting = this.#waiting.filter(({ deadlineMs }) => deadlineMs > nowMs);
+    const unconfirmed = this.#unconfirmed();
+    for (const read of late) {
+      this.#take(read)?.fail(read.isConfirmed ? tooSlow(this.#limits.readTimeoutMs) : unconfirmed);
+    }
+  }
+}

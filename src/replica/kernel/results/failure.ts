@@ -1,0 +1,100 @@
+/** The failures that this module creates. All other failures come from the state machine. */
+import type { Failure } from "../../coordinator/index.js";
+
+/** Recognizes a failure by its fields. No successful result has both `code` and `message`. */
+export function isFailure(value: object): value is Failure {
+  return "code" in value && "message" in value;
+}
+
+export function unavailable(what: string, leader: string | null): Failure {
+  return leader === null
+    ? {
+        code: "UNAVAILABLE",
+        message: `${what}: no leader is known; nothing was done, so retry on this or another node`,
+      }
+    : {
+        code: "UNAVAILABLE",
+        message: `${what}: leader ${leader} did not accept the request in time; nothing was done, so it is safe to retry`,
+        details: { leader },
+      };
+}
+
+export const noQuorum = (what: string): Failure => ({
+  code: "NO_QUORUM",
+  message: `${what}: this node is the leader but cannot reach a majority; nothing was done, so try another node`,
+});
+
+export const outcomeUnknown = (why: string): Failure => ({
+  code: "OUTCOME_UNKNOWN",
+  message: `${why}; the call may or may not have taken effect, so check the current state before you retry`,
+});
+
+export const overloaded = (what: string, limit: number): Failure => ({
+  code: "OVERLOADED",
+  message: `this node has reached its limit of ${limit} pending ${what}; nothing was done, so retry later`,
+  details: { limit },
+});
+
+export const tooSlow = (limitMs: number): Failure => ({
+  code: "OVERLOADED",
+  message: `this node has more pending reads than it can serve in ${limitMs} ms; retry later or try another node`,
+});
+
+export const tooMany = (what: string, limit: number): Failure => ({
+  code: "TOO_MANY_REQUESTS",
+  message: `this connection has reached its limit of ${limit} ${what}; wait for responses before sending more`,
+  details: { limit },
+});
+
+export const tooManyLeases = (limit: number): Failure => ({
+  code: "TOO_MANY_REQUESTS",
+  message: `this connection has reached its limit of ${limit} leases; revoke a lease or use another connection`,
+  details: { limit },
+});
+
+/**
+ * The failure for a parameter that cannot be stored in the log until every member supports the
+ * newest entry format.
+ */
+export const notUpgraded = (parameter: string): Failure => ({
+  code: "INVALID_PARAMETER",
+  message:
+    `${parameter} requires all members of the cluster to run this version or later; ` +
+    "nothing was done, so upgrade the other nodes first",
+  details: { parameter },
+});
+
+/**
+ * Like `notUpgraded`, but for a whole operation. This failure is retryable, because it can also
+ * occur in a new cluster, whose members agree on an entry format within moments.
+ */
+export const notUpgradedFor = (operation: string): Failure => ({
+  code: "UNAVAILABLE",
+  message:
+    `${operation} requires all members of the cluster to run this version or later; ` +
+    "nothing was done, so retry, or upgrade the other nodes first",
+});
+
+/** A node that is alone switches to the newest entry format moments after it has started. */
+export const notReadyFor = (operation: string): Failure => ({
+  code: "UNAVAILABLE",
+  message: `this node has just started and is not ready for ${operation} yet; nothing was done, so retry`,
+});
+
+export const starting = (): Failure => ({
+  code: "UNAVAILABLE",
+  message:
+    "this node is starting and cannot serve requests yet; nothing was done, so retry on this or another node",
+  details: { isStarting: true },
+});
+
+export const shuttingDown = (): Failure => ({
+  code: "SHUTTING_DOWN",
+  message: "this node is stopping; nothing was done, so try another node",
+});
+
+export const invalid = (parameter: string, message: string): Failure => ({
+  code: "INVALID_PARAMETER",
+  message,
+  details: { parameter },
+});

@@ -1,0 +1,197 @@
+/** Grants, claims and keep-alives state the deadlines at which the cluster will end a hold. */
+import { describe, expect, it } from "vitest";
+import { type Asked, type Client, Cluster } from "../../cluster.js";
+
+const NAME = "jobs/42";
+const TTL = 10_000;
+const HOUR = 3_600_000;
+
+/** Returns a cluster of three nodes that have agreed on the newest entry format. */
+function upgraded(): Cluster {
+  const s = new Cluster(3);
+  s.loop.advance(1_000);
+  return s;
+}
+
+/** The fake log takes a few milliseconds for each call. */
+const about = (ms: number): unknown => expect.closeTo(ms, -1.5);
+
+const leaseOf = (s: Cluster, client: Client, ttlMs = TTL): string =>
+  s.result(client.call("lease.grant", { ttlMs })).lease;
+
+function granted(s: Cluster, asked: Asked<"lock.acquire">) {
+  const result = s.result(asked);
+  if (!("key" in result)) throw new Error("the lock was not granted");
+  return result;
+}
+
+function deadlinesOf(s: Cluster, client: Client, lease: string) {
+  const result = s.result(client.call("lease.keepalive", { leases: [lease] }));
+  return "leases" in result ? result.leases[0]?.deadlines : undefined;
+}
+
+describe("The response to a lock request", () => {
+  it("states maxHoldMs only if it was set before the grant", () => {
+    const s = upgraded();
+    const client = s.client(2);
+    const lease = leaseOf(s, client);
+    const first = granted(s, client.call("lock.acquire", { name: NAME, lease }));
+    s.result(client.call("lock.configure", { name: NAME, maxHoldMs: 4_000 }));
+    expect([first.deadline, deadlinesOf(s, client, lease)]).toEqual([undefined, undefined]);
+    s.result(client.call("lock.release", { key: first.key }));
+    const second = granted(s, client.call("lock.acquire", { name: NAME, lease }));
+    expect(second.deadline).toEqual({
+      reason: "overdue",
+      inMs: about(4_000),
+      afterRequestMs: about(4_000),
+    });
+  });
+
+  it("counts from a recent stamp after a long wait", () => {
+    const s = upgraded();
+    const [holder, waiter] = [s.client(1), s.client(2)];
+    const { key } = granted(s, holder.call("lock.acquire", { name: NAME, ttlMs: 2 * HOUR }));
+    s.result(holder.call("lock.configure", { name: NAME, maxHoldMs: 1_000 }));
+    const { lease } = s.result(waiter.call("lease.grant", { ttlMs: 2 * HOUR, stamp: 1 }));
+    const waiting = waiter.call("lock.acquire", { name: NAME, lease, waitMs: -1 });
+    s.loop.advance(60_000);
+    s.result(waiter.call("lease.keepalive", { leases: [lease], stamp: 77 }));
+    s.loop.advance(300);
+    s.result(holder.call("lock.release", { key }));
+    expect(granted(s, waiting).deadline).toMatchObject({ stamp: 77, afterStampMs: about(1_300) });
+  });
+
+  it("states the remaining time if it is a stored response", () => {
+    const s = upgraded();
+    s.result(s.client(1).call("lock.configure", { name: NAME, maxHoldMs: 4_000 }));
+    const params = { name: NAME, lease: leaseOf(s, s.client(1)) };
+    granted(s, s.client(2).call("lock.acquire", params, { idempotencyKey: "k" }));
+    s.loop.advance(3_000);
+    const again = granted(s, s.client(3).call("lock.acquire", params, { idempotencyKey: "k" }));
+    expect(again.deadline).toMatchObject({ inMs: about(1_000), afterRequestMs: about(1_000) });
+  });
+});
+
+describe("A keep-alive", () => {
+  function holding() {
+    const s = upgraded();
+    const holder = s.client(2);
+    const lease = leaseOf(s, holder);
+    const { key } = granted(s, holder.call("lock.acquire", { name: NAME, lease }));
+    return { s, holder, lease, key };
+  }
+
+  it("reports a break even if its node has not applied the break", () => {
+    const { s, holder, lease, key } = holding();
+    s.log(2).lagging = true;
+    s.loop.advance(3_000);
+    s.client(3).call("lock.break", { key, by: "ops", why: "stuck" });
+    s.loop.advance(1_000);
+    const broken = { key, reason: "broken", inMs: about(TTL - 1_000), by: "ops", why: "stuck" };
+    expect(deadlinesOf(s, holder, lease)).toEqual([broken]);
+  });
+
+  it("waits briefly for a break that is in the log but not committed", () => {
+    const { s, holder, lease, key } = holding();
+    s.logs.autoCommit = false;
+    s.client(3).call("lock.break", { key });
+    s.loop.advance(10);
+    const renewal = holder.call("lease.keepalive", { lease });
+    s.loop.advance(50);
+    expect(renewal.outcome).toBeNull();
+    s.logs.commit();
+    expect(s.result(renewal)).toMatchObject({ deadlines: [{ key, inMs: about(TTL - 50) }] });
+  });
+
+  it("does not wait for other uncommitted commands", () => {
+    const { s, holder, lease } = holding();
+    s.logs.autoCommit = false;
+    s.client(3).call("kv.put", { key: "a", value: "" });
+    s.loop.advance(100);
+    expect(deadlinesOf(s, holder, lease)).toBeUndefined();
+  });
+
+  it("is not undercut by a break that joins an entry that was held back", () => {
+    const { s, holder, lease, key } = holding();
+    s.logs.autoCommit = false;
+    for (const count of [5, 1]) {
+      for (let i = 0; i < count; i++) s.client(1).call("kv.put", { key: "a", value: "" });
+      s.loop.advance(1_000);
+    }
+    expect(deadlinesOf(s, holder, lease)).toBeUndefined();
+    s.client(3).call("lock.break", { key });
+    s.loop.advance(10);
+    s.logs.autoCommit = true;
+    s.logs.commit();
+    expect(deadlinesOf(s, holder, lease)).toMatchObject([{ key, inMs: about(TTL) }]);
+  });
+
+  it("reports a time limit once it is near", () => {
+    const s = upgraded();
+    const holder = s.client(2);
+    const lease = leaseOf(s, holder);
+    s.result(holder.call("lock.configure", { name: NAME, maxHoldMs: 3 * TTL }));
+    const { key } = granted(s, holder.call("lock.acquire", { name: NAME, lease }));
+    expect(deadlinesOf(s, holder, lease)).toBeUndefined();
+    s.loop.advance(0.8 * TTL);
+    expect(deadlinesOf(s, holder, lease)).toEqual([
+      { key, reason: "overdue", inMs: about(2.2 * TTL) },
+    ]);
+    s.result(holder.call("lock.release", { key }));
+    expect(deadlinesOf(s, holder, lease)).toBeUndefined();
+  });
+
+  it("reports the grace period of a revoked permission until the permission is given back", () => {
+    const s = upgraded();
+    const [root, ana] = [
+      { user: "root", password: "secret of root" },
+      { user: "ana", password: "secret of ana" },
+    ];
+    const setup = s.client();
+    const range = { role: "open", prefix: "open/" };
+    const permission = { ...range, verbs: ["read", "write"] } as const;
+    for (const user of [root, ana]) s.result(setup.call("user.add", user));
+    s.result(setup.call("role.add", { role: "open" }));
+    s.result(setup.call("role.grant", permission));
+    s.result(setup.call("user.grant", { user: "ana", role: "open" }));
+    s.result(setup.call("auth.configure", { mode: "on" }));
+    const [admin, holder] = [s.known(root), s.known(ana, 2)];
+    const lease = leaseOf(s, holder);
+    const { key } = granted(s, holder.call("lock.acquire", { name: "open/l", lease }));
+    s.result(holder.call("queue.push", { name: "open/q", value: "1" }));
+    const [item] = s.result(holder.call("queue.claim", { name: "open/q", lease })).items;
+    s.result(admin.call("role.revoke", range));
+    s.loop.advance(1_000);
+    expect(deadlinesOf(s, holder, lease)).toMatchObject([
+      { key, reason: "denied", inMs: about(59_000) },
+      { token: item?.token, reason: "denied", inMs: about(59_000) },
+    ]);
+    s.result(admin.call("role.grant", permission));
+    expect(deadlinesOf(s, holder, lease)).toBeUndefined();
+  });
+});
+
+describe("The response to a claim", () => {
+  it("states maxRunMs, and each extension states the current setting", () => {
+    const s = upgraded();
+    const worker = s.client(2);
+    const [name, lease] = ["mails", leaseOf(s, worker)];
+    s.result(worker.call("queue.configure", { name, maxRunMs: 2_000 }));
+    const waiting = worker.call("queue.claim", { name, lease, waitMs: -1 });
+    s.loop.advance(5_000);
+    s.result(worker.call("queue.push", { name, value: "1" }));
+    const { items, deadline } = s.result(waiting);
+    expect(deadline).toEqual({
+      reason: "overdue",
+      inMs: about(2_000),
+      afterRequestMs: about(7_000),
+    });
+    const claim = { name, token: items[0]?.token ?? 0 };
+    s.loop.advance(1_000);
+    expect(s.result(worker.call("queue.extend", claim)).deadline?.afterRequestMs).toEqual(
+      about(2_000),
+    );
+    s.result(worker.call("queue.configure", { name, maxRunMs: 0 }));
+    expect(s.result(worker.call("queue.extend", claim)).deadline).toBeUndefined();
+  });
+});

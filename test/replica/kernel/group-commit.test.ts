@@ -1,0 +1,119 @@
+/**
+ * Group commit: when an entry waits for more commands, and that it never waits without a reason.
+ */
+import { describe, expect, test } from "vitest";
+import { logIndex, term } from "../../../src/base/ids.js";
+import type { AppendOutcome } from "../../../src/log/port/index.js";
+import { UnappliedBreaks } from "../../../src/replica/features/leases/unapplied-breaks.js";
+import { REPLICA_LIMITS } from "../../../src/replica/kernel/limits.js";
+import { EntryBatcher } from "../../../src/replica/kernel/proposals/entry-batcher.js";
+import { nodeBytes } from "../../../src/server/ports/index.js";
+import { ENTRY_FORMAT, EntryBuilder } from "../../../src/state/index.js";
+
+const TERM = term(1);
+const COMMAND = new Uint8Array(8);
+
+class CountingLog {
+  entries = 0;
+  refuse = false;
+  append(): AppendOutcome {
+    if (this.refuse) return { ok: false, refusal: "not-leader" };
+    this.entries += 1;
+    return { ok: true, index: logIndex(this.entries), term: TERM };
+  }
+}
+
+function world() {
+  const log = new CountingLog();
+  const told: number[] = [];
+  const clock = { clusterTimeMs: () => 0, wallMs: () => 0, format: () => ENTRY_FORMAT };
+  const breaks = new UnappliedBreaks({ stopAt: () => {} });
+  const batcher = new EntryBatcher(log, new EntryBuilder(nodeBytes), clock, REPLICA_LIMITS, breaks);
+  const contributor = { appended: (count: number) => void told.push(count) };
+  const turn = (commands: number, command = COMMAND) => {
+    for (let n = 0; n < commands; n += 1) batcher.add(TERM, command, contributor);
+    batcher.flush();
+  };
+  return { log, told, batcher, turn };
+}
+
+describe("group commit: an entry", () => {
+  test("is appended at once if none is in flight, however small", () => {
+    const { log, told, turn } = world();
+    turn(1);
+    expect(log.entries).toBe(1);
+    expect(told).toEqual([1]);
+  });
+
+  test("does not wait behind a few commands: a single command follows a single one", () => {
+    const { log, turn } = world();
+    turn(1);
+    turn(1);
+    expect(log.entries).toBe(2);
+  });
+
+  test("waits while it has fewer commands than are in flight, and collects those of the next iteration", () => {
+    const { log, told, turn } = world();
+    turn(10);
+    turn(9);
+    expect(log.entries).toBe(1);
+    turn(1);
+    expect(log.entries).toBe(2);
+    expect(told).toEqual([10, 10]);
+  });
+
+  test("does not wait for large commands, and takes few of them", () => {
+    const { log, told, turn } = world();
+    const large = new Uint8Array(300 * 1024);
+    turn(10, large);
+    expect(told).toEqual([2, 2, 2, 2, 2]);
+    turn(1);
+    expect(log.entries).toBe(6);
+  });
+
+  test("is appended when the entry that it waited for is committed", () => {
+    const { log, batcher, turn } = world();
+    turn(10);
+    turn(2);
+    batcher.flushHeld();
+    expect(log.entries).toBe(1);
+    batcher.committed(logIndex(1));
+    batcher.flushHeld();
+    expect(log.entries).toBe(2);
+  });
+
+  test("of an iteration that has not ended yet is not split by a commit", () => {
+    const { log, told, batcher, turn } = world();
+    turn(10);
+    batcher.add(TERM, COMMAND, { appended: () => {} });
+    batcher.committed(logIndex(1));
+    batcher.flushHeld();
+    expect(log.entries).toBe(1);
+    expect(told).toEqual([10]);
+  });
+
+  test("of an old term is refused when a later term's entry comes, and not a second time", () => {
+    const { log, told, batcher, turn } = world();
+    turn(10);
+    turn(2);
+    log.refuse = true;
+    batcher.entryOf(1);
+    expect(told).toEqual([10]);
+    batcher.entryOf(2);
+    expect(told).toEqual([10, 2]);
+    batcher.flush();
+    expect(log.entries).toBe(1);
+    expect(told).toEqual([10, 2]);
+  });
+
+  test("waits for nothing once the leadership is uncertain: its commands are refused", () => {
+    const { log, told, batcher, turn } = world();
+    turn(10);
+    turn(2);
+    log.refuse = true;
+    batcher.leadershipChanged();
+    batcher.flush();
+    expect(log.entries).toBe(1);
+    expect(told).toEqual([10, 2]);
+  });
+});

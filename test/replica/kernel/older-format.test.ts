@@ -1,0 +1,80 @@
+/** A cluster that does not write the newest entry format yet. */
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { EntryFormat } from "../../../src/replica/kernel/proposals/entry-format.js";
+import { Cluster } from "../cluster.js";
+import { JobWorld } from "../job-world.js";
+
+afterEach(() => void vi.restoreAllMocks());
+
+const job = "report";
+
+test("a cluster that still writes the older format says so, unless it is a new single node", () => {
+  const messageOf = (nodes: number): string => {
+    const s = new Cluster(nodes);
+    const asked = s.client().call("queue.dropkeys", { name: "q" });
+    expect(s.code(asked)).toBe("UNAVAILABLE");
+    return asked.outcome?.ok === false ? asked.outcome.failure.message : "";
+  };
+  expect(messageOf(3)).toContain(
+    "queue.dropKeys requires all members of the cluster to run this version",
+  );
+  expect(messageOf(1)).not.toContain("other nodes");
+});
+
+test("a job from format 5 keeps its missed times repeatable when a setting changes", () => {
+  const format = vi.spyOn(EntryFormat.prototype, "of").mockReturnValue(5);
+  const s = new Cluster(3);
+  const settings = { job, everyMs: 10_000, lateMs: 1_000 };
+  const times = () => s.result(s.client().call("job.preview", { job, fromMs: 0 })).times;
+  s.loop.advance(1_000);
+  s.result(s.client().call("job.define", settings));
+  format.mockRestore();
+  s.loop.advance(35_000);
+  const before = times();
+  expect(before.length).toBeGreaterThan(1);
+  s.result(s.client().call("job.define", { ...settings, retries: 2 }));
+  expect(times()).toEqual(before);
+});
+
+test("sequence keys and item labels work before the log uses format 8", () => {
+  vi.spyOn(EntryFormat.prototype, "of").mockReturnValue(7);
+  const s = new Cluster(3);
+  const [draw, push] = [
+    { name: "s", key: "k" },
+    { name: "q", value: "", labels: { a: "b" } },
+  ];
+  expect(s.code(s.client().call("kv.txn", { success: [{ draw }, { push }] }))).toBe("ok");
+  expect(s.replicas[0]?.coordinator.features).toEqual(["itemLabels"]);
+});
+
+// If a whole cluster restarts from 0.5.0, a node has this format until it applies a new entry.
+describe("while the log has format 6", () => {
+  beforeEach(() => void vi.spyOn(EntryFormat.prototype, "of").mockReturnValue(6));
+
+  test("an aborted acquire releases its lock", () => {
+    const s = new Cluster(3);
+    const [aborted, request] = [s.caller(), { name: "a", ttlMs: 60_000 }];
+    s.result(aborted.call("lock.acquire", request));
+    aborted.connection.close(true);
+    s.loop.advance(100);
+    expect(s.code(s.caller().call("lock.acquire", request))).toBe("ok");
+  });
+
+  test("a node that doubts its clock serves claims", () => {
+    const s = new JobWorld({}, 1);
+    s.wallAheadMs[0] = 8 * 3_600_000;
+    s.at(11);
+    expect(s.worker("a").claim().slot).toBe(s.zeroMs + 10_000);
+  });
+
+  test("a request is dropped with its record, as in release 0.5.0", () => {
+    const s = new JobWorld({}, 1, { slotsPerJob: 1 });
+    const a = s.worker("a");
+    s.at(51);
+    a.finish(a.claim());
+    s.do("job.request", { slot: s.zeroMs + 20_000 });
+    s.at(61);
+    a.finish(a.claim());
+    expect(a.claim().slot).toBe(s.zeroMs + 70_000);
+  });
+});
