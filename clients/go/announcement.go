@@ -6,15 +6,15 @@ import (
 	"time"
 )
 
-// Each pause of an announcement is chosen at random between its base and twice its base.
+// Each delay of an announcement is chosen at random between its base and twice its base.
 const (
-	firstAnnouncementPause = time.Second
-	maxAnnouncementPause   = 5 * time.Minute
+	firstAnnouncementBackoff = time.Second
+	maxAnnouncementBackoff   = 5 * time.Minute
 )
 
 // An announcement is a call with which a worker tells the cluster something that only operators
 // need. The call never delays or fails the worker. An older node does not know the operation, and a
-// cluster stores nothing until all members are upgraded, so the call is retried with growing pauses
+// cluster stores nothing until all members are upgraded, so the call is retried with growing delays
 // until the cluster has stored it.
 type announcement struct{ cancel context.CancelFunc }
 
@@ -29,13 +29,13 @@ func (a *announcement) send(w *worker, op string, params fields) {
 	go func() {
 		defer w.handlers.Done()
 		defer cancel()
-		for pause := firstAnnouncementPause; ctx.Err() == nil; {
+		for delay := firstAnnouncementBackoff; ctx.Err() == nil; {
 			result := struct{ Stored bool }{true}
 			if w.c.Call(ctx, op, params, &result) == nil && result.Stored {
 				return
 			}
-			sleep(ctx, pause+rand.N(pause))
-			pause = min(4*pause, maxAnnouncementPause)
+			sleep(ctx, delay+rand.N(delay))
+			delay = min(4*delay, maxAnnouncementBackoff)
 		}
 	}()
 }

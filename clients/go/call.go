@@ -247,7 +247,7 @@ func (c *Client) start(k *call, timeout time.Duration) {
 		c.finish(k, nil, &Error{Op: k.op, Code: "TOO_MANY_REQUESTS", Message: fmt.Sprintf(
 			"a client can have %d waiting requests; use an additional client", maxWaiting)})
 	case c.calls.stalled && k.isWrite() && !k.is(urgent):
-		k.state, k.retryAt = parked, now+maxRetryPause
+		k.state, k.retryAt = parked, now+maxRetryBackoff
 		c.wakeBy(min(k.retryAt, k.deadline))
 	default:
 		c.wakeBy(k.deadline)

@@ -62,14 +62,14 @@ func (c *clock) adjust(drift time.Duration) {
 	c.drift.Store(int64(drift))
 }
 
-// backoff returns the pause after the given number of earlier failures. The pause starts at first
+// backoff returns the delay after the given number of earlier failures. The delay starts at first
 // and doubles up to limit. It is randomized so that the clients of a fleet do not act in step.
 func backoff(failures int, first, limit time.Duration) time.Duration {
 	longest := min(first<<min(failures, 10), limit)
 	return longest/2 + rand.N(longest/2)
 }
 
-// sleep pauses for d, and reports whether ctx is still live afterwards.
+// sleep waits for d, and reports whether ctx is still live afterwards.
 func sleep(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-time.After(d):

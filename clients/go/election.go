@@ -82,7 +82,7 @@ func (e *Election) Lead(
 				e.c.settings.Logger.WarnContext(ctx, "holdfast: the campaign failed and is retried",
 					"election", e.name, "error", err)
 			}
-			if !sleep(ctx, workerPause) {
+			if !sleep(ctx, workerBackoff) {
 				return contextError(ctx, "election.campaign")
 			}
 			continue
@@ -98,7 +98,7 @@ func (e *Election) Lead(
 			e.c.settings.Logger.WarnContext(ctx,
 				"holdfast: the leader's function failed; campaigning again",
 				"election", e.name, "error", err)
-			sleep(ctx, workerPause)
+			sleep(ctx, workerBackoff)
 		}
 	}
 }

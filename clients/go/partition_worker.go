@@ -15,7 +15,7 @@ const partitionWarningInterval = 10 * time.Second
 
 // Work joins the set, and calls handle in a goroutine of its own for each partition that this
 // worker owns. The handler should run until its context is cancelled. If it returns or panics
-// earlier, the worker keeps the partition, logs any error, and calls handle again after a pause
+// earlier, the worker keeps the partition, logs any error, and calls handle again after a delay
 // that grows from 1 to 30 seconds. From the second failure in a row, the partition's progress
 // shows the last error.
 //
@@ -33,7 +33,7 @@ func (s *Partitions) Work(
 	c := s.c
 	w := &partitionWorker{
 		set: s, handle: handle, changed: make(chan struct{}, 1), stuck: map[int]bool{},
-		turns: map[int]context.CancelFunc{}, nextWarning: map[string]instant{},
+		tenures: map[int]context.CancelFunc{}, nextWarning: map[string]instant{},
 	}
 	w.c, w.grace, w.working = c, 30*time.Second, context.WithoutCancel(ctx)
 	for _, option := range options {
@@ -53,7 +53,7 @@ func (s *Partitions) Work(
 
 	for w.claiming.Err() == nil {
 		w.serveOnNewLease()
-		sleep(w.claiming, workerPause)
+		sleep(w.claiming, workerBackoff)
 	}
 	if cause := context.Cause(w.claiming); !errors.Is(cause, context.Cause(ctx)) {
 		return cause
@@ -69,13 +69,13 @@ type partitionWorker struct {
 	set     *Partitions
 	handle  func(context.Context, *Partition) error
 	stop    context.CancelCauseFunc // cancels claiming, with the error that Work returns
-	changed chan struct{}           // signals a change of turns or stuck
-	shares  *subscription           // changes only while there are no turns
+	changed chan struct{}           // signals a change of tenures or stuck
+	shares  *subscription           // changes only while there are no tenures
 
 	mu    sync.Mutex
 	share map[int]bool
-	// A turn is one request for a partition's lock, and the work under the resulting grant.
-	turns       map[int]context.CancelFunc
+	// A tenure is one request for a partition's lock, and the work under the resulting grant.
+	tenures     map[int]context.CancelFunc
 	stuck       map[int]bool
 	nextWarning map[string]instant
 }
@@ -96,7 +96,7 @@ func (w *partitionWorker) serveOnNewLease() {
 	} else {
 		w.stop(err)
 	}
-	w.awaitTurns()
+	w.awaitTenures()
 }
 
 func whySpent(l *lease) error {
@@ -152,34 +152,34 @@ func (w *partitionWorker) setShare(membership context.Context, partitions []int)
 	w.share = make(map[int]bool, len(partitions))
 	for _, index := range partitions {
 		w.share[index] = true
-		w.startTurn(membership, index)
+		w.startTenure(membership, index)
 	}
-	for index, cancel := range w.turns {
+	for index, cancel := range w.tenures {
 		if !w.share[index] {
 			cancel()
 		}
 	}
 }
 
-// startTurn starts a turn if the partition is assigned and has none. The caller must hold w.mu.
-func (w *partitionWorker) startTurn(membership context.Context, index int) {
-	if !w.share[index] || w.turns[index] != nil || membership.Err() != nil {
+// startTenure starts a tenure if the partition is assigned and has none. The caller must hold w.mu.
+func (w *partitionWorker) startTenure(membership context.Context, index int) {
+	if !w.share[index] || w.tenures[index] != nil || membership.Err() != nil {
 		return
 	}
-	turn, cancel := context.WithCancel(membership)
-	w.turns[index] = cancel
+	tenure, cancel := context.WithCancel(membership)
+	w.tenures[index] = cancel
 	go func() {
-		w.takeTurn(turn, index)
+		w.runTenure(tenure, index)
 		cancel()
 		w.update(func() {
-			delete(w.turns, index)
+			delete(w.tenures, index)
 			delete(w.stuck, index)
-			w.startTurn(membership, index)
+			w.startTenure(membership, index)
 		})
 	}()
 }
 
-// update calls change while it holds w.mu, and wakes awaitTurns.
+// update calls change while it holds w.mu, and wakes awaitTenures.
 func (w *partitionWorker) update(change func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -190,11 +190,11 @@ func (w *partitionWorker) update(change func()) {
 	}
 }
 
-// awaitTurns waits for all handlers. A stopping worker does not wait for stuck handlers.
-func (w *partitionWorker) awaitTurns() {
+// awaitTenures waits for all handlers. A stopping worker does not wait for stuck handlers.
+func (w *partitionWorker) awaitTenures() {
 	for running := w.claiming.Done(); ; {
 		w.mu.Lock()
-		done := len(w.turns) == 0 || running == nil && len(w.turns) == len(w.stuck)
+		done := len(w.tenures) == 0 || running == nil && len(w.tenures) == len(w.stuck)
 		w.mu.Unlock()
 		if done {
 			return

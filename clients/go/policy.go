@@ -25,8 +25,8 @@ const (
 	maxDoublings   = 3
 	// Checking a password takes a node a quarter of a second, or several seconds under load.
 	passwordGap      = 3 * time.Second
-	firstPause       = 50 * time.Millisecond
-	longestPause     = 2 * time.Second
+	firstBackoff     = 50 * time.Millisecond
+	longestBackoff   = 2 * time.Second
 	maxStretch       = 4
 	longestHandshake = 10 * time.Second
 	usualTTL         = 15 * time.Second
@@ -61,8 +61,8 @@ type probeState interface{ isProbeState() }
 type (
 	// probeIdle means that the client expects nothing from the node.
 	probeIdle struct{}
-	// probeExpecting means that the client has expected something since the given time, and has neither
-	// sent a probe nor had a response to one.
+	// probeExpecting means that the client has expected something since the given time, and has
+	// neither sent a probe nor had a response to one.
 	probeExpecting struct{ since instant }
 	// probeProbing means that a probe is unanswered. isExcused is true once a late timer has given the
 	// node its one extra chance.
@@ -283,7 +283,7 @@ func (p *policy) delayed(now instant, d time.Duration) {
 
 // The following methods pace retries and searches.
 
-// stretch returns a short pause or time limit, which is longer in a large fleet.
+// stretch returns a short backoff or time limit, which is longer in a large fleet.
 func (p *policy) stretch(d time.Duration) time.Duration {
 	return clamp(time.Duration(float64(p.pace)/float64(defaultPace)*float64(d)), d, maxStretch*d)
 }
@@ -313,9 +313,9 @@ func (p *policy) gap(s progress) time.Duration {
 	return clamp(min(wanted, s.leaseLeft/2), minGap, longestWait)
 }
 
-// pause returns the longest pause after a failed round. The caller waits at least half of it.
-func (p *policy) pause(failedRounds int, leaseLeft time.Duration) time.Duration {
-	usual := min(firstPause<<min(failedRounds-1, 10), longestPause)
+// backoff returns the longest backoff after a failed round. The caller waits at least half of it.
+func (p *policy) backoff(failedRounds int, leaseLeft time.Duration) time.Duration {
+	usual := min(firstBackoff<<min(failedRounds-1, 10), longestBackoff)
 	return min(p.stretch(usual), max(leaseLeft/4, minGap))
 }
 

@@ -9,9 +9,10 @@ import (
 	"time"
 )
 
-// maxRateLimitPause limits the pause of a worker that runs until its queue is empty, while a rate
-// limit holds items back. Other workers may empty the queue meanwhile, or the limit may change.
-const maxRateLimitPause = 5 * time.Second
+// maxRateLimitBackoff limits the backoff of a worker that runs until its queue is empty, while a
+// rate limit holds items back. Other workers may empty the queue meanwhile, or the limit may
+// change.
+const maxRateLimitBackoff = 5 * time.Second
 
 // stuckTTLs is the number of TTLs for which all handlers must be stuck before a worker fails.
 const stuckTTLs = 2
@@ -56,7 +57,7 @@ func (q *Queue[T]) Work(
 		return invalid("MaxPause must be at least 0, not %v", w.maxPause)
 	}
 	w.warnOfIgnored(ctx, "Queue.Work", "Grace")
-	w.pause.limit = w.maxPause
+	w.backoff.limit = w.maxPause
 	return w.run(ctx, w.claimItems, w.drainItems)
 }
 
@@ -66,10 +67,10 @@ type queueWorker[T any] struct {
 	handle  func(context.Context, *Item[T]) error
 	changed chan struct{} // signals that a handler has finished or is stuck
 
-	mu            sync.Mutex
-	running       map[*Item[T]]bool // true if the item's handler is stuck
-	pause         failurePause
-	warnOfPauseAt instant
+	mu              sync.Mutex
+	running         map[*Item[T]]bool // true if the item's handler is stuck
+	backoff         failureBackoff
+	warnOfBackoffAt instant
 }
 
 func (w *queueWorker[T]) claimItems() error {
@@ -77,7 +78,7 @@ func (w *queueWorker[T]) claimItems() error {
 	if w.untilEmpty {
 		wait = 0
 	}
-	// Unless other workers are busy, nobody would do better, and a pause would only hold up the
+	// Unless other workers are busy, nobody would do better, and a backoff would only hold up the
 	// items behind a run of bad ones.
 	othersBusy := false
 	for w.claiming.Err() == nil {
@@ -89,9 +90,9 @@ func (w *queueWorker[T]) claimItems() error {
 			continue
 		}
 		w.mu.Lock()
-		pause := w.pause
+		current := w.backoff
 		w.mu.Unlock()
-		if left := pause.until - w.c.clock.now(); left > 0 && othersBusy {
+		if left := current.until - w.c.clock.now(); left > 0 && othersBusy {
 			select {
 			case <-time.After(left):
 			case <-w.changed:
@@ -100,7 +101,7 @@ func (w *queueWorker[T]) claimItems() error {
 			continue
 		}
 		limit := min(w.concurrency-running, maxItemsPerClaim)
-		if pause.isSuspect() {
+		if current.isSuspect() {
 			limit = 1
 		}
 		request := claim{params: fields{}, wait: wait}
@@ -120,7 +121,7 @@ func (w *queueWorker[T]) claimItems() error {
 			}
 		case len(got.items)+len(got.undecodable) > 0 || !w.untilEmpty:
 		case got.limitedFor > 0:
-			sleep(w.claiming, min(got.limitedFor, maxRateLimitPause))
+			sleep(w.claiming, min(got.limitedFor, maxRateLimitBackoff))
 		case running == 0:
 			return nil
 		default:
@@ -136,10 +137,10 @@ func (w *queueWorker[T]) claimItems() error {
 func (w *queueWorker[T]) failedImmediately(item *Item[T]) {
 	now := w.c.clock.now()
 	w.mu.Lock()
-	w.pause.failedImmediately(item.Attempt, now)
-	warns := w.pause.isSuspect() && now >= w.warnOfPauseAt
+	w.backoff.failedImmediately(item.Attempt, now)
+	warns := w.backoff.isSuspect() && now >= w.warnOfBackoffAt
 	if warns {
-		w.warnOfPauseAt = now + warningInterval
+		w.warnOfBackoffAt = now + warningInterval
 	}
 	w.mu.Unlock()
 	if warns {
@@ -188,7 +189,8 @@ func (w *queueWorker[T]) awaitHandler(ctx context.Context, running int) error {
 	}
 }
 
-// stuckItems returns the running items and the last of their time limits, if all handlers are stuck.
+// stuckItems returns the running items and the last of their time limits, if all handlers are
+// stuck.
 func (w *queueWorker[T]) stuckItems() (ids []int64, overdueAt instant) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -258,7 +260,7 @@ func (w *queueWorker[T]) finish(item *Item[T], returned error, took time.Duratio
 		item.cancel(nil) // The handler's goroutines must stop before the item can be retried.
 	} else {
 		w.mu.Lock()
-		w.pause.succeeded()
+		w.backoff.succeeded()
 		w.mu.Unlock()
 	}
 	var err error

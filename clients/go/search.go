@@ -247,7 +247,7 @@ func (s *search) afterFailure(cost time.Duration) {
 	if s.untried() >= 0 {
 		s.dialAfter(max(least, cost))
 	} else if c.round.failures++; c.needsConnection() {
-		half := c.policy.pause(c.round.failures, c.leaseTimeLeft()) / 2
+		half := c.policy.backoff(c.round.failures, c.leaseTimeLeft()) / 2
 		s.dialAfter(max(least, cost+half+rand.N(half)))
 	} else {
 		s.rest()

@@ -13,7 +13,7 @@ const (
 	maxUnreadEvents = 4096
 	maxUnreadBytes  = 64 << 20
 
-	restartPause = 200 * time.Millisecond
+	restartBackoff = 200 * time.Millisecond
 )
 
 // A subscription is a watch or an observer. It consists of one stream after another, each of which
@@ -73,7 +73,7 @@ func (c *Client) follow(ctx context.Context, sub *subscription, deliver func(*me
 		case !err.Retryable || c.hasFoundNoCluster():
 			return err
 		}
-		sleep(ctx, restartPause)
+		sleep(ctx, restartBackoff)
 	}
 }
 

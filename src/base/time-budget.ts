@@ -23,7 +23,9 @@ export const SHARES_MS = {
   sockets: 10,
   /** Applying committed entries. */
   entries: 5,
-  /** One large command. An ordinary entry rarely takes as long, and therefore rarely pauses. */
+  /**
+   * One large command. An ordinary entry rarely takes as long, and therefore rarely needs slices.
+   */
   command: 20,
   /** The clients' input that was held back during a large command. */
   heldInput: 10,

@@ -64,7 +64,7 @@ export const DEFAULT_TIMEOUT_MS = 5_000;
  * is long so that a restart or an election does not cause a job to be skipped or run twice.
  */
 export const PATIENCE_MS = 30_000;
-/** The pause between two attempts to reach a cluster that refuses connections. */
+/** The delay between two attempts to reach a cluster that refuses connections. */
 const ASK_AGAIN_MS = 200;
 
 export function say(text: string): void {
@@ -92,7 +92,7 @@ function makeClient(options: CommonOptions, manner: Manner): Client {
   });
 }
 
-const pauseMs = (ms: number): Promise<void> => new Promise(resolve => setTimeout(resolve, ms));
+const sleep = (ms: number): Promise<void> => new Promise(resolve => setTimeout(resolve, ms));
 
 /**
  * Waits up to `limitMs` for the cluster to be ready. The client may give up earlier, for example if
@@ -109,7 +109,7 @@ async function readyWithin(client: Client, limitMs: number): Promise<void> {
       const passes = error instanceof HoldfastError && exitCodeOf(error) === EXIT.unreachable;
       if (!passes || performance.now() + ASK_AGAIN_MS >= endsAtMs) throw error;
     }
-    await pauseMs(ASK_AGAIN_MS);
+    await sleep(ASK_AGAIN_MS);
   }
 }
 

@@ -1,6 +1,6 @@
 /**
  * Sends one bulk stream over a dedicated connection. The sender sends a hello, an offer, the chunks
- * at the receiver's pace, and an end frame. The receiver then replies with the result. The stream
+ * at the receiver's speed, and an end frame. The receiver then replies with the result. The stream
  * stops at the first failure. To resume, open a new stream, and the receiver will report the offset
  * to continue from. Each frame has a checksum, and src/log verifies the complete content.
  */

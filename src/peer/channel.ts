@@ -189,7 +189,7 @@ export class Channel implements ConnectionEvents {
 
   drained(): void {
     // The channel needs no backpressure of its own. Links limit their backlogs, and the receiver of
-    // a bulk stream sets the sender's pace.
+    // a bulk stream sets the sender's speed.
   }
 
   closed(reason: CloseReason): void {

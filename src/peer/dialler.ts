@@ -31,7 +31,7 @@ export class Dialler implements OutgoingHandshakeOwner {
   /** The number of attempts so far, used to rotate through the addresses. */
   #dials = 0;
   #handshake: OutgoingHandshake | null = null;
-  #cancelPause: Cancel | null = null;
+  #cancelBackoff: Cancel | null = null;
   #problem = "not dialled yet";
   #address: Address | null = null;
   #refusal: HandshakeRefusal | null = null;
@@ -63,8 +63,8 @@ export class Dialler implements OutgoingHandshakeOwner {
    */
   dialNow(): void {
     if (this.#handshake !== null) return;
-    this.#cancelPause?.();
-    this.#cancelPause = null;
+    this.#cancelBackoff?.();
+    this.#cancelBackoff = null;
     const { addresses } = this.#peer;
     const address = addresses[this.#dials++ % addresses.length];
     this.#address = address ?? null;
@@ -79,14 +79,14 @@ export class Dialler implements OutgoingHandshakeOwner {
   dialSoon(problem: string): void {
     this.#problem = problem;
     this.#failures = 0;
-    this.#pause();
+    this.#backOff();
   }
 
   stop(): void {
     this.#handshake?.cancel();
     this.#handshake = null;
-    this.#cancelPause?.();
-    this.#cancelPause = null;
+    this.#cancelBackoff?.();
+    this.#cancelBackoff = null;
   }
 
   handshakeDone(channel: Channel): void {
@@ -99,7 +99,7 @@ export class Dialler implements OutgoingHandshakeOwner {
   handshakeFailed(problem: string): void {
     this.#handshake = null;
     this.#problem = problem;
-    this.#pause();
+    this.#backOff();
   }
 
   handshakeRefused(by: "them" | "us", refusal: HandshakeRefusal): void {
@@ -108,19 +108,19 @@ export class Dialler implements OutgoingHandshakeOwner {
     const isNews = this.#refusal?.reason !== refusal.reason;
     this.#refusal = refusal;
     this.#failures = LAST_DOUBLING;
-    this.#pause();
+    this.#backOff();
     if (isNews) this.#context.host.refused(this.#peer.id, by, refusal);
   }
 
-  #pause(): void {
+  #backOff(): void {
     const { timing, ports } = this.#context;
     const doubled = timing.firstRetryMs * 2 ** this.#failures;
     const longestMs = Math.max(2, Math.min(doubled, timing.lastRetryMs));
     const halfMs = Math.floor(longestMs / 2);
     this.#failures = Math.min(this.#failures + 1, LAST_DOUBLING);
-    this.#cancelPause?.();
-    this.#cancelPause = ports.clock.after(halfMs + ports.random.below(halfMs + 1), () => {
-      this.#cancelPause = null;
+    this.#cancelBackoff?.();
+    this.#cancelBackoff = ports.clock.after(halfMs + ports.random.below(halfMs + 1), () => {
+      this.#cancelBackoff = null;
       this.dialNow();
     });
   }

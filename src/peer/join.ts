@@ -218,8 +218,8 @@ export class Joining implements ChannelOwner {
     this.#end();
     const { ports, timing } = this.#context;
     const isRound = this.#tries % this.#addresses.length === 0;
-    const pauseMs = isRound ? timing.lastRetryMs : timing.firstRetryMs;
-    this.#cancel = ports.clock.after(pauseMs, () => this.start());
+    const backoffMs = isRound ? timing.lastRetryMs : timing.firstRetryMs;
+    this.#cancel = ports.clock.after(backoffMs, () => this.start());
     const tried = (this.#tries - 1) % this.#addresses.length;
     if (problem === this.#problems.get(tried)) return;
     this.#problems.set(tried, problem);

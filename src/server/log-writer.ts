@@ -40,7 +40,7 @@ const FULL_RETRY_MS = 50;
 const FAILED_RETRY_MS = 1_000;
 const LAST_RETRY_MS = 10;
 
-const pause = (ms: number): Promise<void> => new Promise(resolve => setTimeout(resolve, ms));
+const sleep = (ms: number): Promise<void> => new Promise(resolve => setTimeout(resolve, ms));
 
 export class LogWriter {
   readonly #writeNow: WriteNow;
@@ -146,10 +146,10 @@ export class LogWriter {
    */
   async written(withinMs: number): Promise<void> {
     const limit = performance.now() + withinMs;
-    while (this.#isWriting && performance.now() < limit) await pause(1);
+    while (this.#isWriting && performance.now() < limit) await sleep(1);
     this.flush();
     while (this.#waiting.length > 0 && !this.#failed && performance.now() < limit) {
-      await pause(LAST_RETRY_MS);
+      await sleep(LAST_RETRY_MS);
       this.flush();
     }
   }

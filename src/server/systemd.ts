@@ -49,11 +49,12 @@ const AGAIN_AFTER_MS: readonly number[] = [1_000, 5_000, 30_000];
  */
 export function notifyStarted(
   failed: (reason: string) => void,
-  [pauseMs, ...rest]: readonly number[] = AGAIN_AFTER_MS,
+  [backoffMs, ...rest]: readonly number[] = AGAIN_AFTER_MS,
 ): void {
   if (!process.env["NOTIFY_SOCKET"]) return;
   execFile("systemd-notify", ["--ready"], { timeout: 10_000 }, error => {
     if (error !== null) failed(error.message);
-    else if (pauseMs !== undefined) setTimeout(() => notifyStarted(failed, rest), pauseMs).unref();
+    else if (backoffMs !== undefined)
+      setTimeout(() => notifyStarted(failed, rest), backoffMs).unref();
   });
 }

@@ -33,7 +33,7 @@ export class ApplyContext {
   readonly touched: LockQueue[] = [];
   /** Private leases whose key this command has deleted or moved to another lease. */
   readonly ownLeasesLeft: string[] = [];
-  /** The leases whose keys a cascade is removing. A leader must not renew them during a pause. */
+  /** The leases whose keys a cascade is removing. A leader must not renew them between slices. */
   readonly endingLeases = new Set<string>();
   /**
    * The number of keys that were deleted in cascades, either by the current command or by the

@@ -3,8 +3,9 @@
  * defines the order of execution and the steps around each command. Deduplication and the
  * permission check run before the command, and waiters are granted after the command.
  *
- * A large command can pause its entry (`steps.ts`). The state is then half applied, and every
- * member that could reveal such a state fails an assertion until `resume` has finished the entry.
+ * A large command can be applied in slices (`steps.ts`). In between, the state is half applied, and
+ * every member that could reveal such a state fails an assertion until `resume` has finished the
+ * entry.
  */
 
 import { assert } from "../base/assert.js";
@@ -52,7 +53,7 @@ export class StateMachine {
   #stop: StateStop | null = null;
   /** The remaining steps of the current command, or of the work before the first command. */
   #steps: Steps | null = null;
-  #isPaused = false;
+  #isHalfApplied = false;
   #indexBefore = 0;
   #revisionBefore = 0;
   /** The sizes of the history of runs before the current command. */
@@ -85,33 +86,36 @@ export class StateMachine {
   }
 
   /** Whether an entry is half applied. Only `resume` may then change the state. */
-  get isPaused(): boolean {
-    return this.#isPaused;
+  get isHalfApplied(): boolean {
+    return this.#isHalfApplied;
   }
-  /** Like `appliedIndex`, but a paused entry does not count. */
+  /** Like `appliedIndex`, but a half-applied entry does not count. */
   get finishedIndex(): number {
-    return this.#isPaused ? this.#indexBefore : this.#state.appliedIndex;
+    return this.#isHalfApplied ? this.#indexBefore : this.#state.appliedIndex;
   }
-  /** Like `revision`, but a paused entry does not count. */
+  /** Like `revision`, but a half-applied entry does not count. */
   get finishedRevision(): number {
-    return this.#isPaused ? this.#revisionBefore : this.#state.revision;
+    return this.#isHalfApplied ? this.#revisionBefore : this.#state.revision;
   }
   /**
-   * The state, even if an entry is paused. Keys and leases that the entry removes may or may not
-   * still exist, and the indexes may disagree about them. Use it only for permissions, keep-alives
-   * and estimates, which must not wait.
+   * The state, even if an entry is half applied. Keys and leases that the entry removes may or may
+   * not still exist, and the indexes may disagree about them. Use it only for permissions,
+   * keep-alives and estimates, which must not wait.
    */
   get possiblyHalfApplied(): ReadonlyState {
     return this.#state;
   }
 
-  /** Whether the paused entry has begun to end the lease. Some of its locks may be gone already. */
+  /**
+   * Whether the half-applied entry has begun to end the lease. Some of its locks may be gone
+   * already.
+   */
   isLeaseEnding(lease: string): boolean {
-    return this.#isPaused && this.#state.applying.endingLeases.has(lease);
+    return this.#isHalfApplied && this.#state.applying.endingLeases.has(lease);
   }
 
   #whole(): ReplicatedState {
-    assert(!this.#isPaused, "a half-applied state is not read");
+    assert(!this.#isHalfApplied, "a half-applied state is not read");
     return this.#state;
   }
 
@@ -136,7 +140,7 @@ export class StateMachine {
   /**
    * Applies one committed entry. An empty payload only advances the index. If this program cannot
    * apply the entry, the method changes nothing and returns a `StateStop`. Every later call then
-   * returns the same `StateStop`. If `out` pauses the entry, `payload` must stay unchanged until
+   * returns the same `StateStop`. If `out` ends a slice, `payload` must stay unchanged until
    * the entry is finished.
    *
    * @throws CommandFailure if applying the entry hits a bug
@@ -168,13 +172,13 @@ export class StateMachine {
   }
 
   /**
-   * Continues a paused entry, which may pause again.
+   * Continues a half-applied entry, whose next slice may not be the last.
    *
    * @throws CommandFailure if applying the entry hits a bug
    */
   resume(): void {
-    assert(this.#isPaused, "only a paused entry is resumed");
-    this.#isPaused = false;
+    assert(this.#isHalfApplied, "only a half-applied entry is resumed");
+    this.#isHalfApplied = false;
     this.#proceed(false);
   }
 
@@ -187,7 +191,7 @@ export class StateMachine {
       if (isStart) this.#steps = this.#beforeCommands();
       for (;;) {
         if (this.#steps !== null) this.#takeSteps(this.#steps);
-        if (this.#isPaused) return;
+        if (this.#isHalfApplied) return;
         if (!entry.nextFrame()) break;
         if (!skipping.next(state)) continue;
         entry.read();
@@ -203,8 +207,8 @@ export class StateMachine {
   #takeSteps(steps: Steps): void {
     const { out } = this.#state.applying;
     while (steps.next().done !== true) {
-      this.#isPaused = out.shouldPause?.() === true;
-      if (this.#isPaused) return;
+      this.#isHalfApplied = out.shouldEndSlice?.() === true;
+      if (this.#isHalfApplied) return;
     }
     this.#steps = null;
   }
@@ -388,7 +392,7 @@ export class StateMachine {
     return digest.toString();
   }
 
-  /** The sizes include the effects of a paused entry so far. */
+  /** The sizes include the effects of a half-applied entry so far. */
   counters(): StateCounters {
     return stateCounters(this.#state);
   }

@@ -84,7 +84,9 @@ export interface ExecutedClaim {
   /** The request's identity, as returned by `requestIdOf`. */
   readonly request: string;
   readonly user: number;
-  /** True if the claim found no work and keeps waiting. Otherwise its result is final and stored. */
+  /**
+   * True if the claim found no work and keeps waiting. Otherwise its result is final and stored.
+   */
   readonly isOpen: boolean;
 }
 
@@ -100,10 +102,10 @@ export interface MachineOutput {
   /** The result of a command. Called once for each command, after all its events. */
   answer(originBoot: number, originNumber: number, result: CommandResult): void;
   /**
-   * Called after each step of a large command. If it returns true, the machine pauses the entry
+   * Called after each step of a large command. If it returns true, the machine interrupts the entry
    * until `resume` is called.
    */
-  shouldPause?(): boolean;
+  shouldEndSlice?(): boolean;
   /** One change of a key, in (revision, sub) order. */
   wrote(change: Change): void;
   leaseGranted(lease: LeaseView): void;

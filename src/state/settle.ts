@@ -24,8 +24,8 @@ export function settle(state: ReplicatedState, revisionBefore: number): void {
 }
 
 /**
- * Does exactly what {@link settle} does, for a command that can pause. The other commands do not
- * use this function, because a generator would slow down every lock operation.
+ * Does exactly what {@link settle} does, for a command that is applied in slices. The other
+ * commands do not use this function, because a generator would slow down every lock operation.
  */
 export function* settleInSteps(state: ReplicatedState, revisionBefore: number): Steps {
   const { format, ownLeasesLeft, touched } = state.applying;

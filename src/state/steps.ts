@@ -1,7 +1,7 @@
 /**
  * A command that may change very many keys is written as a generator, which yields after each
- * small step. The machine can pause the entry at any `yield`. Nothing else may change the state
- * during a pause, so the result does not depend on where the pauses fall.
+ * small step. The machine can end a slice at any `yield`. Nothing else may change the state
+ * between slices, so the result does not depend on where the slices end.
  */
 import type { CommandResult } from "./command/result.js";
 
@@ -15,7 +15,7 @@ export interface InSteps {
 
 export const inSteps = (steps: Steps<CommandResult>): InSteps => ({ kind: "steps", steps });
 
-/** Runs all steps without a pause. */
+/** Runs all steps in one slice. */
 export function runToEnd<Result>(steps: Steps<Result>): Result {
   for (;;) {
     const next = steps.next();

@@ -72,12 +72,12 @@ export interface StorageLimits {
   /** Zero-filling and snapshots are written in synced pieces of this size, a multiple of 512. */
   readonly pieceBytes: number;
   /**
-   * The pause between two pieces. The pause is skipped if the log is idle or will soon need the
+   * The gap between two pieces. The gap is skipped if the log is idle or will soon need the
    * segment that is being zero-filled.
    */
-  readonly pauseMs: number;
+  readonly gapMs: number;
   /**
-   * The piece size for writes without pauses, a multiple of 512. It applies at startup, while a
+   * The piece size for writes without gaps, a multiple of 512. It applies at startup, while a
    * snapshot is being installed, and when zero-filling a segment that the log will soon need.
    */
   readonly installPieceBytes: number;
@@ -90,7 +90,7 @@ export const DEFAULT_STORAGE_LIMITS: StorageLimits = {
   synchronousBytes: 0,
   synchronousMs: 2,
   pieceBytes: 64 * 1024,
-  pauseMs: 2,
+  gapMs: 2,
   installPieceBytes: 256 * 1024,
 };
 
@@ -249,7 +249,7 @@ export interface SnapshotSink {
    * however long the caller waits.
    */
   readonly taken: SnapshotContent;
-  /** Writes any number of bytes, at the disk's pace. The buffer may be reused after completion. */
+  /** Writes any number of bytes, at the disk's speed. The buffer may be reused after completion. */
   write(bytes: Uint8Array, done: StorageDone): void;
   /** Completes when the snapshot is durable under its final name. */
   finish(done: StorageDone): void;

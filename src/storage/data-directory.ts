@@ -1,5 +1,5 @@
 /**
- * The state that all parts of an open storage share: the ports, the identity, the pacer, and the
+ * The state that all parts of an open storage share: the ports, the identity, the throttle, and the
  * first failure, which stops everything. It holds no open file.
  */
 
@@ -9,7 +9,7 @@ import type { Bytes, Checksum, Random } from "../base/ports.js";
 import type { Identity, StorageFailure, StorageLimits, StorageOptions } from "./contract.js";
 import { type Coroutine, run, value } from "./coroutine.js";
 import { StorageError } from "./failure.js";
-import { Pacer } from "./pacer.js";
+import { Throttle } from "./throttle.js";
 
 export class DataDirectory {
   readonly options: StorageOptions;
@@ -19,7 +19,7 @@ export class DataDirectory {
   readonly checksum: Checksum;
   readonly random: Random;
   readonly limits: StorageLimits;
-  readonly pacer: Pacer;
+  readonly throttle: Throttle;
   /** The directory's identity, which is set by recovery or by `initialize`. */
   identity: Identity | null = null;
   /** The reason why storage has stopped, which is either a failure or the caller's `close`. */
@@ -44,7 +44,7 @@ export class DataDirectory {
     this.checksum = options.checksum;
     this.random = options.random;
     this.limits = options.limits;
-    this.pacer = new Pacer(options.clock, options.limits.pauseMs);
+    this.throttle = new Throttle(options.clock, options.limits.gapMs);
   }
 
   file(name: string): string {
@@ -70,7 +70,7 @@ export class DataDirectory {
   /** Stops the storage. All waiting operations are resumed and then fail with `failure`. */
   wind(failure: StorageFailure): void {
     this.failure = failure;
-    this.pacer.stop();
+    this.throttle.stop();
     this.onFailure(failure);
   }
 
@@ -114,17 +114,17 @@ export class DataDirectory {
   }
 
   /**
-   * Performs one background write when the pacer allows it. With `hurried`, no pause follows the
+   * Performs one background write when the throttle allows it. With `hurried`, no gap follows the
    * write.
    * @throws StorageError when the storage has stopped
    */
-  *turn<T>(urgent: boolean, write: Coroutine<T>, hurried = false): Coroutine<T> {
-    yield* value<null>(begin => this.pacer.enter(() => begin(null, null), urgent));
+  *inBackground<T>(urgent: boolean, write: Coroutine<T>, hurried = false): Coroutine<T> {
+    yield* value<null>(begin => this.throttle.enter(() => begin(null, null), urgent));
     try {
       this.check();
       return yield* write;
     } finally {
-      this.pacer.end(hurried);
+      this.throttle.end(hurried);
     }
   }
 

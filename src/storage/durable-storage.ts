@@ -24,7 +24,7 @@ import { IDENTITY_NAME, PART_SUFFIX, type SnapshotName, snapshotName } from "./n
 import type { RecoveredState } from "./recovery.js";
 import { AT_ONCE, createSegment, writePiece } from "./segment-file.js";
 import { openSnapshotFile } from "./snapshot-reader.js";
-import { FileSnapshotSink, type SnapshotPace } from "./snapshot-sink.js";
+import { FileSnapshotSink, type SnapshotWriting } from "./snapshot-sink.js";
 import { TermRuns } from "./term-runs.js";
 import { Wal, type WalStart } from "./wal.js";
 
@@ -222,12 +222,12 @@ export class DurableStorage implements Storage {
 
   #sink(
     metadata: SnapshotMetadata,
-    pace: SnapshotPace,
+    writing: SnapshotWriting,
     accept: () => Coroutine<void>,
   ): SnapshotSink {
     this.#serial += 1;
     const settle = (): void => this.#settle(metadata);
-    const sink = new FileSnapshotSink(this.#directory, metadata, this.#serial, pace, {
+    const sink = new FileSnapshotSink(this.#directory, metadata, this.#serial, writing, {
       isWanted: () => this.#isNewest(metadata),
       *accept(): Coroutine<void> {
         yield* accept();
@@ -285,18 +285,18 @@ export class DurableStorage implements Storage {
         if (this.#opening.includes(name)) break;
         this.#snapshots.pop();
         const remove = done(end => disk.remove(directory.file(name), end));
-        yield* directory.turn(false, remove);
+        yield* directory.inBackground(false, remove);
       }
       const older = this.#snapshots[SNAPSHOTS_KEPT - 1];
       const oldest = older === undefined ? null : this.#log.oldestBelow(older.index);
       if (older === undefined || oldest === null) return;
       // Make each removal durable before starting the next. Otherwise a crash could undo the
       // removal of an older segment but not of a newer segment, which would leave a gap in the log.
-      yield* directory.turn(
+      yield* directory.inBackground(
         false,
         done(end => disk.remove(oldest.path, end)),
       );
-      yield* directory.turn(
+      yield* directory.inBackground(
         false,
         done(end => disk.syncDirectory(path, end)),
       );

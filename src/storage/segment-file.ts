@@ -43,7 +43,7 @@ export interface Segment {
  * each piece is written.
  */
 export interface Haste {
-  /** True if the segment is needed soon. Its pieces then take priority and have no pauses. */
+  /** True if the segment is needed soon. Its pieces then take priority and have no gaps. */
   isUrgent(): boolean;
   /** True if the log cannot write until the segment exists. */
   isAwaited(): boolean;
@@ -96,7 +96,7 @@ export function* createSegment(
   const file = yield* value<DiskFile>(end => disk.open(path + PART_SUFFIX, "createSynced", end));
   try {
     const head = segmentHead(directory, sequence, salt);
-    yield* directory.turn(haste.isUrgent(), writePiece(file, [head], 0));
+    yield* directory.inBackground(haste.isUrgent(), writePiece(file, [head], 0));
     const sizeBytes = yield* fill(directory, file, HEAD_BYTES, limits.segmentBytes, haste);
     yield* done(end => disk.rename(path + PART_SUFFIX, path, end));
     yield* done(end => disk.syncDirectory(directory.path, end));
@@ -166,7 +166,10 @@ function* fill(
       end = Math.max(end, least);
     }
     if (zeros.length < end - at) zeros = directory.bytes.allocate(end - at);
-    yield* directory.turn(haste.isUrgent(), writePiece(file, [zeros.subarray(0, end - at)], at));
+    yield* directory.inBackground(
+      haste.isUrgent(),
+      writePiece(file, [zeros.subarray(0, end - at)], at),
+    );
     at = end;
   }
   return at;

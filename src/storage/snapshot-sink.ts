@@ -1,5 +1,5 @@
 /**
- * Writes one snapshot in the background. It writes the pieces as fast as the pacer allows, then
+ * Writes one snapshot in the background. It writes the pieces as fast as the throttle allows, then
  * writes the trailer, and finally renames the file. The caller may pause for any length of time
  * between writes. `accept` connects a finished snapshot to the log.
  */
@@ -21,9 +21,9 @@ import { PART_SUFFIX, snapshotName } from "./names.js";
 import { writePiece } from "./segment-file.js";
 import { encodeEnd, encodeSnapshotHead, PIECE_HEADER_BYTES, sealPiece } from "./snapshot-format.js";
 
-export interface SnapshotPace {
+export interface SnapshotWriting {
   readonly pieceBytes: number;
-  /** True if no pause is needed after a piece, because the log is not in use. */
+  /** True if no gap is needed after a piece, because the log is not in use. */
   readonly isHurried: boolean;
   /** True if the node does not depend on the snapshot, so a full disk fails only the snapshot. */
   readonly isOptional: boolean;
@@ -45,7 +45,7 @@ export interface SnapshotFate {
 export class FileSnapshotSink implements SnapshotSink {
   readonly #directory: DataDirectory;
   readonly #metadata: SnapshotMetadata;
-  readonly #pace: SnapshotPace;
+  readonly #writing: SnapshotWriting;
   readonly #fate: SnapshotFate;
   readonly #path: string;
   readonly #partPath: string;
@@ -70,16 +70,16 @@ export class FileSnapshotSink implements SnapshotSink {
     directory: DataDirectory,
     metadata: SnapshotMetadata,
     serial: number,
-    pace: SnapshotPace,
+    writing: SnapshotWriting,
     fate: SnapshotFate,
   ) {
     this.#directory = directory;
     this.#metadata = metadata;
-    this.#pace = pace;
+    this.#writing = writing;
     this.#fate = fate;
     this.#path = directory.file(snapshotName(metadata.index, metadata.term));
     this.#partPath = `${this.#path}.${serial}${PART_SUFFIX}`;
-    this.#piece = directory.bytes.allocate(pace.pieceBytes);
+    this.#piece = directory.bytes.allocate(writing.pieceBytes);
   }
 
   get taken(): SnapshotContent {
@@ -95,7 +95,7 @@ export class FileSnapshotSink implements SnapshotSink {
   }
 
   get isOptional(): boolean {
-    return this.#pace.isOptional;
+    return this.#writing.isOptional;
   }
 
   abort(): void {
@@ -149,7 +149,7 @@ export class FileSnapshotSink implements SnapshotSink {
 
   #isHarmless({ code }: StorageFailure): boolean {
     if (code === FAILURE_CODE.closed) return true;
-    return code === FAILURE_CODE.diskFull && this.#pace.isOptional && !this.#isNamed;
+    return code === FAILURE_CODE.diskFull && this.#writing.isOptional && !this.#isNamed;
   }
 
   *#write(bytes: Uint8Array): Coroutine<void> {
@@ -195,7 +195,7 @@ export class FileSnapshotSink implements SnapshotSink {
     const { bytes, checksum, disk, known } = this.#directory;
     const file = yield* value<DiskFile>(end => disk.open(this.#partPath, "create", end));
     this.#file = file;
-    const { pieceBytes } = this.#pace;
+    const { pieceBytes } = this.#writing;
     const head = encodeSnapshotHead(known, this.#metadata, pieceBytes, bytes, checksum);
     yield* this.#place(file, head);
     return file;
@@ -212,7 +212,7 @@ export class FileSnapshotSink implements SnapshotSink {
 
   *#place(file: DiskFile, bytes: Uint8Array): Coroutine<void> {
     const write = writePiece(file, [bytes], this.#position);
-    yield* this.#directory.turn(false, write, this.#pace.isHurried);
+    yield* this.#directory.inBackground(false, write, this.#writing.isHurried);
     this.#position += bytes.length;
     if (this.#aborted) throw new StorageError(this.#closed());
   }

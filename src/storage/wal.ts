@@ -272,7 +272,7 @@ export class Wal {
       return;
     }
     this.#busy = true;
-    this.#directory.pacer.logUsed();
+    this.#directory.throttle.logUsed();
     const carried = this.#isFresh() ? this.#carryBytes() : 0;
     const length = batchBytes(carried + this.#recordBytes(taken));
     const isFull = this.#position + length > this.#segment.sizeBytes;
@@ -432,7 +432,7 @@ export class Wal {
     const next = this.#next;
     if (next === null) {
       this.#needsNext = true;
-      if (this.#preparing) this.#directory.pacer.hurry();
+      if (this.#preparing) this.#directory.throttle.hurry();
       else this.#prepareNext();
       return false;
     }

@@ -15,9 +15,9 @@ import {
 import { decodeMsgpack, encodeMsgpack } from "../api/websocket/msgpack.js";
 import type { Connection } from "../base/network.js";
 import { randomStream } from "../base/random.js";
+import type { LoopDriver } from "./loop-driver.js";
 import type { MemoryNetwork } from "./memory-network.js";
 import { CLIENT_PORT, clientUrl } from "./node.js";
-import type { Pace } from "./pace.js";
 import { Process } from "./process.js";
 import { type Message, Traffic } from "./traffic.js";
 import type { VirtualEventLoop } from "./virtual-loop.js";
@@ -34,7 +34,7 @@ const DIAL_WITHIN_MS = 20_000;
 export interface ClientEnvironment {
   readonly loop: VirtualEventLoop;
   readonly network: MemoryNetwork;
-  readonly pace: Pace;
+  readonly driver: LoopDriver;
   readonly seed: number;
   readonly nodes: readonly string[];
 }
@@ -56,11 +56,11 @@ export class TestClient {
   readonly #delays = new Set<unknown>();
 
   constructor(name: string, environment: ClientEnvironment, options: ConnectOptions) {
-    const { loop, pace, nodes } = environment;
+    const { loop, driver, nodes } = environment;
     this.#name = name;
     this.#environment = environment;
     this.#traffic = new Traffic((options.timeoutMs ?? TIMEOUT_MS) + SLACK_MS);
-    this.process = new Process(loop, () => pace.ran());
+    this.process = new Process(loop, () => driver.ran());
     this.client = connectOver(this.#platform(), nodes.map(clientUrl), options);
   }
 
@@ -80,7 +80,7 @@ export class TestClient {
 
   #platform(): Platform {
     const { process } = this;
-    const { pace, seed } = this.#environment;
+    const { driver, seed } = this.#environment;
     const random = randomStream(seed, this.#name);
     return {
       monotonicMs: () => process.monotonicMs(),
@@ -88,14 +88,14 @@ export class TestClient {
       after: (delayMs, callback) => process.after(delayMs, callback),
       schedule: callback => {
         process.schedule(callback);
-        pace.kick();
+        driver.kick();
       },
       scopes: nodePlatform.scopes,
       below: bound => random.below(bound),
       dial: (url, events) => this.#dial(new URL(url).hostname, events),
       virtualClock: {
         get isRunning() {
-          return pace.isAdvancing;
+          return driver.isAdvancing;
         },
         runSoon: () => this.#runClockSoon(),
       },
@@ -105,7 +105,7 @@ export class TestClient {
   #runClockSoon(): () => void {
     const timer = setTimeout(() => {
       this.#delays.add(timer);
-      this.#environment.pace.kick();
+      this.#environment.driver.kick();
     }, REAL_DELAY_MS);
     return () => {
       clearTimeout(timer);
@@ -114,7 +114,7 @@ export class TestClient {
   }
 
   #dial(host: string, events: WireEvents): Wire {
-    const { network, pace } = this.#environment;
+    const { network, driver } = this.#environment;
     let connection: Connection | null = null;
     let isClosed = false;
     const closed = (reason: string): void => {
@@ -135,7 +135,7 @@ export class TestClient {
         }
       }),
     );
-    pace.kick();
+    driver.kick();
     return {
       send: frame => {
         if (connection !== null) this.#send(connection, frame);
@@ -145,7 +145,7 @@ export class TestClient {
         this.#traffic.lost(events, this.process.monotonicMs());
         cancel();
         connection?.close();
-        pace.kick();
+        driver.kick();
       },
     };
   }
@@ -176,7 +176,7 @@ export class TestClient {
     this.#traffic.sent(kept, this.process.monotonicMs());
     if (kept.length === messages.length) connection.write([frame]);
     else if (kept.length > 0) connection.write([encodeMsgpack(kept)]);
-    this.#environment.pace.kick();
+    this.#environment.driver.kick();
   }
 }
 

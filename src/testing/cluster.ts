@@ -1,14 +1,14 @@
 /**
  * `startTestCluster()` runs a whole cluster and its clients in one thread, for users' tests. It
  * uses the real modules with a virtual clock, disks and network. README.md explains when the clock
- * advances, and pace.ts implements those rules.
+ * advances, and loop-driver.ts implements those rules.
  */
 import type { Client, ConnectOptions } from "holdfast-client";
 import { TestClient } from "./client.js";
 import { Hint } from "./hint.js";
+import { LoopDriver } from "./loop-driver.js";
 import { MemoryNetwork } from "./memory-network.js";
 import { TestNode } from "./node.js";
-import { Pace } from "./pace.js";
 import { VirtualEventLoop } from "./virtual-loop.js";
 
 export interface TestClusterOptions {
@@ -85,7 +85,7 @@ class Cluster implements TestCluster {
   readonly #seed: number;
   readonly #loop = new VirtualEventLoop();
   readonly #network = new MemoryNetwork(this.#loop);
-  readonly #pace: Pace;
+  readonly #driver: LoopDriver;
   readonly #hint = new Hint();
   readonly #nodes: readonly TestNode[];
   readonly #clients = new Map<Client, TestClient>();
@@ -96,7 +96,7 @@ class Cluster implements TestCluster {
 
   constructor(nodes: number, seed: number) {
     this.#seed = seed;
-    this.#pace = new Pace(
+    this.#driver = new LoopDriver(
       this.#loop,
       () => this.#isResponseDue(),
       isIdle => this.#idle(isIdle),
@@ -116,7 +116,7 @@ class Cluster implements TestCluster {
 
   async begin(): Promise<void> {
     for (const node of this.#nodes) node.start();
-    await this.#turnUntil("no leader was elected", () => this.#isWell());
+    await this.#advanceUntil("no leader was elected", () => this.#isWell());
     this.#beganMs = this.#loop.monotonicMs();
   }
 
@@ -129,7 +129,7 @@ class Cluster implements TestCluster {
     const environment = {
       loop: this.#loop,
       network: this.#network,
-      pace: this.#pace,
+      driver: this.#driver,
       seed: this.#seed,
       nodes: this.#nodes.map(({ name }) => name),
     };
@@ -139,7 +139,7 @@ class Cluster implements TestCluster {
   }
 
   async advance(ms: number): Promise<void> {
-    await this.#pace.advance(checkedMs("ms", ms));
+    await this.#driver.advance(checkedMs("ms", ms));
   }
 
   async until<T>(promise: PromiseLike<T>, limitMs = UNTIL_MS): Promise<T> {
@@ -149,7 +149,7 @@ class Cluster implements TestCluster {
       isSettled = true;
     };
     promise.then(settled, settled);
-    if (await this.#pace.advance(limitMs, () => isSettled)) return promise;
+    if (await this.#driver.advance(limitMs, () => isSettled)) return promise;
     throw new Error(`the promise did not settle within ${limitMs} ms of virtual time`);
   }
 
@@ -159,7 +159,7 @@ class Cluster implements TestCluster {
 
   resume(client: Client): void {
     this.#of(client).process.resume();
-    this.#pace.kick();
+    this.#driver.kick();
   }
 
   loseKeepAlives(client: Client, on: boolean): void {
@@ -173,19 +173,19 @@ class Cluster implements TestCluster {
   }
 
   async #dropLeader(): Promise<void> {
-    await this.#turnUntil("no leader was elected", () => this.#leader !== undefined);
+    await this.#advanceUntil("no leader was elected", () => this.#leader !== undefined);
     const dropped = this.#leader;
     if (dropped === undefined) throw new Error("the leader has just lost its leadership");
     dropped.kill();
     const canElect = this.#nodes.length > 2;
     if (canElect)
-      await this.#turnUntil("no other leader was elected", () => this.#leader !== undefined);
+      await this.#advanceUntil("no other leader was elected", () => this.#leader !== undefined);
     dropped.start();
-    await this.#turnUntil(
+    await this.#advanceUntil(
       "the restarted node has not caught up",
       () => this.#isWell() && !this.#isResponseDue(),
     );
-    await this.#pace.advance(ASKED_AGAIN_WITHIN_MS);
+    await this.#driver.advance(ASKED_AGAIN_WITHIN_MS);
   }
 
   close(): Promise<void> {
@@ -198,7 +198,7 @@ class Cluster implements TestCluster {
   }
 
   async #close(): Promise<void> {
-    this.#pace.clear(closedError());
+    this.#driver.clear(closedError());
     const clients = [...this.#clients.values()];
     for (const { process } of clients) process.resume();
     let open = clients.length;
@@ -206,8 +206,8 @@ class Cluster implements TestCluster {
       void client.close().finally(() => {
         open -= 1;
       });
-    await this.#pace.advance(CLOSE_WITHIN_MS, () => open === 0);
-    this.#pace.stop(closedError());
+    await this.#driver.advance(CLOSE_WITHIN_MS, () => open === 0);
+    this.#driver.stop(closedError());
     this.#hint.disarm();
     for (const { process } of clients) process.end();
     for (const node of this.#nodes) node.kill();
@@ -240,8 +240,8 @@ class Cluster implements TestCluster {
     return false;
   }
 
-  async #turnUntil(problem: string, condition: () => boolean): Promise<void> {
-    if (await this.#pace.advance(LONGEST_ELECTION_MS, condition)) return;
+  async #advanceUntil(problem: string, condition: () => boolean): Promise<void> {
+    if (await this.#driver.advance(LONGEST_ELECTION_MS, condition)) return;
     throw new Error(`${problem} within ${LONGEST_ELECTION_MS} ms of virtual time`);
   }
 

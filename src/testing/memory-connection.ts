@@ -139,14 +139,14 @@ export class MemoryConnection implements Connection {
     if (this.#pumping || head === undefined) return;
     this.#pumping = true;
     const { clock } = this.#network;
-    clock.after(Math.max(this.#paceMs(), head.dueMs - clock.monotonicMs()), () => {
+    clock.after(Math.max(this.#chunkGapMs(), head.dueMs - clock.monotonicMs()), () => {
       this.#pumping = false;
       if (this.#deliver()) this.pump();
     });
   }
 
   /** Returns the time between two chunks of data on a connection with limited bandwidth. */
-  #paceMs(): number {
+  #chunkGapMs(): number {
     return this.#network.bytesEachMs(this.local, this.remote.host) === null ? 0 : 1;
   }
 

@@ -6,8 +6,8 @@
  */
 import { isOperationName, isTransient, OPERATION_KINDS } from "holdfast-protocol";
 
-/** The client's longest pause between two rounds of connection attempts, plus a margin. */
-const LONGEST_PAUSE_MS = 2_100;
+/** The client's longest backoff between two rounds of connection attempts, plus a margin. */
+const LONGEST_BACKOFF_MS = 2_100;
 
 /** The fields of a message that are used here. */
 export interface Message {
@@ -70,7 +70,7 @@ export class Traffic {
     this.#open.delete(connection);
     if (this.#open.size > 0) return;
     this.#seeksSinceMs ??= nowMs;
-    this.#dialsUntilMs = nowMs + LONGEST_PAUSE_MS;
+    this.#dialsUntilMs = nowMs + LONGEST_BACKOFF_MS;
   }
 
   sent(messages: readonly Message[], nowMs: number): void {

@@ -33,7 +33,7 @@ interface Entry {
 }
 
 const NOTHING = { result: null, error: null, atMs: 0 };
-const PAUSE_MS = 700;
+const GAP_MS = 700;
 const HIDDEN_EVERY_MS = 60_000;
 /** The node's limit on reads per call. */
 const MAX_READS = 16;
@@ -171,7 +171,7 @@ export async function keepUpToDate(): Promise<never> {
       if (current?.signal.aborted === true) continue;
       if (codeOf(error) === "NOT_AUTHENTICATED") needsLogin.value = true;
       else lastError.value = messageOf(error);
-      await new Promise(resolve => setTimeout(resolve, PAUSE_MS));
+      await new Promise(resolve => setTimeout(resolve, GAP_MS));
     }
   }
 }

@@ -7,9 +7,9 @@ import { useEffect, useState } from "preact/hooks";
 import { codeOf, hf, messageOf } from "./connection.js";
 import { notice } from "./parts.js";
 
-const MIN_PAUSE_MS = 2_500;
-const MAX_PAUSE_MS = 30_000;
-/** The pause between two reads, as a multiple of a read's duration. */
+const MIN_GAP_MS = 2_500;
+const MAX_GAP_MS = 30_000;
+/** The gap between two reads, as a multiple of a read's duration. */
 const REST = 20;
 
 type Operation = "queue.groups" | "queue.items";
@@ -49,8 +49,8 @@ export function useRepeated<Result>(params: unknown, read: Read<Result>): SlowRe
       if (next !== null) setReading(next);
       // Each denied request is recorded in the audit log.
       if (next?.error?.code === "PERMISSION_DENIED") return;
-      const restMs = Math.min(REST * (performance.now() - beginMs), MAX_PAUSE_MS);
-      timer = setTimeout(poll, Math.max(restMs, MIN_PAUSE_MS));
+      const restMs = Math.min(REST * (performance.now() - beginMs), MAX_GAP_MS);
+      timer = setTimeout(poll, Math.max(restMs, MIN_GAP_MS));
     };
     void poll();
     return () => {

@@ -30,7 +30,7 @@ export const FAULTS: readonly Fault[] = [
   },
   {
     name: "a partition worker joins again while a function is running",
-    find: /while len\(self\._turns\) > .*:/,
+    find: /while len\(self\._tenures\) > .*:/,
     replace: "while False:",
     scenario:
       "a partition worker whose lease has ended joins again when its functions have returned",
@@ -263,8 +263,8 @@ export const FAULTS: readonly Fault[] = [
   },
   {
     name: "the pauses between reports do not grow",
-    find: /pause \* 4/,
-    replace: "pause",
+    find: /backoff \* 4/,
+    replace: "backoff",
     scenario:
       "a worker retries its report and description with pauses until the cluster is upgraded",
     step: { untold: "job.report" },

@@ -21,16 +21,16 @@ const workersOf = (run: string): Workers =>
   new Workers({ endpoints: cluster.endpoints, clients: 8, workersPerClient: 8, locks: 8, run });
 
 /** Waits for `count` more grants than now. */
-function moreTurns(workers: Workers, count: number): Promise<boolean> {
+function moreTenures(workers: Workers, count: number): Promise<boolean> {
   const goal = workers.holds.count + count;
-  return until(`${count} more turns`, () => workers.holds.count >= goal, 60_000);
+  return until(`${count} more tenures`, () => workers.holds.count >= goal, 60_000);
 }
 
 /** Calls `die` while requests are under way and answered all the time. */
 async function atFullSpeed<T>(workers: Workers, die: () => Promise<T>): Promise<T> {
   const { heldMs } = workers;
   workers.heldMs = 0;
-  await moreTurns(workers, 100);
+  await moreTenures(workers, 100);
   const result = await die();
   workers.heldMs = heldMs;
   return result;
@@ -44,8 +44,8 @@ async function judge(workers: Workers): Promise<void> {
   expect(workers.acknowledged.missingFrom(await workers.stored())).toEqual([]);
   expect(workers.fenced.map(register => register.lostUpdates)).toEqual(Array(8).fill(0));
   const unfenced = workers.unfenced.reduce((sum, register) => sum + register.lostUpdates, 0);
-  const turns = workers.holds.count;
-  console.log(`${turns} turns; an unfenced register would have lost ${unfenced} updates`);
+  const tenures = workers.holds.count;
+  console.log(`${tenures} tenures; an unfenced register would have lost ${unfenced} updates`);
 }
 
 describe("the leader killed under 64 workers", () => {
@@ -56,12 +56,12 @@ describe("the leader killed under 64 workers", () => {
       const leader = await cluster.leader();
       await atFullSpeed(workers, () => leader.kill());
       const atMs = performance.now();
-      await moreTurns(workers, 50);
+      await moreTenures(workers, 50);
       const gapMs = workers.acknowledged.longestGapMs(atMs);
       console.log(`leader ${leader.name} killed: ${gapMs.toFixed(0)} ms without service`);
       leader.start();
       await cluster.ready();
-      await moreTurns(workers, 50);
+      await moreTenures(workers, 50);
     }
     await workers.stop();
     await judge(workers);
@@ -79,7 +79,7 @@ describe("all three killed at once under load", () => {
     workers.start();
     await atFullSpeed(workers, killAll);
     const atMs = performance.now();
-    await moreTurns(workers, 100);
+    await moreTenures(workers, 100);
     const gapMs = workers.acknowledged.longestGapMs(atMs);
     console.log(`all killed and started again: ${gapMs.toFixed(0)} ms without service`);
     await workers.stop();

@@ -5,7 +5,7 @@
 import { type Client, connect } from "holdfast-client";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { Crowd, type Place } from "./crowd/crowd.js";
-import { breaches, callsOf, type Turn } from "./crowd/grant-order.js";
+import { breaches, callsOf, type Tenure } from "./crowd/grant-order.js";
 import { Cluster } from "./harness/cluster.js";
 import { Entries, type Entry } from "./harness/entries.js";
 import { judged } from "./harness/judged.js";
@@ -43,7 +43,12 @@ describe("the check of recorded grants finds", () => {
     endRevision,
   });
   /** Queued at `number`, working at `number + 1` or later; one millisecond is one revision. */
-  const turn = (number: number, from: number, until: number, more: Partial<Turn> = {}): Turn => ({
+  const tenure = (
+    number: number,
+    from: number,
+    until: number,
+    more: Partial<Tenure> = {},
+  ): Tenure => ({
     who: `w${number}`,
     kind: "exclusive",
     names: ["n"],
@@ -58,40 +63,45 @@ describe("the check of recorded grants finds", () => {
     heldToTheEnd: true,
     ...more,
   });
-  const found = (...turns: Turn[]) => {
-    const line = turns.map(({ token, key: own, releasedMs }) =>
+  const found = (...tenures: Tenure[]) => {
+    const line = tenures.map(({ token, key: own, releasedMs }) =>
       entry(Number(own.slice(2)) || token, releasedMs),
     );
-    return breaches(new Map([["n", line.sort((a, b) => a.number - b.number)]]), turns);
+    return breaches(new Map([["n", line.sort((a, b) => a.number - b.number)]]), tenures);
   };
 
   test("nothing, if all are granted in queue order", () => {
-    expect(found(turn(1, 2, 5), turn(3, 6, 9))).toEqual([]);
+    expect(found(tenure(1, 2, 5), tenure(3, 6, 9))).toEqual([]);
     const reader = { kind: "shared", token: 1 } as const;
-    expect(found(turn(1, 2, 8, reader), turn(3, 4, 9, reader), turn(5, 10, 12))).toEqual([]);
+    expect(found(tenure(1, 2, 8, reader), tenure(3, 4, 9, reader), tenure(5, 10, 12))).toEqual([]);
     const permit = { kind: "permit", permits: 2 } as const;
-    expect(found(turn(1, 2, 8, permit), turn(3, 4, 9, permit), turn(5, 8.5, 11, permit))).toEqual(
-      [],
-    );
+    expect(
+      found(tenure(1, 2, 8, permit), tenure(3, 4, 9, permit), tenure(5, 8.5, 11, permit)),
+    ).toEqual([]);
   });
 
   test("the second request granted before the first", () => {
-    expect(found(turn(1, 8, 10), turn(2, 4, 7)).join()).toMatch(/2 \(w2\) worked at 4.5, before/);
+    expect(found(tenure(1, 8, 10), tenure(2, 4, 7)).join()).toMatch(
+      /2 \(w2\) worked at 4.5, before/,
+    );
   });
 
   test("a reader together with a writer, and one that overtakes a waiting writer", () => {
     const reader = { kind: "shared" } as const;
-    expect(found(turn(1, 2, 8), turn(3, 4, 7, reader)).join()).toMatch(/while exclusive 1/);
-    const late = turn(4, 5, 6, { ...reader, token: 1 });
-    const overtaken = found(turn(1, 2, 8, reader), turn(3, 9, 11), late);
+    expect(found(tenure(1, 2, 8), tenure(3, 4, 7, reader)).join()).toMatch(/while exclusive 1/);
+    const late = tenure(4, 5, 6, { ...reader, token: 1 });
+    const overtaken = found(tenure(1, 2, 8, reader), tenure(3, 9, 11), late);
     expect(overtaken.join()).toMatch(/shared 4 \(w4\) worked at 5.5, before exclusive 3/);
   });
 
   test("one permit too many, a wrong token, and a request that was never granted", () => {
     const permit = { kind: "permit", permits: 2 } as const;
-    const three = [turn(1, 2, 8, permit), turn(3, 4, 9, permit), turn(5, 6, 11, permit)];
+    const three = [tenure(1, 2, 8, permit), tenure(3, 4, 9, permit), tenure(5, 6, 11, permit)];
     expect(found(...three).join()).toMatch(/permit 5 \(w5\) was granted before permit 1/);
-    const [first, second] = [turn(1, 2, 8, { kind: "shared" }), turn(3, 4, 9, { kind: "shared" })];
+    const [first, second] = [
+      tenure(1, 2, 8, { kind: "shared" }),
+      tenure(3, 4, 9, { kind: "shared" }),
+    ];
     expect(found(first, second).join()).toMatch(/who reads beside it, 1/);
     expect(breaches(new Map([["n", [entry(1, 9)]]]), []).join()).toMatch(/nobody was granted it/);
   });
@@ -149,24 +159,24 @@ describe("two hundred sessions and three changes of leader", () => {
     expect(await term()).toBeGreaterThanOrEqual(firstTerm + 3);
     // A grant that was waited for may be from before the last change; the next one is not.
     await crowd.moreOfEach(2);
-    const { turns, failures } = await crowd.finish();
+    const { tenures, failures } = await crowd.finish();
     await entries.finish();
 
     expect(failures).toEqual([]);
-    expect(turns.filter(({ heldToTheEnd }) => !heldToTheEnd)).toEqual([]);
+    expect(tenures.filter(({ heldToTheEnd }) => !heldToTheEnd)).toEqual([]);
     expect(entries.contradictions).toEqual([]);
-    expect(breaches(entries.lines, turns)).toEqual([]);
-    expect(judged({ calls: callsOf(turns, isShared), notes: [] }, "crowd")).toEqual([]);
-    reached(turns);
+    expect(breaches(entries.lines, tenures)).toEqual([]);
+    expect(judged({ calls: callsOf(tenures, isShared), notes: [] }, "crowd")).toEqual([]);
+    reached(tenures);
   });
 });
 
 const isShared = (name: string): boolean => /^crowd\/(readers|permits)\//.test(name);
 
 /** A run without waits or concurrent readers would test nothing. */
-function reached(turns: readonly Turn[]): void {
+function reached(tenures: readonly Tenure[]): void {
   const of = (what: string) =>
-    turns.filter(({ names: [first = ""] }) => first.startsWith(`crowd/${what}/`));
+    tenures.filter(({ names: [first = ""] }) => first.startsWith(`crowd/${what}/`));
   for (const what of ["lock", "readers", "permits", "election", "several"]) {
     const some = of(what);
     expect(some.length, what).toBeGreaterThan(40);
@@ -175,10 +185,12 @@ function reached(turns: readonly Turn[]): void {
   const beside = of("readers").filter(({ key, token }) => !key.endsWith(`${token}`));
   expect(beside.length).toBeGreaterThan(20);
   expect(of("several").filter(({ names: all }) => all.length > 1).length).toBeGreaterThan(10);
-  const waitsMs = turns.map(({ askedMs, grantedMs }) => grantedMs - askedMs).sort((a, b) => a - b);
+  const waitsMs = tenures
+    .map(({ askedMs, grantedMs }) => grantedMs - askedMs)
+    .sort((a, b) => a - b);
   const [median = 0, longest = 0] = [waitsMs[waitsMs.length >> 1], waitsMs.at(-1)];
   console.log(
-    `${turns.length} turns; waited ${Math.round(median)} ms in the median, ` +
+    `${tenures.length} tenures; waited ${Math.round(median)} ms in the median, ` +
       `${Math.round(longest)} ms at most`,
   );
 }

@@ -70,7 +70,7 @@ describe("a bulk stream", () => {
     expect(a.events).toEqual(["up 2"]);
   });
 
-  test("is paced by its receiver: never more than a window is in flight", () => {
+  test("is slowed by its receiver: never more than a window is in flight", () => {
     const { loop, a, b } = linkedPair(undefined, { bulkWindowBytes: 10_000 });
     const sink = new Keeping();
     sink.slow = true;

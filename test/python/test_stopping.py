@@ -61,7 +61,7 @@ def test_a_failed_scheduled_run_is_told_to_stop_and_recorded(holdfast):
 
 
 def test_each_call_for_a_partition_is_stopped_on_its_own(holdfast, monkeypatch):
-    monkeypatch.setattr(held_partition, "FIRST_PAUSE", 0.01)
+    monkeypatch.setattr(held_partition, "FIRST_BACKOFF", 0.01)
     stop, calls, seen, helpers = threading.Event(), [], [], []
 
     def handle(partition):

@@ -161,7 +161,7 @@ export class FakeLog implements ReplicatedLog {
 
   #isMidEntry = false;
 
-  /** Gives a paused entry one slice per millisecond. */
+  /** Gives a half-applied entry one slice per millisecond. */
   #continueEntry(): void {
     this.#isMidEntry = true;
     this.#cluster.loop.after(1, () => {
@@ -284,7 +284,9 @@ export class FakeLog implements ReplicatedLog {
     };
   }
 
-  /** Replaces the host's state by the newest snapshot of another node; `first` reads its beginning. */
+  /**
+   * Replaces the host's state by the newest snapshot of another node; `first` reads its beginning.
+   */
   jump(from: FakeLog, first: (read: () => void) => void = read => read()): void {
     const snapshot = from.snapshots.findLast(({ done }) => done)!;
     const slices = snapshot.slices.slice();

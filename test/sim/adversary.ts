@@ -28,8 +28,8 @@ const SPREAD = 11;
 function instead(cluster: SimCluster, drawn: Plan | null): Plan | null {
   const { seed } = cluster;
   // Entries pause only in the seeds with the smallest slices (settings.ts).
-  const mayPause = cluster.drawn.watchSliceEvents === 1;
-  if (mayPause && (drawn === "leaderHunt" || drawn === "musicalChairs")) return "pausedFailover";
+  const mayEndSlice = cluster.drawn.watchSliceEvents === 1;
+  if (mayEndSlice && (drawn === "leaderHunt" || drawn === "musicalChairs")) return "pausedFailover";
   if (drawn === "stallingLeader" && randomStream(seed, "adversary/replay").below(2) === 0)
     return "slowReplay";
   const isOther = randomStream(seed, "adversary/instead").below(2) === 0;

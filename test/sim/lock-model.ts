@@ -377,15 +377,15 @@ export class LockModel {
     const at = entries.findIndex(({ token }) => token === 0);
     const first = entries[at];
     if (first === undefined) return;
-    const isTurn = [first, ...first.group.map(key => this.#byKey.get(key))].every(one =>
-      this.#isItsTurn(one),
+    const isGrantable = [first, ...first.group.map(key => this.#byKey.get(key))].every(one =>
+      this.#followsOnlyHolders(one),
     );
     const holders = entries.slice(0, at).map(({ key }) => key);
-    if (isTurn)
+    if (isGrantable)
       this.#fail(`${name}: ${first.key} is first in the queue, but only ${holders.join()} holds`);
   }
 
-  #isItsTurn(one: Entry | undefined): boolean {
+  #followsOnlyHolders(one: Entry | undefined): boolean {
     if (one === undefined) return false;
     const entries = this.#queues.get(one.name)?.entries ?? [];
     const ahead = entries.slice(0, entries.indexOf(one));

@@ -15,7 +15,7 @@ export const multiLocks: Workload = async (me, work) => {
   while (!work.isOver()) {
     try {
       if (me.random.below(3) === 0) await atOnce(me, work);
-      else await inTurn(me, work, `actor${me.random.below(2)}`);
+      else await oneByOne(me, work, `actor${me.random.below(2)}`);
     } catch (error) {
       tolerateLockErrors(error, me, work);
     }
@@ -37,7 +37,7 @@ async function atOnce(me: SimClient, work: Work): Promise<void> {
   await workUnder(held, me, work);
 }
 
-async function inTurn(me: SimClient, work: Work, actor: string): Promise<void> {
+async function oneByOne(me: SimClient, work: Work, actor: string): Promise<void> {
   const held: Held[] = [];
   const isOwn = me.random.below(2) === 0;
   const session = isOwn ? me.client.session({ ttlMs: 1_500, marginMs: me.marginMs }) : me.client;

@@ -41,11 +41,14 @@ import { Replay, type ReplayOptions } from "./replay.js";
 import type { NodeLimits } from "./settings.js";
 import type { Trap } from "./trap.js";
 
-/** A slice of a paused entry takes this long, so that faults and input arrive during the pause. */
+/**
+ * A slice of a half-applied entry takes this long, so that faults and input arrive between
+ * slices.
+ */
 const SLICE_MS = 2;
 /** The duration of a slice while a scenario prolongs the entry. */
 const LONG_SLICE_MS = 10;
-/** Comparing the state after every paused entry would make the simulator too slow. */
+/** Comparing the state after every sliced entry would make the simulator too slow. */
 const SLICED_HASH_EVERY = 8;
 
 const PEER_PORT = 2380;
@@ -148,7 +151,7 @@ export class SimNode {
     this.isLater = false;
   }
 
-  /** Until this time, a paused entry makes no progress, as if its command were very large. */
+  /** Until this time, a half-applied entry makes no progress, as if its command were very large. */
   pausesUntilMs = 0;
 
   get memberId(): number | null {

@@ -67,7 +67,7 @@ export class Operator {
   readonly isOn: boolean;
   /** Whether nodes may be killed. */
   readonly #harms: () => boolean;
-  readonly #paceMs: number;
+  readonly #intervalMs: number;
   #me: SimClient | null = null;
   #isOver = false;
   #isDone = true;
@@ -79,7 +79,7 @@ export class Operator {
     this.#random = randomStream(cluster.seed, "operator");
     const isDrawn = this.#random.below(ONE_IN) === 0 && !ALONE.includes(plan);
     this.isOn = isOn ?? isDrawn;
-    this.#paceMs = [100, 400, 1_500][this.#random.below(3)] ?? 400;
+    this.#intervalMs = [100, 400, 1_500][this.#random.below(3)] ?? 400;
     if (this.isOn) cluster.spareNames = SPARES;
   }
 
@@ -87,7 +87,7 @@ export class Operator {
     if (!this.isOn) return;
     this.#isDone = false;
     this.#me = new SimClient(this.#cluster, "operator1", 1, {});
-    this.#cluster.note(`operator1 changes members every ${this.#paceMs} ms or so`);
+    this.#cluster.note(`operator1 changes members every ${this.#intervalMs} ms or so`);
     this.#work(this.#me).then(
       () => {
         this.#isDone = true;
@@ -116,7 +116,7 @@ export class Operator {
 
   async #work(me: SimClient): Promise<void> {
     while (!this.#isOver) {
-      await me.sleep(1 + this.#random.below(2 * this.#paceMs));
+      await me.sleep(1 + this.#random.below(2 * this.#intervalMs));
       if (!this.#isOver) await this.#act(me);
     }
     await this.#last(me);

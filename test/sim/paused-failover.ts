@@ -1,4 +1,6 @@
-/** A leader change while the followers are in a paused entry, and a workload that meets it. */
+/**
+ * A leader change while the followers are in a half-applied entry, and a workload that meets it.
+ */
 import { keepAlive } from "./chosen-leases.js";
 import type { SimNode } from "./node.js";
 import { Scenario } from "./scenarios.js";

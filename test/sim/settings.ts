@@ -150,7 +150,7 @@ export function nodeLimitsOf(drawn: Drawn): NodeLimits {
       watchProgressMs,
       // One grant in each iteration postpones the others. A draw of its own would change all seeds.
       ...(watchSliceEvents < PLAIN.watchSliceEvents ? { grantsPerTurn: 1 } : {}),
-      // Even a small delete, or the end of a lease with one key, then pauses its entry.
+      // Even a small delete, or the end of a lease with one key, then needs several slices.
       ...(watchSliceEvents === 1 ? { commandSliceSteps: 2 } : {}),
     },
   };

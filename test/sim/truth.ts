@@ -31,8 +31,8 @@ import { KeyHistory } from "./key-history.js";
 import { type Conditions, LeaseModel } from "./lease-model.js";
 import { LockModel } from "./lock-model.js";
 import { OutputModel } from "./output-model.js";
-import { Pacing } from "./paced-items.js";
 import { toSkip } from "./poison.js";
+import { ClaimTimes } from "./rate-limited-items.js";
 import { RunHistory } from "./run-history.js";
 import { RunsOfJobs } from "./runs-of-jobs.js";
 import { StateSize } from "./state-size.js";
@@ -77,7 +77,7 @@ export class Truth implements MachineOutput, Conditions {
   readonly #reports: ReportModel;
   readonly jobs: JobModel;
   readonly items: Items;
-  readonly pacing: Pacing;
+  readonly claimTimes: ClaimTimes;
   readonly #diagnosis: DiagnosisModel;
   readonly #grantsByName = new Map<string, Grant[]>();
   readonly #audit: Audit;
@@ -122,7 +122,7 @@ export class Truth implements MachineOutput, Conditions {
     this.#output = new OutputModel(this.machine, fail);
     this.jobs = new JobModel(this.machine, fail);
     this.items = new Items(fail);
-    this.pacing = new Pacing(fail);
+    this.claimTimes = new ClaimTimes(fail);
     this.#diagnosis = new DiagnosisModel(this.machine, fail);
   }
 
@@ -197,7 +197,7 @@ export class Truth implements MachineOutput, Conditions {
     if (payload.length > 0) this.#runHistory.entryOver();
     this.#output.entryOver();
     this.#size.entryOver();
-    this.pacing.sawTime(this.machine.wallTimeMs);
+    this.claimTimes.sawTime(this.machine.wallTimeMs);
   }
 
   /** Running clients that consider this lock or grant held, and whose clocks are reliable. */
@@ -234,7 +234,7 @@ export class Truth implements MachineOutput, Conditions {
     this.#reports.answered(command, result, again);
     this.jobs.answered(command, result, again);
     this.items.answered(this.machine, command, result, again);
-    this.pacing.answered(this.machine, command, result);
+    this.claimTimes.answered(this.machine, command, result);
     this.#diagnosis.answered(command, result, again);
     if (command?.kind === "kv.compact" && result.kind === "compacted")
       this.compacted = Math.max(this.compacted, command.revision);

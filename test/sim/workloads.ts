@@ -23,12 +23,12 @@ import { jobOperators } from "./job-operators.js";
 import { jobAdministrators, jobWorkers } from "./job-workers.js";
 import { multiLocks } from "./multi-locks.js";
 import { oneLease } from "./one-lease.js";
-import { pacedWorkers } from "./paced-workers.js";
 import { partitionWorkers } from "./partition-workers.js";
 import { lateRenewals } from "./paused-failover.js";
 import { pausedHolders, suspendedHolders } from "./paused-holders.js";
 import { permits } from "./permits.js";
 import { poisonings } from "./poisonings.js";
+import { rateLimitedWorkers } from "./rate-limited-workers.js";
 import { readers } from "./readers.js";
 import { appends, registers } from "./registers.js";
 import type { Overrides } from "./script.js";
@@ -80,7 +80,7 @@ const RARE = {
   workers: { oneIn: 8, parts: times(3, "worker", workers) },
   invoices: { oneIn: 16, parts: times(2, "invoice", invoices) },
   idleWorkers: { oneIn: 16, parts: times(2, "idle", idleWorkers) },
-  paced: { oneIn: 16, parts: times(2, "paced", pacedWorkers) },
+  paced: { oneIn: 16, parts: times(2, "paced", rateLimitedWorkers) },
   oneLease: { oneIn: 8, parts: times(2, "one", oneLease) },
   /** The other clients may do everything there. */
   users: { oneIn: 8, parts: times(2, "user", users) },

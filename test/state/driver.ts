@@ -41,11 +41,11 @@ export type Event =
 class Recorder implements MachineOutput {
   events: Event[] = [];
   permissionsWereRevoked = false;
-  /** Makes every command pause wherever it can. */
-  pauses = false;
+  /** Makes every command end a slice wherever it can. */
+  endsSlices = false;
 
-  shouldPause(): boolean {
-    return this.pauses;
+  shouldEndSlice(): boolean {
+    return this.endsSlices;
   }
 
   answer(boot: number, number: number, result: CommandResult): void {
@@ -140,7 +140,7 @@ export class Driver {
 
   applyBytes(payload: Uint8Array) {
     const stop = this.machine.apply(this.machine.appliedIndex + 1, payload, this.recorder);
-    while (this.machine.isPaused) this.machine.resume();
+    while (this.machine.isHalfApplied) this.machine.resume();
     return stop;
   }
 

@@ -9,7 +9,7 @@ export interface ModelItem {
   /** The earliest time at which its dedupe key is free again. */
   keyUntilMs: number;
   place: number;
-  turn: number;
+  rank: number;
   attempt: number;
   token: number;
   lease: string;
@@ -70,7 +70,7 @@ export class QueueModel {
       key,
       keyUntilMs: this.nowMs + keyMs,
       place: delayMs > 0 ? 0 : id,
-      turn: 0,
+      rank: 0,
       attempt: 0,
       token: 0,
       lease: "",
@@ -86,8 +86,8 @@ export class QueueModel {
   claim(lease: string, limit: number): { id: number; token: number; attempt: number }[] {
     const { paused, maxClaimed, maxRunMs } = this.settings;
     const ready = this.items
-      .filter(item => item.turn > 0 && item.token === 0 && item.dueMs === 0 && !item.dead)
-      .sort((a, b) => a.turn - b.turn);
+      .filter(item => item.rank > 0 && item.token === 0 && item.dueMs === 0 && !item.dead)
+      .sort((a, b) => a.rank - b.rank);
     const claimed = this.items.filter(({ token }) => token > 0).length;
     const room = maxClaimed === 0 ? ready.length : Math.max(0, maxClaimed - claimed);
     const taken = paused ? [] : ready.slice(0, Math.min(limit, room));
@@ -129,7 +129,7 @@ export class QueueModel {
   requeueDead(): number {
     const dead = this.items.filter(item => item.dead);
     for (const item of dead) {
-      if (!item.blocks) Object.assign(item, { place: ++this.counter, turn: 0 });
+      if (!item.blocks) Object.assign(item, { place: ++this.counter, rank: 0 });
       Object.assign(item, { dead: false, blocks: false, attempt: 0 });
       this.#offer();
     }
@@ -140,7 +140,7 @@ export class QueueModel {
   requeue(id: number): boolean {
     const item = this.items.find(one => one.id === id && (one.dead || this.#isDelayed(one)));
     if (item === undefined) return false;
-    if (item.dead && !item.blocks) Object.assign(item, { place: ++this.counter, turn: 0 });
+    if (item.dead && !item.blocks) Object.assign(item, { place: ++this.counter, rank: 0 });
     if (item.place === 0) item.place = ++this.counter;
     if (item.dead) item.attempt = 0;
     Object.assign(item, { dead: false, blocks: false, dueMs: 0 });
@@ -198,7 +198,7 @@ export class QueueModel {
     for (const item of standing.sort((a, b) => a.place - b.place)) {
       if (item.group !== "" && led.has(item.group)) continue;
       led.add(item.group);
-      if (item.turn === 0) item.turn = ++this.counter;
+      if (item.rank === 0) item.rank = ++this.counter;
     }
   }
 }

@@ -202,13 +202,13 @@ class Pair {
     const shown = ({
       id,
       place,
-      turn,
+      rank,
       attempt,
       token,
       dueMs,
       dead,
       blocks,
-    }: QueueModel["items"][0]) => ({ id, place, turn, attempt, token, dueMs, dead, blocks });
+    }: QueueModel["items"][0]) => ({ id, place, rank, attempt, token, dueMs, dead, blocks });
     expect(kept(this.driver).map(item => shown(item as never))).toEqual(
       this.model.items.map(shown).sort((a, b) => a.id - b.id),
     );
@@ -340,7 +340,7 @@ test("a client cannot keep places for any number of claims that wait", () => {
 });
 
 test.each(["", "g"])(
-  "items behind the first are purged, and the last has its turn, group '%s'",
+  "items behind the first are purged, and the last is claimable, group '%s'",
   group => {
     const driver = new Driver();
     driver.do({ kind: "lease.grant", lease: "a", ttlMs: 5_000 });
@@ -544,12 +544,12 @@ test("a sequence is set forward only, and dropped where it stands", () => {
   expect(driver.machine.counters()).toEqual(before);
 });
 
-test("items are taken in order of their turns, whatever is removed or comes back between", () => {
+test("items are taken in order of their ranks, whatever is removed or comes back between", () => {
   const step = fc.constantFrom("add", "add", "add", "take", "putBack", "remove", "remove");
   fc.assert(
     fc.property(fc.array(fc.tuple(step, fc.nat()), { maxLength: 300 }), steps => {
       const ready = new ReadyItems();
-      // A turn is ten times its item's id.
+      // A rank is ten times its item's id.
       const ids: number[] = [];
       const taken: number[] = [];
       steps.forEach(([what, nth], at) => {

@@ -5,7 +5,7 @@ import type { QueueItem } from "../../src/state/work-queue/item.js";
 import { RetryWaits } from "../../src/state/work-queue/waits.js";
 
 const PHASES = {
-  pushedWithDelay: { place: 0, turn: 0, dueMs: 1 },
+  pushedWithDelay: { place: 0, rank: 0, dueMs: 1 },
   ready: {},
   claimed: { token: 1, dueMs: 1 },
   retrying: { dueMs: 1 },
@@ -15,7 +15,7 @@ const PHASES = {
 type Phase = keyof typeof PHASES;
 
 function itemIn(phase: Phase, id: number, sinceMs: number): QueueItem | null {
-  const ready = { id, sinceMs, place: id, turn: id, token: 0, dueMs: 0, atMs: 0, dead: false };
+  const ready = { id, sinceMs, place: id, rank: id, token: 0, dueMs: 0, atMs: 0, dead: false };
   return PHASES[phase] && ({ ...ready, ...PHASES[phase] } as QueueItem);
 }
 

@@ -104,10 +104,10 @@ describe("a lock whose holder loses", () => {
     world.pass(1);
     world.nowMs += MINUTE;
     const { machine, recorder } = world;
-    recorder.pauses = true;
+    recorder.endsSlices = true;
     machine.apply(machine.appliedIndex + 1, world.entry([]), recorder);
     expect(recorder.events.length).toBeLessThan(10);
-    while (machine.isPaused) machine.resume();
+    while (machine.isHalfApplied) machine.resume();
     expect(machine.counters().keys).toBe(0);
   });
 

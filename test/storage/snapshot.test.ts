@@ -231,11 +231,11 @@ describe("snapshots", () => {
    * Counts the pieces written and the milliseconds from the first to the last, while `use` runs in
    * between.
    */
-  function pace(
+  function measure(
     kind: "beginSnapshot" | "installSnapshot",
     use: (storage: Storage) => void,
   ): number[] {
-    const world = new World(1, { ...SMALL, pauseMs: 20 });
+    const world = new World(1, { ...SMALL, gapMs: 20 });
     const storage = world.fresh();
     world.append(storage, { entries: entries(1, 5, 1) });
     world.settle();
@@ -254,7 +254,7 @@ describe("snapshots", () => {
 
   it("while the log is in use is written in small pieces, one at a time, with pauses", () => {
     let next = 6;
-    const [pieces, tookMs] = pace("beginSnapshot", storage => {
+    const [pieces, tookMs] = measure("beginSnapshot", storage => {
       storage.append({ entries: [entry(next++, 1)] }, () => undefined);
     }) as [number, number];
     expect(pieces).toBe(20);
@@ -262,11 +262,11 @@ describe("snapshots", () => {
   });
 
   it("of its own on an idle log, and an installed one always, is written without pauses", () => {
-    const [pieces, tookMs] = pace("beginSnapshot", () => undefined) as [number, number];
+    const [pieces, tookMs] = measure("beginSnapshot", () => undefined) as [number, number];
     expect(pieces).toBe(20);
     expect(tookMs).toBeLessThan(19 * 5);
     let next = 6;
-    const [installed, installMs] = pace("installSnapshot", storage => {
+    const [installed, installMs] = measure("installSnapshot", storage => {
       storage.append({ entries: [entry(next++, 1)] }, () => undefined);
     }) as [number, number];
     expect(installed).toBe(1 + Math.floor(20_000 / (SMALL.installPieceBytes - 8)));

@@ -36,7 +36,7 @@ export const SMALL: StorageLimits = {
   synchronousBytes: 0,
   synchronousMs: 2,
   pieceBytes: 1024,
-  pauseMs: 1,
+  gapMs: 1,
   installPieceBytes: 2048,
 };
 

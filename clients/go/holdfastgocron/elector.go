@@ -17,7 +17,7 @@ const (
 	// gocron sets its next timer only after the wait, so it must be below a second.
 	maxHandover = 700 * time.Millisecond
 
-	campaignPause = time.Second
+	campaignBackoff = time.Second
 )
 
 // ErrNotLeader means that another host runs the jobs of the current second, or that no host leads.
@@ -72,7 +72,7 @@ func (e *Elector) campaign(ctx context.Context, name string) {
 			"election", name, "error", err)
 		select {
 		case <-ctx.Done():
-		case <-time.After(campaignPause):
+		case <-time.After(campaignBackoff):
 		}
 	}
 }
@@ -167,9 +167,9 @@ func (e *Elector) claim(ctx context.Context, second int64) (bool, error) {
 }
 
 // Close resigns, so that another host takes over at once. Call it before you shut the scheduler
-// down, because a leader whose scheduler has stopped runs no jobs. Close returns when the last second
-// that this host has claimed is over, so that the scheduler can still start the jobs of that second.
-// It does not wait for jobs that are in progress.
+// down, because a leader whose scheduler has stopped runs no jobs. Close returns when the last
+// second that this host has claimed is over, so that the scheduler can still start the jobs of that
+// second. It does not wait for jobs that are in progress.
 func (e *Elector) Close() {
 	e.stop()
 	<-e.stopped

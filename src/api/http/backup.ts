@@ -1,6 +1,6 @@
 /**
  * Serves `GET /v1/backup`, which returns the whole state as a file and works on any node. To avoid
- * delaying other requests, the file is sent in small pieces with a pause after each piece. The node
+ * delaying other requests, the file is sent in small pieces with a gap after each piece. The node
  * never sends faster than the client reads.
  */
 import type { ServerResponse } from "node:http";
@@ -20,7 +20,7 @@ import { answering, sendFailure } from "./unary-calls.js";
 
 /** The size of each piece. Encoding a piece blocks the event loop for about half a millisecond. */
 const PIECE_BYTES = 65_536;
-const PAUSE_MS = 2;
+const GAP_MS = 2;
 /**
  * The number of concurrent backups is limited, because each running backup keeps the old values of
  * overwritten keys in memory.
@@ -145,7 +145,7 @@ class BackupStream {
     this.#cancel = clock.after(STALLED_AFTER_MS, () => void this.#response.destroy());
     this.#response.write(part, () => {
       this.#cancel();
-      if (!this.#isClosed) this.#cancel = clock.after(PAUSE_MS, then);
+      if (!this.#isClosed) this.#cancel = clock.after(GAP_MS, then);
     });
   }
 

@@ -74,7 +74,7 @@ function withScheme<T extends Pick<ClusterMember, "peerUrls">>(member: T, scheme
   return { ...member, peerUrls: member.peerUrls.map(url => url.replace(/^https?/, scheme)) };
 }
 
-const pauseMs = (ms: number): Promise<void> => new Promise(resolve => setTimeout(resolve, ms));
+const sleep = (ms: number): Promise<void> => new Promise(resolve => setTimeout(resolve, ms));
 
 /** Runs `act`, and retries it for up to `limitMs` while it fails with a code in `passing`. */
 async function persist<T>(
@@ -92,7 +92,7 @@ async function persist<T>(
       if (!passes || performance.now() >= endsAtMs) throw error;
       await refused(error);
     }
-    await pauseMs(ASK_AGAIN_MS);
+    await sleep(ASK_AGAIN_MS);
   }
 }
 

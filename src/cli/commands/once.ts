@@ -3,7 +3,7 @@
  * host can have the same line in its crontab, and only one of the hosts runs the job.
  */
 
-import { setTimeout as pause } from "node:timers/promises";
+import { setTimeout as sleep } from "node:timers/promises";
 import { type Command, InvalidArgumentError, Option } from "commander";
 import {
   type Claim,
@@ -260,7 +260,7 @@ async function claimRun(
       const quietForMs = quietTimeIn(error);
       if (quietForMs === null) throw error;
       announce("waiting", describeQuiet(quietForMs), { slot, quietForMs });
-      await pause(quietForMs, undefined, { signal });
+      await sleep(quietForMs, undefined, { signal });
     }
   }
 }
@@ -283,7 +283,7 @@ function takeTick(job: string, options: EveryOptions): Take {
   return async acquisition => {
     const { client, announce, signal } = acquisition;
     const earlyMs = at === undefined && slot > atMs ? slot - Math.max(atMs, Date.now()) : 0;
-    if (earlyMs > 0) await pause(earlyMs, undefined, { signal });
+    if (earlyMs > 0) await sleep(earlyMs, undefined, { signal });
     const claim = await claimRun(acquisition, job, slot, options);
     if (claim === null) return reportTaken(acquisition, job, start, options);
     warnOfClocks(announce, options);

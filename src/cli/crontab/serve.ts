@@ -76,17 +76,17 @@ export async function serveCrontab(host: JobHost, crontab: ServedCrontab): Promi
   };
   // Steps run one at a time, so that the version that was read last is also applied last.
   let steps = Promise.resolve();
-  const inTurn = (step: () => Promise<void>): Promise<void> => {
+  const oneAtATime = (step: () => Promise<void>): Promise<void> => {
     steps = steps.then(() => (host.stopping.aborted ? undefined : step()));
     return steps;
   };
   const timers = new Map<unknown, NodeJS.Timeout>();
   const repeat = (step: () => Promise<void>, afterMs: number): void => {
     if (host.stopping.aborted) return;
-    const run = (): void => void inTurn(step).then(() => repeat(step, afterMs));
+    const run = (): void => void oneAtATime(step).then(() => repeat(step, afterMs));
     timers.set(step, setTimeout(run, afterMs));
   };
-  void inTurn(async () => {
+  void oneAtATime(async () => {
     const lines = await workers.withStoredNames(crontab.lines);
     if (host.stopping.aborted) return;
     reporting.loaded(lines.length);
@@ -94,8 +94,10 @@ export async function serveCrontab(host: JobHost, crontab: ServedCrontab): Promi
     await workers.checkRemoved();
   });
   crontab.onSignal(() => {
-    void inTurn(async () => reload((await changes?.readNow()) ?? "a pipe cannot be read again"));
-    void inTurn(() => workers.declareAgain());
+    void oneAtATime(async () =>
+      reload((await changes?.readNow()) ?? "a pipe cannot be read again"),
+    );
+    void oneAtATime(() => workers.declareAgain());
   });
   // The timers also keep the process alive until the next reload if the file has no jobs.
   repeat(check, CHECK_EVERY_MS);

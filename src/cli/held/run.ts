@@ -1,5 +1,5 @@
 /** Runs CMD for `lock`, `elect` and `once`, releases the grant, and computes the exit code. */
-import { setTimeout as pause } from "node:timers/promises";
+import { setTimeout as sleep } from "node:timers/promises";
 import type { CallOptions, Held } from "holdfast-client";
 import { HELD_EXIT } from "../output/exit-codes.js";
 import { describeAsk } from "../output/holders.js";
@@ -162,7 +162,7 @@ async function runWatched(run: HeldRun): Promise<Outcome> {
   } else if (!isLost) {
     if (!end.wasStopped) return { code: end.code, end };
     // The watchdog can act just before the client, which knows the reason for the deadline.
-    await pause(Math.min(Math.ceil(held.remainingMs), WATCHDOG_LEAD_MS));
+    await sleep(Math.min(Math.ceil(held.remainingMs), WATCHDOG_LEAD_MS));
     if (held.signal.aborted) announceLoss();
     else if (!end.wasUnwatched)
       announce("lost", "CMD was stopped because the lease renewal was not confirmed in time");

@@ -149,8 +149,8 @@ export class Supervisor {
     }
     for (const run of working) this.#census(run);
     if (working.length > 0) {
-      const pauseMs = Math.max(CENSUS_MS, (clockMs() - nowMs) * CENSUS_SHARE);
-      this.#censusMs = nowMs + Math.min(pauseMs, LONGEST_CENSUS_MS);
+      const gapMs = Math.max(CENSUS_MS, (clockMs() - nowMs) * CENSUS_SHARE);
+      this.#censusMs = nowMs + Math.min(gapMs, LONGEST_CENSUS_MS);
     }
     for (const run of this.#runs.values()) this.#wakeBy(this.#dueMs(run));
   }

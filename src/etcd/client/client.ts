@@ -2,7 +2,7 @@
  * A client for reading from an etcd cluster. It logs in, renews its token, and retries on the next
  * endpoint when a member fails. Every call may be sent several times, so none of them may write.
  */
-import { setTimeout as pause } from "node:timers/promises";
+import { setTimeout as sleep } from "node:timers/promises";
 import { RpcError, STATUS } from "../grpc/status.js";
 import { MessageType } from "../v3/codec.js";
 import type { Message, Reply } from "../v3/messages.js";
@@ -29,7 +29,7 @@ export interface EtcdClientOptions extends ChannelOptions {
   /** The URLs of one or more members of the same cluster. */
   readonly endpoints: readonly string[];
   readonly login: { readonly name: string; readonly password: string } | null;
-  /** The pause before the endpoints are tried again, which gives etcd time to elect a leader. */
+  /** The delay before the endpoints are tried again, which gives etcd time to elect a leader. */
   readonly retryAfterMs: number;
 }
 
@@ -119,7 +119,7 @@ export class EtcdClient {
         failures.set(url, error);
         this.#leave(channel);
         const isRoundOver = ++failed % endpoints.length === 0;
-        if (isRoundOver && failed < MAX_ROUNDS * endpoints.length) await pause(retryAfterMs);
+        if (isRoundOver && failed < MAX_ROUNDS * endpoints.length) await sleep(retryAfterMs);
       }
     }
     throw new UnreachableError(failures);

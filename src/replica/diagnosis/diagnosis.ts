@@ -54,7 +54,7 @@ import { hasSubjects, type Survey, takeSurvey } from "./survey.js";
 const FRESH_MS = 1_000;
 const SAMPLE_EVERY_MS = 60_000;
 /**
- * The pause between surveys, as a multiple of a survey's duration. The pause limits the share of
+ * The gap between surveys, as a multiple of a survey's duration. The gap limits the share of
  * CPU time that surveys use to just under 2 %.
  */
 const REST = 50;

@@ -96,7 +96,7 @@ class Running implements Replica, LogHost {
   }
 
   mayApply(index: LogIndex): boolean {
-    return !this.#parts.core.machine.isPaused && this.#parts.skipped.mayApply(index);
+    return !this.#parts.core.machine.isHalfApplied && this.#parts.skipped.mayApply(index);
   }
 
   committed(index: LogIndex, term: Term, payload: Uint8Array): void {
@@ -104,7 +104,7 @@ class Running implements Replica, LogHost {
   }
 
   isMidEntry(): boolean {
-    return this.#parts.core.machine.isPaused && !this.#parts.shutdown.isOver;
+    return this.#parts.core.machine.isHalfApplied && !this.#parts.shutdown.isOver;
   }
 
   continueEntry(): void {

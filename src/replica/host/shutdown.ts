@@ -18,7 +18,7 @@ interface ShutdownParts {
 
 export class Shutdown {
   readonly #parts: ShutdownParts;
-  /** The steps of a shutdown that a paused entry can hold up. A failure runs them at once. */
+  /** The steps of a shutdown that a half-applied entry can hold up. A failure runs them at once. */
   readonly #stopSteps = new Set<() => void>();
   #isOver = false;
 
@@ -31,7 +31,7 @@ export class Shutdown {
     return this.#isOver;
   }
 
-  /** The log never finishes a paused entry now, so a shutdown must not wait for the gate. */
+  /** The log never finishes a half-applied entry now, so a shutdown must not wait for the gate. */
   startFailed(): void {
     if (!this.#parts.core.gate.isClosed) return;
     this.#isOver = true;
@@ -69,7 +69,7 @@ export class Shutdown {
 
   stop(done: () => void): void {
     const { gate, log } = this.#parts.core;
-    // After a failure, a paused entry is never finished.
+    // After a failure, a half-applied entry is never finished.
     const isStuck = (): boolean => this.#isOver && gate.isClosed;
     const stop = this.#stopStep(() => (isStuck() ? log.stop(done) : this.#stop(done)));
     if (isStuck()) stop();

@@ -34,7 +34,9 @@ export const REPLICA_LIMITS = {
   pacePerConnectionMs: 2,
   /** The CPU time of one client's reconnect, from which the capacity for failovers is estimated. */
   reconnectMs: RECONNECT_MS.plain as number,
-  /** A large command pauses after this many steps. This limit is for tests in virtual time. */
+  /**
+   * A slice of a large command ends after this many steps. This limit is for tests in virtual time.
+   */
   commandSliceSteps: Number.POSITIVE_INFINITY,
   /** The number of waits that learn of their grant in one event-loop iteration. */
   grantsPerTurn: 500,
@@ -42,8 +44,8 @@ export const REPLICA_LIMITS = {
   tickMs: 20,
   /**
    * The most that a long gap between two ticks adds to lease time, on top of the part that
-   * `features/leases/paces.ts` counts in full. The value is small so that a paused leader does not
-   * expire leases.
+   * `features/leases/ttl-classes.ts` counts in full. The value is small so that a paused leader
+   * does not expire leases.
    */
   maxLeaseGapMs: 60,
   /** How long to wait before retrying a failed request. */

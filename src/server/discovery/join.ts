@@ -13,8 +13,8 @@ export interface Joining {
 }
 
 const LOOK_EVERY_MS = 500;
-const FIRST_PAUSE_MS = 1_000;
-const LONGEST_PAUSE_MS = 30_000;
+const FIRST_BACKOFF_MS = 1_000;
+const LONGEST_BACKOFF_MS = 30_000;
 
 /**
  * Builds this node's registration. The registration is identical at every start, so that a restart
@@ -90,14 +90,18 @@ function isComplete(registry: Registry, members: readonly Registration[]): Confi
 
 /** Retries `attempt` until it succeeds or fails with a ConfigurationError. */
 export async function patiently<T>({ wait, note }: Joining, attempt: () => Promise<T>): Promise<T> {
-  for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(2 * pauseMs, LONGEST_PAUSE_MS)) {
+  for (
+    let backoffMs = FIRST_BACKOFF_MS;
+    ;
+    backoffMs = Math.min(2 * backoffMs, LONGEST_BACKOFF_MS)
+  ) {
     try {
       return await attempt();
     } catch (error) {
       if (error instanceof ConfigurationError) throw error;
       const why = error instanceof Error ? error.message : String(error);
-      note("warn", `discovery: ${why}. Retrying in ${pauseMs / 1000} s`);
-      await wait(pauseMs);
+      note("warn", `discovery: ${why}. Retrying in ${backoffMs / 1000} s`);
+      await wait(backoffMs);
     }
   }
 }

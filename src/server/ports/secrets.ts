@@ -20,7 +20,7 @@ type Cost = typeof COST;
 const waiting: (() => void)[] = [];
 
 /** Runs tasks one at a time. Each task must call `over` once when it finishes. */
-function inTurn(task: (over: () => void) => void): void {
+function oneAtATime(task: (over: () => void) => void): void {
   const run = (): void =>
     task(() => {
       waiting.shift();
@@ -32,7 +32,7 @@ function inTurn(task: (over: () => void) => void): void {
 function derive(password: string, salt: Buffer, cost: Cost, done: (key: Buffer) => void): void {
   // Allow twice the memory that the algorithm needs, because Node's default limit is too low.
   const maxmem = 256 * cost.N * cost.r;
-  inTurn(over =>
+  oneAtATime(over =>
     scrypt(Buffer.from(password, "latin1"), salt, KEY_BYTES, { ...cost, maxmem }, (error, key) => {
       over();
       if (error !== null) throw error;

@@ -236,7 +236,7 @@ export class PlannedChanges implements Ending, EarlierSteps {
       else if ("whole" in change) this.#commitWhole(change);
       else if ("lease" in change) closeLease(state, change.lease, DELETED);
       else clearLater(state, change);
-      // A transaction has few puts, so a write without deletions never pauses.
+      // A transaction has few puts, so a write without deletions needs only one slice.
       if (this.gone > 0) yield;
     }
   }

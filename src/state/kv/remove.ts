@@ -72,7 +72,10 @@ function* finishInSteps(
   return result;
 }
 
-/** Like {@link removeRecord}, but can pause while it ends a private lease that holds other keys. */
+/**
+ * Like {@link removeRecord}, but can end a slice while it ends a private lease that holds other
+ * keys.
+ */
 export function* removeInSteps(state: ReplicatedState, record: KvRecord, removal: Removal): Steps {
   if (!mayEndOtherKeys(state, record)) return removeRecord(state, record, removal);
   const before = state.applying.gone;
@@ -96,7 +99,7 @@ export function endLeaseWithin(state: ReplicatedState, lease: string, removal: R
   return state.applying.gone - before;
 }
 
-/** Like {@link endLeaseWithin}, for a command that can pause. */
+/** Like {@link endLeaseWithin}, for a command that is applied in slices. */
 export function* endLeaseWithinSteps(
   state: ReplicatedState,
   lease: string,

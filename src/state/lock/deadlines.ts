@@ -1,6 +1,6 @@
 /**
  * Enforces the deadlines of locks: a grant's `maxHoldMs`, the deadline of a break, and the lock
- * delay after a holder's lease has expired. Deadlines use cluster time, which pauses while there is
+ * delay after a holder's lease has expired. Deadlines use cluster time, which stops while there is
  * no leader. In real time, a deadline may therefore fire late, but it never fires early.
  */
 import { assert } from "../../base/assert.js";

@@ -73,13 +73,13 @@ export function tryNext(state: ReplicatedState, over: QueueItem): void {
   if (item === undefined) return;
   const { applying, clusterTimeMs: sinceMs, isQuiet, workQueues } = state;
   const queue = workQueues.ofItem(item);
-  const pauseEndMs = item.dueMs - HELD_MS;
-  if (pauseEndMs > sinceMs) {
-    workQueues.put(queue, item, { ...item, isHeld: false, dueMs: pauseEndMs });
+  const backoffEndMs = item.dueMs - HELD_MS;
+  if (backoffEndMs > sinceMs) {
+    workQueues.put(queue, item, { ...item, isHeld: false, dueMs: backoffEndMs });
     return;
   }
   workQueues.put(queue, item, { ...item, isHeld: false, dueMs: 0, sinceMs });
-  queue.ready.putBack(item.id, item.turn);
+  queue.ready.putBack(item.id, item.rank);
   if (queue.claimable > 0 && !isQuiet) applying.out.itemsClaimable(queue.name);
 }
 
@@ -104,9 +104,9 @@ function holdBehind(
   if (before === undefined || item === undefined || before === item) return;
   const { applying, workQueues, clusterTimeMs } = state;
   const queue = workQueues.ofItem(item);
-  if (stateOf(item) === "ready") queue.ready.remove(item.id, item.turn);
+  if (stateOf(item) === "ready") queue.ready.remove(item.id, item.rank);
   // Before format 5, an item lost its backoff when it began to wait for a predecessor.
-  const pauseEndMs = applying.format >= 5 ? Math.max(item.dueMs, clusterTimeMs) : clusterTimeMs;
-  workQueues.put(queue, item, { ...item, isHeld: true, dueMs: pauseEndMs + HELD_MS });
+  const backoffEndMs = applying.format >= 5 ? Math.max(item.dueMs, clusterTimeMs) : clusterTimeMs;
+  workQueues.put(queue, item, { ...item, isHeld: true, dueMs: backoffEndMs + HELD_MS });
   workQueues.put(workQueues.ofItem(before), before, { ...before, next: keyOf(item) });
 }

@@ -58,9 +58,9 @@ export function enter(
   item: QueueItem,
 ): void {
   const isNext = item.group === "" || enterGroup(queue, item);
-  const turn = isNext ? workQueues.next() : item.turn;
-  workQueues.put(queue, prev, { ...item, turn });
-  if (isNext) queue.ready.add(item.id, turn);
+  const rank = isNext ? workQueues.next() : item.rank;
+  workQueues.put(queue, prev, { ...item, rank });
+  if (isNext) queue.ready.add(item.id, rank);
 }
 
 /**
@@ -80,9 +80,9 @@ function leaveGroup(state: ReplicatedState, queue: WorkQueue, item: QueueItem): 
   for (let id = group.first; id !== undefined; id = group.first) {
     const next = workQueues.item(queue, id);
     if (next !== undefined) {
-      const turn = workQueues.next();
-      workQueues.put(queue, next, { ...next, turn, sinceMs });
-      queue.ready.add(id, turn);
+      const rank = workQueues.next();
+      workQueues.put(queue, next, { ...next, rank, sinceMs });
+      queue.ready.add(id, rank);
       return;
     }
     group.shift();
@@ -115,11 +115,11 @@ export function fail(
     if (!blocks) leaveGroup(state, queue, item);
     return dead;
   }
-  const pauseMs = delayMs ?? (isReturned ? 0 : backoffMs(settings, attempt));
-  const waiting = pauseMs === 0 ? free : { ...free, dueMs: nowMs + pauseMs };
+  const waitMs = delayMs ?? (isReturned ? 0 : backoffMs(settings, attempt));
+  const waiting = waitMs === 0 ? free : { ...free, dueMs: nowMs + waitMs };
   workQueues.put(queue, item, waiting);
   if (!isReturned) reportBacklog(state, queue, 0, "failed");
-  if (pauseMs === 0) queue.ready.putBack(item.id, item.turn);
+  if (waitMs === 0) queue.ready.putBack(item.id, item.rank);
   return waiting;
 }
 
@@ -133,7 +133,7 @@ export function endDelay(state: ReplicatedState, queue: WorkQueue, item: QueueIt
     enter(state, queue, item, { ...item, dueMs: 0, atMs: 0, sinceMs, place: workQueues.next() });
   } else {
     workQueues.put(queue, item, { ...item, dueMs: 0, sinceMs });
-    queue.ready.putBack(item.id, item.turn);
+    queue.ready.putBack(item.id, item.rank);
   }
 }
 
@@ -153,7 +153,7 @@ export function remove(
     recordClaim(state, queue.name, item.sinceMs);
     queue.lastWorkedMs = state.clusterTimeMs;
   }
-  if (stateOf(item) === "ready") queue.ready.remove(item.id, item.turn);
+  if (stateOf(item) === "ready") queue.ready.remove(item.id, item.rank);
   workQueues.put(queue, item, null);
   if (!item.dead) reportBacklog(state, queue, -1, why === "done" ? why : null);
   if (item.next !== "") tryNext(state, item);

@@ -1,5 +1,5 @@
 /**
- * Applies `queue.claim`, which claims items in order of their `turn`. The claim uses either an
+ * Applies `queue.claim`, which claims items in order of their `rank`. The claim uses either an
  * existing lease or a private lease.
  */
 
@@ -84,7 +84,7 @@ function take(state: ReplicatedState, queue: WorkQueue, lease: string, maxItems:
     const item = id === undefined ? undefined : workQueues.item(queue, id);
     if (item === undefined) return count;
     if (!budget.take(itemBytes(item))) {
-      queue.ready.putBack(item.id, item.turn);
+      queue.ready.putBack(item.id, item.rank);
       return count;
     }
     recordWait(state, queue.name, item.sinceMs);

@@ -29,10 +29,10 @@ export interface QueueItem {
   /** The item's position in its group, or 0 while its push is delayed. */
   readonly place: number;
   /**
-   * The item's position in the order of claims. The lowest turn is claimed first. The value is 0
+   * The item's position in the order of claims. The lowest rank is claimed first. The value is 0
    * until the item first becomes claimable.
    */
-  readonly turn: number;
+  readonly rank: number;
   /** The number of times the item was claimed, not counting returned claims. */
   readonly attempt: number;
   /** The token of the current claim, or 0 if the item is not claimed. */
@@ -83,7 +83,7 @@ export function stateOf(item: QueueItem): ItemState {
   if (item.dead) return "dead";
   if (item.token > 0) return "claimed";
   if (item.dueMs > 0 || item.atMs > 0) return "delayed";
-  return item.turn > 0 ? "ready" : "blocked";
+  return item.rank > 0 ? "ready" : "blocked";
 }
 
 /** Whether the item has a place in the order of a group. */

@@ -316,7 +316,7 @@ function newItem({ clusterTimeMs, wallTimeMs }: ReplicatedState, item: PushedIte
     labels: item.labels ?? null,
     pushedMs: clusterTimeMs,
     place: 0,
-    turn: 0,
+    rank: 0,
     attempt: 0,
     token: 0,
     lease: "",

@@ -255,9 +255,9 @@ export function applyQueueRequeue(
     };
     if (item.blocks) {
       workQueues.put(queue, item, alive);
-      queue.ready.putBack(item.id, item.turn);
+      queue.ready.putBack(item.id, item.rank);
     } else {
-      enter(state, queue, item, { ...alive, turn: 0, place: workQueues.next() });
+      enter(state, queue, item, { ...alive, rank: 0, place: workQueues.next() });
     }
     reportBacklog(state, queue, 1);
   }

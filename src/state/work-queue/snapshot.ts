@@ -66,7 +66,7 @@ function writeQueueItem(into: Writer, item: QueueItem, format: number): void {
   if (format >= 7) labels.write(into, item.labels ?? undefined);
   into.count(item.pushedMs);
   into.count(item.place);
-  into.count(item.turn);
+  into.count(item.rank);
   into.count(item.attempt);
   into.count(item.token);
   into.string(item.lease);
@@ -98,7 +98,7 @@ function readQueueItem(from: Reader, format: number, read: ReadField): QueueItem
     labels: format < 7 ? null : (read(labels, from) ?? null),
     pushedMs: from.count("pushedMs"),
     place: from.count("place"),
-    turn: from.count("turn"),
+    rank: from.count("rank"),
     attempt: from.count("attempt"),
     token: from.count("token"),
     lease: readText(from, "lease"),

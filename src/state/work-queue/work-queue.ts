@@ -96,47 +96,47 @@ export class IdQueue {
 }
 
 /**
- * The claimable items, lowest turn first. Each new turn is higher than all earlier turns, so new
- * items can be appended to sorted arrays. Only items that become claimable again with an old turn
+ * The claimable items, lowest rank first. Each new rank is higher than all earlier ranks, so new
+ * items can be appended to sorted arrays. Only items that become claimable again with an old rank
  * need a heap.
  */
 export class ReadyItems {
-  #turns: number[] = [];
-  /** The id for each turn, or `GONE` if the item was removed. The first id is never `GONE`. */
+  #ranks: number[] = [];
+  /** The id for each rank, or `GONE` if the item was removed. The first id is never `GONE`. */
   #ids: number[] = [];
   #first = 0;
   /** The number of `GONE` markers after the first id. */
   #gone = 0;
   readonly #returned = new DeadlineHeap<number>();
 
-  /** `turn` must be greater than all earlier turns. */
-  add(id: number, turn: number): void {
-    this.#turns.push(turn);
+  /** `rank` must be greater than all earlier ranks. */
+  add(id: number, rank: number): void {
+    this.#ranks.push(rank);
     this.#ids.push(id);
   }
 
   /**
-   * Adds an item of a snapshot, where the turns are in any order. A higher turn at the end moves to
-   * the heap, because a single such turn would otherwise force all later items into the heap.
+   * Adds an item of a snapshot, where the ranks are in any order. A higher rank at the end moves to
+   * the heap, because a single such rank would otherwise force all later items into the heap.
    */
-  restore(id: number, turn: number): void {
-    if (this.#lastTurn > turn) this.putBack(this.#ids.pop() as number, this.#turns.pop() as number);
-    if (this.#lastTurn > turn) this.putBack(id, turn);
-    else this.add(id, turn);
+  restore(id: number, rank: number): void {
+    if (this.#lastRank > rank) this.putBack(this.#ids.pop() as number, this.#ranks.pop() as number);
+    if (this.#lastRank > rank) this.putBack(id, rank);
+    else this.add(id, rank);
   }
 
-  get #lastTurn(): number {
-    return this.#turns.at(-1) ?? 0;
+  get #lastRank(): number {
+    return this.#ranks.at(-1) ?? 0;
   }
 
-  putBack(id: number, turn: number): void {
-    this.#returned.set(id, turn);
+  putBack(id: number, rank: number): void {
+    this.#returned.set(id, rank);
   }
 
-  remove(id: number, turn: number): void {
+  remove(id: number, rank: number): void {
     if (this.#returned.delete(id)) return;
-    const place = this.#placeOf(turn);
-    assert(this.#ids[place] === id, "an item that can be claimed is found by its turn");
+    const place = this.#placeOf(rank);
+    assert(this.#ids[place] === id, "an item that can be claimed is found by its rank");
     this.#ids[place] = GONE;
     this.#gone++;
     this.#skipGone();
@@ -158,15 +158,15 @@ export class ReadyItems {
   }
 
   get #isReturnedNext(): boolean {
-    return this.#returned.nextDeadline() < (this.#turns[this.#first] ?? Number.POSITIVE_INFINITY);
+    return this.#returned.nextDeadline() < (this.#ranks[this.#first] ?? Number.POSITIVE_INFINITY);
   }
 
-  #placeOf(turn: number): number {
+  #placeOf(rank: number): number {
     let low = this.#first;
-    let high = this.#turns.length;
+    let high = this.#ranks.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if ((this.#turns[middle] as number) < turn) low = middle + 1;
+      if ((this.#ranks[middle] as number) < rank) low = middle + 1;
       else high = middle;
     }
     return low;
@@ -175,7 +175,7 @@ export class ReadyItems {
   #skipGone(): void {
     for (; this.#ids[this.#first] === GONE; this.#first++) this.#gone--;
     if (this.#first < 32 || this.#first * 2 < this.#ids.length) return;
-    this.#turns = this.#turns.slice(this.#first);
+    this.#ranks = this.#ranks.slice(this.#first);
     this.#ids = this.#ids.slice(this.#first);
     this.#first = 0;
   }
@@ -186,7 +186,7 @@ export class ReadyItems {
    */
   #compact(): void {
     const isThere = (_: number, at: number) => at >= this.#first && this.#ids[at] !== GONE;
-    this.#turns = this.#turns.filter(isThere);
+    this.#ranks = this.#ranks.filter(isThere);
     this.#ids = this.#ids.filter(isThere);
     this.#first = 0;
     this.#gone = 0;

@@ -43,7 +43,7 @@ const KEY_BYTES = 160;
 const SEQUENCE_BYTES = 120;
 
 export class WorkQueues {
-  /** The source of queue numbers, item ids, places, turns and claim tokens. It only increases. */
+  /** The source of queue numbers, item ids, places, ranks and claim tokens. It only increases. */
   counter = 0;
   readonly records = new KeyMap<QueueRecord>();
   readonly items = new KeyMap<QueueItem>();

@@ -175,7 +175,7 @@ export class FairInput {
     while (!this.#keepAliveBudget.isSpent) {
       const keepAlive = this.#keepAlives.take();
       if (keepAlive === undefined) break;
-      // Probes share this lane, and must not cost the keep-alive behind them a second turn.
+      // Probes share this lane, and must not cost the keep-alive behind them a second round.
       this.#runThrough(this.#keepAlives.drop(keepAlive.source).at(-1) ?? keepAlive);
     }
     this.#budget.renew();

@@ -4,8 +4,8 @@
  * proxy, where all clients have the same address, connections are still served fairly.
  */
 import { Ring } from "../../base/ring.js";
+import { RingElement } from "./ring.js";
 import type { Source } from "./source.js";
-import { Turn } from "./turns.js";
 
 interface Queued<Item> {
   readonly item: Item;
@@ -13,7 +13,7 @@ interface Queued<Item> {
 }
 
 /** All waiting items of one connection. */
-class ConnectionQueue<Item> extends Turn {
+class ConnectionQueue<Item> extends RingElement {
   readonly connection: object;
   readonly items = new Ring<Queued<Item>>();
 
@@ -24,11 +24,11 @@ class ConnectionQueue<Item> extends Turn {
 }
 
 /** All waiting items of one address. */
-class AddressQueue<Item> extends Turn {
+class AddressQueue<Item> extends RingElement {
   readonly address: string;
   /** Contains only queues that are not empty. */
   readonly connections = new Map<object, ConnectionQueue<Item>>();
-  readonly turns = new ConnectionQueue<Item>(this);
+  readonly ring = new ConnectionQueue<Item>(this);
   bytes = 0;
 
   constructor(address: string) {
@@ -40,7 +40,7 @@ class AddressQueue<Item> extends Turn {
 export class FairQueue<Item> {
   /** Contains only queues that are not empty. */
   readonly #addresses = new Map<string, AddressQueue<Item>>();
-  readonly #turns = new AddressQueue<Item>("");
+  readonly #ring = new AddressQueue<Item>("");
   #size = 0;
   #bytes = 0;
 
@@ -58,13 +58,13 @@ export class FairQueue<Item> {
     if (queue === undefined) {
       queue = new AddressQueue(address);
       this.#addresses.set(address, queue);
-      queue.join(this.#turns);
+      queue.join(this.#ring);
     }
     let own = queue.connections.get(connection);
     if (own === undefined) {
       own = new ConnectionQueue(connection);
       queue.connections.set(connection, own);
-      own.join(queue.turns);
+      own.join(queue.ring);
     }
     own.items.push({ item, bytes });
     queue.bytes += bytes;
@@ -84,24 +84,27 @@ export class FairQueue<Item> {
 
   /** Returns the next item without removing it. */
   peek(): Item | undefined {
-    return this.#turns.next.turns.next.items.peek()?.item;
+    return this.#ring.next.ring.next.items.peek()?.item;
   }
 
   /** Removes and returns the next item, and moves its connection and address to the back. */
   take(): Item | undefined {
-    const queue = this.#turns.next;
-    const own = queue.turns.next;
+    const queue = this.#ring.next;
+    const own = queue.ring.next;
     const taken = own.items.shift();
     if (taken === undefined) return undefined;
     queue.leave();
-    queue.join(this.#turns);
+    queue.join(this.#ring);
     own.leave();
-    own.join(queue.turns);
+    own.join(queue.ring);
     this.#removed(queue, own, 1, taken.bytes);
     return taken.item;
   }
 
-  /** Removes and returns the oldest item of this connection, without changing whose turn it is. */
+  /**
+   * Removes and returns the oldest item of this connection, without changing which connection is
+   * next.
+   */
   takeOf({ address, connection }: Source): Item | undefined {
     const queue = this.#addresses.get(address);
     const own = queue?.connections.get(connection);
@@ -119,7 +122,7 @@ export class FairQueue<Item> {
     let largest: AddressQueue<Item> | undefined;
     for (const queue of this.#addresses.values())
       if (largest === undefined || queue.bytes > largest.bytes) largest = queue;
-    const own = largest?.turns.last;
+    const own = largest?.ring.last;
     const taken = own?.items.pop();
     if (largest === undefined || own === undefined || taken === undefined) return undefined;
     this.#removed(largest, own, 1, taken.bytes);

@@ -56,7 +56,7 @@ const INNER_BYTES = 6 * 1024;
 const FORWARDED_BYTES = 4 * 1024;
 /** The least that the HTTP/1.1 server charges for a request. */
 const SERVED_BYTES = 8 * 1024;
-/** The memory that a request keeps until its turn has come, even if it is reset. */
+/** The memory that a request keeps until it is admitted, even if it is reset. */
 const QUEUED_BYTES = 2 * 1024;
 
 /** Few idle connections are needed, because most clients send only a few requests at a time. */
@@ -175,12 +175,12 @@ export function passToHttp1(
   source.account.charge(QUEUED_BYTES);
   if (headers["expect"] !== undefined && !stream.hasEnded) stream.respond(CONTINUE);
   const early: Buffer[] = [];
-  let [earlyBytes, hasTurn] = [0, false];
+  let [earlyBytes, isAdmitted] = [0, false];
   let reader: StreamReader | null = null;
   const forward = (): void => {
     // For a method without a body, wait for the next frame, which shows whether there is a body.
     const isUndecided = !stream.hasEnded && early.length === 0 && BODYLESS.has(headers[":method"]);
-    if (!hasTurn || isUndecided || stream.account.isGone) return;
+    if (!isAdmitted || isUndecided || stream.account.isGone) return;
     stream.account.charge(-reserved);
     stream.read(true);
     reader = begin(stream, headers, agent, !stream.hasEnded || early.length > 0);
@@ -198,7 +198,7 @@ export function passToHttp1(
     () => isKeepAlive,
     () => {
       source.account.charge(-QUEUED_BYTES);
-      hasTurn = true;
+      isAdmitted = true;
       // If the request is already complete, the connection is about to call `end`.
       if (isLater) forwardAll();
       else forward();

@@ -22,7 +22,7 @@ export const ENDS: Readonly<Record<Past["reason"], readonly [text: string, color
   forgotten: ["lost or released the lock", "soft"],
 };
 
-interface Turn {
+interface Tenure {
   readonly key: string;
   readonly fromMs: number;
   readonly toMs: number;
@@ -30,7 +30,7 @@ interface Turn {
   readonly row: ComponentChildren;
 }
 
-function turnsOf({ holders, recent }: Lock, elapsedMs: number): Turn[] {
+function tenuresOf({ holders, recent }: Lock, elapsedMs: number): Tenure[] {
   const now = holders.slice(0, 1).map(({ key, owner, sinceMs }) => ({
     key: String(key),
     fromMs: sinceMs + elapsedMs,
@@ -72,14 +72,14 @@ function turnsOf({ holders, recent }: Lock, elapsedMs: number): Turn[] {
   return [...now, ...past];
 }
 
-const Turns = ({ lock }: { readonly lock: Lock }) => {
-  const turns = turnsOf(lock, useElapsedMs());
-  const spanMs = Math.max(1, ...turns.map(({ fromMs }) => fromMs));
+const Tenures = ({ lock }: { readonly lock: Lock }) => {
+  const tenures = tenuresOf(lock, useElapsedMs());
+  const spanMs = Math.max(1, ...tenures.map(({ fromMs }) => fromMs));
   const percent = (ms: number): number => (ms / spanMs) * 100;
   return (
     <>
-      <ol class="turns">
-        {turns.map(({ key, fromMs, toMs, color, row }) => (
+      <ol class="tenures">
+        {tenures.map(({ key, fromMs, toMs, color, row }) => (
           <li key={key}>
             <div>{row}</div>
             <svg class="track" aria-hidden="true">
@@ -105,6 +105,6 @@ const Turns = ({ lock }: { readonly lock: Lock }) => {
 export const PastHolders = ({ lock }: { readonly lock: Lock }) =>
   lock.recent.length === 0 ? null : (
     <Card title="Previous holders">
-      <Turns lock={lock} />
+      <Tenures lock={lock} />
     </Card>
   );

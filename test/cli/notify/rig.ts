@@ -7,9 +7,9 @@ import { Heartbeat } from "../../../src/cli/notify/heartbeat.js";
 import type { Message } from "../../../src/cli/notify/message.js";
 import { Notifier, type NotifierOptions } from "../../../src/cli/notify/notifier.js";
 import { TestClient } from "../../../src/testing/client.js";
+import { LoopDriver } from "../../../src/testing/loop-driver.js";
 import { MemoryNetwork } from "../../../src/testing/memory-network.js";
 import { TestNode } from "../../../src/testing/node.js";
-import { Pace } from "../../../src/testing/pace.js";
 import { VirtualEventLoop } from "../../../src/testing/virtual-loop.js";
 
 export const MINUTE = 60_000;
@@ -49,7 +49,7 @@ export class Rig {
   readonly notifiers: Running[] = [];
   reply: (from: Running, body: string) => Reply = () => ({});
   readonly #network = new MemoryNetwork(this.loop);
-  readonly #pace = new Pace(this.loop, () => false);
+  readonly #driver = new LoopDriver(this.loop, () => false);
   readonly #seed: number;
   #clients = 0;
 
@@ -62,7 +62,7 @@ export class Rig {
     const environment = { loop: this.loop, network: this.#network, seed, names, onFatal };
     this.nodes = names.map(name => new TestNode(name, environment));
     for (const node of this.nodes) node.start();
-    onTestFinished(() => this.#pace.stop(new Error("the test is over")));
+    onTestFinished(() => this.#driver.stop(new Error("the test is over")));
   }
 
   get events(): Message["events"] {
@@ -73,7 +73,7 @@ export class Rig {
   sender: Running | undefined;
 
   async advance(ms: number, isDone?: () => boolean): Promise<void> {
-    await this.#pace.advance(ms, isDone);
+    await this.#driver.advance(ms, isDone);
   }
 
   async until<T>(promise: Promise<T>): Promise<T> {
@@ -82,13 +82,13 @@ export class Rig {
       isSettled = true;
     };
     promise.then(settle, settle);
-    if (await this.#pace.advance(MINUTE, () => isSettled)) return promise;
+    if (await this.#driver.advance(MINUTE, () => isSettled)) return promise;
     throw new Error("the promise did not settle");
   }
 
   host(options: ConnectOptions = {}): TestClient {
     const nodes = this.nodes.map(({ name }) => name);
-    const environment = { loop: this.loop, network: this.#network, pace: this.#pace, nodes };
+    const environment = { loop: this.loop, network: this.#network, driver: this.#driver, nodes };
     return new TestClient(`c${++this.#clients}`, { ...environment, seed: this.#seed }, options);
   }
 

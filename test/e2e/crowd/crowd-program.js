@@ -14,7 +14,7 @@ const nowMs = () => Number(process.hrtime.bigint() / 1000n) / 1000;
 const out = openSync(file, "a");
 const write = line => writeSync(out, `${JSON.stringify(line)}\n`);
 const client = connect(endpoints, { ...options, owner: name });
-const turns = Array.from({ length: sessions }, () => 0);
+const tenures = Array.from({ length: sessions }, () => 0);
 let stopping = false;
 
 const below = bound => Math.floor(Math.random() * bound);
@@ -58,7 +58,7 @@ async function leaderOf(election) {
   return { callMs, returnMs: nowMs(), ...told };
 }
 
-async function turn(session, who, place) {
+async function tenure(session, who, place) {
   const { ask, ...wanted } = wish(session, who, place);
   const saw = wanted.kind === "leader" ? { saw: await leaderOf(wanted.names[0]) } : {};
   const askedMs = nowMs();
@@ -76,14 +76,14 @@ async function turn(session, who, place) {
   write({ who, ...wanted, ...saw, ...grant, workRevision: work.revision, ...end });
 }
 
-async function takeTurns(at) {
+async function keepAcquiring(at) {
   const who = `${name}.${at}`;
   const place = places[at % places.length];
   let session = client.session();
   while (!stopping) {
     try {
-      await turn(session, who, place);
-      turns[at] += 1;
+      await tenure(session, who, place);
+      tenures[at] += 1;
     } catch (error) {
       write({ failed: `${who}: ${error?.code ?? ""} ${error?.stack ?? error}` });
       await session.close();
@@ -97,8 +97,8 @@ process.on("message", () => {
   stopping = true;
 });
 process.on("disconnect", () => process.exit());
-const told100Ms = setInterval(() => process.send({ turns }), 100);
-await Promise.all(turns.map((_, at) => takeTurns(at)));
+const told100Ms = setInterval(() => process.send({ tenures }), 100);
+await Promise.all(tenures.map((_, at) => keepAcquiring(at)));
 clearInterval(told100Ms);
 await client.close();
-process.send({ turns }, () => process.disconnect());
+process.send({ tenures }, () => process.disconnect());

@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { Forked, untilWith } from "../harness/forked.js";
-import type { Turn } from "./grant-order.js";
+import type { Tenure } from "./grant-order.js";
 
 const PROGRAM = fileURLToPath(new URL("crowd-program.js", import.meta.url));
 
@@ -36,13 +36,13 @@ export interface CrowdOptions {
 
 class CrowdProcess extends Forked {
   /** By session, how many grants it has had. */
-  turns: readonly number[];
+  tenures: readonly number[];
 
   constructor(name: string, argument: object, sessions: number) {
     super(PROGRAM, name, argument, said => {
-      this.turns = (said as { turns: number[] }).turns;
+      this.tenures = (said as { tenures: number[] }).tenures;
     });
-    this.turns = Array(sessions).fill(0);
+    this.tenures = Array(sessions).fill(0);
   }
 }
 
@@ -65,47 +65,47 @@ export class Crowd {
   }
 
   /** By session, of all processes. */
-  get turns(): number[] {
-    return this.#processes.flatMap(one => one.turns);
+  get tenures(): number[] {
+    return this.#processes.flatMap(one => one.tenures);
   }
 
   get count(): number {
-    return this.turns.reduce((sum, turns) => sum + turns, 0);
+    return this.tenures.reduce((sum, tenures) => sum + tenures, 0);
   }
 
   /** Waits for `count` more grants than now, of any sessions. */
   async more(count: number): Promise<void> {
     const goal = this.count + count;
-    await this.#until(`${count} more turns`, () => this.count >= goal);
+    await this.#until(`${count} more tenures`, () => this.count >= goal);
   }
 
   /** Waits for `count` more grants than now of every single session. */
   async moreOfEach(count: number): Promise<void> {
-    const goals = this.turns.map(turns => turns + count);
-    const late = () => goals.flatMap((goal, i) => ((this.turns[i] ?? 0) < goal ? [i] : []));
-    await this.#until(`${count} more turns of each`, () => late().length === 0).catch(error => {
+    const goals = this.tenures.map(tenures => tenures + count);
+    const late = () => goals.flatMap((goal, i) => ((this.tenures[i] ?? 0) < goal ? [i] : []));
+    await this.#until(`${count} more tenures of each`, () => late().length === 0).catch(error => {
       const { length } = late();
       throw new Error(`${length} sessions wait on: ${late().slice(0, 20)}`, { cause: error });
     });
   }
 
   /** Stops all sessions after their present grants. */
-  async finish(): Promise<{ turns: Turn[]; failures: string[] }> {
+  async finish(): Promise<{ tenures: Tenure[]; failures: string[] }> {
     let isOver = false;
     const stopped = Promise.all(this.#processes.map(one => one.stop())).then(() => {
       isOver = true;
     });
     await this.#until("all who stand in line to be granted", () => isOver);
     await stopped;
-    const turns: Turn[] = [];
+    const tenures: Tenure[] = [];
     const failures: string[] = [];
     for (const file of this.#files)
       for (const line of readFileSync(file, "utf8").split("\n").filter(Boolean)) {
-        const one = JSON.parse(line) as Turn | { readonly failed: string };
+        const one = JSON.parse(line) as Tenure | { readonly failed: string };
         if ("failed" in one) failures.push(one.failed);
-        else turns.push(one);
+        else tenures.push(one);
       }
-    return { turns, failures };
+    return { tenures, failures };
   }
 
   /** Kills everything that still runs. */

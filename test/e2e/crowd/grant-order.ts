@@ -8,7 +8,7 @@ import type { Entry } from "../harness/entries.js";
 import type { Call, Op } from "../harness/history.js";
 
 /** One grant, as its client recorded it. Times are the machine's. */
-export interface Turn {
+export interface Tenure {
   readonly who: string;
   readonly kind: "exclusive" | "shared" | "permit" | "leader";
   readonly names: readonly string[];
@@ -37,43 +37,43 @@ export interface Turn {
 /** A grant with its position in a queue. */
 interface Placed {
   readonly entry: Entry;
-  readonly turn: Turn;
+  readonly tenure: Tenure;
   readonly untilMs: number;
 }
 
 type Lines = ReadonlyMap<string, readonly Entry[]>;
 
 /** All violations of strict FIFO order, and of the rules for sharing a lock, in words. */
-export function breaches(lines: Lines, turns: readonly Turn[]): string[] {
-  const turnsOf = new Map<string, Turn>();
-  for (const turn of turns) for (const key of keysOf(turn)) turnsOf.set(key, turn);
+export function breaches(lines: Lines, tenures: readonly Tenure[]): string[] {
+  const tenuresOf = new Map<string, Tenure>();
+  for (const tenure of tenures) for (const key of keysOf(tenure)) tenuresOf.set(key, tenure);
   const found: string[] = [];
   for (const [name, entries] of lines) {
     const placed: Placed[] = [];
     for (const entry of entries) {
-      const turn = turnsOf.get(entry.key);
-      turnsOf.delete(entry.key);
-      if (turn === undefined) found.push(`${entry.key} entered, and nobody was granted it`);
-      else placed.push({ entry, turn, untilMs: Math.min(turn.releaseMs, turn.heldUntilMs) });
+      const tenure = tenuresOf.get(entry.key);
+      tenuresOf.delete(entry.key);
+      if (tenure === undefined) found.push(`${entry.key} entered, and nobody was granted it`);
+      else placed.push({ entry, tenure, untilMs: Math.min(tenure.releaseMs, tenure.heldUntilMs) });
     }
     for (const [at, one] of placed.entries())
       for (const breach of breachesOf(one, placed.slice(0, at), placed))
         found.push(`${name}: ${told(one)} ${breach}`);
   }
-  for (const key of turnsOf.keys()) found.push(`${key} was granted, and never entered`);
+  for (const key of tenuresOf.keys()) found.push(`${key} was granted, and never entered`);
   return found;
 }
 
 /** The number is the same in all its queues: it entered them in one write. */
-function keysOf({ key, names }: Turn): string[] {
+function keysOf({ key, names }: Tenure): string[] {
   const digits = key.slice(key.lastIndexOf("/"));
   return names.map(name => name + digits);
 }
 
 function* breachesOf(one: Placed, ahead: readonly Placed[], all: readonly Placed[]) {
-  const { entry, turn } = one;
-  const { workRevision, grantedMs } = turn;
-  const room = turn.permits ?? 1;
+  const { entry, tenure } = one;
+  const { workRevision, grantedMs } = tenure;
+  const room = tenure.permits ?? 1;
   if (workRevision <= entry.number || workRevision >= entry.endRevision)
     yield `worked at ${workRevision}, where it did not stand in line`;
   const others = ahead.filter(other => excludes(other, one));
@@ -89,15 +89,15 @@ function* breachesOf(one: Placed, ahead: readonly Placed[], all: readonly Placed
   yield* badToken(one, ahead);
 }
 
-const holdsAt = ({ turn, untilMs }: Placed, atMs: number): boolean =>
-  turn.grantedMs < atMs && atMs < untilMs;
+const holdsAt = ({ tenure, untilMs }: Placed, atMs: number): boolean =>
+  tenure.grantedMs < atMs && atMs < untilMs;
 
-const excludes = ({ turn: a }: Placed, { turn: b }: Placed): boolean =>
+const excludes = ({ tenure: a }: Placed, { tenure: b }: Placed): boolean =>
   a.kind !== "shared" || b.kind !== "shared";
 
 /** The request's own position; for a reader, that of the first reader of its group. */
-function* badToken({ entry, turn }: Placed, ahead: readonly Placed[]) {
-  const { token, kind, grantedMs } = turn;
+function* badToken({ entry, tenure }: Placed, ahead: readonly Placed[]) {
+  const { token, kind, grantedMs } = tenure;
   if (kind !== "shared") {
     if (token !== entry.number) yield `has the token ${token}`;
     return;
@@ -105,7 +105,7 @@ function* badToken({ entry, turn }: Placed, ahead: readonly Placed[]) {
   const opened = token === entry.number || ahead.some(isReaderAt(token));
   if (!opened) yield `has the token ${token}, which is no reader's place`;
   for (const other of ahead) {
-    const { kind: otherKind, token: otherToken } = other.turn;
+    const { kind: otherKind, token: otherToken } = other.tenure;
     if (otherKind !== "shared" && otherToken >= token)
       yield `has the token ${token}, and ${told(other)} before it a higher one`;
     if (otherKind === "shared" && holdsAt(other, grantedMs) && otherToken !== token)
@@ -114,24 +114,25 @@ function* badToken({ entry, turn }: Placed, ahead: readonly Placed[]) {
 }
 
 const isReaderAt = (number: number) => (other: Placed) =>
-  other.turn.kind === "shared" && other.entry.number === number;
+  other.tenure.kind === "shared" && other.entry.number === number;
 
-const told = ({ entry, turn }: Placed): string => `${turn.kind} ${entry.number} (${turn.who})`;
+const told = ({ entry, tenure }: Placed): string =>
+  `${tenure.kind} ${entry.number} (${tenure.who})`;
 const list = (some: readonly Placed[]): string => some.map(told).join(", ");
 
 /** The grants of exclusive locks and elections, as calls with responses. */
-export function callsOf(turns: readonly Turn[], isShared: (name: string) => boolean): Call[] {
-  const calls = turns.flatMap(turn =>
-    turn.kind === "shared" || turn.kind === "permit"
+export function callsOf(tenures: readonly Tenure[], isShared: (name: string) => boolean): Call[] {
+  const calls = tenures.flatMap(tenure =>
+    tenure.kind === "shared" || tenure.kind === "permit"
       ? []
-      : turn.names.filter(name => !isShared(name)).flatMap((name, i) => callsAt(turn, name, i)),
+      : tenure.names.filter(name => !isShared(name)).flatMap((name, i) => callsAt(tenure, name, i)),
   );
   return calls.sort((a, b) => a.call - b.call);
 }
 
 /** A request for several names counts as one request of a separate process for each name. */
-function callsAt(turn: Turn, key: string, at: number): Call[] {
-  const { who, token, askedMs, grantedMs, releaseMs, releasedMs, heldToTheEnd } = turn;
+function callsAt(tenure: Tenure, key: string, at: number): Call[] {
+  const { who, token, askedMs, grantedMs, releaseMs, releasedMs, heldToTheEnd } = tenure;
   const process = `${who}/${at}`;
   const call = (begunMs: number, endMs: number, op: Op, result: Call["result"]): Call => ({
     process,
@@ -140,13 +141,13 @@ function callsAt(turn: Turn, key: string, at: number): Call[] {
     op,
     result,
   });
-  const leased = { mayExpire: true, heldUntil: turn.heldUntilMs } as const;
-  if (turn.kind !== "leader")
+  const leased = { mayExpire: true, heldUntil: tenure.heldUntilMs } as const;
+  if (tenure.kind !== "leader")
     return [
       call(askedMs, grantedMs, { kind: "acquire", key, holder: who, ...leased }, { token }),
       call(releaseMs, releasedMs, { kind: "release", key, token }, { released: heldToTheEnd }),
     ];
-  const { saw } = turn;
+  const { saw } = tenure;
   const asked = { kind: "lead", key, candidate: who, value: who, ...leased } as const;
   return [
     ...(saw === undefined
@@ -157,7 +158,7 @@ function callsAt(turn: Turn, key: string, at: number): Call[] {
   ];
 }
 
-function seen({ candidate, token }: NonNullable<Turn["saw"]>): Call["result"] {
+function seen({ candidate, token }: NonNullable<Tenure["saw"]>): Call["result"] {
   if (candidate === null || token === undefined) return { candidate: null };
   return { candidate, value: candidate, token };
 }

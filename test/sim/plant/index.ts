@@ -15,12 +15,12 @@ import { LOCKS } from "./locks.js";
 import { MEMBERSHIP } from "./membership.js";
 import { OVERLOAD } from "./overload.js";
 import { PARTITION_BUGS } from "./partitions.js";
-import { PAUSES } from "./pauses.js";
 import { QUEUES } from "./queues.js";
 import { RAFT } from "./raft.js";
 import { REPLICA } from "./replica.js";
 import { RESTORE_BUGS } from "./restores.js";
 import { SILENCE } from "./silence.js";
+import { SLICES } from "./slices.js";
 import { SLOW } from "./slow.js";
 import { STATE } from "./state.js";
 import { STATE_SIZE_BUGS } from "./state-size.js";
@@ -46,7 +46,7 @@ export const BUGS: readonly Bug[] = [
   ...SLOW,
   ...OVERLOAD,
   ...SILENCE,
-  ...PAUSES,
+  ...SLICES,
   ...PARTITION_BUGS,
   ...RESTORE_BUGS,
 ];

@@ -2,7 +2,7 @@
 import type { Bug } from "./bug.js";
 
 const WORKERS = { workloads: Array(6).fill("worker") } as const;
-const PACED = { workloads: Array(3).fill("paced") } as const;
+const RATE_LIMITED = { workloads: Array(3).fill("paced") } as const;
 const INVOICES = { workloads: Array(3).fill("invoice") } as const;
 const STATE = "dist/state/work-queue";
 
@@ -56,7 +56,7 @@ export const QUEUES: readonly Bug[] = [
     withinSeeds: 40,
     why: "an item is claimed before its time if the leader's clock is set back",
     by: /ms early/,
-    overrides: PACED,
+    overrides: RATE_LIMITED,
   },
   {
     name: "an item for a doubted time is released at once",
@@ -67,7 +67,7 @@ export const QUEUES: readonly Bug[] = [
     why: "after a suspension, a single node delivers new items early",
     by: /early by a doubted clock/,
     overrides: {
-      ...PACED,
+      ...RATE_LIMITED,
       workMs: 12_000,
       operator: false,
       calm: false,
@@ -84,7 +84,7 @@ export const QUEUES: readonly Bug[] = [
     withinSeeds: 5,
     why: "up to twice the limit is claimed across the boundary of two windows",
     by: /exceed the rate limit/,
-    overrides: PACED,
+    overrides: RATE_LIMITED,
   },
   {
     name: "acknowledgements are accepted with any token",

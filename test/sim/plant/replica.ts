@@ -123,9 +123,9 @@ export const REPLICA: readonly Bug[] = [
   {
     name: "observers only get the first leader",
     file: "dist/replica/features/watch/observer.js",
-    find: "            this.#push(turn.revision, turn.leader);",
-    replace: `            if (this.wasTold !== true) this.#push(turn.revision, turn.leader);
-            this.wasTold ||= turn.leader !== null;`,
+    find: "            this.#push(handover.revision, handover.leader);",
+    replace: `            if (this.wasTold !== true) this.#push(handover.revision, handover.leader);
+            this.wasTold ||= handover.leader !== null;`,
     withinSeeds: 10,
     why: "an observer reports an outdated leader for ever",
   },

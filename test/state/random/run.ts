@@ -64,7 +64,7 @@ export class RandomRun {
       : { maxStateBytes: STATE_LIMITS.maxStateBytes };
     this.#live = new Driver(this.limits);
     this.#twin = new Driver(this.limits);
-    this.#twin.recorder.pauses = true;
+    this.#twin.recorder.endsSlices = true;
     this.#hasGroups = dice.in(2);
     this.#hasUsers = !dice.in(3);
     this.#subjects = new Subjects(dice, () => this.#live.machine);

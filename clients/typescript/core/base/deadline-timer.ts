@@ -4,7 +4,7 @@
  * need to be removed.
  */
 import type { Cancel, Platform } from "../platform.js";
-import { MAX_TIMER_MS } from "./pause.js";
+import { MAX_TIMER_MS } from "./sleep.js";
 
 export class DeadlineTimer {
   readonly #platform: Platform;

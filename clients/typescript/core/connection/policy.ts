@@ -26,8 +26,8 @@ const MIN_GAP_MS = 300;
 const MAX_DOUBLINGS = 3;
 /** Checking a password takes a node a quarter of a second, or several seconds under load. */
 const PASSWORD_GAP_MS = 3000;
-const FIRST_PAUSE_MS = 50;
-const LONGEST_PAUSE_MS = 2000;
+const FIRST_BACKOFF_MS = 50;
+const LONGEST_BACKOFF_MS = 2000;
 const MAX_STRETCH = 4;
 const LONGEST_HANDSHAKE_MS = 10_000;
 const USUAL_TTL_MS = 15_000;
@@ -238,7 +238,7 @@ export class Policy {
 
   // The following methods pace retries and searches.
 
-  /** Returns a short pause or time limit, which is longer in a large fleet. */
+  /** Returns a short backoff or time limit, which is longer in a large fleet. */
   stretch(ms: number): number {
     return ms * clamp(this.paceMs / DEFAULT_PACE_MS, 1, MAX_STRETCH);
   }
@@ -265,9 +265,9 @@ export class Policy {
     return clamp(Math.min(wantedMs, leaseLeftMs / 2), MIN_GAP_MS, LONGEST_WAIT_MS);
   }
 
-  /** Returns the longest pause after a failed round. The caller waits at least half of it. */
-  pauseMs(failedRounds: number, leaseLeftMs: number): number {
-    const usualMs = Math.min(FIRST_PAUSE_MS * 2 ** (failedRounds - 1), LONGEST_PAUSE_MS);
+  /** Returns the longest backoff after a failed round. The caller waits at least half of it. */
+  backoffMs(failedRounds: number, leaseLeftMs: number): number {
+    const usualMs = Math.min(FIRST_BACKOFF_MS * 2 ** (failedRounds - 1), LONGEST_BACKOFF_MS);
     return Math.min(this.stretch(usualMs), Math.max(leaseLeftMs / 4, MIN_GAP_MS));
   }
 

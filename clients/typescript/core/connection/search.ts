@@ -266,7 +266,7 @@ export class Search {
     // A callback may have closed the client.
     if (!this.#isDialling) return;
     const halfMs = Math.ceil(
-      this.#policy.pauseMs(this.#failedRounds, this.#owner.leaseLeftMs()) / 2,
+      this.#policy.backoffMs(this.#failedRounds, this.#owner.leaseLeftMs()) / 2,
     );
     this.#cancelTimer();
     this.#isDialling = this.#owner.isNeeded();

@@ -2,15 +2,15 @@
  * A call with which a worker tells the cluster something that only operators need, such as the
  * job's description. The call never delays or fails the worker. An older node does not know the
  * operation, and a cluster stores nothing until all members are upgraded, so the call is retried
- * with growing pauses until the cluster has stored it.
+ * with growing backoffs until the cluster has stored it.
  */
 import { asIs, type ClientContext } from "../context.js";
 import type { Cancel } from "../platform.js";
 import type { Fields } from "../request/call.js";
 
-/** Each pause is chosen at random between its base and twice its base. */
-const FIRST_PAUSE_MS = 1_000;
-const MAX_PAUSE_MS = 300_000;
+/** Each backoff is chosen at random between its base and twice its base. */
+const FIRST_BACKOFF_MS = 1_000;
+const MAX_BACKOFF_MS = 300_000;
 
 type Operation = "job.describe" | "job.report";
 
@@ -19,7 +19,7 @@ export class Announcement {
   readonly #op: Operation;
   /** The parameters that the cluster should have, or null after `cancel`. */
   #wanted: Fields | null = null;
-  #cancelPause: Cancel = () => {};
+  #cancelBackoff: Cancel = () => {};
 
   constructor(context: ClientContext, op: Operation) {
     this.#context = context;
@@ -30,20 +30,20 @@ export class Announcement {
   send(params: Fields): void {
     this.cancel();
     this.#wanted = { ...params };
-    void this.#attempt(this.#wanted, FIRST_PAUSE_MS);
+    void this.#attempt(this.#wanted, FIRST_BACKOFF_MS);
   }
 
   cancel(): void {
     this.#wanted = null;
-    this.#cancelPause();
+    this.#cancelBackoff();
   }
 
-  async #attempt(params: Fields, pauseMs: number): Promise<void> {
+  async #attempt(params: Fields, backoffMs: number): Promise<void> {
     const { platform } = this.#context;
     const ok = await this.#context.request(this.#op, params, undefined, asIs).catch(() => null);
     if (this.#wanted !== params || (ok !== null && (ok as Fields).stored !== false)) return;
-    this.#cancelPause = platform.after(pauseMs + platform.below(pauseMs), () => {
-      void this.#attempt(params, Math.min(pauseMs * 4, MAX_PAUSE_MS));
+    this.#cancelBackoff = platform.after(backoffMs + platform.below(backoffMs), () => {
+      void this.#attempt(params, Math.min(backoffMs * 4, MAX_BACKOFF_MS));
     });
   }
 }

@@ -1,7 +1,7 @@
 /** One attempt at a run: its abort signal, its time limit, and the recording of its outcome. */
 
 import { LIMITS } from "holdfast-protocol";
-import { afterAny } from "../base/pause.js";
+import { afterAny } from "../base/sleep.js";
 import { asIs, type ClientContext } from "../context.js";
 import { HoldfastError, type LockLostError, RunStoppedError, StuckError } from "../errors.js";
 import { HeldClaim, isLossOf } from "../lock/held.js";

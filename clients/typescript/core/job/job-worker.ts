@@ -10,7 +10,7 @@ import type { ClientContext } from "../context.js";
 import { HoldfastError, StuckError } from "../errors.js";
 import { AcquireFlow } from "../lock/acquire.js";
 import type { SharedSession } from "../session/shared-session.js";
-import { RETRY_PAUSE_MS, WorkerLife } from "../session/worker-life.js";
+import { RETRY_BACKOFF_MS, WorkerLife } from "../session/worker-life.js";
 import type { Declaration } from "./declaration.js";
 import { HeldRun } from "./job-run.js";
 import type { JobRun, JobWorkOptions } from "./job-types.js";
@@ -91,7 +91,7 @@ export class JobWorker {
   #repeat(step: () => Promise<unknown>): Promise<void> {
     return this.#life.repeat(step, error => {
       this.#sessions.warnOfRetry(this.#declaration.job, error);
-      return this.#life.until(() => this.#isStopped, RETRY_PAUSE_MS);
+      return this.#life.until(() => this.#isStopped, RETRY_BACKOFF_MS);
     });
   }
 

@@ -5,7 +5,7 @@
 
 import { EARLIEST_SLOT_TIME_MS } from "holdfast-protocol";
 import { checkFunction, checkText, invalid } from "../arguments.js";
-import { pause } from "../base/pause.js";
+import { sleep } from "../base/sleep.js";
 import type { ClientContext } from "../context.js";
 import { HoldfastError } from "../errors.js";
 import { AcquireFlow } from "../lock/acquire.js";
@@ -97,7 +97,7 @@ export class ScheduleImpl extends JobControl implements Schedule {
     const nowMs = this.#platform.wallMs();
     const at = slot === undefined ? this.#currentTick(nowMs) : this.#slotOf(slot);
     // An aborted signal ends the pause early, and `acquire` then rejects with its reason.
-    if (slot === undefined && at > nowMs) await pause(this.#platform, at - nowMs, options?.signal);
+    if (slot === undefined && at > nowMs) await sleep(this.#platform, at - nowMs, options?.signal);
     const params = { job: this.job, slot: at, ...how };
     try {
       return await this.#flow.acquire(params, { ...options, waitMs: 0 });

@@ -6,7 +6,7 @@
  */
 
 import { onAbort } from "../base/callbacks.js";
-import { pause } from "../base/pause.js";
+import { sleep } from "../base/sleep.js";
 import type { ClientContext } from "../context.js";
 import { HoldfastError, LockLostError } from "../errors.js";
 import { closedError, type SessionImpl } from "../session/session.js";
@@ -151,7 +151,7 @@ export class Instance<T> implements Registration<T> {
       } catch {
         const { closing } = this.#context;
         if (closing !== null) this.#end.abort(closing);
-        else if (!this.signal.aborted) await pause(this.#context.platform, AGAIN_MS);
+        else if (!this.signal.aborted) await sleep(this.#context.platform, AGAIN_MS);
       }
     }
     return null;
@@ -176,7 +176,7 @@ export class Instance<T> implements Registration<T> {
         // next write.
         if (code === "PERMISSION_DENIED") return;
         if (code === "HISTORY_GONE") await this.#registerAgain();
-        else await pause(this.#context.platform, AGAIN_MS);
+        else await sleep(this.#context.platform, AGAIN_MS);
       }
     }
   }

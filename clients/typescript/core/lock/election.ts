@@ -1,7 +1,7 @@
 /** Implements elections. An election is an exclusive lock whose holder publishes a value. */
 
 import { checkFunction, checkText } from "../arguments.js";
-import { pause } from "../base/pause.js";
+import { sleep } from "../base/sleep.js";
 import { detailOf, isCausedBy } from "../base/thrown.js";
 import type { ClientContext } from "../context.js";
 import {
@@ -15,7 +15,7 @@ import { beginning, Stream } from "../kv/streams.js";
 import { bytesOf, textOf, type Value } from "../protocol/text.js";
 import type { Fields } from "../request/call.js";
 import type { SessionImpl } from "../session/session.js";
-import { isWorthAnotherTry, RETRY_PAUSE_MS } from "../session/worker-life.js";
+import { isWorthAnotherTry, RETRY_BACKOFF_MS } from "../session/worker-life.js";
 import type { CallOptions } from "../types.js";
 import { AcquireFlow } from "./acquire.js";
 import { HeldLeadership, isLossOf } from "./held.js";
@@ -112,7 +112,7 @@ export class ElectionImpl implements Election {
   ): Promise<void> {
     const { log, platform } = this.#context;
     log.incident(`election ${this.name}: ${what} failed; campaigning again`, detailOf(error));
-    await pause(platform, RETRY_PAUSE_MS, options?.signal);
+    await sleep(platform, RETRY_BACKOFF_MS, options?.signal);
   }
 
   leader(options?: CallOptions): Promise<Leader | null> {

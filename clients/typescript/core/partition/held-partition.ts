@@ -1,5 +1,5 @@
 /** One grant of a partition's lock: the calls of the worker's function, and the hand-over. */
-import { afterAny, pause } from "../base/pause.js";
+import { afterAny, sleep } from "../base/sleep.js";
 import { HandOverAsked, LockLostError, StuckError } from "../errors.js";
 import { HeldGrant, isLossOf } from "../lock/held.js";
 import type { Cancel } from "../platform.js";
@@ -9,9 +9,9 @@ import { FailureSeries } from "./failure-series.js";
 import { PartitionCall } from "./partition-call.js";
 import type { Partition } from "./partition-types.js";
 
-const FIRST_PAUSE_MS = 1000;
-/** A call of the function that lasts this long also resets the pause. */
-const LONGEST_PAUSE_MS = 30_000;
+const FIRST_BACKOFF_MS = 1000;
+/** A call of the function that lasts this long also resets the backoff. */
+const LONGEST_BACKOFF_MS = 30_000;
 
 export class HeldPartition extends HeldGrant implements Partition {
   readonly index: number = Number(this.name.slice(this.name.lastIndexOf("/") + 1));
@@ -76,7 +76,7 @@ export class HeldPartition extends HeldGrant implements Partition {
     onStuck: (error: StuckError, partition: Partition) => void,
   ): Promise<void> {
     const { platform } = this.context;
-    let pauseMs = FIRST_PAUSE_MS;
+    let backoffMs = FIRST_BACKOFF_MS;
     let kept: PartitionCall | null = null;
     while (!this.signal.aborted && !this.isOver && !this.isClosing) {
       const sinceMs = platform.monotonicMs();
@@ -99,9 +99,9 @@ export class HeldPartition extends HeldGrant implements Partition {
       if (thrown !== null) call.end(functionFailure(this.description, thrown.error));
       this.#running.end();
       this.#cancelGrace?.();
-      if (platform.monotonicMs() - sinceMs >= LONGEST_PAUSE_MS) pauseMs = FIRST_PAUSE_MS;
-      await pause(platform, pauseMs, this.signal);
-      pauseMs = Math.min(2 * pauseMs, LONGEST_PAUSE_MS);
+      if (platform.monotonicMs() - sinceMs >= LONGEST_BACKOFF_MS) backoffMs = FIRST_BACKOFF_MS;
+      await sleep(platform, backoffMs, this.signal);
+      backoffMs = Math.min(2 * backoffMs, LONGEST_BACKOFF_MS);
     }
   }
 

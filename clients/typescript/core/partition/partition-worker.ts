@@ -4,7 +4,7 @@
  * functions have returned, so that a partition never has two functions in one worker.
  */
 import { onAbort } from "../base/callbacks.js";
-import { pause } from "../base/pause.js";
+import { sleep } from "../base/sleep.js";
 import { detailOf, messageOf } from "../base/thrown.js";
 import { asIs, type ClientContext } from "../context.js";
 import { type HandOverAsked, LockLostError, StuckError } from "../errors.js";
@@ -16,7 +16,7 @@ import type { LeaseTimes } from "../session/lease.js";
 import { SessionImpl } from "../session/session.js";
 import {
   isWorthAnotherTry,
-  RETRY_PAUSE_MS,
+  RETRY_BACKOFF_MS,
   STUCK_TTLS,
   WorkerLife,
 } from "../session/worker-life.js";
@@ -34,7 +34,8 @@ interface Settings extends PartitionWorkOptions {
 }
 
 /** One request for a partition's lock, and the work under the resulting grant. */
-interface Turn {
+/** One request for a partition's lock, and the work under the resulting grant. */
+interface Tenure {
   readonly wait: AbortController;
   held: HeldPartition | null;
 }
@@ -46,7 +47,7 @@ export class PartitionWorker {
   /** Aborted, with the cause as its reason, to end the current membership. */
   #membership = new AbortController();
   #share: ReadonlySet<number> = new Set();
-  readonly #turns = new Map<number, Turn>();
+  readonly #tenures = new Map<number, Tenure>();
   /** The partitions whose functions are stuck, each with the timer that fails the worker. */
   readonly #stuck = new Map<number, Cancel>();
   #isStopped = false;
@@ -67,7 +68,7 @@ export class PartitionWorker {
     this.#context.requesting.add(stop);
     while (!this.#isStopped) {
       await this.#serveOnNewLease();
-      await this.#life.until(() => this.#isStopped, RETRY_PAUSE_MS);
+      await this.#life.until(() => this.#isStopped, RETRY_BACKOFF_MS);
     }
     stopListening?.();
     this.#context.requesting.delete(stop);
@@ -118,14 +119,15 @@ export class PartitionWorker {
     for await (const share of new Stream(platform, requests, plan, this.#membership.signal)) {
       if (share.joined !== true) break;
       this.#setShare(share.partitions as number[], "moved");
-      for (const index of this.#share) if (!this.#turns.has(index)) void this.#own(session, index);
+      for (const index of this.#share)
+        if (!this.#tenures.has(index)) void this.#own(session, index);
     }
     throw new LockLostError("revoked", { message: "the cluster has removed this worker" });
   }
 
   #setShare(partitions: readonly number[], reason: HandOverAsked["reason"]): void {
     this.#share = new Set(partitions);
-    for (const [index, { wait, held }] of this.#turns) {
+    for (const [index, { wait, held }] of this.#tenures) {
       if (this.#share.has(index)) continue;
       if (held === null) wait.abort();
       else held.handOver(reason, this.#settings.graceMs);
@@ -141,13 +143,13 @@ export class PartitionWorker {
     this.#setShare([], "leaving");
     await this.#life.until(
       () =>
-        context.closing !== null || this.#turns.size === (this.#isStopped ? this.#stuck.size : 0),
+        context.closing !== null || this.#tenures.size === (this.#isStopped ? this.#stuck.size : 0),
     );
     await session.close();
     leaving.abort();
   }
 
-  /** Takes turns at a partition for as long as it is assigned. Never rejects. */
+  /** Requests and works on a partition for as long as it is assigned. Never rejects. */
   async #own(session: SessionImpl, index: number): Promise<void> {
     const flow = new AcquireFlow(this.#context, session, "lock.acquire", HeldPartition);
     flow.isCallersLock = false;
@@ -155,18 +157,18 @@ export class PartitionWorker {
     const name = `${this.#settings.set.name}/${index}`;
     const isAssigned = (): boolean => this.#share.has(index) && !this.#membership.signal.aborted;
     while (isAssigned()) {
-      const turn: Turn = { wait: new AbortController(), held: null };
-      const { signal } = turn.wait;
-      this.#turns.set(index, turn);
+      const tenure: Tenure = { wait: new AbortController(), held: null };
+      const { signal } = tenure.wait;
+      this.#tenures.set(index, tenure);
       try {
-        turn.held = await flow.acquire({ name }, { signal });
-        if (isAssigned()) await this.#work(turn.held);
-        turn.held.abandon();
+        tenure.held = await flow.acquire({ name }, { signal });
+        if (isAssigned()) await this.#work(tenure.held);
+        tenure.held.abandon();
       } catch (error) {
         if (!signal.aborted && isAssigned()) await this.#recover(error, signal);
       }
     }
-    this.#turns.delete(index);
+    this.#tenures.delete(index);
     this.#life.notify();
   }
 
@@ -176,7 +178,7 @@ export class PartitionWorker {
     // Only a revocation frees a grant whose response the cluster no longer stores.
     if (error.outcome === "unknown") return this.#membership.abort(error);
     this.#warnOfRetry("requesting a partition again", error);
-    await pause(this.#context.platform, RETRY_PAUSE_MS, signal);
+    await sleep(this.#context.platform, RETRY_BACKOFF_MS, signal);
   }
 
   async #work(held: HeldPartition): Promise<void> {

@@ -12,14 +12,16 @@ import type { RunningFunction } from "../session/running-functions.js";
 import type { SessionImpl } from "../session/session.js";
 import { SharedSession } from "../session/shared-session.js";
 import { type Ending, endingOf, type Failure, INTERRUPTION } from "../session/work-ending.js";
-import { RETRY_PAUSE_MS, STUCK_TTLS, WorkerLife } from "../session/worker-life.js";
-import { FailurePause, IMMEDIATE_MS, MAX_PAUSE_MS } from "./failure-pause.js";
+import { RETRY_BACKOFF_MS, STUCK_TTLS, WorkerLife } from "../session/worker-life.js";
+import { FailureBackoff, IMMEDIATE_MS, MAX_PAUSE_MS } from "./failure-backoff.js";
 import type { Claimed, QueueClaims } from "./queue-claims.js";
 import type { ClaimedItem } from "./queue-item.js";
 import type { Item, WorkOptions } from "./queue-types.js";
 
 const MAX_ITEMS = 100;
-/** While a rate limit holds items back, other workers may empty the queue, or the limit may change. */
+/**
+ * While a rate limit holds items back, other workers may empty the queue, or the limit may change.
+ */
 const MAX_LIMITED_MS = 5_000;
 const DRAIN_MS = 30_000;
 const WARN_EVERY_MS = 10_000;
@@ -41,7 +43,7 @@ export class QueueWorker<T> {
   #shared: SharedSession;
   readonly #fn: (item: Item<T>) => unknown;
   readonly #options: Settings<T>;
-  readonly #pause: FailurePause;
+  readonly #backoff: FailureBackoff;
   readonly #running = new Map<ClaimedItem<T>, RunningFunction>();
   /** The running items whose handlers have been reported as stuck. */
   readonly #stuck = new Set<ClaimedItem<T>>();
@@ -74,7 +76,7 @@ export class QueueWorker<T> {
     this.#options = options;
     // A worker that ends by itself cannot use up a backlog, and its caller is waiting.
     const { untilEmpty = false, maxPauseMs = untilEmpty ? 0 : MAX_PAUSE_MS } = options;
-    this.#pause = new FailurePause(maxPauseMs);
+    this.#backoff = new FailureBackoff(maxPauseMs);
   }
 
   async run(): Promise<void> {
@@ -89,7 +91,7 @@ export class QueueWorker<T> {
         () => this.#claimAndStart(),
         error => {
           if (error.outcome === "unknown") this.#replaceSession();
-          return this.#changed(RETRY_PAUSE_MS);
+          return this.#changed(RETRY_BACKOFF_MS);
         },
       );
     } finally {
@@ -142,10 +144,16 @@ export class QueueWorker<T> {
     const { concurrency = 1, signal, untilEmpty = false } = this.#options;
     while (this.#running.size === concurrency && !this.#isStopped)
       await (this.#stuck.size < concurrency ? this.#changed() : this.#awaitStuckHandler());
-    if (this.#pauseLeftMs > 0)
-      await this.#life.until(() => this.#isStopped || this.#pauseLeftMs <= 0, this.#pauseLeftMs);
+    if (this.#backoffLeftMs > 0)
+      await this.#life.until(
+        () => this.#isStopped || this.#backoffLeftMs <= 0,
+        this.#backoffLeftMs,
+      );
     if (this.#isStopped) return false;
-    const free = Math.min(concurrency - this.#running.size, this.#pause.isSuspect ? 1 : MAX_ITEMS);
+    const free = Math.min(
+      concurrency - this.#running.size,
+      this.#backoff.isSuspect ? 1 : MAX_ITEMS,
+    );
     const waitMs = untilEmpty ? 0 : Number.POSITIVE_INFINITY;
     const options = signal === undefined ? {} : { signal };
     const shared = this.#shared;
@@ -162,7 +170,7 @@ export class QueueWorker<T> {
       throw error;
     }
     const { items, undecodable, limitedForMs } = claimed;
-    this.#pause.areOthersBusy = claimed.areOthersBusy;
+    this.#backoff.areOthersBusy = claimed.areOthersBusy;
     for (const item of items) this.#start(item, shared.enter());
     // If an item finished while the claim request was in flight, the next item of its group may
     // have become claimable, so claim again.
@@ -184,11 +192,11 @@ export class QueueWorker<T> {
     return this.#context.platform.monotonicMs();
   }
 
-  get #pauseLeftMs(): number {
-    if (!this.#pause.isSuspect) return 0;
+  get #backoffLeftMs(): number {
+    if (!this.#backoff.isSuspect) return 0;
     return this.#context.platform.virtualClock?.isRunning === false
       ? 0
-      : this.#pause.leftMs(this.#nowMs);
+      : this.#backoff.leftMs(this.#nowMs);
   }
 
   /**
@@ -251,7 +259,7 @@ export class QueueWorker<T> {
     running.end();
     this.#running.delete(item);
     this.#stuck.delete(item);
-    if (ending.thrown === null) this.#pause.succeeded();
+    if (ending.thrown === null) this.#backoff.succeeded();
     else if (ending.kind === "failed" && this.#nowMs - sinceMs < IMMEDIATE_MS)
       this.#failedImmediately(item);
     running.recording = this.#record(item, shared, ending, starts);
@@ -259,9 +267,9 @@ export class QueueWorker<T> {
   }
 
   #failedImmediately({ attempt, queue }: ClaimedItem<T>): void {
-    const wasSuspect = this.#pause.isSuspect;
-    this.#pause.failedImmediately(attempt, this.#nowMs);
-    if (wasSuspect || !this.#pause.isSuspect) return;
+    const wasSuspect = this.#backoff.isSuspect;
+    this.#backoff.failedImmediately(attempt, this.#nowMs);
+    if (wasSuspect || !this.#backoff.isSuspect) return;
     this.#context.log.incident(
       `items of queue ${queue} keep failing immediately, so this worker gives way to other ` +
         "workers until an item succeeds (see maxPauseMs)",

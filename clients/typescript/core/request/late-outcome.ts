@@ -4,7 +4,7 @@
  */
 
 import { onAbort } from "../base/callbacks.js";
-import { MAX_TIMER_MS } from "../base/pause.js";
+import { MAX_TIMER_MS } from "../base/sleep.js";
 import type { ClientContext } from "../context.js";
 import type { CallOptions } from "../types.js";
 import type { Call } from "./call.js";

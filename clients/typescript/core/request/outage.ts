@@ -16,9 +16,9 @@ import type { Platform } from "../platform.js";
 import type { Call } from "./call.js";
 import type { OpenCalls } from "./open-calls.js";
 
-const FIRST_PAUSE_MS = 20;
+const FIRST_BACKOFF_MS = 20;
 /** The maximum backoff, which is about as long as an election. */
-const LONGEST_PAUSE_MS = 200;
+const LONGEST_BACKOFF_MS = 200;
 
 /**
  * The errors that indicate an outage. Other errors, such as `OVERLOADED`, affect only single
@@ -38,13 +38,13 @@ const OF_ALL: ReadonlySet<string> = new Set([
 const RECENTLY_MS = 1000;
 
 /** Returns a random backoff delay that grows with each failed attempt. */
-export function pauseMs(platform: Platform, policy: Policy, attempts: number): number {
-  const longestMs = Math.min(FIRST_PAUSE_MS * 2 ** Math.min(attempts, 10), LONGEST_PAUSE_MS);
+export function backoffMs(platform: Platform, policy: Policy, attempts: number): number {
+  const longestMs = Math.min(FIRST_BACKOFF_MS * 2 ** Math.min(attempts, 10), LONGEST_BACKOFF_MS);
   return policy.stretch(longestMs / 2 + platform.below(longestMs / 2));
 }
 
-const FIRST_STREAM_PAUSE_MS = 500;
-const LONGEST_STREAM_PAUSE_MS = 10_000;
+const FIRST_STREAM_BACKOFF_MS = 500;
+const LONGEST_STREAM_BACKOFF_MS = 10_000;
 /** Retries are rounded up to this interval, so that thousands of streams share a few timers. */
 const STREAM_STEP_MS = 250;
 
@@ -53,7 +53,7 @@ const STREAM_STEP_MS = 250;
  * the node may have no room for as long as the other streams last.
  */
 export function streamRetryAtMs(platform: Platform, attempts: number): number {
-  const longestMs = Math.min(FIRST_STREAM_PAUSE_MS * 2 ** attempts, LONGEST_STREAM_PAUSE_MS);
+  const longestMs = Math.min(FIRST_STREAM_BACKOFF_MS * 2 ** attempts, LONGEST_STREAM_BACKOFF_MS);
   const atMs = platform.monotonicMs() + longestMs / 2 + platform.below(longestMs / 2);
   return Math.ceil(atMs / STREAM_STEP_MS) * STREAM_STEP_MS;
 }
@@ -109,7 +109,7 @@ export class Outage {
     this.#hold(call, error);
     if (this.#ahead === call) this.#ahead = null;
     if (this.#ahead === null && this.#retryAtMs === Number.POSITIVE_INFINITY) {
-      const delayMs = pauseMs(this.#platform, this.#policy, this.#attempts);
+      const delayMs = backoffMs(this.#platform, this.#policy, this.#attempts);
       this.#retryAtMs = this.#platform.monotonicMs() + delayMs;
       this.#attempts += 1;
     }

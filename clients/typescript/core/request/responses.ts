@@ -7,13 +7,13 @@ import { fieldsOf, unreadable } from "../protocol/parse.js";
 import { type Call, type Fields, KEEPALIVE, STREAM } from "./call.js";
 import type { Dispatcher } from "./dispatcher.js";
 import { errorFor, outcomeUnknown, rejectedInDoubt } from "./failures.js";
-import { pauseMs, streamRetryAtMs } from "./outage.js";
+import { backoffMs, streamRetryAtMs } from "./outage.js";
 
 /**
  * The retry delay after a token was rejected. The delay is constant, because with random delays a
  * later request could be resent before an earlier request.
  */
-const DENIED_PAUSE_MS = 500;
+const DENIED_BACKOFF_MS = 500;
 
 /**
  * A node sends these errors before it looks for a stored response, so they say nothing about an
@@ -222,7 +222,7 @@ export class Responses {
       retryAtMs = isSurplus
         ? streamRetryAtMs(this.#platform, call.attempts)
         : nowMs +
-          (isDenied ? DENIED_PAUSE_MS : pauseMs(this.#platform, link.policy, call.attempts));
+          (isDenied ? DENIED_BACKOFF_MS : backoffMs(this.#platform, link.policy, call.attempts));
       call.lastFailure = error;
       call.attempts += 1;
       call.state = "parked";

@@ -1,10 +1,10 @@
 /** Waiting, retrying and draining, which the workers of queues and jobs have in common. */
-import { afterAny } from "../base/pause.js";
+import { afterAny } from "../base/sleep.js";
 import { HoldfastError, LockLostError } from "../errors.js";
 import type { Platform } from "../platform.js";
 
-/** The pause after a request has failed temporarily. */
-export const RETRY_PAUSE_MS = 1_000;
+/** The backoff after a request has failed temporarily. */
+export const RETRY_BACKOFF_MS = 1_000;
 /** A worker waits this many TTLs for stuck functions before it fails. */
 export const STUCK_TTLS = 2;
 /** How long handlers have to stop after their signals have fired. */
@@ -29,7 +29,10 @@ export function isWorthAnotherTry(error: unknown): error is HoldfastError {
   return error.retryable || error instanceof LockLostError || TEMPORARY.has(error.code);
 }
 
-/** Paces a worker's main loop. Only that loop may wait, so there is at most one wait at a time. */
+/**
+ * The waits of a worker's main loop. Only that loop may wait, so there is at most one wait at a
+ * time.
+ */
 export class WorkerLife {
   /** How often {@link notify} has been called. */
   changes = 0;

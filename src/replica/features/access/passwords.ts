@@ -25,10 +25,10 @@ const MAX_OF_ADDRESS = 4;
 const MAX_OPEN_CHECKS = 256;
 /** The maximum number of logins that have joined the check of an identical login. */
 const MAX_SHARING = 20_000;
-const FIRST_PAUSE_MS = 1_000;
-const LONGEST_PAUSE_MS = 60_000;
+const FIRST_BACKOFF_MS = 1_000;
+const LONGEST_BACKOFF_MS = 60_000;
 const FORGET_AFTER_MS = 600_000;
-const MAX_PAUSES = 10_000;
+const MAX_BACKOFFS = 10_000;
 /** The number of different uncached passwords after which an address cannot use the cache. */
 const MAX_GUESSES = 4;
 
@@ -60,7 +60,7 @@ interface Check {
   readonly askers: Asker[];
 }
 
-interface Pause {
+interface Backoff {
   readonly untilMs: number;
   readonly lengthMs: number;
   /** The stored password that the failed login was compared with. Undefined for an unknown user. */
@@ -93,7 +93,7 @@ export class Passwords {
   readonly #salt: string;
   /** The expiry time of each cached login, keyed by the digest of user, password and salt. */
   readonly #known = new Map<string, number>();
-  readonly #pauses = new Map<string, Pause>();
+  readonly #backoffs = new Map<string, Backoff>();
   readonly #guesses = new Map<string, Guesses>();
   /** Pending checks by client address. The first address in the map is served next. */
   readonly #waiting = new Map<string, Check[]>();
@@ -130,7 +130,7 @@ export class Passwords {
     // Joining another login's check would confirm a guess as cheaply as the cache does.
     const mayJoin = this.#sharing < MAX_SHARING && !isGuessing;
     const equal = mayJoin ? this.#open.get(id) : undefined;
-    const refused = this.#pauseOf(login) ?? (equal === undefined ? this.#full(login) : null);
+    const refused = this.#backoffOf(login) ?? (equal === undefined ? this.#full(login) : null);
     const { address } = login;
     if (refused !== null) {
       done(refused);
@@ -151,9 +151,9 @@ export class Passwords {
     const ids = this.#recentGuesses(login);
     if (ids.has(id) || ids.size >= MAX_GUESSES) return;
     const pair = pairOf(login.user, networkOf(login.address));
-    const untilMs = this.#ports.nowMs() + LONGEST_PAUSE_MS;
+    const untilMs = this.#ports.nowMs() + LONGEST_BACKOFF_MS;
     this.#guesses.delete(pair);
-    putLast(this.#guesses, pair, { ids: ids.add(id), untilMs }, MAX_PAUSES);
+    putLast(this.#guesses, pair, { ids: ids.add(id), untilMs }, MAX_BACKOFFS);
   }
 
   #enter(check: Check): void {
@@ -166,10 +166,10 @@ export class Passwords {
     this.#next();
   }
 
-  #pauseOf({ user, address }: Login): Failure | null {
-    const pause = this.#pauses.get(pairOf(user, address));
-    if (pause?.passwordId !== this.#ports.access().users.get(user)?.passwordId) return null;
-    const leftMs = Math.ceil((pause?.untilMs ?? 0) - this.#ports.nowMs());
+  #backoffOf({ user, address }: Login): Failure | null {
+    const backoff = this.#backoffs.get(pairOf(user, address));
+    if (backoff?.passwordId !== this.#ports.access().users.get(user)?.passwordId) return null;
+    const leftMs = Math.ceil((backoff?.untilMs ?? 0) - this.#ports.nowMs());
     if (leftMs <= 0) return null;
     return tooMany(`after a wrong password for ${user}, wait for ${leftMs} ms`, leftMs);
   }
@@ -177,7 +177,7 @@ export class Passwords {
   #full({ address }: Login): Failure | null {
     const ofAddress = this.#waiting.get(address)?.length ?? 0;
     if (ofAddress < MAX_OF_ADDRESS && this.#count < MAX_OPEN_CHECKS) return null;
-    return tooMany("too many passwords wait to be checked on this node", FIRST_PAUSE_MS);
+    return tooMany("too many passwords wait to be checked on this node", FIRST_BACKOFF_MS);
   }
 
   #next(): void {
@@ -222,7 +222,7 @@ export class Passwords {
           },
           failure => {
             // A correct password needs no barrier, so this failure also answers a guess.
-            this.#pauseAll(check, tried);
+            this.#backOffAll(check, tried);
             this.#end(check, failure);
           },
         );
@@ -250,32 +250,39 @@ export class Passwords {
 
   #failed(check: Check, passwordId: number | undefined): void {
     this.wrong++;
-    this.#pauseAll(check, passwordId);
+    this.#backOffAll(check, passwordId);
     this.#end(check, wrongPassword(check.login.user));
   }
 
-  #pauseAll({ login, askers }: Check, passwordId: number | undefined): void {
+  #backOffAll({ login, askers }: Check, passwordId: number | undefined): void {
     for (const address of new Set(askers.map(asker => asker.address)))
-      this.#pause(login.user, address, passwordId);
+      this.#backOff(login.user, address, passwordId);
   }
 
-  #pause(user: string, address: string, passwordId: number | undefined): void {
+  #backOff(user: string, address: string, passwordId: number | undefined): void {
     const nowMs = this.#ports.nowMs();
     const pair = pairOf(user, address);
-    const before = this.#pauses.get(pair);
+    const before = this.#backoffs.get(pair);
     const isRecent =
       before !== undefined &&
       before.passwordId === passwordId &&
       before.untilMs + FORGET_AFTER_MS > nowMs;
-    const lengthMs = isRecent ? Math.min(2 * before.lengthMs, LONGEST_PAUSE_MS) : FIRST_PAUSE_MS;
-    this.#pauses.delete(pair);
-    putLast(this.#pauses, pair, { untilMs: nowMs + lengthMs, lengthMs, passwordId }, MAX_PAUSES);
+    const lengthMs = isRecent
+      ? Math.min(2 * before.lengthMs, LONGEST_BACKOFF_MS)
+      : FIRST_BACKOFF_MS;
+    this.#backoffs.delete(pair);
+    putLast(
+      this.#backoffs,
+      pair,
+      { untilMs: nowMs + lengthMs, lengthMs, passwordId },
+      MAX_BACKOFFS,
+    );
   }
 
   #remember(user: User, { login, askers }: Check): void {
     this.accepted++;
     for (const { address } of askers) {
-      this.#pauses.delete(pairOf(login.user, address));
+      this.#backoffs.delete(pairOf(login.user, address));
       this.#guesses.delete(pairOf(login.user, networkOf(address)));
     }
     const digest = this.#digest(user, login);

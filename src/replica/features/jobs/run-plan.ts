@@ -28,9 +28,9 @@ export interface PlannedRun {
 export class RunPlan {
   readonly #runs = new Map<string, PlannedRun>();
   readonly #countByLease = new Map<string, number>();
-  /** Counts the runs of one log entry, so that equally busy workers take turns. */
-  #turn = 0;
-  #turnIndex = 0;
+  /** Counts the runs of one log entry, so that equally busy workers alternate. */
+  #rotation = 0;
+  #rotationIndex = 0;
 
   of(job: string): PlannedRun | undefined {
     return this.#runs.get(job);
@@ -46,9 +46,9 @@ export class RunPlan {
       return;
     }
     if (this.#runs.has(name)) return;
-    if (this.#turnIndex !== state.appliedIndex) this.#turn = 0;
-    this.#turnIndex = state.appliedIndex;
-    const lease = this.#leastBusy(state, job, this.#turn++, null);
+    if (this.#rotationIndex !== state.appliedIndex) this.#rotation = 0;
+    this.#rotationIndex = state.appliedIndex;
+    const lease = this.#leastBusy(state, job, this.#rotation++, null);
     if (lease !== null) this.#add(name, { lease, sinceMs: nowMs() });
   }
 
@@ -70,14 +70,14 @@ export class RunPlan {
   #leastBusy(
     state: ReadonlyState,
     job: Job | undefined,
-    turn: number,
+    rotation: number,
     accepts: ((lease: string) => boolean) | null,
   ): string | null {
     if (job === undefined) return null;
     const { workers, totals } = job;
     const attempts = earlierAttempts(state, job);
     const failed = [...failedOwners(state, job), ...attempts.map(({ owner }) => owner)];
-    const first = turn + totals.done + totals.failed + totals.abandoned + attempts.length;
+    const first = rotation + totals.done + totals.failed + totals.abandoned + attempts.length;
     let best: string | null = null;
     let fewest = Number.POSITIVE_INFINITY;
     for (let n = 0; n < Math.min(workers.length, MAX_COMPARED) && fewest > 0; n++) {

@@ -74,7 +74,7 @@ export class RunWaits extends ItemWaits {
   protected override choose(oldest: ItemWaiter): ItemWaiter | null {
     const job = oldest.queue;
     const planned = this.#plan.of(job);
-    // A caller without a lease is not a listed worker, so it would never get a turn otherwise.
+    // A caller without a lease is not a listed worker, so it would never be chosen otherwise.
     if (planned === undefined || oldest.lease === "" || oldest.lease === planned.lease)
       return oldest;
     const waiterOf = (lease: string | null) => this.#byLease.get(lease ?? "")?.get(job);

@@ -1,9 +1,10 @@
 /**
  * Holds the requests for many leases that have not been sent to the leader yet. Half of the leases
  * that leave the queue come from the clients with the fewest queued leases, so that small requests
- * go first. For the other half, all clients take turns, so that large requests do not starve. The
- * client with the most queued leases gives way when the queue is full. A client that floods the
- * node therefore neither displaces the keep-alives of other clients nor delays them for long.
+ * go first. For the other half, clients are served round robin, so that large requests do not
+ * starve. The client with the most queued leases gives way when the queue is full. A client that
+ * floods the node therefore neither displaces the keep-alives of other clients nor delays them for
+ * long.
  */
 import type { ClientAccount } from "../../coordinator/index.js";
 
@@ -23,10 +24,10 @@ interface Client<Request> {
 
 export class BulkQueue<Request extends BulkRequest> {
   readonly #fail: (request: Request) => void;
-  /** The clients that have queued requests, in the order of their turns. */
+  /** The clients that have queued requests, in round-robin order. */
   readonly #clients = new Map<ClientAccount | undefined, Client<Request>>();
   #leases = 0;
-  /** The leases taken from the smallest clients, minus the leases taken in turns. */
+  /** The leases taken from the smallest clients, minus the leases taken round robin. */
   #smallestLead = 0;
 
   /** `fail` is called for each request that the queue drops. */
@@ -69,12 +70,12 @@ export class BulkQueue<Request extends BulkRequest> {
   take(leases: number): Request[] {
     const taken: Request[] = [];
     if (leases <= 0 || this.isEmpty) return taken;
-    const inTurn = this.#clients.values();
+    const roundRobin = this.#clients.values();
     const smallestLast = [...this.#clients.values()].sort((a, b) => a.leases - b.leases).reverse();
     for (let left = leases; left > 0; ) {
       while (smallestLast.at(-1)?.leases === 0) smallestLast.pop();
       const isSmallest = this.#smallestLead <= 0;
-      const client = isSmallest ? smallestLast.at(-1) : inTurn.next().value;
+      const client = isSmallest ? smallestLast.at(-1) : roundRobin.next().value;
       if (client === undefined) break;
       const [request] = client.requests;
       if (request === undefined) break;
@@ -82,7 +83,7 @@ export class BulkQueue<Request extends BulkRequest> {
       left -= request.size;
       this.#smallestLead += isSmallest ? request.size : -request.size;
       this.#remove(request);
-      // The client moves to the end of the map, where `inTurn` reaches it again.
+      // The client moves to the end of the map, where `roundRobin` reaches it again.
       if (this.#clients.delete(request.account)) this.#clients.set(request.account, client);
     }
     if (this.isEmpty) this.#smallestLead = 0;

@@ -33,7 +33,7 @@ type Done = (replies: LeaseReplies) => void;
 /** The leader's view of the replicated state. */
 export interface LeaderState {
   endOf(lease: string): EndReason;
-  /** Whether the paused entry has begun to end the lease. */
+  /** Whether the half-applied entry has begun to end the lease. */
   isEnding(lease: string): boolean;
   isRestored(lease: string): boolean;
   notices(): DeadlineNotices;

@@ -1,7 +1,7 @@
 /**
  * The timers of all leases. The timers exist only in the memory of the serving leader. They use
- * clocks that count little of a long pause (paces.ts), so that a leader that was paused does not
- * expire all leases when it resumes. This file only proposes expiries. An expiry takes effect
+ * clocks that count little of a long pause (ttl-classes.ts), so that a leader that was paused does
+ * not expire all leases when it resumes. This file only proposes expiries. An expiry takes effect
  * through the log.
  */
 import { assert } from "../../../base/assert.js";
@@ -11,7 +11,7 @@ import { ShardedMap } from "../../../base/sharded-map.js";
 import type { LeaseView, ReadonlyState } from "../../../state/index.js";
 import type { NodeTime } from "../../kernel/clock/time.js";
 import type { ReplicaLimits } from "../../kernel/limits.js";
-import { FASTEST, type Pace, PacedClocks, paceOf } from "./paces.js";
+import { ClassClocks, FASTEST, type TtlClass, ttlClassOf } from "./ttl-classes.js";
 
 /**
  * The number of lease timers that a new leader creates per tick, which takes a few milliseconds.
@@ -24,14 +24,14 @@ const EXAMINED_PER_TURN = 2_500;
 const POSTPONED_LOOK_MS = 1_000;
 /**
  * While an entry is half applied, clients can send keep-alives but cannot reconnect, and nodes do
- * not renew the leases of their waiters. Only this much of such a pause counts against the TTLs.
+ * not renew the leases of their waiters. Only this much of that time counts against the TTLs.
  */
-const COUNTED_PAUSE_MS = 200;
+const COUNTED_IN_SLICES_MS = 200;
 
 class LeaseTimer implements Heard {
   readonly ttlMs: number;
-  readonly pace: Pace;
-  /** Measured on the lease's own clock (`paces.ts`). */
+  readonly ttlClass: TtlClass;
+  /** Measured on the lease's own clock (`ttl-classes.ts`). */
   deadlineMs: number;
   /** True if the lease's expiry was proposed in this term and the outcome is not known yet. */
   expiring = false;
@@ -52,7 +52,7 @@ class LeaseTimer implements Heard {
 
   constructor(ttlMs: number, deadlineMs: number, aliveAtMs: number, isAliveKnown: boolean) {
     this.ttlMs = ttlMs;
-    this.pace = paceOf(ttlMs);
+    this.ttlClass = ttlClassOf(ttlMs);
     this.deadlineMs = deadlineMs;
     this.aliveAtMs = aliveAtMs;
     this.isAliveKnown = isAliveKnown;
@@ -105,7 +105,7 @@ export class LeaseClock {
   #term: Term | null = null;
   /** Leases from this id on may not have a timer yet. Null once all leases have a timer. */
   #unbegun: { readonly leases: Leases; from: string } | null = null;
-  readonly #clocks = new PacedClocks();
+  readonly #clocks = new ClassClocks();
   #lookedAtMs = 0;
   /** After a late tick, unread keep-alives may be waiting in the sockets. */
   #wasLate = false;
@@ -226,7 +226,7 @@ export class LeaseClock {
 
   #restart(id: string, timer: LeaseTimer): void {
     this.#look();
-    timer.deadlineMs = this.#clocks.nowMs(timer.pace) + timer.ttlMs;
+    timer.deadlineMs = this.#clocks.nowMs(timer.ttlClass) + timer.ttlMs;
     // As after a keep-alive, the heap keeps the earlier deadline. A proposed expiry has removed the
     // lease from the heap, and the grant makes that expiry ineffective.
     if (timer.expiring) this.#heap.set(id, this.nowMs + timer.ttlMs);
@@ -234,7 +234,7 @@ export class LeaseClock {
   }
 
   #begin({ id, ttlMs }: LeaseView, aliveAtMs: number, isAliveKnown: boolean): void {
-    const deadlineMs = this.#clocks.nowMs(paceOf(ttlMs)) + ttlMs;
+    const deadlineMs = this.#clocks.nowMs(ttlClassOf(ttlMs)) + ttlMs;
     this.#timers.set(id, new LeaseTimer(ttlMs, deadlineMs, aliveAtMs, isAliveKnown));
     this.#heap.set(id, this.nowMs + ttlMs);
   }
@@ -251,7 +251,7 @@ export class LeaseClock {
     const timer = this.#timerOf(id);
     if (timer === undefined || timer.expiring) return undefined;
     this.#look();
-    timer.deadlineMs = this.#clocks.nowMs(timer.pace) + timer.ttlMs;
+    timer.deadlineMs = this.#clocks.nowMs(timer.ttlClass) + timer.ttlMs;
     timer.aliveAtMs = this.nowMs;
     timer.isAliveKnown = true;
     timer.wasRenewed = true;
@@ -303,7 +303,7 @@ export class LeaseClock {
 
   /** Returns the remaining time of the lease as of the last tick. */
   #leftMs(timer: LeaseTimer): number {
-    return timer.deadlineMs - this.#clocks.nowMs(timer.pace);
+    return timer.deadlineMs - this.#clocks.nowMs(timer.ttlClass);
   }
 
   /**
@@ -405,9 +405,9 @@ export class LeaseClock {
     this.#heap.set(id, this.nowMs + Math.max(this.#leftMs(timer), this.#limits.tickMs));
   }
 
-  /** Called when an entry pauses for the first time. */
-  pause(): void {
-    this.#stopsAtMs = this.#time.nowMs() + COUNTED_PAUSE_MS;
+  /** Called when the first slice of an entry ends. */
+  entryInterrupted(): void {
+    this.#stopsAtMs = this.#time.nowMs() + COUNTED_IN_SLICES_MS;
   }
 
   resume(): void {

@@ -12,7 +12,7 @@ import { KEEP_LEADERSHIP, OFFER_TO_LEAD, type Offer } from "./leader-offers.js";
 
 /** A healthy member reports a committed entry as applied within this many intervals of offers. */
 const MAX_LAG_OFFERS = 2.5;
-const MAX_PAUSE_MS = 3_600_000;
+const MAX_BACKOFF_MS = 3_600_000;
 /** How long a leader that an operator has chosen declines all offers. */
 const CHOSEN_FOR_MS = 3_600_000;
 
@@ -27,7 +27,7 @@ interface Probation {
 }
 
 /** The time after a transfer to a member in which this node attempts no further transfer to it. */
-interface Pause {
+interface Backoff {
   readonly lengthMs: number;
   readonly untilMs: number;
 }
@@ -37,7 +37,7 @@ export class PreferredLeader {
   readonly #isPreferred: boolean;
   readonly #note: (message: string) => void;
   readonly #probations = new Map<NodeId, Probation>();
-  readonly #pauses = new Map<NodeId, Pause>();
+  readonly #backoffs = new Map<NodeId, Backoff>();
   #chosen = { term: 0, untilMs: 0 };
   #nextOfferMs = 0;
   #isStopping = false;
@@ -98,7 +98,7 @@ export class PreferredLeader {
     const nowMs = time.nowMs();
     if (this.#healthyForMs(member.id, offer, nowMs) < limits.preferredAfterMs) return;
     if (term === this.#chosen.term && nowMs < this.#chosen.untilMs) return;
-    if (nowMs >= (this.#pauses.get(member.id)?.untilMs ?? 0)) this.#transfer(member, nowMs);
+    if (nowMs >= (this.#backoffs.get(member.id)?.untilMs ?? 0)) this.#transfer(member, nowMs);
   }
 
   /** Records an offer. Returns the length of the member's probation, or 0 while the member lags. */
@@ -124,11 +124,11 @@ export class PreferredLeader {
   /** A failed attempt counts too, because it blocks writes for an election timeout. */
   #transfer({ id, name }: LogMember, nowMs: number): void {
     const { limits, log } = this.#core;
-    for (const [member, { untilMs }] of this.#pauses)
-      if (nowMs > untilMs + MAX_PAUSE_MS) this.#pauses.delete(member);
-    const lastMs = this.#pauses.get(id)?.lengthMs ?? limits.preferredAfterMs;
-    const lengthMs = Math.min(2 * lastMs, MAX_PAUSE_MS);
-    this.#pauses.set(id, { lengthMs, untilMs: nowMs + lengthMs });
+    for (const [member, { untilMs }] of this.#backoffs)
+      if (nowMs > untilMs + MAX_BACKOFF_MS) this.#backoffs.delete(member);
+    const lastMs = this.#backoffs.get(id)?.lengthMs ?? limits.preferredAfterMs;
+    const lengthMs = Math.min(2 * lastMs, MAX_BACKOFF_MS);
+    this.#backoffs.set(id, { lengthMs, untilMs: nowMs + lengthMs });
     // The offer of another preferred member must not redirect this transfer.
     this.#probations.clear();
     this.#note(`transferring leadership to the preferred leader ${name}`);

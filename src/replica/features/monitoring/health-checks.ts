@@ -1,8 +1,9 @@
 /**
  * The checks behind /health and /readyz. A check is an empty linearizable read, but no read can run
- * while an entry is paused. All nodes pause at the same time and still answer keep-alives, so a
- * load balancer must not drop them. A node that passed its last check therefore keeps passing
- * during a pause, as long as it has a leader. A node that is catching up has passed no check yet.
+ * while an entry is half applied. All nodes apply it at the same time and still answer keep-alives,
+ * so a load balancer must not drop them. A node that passed its last check therefore keeps passing
+ * between the slices, as long as it has a leader. A node that is catching up has passed no check
+ * yet.
  */
 import type { ReplicaCore } from "../../kernel/core.js";
 import { Probe } from "./probe.js";
@@ -32,8 +33,11 @@ export class HealthChecks {
     reads.read(new Probe(outbox, finish));
   }
 
-  /** Called between the slices of a paused entry. Answers the checks whose reads are held back. */
-  paused(): void {
+  /**
+   * Called between the slices of a half-applied entry. Answers the checks whose reads are held
+   * back.
+   */
+  betweenSlices(): void {
     if (this.#pending.size === 0 || !this.#staysHealthy) return;
     for (const { done } of this.#pending) this.#core.outbox.post({ deliver: () => done(true) });
     this.#pending.clear();

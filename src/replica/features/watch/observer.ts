@@ -81,28 +81,28 @@ class Observer extends WatchStream {
     if (!this.#toldFirst) this.#tellPresent();
     const changes = this.#changes;
     this.#changes = [];
-    const turns = this.#turnsOf(changes).sort(
+    const handovers = this.#handoversOf(changes).sort(
       (a, b) => a.revision - b.revision || a.order - b.order,
     );
-    for (let i = 0; i < turns.length; i++) {
-      const turn = turns[i];
-      const next = turns[i + 1];
-      if (turn === undefined || turn.revision < this.#from) continue;
+    for (let i = 0; i < handovers.length; i++) {
+      const handover = handovers[i];
+      const next = handovers[i + 1];
+      if (handover === undefined || handover.revision < this.#from) continue;
       // A new leader follows in the same revision, so report only the new leader.
-      if (turn.leader === null && next?.revision === turn.revision && next.leader !== null)
+      if (handover.leader === null && next?.revision === handover.revision && next.leader !== null)
         continue;
-      this.#push(turn.revision, turn.leader);
+      this.#push(handover.revision, handover.leader);
     }
   }
 
   quiet(): void {}
 
-  #turnsOf(changes: readonly Change[]): LeaderChange[] {
-    const turns: LeaderChange[] = [];
+  #handoversOf(changes: readonly Change[]): LeaderChange[] {
+    const handovers: LeaderChange[] = [];
     const begin = (record: KvRecord, request: LockRequest): void => {
       if (this.#present === record.key) return;
       this.#present = record.key;
-      turns.push({
+      handovers.push({
         revision: request.grantRevision,
         order: 1,
         leader: this.#leader(record, request),
@@ -113,17 +113,17 @@ class Observer extends WatchStream {
       if (before !== null) begin(before, before.request);
       if (after !== null) {
         if (prev === null) begin(after, after.request);
-        else turns.push({ revision, order: 2, leader: this.#leader(after, after.request) });
+        else handovers.push({ revision, order: 2, leader: this.#leader(after, after.request) });
       } else if (before !== null) {
         this.#present = "";
-        turns.push({ revision, order: 0, leader: null });
+        handovers.push({ revision, order: 0, leader: null });
       }
     }
-    this.#beginHead(turns);
-    return turns;
+    this.#beginHead(handovers);
+    return handovers;
   }
 
-  #beginHead(turns: LeaderChange[]): void {
+  #beginHead(handovers: LeaderChange[]): void {
     const { machine } = this.#core;
     const head = firstHolder(machine.state, this.#name);
     if (head === undefined || head.key === this.#present) return;
@@ -131,7 +131,7 @@ class Observer extends WatchStream {
     if (truth.kind !== "granted") return;
     this.#present = head.key;
     const leader = leaderOf(this.#name, head, this.#core.clusterNowMs());
-    turns.push({ revision: truth.grant.revision, order: 1, leader });
+    handovers.push({ revision: truth.grant.revision, order: 1, leader });
   }
 
   /**

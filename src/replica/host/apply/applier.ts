@@ -53,7 +53,7 @@ export class Applier implements MachineOutput {
     this.#timer = timer;
   }
 
-  shouldPause(): boolean {
+  shouldEndSlice(): boolean {
     return this.#timer.step();
   }
 

@@ -1,6 +1,6 @@
 /**
- * Applies committed entries to the state machine. If a large command pauses its entry, this class
- * closes the gate, serves keep-alives between the slices, and opens the gate afterwards.
+ * Applies committed entries to the state machine. If a large command leaves its entry half applied,
+ * this class closes the gate, serves keep-alives between the slices, and opens the gate afterwards.
  */
 import { assert } from "../../../base/assert.js";
 import type { LogIndex, Term } from "../../../base/ids.js";
@@ -72,20 +72,20 @@ export class Entries {
     this.#slice(0, null);
   }
 
-  /** Begins the entry, or resumes the paused entry if `payload` is null. */
+  /** Begins the entry, or resumes the half-applied entry if `payload` is null. */
   #slice(index: number, payload: Uint8Array | null): StateStop | null {
     const { core, leader } = this.#parts;
     const { machine, gate, outbox, life, clusterTime } = core;
     const posted = outbox.posted;
-    // A starting node pauses too, because the majority may need its heartbeats and votes.
+    // A starting node ends slices too, because the majority may need its heartbeats and votes.
     this.#timer.begin(life.phase !== "stopping");
     const stop = this.#apply(index, payload);
     clusterTime.applied(machine.clusterTimeMs);
     // A deadline can cause a grant in an entry that has no command whose answer would reset this.
-    if (!machine.isPaused) core.justGranted = "";
+    if (!machine.isHalfApplied) core.justGranted = "";
     else if (!gate.isClosed) {
       gate.close();
-      leader.leaseClock.pause();
+      leader.leaseClock.entryInterrupted();
     }
     // The entry may still crash the node and then be skipped, so no client may learn of it yet.
     if (gate.isClosed) outbox.withhold(posted);
@@ -108,8 +108,8 @@ export class Entries {
   sliceEnded(): void {
     const { core, leader } = this.#parts;
     const { machine, keepAlives, outbox, gate, time } = core;
-    if (machine.isPaused) {
-      // No tick runs during a pause, so this call ends the keep-alives' wait for a break.
+    if (machine.isHalfApplied) {
+      // No tick runs between slices, so this call ends the keep-alives' wait for a break.
       leader.keepAlives.applied();
       keepAlives.tick(time.nowMs());
       outbox.flushNew();

@@ -66,8 +66,8 @@ export class Snapshots {
       this.#failedMs = nowMs;
     }
     const { snapshotRetryMs, wantedSnapshotRetryMs } = this.#limits;
-    const pauseMs = this.#wanted ? wantedSnapshotRetryMs : snapshotRetryMs;
-    if (this.#sink !== null || nowMs < this.#failedMs + pauseMs) return;
+    const backoffMs = this.#wanted ? wantedSnapshotRetryMs : snapshotRetryMs;
+    if (this.#sink !== null || nowMs < this.#failedMs + backoffMs) return;
     const due = this.#log.status().bytesSinceSnapshot >= this.#limits.snapshotAfterBytes;
     if (due || this.#wanted) this.#begin(nowMs);
   }

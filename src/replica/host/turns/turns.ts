@@ -68,7 +68,7 @@ export class Turns {
     const { core, health, entries, clock, shutdown, grants, batcher, leader } = this.#parts;
     const { gate } = core;
     if (gate.isClosed) {
-      health.paused();
+      health.betweenSlices();
       entries.sliceEnded();
     }
     if (gate.isClosed) return;

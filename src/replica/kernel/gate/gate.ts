@@ -1,6 +1,6 @@
 /**
  * Holds back the replica's input while a log entry is half applied. To all code behind the gate,
- * the pause looks as if the thread had been busy with the entry. Only keep-alives go around the
+ * the slices look as if the thread had been busy with the entry. Only keep-alives go around the
  * gate. See docs/internals/adr/0016-large-commands-are-applied-in-slices.md.
  */
 import { Ring } from "../../../base/ring.js";

@@ -31,10 +31,11 @@ export const gatedSecrets = (secrets: Secrets, gate: Gate): Secrets => ({
 });
 
 export const gatedLog = (log: ReplicatedLog, gate: Gate): ReplicatedLog => ({
-  // The last entry of the replay may be paused. A log that has failed never finishes that entry.
+  // The last entry of the replay may be half applied. A log that has failed never finishes that
+  // entry.
   start: (host, started) =>
     log.start(host, failure => (failure === null ? gate.guard(started)(null) : started(failure))),
-  // No entry pauses while the log stops.
+  // No entry is left half applied while the log stops.
   stop: done => log.stop(done),
   append: (payload, onlyInTerm) => log.append(payload, onlyInTerm),
   barrier: done => log.barrier(gate.guard(done)),

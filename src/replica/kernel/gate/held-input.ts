@@ -1,7 +1,7 @@
 /**
  * Tracks what one connection has waiting at the gate, so that a closed connection leaves nothing
  * there except its calls, which the waiting room limits. Otherwise, a client that keeps connecting
- * and disconnecting could fill the heap during a pause.
+ * and disconnecting could fill the heap while the gate is closed.
  */
 import type { Gate } from "./gate.js";
 import { bytesOfParams } from "./room.js";

@@ -1,4 +1,4 @@
-/** Decides when a large command pauses. */
+/** Decides when a slice of a large command ends. */
 import type { TimeBudget } from "../../../base/time-budget.js";
 import type { NodeTime } from "../clock/time.js";
 import type { ReplicaLimits } from "../limits.js";
@@ -9,7 +9,7 @@ const STEPS_PER_READING = 16;
 export class SliceTimer {
   readonly #budget: TimeBudget;
   readonly #limits: ReplicaLimits;
-  #mayPause = false;
+  #mayEndSlice = false;
   #steps = 0;
 
   constructor(time: NodeTime, limits: ReplicaLimits) {
@@ -18,15 +18,15 @@ export class SliceTimer {
   }
 
   /** Called before an entry is begun or resumed. */
-  begin(mayPause: boolean): void {
-    this.#mayPause = mayPause;
+  begin(mayEndSlice: boolean): void {
+    this.#mayEndSlice = mayEndSlice;
     this.#steps = 0;
     this.#budget.renew();
   }
 
   /** Counts a step, and returns whether the slice is over. */
   step(): boolean {
-    if (!this.#mayPause) return false;
+    if (!this.#mayEndSlice) return false;
     if (++this.#steps >= this.#limits.commandSliceSteps) return true;
     return this.#steps % STEPS_PER_READING === 0 && !this.#budget.take();
   }

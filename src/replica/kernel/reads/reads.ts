@@ -7,7 +7,7 @@
  * All reads run on the node's only thread, so the reads of one client can delay all other clients.
  * To limit the delay, there are two queues. Quick reads (one key, a short page) run in order of
  * arrival, for a few milliseconds per iteration. Long reads (sorting 100,000 records takes 25 ms)
- * run after all quick reads, and each long read is followed by a pause for other calls:
+ * run after all quick reads, and each long read is followed by a gap for other calls:
  *
  *     client A sends 1,000 sorted ranges, then client B sends one keep-alive and one `kv.get`
  *     iteration 1: range 1                        25 ms

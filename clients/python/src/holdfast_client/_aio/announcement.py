@@ -1,7 +1,7 @@
 """A call with which a worker tells the cluster something that only operators need.
 
 The call never delays or fails the worker. An older node does not know the operation, and a cluster
-stores nothing until all members are upgraded, so the call is retried with growing pauses until the
+stores nothing until all members are upgraded, so the call is retried with growing delays until the
 cluster has stored it.
 """
 
@@ -16,9 +16,9 @@ from .._core.platform import Fields
 from ..errors import HoldfastError
 from .context import Context
 
-#: In seconds. Each pause is chosen at random between its base and twice its base.
-_FIRST_PAUSE = 1
-_MAX_PAUSE = 300
+#: In seconds. Each backoff is chosen at random between its base and twice its base.
+_FIRST_BACKOFF = 1
+_MAX_BACKOFF = 300
 
 
 class Announcement:
@@ -27,26 +27,27 @@ class Announcement:
         self._op = op
         #: The latest attempt, or None after `cancel`.
         self._call: Call | None = None
-        self._pause: asyncio.TimerHandle | None = None
+        self._backoff: asyncio.TimerHandle | None = None
 
     def send(self, params: Mapping[str, Any]) -> None:
         """Replaces any earlier announcement."""
         self.cancel()
-        self._attempt(params, _FIRST_PAUSE)
+        self._attempt(params, _FIRST_BACKOFF)
 
     def cancel(self) -> None:
         self._call = None
-        if self._pause is not None:
-            self._pause.cancel()
+        if self._backoff is not None:
+            self._backoff.cancel()
 
-    def _attempt(self, params: Mapping[str, Any], pause: float) -> None:
+    def _attempt(self, params: Mapping[str, Any], backoff: float) -> None:
         context = self._context
 
         def done(ok: Fields | None, _error: HoldfastError | None) -> None:
             if self._call is not call or (ok is not None and ok.get("stored") is not False):
                 return
-            delay, longer = pause * (1 + context.platform.random()), min(pause * 4, _MAX_PAUSE)
-            self._pause = context.loop.call_later(delay, self._attempt, params, longer)
+            delay = backoff * (1 + context.platform.random())
+            longer = min(backoff * 4, _MAX_BACKOFF)
+            self._backoff = context.loop.call_later(delay, self._attempt, params, longer)
 
         call = self._call = Call(self._op, params, done)
         if not context.is_closing:

@@ -12,7 +12,7 @@ from .waiting import ignore_outcome, wait_for
 
 Work = TypeVar("Work")
 
-PAUSE = 1.0
+BACKOFF = 1.0
 #: How long handlers get to return after they are asked to stop.
 STOP_WITHIN = 5.0
 #: These errors are temporary, because the lease is being replaced or because the cluster will have
@@ -132,7 +132,7 @@ class BaseWorker(ABC, Generic[Work]):
             if not is_temporary(error):
                 raise
             self._warn_of_retry(error)
-            await wait_for(self._stopped, PAUSE)
+            await wait_for(self._stopped, BACKOFF)
             return True
 
     async def _finish_work(self) -> None:

@@ -12,7 +12,7 @@ from .._core.wire import Text, bytes_of, text_of
 from .._durations import Duration, ms_of
 from .._private import HidesInternals
 from ..errors import HoldfastError, LockLost, OutcomeUnknown, Unavailable
-from .base_worker import PAUSE, is_temporary
+from .base_worker import BACKOFF, is_temporary
 from .cancellations import observably
 from .context import log
 from .executor_calls import ExecutorCalls
@@ -120,7 +120,7 @@ class Election(HidesInternals):
             if isinstance(calls := leadership.runs_in, ExecutorCalls):
                 finished = calls.finished()
                 while not finished.is_set() and not self._session.context.is_closing:
-                    await wait_for(finished, PAUSE)
+                    await wait_for(finished, BACKOFF)
         return None
 
     async def next_term(self, value: Text, failure: Exception | None) -> Leadership | None:
@@ -132,7 +132,7 @@ class Election(HidesInternals):
         while not context.is_closing:
             if failure is not None and not isinstance(failure, LockLost):
                 log.warning("election %s: campaigning again", self.name, exc_info=failure)
-                await asyncio.sleep(PAUSE)
+                await asyncio.sleep(BACKOFF)
             # The first campaign has a timeout, so that a wrong endpoint shows in the log.
             timeout = context.settings.timeout if failure is None else FOREVER
             try:

@@ -14,9 +14,9 @@ from .failure_progress import HEALTHY_AFTER, FailureProgress
 from .held import Held
 from .waiting import wait_for
 
-FIRST_PAUSE = 1.0
-#: A call of the function that lasts this long also resets the pause.
-LONGEST_PAUSE = 30.0
+FIRST_BACKOFF = 1.0
+#: A call of the function that lasts this long also resets the backoff.
+LONGEST_BACKOFF = 30.0
 
 
 class Partition(Held):
@@ -124,7 +124,7 @@ class Partition(Held):
         self, work: Callable[[Any], Any], report: Callable[[Exception], None], *, cancels: bool
     ) -> None:
         """Calls `work` repeatedly until it is told to stop or has released the lock."""
-        pause, progress = FIRST_PAUSE, FailureProgress(self)
+        backoff, progress = FIRST_BACKOFF, FailureProgress(self)
         call = _Call(self)
         while not (self.lost or self.is_released or self._context.is_closing):
             since = self._context.now()
@@ -148,10 +148,10 @@ class Partition(Held):
                 progress.end_series()
             else:
                 progress.failed(error, since, self._context.now())
-            if self._context.now() - since >= LONGEST_PAUSE * 1000:
-                pause = FIRST_PAUSE
-            await wait_for(self._told, pause)
-            pause = min(2 * pause, LONGEST_PAUSE)
+            if self._context.now() - since >= LONGEST_BACKOFF * 1000:
+                backoff = FIRST_BACKOFF
+            await wait_for(self._told, backoff)
+            backoff = min(2 * backoff, LONGEST_BACKOFF)
 
 
 class _Call(Partition):

@@ -14,7 +14,7 @@ from .._core.call import Call
 from .._core.platform import FOREVER, Fields
 from ..errors import HoldfastError, LockLost, Stuck
 from .anyio_shield import shielded_from_anyio
-from .base_worker import PAUSE, is_temporary
+from .base_worker import BACKOFF, is_temporary
 from .context import Context, call_safely, log
 from .held_partition import Partition
 from .reader import Reader
@@ -55,7 +55,7 @@ class PartitionWorker:
         self._member: Fields | None = None
         self._share: frozenset[int] = frozenset()
         #: Each task makes one request for a partition's lock, and works under the grant.
-        self._turns: dict[int, asyncio.Task[None]] = {}
+        self._tenures: dict[int, asyncio.Task[None]] = {}
         self._held: dict[int, Partition] = {}
         #: The partitions whose functions are stuck, each with the timer that fails the worker.
         self._stuck: dict[int, asyncio.TimerHandle] = {}
@@ -72,7 +72,7 @@ class PartitionWorker:
         try:
             while not (stop.is_set() or self._stopped.is_set() or self._context.is_closing):
                 await self._serve(self._new_session())
-                await wait_for(self._stopped, PAUSE)
+                await wait_for(self._stopped, BACKOFF)
         finally:
             stopping.cancel()
             for index, timer in self._stuck.items():
@@ -145,10 +145,10 @@ class PartitionWorker:
         for index in before - self._share:
             if index in self._held:
                 self._held[index].begin_hand_over(self._grace)
-            elif index in self._turns:
-                self._turns[index].cancel()
+            elif index in self._tenures:
+                self._tenures[index].cancel()
         for index in partitions:
-            self._start_turn(session, index)
+            self._start_tenure(session, index)
 
     async def _leave(self, session: Session) -> None:
         member, self._member = self._member, None
@@ -158,7 +158,7 @@ class PartitionWorker:
             self._context.engine.requests.run(leave, session.ttl)
         self._set_share(session, [])
         try:
-            while len(self._turns) > (len(self._stuck) if self._stopped.is_set() else 0):
+            while len(self._tenures) > (len(self._stuck) if self._stopped.is_set() else 0):
                 if self._context.is_closing and session.lease is None:
                     break
                 self._change.clear()
@@ -170,19 +170,19 @@ class PartitionWorker:
     def _is_assigned(self, index: int) -> bool:
         return index in self._share and self._following is not None and not self._context.is_closing
 
-    def _start_turn(self, session: Session, index: int) -> None:
+    def _start_tenure(self, session: Session, index: int) -> None:
         def ended(task: asyncio.Task[None]) -> None:
-            del self._turns[index]
+            del self._tenures[index]
             self._change.set()
             if not task.cancelled() and isinstance(error := task.exception(), Exception):
                 self._stop(error)
-            self._start_turn(session, index)
+            self._start_tenure(session, index)
 
-        if index not in self._turns and self._is_assigned(index):
-            self._turns[index] = self._context.spawn(self._turn(session, index))
-            self._turns[index].add_done_callback(ended)
+        if index not in self._tenures and self._is_assigned(index):
+            self._tenures[index] = self._context.spawn(self._tenure(session, index))
+            self._tenures[index].add_done_callback(ended)
 
-    async def _turn(self, session: Session, index: int) -> None:
+    async def _tenure(self, session: Session, index: int) -> None:
         held = await self._acquire(session, index) if self._is_assigned(index) else None
         if held is None:
             return
@@ -212,7 +212,7 @@ class PartitionWorker:
                 self._end_membership(error)
             elif is_temporary(error) or error.code == "TOO_MANY_REQUESTS":
                 self._warn_of_retry("requesting a partition again", error)
-                await asyncio.sleep(PAUSE)
+                await asyncio.sleep(BACKOFF)
             else:
                 raise
         return None

@@ -13,7 +13,7 @@ from .._hook import Operation
 from ..errors import HoldfastError, LockLost, Stuck
 from .attempt import Attempt, note_of
 from .base_worker import STOP_WITHIN, BaseWorker
-from .claim_pause import ClaimPause
+from .claim_backoff import ClaimBackoff
 from .context import Context, call_safely, log
 from .item import Item
 from .observed import ObservedAttempt
@@ -76,7 +76,7 @@ class Worker(BaseWorker[tuple[Item, Attempt]]):
         self._new_session = new_session
         self._handle = handle
         self._concurrency = concurrency
-        self._pause = ClaimPause(max_pause_ms)
+        self._backoff = ClaimBackoff(max_pause_ms)
         self.until_empty = False
         #: Receives failures of handlers and acknowledgements, which are otherwise logged.
         self.on_error: Callable[[Exception, Any], Any] | None = None
@@ -94,15 +94,15 @@ class Worker(BaseWorker[tuple[Item, Attempt]]):
     async def _next_step(self) -> bool:
         while len(self._running) == self._concurrency:
             await self._changed()
-        await self._wait_for_pause()
+        await self._wait_for_backoff()
         if self._stopped.is_set():
             return False
         running, ended = len(self._running), self._ended
-        limit = min(self._concurrency - running, 1 if self._pause.is_active else MAX_ITEMS)
+        limit = min(self._concurrency - running, 1 if self._backoff.is_active else MAX_ITEMS)
         wait_ms = 0 if self.until_empty else FOREVER
         # If the step is cancelled, any items that still arrive are returned to the queue.
         items = await self._queue.take(self._session, limit, wait_ms, 10_000, self._undecodable)
-        self._pause.are_others_busy = items.are_others_busy
+        self._backoff.are_others_busy = items.are_others_busy
         for item in items:
             attempt = Attempt(item, cancels=self.cancels)
             task = asyncio.ensure_future(self._observed(item, attempt))
@@ -121,15 +121,16 @@ class Worker(BaseWorker[tuple[Item, Attempt]]):
             await self._changed()
         return running > 0
 
-    async def _wait_for_pause(self) -> None:
-        while self._pause.are_others_busy and (left := self._pause.until - self._context.now()) > 0:
+    async def _wait_for_backoff(self) -> None:
+        backoff = self._backoff
+        while backoff.are_others_busy and (left := backoff.until - self._context.now()) > 0:
             self._change.clear()
             await wait_for(self._change, left / 1000)
 
     def _note_failure(self, item: Item, took_ms: float) -> None:
-        was_active = self._pause.is_active
-        self._pause.failed(self._context.now(), item.attempt, took_ms)
-        if self._pause.is_active and not was_active:
+        was_active = self._backoff.is_active
+        self._backoff.failed(self._context.now(), item.attempt, took_ms)
+        if self._backoff.is_active and not was_active:
             log.warning(
                 "items of queue %s keep failing immediately, so this worker gives way to other "
                 "workers until an item succeeds (see max_pause)",
@@ -199,7 +200,7 @@ class Worker(BaseWorker[tuple[Item, Attempt]]):
         kind, error = await attempt.run(self._start)
         if kind == "failed":
             self._note_failure(item, self._context.now() - since)
-        elif attempt.has_returned and item.is_started and self._pause.reset():
+        elif attempt.has_returned and item.is_started and self._backoff.reset():
             self._change.set()
         if (task := asyncio.current_task()) in self._stuck:
             self._stuck.remove(task)

@@ -30,8 +30,8 @@ MIN_GAP_MS = 300
 MAX_DOUBLINGS = 3
 #: Checking a password takes a node a quarter of a second, or several seconds under load.
 PASSWORD_GAP_MS = 3000
-FIRST_PAUSE_MS = 50
-LONGEST_PAUSE_MS = 2000
+FIRST_BACKOFF_MS = 50
+LONGEST_BACKOFF_MS = 2000
 MAX_STRETCH = 4
 LONGEST_HANDSHAKE_MS = 10_000
 USUAL_TTL_MS = 15_000
@@ -236,7 +236,7 @@ class Policy:
     # The following methods pace retries and searches.
 
     def stretch(self, ms: float) -> float:
-        """Returns a short pause or time limit, which is longer in a large fleet."""
+        """Returns a short backoff or time limit, which is longer in a large fleet."""
         return ms * _clamp(self.pace / DEFAULT_PACE_MS, 1, MAX_STRETCH)
 
     def reconnect_delay(self, lease_left: float, ttl: float) -> float:
@@ -261,9 +261,9 @@ class Policy:
         wanted = max(0 if is_starting else paced, PASSWORD_GAP_MS if is_logging_in else 0)
         return _clamp(min(wanted, lease_left / 2), MIN_GAP_MS, LONGEST_WAIT_MS)
 
-    def pause(self, failed_rounds: int, lease_left: float) -> float:
-        """Returns the longest pause after a failed round. The caller waits at least half of it."""
-        usual = min(FIRST_PAUSE_MS * 2 ** (failed_rounds - 1), LONGEST_PAUSE_MS)
+    def backoff(self, failed_rounds: int, lease_left: float) -> float:
+        """Returns the longest backoff after a failed round. The caller waits at least half."""
+        usual = min(FIRST_BACKOFF_MS * 2 ** (failed_rounds - 1), LONGEST_BACKOFF_MS)
         return min(self.stretch(usual), max(lease_left / 4, MIN_GAP_MS))
 
     def handshake(self, is_slow: bool) -> float:

@@ -358,18 +358,18 @@ class Requests:
         self._calls.renumber(call)
         call.was_renumbered = call.doubt
 
-    def _park(self, call: Call, error: HoldfastError, pause_ms: float | None = None) -> None:
+    def _park(self, call: Call, error: HoldfastError, backoff_ms: float | None = None) -> None:
         self._outbox.settled(call)
         call.last_failure = error
         if _is_surplus(call):
-            pause_ms = self._stream_pause_ms(call.attempts)
-        elif pause_ms is None:
+            backoff_ms = self._stream_backoff_ms(call.attempts)
+        elif backoff_ms is None:
             longest = min(FIRST_RETRY_MS * 2 ** min(call.attempts, 10), LONGEST_RETRY_MS)
-            pause_ms = self._link.policy.stretch(longest * (1 + self._platform.random()) / 2)
+            backoff_ms = self._link.policy.stretch(longest * (1 + self._platform.random()) / 2)
             self._on_service(False)
         call.attempts += 1
         call.state = State.PARKED
-        call.retry_at = self._platform.now() + pause_ms
+        call.retry_at = self._platform.now() + backoff_ms
         if call is self._ahead:
             self._ahead = None
         if call.is_write:
@@ -400,7 +400,7 @@ class Requests:
         if ok is not None and ok.get("state") == "ready":
             self._ready_until = self._platform.now() + READY_FOR_MS
 
-    def _stream_pause_ms(self, attempts: int) -> float:
+    def _stream_backoff_ms(self, attempts: int) -> float:
         longest = min(FIRST_STREAM_RETRY_MS << min(attempts, 10), LONGEST_STREAM_RETRY_MS)
         now = self._platform.now()
         retry_at = now + longest * (1 + self._platform.random()) / 2

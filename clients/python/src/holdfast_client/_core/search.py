@@ -233,7 +233,7 @@ class Search:
         # A callback may have closed the client.
         self._is_dialling = self._is_dialling and self._link.owner.is_needed()
         if self._is_dialling:
-            longest = self._link.policy.pause(self.failed_rounds, self._link.owner.lease_left())
+            longest = self._link.policy.backoff(self.failed_rounds, self._link.owner.lease_left())
             self._dial_after(max(least, cost + longest * (1 + self._platform.random()) / 2))
 
     def on_welcome(self, attempt: Attempt, welcome: Fields) -> None:

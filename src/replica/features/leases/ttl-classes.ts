@@ -19,35 +19,35 @@
  * Each row gives the part of a gap that counts in full for leases with a TTL of at least
  * `fromTtlMs`. The longest TTL comes first.
  */
-const PACES = [
+const TTL_CLASSES = [
   { fromTtlMs: 5_000, fullMs: 1_000 },
   { fromTtlMs: 2_500, fullMs: 500 },
   { fromTtlMs: 0, fullMs: 200 },
 ] as const;
 
-/** The index of a lease's clock in `PacedClocks`. */
-export type Pace = number;
+/** The index of a lease's clock in `ClassClocks`. */
+export type TtlClass = number;
 
-/** The pace at which time advances fastest. */
-export const FASTEST: Pace = 0;
+/** The class for which time advances fastest. */
+export const FASTEST: TtlClass = 0;
 
-export const paceOf = (ttlMs: number): Pace =>
-  PACES.findIndex(({ fromTtlMs }) => ttlMs >= fromTtlMs);
+export const ttlClassOf = (ttlMs: number): TtlClass =>
+  TTL_CLASSES.findIndex(({ fromTtlMs }) => ttlMs >= fromTtlMs);
 
-/** One clock for each pace. */
-export class PacedClocks {
-  readonly #nowMs = PACES.map(() => 0);
+/** One clock for each class of TTLs. */
+export class ClassClocks {
+  readonly #nowMs = TTL_CLASSES.map(() => 0);
 
-  nowMs(pace: Pace): number {
-    return this.#nowMs[pace] ?? 0;
+  nowMs(ttlClass: TtlClass): number {
+    return this.#nowMs[ttlClass] ?? 0;
   }
 
   /** Advances all clocks after a gap between two ticks. */
   pass(gapMs: number, maxBeyondMs: number): void {
-    PACES.forEach(({ fullMs }, pace) => {
+    TTL_CLASSES.forEach(({ fullMs }, ttlClass) => {
       const beyondMs = Math.max(0, gapMs - fullMs);
-      this.#nowMs[pace] =
-        this.nowMs(pace) + Math.min(gapMs, fullMs) + Math.min(beyondMs, maxBeyondMs);
+      this.#nowMs[ttlClass] =
+        this.nowMs(ttlClass) + Math.min(gapMs, fullMs) + Math.min(beyondMs, maxBeyondMs);
     });
   }
 }

@@ -1,4 +1,4 @@
-/** Large commands, which can pause their entry after each step. */
+/** Large commands, which can end a slice after each step. */
 import { expect, test } from "vitest";
 import type { Command } from "../../src/state/index.js";
 import { Driver } from "./driver.js";
@@ -55,13 +55,13 @@ test.each([
 ] as const)("%s of %s works in short steps that do not change the outcome", (_, what, command) => {
   const [whole, sliced] = [filled(what), filled(what)];
   const { machine, recorder } = sliced;
-  recorder.pauses = true;
+  recorder.endsSlices = true;
   const after = { command: { kind: "kv.put", key: "after", value: "" } } as const;
   const payload = whole.entry([{ command }, after]).slice();
   whole.applyBytes(payload);
   machine.apply(machine.appliedIndex + 1, payload, recorder);
   let mostEvents = recorder.events.length;
-  while (machine.isPaused) {
+  while (machine.isHalfApplied) {
     const before = recorder.events.length;
     machine.resume();
     mostEvents = Math.max(mostEvents, recorder.events.length - before);
@@ -83,12 +83,12 @@ test("the deadline of a break ends a private lease in short steps, with the same
     driver.nowMs = 3_600_000;
   }
   const { machine, recorder } = sliced;
-  recorder.pauses = true;
+  recorder.endsSlices = true;
   const payload = whole.entry([]).slice();
   whole.applyBytes(payload);
   machine.apply(machine.appliedIndex + 1, payload, recorder);
   expect(recorder.events.length).toBeLessThanOrEqual(128);
-  while (machine.isPaused) machine.resume();
+  while (machine.isHalfApplied) machine.resume();
   expect(recorder.take()).toEqual(whole.recorder.take());
   expect(machine.counters().keys).toBe(0);
   expect(machine.hash()).toBe(whole.machine.hash());
@@ -98,7 +98,7 @@ test("a half-applied state can be neither read nor copied, and takes no further 
   const driver = filled("locks on one lease");
   const { machine, recorder } = driver;
   const { revision, appliedIndex } = machine;
-  recorder.pauses = true;
+  recorder.endsSlices = true;
   machine.apply(appliedIndex + 1, driver.entry([{ command: DELETE }]), recorder);
   while (recorder.events.length === 0) machine.resume();
   const uses = [

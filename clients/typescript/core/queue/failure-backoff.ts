@@ -1,5 +1,5 @@
 /**
- * Pauses the claims of a worker whose items fail immediately, so that one old or broken host cannot
+ * Delays the claims of a worker whose items fail immediately, so that one old or broken host cannot
  * use up the attempts of a backlog. See "Queue workers" in docs/internals/client-rules.md.
  */
 
@@ -8,12 +8,12 @@ export const MAX_PAUSE_MS = 10_000;
 export const IMMEDIATE_MS = 1_000;
 /** Fewer failures in a row are more likely bad items than a bad worker. */
 const SUSPECT_FAILURES = 5;
-const FIRST_PAUSE_MS = 250;
+const FIRST_BACKOFF_MS = 250;
 
-export class FailurePause {
+export class FailureBackoff {
   /**
    * Whether other workers held items at the last claim. Otherwise nobody would do better, and a
-   * pause would only hold up the items behind a run of bad ones.
+   * backoff would only hold up the items behind a run of bad ones.
    */
   areOthersBusy = false;
   #untilMs = Number.NEGATIVE_INFINITY;
@@ -36,10 +36,10 @@ export class FailurePause {
   }
 
   failedImmediately(attempt: number, nowMs: number): void {
-    // Retries are claimed first, so pauses after them would starve the other groups.
+    // Retries are claimed first, so backoffs after them would starve the other groups.
     if (attempt > 1) return;
-    const pauseMs = FIRST_PAUSE_MS * 2 ** (++this.#failures - SUSPECT_FAILURES);
-    if (this.isSuspect) this.#untilMs = nowMs + Math.min(pauseMs, this.#maxPauseMs);
+    const backoffMs = FIRST_BACKOFF_MS * 2 ** (++this.#failures - SUSPECT_FAILURES);
+    if (this.isSuspect) this.#untilMs = nowMs + Math.min(backoffMs, this.#maxPauseMs);
   }
 
   succeeded(): void {

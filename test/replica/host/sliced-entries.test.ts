@@ -111,7 +111,7 @@ test("a lease survives a delete that takes longer than its TTL, and expires afte
     s.result(s.client().call("lease.grant", other));
   });
   const sinceMs = s.loop.monotonicMs();
-  // The keep-alives of another lease make the leader read its clock during the pause.
+  // The keep-alives of another lease make the leader read its clock between slices.
   for (let left = 100; deletion.outcome === null && left > 0; left--) {
     owner.call("lease.keepalive", { lease: other.lease });
     s.loop.advance(50);
@@ -219,7 +219,7 @@ test("the requests of other nodes that wait for the delete are limited", () => {
   expect(answers).toBeLessThanOrEqual(120);
 });
 
-test("forwarded writes that the paused leader had no room for are applied later, in order", () => {
+test("forwarded writes that the leader had no room for between slices are applied later, in order", () => {
   const limits = { maxPendingProposalBytes: 35_000 };
   const { s, deletion } = halfDeleted(LOCKS, undefined, limits);
   for (const node of [2, 3]) s.log(node).lagging = true;

@@ -1,27 +1,27 @@
 /**
  * Schedules background writes: zero-filling, snapshots and log compaction. Only one background
- * write runs at a time. While the log is in use, the pacer pauses between these writes, so that the
- * log's syncs do not have to queue behind them. The pacer itself writes nothing.
+ * write runs at a time. While the log is in use, the throttle waits between these writes, so that
+ * the log's syncs do not have to queue behind them. The throttle itself writes nothing.
  */
 import { assert } from "../base/assert.js";
 import type { Cancel, Clock } from "../base/ports.js";
 
-/** The log counts as idle when it has not begun a batch for this many pause intervals. */
-const IDLE_PAUSES = 10;
+/** The log counts as idle when it has not begun a batch for this many gaps. */
+const IDLE_GAPS = 10;
 
-export class Pacer {
+export class Throttle {
   readonly #clock: Clock;
-  readonly #pauseMs: number;
+  readonly #gapMs: number;
   readonly #waiting: (() => void)[] = [];
   /** The time at which the log began its last batch. */
   #logUsedMs = Number.NEGATIVE_INFINITY;
   #busy = false;
   #stopped = false;
-  #cancelPause: Cancel | null = null;
+  #cancelGap: Cancel | null = null;
 
-  constructor(clock: Clock, pauseMs: number) {
+  constructor(clock: Clock, gapMs: number) {
     this.#clock = clock;
-    this.#pauseMs = pauseMs;
+    this.#gapMs = gapMs;
   }
 
   /**
@@ -33,7 +33,7 @@ export class Pacer {
       begin();
     } else if (urgent) {
       this.#waiting.unshift(begin);
-      this.#skipPause();
+      this.#skipGap();
     } else {
       this.#waiting.push(begin);
     }
@@ -43,13 +43,13 @@ export class Pacer {
    * Finishes a write. With `hurried`, the next write may start immediately even if the log is busy.
    */
   end(hurried: boolean): void {
-    assert(this.#busy, "a turn that began ends");
+    assert(this.#busy, "a write that began ends");
     if (hurried || this.#stopped || this.#isIdle()) {
       this.#next();
       return;
     }
-    this.#cancelPause = this.#clock.after(this.#pauseMs, () => {
-      this.#cancelPause = null;
+    this.#cancelGap = this.#clock.after(this.#gapMs, () => {
+      this.#cancelGap = null;
       this.#next();
     });
   }
@@ -59,27 +59,27 @@ export class Pacer {
     this.#logUsedMs = this.#clock.monotonicMs();
   }
 
-  /** Skips the current pause, because the log needs the waiting writes now. */
+  /** Skips the current gap, because the log needs the waiting writes now. */
   hurry(): void {
-    this.#skipPause();
+    this.#skipGap();
   }
 
   /**
-   * Disables pauses, so that every waiting write starts, sees that storage has stopped, and fails.
+   * Disables gaps, so that every waiting write starts, sees that storage has stopped, and fails.
    */
   stop(): void {
     this.#stopped = true;
-    this.#skipPause();
+    this.#skipGap();
   }
 
   #isIdle(): boolean {
-    return this.#clock.monotonicMs() - this.#logUsedMs >= IDLE_PAUSES * this.#pauseMs;
+    return this.#clock.monotonicMs() - this.#logUsedMs >= IDLE_GAPS * this.#gapMs;
   }
 
-  #skipPause(): void {
-    if (this.#cancelPause === null) return;
-    this.#cancelPause();
-    this.#cancelPause = null;
+  #skipGap(): void {
+    if (this.#cancelGap === null) return;
+    this.#cancelGap();
+    this.#cancelGap = null;
     this.#next();
   }
 

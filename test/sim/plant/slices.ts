@@ -1,9 +1,9 @@
-/** Mistakes around an entry that a large command has paused. */
+/** Mistakes around an entry that a large command has left half applied. */
 import type { Bug } from "./bug.js";
 
-export const PAUSES: readonly Bug[] = [
+export const SLICES: readonly Bug[] = [
   {
-    name: "pause: a read barrier passes the gate",
+    name: "slices: a read barrier passes the gate",
     file: "dist/replica/kernel/gate/gated-ports.js",
     find: "log.barrier(gate.guard(done))",
     replace: "log.barrier(done)",
@@ -12,7 +12,7 @@ export const PAUSES: readonly Bug[] = [
     by: /half-applied/,
   },
   {
-    name: "pause: a command that can pause grants nothing",
+    name: "slices: a command that is applied in slices grants nothing",
     file: "dist/state/machine.js",
     find: "yield* settleInSteps(state, before);",
     replace: "",

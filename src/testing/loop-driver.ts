@@ -32,7 +32,7 @@ interface Job {
   reject(error: unknown): void;
 }
 
-export class Pace {
+export class LoopDriver {
   readonly #loop: VirtualEventLoop;
   readonly #isResponseDue: () => boolean;
   /** Called when the loop becomes idle, and when it becomes busy again. */

@@ -1,7 +1,7 @@
 /**
- * The invariants of the queue in paced-workers.ts. No item may be claimed before a leader's clock
- * has reached its time, and no window may contain more claims than the rate limit. An item that is
- * pushed for a time near a doubted clock follows that clock.
+ * The invariants of the queue in rate-limited-workers.ts. No item may be claimed before a leader's
+ * clock has reached its time, and no window may contain more claims than the rate limit. An item
+ * that is pushed for a time near a doubted clock follows that clock.
  */
 import {
   type Command,
@@ -16,7 +16,7 @@ export const RATE = { rateLimit: 6, rateWindowMs: 700 } as const;
 /** Items are pushed for times that are at most this far ahead. */
 export const AHEAD_MS = 1_500;
 
-export class Pacing {
+export class ClaimTimes {
   readonly #fail: (what: string) => never;
   /** The time of each item that no leader's clock has reached yet, by item id. */
   readonly #waiting = new Map<number, number>();

@@ -3,7 +3,7 @@
  * too, but a `Map` retains the slots of deleted entries for a while and has to skip those slots.
  * With 10,000 clients, finding the next client in a `Map` would take as long as serving the client.
  */
-export class Turn {
+export class RingElement {
   #before: this = this;
   #after: this = this;
 

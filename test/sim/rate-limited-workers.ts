@@ -1,17 +1,17 @@
 /**
  * A workload: clients push items for wall-clock times to a queue with a rate limit, and process
- * them. paced-items.ts checks the claims. A missed wake-up leaves items in the queue, and keeps the
- * run from ending.
+ * them. rate-limited-items.ts checks the claims. A missed wake-up leaves items in the queue, and
+ * keeps the run from ending.
  */
 import { tolerateLockErrors } from "./lock-kinds.js";
-import { AHEAD_MS, NAME, RATE } from "./paced-items.js";
+import { AHEAD_MS, NAME, RATE } from "./rate-limited-items.js";
 import type { Workload } from "./work.js";
 import { isConfigured, untilNoItemIsLeft, WORKING } from "./workers.js";
 
 /** Limits the backlog, so that the rate limit lets the run end soon. */
 const MAX_LEFT = 20;
 
-export const pacedWorkers: Workload = async (me, work) => {
+export const rateLimitedWorkers: Workload = async (me, work) => {
   const { truth } = me.cluster;
   const queue = me.client.queue<string>(NAME);
   if (!(await isConfigured(me, work, NAME, RATE))) return;
@@ -36,7 +36,7 @@ export const pacedWorkers: Workload = async (me, work) => {
     await queue.push(`paced:${me.name}:${work.nextNumber()}`, { at }).catch(tolerate);
   }
   await untilNoItemIsLeft(me, end, async () => {
-    const stranded = truth.pacing.stranded(truth.machine);
+    const stranded = truth.claimTimes.stranded(truth.machine);
     if (stranded.length > 0) await queue.requeue(stranded).catch(tolerate);
   });
   end.abort();

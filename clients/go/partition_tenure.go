@@ -8,39 +8,39 @@ import (
 )
 
 const (
-	firstRestartPause = time.Second
-	// A call of the handler that lasts for longestRestartPause also resets the pause.
-	longestRestartPause = 30 * time.Second
+	firstRestartBackoff = time.Second
+	// A call of the handler that lasts for longestRestartBackoff also resets the delay.
+	longestRestartBackoff = 30 * time.Second
 )
 
-// takeTurn requests a partition's lock, and works until the lock is lost or turn is done.
-func (w *partitionWorker) takeTurn(turn context.Context, index int) {
+// runTenure requests a partition's lock, and works until the lock is lost or tenure is done.
+func (w *partitionWorker) runTenure(tenure context.Context, index int) {
 	lock := fields{"name": w.set.name + "/" + strconv.Itoa(index)}
 	cl := grantClaim(w.working, "lock.acquire", lock, lockHold, new(grant))
-	// After an unknown outcome, attempt gives up the lease, which ends the membership and turn.
-	switch holds, err := w.session.attempt(turn, cl); {
+	// After an unknown outcome, attempt gives up the lease, which ends the membership and tenure.
+	switch holds, err := w.session.attempt(tenure, cl); {
 	case err == nil:
-		// An event that arrived before the grant may have moved the partition, and ends the turn.
+		// An event that arrived before the grant may have moved the partition, and ends the tenure.
 		w.c.mu.Lock()
-		w.c.waitUntil(turn, time.Minute, w.shares.isDelivered)
+		w.c.waitUntil(tenure, time.Minute, w.shares.isDelivered)
 		w.c.mu.Unlock()
-		w.keepRunning(turn, &Partition{&Held{holds[0]}, index, w.set.count})
+		w.keepRunning(tenure, &Partition{&Held{holds[0]}, index, w.set.count})
 		holds[0].discard()
-	case turn.Err() != nil:
+	case tenure.Err() != nil:
 	case isTemporary(err) || err.Code == "TOO_MANY_REQUESTS":
 		w.warnOfRetry("holdfast: the worker is requesting a partition again", err)
-		sleep(turn, workerPause)
+		sleep(tenure, workerBackoff)
 	default:
 		w.stop(err)
 	}
 }
 
 // keepRunning calls the handler repeatedly until it is told to stop or has released the lock.
-func (w *partitionWorker) keepRunning(turn context.Context, p *Partition) {
-	pause, failures := firstRestartPause, &failureSeries{hold: p.hold, since: never}
-	for turn.Err() == nil && p.Err() == nil && w.c.closing.Err() == nil {
+func (w *partitionWorker) keepRunning(tenure context.Context, p *Partition) {
+	delay, failures := firstRestartBackoff, &failureSeries{hold: p.hold, since: never}
+	for tenure.Err() == nil && p.Err() == nil && w.c.closing.Err() == nil {
 		began := w.c.clock.now()
-		if err := w.callHandler(turn, p, failures); err == nil {
+		if err := w.callHandler(tenure, p, failures); err == nil {
 			failures.end()
 		} else {
 			failures.failed(began, err)
@@ -48,21 +48,21 @@ func (w *partitionWorker) keepRunning(turn context.Context, p *Partition) {
 				"holdfast: the handler of a partition has failed", "name", p.name, "error", err)
 			w.notify("partition "+p.name, err)
 		}
-		if w.c.clock.now()-began >= longestRestartPause {
-			pause = firstRestartPause
+		if w.c.clock.now()-began >= longestRestartBackoff {
+			delay = firstRestartBackoff
 		}
 		select {
-		case <-time.After(pause):
-		case <-turn.Done():
+		case <-time.After(delay):
+		case <-tenure.Done():
 		case <-p.lost:
 		}
-		pause = min(2*pause, longestRestartPause)
+		delay = min(2*delay, longestRestartBackoff)
 	}
 }
 
 // callHandler supervises one call. It returns nil for an error that only repeats an order to stop.
 func (w *partitionWorker) callHandler(
-	turn context.Context, p *Partition, failures *failureSeries,
+	tenure context.Context, p *Partition, failures *failureSeries,
 ) error {
 	ctx, tell := context.WithCancelCause(p.ctx.Context)
 	defer tell(nil)
@@ -79,7 +79,7 @@ func (w *partitionWorker) callHandler(
 
 	var graceEnd, patienceEnd <-chan time.Time
 	recovered := time.After(recoveredAfter)
-	for moved := turn.Done(); ; {
+	for moved := tenure.Done(); ; {
 		select {
 		case <-moved:
 			p.checkDeadline()

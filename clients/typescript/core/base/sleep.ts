@@ -16,7 +16,7 @@ export function afterAny(platform: Platform, ms: number, callback: () => void): 
 }
 
 /** Resolves after `ms`, or as soon as `signal` fires. Never rejects. */
-export function pause(platform: Platform, ms: number, signal?: AbortSignal): Promise<void> {
+export function sleep(platform: Platform, ms: number, signal?: AbortSignal): Promise<void> {
   if (signal?.aborted === true) return Promise.resolve();
   return new Promise(resolve => {
     const end = (): void => {

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from holdfast_client._aio.claim_pause import ClaimPause
+from holdfast_client._aio.claim_backoff import ClaimBackoff
 from holdfast_client._aio.failure_progress import FailureProgress
 
 
 def test_the_pause_doubles_from_the_fifth_immediate_failure_up_to_its_limit():
-    pause, pauses = ClaimPause(3000), []
+    pause, pauses = ClaimBackoff(3000), []
     pause.failed(0, attempt=1, took_ms=1000)
     pause.failed(0, attempt=2, took_ms=0)
     for _ in range(9):

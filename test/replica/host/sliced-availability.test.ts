@@ -17,7 +17,7 @@ function withLocks(s = new Cluster(3, LIMITS)) {
   return { s, deleteAll: () => admin.call("kv.delete", { prefix: "a/" }) };
 }
 
-const isPaused = (s: Cluster, node: number): boolean => s.log(node).host.isMidEntry?.() === true;
+const isMidEntry = (s: Cluster, node: number): boolean => s.log(node).host.isMidEntry?.() === true;
 
 /** Returns the result of a health check, or null if the check takes more than 5 ms. */
 function health(s: Cluster, node: number): boolean | null {
@@ -33,11 +33,11 @@ test("a healthy node stays healthy during a large delete, but only while it has 
   const { s, deleteAll } = withLocks();
   expect([health(s, 1), health(s, 2)]).toEqual([true, true]);
   deleteAll();
-  s.loop.runUntil(() => isPaused(s, 2), 100);
+  s.loop.runUntil(() => isMidEntry(s, 2), 100);
   expect([health(s, 1), health(s, 2)]).toEqual([true, true]);
   s.logs.depose();
   expect(health(s, 2)).toBeNull();
-  expect(isPaused(s, 2)).toBe(true);
+  expect(isMidEntry(s, 2)).toBe(true);
 });
 
 test("a health check that is in progress when a large delete begins does not wait for it", () => {
@@ -51,7 +51,7 @@ test("a health check that is in progress when a large delete begins does not wai
   s.log(2).lagging = false;
   s.log(2).catchUp();
   s.loop.advance(5);
-  expect([results, isPaused(s, 2)]).toEqual([[true], true]);
+  expect([results, isMidEntry(s, 2)]).toEqual([[true], true]);
   s.loop.advance(1_000);
   expect(results).toEqual([true]);
 });
@@ -65,7 +65,7 @@ test("a large delete does not make a node healthy that is still catching up", ()
   s.loop.advance(30_000);
   s.log(2).lagging = false;
   s.log(2).catchUp();
-  s.loop.runUntil(() => isPaused(s, 2), 100);
+  s.loop.runUntil(() => isMidEntry(s, 2), 100);
   expect(health(s, 2)).toBeNull();
   s.loop.advance(1_000);
   expect(health(s, 2)).toBe(true);
@@ -110,7 +110,7 @@ test("a starting node replays a large delete in slices, and rejects calls meanwh
   // The log counts as started once it has passed on its last entry.
   logStarted(null);
   const call = new Client(replica).call("lease.keepalive", { lease: "abcd" });
-  expect([health(s, 3), isPaused(s, 3), starts]).toEqual([false, true, []]);
+  expect([health(s, 3), isMidEntry(s, 3), starts]).toEqual([false, true, []]);
   expect(call.outcome).toMatchObject({ failure: { details: { isStarting: true } } });
   s.loop.advance(1_000);
   expect(starts).toEqual([0]);
@@ -144,7 +144,7 @@ test("a node that has restarted and loaded a snapshot answers keep-alives during
   s.log(3).jump(s.log(1));
   s.loop.advance(100);
   deleteAll();
-  s.loop.runUntil(() => isPaused(s, 3), 100);
+  s.loop.runUntil(() => isMidEntry(s, 3), 100);
   s.result(s.known({ token: ADMIN_TOKEN }, 3).call("lease.keepalive", { lease }));
-  expect(isPaused(s, 3)).toBe(true);
+  expect(isMidEntry(s, 3)).toBe(true);
 });

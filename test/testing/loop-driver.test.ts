@@ -4,65 +4,65 @@
 import { once } from "node:events";
 import { describe, expect, test } from "vitest";
 import { Hint } from "../../src/testing/hint.js";
-import { Pace } from "../../src/testing/pace.js";
+import { LoopDriver } from "../../src/testing/loop-driver.js";
 import { Traffic } from "../../src/testing/traffic.js";
 import { VirtualEventLoop } from "../../src/testing/virtual-loop.js";
 import { realTurns } from "./begin.js";
 
-describe("the pace", () => {
+describe("the loop driver", () => {
   test("moves the clock to the next event while a response is owed, and no further", async () => {
     const loop = new VirtualEventLoop();
     let isResponseDue = false;
-    const pace = new Pace(loop, () => isResponseDue);
+    const driver = new LoopDriver(loop, () => isResponseDue);
     loop.after(20, () => {});
     loop.after(45, () => {
       isResponseDue = false;
     });
     loop.after(60, () => {});
-    pace.kick();
+    driver.kick();
     await realTurns(10);
     expect(loop.monotonicMs()).toBe(0);
     isResponseDue = true;
-    pace.kick();
+    driver.kick();
     await realTurns(10);
     expect(loop.monotonicMs()).toBe(45);
   });
 
   test("stops if nothing is due, whatever is owed, until there is something", async () => {
     const loop = new VirtualEventLoop();
-    const pace = new Pace(loop, () => true);
-    pace.kick();
+    const driver = new LoopDriver(loop, () => true);
+    driver.kick();
     await realTurns(10);
     let hasRun = false;
     loop.after(7, () => {
       hasRun = true;
     });
-    pace.kick();
+    driver.kick();
     await realTurns(10);
     expect([hasRun, loop.monotonicMs()]).toEqual([true, 7]);
   });
 
   test("lets promises run after an iteration in which a client ran, before time continues", async () => {
     const loop = new VirtualEventLoop();
-    const pace = new Pace(loop, () => false);
+    const driver = new LoopDriver(loop, () => false);
     const seen: number[] = [];
     for (const ms of [1, 2])
       loop.after(ms, () => {
-        pace.ran();
+        driver.ran();
         void Promise.resolve().then(() => seen.push(loop.monotonicMs()));
       });
-    await pace.advance(10);
+    await driver.advance(10);
     expect(seen).toEqual([1, 2]);
   });
 
   test("continues after an exception in an iteration", async () => {
     const loop = new VirtualEventLoop();
-    const pace = new Pace(loop, () => false);
+    const driver = new LoopDriver(loop, () => false);
     loop.after(1, () => {
       throw new Error("thrown");
     });
-    await expect(pace.advance(10)).rejects.toThrow("thrown");
-    expect(await pace.advance(5)).toBe(false);
+    await expect(driver.advance(10)).rejects.toThrow("thrown");
+    expect(await driver.advance(5)).toBe(false);
     expect(loop.monotonicMs()).toBe(6);
   });
 });
@@ -93,20 +93,20 @@ describe("the hint", () => {
   });
 });
 
-describe("the pace, at rest", () => {
+describe("the loop driver, at rest", () => {
   test("is reported, and so is its continuation", async () => {
     const loop = new VirtualEventLoop();
     const isIdle: boolean[] = [];
-    const pace = new Pace(
+    const driver = new LoopDriver(
       loop,
       () => false,
       is => isIdle.push(is),
     );
-    await pace.advance(1);
+    await driver.advance(1);
     await realTurns(3);
     expect(isIdle).toEqual([false, true]);
-    pace.stop(new Error("over"));
-    pace.kick();
+    driver.stop(new Error("over"));
+    driver.kick();
     expect(isIdle).toEqual([false, true]);
   });
 });
