@@ -5,7 +5,7 @@ import { releaseOf, versionOf, withVersion } from "./versions.js";
 /** @typedef {import("./versions.js").Files} Files */
 
 const CHANGELOG = "docs/CHANGELOG.md";
-const FORMATS = "src/state/README.md";
+const FORMATS = "src/state/formats.ts";
 const NUMBERS = "src/state/command/number.ts";
 const IN_DEVELOPMENT = "This release is in development.";
 
@@ -29,7 +29,7 @@ export function released(before, date) {
   const files = withVersion(before, release);
   const heading = `## ${release}\n\n`;
   replace(files, CHANGELOG, heading + IN_DEVELOPMENT, `${heading}Released on ${date}.`);
-  const format = `**Format ${formatOf(files)}**`;
+  const format = `// Format ${formatOf(files)}`;
   replace(files, FORMATS, `${format} (not released)`, `${format} (${release})`);
   return files;
 }
@@ -47,9 +47,7 @@ export function opened(before, version, commit) {
   replace(files, NUMBERS, /(?<=const ENTRY_FORMAT = )\d+/, `${format}`);
   replace(files, NUMBERS, /(?<=const BASE_ENTRY_FORMAT = )\d+/, `${format - 1}`);
   replace(files, "src/state/snapshot/format.ts", /(?<=const STATE_FORMAT = )\d+/, `${format}`);
-  const paragraph = `**Format ${format}** (not released) changes no rules yet.`;
-  replace(files, FORMATS, /^New commands, flags and effects/m, `${paragraph}\n\n$&`);
-  replace(files, "docs/ARCHITECTURE.md", /(?<=": command\(\d+, )\d+/, `${format}`);
+  replace(files, FORMATS, /^} as const;/m, `\n  // Format ${format} (not released)\n$&`);
 
   const title = `Upgrading to ${next}`;
   const link = `[${title}](operating/upgrades.md#upgrading-to-${next.replaceAll(".", "")})`;

@@ -2,8 +2,10 @@
  * Temporary data about the log entry that is being applied. This data is not part of the replicated
  * state.
  */
+
 import { NOBODY } from "./access/caller.js";
 import { type Refusal, refuse } from "./command/result.js";
+import { SINCE } from "./formats.js";
 import type { LockQueue } from "./lock/lock-queue.js";
 import { type MachineOutput, SILENT } from "./output.js";
 import { FREE_WORK, MAX_WORK } from "./work.js";
@@ -82,7 +84,7 @@ export class ApplyContext {
 
   /** Whether the entry has used up its budget. Entries before format 3 have no budget. */
   get isSpent(): boolean {
-    return this.#work >= MAX_WORK && this.format >= 3;
+    return this.#work >= MAX_WORK && this.format >= SINCE.workBudget;
   }
 
   /**
@@ -90,7 +92,7 @@ export class ApplyContext {
    * format 5, such a command was rejected only after it had been planned in full.
    */
   get allowsOnlyFreeWork(): boolean {
-    return this.#workBefore >= MAX_WORK && this.format >= 5;
+    return this.#workBefore >= MAX_WORK && this.format >= SINCE.rejectedWork;
   }
 
   /**
@@ -98,7 +100,7 @@ export class ApplyContext {
    * counted.
    */
   waste(work: number): void {
-    if (this.format >= 5 && work > FREE_WORK) this.#work += work;
+    if (this.format >= SINCE.rejectedWork && work > FREE_WORK) this.#work += work;
   }
 
   /** Counts work that must be done even if the budget is used up. */
@@ -113,7 +115,8 @@ export class ApplyContext {
   take(work: number): Refusal | null {
     this.#work += work;
     const own = this.#work - this.#workBefore;
-    const isRefused = this.format >= 3 && this.#workBefore >= MAX_WORK && own > FREE_WORK;
+    const isRefused =
+      this.format >= SINCE.workBudget && this.#workBefore >= MAX_WORK && own > FREE_WORK;
     if (!isRefused) return null;
     this.#work -= work;
     return overBudget();

@@ -30,6 +30,7 @@ export { type Expectation, expectationOf } from "./diagnosis/expectations.js";
 export { muteOf } from "./diagnosis/mutes.js";
 export { listExpectations, listMutes } from "./diagnosis/read.js";
 export { nextDeadlineMs } from "./due.js";
+export { SINCE } from "./formats.js";
 export * from "./job/read.js";
 export * from "./job-output/read.js";
 export * from "./job-reports/read.js";

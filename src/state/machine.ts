@@ -20,6 +20,7 @@ import { type CommandResult, type Refusal, refuse, type TxnResult } from "./comm
 import { checkPermission, execute } from "./command/table.js";
 import { type StateCounters, stateCounters } from "./counters.js";
 import { doWhatIsDue } from "./due.js";
+import { SINCE } from "./formats.js";
 import type { RangeQuery, TxnCommand } from "./kv/command-types.js";
 import type { RangeResult } from "./kv/declarations.js";
 import type { KeyspaceView } from "./kv/keyspace-stream.js";
@@ -161,7 +162,8 @@ export class StateMachine {
     state.appliedIndex = index;
     if (!readable) return null;
     state.applying.begin(entry.format, out);
-    const admittedBytes = state.entryFormat < 8 ? Number.POSITIVE_INFINITY : state.admittedBytes;
+    const admittedBytes =
+      state.entryFormat < SINCE.reserve ? Number.POSITIVE_INFINITY : state.admittedBytes;
     if (entry.format > state.entryFormat) state.upgrade(entry.format);
     if (admittedBytes > 0) admitUpTo(state, admittedBytes);
     this.#moveTime(entry.clusterTimeMs, entry.wallTimeMs);

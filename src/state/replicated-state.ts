@@ -3,6 +3,7 @@
  * loader rebuilds the indexes over that state. The rules for changing the data are in the feature
  * folders.
  */
+
 import { assert } from "../base/assert.js";
 import { DeadlineHeap } from "../base/deadline-heap.js";
 import type { Bytes } from "../base/ports.js";
@@ -13,6 +14,7 @@ import { DedupTable } from "./dedup/dedup-table.js";
 import { DurationTable } from "./diagnosis/durations.js";
 import type { Expectation } from "./diagnosis/expectations.js";
 import type { Mute } from "./diagnosis/mutes.js";
+import { SINCE } from "./formats.js";
 import { Jobs } from "./job/jobs.js";
 import { Descriptions } from "./job-output/descriptions.js";
 import { Outputs } from "./job-output/outputs.js";
@@ -135,8 +137,10 @@ export class ReplicatedState {
    * an entry only after every member has reported that it can read the format.
    */
   upgrade(format: number): void {
-    if (this.entryFormat < 3 && format >= 3) this.limits = raised(this.limits);
-    if (this.entryFormat < 4 && format >= 4) this.limits = rememberedForDay(this.limits);
+    if (this.entryFormat < SINCE.raisedLimits && format >= SINCE.raisedLimits)
+      this.limits = raised(this.limits);
+    if (this.entryFormat < SINCE.endedGrantsForDay && format >= SINCE.endedGrantsForDay)
+      this.limits = rememberedForDay(this.limits);
     this.entryFormat = format;
   }
 

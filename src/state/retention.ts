@@ -1,6 +1,8 @@
 /** Drops expired sequence keys, and old or excess records of ended leases and lock requests. */
+
 import { shareBytes } from "./budget/shares.js";
 import { isTight } from "./budget/size.js";
+import { SINCE } from "./formats.js";
 import type { ReplicatedState } from "./replicated-state.js";
 import type { Steps } from "./steps.js";
 import { WORK } from "./work.js";
@@ -26,7 +28,7 @@ function maxEndedRequests(state: ReplicatedState): number {
  * heap. Since format 6, their texts have a limit of their own, which ordinary names do not reach.
  */
 function maxEndedTextBytes(state: ReplicatedState): number {
-  if (state.applying.format < 6) return Number.POSITIVE_INFINITY;
+  if (state.applying.format < SINCE.endedTextBytes) return Number.POSITIVE_INFINITY;
   const share = isTight(state) ? "endedIfTight" : "endedTexts";
   return Math.max(MIN_ENDED_TEXT_BYTES, shareBytes(state, share));
 }

@@ -1,4 +1,5 @@
 /** The follow-up work that runs after a command or a deadline has changed the state. */
+import { SINCE } from "./formats.js";
 import { endOwnLeasesLeft } from "./kv/remove.js";
 import { settleQueue } from "./lock/admit.js";
 import type { ReplicatedState } from "./replicated-state.js";
@@ -19,7 +20,7 @@ export function settle(state: ReplicatedState, revisionBefore: number): void {
     for (const queue of touched) settleQueue(state, queue);
     // Setting the length would call V8's runtime, and free memory that the next command needs.
     while (touched.length > 0) touched.pop();
-  } while (ownLeasesLeft.length > 0 && format >= 5);
+  } while (ownLeasesLeft.length > 0 && format >= SINCE.promptPrivateLeases);
   slideHistory(state, revisionBefore);
 }
 
@@ -36,7 +37,7 @@ export function* settleInSteps(state: ReplicatedState, revisionBefore: number): 
       yield;
     }
     touched.length = 0;
-  } while (ownLeasesLeft.length > 0 && format >= 5);
+  } while (ownLeasesLeft.length > 0 && format >= SINCE.promptPrivateLeases);
   slideHistory(state, revisionBefore);
 }
 

@@ -10,8 +10,10 @@
  * The list of skipped commands is part of the state. Members compare their lists (see
  * `src/replica/host/skipping/`), and snapshots carry the list to members that never saw the entry.
  */
+
 import type { Command } from "./command/command.js";
 import { type Refusal, refuse } from "./command/result.js";
+import { SINCE } from "./formats.js";
 import { postponeJobs } from "./job/due.js";
 import { postponePlans } from "./partition/assign.js";
 import type { ReplicatedState } from "./replicated-state.js";
@@ -46,7 +48,6 @@ export class CommandFailure extends Error {
  */
 const UNRECORDED = ".unrecorded";
 const ID_FORM = /^([1-9][0-9]{0,15})\.([0-9]{1,6})\.[0-9a-f]{8}(\.unrecorded)?$/;
-const SINCE_FORMAT = 4;
 /** The number of most recent skips that are remembered. In practice, skips are years apart. */
 export const MAX_SKIPPED = 1_000;
 /**
@@ -96,7 +97,7 @@ export const withoutSkipSuffix = (id: string): string =>
 /** The result of a command that is skipped. */
 export function skip(state: ReplicatedState, command: Command): Refusal {
   if (command.kind === "lease.expire") postponeExpiry(state, command.leases);
-  if (command.kind === "job.due" && state.applying.format >= 6)
+  if (command.kind === "job.due" && state.applying.format >= SINCE.postponedJobs)
     postponeJobs(state, command, POSTPONED_MS);
   if (command.kind === "partition.assign") postponePlans(state, command.name, POSTPONED_MS);
   if (command.kind === "system.configure")
@@ -192,6 +193,6 @@ export class Skipping {
  * cannot read, so those programs stop instead.
  */
 function note(state: ReplicatedState, id: string): void {
-  if (state.entryFormat < SINCE_FORMAT) state.upgrade(SINCE_FORMAT);
+  if (state.entryFormat < SINCE.skippedCommands) state.upgrade(SINCE.skippedCommands);
   state.skipped = [...state.skipped, id].slice(-MAX_SKIPPED);
 }

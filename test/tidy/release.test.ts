@@ -47,6 +47,7 @@ describe("the version", () => {
 });
 
 describe("the release script", () => {
+  const FORMATS = "src/state/formats.ts";
   let root = "";
   const IDENTITY = ["-c", "user.name=Test", "-c", "user.email=test@example.com"];
   const git = (...args: string[]) =>
@@ -92,7 +93,7 @@ describe("the release script", () => {
     expect(text("package-lock.json")).not.toContain("90.9.0-dev");
     expect(text("clients/python/pyproject.toml")).toContain('version = "90.9.0"');
     expect(text("docs/CHANGELOG.md")).toMatch(/## 90\.9\.0\n\nReleased on \d{4}-\d\d-\d\d\. /);
-    expect(text("src/state/README.md")).toContain(`**Format ${format}** (90.9.0)`);
+    expect(text(FORMATS)).toContain(`// Format ${format} (90.9.0)`);
     expect(constant("scripts/test/programs.js", "LAST_RELEASE")).toBe("0123abcd");
     const hash = commit();
 
@@ -104,6 +105,7 @@ describe("the release script", () => {
     expect(constant(numbers, "BASE_ENTRY_FORMAT")).toBe(format);
     expect(constant(numbers, "ENTRY_FORMAT")).toBe(format + 1);
     expect(constant("src/state/snapshot/format.ts", "STATE_FORMAT")).toBe(format + 1);
+    expect(text(FORMATS)).toContain(`// Format ${format + 1} (not released)\n}`);
     expect(git("ls-files", "--others")).toBe("");
   });
 
@@ -131,7 +133,7 @@ describe("the release script", () => {
   });
 
   test.each([
-    ["src/state/README.md", "does not contain"],
+    [FORMATS, "does not contain"],
     ["test/compat/releases/90.9.0.json", "already exists"],
   ])("changes nothing if %s is unexpected", async (path, problem) => {
     write(path, "unexpected");

@@ -9,6 +9,7 @@ import { charged } from "../budget/size.js";
 import { SURCHARGE } from "../budget/surcharges.js";
 import type { KeySpan } from "../command/command.js";
 import { type Refusal, refuse } from "../command/result.js";
+import { SINCE } from "../formats.js";
 import { invalid } from "../kv/check.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { isAdmin, ROOT, TOKEN_BYTES, USER_BYTES, type User } from "./access.js";
@@ -39,7 +40,8 @@ export function applyAccessChange(state: ReplicatedState, change: AccessChange):
   if (result.kind === "refused" || !result.changed) return result;
   access.revision++;
   // Before format 4, granting a permission to a role also counted as a revocation.
-  if (GIVES.has(change.kind) || (isGift && state.applying.format >= 4)) return result;
+  if (GIVES.has(change.kind) || (isGift && state.applying.format >= SINCE.grantIsNoRevocation))
+    return result;
   const losers = losersOf(state, change, result.id);
   if (!isGift) state.applying.out.permissionsRevoked(toRecheck(change, result.id, losers));
   permissionsLost(state, losers);

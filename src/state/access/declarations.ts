@@ -17,6 +17,7 @@ import { byteString, count, type Field, oneOf, struct } from "../command/field.j
 import { span } from "../command/parts.js";
 import type { Refusal, Results, ResultTable } from "../command/result.js";
 import * as shape from "../command/shape.js";
+import { SINCE } from "../formats.js";
 import type { ReadonlyState } from "../replicated-state.js";
 import { WORK } from "../work.js";
 import { applyAccessChange } from "./access-commands.js";
@@ -53,26 +54,31 @@ const subcommand = <T>(
 ): Declaration<T> => command(number, since, fields, { dedupReserve: true, ...rules });
 
 const CHANGES = {
-  "auth.configure": subcommand(0, 3, struct({ mode: oneOf(ACCESS_MODES) }), revoking),
-  "user.add": subcommand(1, 3, password, admin),
-  "user.password": subcommand(2, 3, password, self),
-  "user.remove": subcommand(3, 3, struct({ user: byteString }), revoking),
-  "user.grant": subcommand(4, 3, roleOfUser, admin),
-  "user.revoke": subcommand(5, 3, roleOfUser, revoking),
-  "role.add": subcommand(6, 3, struct({ role: byteString }), admin),
-  "role.remove": subcommand(7, 3, struct({ role: byteString }), revoking),
+  "auth.configure": subcommand(0, SINCE.users, struct({ mode: oneOf(ACCESS_MODES) }), revoking),
+  "user.add": subcommand(1, SINCE.users, password, admin),
+  "user.password": subcommand(2, SINCE.users, password, self),
+  "user.remove": subcommand(3, SINCE.users, struct({ user: byteString }), revoking),
+  "user.grant": subcommand(4, SINCE.users, roleOfUser, admin),
+  "user.revoke": subcommand(5, SINCE.users, roleOfUser, revoking),
+  "role.add": subcommand(6, SINCE.users, struct({ role: byteString }), admin),
+  "role.remove": subcommand(7, SINCE.users, struct({ role: byteString }), revoking),
   /**
    * Sets the verbs that the role allows on this range. `verbs` is a mask of `VERB_BIT` values. A
    * mask of 0 removes all verbs.
    */
-  "role.permit": subcommand(8, 3, struct({ role: byteString, span, verbs: count }), revoking),
+  "role.permit": subcommand(
+    8,
+    SINCE.users,
+    struct({ role: byteString, span, verbs: count }),
+    revoking,
+  ),
   /**
    * Creates a token, or restarts the TTL of an existing token. Before format 4, sessions were
    * renewed this way.
    */
   "token.create": subcommand(
     9,
-    3,
+    SINCE.users,
     struct({
       user: byteString,
       /** SHA-256 of the token: 32 bytes. */
@@ -87,7 +93,7 @@ const CHANGES = {
     }),
     self,
   ),
-  "token.revoke": subcommand(10, 3, struct({ id: count }), {
+  "token.revoke": subcommand(10, SINCE.users, struct({ id: count }), {
     imposesDeadline: false,
     permission: ({ id }, permissions) => permissions.token(id),
   }),
@@ -95,7 +101,7 @@ const CHANGES = {
    * Restarts the TTL of a live token. Only nodes propose this change, to renew sessions that are in
    * use.
    */
-  "token.renew": subcommand(11, 4, struct({ id: count }), admin),
+  "token.renew": subcommand(11, SINCE.sessionRenewal, struct({ id: count }), admin),
 };
 
 export type AccessChange = Declared<typeof CHANGES>;
@@ -130,7 +136,7 @@ function changeWork(one: AccessChange, { access }: ReadonlyState): number {
 }
 
 export const ACCESS = {
-  "access.change": command(64, 3, struct({ change }), {
+  "access.change": command(64, SINCE.users, struct({ change }), {
     dedupReserve: true,
     imposesDeadline: true,
     permission: ({ change }, permissions) => changePermission(change, permissions),

@@ -10,6 +10,7 @@
  * Without this grace period, one wrong command could break all the locks of a fleet. The user's
  * workers leave their partition sets immediately, because their waits are cancelled.
  */
+import { SINCE } from "../formats.js";
 import { isActiveRequest } from "../kv/record.js";
 import { removeInSteps } from "../kv/remove.js";
 import { forgetNotice, giveNotice } from "../lock/yield-and-break.js";
@@ -73,7 +74,8 @@ function* checkSome(state: ReplicatedState, revocation: Revocation, untilWork: n
     }
     // Before format 5, examining a lease without keys, or a claim that the user may keep, did not
     // count as work.
-    if (applying.format >= 5) applying.spend((1 + workQueues.countClaims(lease)) * WORK.record);
+    if (applying.format >= SINCE.revocationWork)
+      applying.spend((1 + workQueues.countClaims(lease)) * WORK.record);
     leaveForbiddenSets(state, lease);
     if (!revocation.isAsking) checkClaims(state, lease);
     access.revocations.put({ ...revocation, from: `${lease}\0`, afterKey: "" });

@@ -7,9 +7,11 @@
  * range below `NAME/`. A lock really stores its keys in that range. For the other kinds of objects,
  * the range is only a convention.
  */
+
 import { prefixEnd } from "../../base/byte-string.js";
 import type { Caller, GrantRef, KeySpan } from "../command/command.js";
 import { type Refusal, refuse } from "../command/result.js";
+import { SINCE } from "../formats.js";
 import type { KvRecord } from "../kv/record.js";
 import { lockNameOfNewKey } from "../kv/sequence.js";
 import { findRequest, lockNameOf } from "../lock/grant-status.js";
@@ -93,7 +95,8 @@ export class Permissions {
   /** Users may always act on their own grants. Acting on another user's grant requires `need`. */
   grant(need: Need, grant: GrantRef): Refusal | null {
     if (this.hasAll) return null;
-    if (this.#state.entryFormat < 4) return this.#grantBefore4(need, grant);
+    if (this.#state.entryFormat < SINCE.discreetPermissionErrors)
+      return this.#grantBefore4(need, grant);
     const record = findRequest(this.#state, grant);
     const name = record?.request.name ?? ("key" in grant ? lockNameOf(grant.key) : grant.name);
     const owner = record === undefined ? undefined : this.#ownerOf(record);

@@ -1,8 +1,10 @@
 /** Lists every budget that several programs share, for metrics, findings and errors. */
+
 import { MAX_ROLES, MAX_TOKENS, MAX_USERS } from "../access/access-commands.js";
 import { responsesShare } from "../dedup/retention.js";
 import { MAX_EXPECTATIONS } from "../diagnosis/expectations.js";
 import { MAX_MUTES } from "../diagnosis/mutes.js";
+import { SINCE } from "../formats.js";
 import { jobBytes, MAX_JOBS } from "../job/jobs.js";
 import { PARTITION_LIMITS } from "../partition/set-commands.js";
 import type { ReadonlyState } from "../replicated-state.js";
@@ -40,7 +42,7 @@ export function budgetsOf(state: ReadonlyState): Readonly<Record<BudgetName, Bud
   return {
     state: { used: total, limit: limits.maxStateBytes },
     reserve: {
-      used: state.entryFormat < 8 ? 0 : Math.max(0, total - reserveStart),
+      used: state.entryFormat < SINCE.reserve ? 0 : Math.max(0, total - reserveStart),
       limit: Math.max(1, ceilingBytes(state, "coordination") - reserveStart),
     },
     queues: queuesShare(state),

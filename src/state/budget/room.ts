@@ -1,6 +1,7 @@
 /** Decides whether the state has room to grow. Modifies nothing. */
 
 import { type Refusal, refuse, type StateErrorCode } from "../command/result.js";
+import { SINCE } from "../formats.js";
 import type { KvRecord } from "../kv/record.js";
 import { isSequencedForm } from "../kv/sequence.js";
 import type { Lease } from "../lease/lease.js";
@@ -28,7 +29,7 @@ export function checkRoom(
 ): Refusal | null {
   if (growth <= 0) return null;
   const { applying, entryFormat, limits } = state;
-  const allowedBytes = entryFormat < 8 ? applying.allowedStateBytes : 0;
+  const allowedBytes = entryFormat < SINCE.reserve ? applying.allowedStateBytes : 0;
   if (totalBytes(state) + growth <= Math.max(ceilingBytes(state, purpose), allowedBytes))
     return null;
   const budget = purpose === "data" ? "state" : "reserve";
@@ -41,7 +42,7 @@ export const budgetFull = (
   budget: BudgetName,
   details: Readonly<Record<string, string | number>>,
   code: StateErrorCode = "STATE_FULL",
-): Refusal => refuse(code, entryFormat < 8 ? details : { ...details, budget });
+): Refusal => refuse(code, entryFormat < SINCE.namedBudgets ? details : { ...details, budget });
 
 /** A lock request counts as coordination however it was created, because etcd's clients put it. */
 export function purposeOfRecord({ key, value, request }: KvRecord): Purpose {
@@ -69,7 +70,7 @@ export function shortened(text: string): string {
 /** Shortens the note of a run, or an operator's reason, if there is no room for it. */
 export const noteWithinRoom = (state: ReadonlyState, note: string): string =>
   note.length > SHORT_TEXT_BYTES &&
-  state.entryFormat >= 8 &&
+  state.entryFormat >= SINCE.shortenedTexts &&
   note.length > freeBytes(state, "setup")
     ? shortened(note)
     : note;

@@ -6,6 +6,7 @@
  * that they leave room for other data. Since format 8, a reserve above the limit keeps locks, jobs
  * and logins working while the state is full.
  */
+import { SINCE } from "../formats.js";
 import type { StateLimits } from "../limits.js";
 
 /** Each value is a fraction of `maxStateBytes`. */
@@ -89,7 +90,7 @@ export const shareBytes = ({ limits }: Pick<Limited, "limits">, share: Share): n
 /** Returns the size up to which a share accepts growth from a consumer of `ownBytes`. */
 export function shareBytesFor(state: Limited, share: keyof typeof SPARE, ownBytes: number): number {
   const { maxStateBytes } = state.limits;
-  const isSmall = state.entryFormat >= 8 && ownBytes <= maxStateBytes * SMALL;
+  const isSmall = state.entryFormat >= SINCE.spareForSmall && ownBytes <= maxStateBytes * SMALL;
   return shareBytes(state, share) + (isSmall ? Math.floor(maxStateBytes * SPARE[share]) : 0);
 }
 
@@ -99,7 +100,7 @@ export const reserveStartBytes = ({ limits, admittedBytes }: Limited): number =>
 
 /** Returns the size up to which the state may grow for this purpose. */
 export function ceilingBytes(state: Limited, purpose: Purpose): number {
-  if (purpose === "data" || state.entryFormat < 8) return state.limits.maxStateBytes;
+  if (purpose === "data" || state.entryFormat < SINCE.reserve) return state.limits.maxStateBytes;
   const start = reserveStartBytes(state);
   return start + Math.floor(start * RESERVE * RESERVE_FOR[purpose]);
 }

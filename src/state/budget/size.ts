@@ -1,5 +1,7 @@
 /** The size of the state and of its objects, as counted against `maxStateBytes`. */
+
 import type { Labels } from "../command/command.js";
+import { SINCE } from "../formats.js";
 import { type KvRecord, labelBytes, recordBytes } from "../kv/record.js";
 import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
 import { shareBytes } from "./shares.js";
@@ -12,7 +14,7 @@ type ShownLease = { readonly owner: string; readonly labels: Labels };
 
 /** Adds the surcharge if the state's format has surcharges. */
 export const charged = ({ entryFormat }: Formatted, bytes: number, surcharge: number): number =>
-  entryFormat < 8 ? bytes : bytes + surcharge;
+  entryFormat < SINCE.surcharges ? bytes : bytes + surcharge;
 
 export function totalBytes(state: ReadonlyState): number {
   const { dedup, jobs, slots, workQueues, access, descriptions, reports, partitions } = state;
@@ -52,7 +54,7 @@ const jobsSurcharge = ({ jobs, slots, runLedger }: ReadonlyState): number =>
  * a full state, and the heap has no room for everything that they leave behind.
  */
 export const isTight = (state: ReadonlyState): boolean =>
-  state.entryFormat >= 8 && totalBytes(state) > shareBytes(state, "tight");
+  state.entryFormat >= SINCE.tightState && totalBytes(state) > shareBytes(state, "tight");
 
 /** The size of a lease without its surcharge. */
 export const leaseBytes = ({ owner, labels }: ShownLease): number =>

@@ -34,7 +34,7 @@ export interface Rules<T> {
 export interface Declaration<T> extends Rules<T> {
   /** Identifies the command in the log. A number is never reused. */
   readonly number: number;
-  /** The first log entry format that supports the command. */
+  /** The first log entry format that supports the command, as a rule from `formats.ts`. */
   readonly since: number;
   readonly fields: Field<T>;
 }

@@ -3,12 +3,14 @@
  * commands. Each command is prefixed by its length. The leader builds the payload from commands
  * that the receiving nodes have encoded.
  */
+
 import { assert } from "../../base/assert.js";
 import { DecodeError, Reader, Writer } from "../../base/codec.js";
 import { SHARED_LIMITS } from "../../base/limits.js";
 import type { Bytes } from "../../base/ports.js";
 import { NOBODY } from "../access/caller.js";
 import { IMPOSING_CHANGES } from "../access/declarations.js";
+import { SINCE } from "../formats.js";
 import { put, readKeeping } from "../kv/put-codec.js";
 import { ENTRY_WORK } from "../work.js";
 import type { Caller, Command, Origin, RequestIdentity } from "./command.js";
@@ -290,7 +292,7 @@ export class EntryReader {
     const decoding = this.#decoding;
     decoding.format = this.format;
     decoding.end = -1;
-    const isKeeping = number === KEEPING_PUT && this.format >= 3;
+    const isKeeping = number === KEEPING_PUT && this.format >= SINCE.keepingPuts;
     const command: Command = isKeeping
       ? { ...readKeeping(body), ...put.read(body, "kv.put", decoding, 0) }
       : COMMAND_CODEC.read(body, number, decoding);
@@ -313,13 +315,13 @@ export class EntryReader {
     this.number = 0;
     this.low = 0;
     let tag = body.u8("request");
-    if (tag === REQUEST_TAG.work && this.format >= 3) {
+    if (tag === REQUEST_TAG.work && this.format >= SINCE.workBudget) {
       body.count("work");
       tag = body.u8("request");
     }
     this.callerUser = NOBODY.user;
     this.#credential = NOBODY.credential;
-    if (tag === REQUEST_TAG.caller && this.format >= 3) {
+    if (tag === REQUEST_TAG.caller && this.format >= SINCE.users) {
       this.callerUser = body.count("user");
       this.#credential = body.count("credential");
       tag = body.u8("request");

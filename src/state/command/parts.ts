@@ -1,5 +1,7 @@
 /** Fields that several commands share: key ranges, grants and labels. */
+
 import type { Reader, Writer } from "../../base/codec.js";
+import { SINCE } from "../formats.js";
 import type { ClaimRef } from "../work-queue/step-codec.js";
 import type { GrantRef, GuardRef, KeySpan, Labels } from "./command.js";
 import { type Field, MAX_LIST_ITEMS, readString } from "./field.js";
@@ -87,7 +89,7 @@ const grantOr = <T extends AnyGuard = never>(
 });
 
 const isClaim = (guard: AnyGuard, format: number): boolean =>
-  guard !== undefined && "queue" in guard && format >= 3;
+  guard !== undefined && "queue" in guard && format >= SINCE.workQueues;
 
 /** A field that identifies a grant, either by its key or by lock name and token. */
 export const grant = grantOr();

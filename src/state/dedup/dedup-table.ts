@@ -12,6 +12,7 @@ import { assert } from "../../base/assert.js";
 import { DeadlineHeap } from "../../base/deadline-heap.js";
 import { responseSurcharge } from "../budget/surcharges.js";
 import { type CommandResult, refuse } from "../command/result.js";
+import { SINCE } from "../formats.js";
 import { KeyMap } from "../kv/key-map.js";
 import type { StateLimits } from "../limits.js";
 import type { ReadonlyState } from "../replicated-state.js";
@@ -180,7 +181,10 @@ export class DedupTable {
     this.#count(window, -1);
     window.keep(KeptAnswer.of(number, fingerprint.a, fingerprint.b, result, maxBytes));
     if (window.isBeyond(capacity))
-      window.overflow(capacity, format < 4 ? isLive : orWaiting(isLive, capacity));
+      window.overflow(
+        capacity,
+        format < SINCE.waitingClaimsStay ? isLive : orWaiting(isLive, capacity),
+      );
     this.#count(window, 1);
   }
 
@@ -249,7 +253,7 @@ export class DedupTable {
    * expiry time.
    */
   expire(nowMs: number, limits: StateLimits, isLive: IsLive, format: number): void {
-    let left = format < 3 ? Number.POSITIVE_INFINITY : MAX_FORGOTTEN;
+    let left = format < SINCE.gradualResponseExpiry ? Number.POSITIVE_INFINITY : MAX_FORGOTTEN;
     while (left > 0 && this.#deadlines.nextDeadline() <= nowMs) {
       const notedMs = this.#deadlines.nextDeadline();
       const id = this.#deadlines.nextId();

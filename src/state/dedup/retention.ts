@@ -13,6 +13,7 @@ import { budgetFull, freeBytes } from "../budget/room.js";
 import { type Purpose, SHARES, shareBytes } from "../budget/shares.js";
 import type { Command } from "../command/command.js";
 import { type CommandResult, type Refusal, requestKeyOf } from "../command/result.js";
+import { SINCE } from "../formats.js";
 import type { ReadonlyState } from "../replicated-state.js";
 import { purposeOfResponse } from "./purpose.js";
 
@@ -48,7 +49,9 @@ export interface NewRow {
 
 /** Whether the tables have taken all of the reserve that this purpose may use. */
 const lacksRoom = (state: ReadonlyState, purpose: Purpose): boolean =>
-  state.entryFormat >= 8 && state.dedup.bytes > MIN_TABLE_BYTES && freeBytes(state, purpose) <= 0;
+  state.entryFormat >= SINCE.responsesUseReserve &&
+  state.dedup.bytes > MIN_TABLE_BYTES &&
+  freeBytes(state, purpose) <= 0;
 
 /** Whether the tables have reached this multiple of their share. */
 const hasReached = ({ dedup, limits }: ReadonlyState, multiple: number): boolean =>
@@ -88,10 +91,12 @@ export function checkNewRow(
   if (purpose !== "cleanup" && lacksRoom(state, purpose))
     return budgetFull(state, "state", { limit }, code);
   const mayUseReserve =
-    state.entryFormat < 8 ? row.mayUseReserve : purpose === "coordination" || purpose === "cleanup";
-  const part = mayUseReserve || format < 3 ? 1 : 1 - RESERVED_FOR_LOCKS;
+    state.entryFormat < SINCE.responsesUseReserve
+      ? row.mayUseReserve
+      : purpose === "coordination" || purpose === "cleanup";
+  const part = mayUseReserve || format < SINCE.responsesForLocks ? 1 : 1 - RESERVED_FOR_LOCKS;
   if (size < limit * part) return null;
-  const isFull = format < 3 || hasReached(state, part);
+  const isFull = format < SINCE.responseBytes || hasReached(state, part);
   return isFull ? budgetFull(state, "responses", { limit }, code) : null;
 }
 

@@ -6,6 +6,7 @@ import { type Applied, command } from "../command/declare.js";
 import { byteString, count, flagged, flags, oneOf, option, struct } from "../command/field.js";
 import type { Refusal, ResultTable } from "../command/result.js";
 import * as shape from "../command/shape.js";
+import { SINCE } from "../formats.js";
 import { applyExpect, EXPECTED_KINDS } from "./expectations.js";
 import { applyMute, applyUnmute, SUBJECT_KINDS, type SubjectKind } from "./mutes.js";
 
@@ -26,7 +27,7 @@ export const DIAGNOSIS = {
   /** Replaces what is declared as normal for a lock or a work queue. */
   "diagnosis.expect": command(
     85,
-    5,
+    SINCE.expectations,
     struct({
       flags,
       subject: oneOf(EXPECTED_KINDS),
@@ -39,11 +40,11 @@ export const DIAGNOSIS = {
   ),
   "diagnosis.mute": command(
     86,
-    5,
+    SINCE.mutes,
     struct({ ...muted, forMs: count, by: byteString, why: byteString }),
     rules,
   ),
-  "diagnosis.unmute": command(87, 5, struct(muted), rules),
+  "diagnosis.unmute": command(87, SINCE.mutes, struct(muted), rules),
 };
 
 export const DIAGNOSIS_RESULTS = {

@@ -8,9 +8,11 @@
  *
  * All constants in this file affect the replicated state, so they are part of the log entry format.
  */
+
 import { shareBytes } from "../budget/shares.js";
 import { isTight } from "../budget/size.js";
 import { byteString, count, type Of, struct } from "../command/field.js";
+import { SINCE } from "../formats.js";
 import { KeyMap } from "../kv/key-map.js";
 import type { EndedRequest } from "../lock/ended.js";
 import type { LockQueue } from "../lock/lock-queue.js";
@@ -162,8 +164,9 @@ const isNormal = ({ reason }: EndedRequest): boolean =>
 
 /** Records a grant that has just ended and is the newest of the queue's recent grants. */
 export function recordHold(state: ReplicatedState, queue: LockQueue, ended: EndedRequest): void {
-  if (state.applying.format < 5 || !isNormal(ended)) return;
-  if (state.applying.sub > MAX_HOLDS_PER_WRITE && state.applying.format >= 6) return;
+  if (state.applying.format < SINCE.usualDurations || !isNormal(ended)) return;
+  if (state.applying.sub > MAX_HOLDS_PER_WRITE && state.applying.format >= SINCE.holdsPerWrite)
+    return;
   const table = state.durations.hold;
   const { name, endedMs } = ended;
   const ms = endedMs - ended.sinceMs;
@@ -176,13 +179,15 @@ export function recordHold(state: ReplicatedState, queue: LockQueue, ended: Ende
 
 /** Records how long an item that is now done was claimed. */
 export function recordClaim(state: ReplicatedState, queue: string, sinceMs: number): void {
-  if (state.applying.format >= 5) record(state, "claim", queue, state.clusterTimeMs - sinceMs);
+  if (state.applying.format >= SINCE.usualDurations)
+    record(state, "claim", queue, state.clusterTimeMs - sinceMs);
 }
 
 /** Records how long an item that is now claimed was ready. Short waits are never reported. */
 export function recordWait(state: ReplicatedState, queue: string, sinceMs: number): void {
   const ms = state.clusterTimeMs - sinceMs;
-  if (ms >= MINUTE_MS && state.applying.format >= 5) record(state, "wait", queue, ms);
+  if (ms >= MINUTE_MS && state.applying.format >= SINCE.usualDurations)
+    record(state, "wait", queue, ms);
 }
 
 export interface Usual {

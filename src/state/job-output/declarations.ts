@@ -1,4 +1,5 @@
 /** Commands that store a job's description and an attempt's output. */
+
 import { onGrant } from "../access/permission-checks.js";
 import { NEED } from "../access/verbs.js";
 import { type Applied, command } from "../command/declare.js";
@@ -6,12 +7,13 @@ import { byteString, struct, yesOrNo } from "../command/field.js";
 import { grant } from "../command/parts.js";
 import type { ResultTable } from "../command/result.js";
 import * as shape from "../command/shape.js";
+import { SINCE } from "../formats.js";
 import { applyJobAttach, applyJobDescribe } from "./commands.js";
 
 export const JOB_OUTPUT = {
   "job.describe": command(
     93,
-    6,
+    SINCE.jobDescriptions,
     struct({ job: byteString, description: byteString, source: byteString, isPrivate: yesOrNo }),
     {
       dedupReserve: true,
@@ -22,7 +24,7 @@ export const JOB_OUTPUT = {
   /** Stores the output of an attempt whose claim is still held. */
   "job.attach": command(
     94,
-    6,
+    SINCE.attemptOutput,
     struct({
       grant,
       command: byteString,

@@ -1,7 +1,9 @@
 /** The command by which a worker reports what it has declared. */
+
 import { NEED } from "../access/verbs.js";
 import { type Applied, command } from "../command/declare.js";
 import { byteString, struct } from "../command/field.js";
+import { SINCE } from "../formats.js";
 import { definition } from "../job/job.js";
 import { applyJobReport } from "./command.js";
 
@@ -12,7 +14,7 @@ export const JOB_REPORT = {
    */
   "job.report": command(
     98,
-    6,
+    SINCE.jobReports,
     struct({ job: byteString, lease: byteString, fingerprint: byteString, definition }),
     {
       dedupReserve: false,

@@ -1,4 +1,5 @@
 /** Decides what becomes of a run when a claim on it ends. Applies since log entry format 5. */
+import { SINCE } from "../formats.js";
 import type { SlotClaim } from "../kv/record.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import type { ClosedSlot } from "../slot/slots.js";
@@ -89,7 +90,7 @@ function withEndOfBlock(state: ReplicatedState, job: Job, run: OpenRun, ended: E
   if (isDelayed(state, job, run)) return delayedClaimEnded(state, job, ended);
   const { outcome, isStopped = false } = ended;
   const isFinished = !isStopped && (outcome === "done" || outcome === "failed");
-  return state.applying.format >= 6 && isFinished && room(job) === 0
+  return state.applying.format >= SINCE.endOfBlock && isFinished && room(job) === 0
     ? advanced(job, { unblockedWallMs: state.wallTimeMs })
     : job;
 }
@@ -126,7 +127,8 @@ function givenBack(state: ReplicatedState, job: Job, run: OpenRun): Job {
   const isRestored = run.claimedBy === "restored";
   const mayBeAhead = run.claimedBy === "other" || (isRestored && !isManual(run.slot));
   if (mayBeAhead && run.slot > job.throughMs) return withoutRun(job, run.slot);
-  if (state.applying.format >= 6 && isOnlyInGap(state, job, run)) return withoutRun(job, run.slot);
+  if (state.applying.format >= SINCE.unusedClaimInGap && isOnlyInGap(state, job, run))
+    return withoutRun(job, run.slot);
   if (isRestored) return giveUp(state, job, run.slot, { reason: "missed", note: RESTORED });
   return waitAgain(state, job, { ...run, claimedBy: "nobody" });
 }

@@ -1,6 +1,8 @@
 /** Gives requested times to workers, one at a time and oldest first. */
+
 import type { CommandOf } from "../command/command.js";
 import type { CommandResult } from "../command/result.js";
+import { SINCE } from "../formats.js";
 import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
 import { enterClaim } from "../slot/enter-claim.js";
 import { isRepeating, isWaiting, type Job } from "./job.js";
@@ -48,7 +50,7 @@ export function claimRequested(
 function withNextRepeat(state: ReplicatedState, found: Job): Job {
   if (found.repeat !== null && canRun(state, found, found.repeat.slot)) return found;
   const job = withoutRepeat(found);
-  const floor = state.applying.format < 7 ? floorOf(state, job) : 0;
+  const floor = state.applying.format < SINCE.requestOutlivesRecord ? floorOf(state, job) : 0;
   const waiting = job.requests.filter(({ slot }) => slot >= floor);
   for (const [at, time] of waiting.slice(0, MAX_DROPPED).entries()) {
     state.applying.spend(REQUEST_WORK);
@@ -67,5 +69,7 @@ function canRun(state: ReplicatedState, job: Job, slot: number): boolean {
   if (isNameInUse(state, job.name, slot)) return false;
   const standing = standingOf(state, job, slot, Number.POSITIVE_INFINITY);
   const hasLostRecord = standing.kind === "forgotten" || standing.kind === "unknown";
-  return hasLostRecord ? state.applying.format >= 7 : isRepeatable(standing, true);
+  return hasLostRecord
+    ? state.applying.format >= SINCE.requestOutlivesRecord
+    : isRepeatable(standing, true);
 }

@@ -1,7 +1,9 @@
 /** Starts the attempts of runs. Each attempt is an ordinary claim (see `slot/`). */
+
 import { checkRoom } from "../budget/room.js";
 import type { CommandOf } from "../command/command.js";
 import { type CommandResult, type Refusal, refuse } from "../command/result.js";
+import { SINCE } from "../formats.js";
 import type { SlotClaim } from "../kv/record.js";
 import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
 import { checkClaimant, enterClaim } from "../slot/enter-claim.js";
@@ -60,7 +62,9 @@ export function applyJobClaim(
   const result = enterClaim(state, command, claim);
   if (result.kind !== "granted") return result;
   // A time that a host claimed early can be requested before it becomes due.
-  const isRequested = state.applying.format >= 7 && job.requests.some(one => one.slot === run.slot);
+  const isRequested =
+    state.applying.format >= SINCE.claimRemovesRequest &&
+    job.requests.some(one => one.slot === run.slot);
   const rest = isRequested ? withoutRequests(job, slot => slot === run.slot) : job;
   save(state, withRun(rest, { slot: run.slot, claimedBy: "worker", retryAtMs: 0 }));
   return result;

@@ -23,6 +23,7 @@ import {
 import { labels } from "../command/parts.js";
 import type { Refusal, ResultTable } from "../command/result.js";
 import * as shape from "../command/shape.js";
+import { SINCE } from "../formats.js";
 import { applyJobClaim } from "./claims.js";
 import { applyJobDue, DUE_WORK } from "./due.js";
 import { definition, requestedTime, schedule } from "./job.js";
@@ -46,14 +47,14 @@ export const JOB = {
   /** The proposing node has validated the schedule and normalized its spelling. */
   "job.define": command(
     70,
-    5,
+    SINCE.jobDefinitions,
     struct({ job: byteString, ifAbsent: yesOrNo, by: byteString, definition }),
     CONTROL,
   ),
   /** Claims the oldest run that is due. If there is none, the result is an empty `claimed`. */
   "job.claim": command(
     71,
-    5,
+    SINCE.jobDefinitions,
     struct({
       job: byteString,
       flags,
@@ -65,7 +66,7 @@ export const JOB = {
       /** Claims nothing, and removes the lease from the job's workers. */
       leaves: volatile(yesOrNo),
       /** How far the true time may be ahead of the entry's time. It counts towards `lateMs`. */
-      doubtedMs: volatileSince(7, count),
+      doubtedMs: volatileSince(SINCE.doubtedClock, count),
     }),
     {
       dedupReserve: true,
@@ -80,7 +81,7 @@ export const JOB = {
    */
   "job.due": command(
     72,
-    5,
+    SINCE.jobDefinitions,
     struct({
       /** The wall time at which the leader evaluated the jobs. The header's may differ slightly. */
       nowMs: count,
@@ -99,7 +100,7 @@ export const JOB = {
         6,
       ),
       /** For each of the jobs, its first scheduled time after `throughMs`, or 0 if there is none. */
-      nextMs: trailingSince(6, list(count, 1)),
+      nextMs: trailingSince(SINCE.nextRunTime, list(count, 1)),
     }),
     {
       dedupReserve: true,
@@ -110,19 +111,19 @@ export const JOB = {
   ),
   "job.pause": command(
     73,
-    5,
+    SINCE.jobDefinitions,
     struct({
       job: byteString,
       by: byteString,
       why: byteString,
       ifNoWorker: yesOrNo,
-      forMs: trailingSince(6, count),
+      forMs: trailingSince(SINCE.timedPauses, count),
     }),
     CONTROL,
   ),
-  "job.resume": command(74, 5, struct({ job: byteString }), CONTROL),
-  "job.run": command(75, 5, struct({ job: byteString }), CONTROL),
-  "job.forget": command(76, 5, struct({ job: byteString }), {
+  "job.resume": command(74, SINCE.jobDefinitions, struct({ job: byteString }), CONTROL),
+  "job.run": command(75, SINCE.jobDefinitions, struct({ job: byteString }), CONTROL),
+  "job.forget": command(76, SINCE.jobDefinitions, struct({ job: byteString }), {
     dedupReserve: true,
     imposesDeadline: false,
     permission: ({ job }, permissions) => permissions.name(NEED.write, job),
@@ -131,7 +132,7 @@ export const JOB = {
   /** Requests that past times run again. The proposing node has evaluated the job's schedule. */
   "job.request": command(
     88,
-    6,
+    SINCE.requestedRuns,
     struct({
       job: byteString,
       by: byteString,
@@ -156,7 +157,7 @@ export const JOB = {
   /** Stops the runs that have begun, or the run at `slot`, or cancels the waiting requests. */
   "job.stop": command(
     89,
-    6,
+    SINCE.stoppedRuns,
     struct({
       job: byteString,
       flags,

@@ -1,6 +1,8 @@
 /** Applies the leader's decisions about which scheduled times have passed. */
+
 import type { CommandOf } from "../command/command.js";
 import type { CommandResult } from "../command/result.js";
+import { SINCE } from "../formats.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { WORK } from "../work.js";
 import {
@@ -92,7 +94,7 @@ function recordTimes(
   if (times === "paused" || job.isPaused)
     return recordGap(state, job, { ...all, reason: "paused" });
   const isBlocked = wasBlocked(state, job, lastMs);
-  const keepsAll = state.applying.format >= 7 && waitsForRepeat(state, job);
+  const keepsAll = state.applying.format >= SINCE.delayedRuns && waitsForRepeat(state, job);
   // A time that is skipped for a failed attempt does not replace the retry of that attempt.
   const isReplaced = (run: OpenRun): boolean =>
     run.slot < lastMs &&

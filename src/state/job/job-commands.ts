@@ -4,6 +4,7 @@ import { LIMITS } from "holdfast-protocol";
 import { budgetFull, checkRoom, noteWithinRoom } from "../budget/room.js";
 import type { CommandOf } from "../command/command.js";
 import { type CommandResult, type Refusal, refuse } from "../command/result.js";
+import { SINCE } from "../formats.js";
 import { checkName, invalid } from "../kv/check.js";
 import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
 import { checkNewJob } from "../run-history/budget.js";
@@ -86,14 +87,15 @@ function redefined(state: ReplicatedState, found: Job, definition: JobDefinition
     formerBy: isMoved ? job.changedBy : "",
   };
   // For a job from format 5, only the time of its last change tells how old its schedule is.
-  const scheduleWallMs = state.applying.format < 6 ? 0 : scheduledSinceMs(job);
+  const scheduleWallMs = state.applying.format < SINCE.scheduleAge ? 0 : scheduledSinceMs(job);
   const next = { ...job, ...former, definition, scheduleWallMs };
   if (isSame(scheduleOf(job), scheduleOf(next))) return next;
   return { ...rescheduled(state, job, job.isPaused ? "paused" : "due"), ...former, definition };
 }
 
 function rescheduled(state: ReplicatedState, job: Job, times: Period["times"]): Job {
-  const scheduleWallMs = state.applying.format < 6 ? 0 : Math.max(state.wallTimeMs, job.throughMs);
+  const scheduleWallMs =
+    state.applying.format < SINCE.scheduleAge ? 0 : Math.max(state.wallTimeMs, job.throughMs);
   return { ...endPeriod(state, job, times), scheduleWallMs };
 }
 

@@ -3,6 +3,7 @@
  * TypeScript type and the encoding in commands and snapshots. All values are immutable, and all
  * times are on the cluster's wall clock.
  */
+
 import {
   byteString,
   count,
@@ -15,6 +16,7 @@ import {
   struct,
   yesOrNo,
 } from "../command/field.js";
+import { SINCE } from "../formats.js";
 
 /**
  * Says when a job runs. The state never evaluates a schedule, because time zone data can differ
@@ -63,7 +65,7 @@ const openRun = struct({
    * kind from before a restore. The lost cluster may have finished that run, so it gets no further
    * attempt.
    */
-  claimedBy: oneOf(["nobody", "worker", "other", "restored"], { restored: 6 }),
+  claimedBy: oneOf(["nobody", "worker", "other", "restored"], { restored: SINCE.restoreKeepsRuns }),
   /** When a failed run may be claimed again, or 0 if it may be claimed now. */
   retryAtMs: count,
 });

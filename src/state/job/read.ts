@@ -1,5 +1,7 @@
 /** Reads jobs, and merges the records of their runs into one history. */
+
 import { ByteBudget, type Page, pageByName } from "../byte-budget.js";
+import { SINCE } from "../formats.js";
 import type { ReadonlyState } from "../replicated-state.js";
 import { listSlotRuns, marksOf, type SlotRun } from "../slot/read.js";
 import { Slots } from "../slot/slots.js";
@@ -195,7 +197,8 @@ export function nextRunDeadlineMs(state: ReadonlyState, job: Job): number {
 export function blockingLeases(state: ReadonlyState, job: Job): string[] {
   const leases: string[] = [];
   // No time is skipped for a requested run, so the fate of its holder does not matter.
-  const isExcused = state.entryFormat >= 7 && isRepeating(job) && waitsForRepeat(state, job);
+  const isExcused =
+    state.entryFormat >= SINCE.delayedRuns && isRepeating(job) && waitsForRepeat(state, job);
   if (room(job) > 0 || isExcused) return leases;
   for (const { slot } of job.open) {
     const queue = state.lockQueues.get(Slots.queueOf(job.name, slot));

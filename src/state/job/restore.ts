@@ -3,6 +3,7 @@
  * them is started again automatically. A time that had not begun gets a gap with the note
  * `RESTORED`. A time that had begun or was requested keeps its record, and is listed as doubtful.
  */
+import { SINCE } from "../formats.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import type { EndedClaim } from "./claim-end.js";
 import { RESTORED } from "./due.js";
@@ -17,15 +18,15 @@ const MAX_DOUBTFUL = 4_096;
 export function restoreJobs(state: ReplicatedState): void {
   const all: Job[] = [];
   state.jobs.defined.scan("", null, (_name, job) => all.push(job) > 0);
-  const hasFormat6 = state.applying.format >= 6;
+  const keepsRuns = state.applying.format >= SINCE.restoreKeepsRuns;
   for (const job of all) {
-    const doubtfulSlots = hasFormat6 ? doubtfulSlotsOf(state, job) : [];
+    const doubtfulSlots = keepsRuns ? doubtfulSlotsOf(state, job) : [];
     const why = { reason: "missed", note: RESTORED } as const;
     const next = giveUpWaiting(state, withoutRequests(job), why, () => true);
     save(state, {
       ...next,
       // A claimed run's worker may have survived, so the run still counts for `overlap`.
-      open: hasFormat6 ? next.open.map(asRestored) : [],
+      open: keepsRuns ? next.open.map(asRestored) : [],
       periods: [...job.periods.map(asLost), ...periodsSinceBackup(job)],
       doubtfulSlots,
       version: state.appliedIndex,

@@ -3,6 +3,7 @@
  * The functions here take a job and return the changed job, which the caller passes to `save`. They
  * write gaps, attempts and closed slots directly.
  */
+import { SINCE } from "../formats.js";
 import { checkSettings } from "../lock/settings.js";
 import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
 import { type ClosedSlot, Slots } from "../slot/slots.js";
@@ -65,7 +66,7 @@ export const isDelayed = (state: ReadonlyState, job: Job, run: OpenRun): boolean
   run.slot < delayEndedMs(state, job) &&
   (run.claimedBy === "worker" || isWaiting(run)) &&
   job.definition.overlap !== "allow" &&
-  state.entryFormat >= 7;
+  state.entryFormat >= SINCE.delayedRuns;
 
 /** Whether scheduled runs are waiting because of a request, which is no reason to give them up. */
 export const waitsForRepeat = (state: ReadonlyState, job: Job): boolean =>
@@ -204,18 +205,19 @@ export function hasRecord(state: ReplicatedState, job: Job, slot: number): boole
 
 /** A time below the floor may have run. Before format 6, only `slot.claim` obeyed the floor. */
 export const floorOf = (state: ReplicatedState, job: Job): number =>
-  state.applying.format < 6 ? 0 : (state.slots.job(job.name)?.floor ?? 0);
+  state.applying.format < SINCE.strictFloor ? 0 : (state.slots.job(job.name)?.floor ?? 0);
 
 /** Makes a run due. The caller has given up the waiting runs that the new run replaces. */
 export function makeDue(state: ReplicatedState, job: Job, slot: number, isBlocked = false): Job {
   if (slot < floorOf(state, job) || hasRecord(state, job, slot)) return job;
   if (isClaimInProgress(state, job.name, slot))
     return withRun(job, { slot, claimedBy: "other", retryAtMs: 0 });
-  const isExcused = waitsForRepeat(state, job) && !(isBlocked && state.applying.format >= 7);
+  const isExcused =
+    waitsForRepeat(state, job) && !(isBlocked && state.applying.format >= SINCE.delayedRuns);
   const isBusy = isBlocked || room(job) === 0;
   if (isBusy && job.definition.overlap !== "wait" && !isExcused)
     return giveUp(state, job, slot, { reason: "skipped" });
-  if (isExcused && job.open.length > MAX_DELAYED && state.applying.format >= 7)
+  if (isExcused && job.open.length > MAX_DELAYED && state.applying.format >= SINCE.delayedRuns)
     return giveUp(state, job, slot, { reason: "skipped", note: "too many runs are waiting" });
   return withRun(job, { slot, claimedBy: "nobody", retryAtMs: 0 });
 }

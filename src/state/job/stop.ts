@@ -2,9 +2,11 @@
  * Stops runs. A claimed run is marked in its lock request, together with a pending break, so the
  * mark lasts exactly as long as the claim. `slot/close.ts` turns the mark into the outcome.
  */
+
 import { noteWithinRoom } from "../budget/room.js";
 import type { CommandOf } from "../command/command.js";
 import { type CommandResult, refuse } from "../command/result.js";
+import { SINCE } from "../formats.js";
 import { invalid } from "../kv/check.js";
 import { type ActiveRequest, isActiveRequest } from "../kv/record.js";
 import type { Blame } from "../lock/ended.js";
@@ -104,7 +106,11 @@ function stopWaiting(
   if (last !== undefined && isMeant(last.slot, true)) {
     stopped.push(last.slot);
     job = closeRun(state, { ...job, repeat: null }, asStopped(state, last, command));
-  } else if (hasBegun && isMeant(repeat.slot, true) && state.applying.format >= 7) {
+  } else if (
+    hasBegun &&
+    isMeant(repeat.slot, true) &&
+    state.applying.format >= SINCE.requestOutlivesRecord
+  ) {
     // The history has dropped the record of the last attempt.
     stopped.push(repeat.slot);
     job = withoutRepeat(job);

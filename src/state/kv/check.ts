@@ -2,6 +2,7 @@
 
 import type { GuardRef } from "../command/command.js";
 import { type Refusal, refuse } from "../command/result.js";
+import { SINCE } from "../formats.js";
 import { checkNotRestored, confirmedGrant, isRestoredLease } from "../lease/restored.js";
 import { notHeld } from "../lock/grant-status.js";
 import { checkSettings } from "../lock/settings.js";
@@ -53,7 +54,7 @@ export function checkFormer(
     values += value.length;
     keys += key.length;
   }
-  const isTooLong = applying.format >= 3 && keys > KEYS_SHARE * limitBytes;
+  const isTooLong = applying.format >= SINCE.resultKeyBytes && keys > KEYS_SHARE * limitBytes;
   return values > limitBytes || isTooLong ? refuse("RESULT_TOO_LARGE", { limitBytes }) : null;
 }
 
@@ -108,7 +109,9 @@ export function checkPut(
  */
 function isReserved({ applying }: ReplicatedState, key: string, revision: number): boolean {
   const present = twentyDigits(revision);
-  return applying.format < 3 ? !key.endsWith(present) : key.slice(-DIGITS) > present;
+  return applying.format < SINCE.pastRevisionSuffix
+    ? !key.endsWith(present)
+    : key.slice(-DIGITS) > present;
 }
 
 /**

@@ -15,6 +15,7 @@ import {
 import { guard, guardOrNone, span } from "../command/parts.js";
 import type { Results, ResultTable } from "../command/result.js";
 import * as shape from "../command/shape.js";
+import { SINCE } from "../formats.js";
 import { WORK } from "../work.js";
 import { WRITE_FLAG } from "./codes.js";
 import { applyCompact, changesBefore } from "./compact.js";
@@ -33,7 +34,7 @@ import { applyTxn } from "./txn.js";
 import { txn } from "./txn-codec.js";
 
 export const KV = {
-  "kv.put": command(1, 2, put, {
+  "kv.put": command(1, SINCE.keys, put, {
     dedupReserve: false,
     imposesDeadline: false,
     permission: putPermission,
@@ -44,7 +45,7 @@ export const KV = {
    */
   "kv.append": command(
     2,
-    2,
+    SINCE.keys,
     struct({ prefix: byteString, value: byteString, lease: byteStringOrNone, heldBy: guardOrNone }),
     {
       dedupReserve: false,
@@ -59,7 +60,7 @@ export const KV = {
    */
   "kv.delete": command(
     3,
-    2,
+    SINCE.keys,
     struct({
       flags,
       span,
@@ -69,7 +70,7 @@ export const KV = {
       heldBy: flagged(WRITE_FLAG.heldBy, guard),
       prev: option(WRITE_FLAG.prev),
       /** Keeps the keys that are requests of locks, elections and runs. */
-      skipsLocks: option(WRITE_FLAG.skipsLocks, 3),
+      skipsLocks: option(WRITE_FLAG.skipsLocks, SINCE.deletesSkipLocks),
     }),
     {
       dedupReserve: false,
@@ -82,13 +83,18 @@ export const KV = {
    * Deletes a key unless it was written after the revision `since`. The command needs no `read`
    * permission, because only a node chooses the revision and sees the refusal.
    */
-  "kv.deleteUnchanged": command(120, 7, struct({ key: byteString, since: count }), {
-    dedupReserve: false,
-    imposesDeadline: false,
-    permission: ({ key }, permissions) => deletePermission({ span: { key } }, permissions),
-    work: ({ key }, state) => deleteWork(state, { key }),
-  }),
-  "kv.txn": command(4, 2, txn, {
+  "kv.deleteUnchanged": command(
+    120,
+    SINCE.deleteUnchanged,
+    struct({ key: byteString, since: count }),
+    {
+      dedupReserve: false,
+      imposesDeadline: false,
+      permission: ({ key }, permissions) => deletePermission({ span: { key } }, permissions),
+      work: ({ key }, state) => deleteWork(state, { key }),
+    },
+  ),
+  "kv.txn": command(4, SINCE.keys, txn, {
     dedupReserve: false,
     imposesDeadline: false,
     permission: txnPermission,
@@ -98,7 +104,7 @@ export const KV = {
    * Discards all changes before `revision`, so that earlier revisions can no longer be read or
    * watched.
    */
-  "kv.compact": command(5, 3, struct({ revision: count }), {
+  "kv.compact": command(5, SINCE.compaction, struct({ revision: count }), {
     dedupReserve: false,
     imposesDeadline: false,
     permission: (_command, permissions) => permissions.span(NEED.write, { from: "", to: null }),

@@ -4,10 +4,12 @@
  * the directory. The user's permissions may have changed since the put, so they are checked again
  * when the lease ends.
  */
+
 import { prefixEnd } from "../../base/byte-string.js";
 import { FIRST_ID } from "../access/access.js";
 import { NOBODY } from "../access/caller.js";
 import { NEED } from "../access/verbs.js";
+import { SINCE } from "../formats.js";
 import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
 import type { KvRecord } from "./record.js";
 
@@ -16,7 +18,9 @@ const DIRECTORY_TAG = "d";
 
 /** Returns the tag to store with a directory that the current command puts. */
 export function directoryTag({ applying: { format, user } }: ReplicatedState): string {
-  return format >= 5 && user !== NOBODY.user ? `${DIRECTORY_TAG}${user}` : DIRECTORY_TAG;
+  return format >= SINCE.directoryUser && user !== NOBODY.user
+    ? `${DIRECTORY_TAG}${user}`
+    : DIRECTORY_TAG;
 }
 
 export const isDirectory = ({ tag }: KvRecord): boolean => tag.startsWith(DIRECTORY_TAG);

@@ -12,7 +12,9 @@
  * being deleted keeps only a cursor instead of a list of its keys, and never visits a key that is
  * already deleted.
  */
+
 import { prefixEnd } from "../../base/byte-string.js";
+import { SINCE } from "../formats.js";
 import type { ReadonlyState } from "../replicated-state.js";
 import type { Steps } from "../steps.js";
 import { type Clearing, KEYS_PER_REQUEST } from "./clearing.js";
@@ -160,7 +162,10 @@ function endNextOnLease(walk: Walk, opened: OpenLease): void {
   const key = keys[opened.at++];
   const record = key === undefined ? undefined : ending.record(key);
   if (key !== undefined && record !== undefined) {
-    if (isDirectory(record) && (ending.format < 5 || mayDeleteBelow(ending.state, record)))
+    if (
+      isDirectory(record) &&
+      (ending.format < SINCE.directoryUser || mayDeleteBelow(ending.state, record))
+    )
       directories.push(key);
     endOne(walk, record, true);
   }
@@ -207,8 +212,9 @@ function endNext(walk: Walk, directory: OpenDirectory): void {
   if (record === undefined) return;
   directory.from = `${record.key}\0`;
   left.push(directory);
-  if (!stays(ending, directory, record)) endRequest(walk, record, ending.format >= 4);
-  else if (ending.format >= 5) ending.charge(1);
+  if (!stays(ending, directory, record))
+    endRequest(walk, record, ending.format >= SINCE.lockDelayBelowDirectory);
+  else if (ending.format >= SINCE.keptKeysWork) ending.charge(1);
 }
 
 /**
@@ -246,7 +252,7 @@ function endOne({ ending, removal, removed }: Walk, record: KvRecord, keepsDelay
   const isLost = keepsDelay && removal.cause === "expired";
   const delayMs = isLost ? lockDelayMs(ending.state, record) : 0;
   removed?.add(record.key, delayMs > 0);
-  if (removed !== null && record.request !== null && ending.format >= 6)
+  if (removed !== null && record.request !== null && ending.format >= SINCE.requestsWeighMore)
     ending.charge(KEYS_PER_REQUEST - 1);
   if (delayMs > 0) ending.delay(record, delayMs);
   else ending.remove(record, removal);
@@ -271,7 +277,11 @@ function stays(
   { key, request, lease, modRevision }: KvRecord,
 ): boolean {
   const isInDelay = request !== null && lease === "";
-  if (isInDelay && (format >= 4 || removed.isDelayedSince(openedAt, key))) return true;
+  if (
+    isInDelay &&
+    (format >= SINCE.lockDelayBelowDirectory || removed.isDelayedSince(openedAt, key))
+  )
+    return true;
   return revision > clearing.revision && modRevision >= clearing.revision;
 }
 

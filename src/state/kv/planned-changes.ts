@@ -11,6 +11,7 @@ import { purposeOfRecord } from "../budget/room.js";
 import { type Purpose, stricter } from "../budget/shares.js";
 import { leaseCharge, recordCharge, recordGrowth } from "../budget/size.js";
 import { type Refusal, refuse } from "../command/result.js";
+import { SINCE } from "../formats.js";
 import type { Lease } from "../lease/lease.js";
 import { addLease } from "../lease/lease-commands.js";
 import type { ReplicatedState } from "../replicated-state.js";
@@ -118,7 +119,7 @@ export class PlannedChanges implements Ending, EarlierSteps {
     this.revision = state.revision + 1;
     const { applying, limits } = state;
     this.format = applying.format;
-    this.#isOld = applying.format < 4;
+    this.#isOld = applying.format < SINCE.plannedCascade;
     // If the entry's work budget is used up, a command with more than `FREE_CHANGES` changes will
     // be rejected. Stop planning at that number, so that no more work is wasted.
     const affordable = applying.allowsOnlyFreeWork ? FREE_CHANGES : Number.POSITIVE_INFINITY;
@@ -262,7 +263,7 @@ export class PlannedChanges implements Ending, EarlierSteps {
     if (this.#isOld && joined.length > 0) this.#refusal ??= twice(lease);
     // The plan would change every key on the lease. If the lease has too many keys, reject the plan
     // now, before sorting the keys.
-    if (this.format >= 5 && this.state.leaseKeys.count(lease) > this.#maxKeys) {
+    if (this.format >= SINCE.rejectedWork && this.state.leaseKeys.count(lease) > this.#maxKeys) {
       this.#refusal ??= this.tooManyKeys();
       return [];
     }

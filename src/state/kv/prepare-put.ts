@@ -6,6 +6,7 @@
 import { existingLease } from "../access/permission-checks.js";
 import type { PrivateLease } from "../command/command.js";
 import { type Refusal, refuse } from "../command/result.js";
+import { SINCE } from "../formats.js";
 import type { Lease } from "../lease/lease.js";
 import { checkNewLease, newLease } from "../lease/lease-commands.js";
 import type { ReplicatedState } from "../replicated-state.js";
@@ -156,7 +157,7 @@ function rewritten(
   // When a directory's lease ends, all keys below the directory are deleted. The permission to
   // delete those keys is checked only for a put that sets `isDirectory`, so any other put turns the
   // directory into a plain key. Before format 4, such a put left the tag unchanged.
-  if (isDirectory || state.applying.format >= 4)
+  if (isDirectory || state.applying.format >= SINCE.putEndsDirectory)
     changes.tag = isDirectory ? directoryTag(state) : "";
   return prev.rewritten(state.revision + 1, changes);
 }

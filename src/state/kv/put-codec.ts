@@ -1,8 +1,10 @@
 /** The codec of `kv.put`. It is written by hand, because puts are on the hot path. */
+
 import type { Reader, Writer } from "../../base/codec.js";
 import type { Mutable } from "../../base/mutable.js";
 import { type Decoding, type Field, readString } from "../command/field.js";
 import { guard } from "../command/parts.js";
+import { SINCE } from "../formats.js";
 import { KEEP_FLAG, WRITE_FLAG } from "./codes.js";
 import type { Keeping, PutCommand } from "./command-types.js";
 
@@ -35,7 +37,7 @@ export const put: Field<PutCommand> = {
     const flags = from.u8("flags");
     if ((flags & BOTH) === BOTH)
       throw from.error("flags", "require the key both to exist and not to exist");
-    if (decoding.format < 3 && flags >= WRITE_FLAG.privateLease)
+    if (decoding.format < SINCE.keysWithTtl && flags >= WRITE_FLAG.privateLease)
       throw from.error("flags", `${flags} has bits unknown to this format`);
     const key = readString(from, "key");
     const value = readString(from, "value");

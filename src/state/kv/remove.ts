@@ -1,6 +1,8 @@
 /** Removes records and ends leases in the live state, including their cascades. */
+
 import { prefixEnd } from "../../base/byte-string.js";
 import type { CommandResult } from "../command/result.js";
+import { SINCE } from "../formats.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { type InSteps, inSteps, type Steps } from "../steps.js";
 import { FREE_WORK, WORK } from "../work.js";
@@ -86,7 +88,7 @@ export function* removeInSteps(state: ReplicatedState, record: KvRecord, removal
 function countCascade(state: ReplicatedState, goneBefore: number): void {
   const work = (state.applying.gone - goneBefore) * WORK.endedKey;
   // Work up to `FREE_WORK` is not counted, just as in the proposing node's estimate.
-  if (state.applying.format >= 4 && work > FREE_WORK) state.applying.spend(work);
+  if (state.applying.format >= SINCE.limitedCascade && work > FREE_WORK) state.applying.spend(work);
 }
 
 /**
@@ -165,12 +167,14 @@ class LiveEnding implements Ending {
   }
   get limit(): number {
     const { applying, limits } = this.state;
-    if (applying.format < 4) return Number.POSITIVE_INFINITY;
+    if (applying.format < SINCE.limitedCascade) return Number.POSITIVE_INFINITY;
     const limit = maxAtOnce(limits);
     // The work budget never rejects a release, so it cannot limit an entry that contains many
     // releases. Instead, once the entry has deleted `limit` keys, its later commands leave all keys
     // below directories to later entries.
-    return applying.format >= 5 && applying.goneBefore >= limit ? 0 : limit;
+    return applying.format >= SINCE.cascadeLimitPerEntry && applying.goneBefore >= limit
+      ? 0
+      : limit;
   }
   get revision(): number {
     return this.state.revision;
@@ -192,7 +196,8 @@ class LiveEnding implements Ending {
     const { kv, limits } = this.state;
     // Before format 4, a directory with too many keys was not cleared at all.
     const isLeft =
-      this.format < 4 && kv.count(clearing.from, endOf(clearing)) > limits.maxKeysPerCommand;
+      this.format < SINCE.limitedCascade &&
+      kv.count(clearing.from, endOf(clearing)) > limits.maxKeysPerCommand;
     return isLeft ? null : kv;
   }
 

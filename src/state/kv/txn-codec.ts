@@ -2,6 +2,7 @@
  * The codec of transactions. It is written by hand, because transactions are recursive and on the
  * hot path.
  */
+
 import { unreachable } from "../../base/assert.js";
 import type { Reader, Writer } from "../../base/codec.js";
 import type { Mutable } from "../../base/mutable.js";
@@ -15,6 +16,7 @@ import {
   trailingSince,
 } from "../command/field.js";
 import { grant, guardOrNone, readSpan, writeGrant, writeSpan } from "../command/parts.js";
+import { SINCE } from "../formats.js";
 import { newerInQueueStep, readQueueStep, writeQueueStep } from "../work-queue/step-codec.js";
 import {
   COMPARE_OPERATORS,
@@ -29,7 +31,7 @@ import {
 import type { Compare, PutStep, RangeQuery, Txn, TxnCommand, TxnStep } from "./command-types.js";
 import { keepFlags, readKeeping } from "./put-codec.js";
 
-const doubt = trailingSince(7, count);
+const doubt = trailingSince(SINCE.doubtedClock, count);
 
 export const txn: Field<TxnCommand> = {
   write: writeTxnCommand,
@@ -284,7 +286,7 @@ function readAppendStep(
 
 function readStep(from: Reader, decoding: Decoding, depth: number, leases: LeasesToCome): TxnStep {
   const tag = from.u8("step");
-  if (tag > STEP_TAG.txn && decoding.format < 3)
+  if (tag > STEP_TAG.txn && decoding.format < SINCE.moreTxnSteps)
     throw from.error("step", `is of unknown kind ${tag}`);
   switch (tag) {
     case STEP_TAG.put:
@@ -318,7 +320,7 @@ function readStep(from: Reader, decoding: Decoding, depth: number, leases: Lease
 
 function readRange(from: Reader, format: number): RangeQuery {
   const flags = from.u16("flags");
-  if (flags > (format < 3 ? 511 : 4095))
+  if (flags > (format < SINCE.rangeRevision ? 511 : 4095))
     throw from.error("flags", `${flags} has bits unknown to this format`);
   const span = readSpan(from);
   const sortBy = SORT_FIELDS[from.u8("sortBy")];

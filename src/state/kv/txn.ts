@@ -15,6 +15,7 @@ import {
   type TxnStepResult,
 } from "../command/result.js";
 import { answerBytes } from "../dedup/answer-bytes.js";
+import { SINCE } from "../formats.js";
 import { confirmedGrant } from "../lease/restored.js";
 import { SILENT } from "../output.js";
 import type { ReplicatedState } from "../replicated-state.js";
@@ -102,7 +103,7 @@ export function readTxn(state: ReplicatedState, command: TxnCommand): TxnResult 
  * branches, because even a branch that does not run takes time to decode.
  */
 function checkShape(state: ReplicatedState, txn: Txn): Refusal | null {
-  if (state.applying.format < 3) return checkSum(state, txn);
+  if (state.applying.format < SINCE.limitsPerBranch) return checkSum(state, txn);
   const { maxTxnCompares, maxTxnOperations, maxTxnDepth } = state.limits;
   const total = { steps: 0 };
   const refused = checkBranches(txn, total, {
@@ -263,7 +264,7 @@ class Run {
     const state = this.#state;
     // Before format 3, a range read ignored `revision`, and it sorted the records even if the query
     // only asked for a count.
-    const isOld = state.applying.format < 3;
+    const isOld = state.applying.format < SINCE.rangeRevision;
     const query = isOld ? asked : withoutUselessSort(asked);
     if (state.applying.allowsOnlyFreeWork && pageSize(state, query) * WORK.record > FREE_WORK)
       return overBudget();

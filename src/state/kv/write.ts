@@ -8,6 +8,7 @@ import { assert } from "../../base/assert.js";
 import { REVOKED_BY } from "../access/revocations.js";
 import { countRecord, leaseBytes } from "../budget/size.js";
 import { recordHold } from "../diagnosis/durations.js";
+import { SINCE } from "../formats.js";
 import { EndedLease } from "../lease/lease.js";
 import { ALWAYS, noticeMsOf } from "../lease/timed-holds.js";
 import { type Blame, EndedRequest } from "../lock/ended.js";
@@ -270,7 +271,7 @@ function pendingBreak(
   { extra: { asked } }: LockRequest,
   { cause }: Removal,
 ): Blame | null {
-  if (asked === null || state.applying.format < 6) return null;
+  if (asked === null || state.applying.format < SINCE.pendingBreakRecorded) return null;
   if (cause !== "released" && cause !== "revoked") return null;
   return asked.breaks || asked.by === REVOKED_BY ? { by: asked.by, why: asked.why } : null;
 }

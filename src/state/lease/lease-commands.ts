@@ -5,6 +5,7 @@ import { budgetFull, checkRoom, purposeOfLease } from "../budget/room.js";
 import { leaseBytes, leaseCharge } from "../budget/size.js";
 import type { CommandOf, Labels, PrivateLease } from "../command/command.js";
 import { type CommandResult, type Refusal, refuse } from "../command/result.js";
+import { SINCE } from "../formats.js";
 import { invalid } from "../kv/check.js";
 import { endLeaseWithinSteps, keysBelowDirectories } from "../kv/remove.js";
 import type { ReplicatedState } from "../replicated-state.js";
@@ -131,7 +132,7 @@ function* expire(state: ReplicatedState, command: CommandOf<"lease.expire">): St
  */
 const foreseenKeys = (state: ReplicatedState, lease: string): number =>
   state.leaseKeys.count(lease) +
-  (state.applying.format >= 4 ? 0 : keysBelowDirectories(state, lease));
+  (state.applying.format >= SINCE.limitedCascade ? 0 : keysBelowDirectories(state, lease));
 
 function* endLease(state: ReplicatedState, lease: string, reason: "expired" | "revoked"): Steps {
   const { applying, leaseKeys, workQueues } = state;
@@ -139,6 +140,6 @@ function* endLease(state: ReplicatedState, lease: string, reason: "expired" | "r
   const claims = workQueues.countClaims(lease);
   if (leaseKeys.count(lease) > 0) state.beginWrite();
   const gone = yield* endLeaseWithinSteps(state, lease, { cause: reason });
-  const keys = applying.format >= 4 ? gone : foreseen;
+  const keys = applying.format >= SINCE.limitedCascade ? gone : foreseen;
   applying.spend((1 + keys + claims) * WORK.endedKey);
 }

@@ -3,6 +3,7 @@
 import type { Reader, Writer } from "../../base/codec.js";
 import { leaseBytes } from "../budget/size.js";
 import { END_REASONS } from "../command/result.js";
+import { SINCE } from "../formats.js";
 import {
   ITEM,
   readLabels,
@@ -21,8 +22,8 @@ function writeLease(into: Writer, lease: Lease, format: number, sinceIndex: numb
   writeLabels(into, lease.labels);
   into.string(lease.belongsTo);
   into.count(sinceIndex);
-  if (format >= 3) into.count(lease.user);
-  if (format >= 8) into.count(lease.isRestored ? 1 : 0);
+  if (format >= SINCE.users) into.count(lease.user);
+  if (format >= SINCE.recordedRestores) into.count(lease.isRestored ? 1 : 0);
 }
 
 function readLease(from: Reader, format: number): Lease {
@@ -33,8 +34,8 @@ function readLease(from: Reader, format: number): Lease {
     labels: readLabels(from),
     belongsTo: readText(from, "belongsTo"),
     sinceIndex: from.count("sinceIndex"),
-    user: format < 3 ? 0 : from.count("user"),
-    isRestored: format >= 8 && from.count("isRestored") > 0,
+    user: format < SINCE.users ? 0 : from.count("user"),
+    isRestored: format >= SINCE.recordedRestores && from.count("isRestored") > 0,
   });
 }
 

@@ -3,7 +3,9 @@
  * delay after a holder's lease has expired. Deadlines use cluster time, which stops while there is
  * no leader. In real time, a deadline may therefore fire late, but it never fires early.
  */
+
 import { assert } from "../../base/assert.js";
+import { SINCE } from "../formats.js";
 import type { Removal } from "../kv/removal.js";
 import { removeInSteps, removeRecord } from "../kv/remove.js";
 import type { ReplicatedState } from "../replicated-state.js";
@@ -15,7 +17,7 @@ export function* endOverdue(state: ReplicatedState): Steps {
   for (let ends = 0; ends < limits.maxMovesPerCommand; ends++) {
     if (deadlines.nextDeadline() > clusterTimeMs) return;
     // The cascade of the previous request may have used up the budget.
-    if (applying.format >= 4 && applying.isSpent) return;
+    if (applying.format >= SINCE.limitedCascade && applying.isSpent) return;
     const key = deadlines.nextId();
     const record = key === undefined ? undefined : state.kv.get(key);
     assert(record !== undefined && record.request !== null, "a deadline belongs to a request");

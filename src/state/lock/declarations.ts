@@ -15,6 +15,7 @@ import {
 import { grant, grantOrLease, grantOrQueue } from "../command/parts.js";
 import type { Results, ResultTable } from "../command/result.js";
 import * as shape from "../command/shape.js";
+import { SINCE } from "../formats.js";
 import { endWork } from "../kv/estimate-work.js";
 import { ended, reason } from "../lease/views.js";
 import { WORK } from "../work.js";
@@ -33,7 +34,7 @@ import { grantView, lockRequestView, ruleView } from "./views.js";
 import { applyBreak, applyYield } from "./yield-and-break.js";
 
 export const LOCK = {
-  "lock.acquire": command(16, 2, acquire, {
+  "lock.acquire": command(16, SINCE.locks, acquire, {
     dedupReserve: true,
     imposesDeadline: false,
     permission: ({ name, names = [name], lease }, permissions) =>
@@ -45,13 +46,13 @@ export const LOCK = {
    * Cancels a wait. If the request was already granted, the lock stays held and the response
    * contains the grant.
    */
-  "lock.cancel": command(17, 2, struct({ key: byteString }), {
+  "lock.cancel": command(17, SINCE.locks, struct({ key: byteString }), {
     dedupReserve: true,
     imposesDeadline: false,
     permission: onlyNodes,
     work: ({ key }, state) => endWork(state, state.kv.get(state.movedKey(key))),
   }),
-  "lock.release": command(18, 2, struct({ grant }), {
+  "lock.release": command(18, SINCE.locks, struct({ grant }), {
     dedupReserve: true,
     imposesDeadline: false,
     permission: onGrant(NEED.break),
@@ -61,7 +62,7 @@ export const LOCK = {
    * Releases a grant that its own call never returned. A grant whose key has been written again is
    * kept, because a client has then learned of the grant in another way.
    */
-  "lock.giveBack": command(25, 7, struct({ key: byteString }), {
+  "lock.giveBack": command(25, SINCE.giveBack, struct({ key: byteString }), {
     dedupReserve: true,
     imposesDeadline: false,
     permission: onlyNodes,
@@ -70,7 +71,7 @@ export const LOCK = {
   /** Changes a lock's settings. Omitted settings are kept, and 0 removes a setting. */
   "lock.configure": command(
     19,
-    2,
+    SINCE.locks,
     struct({
       flags,
       name: byteString,
@@ -81,7 +82,7 @@ export const LOCK = {
     { dedupReserve: true, imposesDeadline: false, permission: onName(NEED.configure) },
   ),
   /** Stores a holder's progress report, which is only informational. */
-  "lock.annotate": command(20, 2, struct({ grant, progress: byteString }), {
+  "lock.annotate": command(20, SINCE.locks, struct({ grant, progress: byteString }), {
     dedupReserve: true,
     imposesDeadline: false,
     permission: onGrant(NEED.write),
@@ -93,7 +94,7 @@ export const LOCK = {
    */
   "lock.yield": command(
     21,
-    2,
+    SINCE.locks,
     struct({
       grant: grantOrQueue,
       graceMs: count,
@@ -121,7 +122,7 @@ export const LOCK = {
    */
   "lock.break": command(
     22,
-    2,
+    SINCE.locks,
     struct({
       grant,
       flags,
@@ -135,20 +136,25 @@ export const LOCK = {
    * Releases a lock to a chosen waiter, ahead of all other waiters. `to` is the key of that
    * waiter's request.
    */
-  "lock.handOver": command(23, 2, struct({ grant, to: byteString }), {
+  "lock.handOver": command(23, SINCE.locks, struct({ grant, to: byteString }), {
     dedupReserve: true,
     imposesDeadline: false,
     permission: onGrant(NEED.break),
     work: handOverWork,
   }),
-  "election.proclaim": command(24, 2, struct({ grant: grantOrLease, value: byteString }), {
-    dedupReserve: true,
-    imposesDeadline: false,
-    permission: ({ grant }, permissions) =>
-      "lease" in grant
-        ? (permissions.name(NEED.see, grant.name) ?? permissions.lease(grant.lease))
-        : permissions.grant(NEED.write, grant),
-  }),
+  "election.proclaim": command(
+    24,
+    SINCE.locks,
+    struct({ grant: grantOrLease, value: byteString }),
+    {
+      dedupReserve: true,
+      imposesDeadline: false,
+      permission: ({ grant }, permissions) =>
+        "lease" in grant
+          ? (permissions.name(NEED.see, grant.name) ?? permissions.lease(grant.lease))
+          : permissions.grant(NEED.write, grant),
+    },
+  ),
 };
 
 export const LOCK_RESULTS = {

@@ -9,6 +9,7 @@ import { checkRoom, purposeOfRecord } from "../budget/room.js";
 import { recordGrowth } from "../budget/size.js";
 import type { CommandOf, GrantRef } from "../command/command.js";
 import { type CommandResult, type Refusal, refuse } from "../command/result.js";
+import { SINCE } from "../formats.js";
 import { checkValue, invalid } from "../kv/check.js";
 import { type ActiveRequest, compactExtra, isActiveRequest } from "../kv/record.js";
 import { finishByRemoving } from "../kv/remove.js";
@@ -128,7 +129,8 @@ export function applyAnnotate(
   if (found.held === null) return notHeld(found.reason, found.currentToken, grant);
   const { held } = found;
   assert(isActiveRequest(held), "a request that holds has a live lease");
-  const changedMs = state.applying.format < 4 || progress === "" ? 0 : state.clusterTimeMs;
+  const changedMs =
+    state.applying.format < SINCE.progressTime || progress === "" ? 0 : state.clusterTimeMs;
   const full = updateAll(state, [held], extra => {
     const progressMs = progress === extra.progress ? extra.progressMs : changedMs;
     return compactExtra({ ...extra, progress, progressMs });

@@ -17,6 +17,7 @@
 import { assert } from "../../base/assert.js";
 import { checkRoom } from "../budget/room.js";
 import { type Refusal, refuse } from "../command/result.js";
+import { SINCE } from "../formats.js";
 import {
   type ActiveRequest,
   isActiveRequest,
@@ -66,7 +67,7 @@ export function planRequeue(
     // The request keeps its original key as well as the new key.
     if (passed.request.extra.was === "") growth += one.length;
   }
-  const full = state.entryFormat < 8 ? null : checkRoom(state, "coordination", growth);
+  const full = state.entryFormat < SINCE.reserve ? null : checkRoom(state, "coordination", growth);
   return full ?? { ahead: keys };
 }
 

@@ -1,9 +1,11 @@
 /** The commands of partition sets. */
+
 import { NEED } from "../access/verbs.js";
 import { type Applied, command, onlyNodes } from "../command/declare.js";
 import { byteString, count, flagged, flags, list, struct } from "../command/field.js";
 import type { ResultTable } from "../command/result.js";
 import * as shape from "../command/shape.js";
+import { SINCE } from "../formats.js";
 import { applyAssign, assignWork } from "./assign.js";
 import { leaveSet } from "./leave.js";
 import { applyForget, applyJoin, unusedCheckWork } from "./set-commands.js";
@@ -11,7 +13,7 @@ import { applyForget, applyJoin, unusedCheckWork } from "./set-commands.js";
 export const PARTITION = {
   "partition.join": command(
     99,
-    7,
+    SINCE.partitionSets,
     struct({ flags, name: byteString, count, lease: byteString, settleMs: flagged(1, count) }),
     {
       dedupReserve: true,
@@ -22,16 +24,21 @@ export const PARTITION = {
         state.partitions.get(name)?.count === count ? 0 : unusedCheckWork(state, name),
     },
   ),
-  "partition.leave": command(100, 7, struct({ name: byteString, lease: byteString }), {
-    dedupReserve: true,
-    imposesDeadline: false,
-    permission: ({ name, lease }, permissions) =>
-      permissions.name(NEED.lock, name) ?? permissions.lease(lease),
-  }),
+  "partition.leave": command(
+    100,
+    SINCE.partitionSets,
+    struct({ name: byteString, lease: byteString }),
+    {
+      dedupReserve: true,
+      imposesDeadline: false,
+      permission: ({ name, lease }, permissions) =>
+        permissions.name(NEED.lock, name) ?? permissions.lease(lease),
+    },
+  ),
   /** Each move adds partitions to the share of `lease`, and removes them from any other share. */
   "partition.assign": command(
     101,
-    7,
+    SINCE.partitionSets,
     struct({
       name: byteString,
       moves: list(struct({ lease: byteString, partitions: list(count, 1) }), 2),
@@ -43,7 +50,7 @@ export const PARTITION = {
       work: ({ name, moves }, state) => assignWork(state, name, moves.length),
     },
   ),
-  "partition.forget": command(102, 7, struct({ name: byteString }), {
+  "partition.forget": command(102, SINCE.partitionSets, struct({ name: byteString }), {
     dedupReserve: true,
     imposesDeadline: false,
     permission: ({ name }, permissions) => permissions.name(NEED.write, name),

@@ -5,6 +5,7 @@ import { type Share, shareBytes } from "../budget/shares.js";
 import { charged, totalBytes } from "../budget/size.js";
 import { SURCHARGE } from "../budget/surcharges.js";
 import type { Refusal } from "../command/result.js";
+import { SINCE } from "../formats.js";
 import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
 import { updateRanking } from "./ranking.js";
 import { keptRuns, reserveFor } from "./reserve.js";
@@ -23,14 +24,16 @@ const freeBytes = (state: ReadonlyState): number =>
 
 function guaranteedOutputBytes(state: ReadonlyState): number {
   const bytes = shareBytes(state, "guaranteedOutput");
-  return state.entryFormat < 7 ? Math.max(0, Math.min(bytes, -above(state, "tight"))) : bytes;
+  return state.entryFormat < SINCE.guaranteedHistory
+    ? Math.max(0, Math.min(bytes, -above(state, "tight")))
+    : bytes;
 }
 
 /** Returns by how many bytes the history is too large. A negative number is the free space. */
 export function excessBytes(state: ReadonlyState): number {
   const outputBytes = Math.min(state.outputs.bytes, guaranteedOutputBytes(state));
   const excess = outputBytes - freeBytes(state);
-  if (state.entryFormat < 7) return excess;
+  if (state.entryFormat < SINCE.guaranteedHistory) return excess;
   const borrowedBytes = state.runLedger.bytes - shareBytes(state, "guaranteedRecords");
   return Math.max(outputBytes + overShare(state), Math.min(excess, borrowedBytes));
 }
@@ -80,7 +83,8 @@ export function checkDescription(state: ReplicatedState, growth: number): Refusa
 /** A new definition reserves the space for all runs that the job is going to keep. */
 export function checkNewJob(state: ReplicatedState, job: string, bytes: number): Refusal | null {
   const runs = keptRuns(state);
-  const full = state.applying.format < 6 ? null : checkReserve(state, job, runs, bytes);
+  const full =
+    state.applying.format < SINCE.runHistoryBudget ? null : checkReserve(state, job, runs, bytes);
   const surcharge = SURCHARGE.job + reserveFor(state, job, runs);
   return full ?? checkRoom(state, "setup", charged(state, bytes, surcharge));
 }
@@ -93,7 +97,7 @@ export const isRepeatedAttempt = ({ jobs }: ReadonlyState, job: string, slot: nu
  * Dropping records cannot limit the attempts of open runs, so a repeat fails before locks would.
  */
 export function checkNewAttempt(state: ReplicatedState, job: string, slot: number): Refusal | null {
-  if (state.applying.format < 6) return null;
+  if (state.applying.format < SINCE.runHistoryBudget) return null;
   const isPressed = overShare(state) > 0 && above(state, "nearlyFull") > 0;
   if (isPressed && isRepeatedAttempt(state, job, slot)) return jobsFull(state);
   updateRanking(state);

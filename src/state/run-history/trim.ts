@@ -7,6 +7,7 @@
 import { assert } from "../../base/assert.js";
 import { reserveStartBytes } from "../budget/shares.js";
 import { totalBytes } from "../budget/size.js";
+import { SINCE } from "../formats.js";
 import { excessOutputBytes, trimOutput } from "../job-output/trim.js";
 import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
 import { excessBytes, urgentExcessBytes } from "./budget.js";
@@ -30,7 +31,7 @@ function droppableExcess(state: ReadonlyState, excess = EXCESS): number {
 
 /** Whether the leader should append an entry only to drop records. */
 export const isTrimDue = (state: ReadonlyState): boolean =>
-  state.entryFormat >= 6 &&
+  state.entryFormat >= SINCE.runHistoryBudget &&
   Math.max(excessOutputBytes(state), droppableExcess(state)) >
     state.limits.maxStateBytes * TOLERATED;
 
@@ -53,7 +54,7 @@ export function trimAfterCommand(
   const ledger = state.runLedger;
   const addedBytes = ledger.bytes - recordsBefore;
   if (addedBytes > 0) trim(state, Math.min(addedBytes, PORTION_BYTES));
-  if (state.entryFormat < 8) return;
+  if (state.entryFormat < SINCE.recordsReplaceRuns) return;
   updateRanking(state);
   // A record that the job's definition has paid for does not make the state grow.
   const growth = ledger.bytes - recordsBefore - Math.max(0, unusedBefore - ledger.unusedBytes);
@@ -74,7 +75,7 @@ export function trimBeforeCommands(state: ReplicatedState): void {
 }
 
 function trim(state: ReplicatedState, bytes: number, excess = EXCESS): void {
-  if (state.applying.format < 6) return;
+  if (state.applying.format < SINCE.runHistoryBudget) return;
   const ledger = state.runLedger;
   const leastBytes = ledger.bytes - bytes;
   updateRanking(state);

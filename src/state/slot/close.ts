@@ -1,5 +1,7 @@
 /** Records the end of a claim on a scheduled run. */
+
 import { noteWithinRoom } from "../budget/room.js";
+import { SINCE } from "../formats.js";
 import { claimEnded, type EndedClaim } from "../job/claim-end.js";
 import { attachedNote, attemptEnded } from "../job-output/keep.js";
 import type { KvRecord, SlotClaim } from "../kv/record.js";
@@ -32,15 +34,15 @@ export function closeSlot(
     endedWallMs: state.wallTimeMs,
     heldMs: Math.max(0, state.now.ms - (record.request?.grantedMs ?? state.now.ms)),
   };
-  if (format >= 5) {
-    const explained = format < 6 ? ended : withCause(state, record, ended, blame);
+  if (format >= SINCE.recordedAttempts) {
+    const explained = format < SINCE.attemptCause ? ended : withCause(state, record, ended, blame);
     attemptEnded(state, explained);
     const note = noteWithinRoom(state, explained.note);
     claimEnded(state, claim, note === explained.note ? explained : { ...explained, note });
     return;
   }
   if (outcome === "unused" || (reported === null && claim.onAbandon === "reclaim")) return;
-  const heldMs = format < 3 ? null : ended.heldMs;
+  const heldMs = format < SINCE.runDurations ? null : ended.heldMs;
   state.slots.closeBeforeFormat5({ ...ended, outcome, heldMs }, state.limits.slotsPerJob);
 }
 

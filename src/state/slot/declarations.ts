@@ -20,6 +20,7 @@ import {
 import { grant, labels } from "../command/parts.js";
 import type { ResultTable } from "../command/result.js";
 import * as shape from "../command/shape.js";
+import { SINCE } from "../formats.js";
 import { forgetRuns, forgetWork } from "../job/job-commands.js";
 import { grantWork } from "../lock/estimate-work.js";
 import { applySlotClaim, applySlotFinish } from "./slot-commands.js";
@@ -31,7 +32,7 @@ export const SLOT = {
    */
   "slot.claim": command(
     28,
-    2,
+    SINCE.scheduledRuns,
     struct({
       flags,
       onAbandon: either(2, "reclaim", "close"),
@@ -39,11 +40,12 @@ export const SLOT = {
        * Allows the claim even if the run is closed, unless its outcome is `done`. The previous
        * outcome is discarded.
        */
-      retry: option(8, 3),
+      retry: option(8, SINCE.runRetries),
       /** Obeys the pause and the overlap setting in the job's definition. */
       asJob: {
-        ...option(16, 5),
-        newer: (asJob, format, name) => (asJob === true && format < 5 ? name : null),
+        ...option(16, SINCE.jobDefinitions),
+        newer: (asJob, format, name) =>
+          asJob === true && format < SINCE.jobDefinitions ? name : null,
       } satisfies Field<boolean | undefined>,
       job: byteString,
       slot: count,
@@ -56,7 +58,7 @@ export const SLOT = {
       labels,
       lease: lease(1),
       /** How far the true time may be ahead of the entry's time. It counts towards `lateMs`. */
-      doubtedMs: volatileSince(7, count),
+      doubtedMs: volatileSince(SINCE.doubtedClock, count),
     }),
     {
       dedupReserve: true,
@@ -71,10 +73,10 @@ export const SLOT = {
    */
   "slot.finish": command(
     29,
-    2,
+    SINCE.scheduledRuns,
     struct({
       grant,
-      outcome: oneOf(["done", "failed", "unused"], { unused: 3 }),
+      outcome: oneOf(["done", "failed", "unused"], { unused: SINCE.unusedClaims }),
       note: byteStringOrNone,
     }),
     {
@@ -85,7 +87,7 @@ export const SLOT = {
     },
   ),
   /** Discards a job and the records of its closed runs. Those runs can then be claimed again. */
-  "slot.forget": command(30, 3, struct({ job: byteString }), {
+  "slot.forget": command(30, SINCE.forgottenRuns, struct({ job: byteString }), {
     dedupReserve: true,
     imposesDeadline: false,
     permission: ({ job }, permissions) => permissions.name(NEED.write, job),

@@ -3,8 +3,10 @@
  * only request in its lock queue. Like any lock request, a claim has a lease and a fencing token
  * and is shown as a grant. In addition, the run's outcome is remembered.
  */
+
 import type { CommandOf, GrantRef } from "../command/command.js";
 import { type CommandResult, type Refusal, refuse } from "../command/result.js";
+import { SINCE } from "../formats.js";
 import { checkAsJob, slotClaimed } from "../job/claims.js";
 import { checkName, invalid } from "../kv/check.js";
 import { finishByRemoving } from "../kv/remove.js";
@@ -49,7 +51,7 @@ function checkOpen(
 ): Refusal | null {
   const floor = state.slots.job(job)?.floor ?? 0;
   // The floor cannot rise above the highest slot, so at that value it includes the slot.
-  const isAtEnd = floor === Number.MAX_SAFE_INTEGER && state.applying.format >= 6;
+  const isAtEnd = floor === Number.MAX_SAFE_INTEGER && state.applying.format >= SINCE.strictFloor;
   if (slot < floor || isAtEnd) return refuse("SLOT_CLOSED", { job, slot, floor });
   const closed = state.slots.find(job, slot);
   if (closed !== undefined && !(retry && closed.outcome !== "done")) {

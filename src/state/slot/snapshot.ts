@@ -4,6 +4,7 @@
  */
 
 import type { Reader, Writer } from "../../base/codec.js";
+import { SINCE } from "../formats.js";
 import { ITEM, readText, readWord, writeWord } from "../snapshot/format.js";
 import type { Section } from "../snapshot/section.js";
 import { marksOf } from "./read.js";
@@ -24,8 +25,8 @@ function writeClosedSlot(into: Writer, slot: ClosedSlot, format: number): void {
   into.string(slot.owner);
   into.count(slot.endedWallMs);
   // The duration is stored plus one, so that 0 can mean unknown.
-  if (format >= 3) into.count(slot.heldMs === null ? 0 : slot.heldMs + 1);
-  if (format < 6) return;
+  if (format >= SINCE.runDurations) into.count(slot.heldMs === null ? 0 : slot.heldMs + 1);
+  if (format < SINCE.attemptMarks) return;
   into.boolean(slot.isRequested === true);
   into.boolean(slot.isStopped === true);
 }
@@ -39,8 +40,8 @@ function readClosedSlot(from: Reader, format: number): ClosedSlot {
     token: from.count("token"),
     owner: readText(from, "owner"),
     endedWallMs: from.count("endedWallMs"),
-    heldMs: format < 3 ? null : readHeldMs(from),
-    ...(format < 6 ? {} : readMarks(from)),
+    heldMs: format < SINCE.runDurations ? null : readHeldMs(from),
+    ...(format < SINCE.attemptMarks ? {} : readMarks(from)),
   };
 }
 

@@ -6,6 +6,7 @@
 import { DecodeError, Reader } from "../../base/codec.js";
 import type { Bytes } from "../../base/ports.js";
 import { FIRST_ENTRY_FORMAT } from "../command/number.js";
+import { SINCE } from "../formats.js";
 import { STATE_LIMITS, type StateLimits } from "../limits.js";
 import { StateMachine } from "../machine.js";
 import type { StateStop } from "../output.js";
@@ -130,8 +131,9 @@ export class SnapshotLoader {
     state.wallTimeMs = from.count("wallTimeMs");
     state.endedRequests.forgottenToken = from.count("forgottenToken");
     state.history.startAt(from.count("oldestRevision"));
-    if (state.entryFormat >= 3) state.compactRevision = from.count("compactRevision");
-    if (state.entryFormat >= 8) state.admittedBytes = from.count("admittedBytes");
+    if (state.entryFormat >= SINCE.compaction)
+      state.compactRevision = from.count("compactRevision");
+    if (state.entryFormat >= SINCE.reserve) state.admittedBytes = from.count("admittedBytes");
     const limits: Record<string, number> = { ...STATE_LIMITS };
     const size = from.items("limits", 1_000, 2);
     for (let i = 0; i < size; i++) {

@@ -6,6 +6,7 @@
 
 import { Writer } from "../../base/codec.js";
 import type { Bytes } from "../../base/ports.js";
+import { SINCE } from "../formats.js";
 import { LIMIT_NAMES } from "../limits.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { ITEM, STATE_MAGIC } from "./format.js";
@@ -85,8 +86,8 @@ function writeHead(state: ReplicatedState, out: ItemWriter): void {
   item.count(state.wallTimeMs);
   item.count(state.endedRequests.forgottenToken);
   item.count(state.history.oldestRevision);
-  if (entryFormat >= 3) item.count(state.compactRevision);
-  if (entryFormat >= 8) item.count(state.admittedBytes);
+  if (entryFormat >= SINCE.compaction) item.count(state.compactRevision);
+  if (entryFormat >= SINCE.reserve) item.count(state.admittedBytes);
   item.count(LIMIT_NAMES.length);
   for (const name of LIMIT_NAMES) {
     item.string(name);

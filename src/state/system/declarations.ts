@@ -3,6 +3,7 @@
 import { type Applied, command, onlyNodes } from "../command/declare.js";
 import { count, either, flagged, flags, option, optionSince, struct } from "../command/field.js";
 import type { ResultTable } from "../command/result.js";
+import { SINCE } from "../formats.js";
 import { applyConfigure } from "./configure.js";
 import { applyRecover } from "./recovery.js";
 import { applyRestore } from "./restore.js";
@@ -11,7 +12,7 @@ export const SYSTEM = {
   /** Sets replicated limits. Omitted limits are unchanged. */
   "system.configure": command(
     32,
-    2,
+    SINCE.configuredLimits,
     struct({
       flags,
       maxStateBytes: flagged(1, count),
@@ -27,7 +28,7 @@ export const SYSTEM = {
    */
   "system.restore": command(
     33,
-    3,
+    SINCE.restores,
     struct({
       /**
        * The length of the quiet time, during which nothing is granted. Measured in cluster time.
@@ -46,18 +47,18 @@ export const SYSTEM = {
        */
       coversLeases: option(2),
       /** If set, each sequence issues numbers only once it has been set. */
-      holdsSequences: optionSince(8, 4),
+      holdsSequences: optionSince(SINCE.heldSequences, 4),
       /** If set, the copy is known to be exact, so its leases can still be renewed. */
-      keepsLeases: optionSince(8, 8),
+      keepsLeases: optionSince(SINCE.recordedRestores, 8),
       /** If set, the copy is a member's own log, and is as old as the preceding entry. */
-      isForced: optionSince(8, 16),
+      isForced: optionSince(SINCE.recordedRestores, 16),
     }),
     { dedupReserve: true, imposesDeadline: false, permission: onlyNodes },
   ),
   /** Sets the remaining quiet time, or begins or ends the hold on sequences. */
   "system.recover": command(
     110,
-    8,
+    SINCE.recover,
     struct({
       flags,
       quietMs: flagged(1, count),

@@ -15,6 +15,7 @@
 
 import type { CommandOf } from "../command/command.js";
 import type { CommandResult } from "../command/result.js";
+import { SINCE } from "../formats.js";
 import { restoreJobs } from "../job/restore.js";
 import { invalid } from "../kv/check.js";
 import { sequenceNumberOf } from "../kv/sequence.js";
@@ -33,7 +34,7 @@ export function applyRestore(
 ): CommandResult {
   const { clusterTimeMs, quietTime, wallTimeMs, workQueues } = state;
   const { keepsSequences } = command;
-  const usesClock = state.applying.format >= 6;
+  const usesClock = state.applying.format >= SINCE.restoreJumpsToClock;
   const greatest = Math.max(state.revision, workQueues.counter);
   if (greatest + REVISIONS_SKIPPED > (usesClock ? LAST_JUMP_TARGET : MAX_REVISION))
     return invalid("revision");
@@ -50,7 +51,7 @@ export function applyRestore(
       : untilMs;
   quietTime.settledTo = "";
   restoreJobs(state);
-  if (state.applying.format >= 8) markRestored(state, command);
+  if (state.applying.format >= SINCE.recordedRestores) markRestored(state, command);
   return { kind: "configured" };
 }
 

@@ -12,6 +12,7 @@
  * Items outside the chain can be claimed meanwhile. Each item still waits for its own backoff
  * between attempts.
  */
+import { SINCE } from "../formats.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { itemKey, type QueueItem, stateOf } from "./item.js";
 
@@ -106,7 +107,8 @@ function holdBehind(
   const queue = workQueues.ofItem(item);
   if (stateOf(item) === "ready") queue.ready.remove(item.id, item.rank);
   // Before format 5, an item lost its backoff when it began to wait for a predecessor.
-  const backoffEndMs = applying.format >= 5 ? Math.max(item.dueMs, clusterTimeMs) : clusterTimeMs;
+  const backoffEndMs =
+    applying.format >= SINCE.isolatedBackoff ? Math.max(item.dueMs, clusterTimeMs) : clusterTimeMs;
   workQueues.put(queue, item, { ...item, isHeld: true, dueMs: backoffEndMs + HELD_MS });
   workQueues.put(workQueues.ofItem(before), before, { ...before, next: keyOf(item) });
 }

@@ -5,6 +5,7 @@
 
 import { assert } from "../../base/assert.js";
 import { recordClaim } from "../diagnosis/durations.js";
+import { SINCE } from "../formats.js";
 import type { ClaimEnd, ItemOutcome } from "../output.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { type Ended, tryApart, tryNext, waitingFor } from "./apart.js";
@@ -183,7 +184,7 @@ export function freeDedupeKey(
 export function endClaims(state: ReplicatedState, lease: string): void {
   const { workQueues } = state;
   const touched = new Set<WorkQueue>();
-  const isDeath = state.applying.format >= 4;
+  const isDeath = state.applying.format >= SINCE.isolatedItems;
   const ended: Ended[] = [];
   for (const token of workQueues.tokensOf(lease)) {
     const item = workQueues.claimed(token);

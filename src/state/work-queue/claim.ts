@@ -10,6 +10,7 @@ import { ByteBudget } from "../byte-budget.js";
 import type { CommandOf } from "../command/command.js";
 import { type CommandResult, refuse } from "../command/result.js";
 import { recordWait } from "../diagnosis/durations.js";
+import { SINCE } from "../formats.js";
 import { checkHoldingLease, invalid } from "../kv/check.js";
 import { addLease, checkNewLease, checkShown, newLease } from "../lease/lease-commands.js";
 import type { ReplicatedState } from "../replicated-state.js";
@@ -67,7 +68,7 @@ export function applyQueueClaim(
 }
 
 const claimsThatFit = (state: ReplicatedState): number =>
-  state.entryFormat < 8
+  state.entryFormat < SINCE.surcharges
     ? MAX_CLAIMED
     : Math.floor(freeBytes(state, "coordination") / SURCHARGE.claim);
 

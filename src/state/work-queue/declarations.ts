@@ -27,6 +27,7 @@ import {
 } from "../command/field.js";
 import type { Results, ResultTable } from "../command/result.js";
 import * as shape from "../command/shape.js";
+import { SINCE } from "../formats.js";
 import type { ReadonlyState } from "../replicated-state.js";
 import { pushWork, WORK } from "../work.js";
 import { applyQueueClaim } from "./claim.js";
@@ -64,7 +65,7 @@ const purge = struct({
   name: byteString,
   flags,
   onlyDead: either(1, false, true),
-  onlyDelayed: optionSince(5, 2),
+  onlyDelayed: optionSince(SINCE.purgeDelayed, 2),
   ids,
 });
 
@@ -72,8 +73,12 @@ export const QUEUE = {
   /** Pushes items atomically: either all items are added or no item is added. */
   "queue.push": command(
     40,
-    3,
-    struct({ name: byteString, items: pushedItems, doubtedMs: volatileSince(7, count) }),
+    SINCE.workQueues,
+    struct({
+      name: byteString,
+      items: pushedItems,
+      doubtedMs: volatileSince(SINCE.doubtedClock, count),
+    }),
     {
       dedupReserve: false,
       imposesDeadline: false,
@@ -88,7 +93,7 @@ export const QUEUE = {
    */
   "queue.claim": command(
     41,
-    3,
+    SINCE.workQueues,
     struct({
       name: byteString,
       flags,
@@ -109,7 +114,7 @@ export const QUEUE = {
   /** The acknowledgement and `puts` are applied atomically. */
   "queue.ack": command(
     42,
-    3,
+    SINCE.workQueues,
     struct({ ...claimed, puts: list(struct({ key: byteString, value: byteString }), 2) }),
     {
       dedupReserve: false,
@@ -121,7 +126,7 @@ export const QUEUE = {
     },
   ),
   /** Restarts the `maxRunMs` timer of a claim. */
-  "queue.extend": command(43, 3, struct(claimed), {
+  "queue.extend": command(43, SINCE.workQueues, struct(claimed), {
     dedupReserve: false,
     imposesDeadline: false,
     permission: ({ name, token }, permissions) => permissions.claim({ queue: name, token }),
@@ -132,7 +137,7 @@ export const QUEUE = {
    */
   "queue.nack": command(
     44,
-    3,
+    SINCE.workQueues,
     struct({
       ...claimed,
       outcome: oneOf(["retry", "return", "dead"]),
@@ -147,7 +152,7 @@ export const QUEUE = {
     },
   ),
   /** Omitted settings are unchanged. */
-  "queue.configure": command(45, 3, queueSettings, {
+  "queue.configure": command(45, SINCE.workQueues, queueSettings, {
     dedupReserve: false,
     imposesDeadline: false,
     permission: onName(NEED.configure),
@@ -156,7 +161,7 @@ export const QUEUE = {
    * Makes the dead items in `ids` claimable again. Without `ids`, makes one batch of dead items
    * claimable again.
    */
-  "queue.requeue": command(46, 3, struct({ name: byteString, ids }), {
+  "queue.requeue": command(46, SINCE.workQueues, struct({ name: byteString, ids }), {
     dedupReserve: false,
     imposesDeadline: false,
     permission: onName(NEED.write),
@@ -167,7 +172,7 @@ export const QUEUE = {
    * items if `onlyDead` is set. `onlyDelayed` skips the items in `ids` that are not delayed, or
    * selects a batch of delayed items.
    */
-  "queue.purge": command(47, 3, purge, {
+  "queue.purge": command(47, SINCE.workQueues, purge, {
     dedupReserve: false,
     imposesDeadline: false,
     permission: onName(NEED.write),
@@ -177,7 +182,7 @@ export const QUEUE = {
    * Allocates the next `count` numbers. With `item`, the numbers are bound to that item, so every
    * attempt to process the item receives the same numbers. With `key`, they are bound to that key.
    */
-  "sequence.next": command(48, 3, draw, {
+  "sequence.next": command(48, SINCE.sequences, draw, {
     dedupReserve: false,
     imposesDeadline: false,
     permission: sequencePermission,
@@ -185,8 +190,12 @@ export const QUEUE = {
   /** Makes `next` the next number of a sequence. Only `afterRestore` can move it back. */
   "sequence.set": command(
     49,
-    3,
-    struct({ name: byteString, next: count, afterRestore: trailingSince(8, yesOrNo) }),
+    SINCE.sequences,
+    struct({
+      name: byteString,
+      next: count,
+      afterRestore: trailingSince(SINCE.heldSequences, yesOrNo),
+    }),
     {
       dedupReserve: false,
       imposesDeadline: false,
@@ -194,20 +203,20 @@ export const QUEUE = {
     },
   ),
   /** Deletes a sequence, provided that `next` is the next number it would issue. */
-  "sequence.drop": command(50, 3, struct({ name: byteString, next: count }), {
+  "sequence.drop": command(50, SINCE.sequences, struct({ name: byteString, next: count }), {
     dedupReserve: false,
     imposesDeadline: false,
     permission: onName(NEED.write),
   }),
   /** Deletes one batch of a queue's dedupe keys, and keeps its items. */
-  "queue.dropKeys": command(51, 8, struct({ name: byteString }), {
+  "queue.dropKeys": command(51, SINCE.dropKeys, struct({ name: byteString }), {
     dedupReserve: true,
     imposesDeadline: false,
     permission: onName(NEED.write),
     work: dropKeysWork,
   }),
   /** Deletes all keys of a sequence, and keeps its next number. */
-  "sequence.dropKeys": command(52, 8, struct({ name: byteString }), {
+  "sequence.dropKeys": command(52, SINCE.dropKeys, struct({ name: byteString }), {
     dedupReserve: true,
     imposesDeadline: false,
     permission: onName(NEED.write),

@@ -10,6 +10,7 @@ import { type Purpose, stricter } from "../budget/shares.js";
 import { charged } from "../budget/size.js";
 import { dedupeKeySurcharge, itemSurcharge, SURCHARGE } from "../budget/surcharges.js";
 import { type Refusal, refuse } from "../command/result.js";
+import { SINCE } from "../formats.js";
 import { checkValue, invalid } from "../kv/check.js";
 import { checkShown } from "../lease/lease-commands.js";
 import type { ReplicatedState } from "../replicated-state.js";
@@ -235,7 +236,7 @@ export class QueuePlan {
       if (added > 0 && (queue?.size ?? 0) + added > limit)
         return refuse("QUEUE_FULL", { name: one, limit });
       // The largest queue decides whether the spare applies. Older formats name the last queue.
-      const bytes = state.entryFormat < 8 ? 0 : (queue?.bytes ?? 0);
+      const bytes = state.entryFormat < SINCE.spareForSmall ? 0 : (queue?.bytes ?? 0);
       if (added <= 0 || bytes < ownBytes) continue;
       name = one;
       ownBytes = bytes;

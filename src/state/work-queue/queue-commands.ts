@@ -8,6 +8,7 @@ import { charged } from "../budget/size.js";
 import { SURCHARGE } from "../budget/surcharges.js";
 import type { CommandOf } from "../command/command.js";
 import { type CommandResult, type Refusal, refuse } from "../command/result.js";
+import { SINCE } from "../formats.js";
 import { invalid } from "../kv/check.js";
 import { txnSteps } from "../kv/txn.js";
 import type { ReplicatedState } from "../replicated-state.js";
@@ -170,7 +171,7 @@ function pauseOf(
   paused: boolean | undefined,
   said: { readonly by: string; readonly why: string },
 ): QueuePause | null {
-  if (paused === undefined || applying.format < 4) return pause;
+  if (paused === undefined || applying.format < SINCE.queuePauseReason) return pause;
   if (!paused) return null;
   const isSaid = said.by !== "" || said.why !== "";
   return pause !== null && !isSaid ? pause : { atMs: clusterTimeMs, ...said };

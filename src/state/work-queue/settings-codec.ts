@@ -2,8 +2,10 @@
  * The codec of `queue.configure`. Each numeric setting has a flag bit, and each boolean setting has
  * a byte.
  */
+
 import type { Mutable } from "../../base/mutable.js";
 import { type Field, readString } from "../command/field.js";
+import { SINCE } from "../formats.js";
 import {
   COUNTED_SETTINGS,
   type QueueSettings,
@@ -56,7 +58,7 @@ export const queueSettings: Field<QueueConfiguration> = {
   read: (from, _name, { format }) => {
     const queue = readString(from, "name");
     const flags = from.u8("flags");
-    if (flags >= 1 << (format >= 5 ? NUMERIC : COUNTED_SETTINGS).length)
+    if (flags >= 1 << (format >= SINCE.rateLimits ? NUMERIC : COUNTED_SETTINGS).length)
       throw from.error("flags", `${flags} has bits unknown to this format`);
     const settings: Partial<Mutable<QueueSettings>> = {};
     let said = {};
@@ -65,7 +67,8 @@ export const queueSettings: Field<QueueConfiguration> = {
     });
     for (const name of SWITCHED_SETTINGS) {
       const value = from.u8(name);
-      const isReasoned = name === "paused" && value === PAUSED_BY && format >= 4;
+      const isReasoned =
+        name === "paused" && value === PAUSED_BY && format >= SINCE.queuePauseReason;
       if (value > 2 && !isReasoned) throw from.error(name, "is unknown to this format");
       if (value > 0) settings[name] = value >= 2;
       if (isReasoned)
@@ -77,7 +80,9 @@ export const queueSettings: Field<QueueConfiguration> = {
     return { name: queue, settings, ...said };
   },
   newer: ({ settings, by, why }, format) => {
-    if (format < 4 && (by !== undefined || why !== undefined)) return "why";
-    return format >= 5 ? null : (RATE_SETTINGS.find(name => settings[name] !== undefined) ?? null);
+    if (format < SINCE.queuePauseReason && (by !== undefined || why !== undefined)) return "why";
+    return format >= SINCE.rateLimits
+      ? null
+      : (RATE_SETTINGS.find(name => settings[name] !== undefined) ?? null);
   },
 };

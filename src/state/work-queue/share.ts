@@ -1,7 +1,9 @@
 /** Keeps the work queues within their share of the state. */
+
 import { freeBytes, shortened } from "../budget/room.js";
 import { shareBytesFor } from "../budget/shares.js";
 import { SHORT_TEXT_BYTES } from "../budget/surcharges.js";
+import { SINCE } from "../formats.js";
 import type { ReadonlyState } from "../replicated-state.js";
 import type { QueueItem } from "./item.js";
 
@@ -21,7 +23,7 @@ export function queuesShare(
 ): { readonly used: number; readonly limit: number } {
   const { bytes, surcharge, sequenceBytes } = state.workQueues;
   const limit = shareBytesFor(state, "queueContents", ownBytes);
-  if (state.entryFormat < 8) return { used: bytes + growth.bytes, limit };
+  if (state.entryFormat < SINCE.separateQueueShare) return { used: bytes + growth.bytes, limit };
   const used = bytes - sequenceBytes + growth.bytes;
   const all = {
     used: used + surcharge + growth.surcharge,
@@ -33,7 +35,7 @@ export function queuesShare(
 /** A nack is never rejected, so its error is shortened if a push of that size would not fit. */
 export function errorWithinRoom(state: ReadonlyState, item: QueueItem, error: string): string {
   const bytes = error.length - Math.max(item.error.length, SHORT_TEXT_BYTES);
-  if (bytes <= 0 || state.entryFormat < 8) return error;
+  if (bytes <= 0 || state.entryFormat < SINCE.shortenedTexts) return error;
   const ownBytes = state.workQueues.ofItem(item).bytes;
   const { used, limit } = queuesShare(state, { bytes, surcharge: 0 }, ownBytes);
   return used <= limit && bytes <= freeBytes(state, "data") ? error : shortened(error);

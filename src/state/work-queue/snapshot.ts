@@ -3,6 +3,7 @@
 import type { Reader, Writer } from "../../base/codec.js";
 import { count, list, oneOf, struct } from "../command/field.js";
 import { labels } from "../command/parts.js";
+import { SINCE } from "../formats.js";
 import { ITEM, readText } from "../snapshot/format.js";
 import type { ReadField, Section } from "../snapshot/section.js";
 import { IndexLoader } from "./index-loader.js";
@@ -30,7 +31,7 @@ function writeWorkQueue(into: Writer, record: QueueRecord, format: number): void
   into.count(number);
   for (const one of COUNTED_SETTINGS) into.count(settings[one]);
   into.boolean(settings.blockOnDead);
-  if (format >= 5) {
+  if (format >= SINCE.rateLimits) {
     into.count(rateLimit ?? 0);
     if (rateLimit !== undefined) rateRecord.write(into, { ...record, rateWindowMs });
   }
@@ -47,7 +48,7 @@ function readWorkQueue(from: Reader, format: number, read: ReadField): QueueReco
   };
   for (const one of COUNTED_SETTINGS) settings[one] = from.count(one);
   settings.blockOnDead = from.boolean("blockOnDead");
-  const rateLimit = format < 5 ? 0 : from.count("rateLimit");
+  const rateLimit = format < SINCE.rateLimits ? 0 : from.count("rateLimit");
   const rate = rateLimit === 0 ? null : read(rateRecord, from);
   if (rate !== null) Object.assign(settings, { rateLimit, rateWindowMs: rate.rateWindowMs });
   const { recentClaims, rateFreedMs } = rate ?? NO_RATE;
@@ -63,7 +64,7 @@ function writeQueueItem(into: Writer, item: QueueItem, format: number): void {
   into.string(item.value);
   into.string(item.group);
   into.string(item.dedupeKey);
-  if (format >= 7) labels.write(into, item.labels ?? undefined);
+  if (format >= SINCE.itemLabels) labels.write(into, item.labels ?? undefined);
   into.count(item.pushedMs);
   into.count(item.place);
   into.count(item.rank);
@@ -71,7 +72,7 @@ function writeQueueItem(into: Writer, item: QueueItem, format: number): void {
   into.count(item.token);
   into.string(item.lease);
   into.count(item.dueMs);
-  if (format >= 5) into.count(item.atMs);
+  if (format >= SINCE.timedItems) into.count(item.atMs);
   into.boolean(item.dead);
   into.boolean(item.blocks);
   into.count(item.sinceMs);
@@ -82,7 +83,7 @@ function writeQueueItem(into: Writer, item: QueueItem, format: number): void {
     into.count(first);
     into.count(last);
   }
-  if (format < 4) return;
+  if (format < SINCE.isolatedItems) return;
   into.count(item.deaths);
   into.boolean(item.isHeld);
   into.string(item.next);
@@ -95,7 +96,7 @@ function readQueueItem(from: Reader, format: number, read: ReadField): QueueItem
     value: readText(from, "value"),
     group: readText(from, "group"),
     dedupeKey: readText(from, "dedupeKey"),
-    labels: format < 7 ? null : (read(labels, from) ?? null),
+    labels: format < SINCE.itemLabels ? null : (read(labels, from) ?? null),
     pushedMs: from.count("pushedMs"),
     place: from.count("place"),
     rank: from.count("rank"),
@@ -103,15 +104,15 @@ function readQueueItem(from: Reader, format: number, read: ReadField): QueueItem
     token: from.count("token"),
     lease: readText(from, "lease"),
     dueMs: from.count("dueMs"),
-    atMs: format < 5 ? 0 : from.count("atMs"),
+    atMs: format < SINCE.timedItems ? 0 : from.count("atMs"),
     dead: from.boolean("dead"),
     blocks: from.boolean("blocks"),
     sinceMs: from.count("sinceMs"),
     error: readText(from, "error"),
     numbers: readNumbers(from),
-    deaths: format < 4 ? 0 : from.count("deaths"),
-    isHeld: format < 4 ? false : from.boolean("isHeld"),
-    next: format < 4 ? "" : readText(from, "next"),
+    deaths: format < SINCE.isolatedItems ? 0 : from.count("deaths"),
+    isHeld: format < SINCE.isolatedItems ? false : from.boolean("isHeld"),
+    next: format < SINCE.isolatedItems ? "" : readText(from, "next"),
   };
 }
 
@@ -146,14 +147,14 @@ function writeSequence(into: Writer, sequence: Sequence, format: number): void {
   const { name, next, lowest = 0, isUnset = false } = sequence;
   into.string(name);
   into.count(next);
-  if (format >= 8) into.count(lowest);
+  if (format >= SINCE.heldSequences) into.count(lowest);
   if (lowest > 0) into.count(isUnset ? 1 : 0);
 }
 
 function readSequence(from: Reader, format: number): Sequence {
   const name = readText(from, "name");
   const next = from.count("next");
-  const lowest = format < 8 ? 0 : from.count("lowest");
+  const lowest = format < SINCE.heldSequences ? 0 : from.count("lowest");
   return lowest === 0 ? { name, next } : { name, next, lowest, isUnset: from.count("isUnset") > 0 };
 }
 

@@ -14,6 +14,7 @@ import {
   struct,
 } from "../command/field.js";
 import { labels } from "../command/parts.js";
+import { SINCE } from "../formats.js";
 import { STEP_TAG } from "../kv/codes.js";
 
 /** An item without labels has only one encoding, in which the flag is clear. */
@@ -37,8 +38,8 @@ const pushedItem = struct({
   /** The minimum time for which the dedupe key stays taken. */
   dedupeMs: flagged(8, count),
   /** The wall-clock time before which the item cannot be claimed. */
-  atMs: flaggedSince(5, 16, count),
-  labels: flaggedSince(7, 32, someLabels),
+  atMs: flaggedSince(SINCE.timedItems, 16, count),
+  labels: flaggedSince(SINCE.itemLabels, 32, someLabels),
 });
 export type PushedItem = Of<typeof pushedItem>;
 export const pushedItems = list(pushedItem, 2);
@@ -55,8 +56,8 @@ export const draw = struct({
   count,
   flags,
   item: flagged<ClaimRef>(1, struct({ queue: byteString, token: count })),
-  key: flaggedSince(7, 2, byteString),
-  keepMs: flaggedSince(7, 4, count),
+  key: flaggedSince(SINCE.sequenceKeys, 2, byteString),
+  keepMs: flaggedSince(SINCE.sequenceKeys, 4, count),
 });
 export type Draw = Of<typeof draw>;
 

@@ -45,8 +45,8 @@ export const DIAGNOSIS_BUGS: readonly Bug[] = [
   {
     name: "an expired grant counts towards the usual hold time",
     file: `${STATE}/durations.js`,
-    find: "state.applying.format < 5 || !isNormal(ended)",
-    replace: "state.applying.format < 5",
+    find: "state.applying.format < SINCE.usualDurations || !isNormal(ended)",
+    replace: "state.applying.format < SINCE.usualDurations",
     withinSeeds: 5,
     why: "crashed holders teach the diagnosis that long holds are normal",
     by: /longest normal holds/,

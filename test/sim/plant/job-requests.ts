@@ -33,7 +33,7 @@ export const JOB_REQUEST_BUGS: readonly Bug[] = [
   {
     name: "the requests of a backfill are dropped with their records",
     file: `${STATE}/claim-requested.js`,
-    find: "state.applying.format >= 7",
+    find: "state.applying.format >= SINCE.requestOutlivesRecord",
     replace: "false",
     withinSeeds: 20,
     why: "accepted work never runs",

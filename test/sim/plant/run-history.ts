@@ -51,7 +51,7 @@ export const RUN_HISTORY_BUGS: readonly Bug[] = [
   {
     name: "the history never gives way",
     file: `${HISTORY}/trim.js`,
-    find: "state.applying.format < 6",
+    find: "state.applying.format < SINCE.runHistoryBudget",
     replace: "true",
     withinSeeds: 3,
     why: "past runs fill the state, and no lock can be acquired",
