@@ -131,6 +131,10 @@ export const SINCE = {
   timedItems: 5,
   /** `queue.purge` can be limited to delayed items. */
   purgeDelayed: 5,
+  /** Every member answers a restarted node's request for the history of findings. */
+  historyTransfer: 5,
+  /** A leader serves only after a majority has confirmed its history of skipped commands. */
+  confirmedLeader: 5,
 
   // Format 6 (0.5.0)
 
@@ -200,6 +204,8 @@ export const SINCE = {
   timedPauses: 6,
   /** An unused claim on a time inside a gap leaves only the gap, except for a pause's last time. */
   unusedClaimInGap: 6,
+  /** Every member answers requests about the deadlines of holds. */
+  holdDeadlines: 6,
 
   // Format 7 (0.6.0)
 

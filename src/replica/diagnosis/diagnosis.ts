@@ -9,7 +9,7 @@ import { formatNodeId, type NodeId } from "../../base/ids.js";
 import type { Bytes } from "../../base/ports.js";
 import type { TimeBudget } from "../../base/time-budget.js";
 import type { ReplicatedLog } from "../../log/port/index.js";
-import type { StateMachine } from "../../state/index.js";
+import { SINCE, type StateMachine } from "../../state/index.js";
 import type { FindingCount } from "../coordinator/index.js";
 import type { ExpiringTokens } from "../features/access/expiring-tokens.js";
 import type { FleetLoad } from "../features/leases/fleet-load.js";
@@ -223,9 +223,9 @@ export class Diagnosis {
     this.#leader.tick(nowMs);
     if (this.#answers !== null && nowMs >= this.#answers.deadlineMs) this.#answered(this.#answers);
     if (nowMs >= this.#nextSampleMs) this.#sample(nowMs);
-    // Members reply from entry format 5 on, and a cluster has no history before its first sample.
+    // A cluster has no history before its first sample.
     const { machine, clusterTime } = this.#core;
-    if (machine.entryFormat >= 5 && clusterTime.estimateMs() >= SAMPLE_EVERY_MS)
+    if (machine.entryFormat >= SINCE.historyTransfer && clusterTime.estimateMs() >= SAMPLE_EVERY_MS)
       this.#transfer.tick(nowMs);
   }
 

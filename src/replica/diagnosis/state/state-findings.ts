@@ -1,5 +1,5 @@
 /** Findings about the budgets that all programs share. */
-import type { Budget, BudgetName, ReadonlyState } from "../../../state/index.js";
+import { type Budget, type BudgetName, type ReadonlyState, SINCE } from "../../../state/index.js";
 import {
   type Finding,
   type FindingCode,
@@ -180,7 +180,7 @@ function reportOf(
     uses(percent, budget),
     ...(parts.length === 0 ? [] : [largestText(parts)]),
     `At the limit, ${stops}.`,
-    ...(name === "state" ? [state.entryFormat < 8 ? NO_RESERVE : RESERVE] : []),
+    ...(name === "state" ? [state.entryFormat < SINCE.reserve ? NO_RESERVE : RESERVE] : []),
   ];
   const isHidden = largest !== undefined && largest.name !== all[0]?.name;
   const specific = largest && consumerAdvice(moment, largest);

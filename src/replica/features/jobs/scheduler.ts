@@ -16,6 +16,7 @@ import {
   MAX_PERIODS,
   nextRunDeadlineMs,
   type PassedTimes,
+  SINCE,
 } from "../../../state/index.js";
 import type { ReplicaCore } from "../../kernel/core.js";
 import { OF_CLUSTER } from "../../kernel/permissions/caller.js";
@@ -206,7 +207,7 @@ export class JobScheduler {
     if (job.periods.length >= MAX_PERIODS / 2) return false;
     const { lastKeepAlives, machine } = this.#ports.core();
     // Earlier formats forget that a claim blocked the job if its holder finishes meanwhile.
-    if (machine.entryFormat < 6) return false;
+    if (machine.entryFormat < SINCE.endOfBlock) return false;
     return blockingLeases(machine.state, job).some(lease => lastKeepAlives.isUnproven(lease));
   }
 
@@ -223,7 +224,10 @@ export class JobScheduler {
       });
     };
     const proposer = { caller: OF_CLUSTER, applied: settled, failed: settled };
-    const next = core.machine.entryFormat < 6 ? {} : { nextMs: due.map(({ nextMs }) => nextMs) };
+    const next =
+      core.machine.entryFormat < SINCE.nextRunTime
+        ? {}
+        : { nextMs: due.map(({ nextMs }) => nextMs) };
     const command = { kind: "job.due", nowMs, jobs, ...next } as const;
     const refused = core.propose(command, null, proposer, true, term);
     if (refused !== null) settled();

@@ -13,6 +13,7 @@ import {
   type RangeQuery,
   type RangeResult,
   readKey,
+  SINCE,
   type StateMachine,
 } from "../../../state/index.js";
 import type { Caller, Failure, KeyVersion } from "../../coordinator/index.js";
@@ -82,7 +83,11 @@ export const remove = writing<"kv.delete">(
     }
     const span = spanOf(params);
     if (isFailure(span)) return span;
-    if (unchangedSince !== undefined && "key" in span && core.machine.entryFormat >= 7)
+    if (
+      unchangedSince !== undefined &&
+      "key" in span &&
+      core.machine.entryFormat >= SINCE.deleteUnchanged
+    )
       return { kind: "kv.deleteUnchanged", key: span.key, since: unchangedSince };
     const command: Mutable<CommandOf<"kv.delete">> = { kind: "kv.delete", span };
     if (params.prev === true) command.prev = true;

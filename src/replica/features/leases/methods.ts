@@ -4,7 +4,7 @@
  */
 import type { Reader, Writer } from "../../../base/codec.js";
 import { isLeaseId } from "../../../base/ids.js";
-import type { EndReason, HoldDeadline } from "../../../state/index.js";
+import { type EndReason, type HoldDeadline, SINCE } from "../../../state/index.js";
 import type { Method } from "../../kernel/rpc/method.js";
 import { RPC } from "../../kernel/rpc/wire.js";
 
@@ -27,7 +27,7 @@ export const outcomeOf = (reply: LeaseReply): LeaseOutcome =>
 
 /** Whether every member runs a version that answers the requests about deadlines. */
 export const knowsDeadlines = (machine: { readonly entryFormat: number }): boolean =>
-  machine.entryFormat >= 6;
+  machine.entryFormat >= SINCE.holdDeadlines;
 
 /**
  * Every end reason must have a code. Encoding a reason without a code would crash the node that

@@ -44,6 +44,7 @@ import {
   requestKeyOf,
   requestPosition,
   requestStatus,
+  SINCE,
   type StateMachine,
   type WaitingResult,
 } from "../../../state/index.js";
@@ -216,7 +217,7 @@ export class PendingWaits {
     done: (failure: Failure | null) => void = failure => this.#releaseAgain(key, failure),
   ): void {
     const release: Command =
-      this.#core.machine.entryFormat < 7
+      this.#core.machine.entryFormat < SINCE.giveBack
         ? { kind: "lock.release", grant: { key } }
         : { kind: "lock.giveBack", key };
     const caller = OF_CLUSTER;

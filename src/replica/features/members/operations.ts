@@ -5,6 +5,7 @@
 
 import type { ParamsOf } from "holdfast-protocol";
 import { formatNodeId } from "../../../base/ids.js";
+import { SINCE } from "../../../state/index.js";
 import type { CoordinatorStatus, Failure } from "../../coordinator/index.js";
 import type { Handler, PendingCall } from "../../kernel/calls/call.js";
 import { needing, type Operations } from "../../kernel/calls/operation.js";
@@ -80,7 +81,9 @@ type Refusable = Pick<PendingCall<"cluster.add">, "core" | "context" | "fail"> &
 /** A member that runs 0.6.0 or older would exit at a configuration that contains a standby. */
 function standbyFailure({ core }: Refusable, wanted: MemberRequest): Failure | null {
   const isStandby = wanted.kind === "standby" || (wanted.kind === "add" && wanted.standby === true);
-  return isStandby && core.machine.entryFormat < 8 ? core.notYet("standby", false) : null;
+  return isStandby && core.machine.entryFormat < SINCE.standbys
+    ? core.notYet("standby", false)
+    : null;
 }
 
 function request(

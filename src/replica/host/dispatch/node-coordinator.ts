@@ -1,7 +1,7 @@
 /** The coordinator of a replica, through which the API layers open connections and read status. */
 
 import type { PushedEvent } from "holdfast-protocol";
-import { budgetsOf } from "../../../state/index.js";
+import { budgetsOf, SINCE } from "../../../state/index.js";
 import type {
   Caller,
   Connection,
@@ -55,7 +55,7 @@ export class NodeCoordinator implements Coordinator {
   }
 
   get features(): readonly string[] {
-    return this.#core.machine.entryFormat < 7 ? [] : ["itemLabels"];
+    return this.#core.machine.entryFormat < SINCE.itemLabels ? [] : ["itemLabels"];
   }
 
   connect(

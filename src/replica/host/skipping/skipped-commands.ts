@@ -12,7 +12,12 @@
  */
 import type { Cancel, Clock } from "../../../base/ports.js";
 import type { Leadership, LogFailure, ReplicatedLog } from "../../../log/port/index.js";
-import { BASE_ENTRY_FORMAT, type StateMachine, withoutSkipSuffix } from "../../../state/index.js";
+import {
+  BASE_ENTRY_FORMAT,
+  SINCE,
+  type StateMachine,
+  withoutSkipSuffix,
+} from "../../../state/index.js";
 import {
   awaitsMembers,
   flagIgnored,
@@ -27,8 +32,6 @@ import { covers, entryOf, type SkipReport } from "./reports.js";
 import { Survey, type SurveyPorts } from "./survey.js";
 import { ABSENT_AFTER_MS, compare, decide, mentioned, type Verdict } from "./verdicts.js";
 
-/** With older entry formats, a leader that runs 0.4.0 serves without waiting for reports. */
-const CONFIRMED_LEADER_FORMAT = 5;
 /**
  * The retry intervals for report requests. The urgent interval applies while an entry is waiting
  * for the reports.
@@ -246,9 +249,9 @@ export class SkippedCommands {
     if (comparison.kind === "differs") {
       const { id } = comparison;
       // From this entry format on, a leader serves only after a majority has confirmed the leader's
-      // history. The leader's report alone is then certain.
+      // history. The leader's report alone is then certain. A leader that runs 0.4.0 does not wait.
       const isCertain =
-        comparison.verdict.isCertain || machine().entryFormat >= CONFIRMED_LEADER_FORMAT;
+        comparison.verdict.isCertain || machine().entryFormat >= SINCE.confirmedLeader;
       const verdict = { ...comparison.verdict, isCertain };
       this.#exit(id, stateDiffers(id, verdict, entryOf(id) <= log.status().snapshotIndex));
       return;
