@@ -6,6 +6,7 @@ import { releaseOf, versionOf, withVersion } from "./versions.js";
 
 const CHANGELOG = "docs/CHANGELOG.md";
 const FORMATS = "src/state/formats.ts";
+const RELEASED_RULES = "test/tidy/released-rules.txt";
 const NUMBERS = "src/state/command/number.ts";
 const IN_DEVELOPMENT = "This release is in development.";
 
@@ -22,6 +23,16 @@ function replace(files, path, passage, replacement) {
 
 /** @param {Files} files */
 const formatOf = files => Number(/const ENTRY_FORMAT = (\d+)/.exec(files.get(NUMBERS) ?? "")?.[1]);
+
+/**
+ * Records the rules of a released format, so that a test notices if their format changes.
+ * @type {(files: Files, format: number) => void}
+ */
+function pinRules(files, format) {
+  const names = files.get(FORMATS)?.match(new RegExp(`(?<=^  )\\w+(?=: ${format},$)`, "gm")) ?? [];
+  const lines = names.map(name => `${format} ${name}\n`);
+  files.set(RELEASED_RULES, [files.get(RELEASED_RULES), ...lines].join(""));
+}
 
 /** @type {(before: Files, date: string) => Files} */
 export function released(before, date) {
@@ -47,6 +58,7 @@ export function opened(before, version, commit) {
   replace(files, NUMBERS, /(?<=const ENTRY_FORMAT = )\d+/, `${format}`);
   replace(files, NUMBERS, /(?<=const BASE_ENTRY_FORMAT = )\d+/, `${format - 1}`);
   replace(files, "src/state/snapshot/format.ts", /(?<=const STATE_FORMAT = )\d+/, `${format}`);
+  pinRules(files, format - 1);
   replace(files, FORMATS, /^} as const;/m, `\n  // Format ${format} (not released)\n$&`);
 
   const title = `Upgrading to ${next}`;

@@ -13,6 +13,7 @@ import {
   versionOf,
   withVersion,
 } from "../../scripts/release/versions.js";
+import { SINCE } from "../../src/state/index.js";
 import { filesLike, PATHS, read } from "./repository.js";
 
 const FILES = new Map(filesLike(/(?<!\.gz|\.png)$/).map(({ path, text }) => [path, text]));
@@ -44,6 +45,13 @@ describe("the version", () => {
       .filter(path => !neverRecorded.test(path));
     expect(PATHS.filter(path => path.startsWith("test/compat/releases/"))).toEqual(expected.sort());
   });
+});
+
+test("opening a new log format pins the rules of the released format", () => {
+  const last = isDevelopment(VERSION) ? released(FILES, DATE) : FILES;
+  const pinned = opened(last, "90.9.0-dev", "0123abcd").get("test/tidy/released-rules.txt");
+  const rules = Object.entries(SINCE).map(([name, format]) => `${format} ${name}`);
+  expect(pinned?.trimEnd().split("\n").sort()).toEqual(rules.sort());
 });
 
 describe("the release script", () => {
