@@ -4,7 +4,6 @@ import { may } from "../access.js";
 import { hf } from "../connection.js";
 import { countText, type Text } from "../words.js";
 import type { Action } from "./action.js";
-import { ifUpgraded, SOON } from "./upgraded.js";
 
 export const mayControl = (job: Text): boolean => may(["lock", "write"], job);
 export const mayForget = (job: Text): boolean => may(["write"], job);
@@ -43,10 +42,7 @@ export const pauseJob = (job: Text, isPaused: boolean): Action => ({
       await hf().call("job.pause", { job, by, why });
       return "The job is paused until it is resumed.";
     }
-    await ifUpgraded(
-      "A pause with a duration",
-      hf().call("job.pause", { job, by, why, forMs }, SOON),
-    );
+    await hf().call("job.pause", { job, by, why, forMs });
     return `The job is paused for ${formatDuration(forMs)}.`;
   },
 });

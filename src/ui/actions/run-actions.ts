@@ -13,10 +13,7 @@ import {
 } from "../job-times.js";
 import { countText } from "../words.js";
 import { type Action, named } from "./action.js";
-import { ifUpgraded, SOON } from "./upgraded.js";
 
-const REPEATING = "Running a scheduled time again";
-const STOPPING = "Stopping a run";
 const WHEN = "even if the job is paused. A scheduled run that is waiting goes first.";
 
 const NO_TIMES = "The range contains no time that needs to run again and is not requested yet.";
@@ -34,7 +31,7 @@ export const runAgain = (job: ZonedJob, slot: number): Action => ({
   verb: "Run again",
   run: async () => {
     const params = { job: job.name, slot, ...byUser() };
-    const { added } = await ifUpgraded(REPEATING, hf().call("job.request", params, SOON));
+    const { added } = await hf().call("job.request", params);
     return added > 0 ? "The run was requested." : "The run had already been requested.";
   },
 });
@@ -56,7 +53,7 @@ export const backfill = (job: ZonedJob, { slot, lastSlot = slot }: Times): Actio
     const [[fromMs], [, toMs]] = [spanOfField(job, from), spanOfField(job, to)];
     if (toMs < fromMs) throw new Error("The range ends before it begins. Correct the times.");
     const params = { job: job.name, fromMs, toMs };
-    const found = await ifUpgraded(REPEATING, hf().call("job.preview", params));
+    const found = await hf().call("job.preview", params);
     if (found.times.length === 0) throw new Error([NO_TIMES, ...leftOut(found)].join(" "));
     return { ...requestTimes(job, found), back: backfill(job, { slot: fromMs, lastSlot: toMs }) };
   },
@@ -90,7 +87,7 @@ function requestTimes(job: ZonedJob, found: Preview): Action {
     verb: `Request ${count}`,
     run: async () => {
       const params = { job: job.name, slots: times.map(({ slot }) => slot), ...byUser() };
-      const { added } = await ifUpgraded(REPEATING, hf().call("job.request", params, SOON));
+      const { added } = await hf().call("job.request", params);
       return added === times.length
         ? `Requested ${count}.`
         : `Requested ${added} of ${count}. The others have run or were requested in the meantime.`;
@@ -111,8 +108,8 @@ export const stopRun = (job: ZonedJob, slot: number, isRunning: boolean): Action
   reason: "wanted",
   isDangerous: true,
   run: async ({ by, why }) => {
-    const call = hf().call("job.stop", { job: job.name, slot, ...named(by, why) }, SOON);
-    const { stopping, stopped, cancelled, graceMs = 0 } = await ifUpgraded(STOPPING, call);
+    const params = { job: job.name, slot, ...named(by, why) };
+    const { stopping, stopped, cancelled, graceMs = 0 } = await hf().call("job.stop", params);
     if (stopping.length > 0) return `The run stops within ${formatDuration(graceMs)}.`;
     return stopped.length + cancelled > 0 ? "The run was stopped." : "The run had already ended.";
   },
@@ -132,8 +129,8 @@ export const cancelRequests = (job: ZonedJob, slot?: number): Action => ({
   verb: slot === undefined ? "Cancel the requests" : "Cancel the request",
   run: async () => {
     const which = slot === undefined ? { requested: true } : { slot };
-    const call = hf().call("job.stop", { job: job.name, ...which, ...byUser() }, SOON);
-    const { cancelled, stopping } = await ifUpgraded(STOPPING, call);
+    const params = { job: job.name, ...which, ...byUser() };
+    const { cancelled, stopping } = await hf().call("job.stop", params);
     if (stopping.length > 0) return "The run had started, and is being stopped.";
     return `Cancelled ${countText(cancelled, "request")}.`;
   },

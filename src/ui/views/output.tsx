@@ -6,7 +6,6 @@ import { signal } from "@preact/signals";
 import { formatDuration, type WireResultOf } from "holdfast-protocol";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { may } from "../access.js";
-import { ifUpgraded } from "../actions/upgraded.js";
 import { hf, logins, messageOf } from "../connection.js";
 import { runText, type ZonedJob } from "../job-times.js";
 import { Modal } from "../modal.js";
@@ -48,7 +47,7 @@ const MISSING: Readonly<Record<NonNullable<Attempt["missing"]>, string>> = {
   dropped:
     "The output is no longer stored. The cluster keeps it for the last three failed attempts and the latest success.",
   notStored:
-    "No output was stored, so look in the log of that host. Storing output requires Holdfast 0.5.0 on the worker and on every member.",
+    "No output was stored, so look in the log of that host. Storing output requires Holdfast 0.5.0 on the worker.",
 };
 
 /** Starts at the end, where the error usually is. It takes the focus so that keys can scroll it. */
@@ -95,10 +94,9 @@ function AttemptOutput({ attempt }: { readonly attempt: Attempt }) {
 function Attempts({ job, slot }: Wanted) {
   const [loaded, setLoaded] = useState<Output | string>("Loading …");
   useEffect(() => {
-    ifUpgraded("Showing output", hf().call("job.output", { job: job.name, slot })).then(
-      setLoaded,
-      error => setLoaded(messageOf(error)),
-    );
+    hf()
+      .call("job.output", { job: job.name, slot })
+      .then(setLoaded, error => setLoaded(messageOf(error)));
   }, []);
   if (typeof loaded === "string") return <p role="status">{loaded}</p>;
   const attempts = loaded.run?.attempts ?? [];

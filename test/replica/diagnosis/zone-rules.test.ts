@@ -20,20 +20,17 @@ const ahead =
   };
 const NEW = ahead(-10);
 
-interface Node {
+interface Member {
   readonly builtIn?: ZoneRules;
   readonly file?: ZoneRules;
   /** The rules that the node has read because of `--zone-dir`. */
   readonly loaded?: ZoneRules;
   readonly filesRelease?: string;
 }
-/** A member that runs 0.4.0 reports no rules. */
-type Member = Node | "0.4.0";
 
 const healthOf =
   (member: Member): ReadHealth =>
   (zones, wallMs) => {
-    if (member === "0.4.0") return {};
     const { builtIn = OLD, file, loaded, filesRelease = "2026b" } = member;
     const offsets = {
       used: comingYear(loaded ?? builtIn, wallMs),
@@ -105,11 +102,6 @@ test.each<[string, readonly Member[], RegExp]>([
     [{ ...FIXED, filesRelease: "2024a" }],
     /warning: .* n1 has loaded.* built into n1 .* Update the zone files/,
   ],
-  [
-    "--zone-dir beside a member that cannot read files",
-    [FIXED, "0.4.0"],
-    /warning: .* n2 runs a release .* Upgrade Holdfast/,
-  ],
 ])("a job has a finding with %s", (_what, members, finding) => {
   expect(diagnosed(members)).toEqual([expect.stringMatching(finding)]);
 });
@@ -119,7 +111,6 @@ test.each<[string, readonly Member[], Schedule?]>([
   ["--zone-dir on all members", [FIXED]],
   ["a difference in the past", [{ file: ahead(-10, -0.01) }]],
   ["a difference between two of its runs", [{ file: ahead(1, 1.1) }]],
-  ["members that run 0.4.0", [{ file: OLD }, "0.4.0", { file: OLD, loaded: OLD }]],
   ["another zone", [{ file: NEW }], { cron: "0 9 * * *", tz: "Asia/Tokyo" }],
   ["an hourly schedule", [{ file: NEW }], { cron: "17 * * * *", tz }],
   ["a short interval", [{ file: NEW }], { everyMs: 600_000, tz }],

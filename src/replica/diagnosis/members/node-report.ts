@@ -98,7 +98,7 @@ function writeReport(to: Writer, report: NodeReport): void {
     for (const count of [id, awayMs, behindMs, behindEntries]) to.count(count);
 }
 
-/** The report of a member that runs 0.6.0 or earlier ends before this part. */
+/** The report of a member that runs 0.6.0 ends before this part. */
 function readStandbys(from: Reader): Partial<NodeReport> {
   if (from.remaining === 0) return {};
   const length = from.items("standbys", SHARED_LIMITS.maxMembers);
@@ -111,9 +111,7 @@ function readStandbys(from: Reader): Partial<NodeReport> {
   return length === 0 ? {} : { standbys };
 }
 
-/** The report of a member that runs 0.5.0 or earlier ends before this part. */
 function readDataAndTokens(from: Reader): Partial<NodeReport> {
-  if (from.remaining === 0) return {};
   const isDataMissing = from.boolean("isDataMissing");
   const length = from.items("expiringTokens", MAX_EXPIRING_TOKENS);
   return { isDataMissing, expiringTokens: Array.from({ length }, () => from.count("token")) };
@@ -137,10 +135,9 @@ function readReport(from: Reader): NodeReport {
       owner: from.string("owner", TEXT),
     });
   const blockedMs = from.count("blockedMs");
-  // A report from a member that runs 0.4.0 ends here.
-  const holders = from.remaining > 0 ? from.count("holders") : 0;
-  const capacityPercent = from.remaining > 0 ? from.count("capacityPercent") : 0;
-  const isShortOfMemory = from.remaining > 0 && from.count("isShortOfMemory") > 0;
+  const holders = from.count("holders");
+  const capacityPercent = from.count("capacityPercent");
+  const isShortOfMemory = from.count("isShortOfMemory") > 0;
   return {
     isShortOfMemory,
     appliedIndex,
@@ -151,8 +148,7 @@ function readReport(from: Reader): NodeReport {
     certificateEnds,
     workers,
     ...readZoneReport(from),
-    // A report from a member that runs 0.5.0 ends here.
-    stalledMs: from.remaining > 0 ? from.count("stalledMs") : 0,
+    stalledMs: from.count("stalledMs"),
     ...readDataAndTokens(from),
     ...readStandbys(from),
   };

@@ -7,7 +7,7 @@ import type { ZoneOffsets, ZoneReport } from "./zone-report.js";
 
 export interface ReportingMember {
   readonly name: string;
-  /** Absent if the member runs 0.4.0 or earlier. */
+  /** Absent if the replica was given no way to read the rules. */
   readonly zoneRules: ZoneReport | undefined;
 }
 
@@ -76,16 +76,6 @@ function withFiles(member: Member): Suspicion[] {
   ];
 }
 
-/**
- * An old member does not report its rules, and nothing suggests that they differ, unless another
- * member has replaced its built-in rules with different ones.
- */
-const withOldMember = (member: Member, old: string): Suspicion => ({
-  sources: [usedBy(member), builtInOf(member)],
-  consequence: `${old} runs a release of Holdfast that always uses built-in rules. ${TWICE}`,
-  advice: `Upgrade Holdfast on the remaining nodes, and restart them with --zone-dir, ${RESTART}`,
-});
-
 function conflictsIn(tz: string, all: readonly ReportingMember[], nowMs: number): ZoneConflict[] {
   const members = all.flatMap(({ name, zoneRules }): Member[] => {
     const offsets = zoneRules?.zones.get(tz);
@@ -95,12 +85,7 @@ function conflictsIn(tz: string, all: readonly ReportingMember[], nowMs: number)
   });
   const [first, ...others] = members;
   if (first === undefined) return [];
-  const old = all.find(({ zoneRules }) => zoneRules === undefined);
-  return [
-    ...others.map(other => betweenMembers(first, other)),
-    ...(old === undefined ? [] : members.map(member => withOldMember(member, old.name))),
-    ...members.flatMap(withFiles),
-  ]
+  return [...others.map(other => betweenMembers(first, other)), ...members.flatMap(withFiles)]
     .map(one => ({
       ...one,
       isHarmless: one.isHarmless === true,

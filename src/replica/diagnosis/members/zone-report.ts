@@ -73,9 +73,8 @@ export function writeZoneReport(to: Writer, report: ZoneReport | undefined): voi
   }
 }
 
-/** The report of a member that runs 0.4.0 or earlier ends before this part. */
 export function readZoneReport(from: Reader): { readonly zoneRules?: ZoneReport } {
-  if (from.remaining === 0 || !from.boolean("hasZones")) return {};
+  if (!from.boolean("hasZones")) return {};
   const usesFiles = from.boolean("usesFiles");
   const builtInRelease = from.string("builtInRelease", MAX_TEXT_BYTES);
   const filesRelease = from.string("filesRelease", MAX_TEXT_BYTES);

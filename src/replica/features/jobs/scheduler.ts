@@ -224,6 +224,7 @@ export class JobScheduler {
       });
     };
     const proposer = { caller: OF_CLUSTER, applied: settled, failed: settled };
+    // A data directory of an old release keeps its format until a new entry has been applied.
     const next =
       core.machine.entryFormat < SINCE.nextRunTime
         ? {}
