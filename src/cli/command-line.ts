@@ -2,6 +2,7 @@
  * Rearranges the command-line arguments before commander parses them. Users may put the common
  * options anywhere, and the arguments after `--` may be a command to run.
  */
+import { COMMAND_FAMILIES } from "holdfast-protocol";
 
 /** The options that all commands share. The value says whether the option takes an argument. */
 const COMMON: ReadonlyMap<string, boolean> = new Map([
@@ -15,11 +16,6 @@ const COMMON: ReadonlyMap<string, boolean> = new Map([
   ["--key", true],
   ["--json", false],
 ]);
-/** Commands with subcommands. */
-const FAMILIES: ReadonlySet<string> = new Set([
-  ...["backup", "config", "job", "lease", "member", "partitions", "queue", "sequence"],
-  ...["auth", "user", "role", "token", "recovery"],
-]);
 /** The options of `watch` that take a value. */
 const WATCH_VALUES: ReadonlySet<string> = new Set([
   ...[...COMMON].flatMap(([option, hasValue]) => (hasValue ? [option] : [])),
@@ -30,6 +26,11 @@ const WATCH_VALUES: ReadonlySet<string> = new Set([
  * marks the end of the options.
  */
 const RUNNERS: ReadonlySet<string | undefined> = new Set(["lock", "elect", "once", "notify"]);
+
+function hasSubcommands(name: string): boolean {
+  const family = COMMAND_FAMILIES.get(name);
+  return family !== undefined && family.takesKind !== true;
+}
 
 /**
  * Moves any options that precede the command name to after the name, so that `--endpoints URL
@@ -50,7 +51,7 @@ export function withOptionsLast(argv: readonly string[]): readonly string[] {
     } else if (word.startsWith("-")) break;
     else {
       path.push(word);
-      if (path.length > 1 || !FAMILIES.has(word)) {
+      if (path.length > 1 || !hasSubcommands(word)) {
         at += 1;
         break;
       }
@@ -85,7 +86,7 @@ export function split(argv: readonly string[]): CommandLine {
   const own = argv.slice(0, dashes);
   const isRunner =
     RUNNERS.has(argv[0]) ||
-    (["queue", "job", "partitions"].includes(argv[0] ?? "") && argv[1] === "work") ||
+    (COMMAND_FAMILIES.get(argv[0] ?? "")?.hasWorker === true && argv[1] === "work") ||
     (argv[0] === "watch" && hasKey(own));
   if (dashes < 0 || !isRunner) return { own: argv, afterDashes: [] };
   return { own, afterDashes: argv.slice(dashes + 1) };

@@ -2,6 +2,7 @@
  * holdfast-protocol: the definitions shared by nodes and clients. This entry point loads no
  * library; the schemas are in the sub-path `holdfast-protocol/schemas`, which loads TypeBox.
  */
+export { COMMAND_FAMILIES } from "./command-families.js";
 export { formatDuration, parseDuration } from "./durations.js";
 export { CLIENT_PORT, DEFAULT_ENDPOINTS, type Endpoint, parseEndpoint } from "./endpoints.js";
 export {

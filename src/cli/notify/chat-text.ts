@@ -9,6 +9,7 @@
  *   space breaks them up.
  */
 import { stripVTControlCharacters } from "node:util";
+import { COMMAND_FAMILIES } from "holdfast-protocol";
 import { printable } from "../output/table.js";
 
 const BREAK = "\u200b";
@@ -18,7 +19,10 @@ const PLAIN_WORD =
   /^(?:[("']?(?:--)?[\p{L}\p{N}](?:[\p{L}\p{N}'-]|(?<=\d)[:.,](?=\d{1,3}Z?\b))*[)"'.,;:?…]*|[+-]\d\d:\d\d[.,]?|%[.,]?)$/u;
 const IP_ADDRESS = /\d\.\d+\.\d/;
 const OPTION = String.raw`--[a-z]\S*(?: \d\S*)?`;
-const COMMAND = String.raw`holdfast (?:job|queue|lease|expect|partitions|sequence) [a-z]+ (?:\\'|'[^']*'|\S)+`;
+const FAMILIES = [...COMMAND_FAMILIES].flatMap(([name, { actsOnName }]) =>
+  actsOnName ? [name] : [],
+);
+const COMMAND = String.raw`holdfast (?:${FAMILIES.join("|")}) [a-z]+ (?:\\'|'[^']*'|\S)+`;
 /**
  * A word, or a command or a list of options that must stay in one piece. A shell would execute a
  * code span inside a copied command.

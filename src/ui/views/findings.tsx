@@ -1,6 +1,7 @@
 /**
  * Problems that need attention, each with its cause, advice and a button for the suggested action.
  */
+import { COMMAND_FAMILIES } from "holdfast-protocol";
 import type { Offer } from "../actions/action.js";
 import { type Finding, mayMute, mute, unmute } from "../actions/diagnosis-actions.js";
 import { ActionButton } from "../actions/dialog.js";
@@ -102,8 +103,11 @@ export const Subject = ({
   </>
 );
 
-/** The web UI shows the same information as these commands. */
-const ONLY_READS = /^holdfast (?:job|partitions) (?:show|logs|list)\b/;
+/** Whether the web UI shows the same information as the command. */
+function isShownInUi(command: string): boolean {
+  const [, family = "", subcommand = ""] = command.split(" ");
+  return COMMAND_FAMILIES.get(family)?.shownInUi?.includes(subcommand) === true;
+}
 
 export const FindingBody = ({
   finding,
@@ -115,7 +119,7 @@ export const FindingBody = ({
   const { severity, kind, cause, summary = cause, details, advice, command } = finding;
   const offered = actionOf(finding);
   const job = { name: finding.name, tz: finding.tz };
-  const isCommandShown = offered === null && command !== undefined && !ONLY_READS.test(command);
+  const isCommandShown = offered === null && command !== undefined && !isShownInUi(command);
   // A button replaces the advice, unless the advice says what to check before pressing it.
   const isAdviceShown =
     offered === null || finding.action === "break" || finding.code === "run-missed";

@@ -1,5 +1,5 @@
 /** Formats the counts, names and shell commands in findings. */
-import { formatDuration, shellWord } from "holdfast-protocol";
+import { COMMAND_FAMILIES, formatDuration, shellWord } from "holdfast-protocol";
 import type { Bytes } from "../../../base/ports.js";
 
 /** Returns `1 item has been waiting` or `2 items have been waiting`. */
@@ -38,16 +38,6 @@ export function shownNote(bytes: Bytes, note: string): string {
 // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is looked for
 const CONTROL = /[\u0000-\u001f\u007f]/;
 
-/** The commands that are followed by a subcommand. */
-const FAMILIES: ReadonlySet<string> = new Set([
-  "queue",
-  "lease",
-  "job",
-  "partitions",
-  "expect",
-  "sequence",
-  "recovery",
-]);
 const OPTION = /^--[a-z-]+$/;
 
 /**
@@ -56,7 +46,7 @@ const OPTION = /^--[a-z-]+$/;
  * an option even in quotes, and could redirect the command to another server.
  */
 export function commandText(bytes: Bytes, words: readonly string[]): string | null {
-  const nameAt = FAMILIES.has(words[0] ?? "") ? 2 : 1;
+  const nameAt = COMMAND_FAMILIES.has(words[0] ?? "") ? 2 : 1;
   if (words.some((word, at) => word.startsWith("-") && (at <= nameAt || !OPTION.test(word))))
     return null;
   if (words.some(word => CONTROL.test(word) || bytes.utf8Decode(word) === null)) return null;
