@@ -1,28 +1,15 @@
 /** `partitions work NAME --count N -- CMD`: runs CMD for each partition that this process owns. */
 
 import { type Command, InvalidArgumentError } from "commander";
-import type { HoldfastError, Partition } from "holdfast-client";
+import type { Partition } from "holdfast-client";
 import { LIMITS } from "holdfast-protocol";
-import {
-  type CommonOptions,
-  type Context,
-  complain,
-  PATIENCE_MS,
-  withContext,
-} from "../context.js";
-import { CannotStart, unwatched } from "../held/child.js";
+import { type CommonOptions, complain } from "../context.js";
+import { unwatched } from "../held/child.js";
 import { needsReport, ReportedFailure } from "../held/command-failure.js";
-import {
-  type Announce,
-  announceError,
-  announcer,
-  warnOfScript,
-  watchCluster,
-} from "../held/messages.js";
+import { type Announce, announcer } from "../held/messages.js";
 import { defaultOwner } from "../held/owner.js";
 import { runForPartition } from "../held/run-partition.js";
-import { prepareToRun } from "../held/runner.js";
-import { EXIT } from "../output/exit-codes.js";
+import { runWorker, type Worker } from "../held/worker-frame.js";
 import {
   action,
   clusterCommand,
@@ -31,7 +18,6 @@ import {
   ttlMs,
   wholeNumber,
 } from "../program.js";
-import { endingSignals } from "../signals.js";
 
 interface WorkOptions extends CommonOptions {
   readonly count: number;
@@ -61,18 +47,12 @@ const messageOf = (error: unknown): string =>
   error instanceof Error ? error.message : String(error);
 
 async function workOn(
-  { client }: Context,
+  { client, announce, signal, giveUp }: Worker,
   name: string,
   options: WorkOptions,
   command: readonly string[],
-): Promise<number> {
-  const announce = announcerFor(name, options);
+): Promise<void> {
   const { count, settle, ttl = TTL_MS, grace = GRACE_MS } = options;
-  const ending = new AbortController();
-  const end = (): void => ending.abort();
-  const signals = endingSignals();
-  for (const signal of signals) process.on(signal, end);
-  let exitCode: number = EXIT.done;
   const run = async (partition: Partition): Promise<void> => {
     try {
       const ended = await runForPartition(command, partition, {
@@ -86,35 +66,22 @@ async function workOn(
       if (ended.code !== 0 && !partition.signal.aborted)
         throw new ReportedFailure(`CMD exited with ${ended.code}`);
     } catch (error) {
-      if (!(error instanceof CannotStart)) throw error;
-      // Other workers must get the partitions that this host cannot run.
-      if (exitCode === EXIT.done) announce("failed", error.message);
-      exitCode = error.exitCode;
-      end();
+      giveUp(error);
     }
   };
-  prepareToRun();
-  warnOfScript(announce, command);
-  const stopReports = watchCluster(client, announce, options.endpoints);
-  try {
-    const set = client.partitions(name, {
-      count,
-      ...(settle === undefined ? {} : { settleMs: settle }),
-    });
-    await set.work(run, {
-      signal: ending.signal,
-      ttlMs: ttl,
-      // The watchdog enforces --grace, so that the release follows the exit of the last process.
-      graceMs: Number.POSITIVE_INFINITY,
-      onError: (error, partition) => {
-        if (needsReport(error, partition)) announce("warning", messageOf(error));
-      },
-    });
-  } finally {
-    stopReports();
-    for (const signal of signals) process.off(signal, end);
-  }
-  return exitCode;
+  const set = client.partitions(name, {
+    count,
+    ...(settle === undefined ? {} : { settleMs: settle }),
+  });
+  await set.work(run, {
+    signal,
+    ttlMs: ttl,
+    // The watchdog enforces --grace, so that the release follows the exit of the last process.
+    graceMs: Number.POSITIVE_INFINITY,
+    onError: (error, partition) => {
+      if (needsReport(error, partition)) announce("warning", messageOf(error));
+    },
+  });
 }
 
 function announceEnd(
@@ -174,15 +141,10 @@ export function work(command: readonly string[]): Command {
         "the command to run is missing; use holdfast partitions work NAME --count N -- CMD",
         options,
       );
-    const { timeout = PATIENCE_MS, owner = defaultOwner() } = options;
+    const { owner = defaultOwner() } = options;
     const announce = announcerFor(name, options);
-    return withContext(options, context => workOn(context, name, options, command), {
-      ...(options.json === true
-        ? { reportError: (error: HoldfastError) => announceError(announce, error) }
-        : {}),
-      owner,
-      patienceMs: timeout,
-      onWaitingForCluster: client => watchCluster(client, announce, options.endpoints),
-    });
+    return runWorker({ options, command, announce, connection: { owner } }, worker =>
+      workOn(worker, name, options, command),
+    );
   });
 }

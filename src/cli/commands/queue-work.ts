@@ -1,27 +1,13 @@
 /** `queue work NAME -- CMD`: runs CMD for each item. */
 
 import { type Command, Option } from "commander";
-import type { Client, HoldfastError, Item, QueueCodec } from "holdfast-client";
-import {
-  type CommonOptions,
-  type Context,
-  complain,
-  PATIENCE_MS,
-  say,
-  withContext,
-} from "../context.js";
-import { CannotStart, unwatched } from "../held/child.js";
+import type { Client, Item, QueueCodec } from "holdfast-client";
+import { type CommonOptions, complain, PATIENCE_MS, say } from "../context.js";
+import { unwatched } from "../held/child.js";
 import { needsReport, ReportedFailure } from "../held/command-failure.js";
-import {
-  type Announce,
-  announceError,
-  announcer,
-  warnOfScript,
-  watchCluster,
-} from "../held/messages.js";
+import { type Announce, announcer } from "../held/messages.js";
 import { runForItem } from "../held/run-item.js";
-import { prepareToRun } from "../held/runner.js";
-import { EXIT } from "../output/exit-codes.js";
+import { runWorker, type Worker } from "../held/worker-frame.js";
 import { nameArgument } from "../output/name-argument.js";
 import { printable } from "../output/table.js";
 import {
@@ -32,7 +18,6 @@ import {
   ttlMs,
   wholeNumber,
 } from "../program.js";
-import { endingSignals } from "../signals.js";
 
 interface WorkOptions extends CommonOptions {
   readonly concurrency?: number;
@@ -89,18 +74,12 @@ async function warnOfPause(client: Client, name: string, announce: Announce): Pr
 }
 
 async function workOn(
-  { client }: Context,
+  { client, announce, signal, giveUp }: Worker,
   name: string,
   options: WorkOptions,
   command: readonly string[],
-): Promise<number> {
-  const announce = announcerFor(name, options);
+): Promise<void> {
   const { concurrency = 1, ttl = TTL_MS, drain, maxPause, untilEmpty = false } = options;
-  const ending = new AbortController();
-  const end = (): void => ending.abort();
-  const signals = endingSignals();
-  for (const signal of signals) process.on(signal, end);
-  let exitCode: number = EXIT.done;
   const run = async (item: Item<Uint8Array>): Promise<void> => {
     try {
       const ended = await runForItem(command, item, { ttlMs: ttl, announce });
@@ -123,37 +102,25 @@ async function workOn(
       if (code !== BAD_DATA || wasStopped) throw new ReportedFailure(text);
       await item.nack({ outcome: "dead", error: text });
     } catch (error) {
-      if (!(error instanceof CannotStart)) throw error;
-      if (exitCode === EXIT.done) announce("failed", error.message);
-      exitCode = error.exitCode;
-      ending.abort();
+      giveUp(error);
       await item.nack({ outcome: "return" });
     }
   };
-  prepareToRun();
-  warnOfScript(announce, command);
   void warnOfPause(client, name, announce);
-  const stopReports = watchCluster(client, announce, options.endpoints);
-  try {
-    await client.queue(name, { codec: BYTES }).work(run, {
-      concurrency,
-      signal: ending.signal,
-      ttlMs: ttl,
-      untilEmpty,
-      ...(drain === undefined ? {} : { drainMs: drain }),
-      ...(maxPause === undefined ? {} : { maxPauseMs: maxPause }),
-      onError: (error, item) => {
-        if (!needsReport(error, item)) return;
-        const { id } = item;
-        const text = error instanceof Error ? error.message : error;
-        announce("item-failed", `item ${id}: ${text}`, { id });
-      },
-    });
-  } finally {
-    stopReports();
-    for (const signal of signals) process.off(signal, end);
-  }
-  return exitCode;
+  await client.queue(name, { codec: BYTES }).work(run, {
+    concurrency,
+    signal,
+    ttlMs: ttl,
+    untilEmpty,
+    ...(drain === undefined ? {} : { drainMs: drain }),
+    ...(maxPause === undefined ? {} : { maxPauseMs: maxPause }),
+    onError: (error, item) => {
+      if (!needsReport(error, item)) return;
+      const { id } = item;
+      const text = error instanceof Error ? error.message : error;
+      announce("item-failed", `item ${id}: ${text}`, { id });
+    },
+  });
 }
 
 /** `command` holds the arguments after `--`. */
@@ -194,14 +161,10 @@ export function work(command: readonly string[]): Command {
       );
     const { timeout = PATIENCE_MS, ttl = TTL_MS } = options;
     const announce = announcerFor(name, options);
-    return withContext(options, context => workOn(context, name, options, command), {
-      ...(options.json === true
-        ? { reportError: (error: HoldfastError) => announceError(announce, error) }
-        : {}),
-      patienceMs: timeout,
-      // Keep retrying an acknowledgement for as long as no other worker can claim the item.
-      callWithinMs: Math.max(timeout, ttl),
-      onWaitingForCluster: client => watchCluster(client, announce, options.endpoints),
-    });
+    // Keep retrying an acknowledgement for as long as no other worker can claim the item.
+    const connection = { callWithinMs: Math.max(timeout, ttl) };
+    return runWorker({ options, command, announce, connection }, worker =>
+      workOn(worker, name, options, command),
+    );
   });
 }
