@@ -1,6 +1,6 @@
 /**
  * Determines how long the replica can do without ticks, so that an idle node can sleep. Every
- * timeout, retry or deadline that `Running.#tick` enforces must be covered here.
+ * timeout, retry or deadline that `Turns.#tick` enforces must be covered here.
  *
  * Periodic housekeeping is left out: sampling, progress and position events, long polls, and the
  * checks of sessions, heaps and snapshots. A sleeping node still ticks every 100 ms, which is
