@@ -44,3 +44,19 @@ test("a single value with a byte order mark is reported", () => {
   expect(noteOnValue(Buffer.from("\ufeff{}", "utf16le"))).toContain("UTF-16LE byte order mark");
   expect(noteOnValue(Buffer.from("{}"))).toBeNull();
 });
+
+test.each([
+  ["jq's output without -c", '{\n  "id": 1\n}\n{\n  "id": 2\n}\n', "line 1 and 1 more"],
+  ["arrays over several lines", "[\n  1\n]\n[\n  2\n]\n", "line 1 and 1 more"],
+  ["a trailing comma", '{"id":1},\n{"id":2}\n', "line 1"],
+  ["a line that was cut off", '[{"id":1},{"i\n', "line 1"],
+])("pieces of JSON are pushed with a warning: %s", (_, text, lines) => {
+  const { items, notes } = split(text);
+  expect(items).toEqual(text.trimEnd().split("\n"));
+  expect(notes).toMatch(new RegExp(`^pieces of JSON .*: ${lines};.*jq -c`));
+});
+
+test("a fence around JSON items is reported, but plain text with brackets is not", () => {
+  expect(split("```json\n{}\n{}\n```\n").notes).toMatch(/plain text: line 1 and 1 more$/);
+  expect(split("[INFO] started\n[::1]:80\n{3f2504e0-4f89}\n{{name}}\n").notes).toBe("");
+});

@@ -12,7 +12,7 @@ export interface Lines {
   readonly notes: readonly string[];
 }
 
-type Kind = "json" | "comment" | "text";
+type Kind = "json" | "piece" | "comment" | "text";
 
 interface Line {
   readonly number: number;
@@ -36,9 +36,13 @@ function isJsonStructure(text: string): boolean {
   }
 }
 
+/** The start of an object or array. Text such as `[INFO] started` or `{name}` does not match. */
+const JSON_START = /^(?:\[\s*)*(?:\{\s*(?:"|$)|\[\s*(?:"|$))/;
+
 function kindOf(text: string): Kind {
   if (/^(#|\/\/)/.test(text)) return "comment";
-  return isJsonStructure(text) ? "json" : "text";
+  if (isJsonStructure(text)) return "json";
+  return JSON_START.test(text) ? "piece" : "text";
 }
 
 /**
@@ -70,6 +74,7 @@ export function itemsIn(input: Uint8Array): Lines {
   const lines = [...linesIn(bytes)];
   const json = lines.filter(({ kind }) => kind === "json");
   const others = lines.filter(({ kind }) => kind !== "json");
+  const pieces = lines.filter(({ kind }) => kind === "piece");
   const notes = isUtf8(bytes) ? [] : ["the input is not UTF-8; its bytes are pushed unchanged"];
   const skipsComments = json.length > 0 && others.every(({ kind }) => kind === "comment");
   if (others.length > 0 && skipsComments)
@@ -80,5 +85,12 @@ export function itemsIn(input: Uint8Array): Lines {
     );
   else if (others.length > 0 && json.length > others.length)
     notes.push(`most lines are JSON, but some are pushed as plain text: ${described(others)}`);
+  else if (pieces.length > 0)
+    notes.push(
+      `pieces of JSON are pushed as separate items: ${described(pieces)}; ` +
+        "write each value on one line, as jq -c does",
+    );
+  else if (others.length > 0 && json.length > 0)
+    notes.push(`some lines are JSON, but others are pushed as plain text: ${described(others)}`);
   return { items: (skipsComments ? json : lines).map(line => line.bytes), notes };
 }
