@@ -33,6 +33,8 @@ type Operation struct {
 	Attempt int
 	// Holders lists the holders that a lock request was last known to wait for. It is set by next.
 	Holders []LockHolder
+	// ItemCount is the number of items in a request that pushes.
+	ItemCount int
 }
 
 // A LockHolder describes a holder that a lock request has waited for.
@@ -88,7 +90,7 @@ func (c *Client) interceptPush(ctx context.Context, k *call, params fields, send
 	if name == "" {
 		return send()
 	}
-	op := &Operation{Kind: OperationPush, Name: name}
+	op := &Operation{Kind: OperationPush, Name: name, ItemCount: itemCountOf(k.op, params)}
 	return c.intercept(ctx, op, func(context.Context) error {
 		k.labelled = labelledPushes(k.op, params, validLabels(op.Labels))
 		return send()

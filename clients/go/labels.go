@@ -103,6 +103,19 @@ func queueOf(op string, params fields) (name string) {
 	return name
 }
 
+// itemCountOf returns the number of items in a request, in all branches of a transaction.
+func itemCountOf(op string, params fields) (count int) {
+	mapPushes(op, params, func(push fields) fields {
+		if items, ok := push["items"].([]fields); ok {
+			count += len(items)
+		} else {
+			count++
+		}
+		return push
+	})
+	return count
+}
+
 // labelledPushes encodes params with labels on every pushed item. It returns nil if the request
 // must be sent without them.
 func labelledPushes(op string, params fields, added []label) []byte {

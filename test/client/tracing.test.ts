@@ -190,3 +190,27 @@ test("a hook that is late and then hangs delays nothing, and is reported once", 
   expect([items, await client.lock("a").run(() => 7)]).toEqual([1, 7]);
   expect(warnings).toEqual([expect.stringContaining("call next() before")]);
 });
+
+test("only a push of several items has a count", async () => {
+  const step = { push: { name: "q", value: "1" } };
+  await hf.queue("q").push(1);
+  await hf.queue("q").pushAll([{ value: 1 }, { value: 2 }]);
+  await hf.kv.txn({ success: [step, { txn: { success: [step, step] } }] });
+  const counts = spans.map(({ attributes }) => attributes["messaging.batch.message_count"]);
+  expect(counts).toEqual([undefined, 2, 3]);
+});
+
+test.each([
+  ["01", "", true],
+  ["cc", "-a-later-field", true],
+  ["cc", "x", false],
+  ["00", "-a-later-field", false],
+  ["ff", "", false],
+])("a traceparent of version %s that ends in %j is read: %s", async (version, rest, isRead) => {
+  const spanId = "b".repeat(16);
+  const traceparent = `${version}-${"a".repeat(32)}-${spanId}-01${rest}`;
+  await hf.queue("q").push(1, { labels: { traceparent } });
+  const stop = new AbortController();
+  await cluster.until(hf.queue("q").work(() => stop.abort(), { signal: stop.signal }));
+  expect(linksOf(named("process q")[0])).toEqual(isRead ? [spanId] : []);
+});

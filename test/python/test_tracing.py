@@ -77,6 +77,7 @@ def test_attempts_refer_to_the_producer(holdfast_cluster, name, kind, continues,
             hf.queue(name).work(handle, until_empty=True)
         [send], attempts = sdk.named(f"send {name}"), sdk.named(f"process {name}")
     assert send.parent == outer.get_span_context()
+    assert send.attributes["messaging.batch.message_count"] == 2
     assert [span.context for span in attempts] == active
     assert [span.attributes.get("error.type") for span in attempts] == ["TypeError", None]
     for span in attempts:
@@ -87,6 +88,15 @@ def test_attempts_refer_to_the_producer(holdfast_cluster, name, kind, continues,
     [metric] = sdk.reader.get_metrics_data().resource_metrics[0].scope_metrics[0].metrics
     assert (metric.name, len(metric.data.data_points)) == ("messaging.process.duration", 2)
     assert "hook failed" not in caplog.text
+
+
+def test_only_a_push_of_several_items_has_a_count(holdfast_cluster, name):
+    sdk, step = Sdk(), {"push": {"name": name, "value": "1"}}
+    with connect(holdfast_cluster.endpoints, intercept=sdk.hook) as hf:
+        hf.queue(name).push(1)
+        hf.kv.txn(success=[step, {"txn": {"success": [step, step]}}])
+    spans = sdk.named(f"send {name}")
+    assert [span.attributes.get("messaging.batch.message_count") for span in spans] == [None, 3]
 
 
 def test_a_run_starts_a_new_trace(holdfast_cluster, name):

@@ -104,8 +104,12 @@ func (r *recorder) start(ctx context.Context, op *holdfast.Operation) (context.C
 		return r.tracer.Start(ctx, "acquire", trace.WithSpanKind(trace.SpanKindClient),
 			trace.WithAttributes(attribute.String("holdfast.lock.name", op.Name)))
 	case holdfast.OperationPush:
+		own = messaging("send", op.Name)
+		if op.ItemCount > 1 {
+			own = append(own, attribute.Int("messaging.batch.message_count", op.ItemCount))
+		}
 		return r.tracer.Start(ctx, "send "+op.Name, trace.WithSpanKind(trace.SpanKindProducer),
-			trace.WithAttributes(messaging("send", op.Name)...))
+			trace.WithAttributes(own...))
 	case holdfast.OperationProcess:
 		own = append(messaging("process", op.Name),
 			attribute.String("messaging.message.id", strconv.FormatInt(op.ID, 10)))

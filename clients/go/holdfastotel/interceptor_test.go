@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/codes"
 	sdkmetric "go.opentelemetry.io/otel/sdk/metric"
 	"go.opentelemetry.io/otel/sdk/metric/metricdata"
@@ -98,6 +99,18 @@ func TestSpans(t *testing.T) {
 		points := data.ScopeMetrics[0].Metrics[0].Data.(metricdata.Histogram[float64]).DataPoints
 		if len(points) != 2 {
 			t.Errorf("%s: got %d series, want one for each outcome", name, len(points))
+		}
+
+		must(queue.PushAll(ctx, []int{3, 4}))
+		var counts []int64
+		for _, span := range spans.Ended() {
+			attributes := attribute.NewSet(span.Attributes()...)
+			if count, ok := attributes.Value("messaging.batch.message_count"); ok {
+				counts = append(counts, count.AsInt64())
+			}
+		}
+		if len(counts) != 1 || counts[0] != 2 {
+			t.Errorf("%s: the spans have the counts %v, want only the batch's 2", name, counts)
 		}
 	}
 }

@@ -77,7 +77,7 @@ const messaging = (operation: string, queue: string): Attributes => ({
 });
 
 function startSpan(tracer: Tracer, operation: Operation, continueTrace: boolean): Span {
-  const { kind, name, id, attempt, labels } = operation;
+  const { kind, name, id, attempt, labels, itemCount = 1 } = operation;
   if (kind === "acquire")
     return tracer.startSpan(kind, {
       kind: SpanKind.CLIENT,
@@ -86,7 +86,10 @@ function startSpan(tracer: Tracer, operation: Operation, continueTrace: boolean)
   if (kind === "push")
     return tracer.startSpan(`send ${name}`, {
       kind: SpanKind.PRODUCER,
-      attributes: messaging("send", name),
+      attributes: {
+        ...messaging("send", name),
+        ...(itemCount > 1 ? { "messaging.batch.message_count": itemCount } : {}),
+      },
     });
   const own =
     kind === "process"

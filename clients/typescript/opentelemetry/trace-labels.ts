@@ -4,7 +4,9 @@
  */
 import { createTraceState, isSpanContextValid, type SpanContext } from "@opentelemetry/api";
 
-const TRACEPARENT = /^00-([0-9a-f]{32})-([0-9a-f]{16})-([0-9a-f]{2})$/;
+/** Versions after 00 may append fields, and version ff is invalid. */
+const TRACEPARENT =
+  /^(?!ff|00.{54})[0-9a-f]{2}-([0-9a-f]{32})-([0-9a-f]{16})-([0-9a-f]{2})(?:-|$)/s;
 
 export function inject(span: SpanContext, labels: Record<string, string>): void {
   if (!isSpanContextValid(span)) return;

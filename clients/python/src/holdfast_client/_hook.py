@@ -28,6 +28,8 @@ class Operation:
     attempt: int | None = None
     #: For "acquire", the holders that the request was last known to wait for. Read it on exit.
     holders: Sequence[Mapping[str, Any]] = ()
+    #: For "push", the number of items in the request.
+    item_count: int | None = None
 
 
 #: Returns a context manager that observes the operation, but cannot change its outcome.

@@ -91,7 +91,10 @@ def _start_span(tracer: trace.Tracer, operation: Operation, continue_trace: bool
     if kind == "acquire":
         return tracer.start_span(kind, None, kinds.CLIENT, {"holdfast.lock.name": name})
     if kind == "push":
-        return tracer.start_span(f"send {name}", None, kinds.PRODUCER, _messaging("send", name))
+        sent: dict[str, Any] = _messaging("send", name)
+        if (operation.item_count or 0) > 1:
+            sent["messaging.batch.message_count"] = operation.item_count
+        return tracer.start_span(f"send {name}", None, kinds.PRODUCER, sent)
     attributes: dict[str, Any] = {"holdfast.attempt": operation.attempt}
     if kind == "process":
         attributes |= {**_messaging(kind, name), "messaging.message.id": str(operation.id)}

@@ -15,6 +15,8 @@ export interface Operation {
   readonly id?: number;
   /** The attempt number for `process` and `run`, starting at 1. */
   readonly attempt?: number;
+  /** For `push`, the number of items in the request. */
+  readonly itemCount?: number;
   /** For `acquire`, the holders that the request was last known to wait for. Set during `next`. */
   holders?: readonly Holder[];
 }

@@ -9,7 +9,7 @@ import type { Platform } from "../platform.js";
 import type { Call, Fields } from "../request/call.js";
 import type { Failure } from "../session/work-ending.js";
 import type { Interceptor, Operation } from "./hook-types.js";
-import { labelledPushes, queueOf, validLabels, withLabels } from "./labels.js";
+import { itemCountOf, labelledPushes, queueOf, validLabels, withLabels } from "./labels.js";
 
 export class Hook {
   readonly #platform: Platform;
@@ -27,7 +27,8 @@ export class Hook {
   request(call: Call, send: () => Promise<unknown>): Promise<unknown> {
     const name = queueOf(call.op, call.params);
     if (typeof name !== "string") return send();
-    const operation: Operation = { kind: "push", name, labels: {} };
+    const itemCount = itemCountOf(call.op, call.params);
+    const operation: Operation = { kind: "push", name, labels: {}, itemCount };
     return this.#around(operation, () => {
       call.labelled = labelledPushes(call.op, call.params, validLabels(operation.labels));
       return send();

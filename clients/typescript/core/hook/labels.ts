@@ -55,6 +55,18 @@ export function queueOf(op: string, params: Fields): unknown {
   return name;
 }
 
+/** Returns the number of items in a request that pushes, in all branches of a transaction. */
+export function itemCountOf(op: string, params: Fields): number {
+  let count = 0;
+  const add = (push: Fields): Fields => {
+    count += Array.isArray(push.items) ? push.items.length : 1;
+    return push;
+  };
+  if (op === "kv.txn") mapPushes(params, add);
+  else add(params);
+  return count;
+}
+
 /** Adds labels to every pushed item. Returns null if the request must be sent without them. */
 export function labelledPushes(op: string, params: Fields, added: readonly Label[]): Fields | null {
   if (added.length === 0) return null;

@@ -17,7 +17,7 @@ from typing import Any, Callable, Optional, Protocol, TypeVar, overload
 from .._core.call import Call
 from .._core.engine import Engine
 from .._core.failures import closed
-from .._core.labels import labelled_pushes, queue_of
+from .._core.labels import item_count_of, labelled_pushes, queue_of
 from .._core.platform import FOREVER, Fields
 from .._core.timeouts import Timeouts
 from .._durations import Duration, ms_of
@@ -139,7 +139,9 @@ class Context:
         self, hook: Hook, name: str, call: Call, timeout_ms: float, decode: Callable[[Fields], T]
     ) -> T:
         entered = entered_push.get()
-        operation = entered or Operation("push", name)
+        operation = entered or Operation(
+            "push", name, item_count=item_count_of(call.op, call.params)
+        )
         with nullcontext() if entered else Interception(hook, operation):
             call.labelled = labelled_pushes(call.op, call.params, operation.labels)
             return await self._run(call, timeout_ms, decode)

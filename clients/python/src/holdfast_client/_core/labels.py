@@ -61,6 +61,12 @@ def queue_of(op: str, params: Fields | None) -> str | None:
     return next((str(push.get("name")) for push in _pushes(op, params)), None)
 
 
+def item_count_of(op: str, params: Fields | None) -> int:
+    """Returns the number of items in a request, in all branches of a transaction."""
+    batches = (push.get("items") for push in _pushes(op, params))
+    return sum(len(items) if isinstance(items, (list, tuple)) else 1 for items in batches)
+
+
 def labelled_pushes(op: str, params: Fields, labels: object) -> Fields | None:
     """Adds labels to every pushed item. Returns None if the request must be sent without them."""
     if not (added := valid_labels(labels)):

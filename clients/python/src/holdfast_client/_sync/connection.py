@@ -18,7 +18,7 @@ from .._aio.context import log
 from .._aio.job_worker import Workers
 from .._aio.tenancy import MIN_STOP, Tenancy
 from .._core.failures import closed
-from .._core.labels import queue_of
+from .._core.labels import item_count_of, queue_of
 from .._core.platform import FOREVER
 from .._hook import Interception, Operation, entered_push
 from .._job_table import JobTable
@@ -110,7 +110,8 @@ class Connection(HidesInternals):
         """
         if self.hook is None or (name := queue_of(op, params)) is None:
             return send()
-        with Interception(self.hook, Operation("push", name)) as operation:
+        operation = Operation("push", name, item_count=item_count_of(op, params))
+        with Interception(self.hook, operation):
             variables = copy_context()
             variables.run(entered_push.set, operation)
             return variables.run(send)

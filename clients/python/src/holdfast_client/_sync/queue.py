@@ -41,8 +41,9 @@ class Queue(Bridge[AioQueue[V]]):
         super().__init__(client, make)
         self._name = name
 
-    def _push(self, push: Callable[[AioQueue[V]], Awaitable[T]]) -> T:
-        return self._client.pushing("queue.push", {"name": self._name}, lambda: self._run(push))
+    def _push(self, push: Callable[[AioQueue[V]], Awaitable[T]], items: list[V] | None = None) -> T:
+        params = {"name": self._name, "items": items}
+        return self._client.pushing("queue.push", params, lambda: self._run(push))
 
     def push(
         self,
@@ -108,7 +109,8 @@ class Queue(Bridge[AioQueue[V]]):
                 labels=labels,
                 held_by=held_by,
                 timeout=timeout,
-            )
+            ),
+            items,
         )
 
     def claim(
