@@ -82,3 +82,6 @@ export function codeBlock(text: string, maxLines: number): string {
     .split(/\r\n?|\n/);
   return ["```", ...lines.slice(-maxLines).map(inert), "```"].join("\n");
 }
+
+/** Removes the marks of code spans and blocks. Every other backtick has already been replaced. */
+export const withoutCodeMarks = (text: string): string => text.replace(/\n```$|`/gm, "");

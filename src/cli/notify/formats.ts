@@ -1,4 +1,5 @@
 /** The request that each chat service expects. */
+import { withoutCodeMarks } from "./chat-text.js";
 import type { Message } from "./message.js";
 
 export interface Format {
@@ -8,6 +9,10 @@ export interface Format {
   readonly maxTextBytes?: number;
   /** Present if the body is not JSON. */
   readonly contentType?: string;
+  /** Present if the service prescribes the header's form. */
+  readonly userAgent?: string;
+  /** Whether the service forbids further requests to a webhook that has responded with 404. */
+  readonly isGoneAfter404?: boolean;
   adjustUrl?(url: URL): void;
   body(message: Message): string;
 }
@@ -19,19 +24,27 @@ const adaptiveCard = (text: string): object => ({
   $schema: "http://adaptivecards.io/schemas/adaptive-card.json",
   type: "AdaptiveCard",
   version: "1.2",
-  body: text
+  body: withoutCodeMarks(text)
     .split("\n")
-    .filter(line => line !== "" && line !== "```")
+    .filter(line => line !== "")
     .map(line => ({ type: "RichTextBlock", inlines: [{ type: "TextRun", text: line }] })),
 });
 
-export type FormatName = "json" | "discord" | "teams" | "google-chat" | "ntfy";
+export type FormatName = "json" | "slack" | "discord" | "teams" | "google-chat" | "ntfy";
 
 export const FORMATS: Readonly<Record<FormatName, Format>> = {
   json: { body: message => JSON.stringify(message) },
+  slack: {
+    // Workflows have the same host, but other paths.
+    urls: /^hooks\.slack(?:-gov)?\.com\/services\//,
+    // Mattermost would show this escape in code spans, so the `json` format cannot use it.
+    body: message => JSON.stringify({ ...message, text: message.text.replaceAll("&", "&amp;") }),
+  },
   discord: {
     urls: /^(?:\w+\.)?discord(?:app)?\.com\//,
     maxTextBytes: 2_000,
+    userAgent: "DiscordBot (holdfast-notify, 1)",
+    isGoneAfter404: true,
     adjustUrl(url) {
       url.pathname = url.pathname.replace(/\/slack\/?$/, "");
       // Discord otherwise reports success before it has stored the message.
@@ -57,7 +70,7 @@ export const FORMATS: Readonly<Record<FormatName, Format>> = {
     // A URL with a template expects JSON.
     urls: /^ntfy\.sh\/(?!.*[?&](?:tpl|template)=)/,
     contentType: "text/plain; charset=utf-8",
-    body: ({ text }) => text,
+    body: ({ text }) => withoutCodeMarks(text),
   },
 };
 

@@ -5,6 +5,7 @@
 import { request as httpRequest, type IncomingMessage } from "node:http";
 import { request as httpsRequest } from "node:https";
 import type { Failure, Receiver } from "./channel.js";
+import { type Format, formatOf } from "./formats.js";
 
 /** A firewall responds with 403 to text that looks like an attack, such as an SQL error. */
 const REJECTIONS: ReadonlySet<number> = new Set([400, 403, 413, 422]);
@@ -41,21 +42,35 @@ function proxyHint(): string {
   return (HTTPS_PROXY || https_proxy) && !NODE_USE_ENV_PROXY ? " (HTTPS_PROXY is not used)" : "";
 }
 
-/** An empty body is sent as a GET request, which is the usual form of a heartbeat. */
-export const webhookReceiver =
-  (url: URL, contentType = "application/json"): Receiver =>
-  (body, signal) =>
+const GONE: Failure = {
+  reason: "the receiver responded with status 404; create a new webhook, and restart with its URL",
+};
+
+/**
+ * An empty body is sent as a GET request, which is the usual form of a heartbeat. The host selects
+ * `service`, because a relay that accepts a service's format does not share the service's rules.
+ */
+export function webhookReceiver(
+  url: URL,
+  contentType = "application/json",
+  service: Format = formatOf(url),
+): Receiver {
+  const { userAgent = "holdfast-notify", isGoneAfter404 = false } = service;
+  let isGone = false;
+  return (body, signal) =>
     new Promise(resolve => {
+      if (isGone) return resolve(GONE);
       const method = body === "" ? "GET" : "POST";
       const content = { "content-type": contentType, "content-length": Buffer.byteLength(body) };
       const headers = {
         ...(method === "POST" ? content : {}),
-        "user-agent": "holdfast-notify",
+        "user-agent": userAgent,
         connection: "close",
       };
       const send = url.protocol === "https:" ? httpsRequest : httpRequest;
       const request = send(url, { method, headers, signal }, response => {
-        resolve(failureOf(response));
+        isGone = isGoneAfter404 && response.statusCode === 404;
+        resolve(isGone ? GONE : failureOf(response));
         response.destroy();
       });
       request.on("error", ({ code = "an unknown error" }: NodeJS.ErrnoException) => {
@@ -68,3 +83,4 @@ export const webhookReceiver =
       request.on("close", () => resolve({ reason: "the receiver closed the connection" }));
       request.end(body);
     });
+}

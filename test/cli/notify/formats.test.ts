@@ -19,6 +19,8 @@ function largestBody(format: FormatName, cause = "磁盘已满 ".repeat(100)): s
 }
 
 test.each([
+  ["hooks.slack.com/services/T1/B1/a", "slack"],
+  ["hooks.slack.com/triggers/T1/1/a", "json"],
   ["discord.com/api/webhooks/1/a", "discord"],
   ["prod-1.westeurope.logic.azure.com:443/workflows/1", "teams"],
   ["a.1.environment.api.powerplatform.com/powerautomate", "teams"],
@@ -50,4 +52,30 @@ test("Google Chat gets no unknown field, and ntfy gets at most 4,096 bytes of te
   expect(Object.keys(JSON.parse(largestBody("google-chat")))).toEqual(["text"]);
   expect(largestBody("ntfy")).toMatch(/^Cluster/);
   expect(Buffer.byteLength(largestBody("ntfy"))).toBeLessThanOrEqual(4_096);
+});
+
+/** Returns the body of a message whose name and advice need code spans. */
+function smallBody(format: FormatName): string {
+  const event: Event = {
+    ...{ id: "1", problem: "1", event: "began", severity: "warning", beganAtMs: 0 },
+    ...{ code: "no-owner", kind: "lock", name: "R&D", cause: "It printed `a` &lt; b." },
+    advice: "Run holdfast partitions forget app/tenants",
+  };
+  const channel = new Channel(async () => null, FORMATS[format], { name: "live", address: "" });
+  return FORMATS[format].body(channel.messagesOf([event], new Map([["1", "out"]]), 0)[0]);
+}
+
+test("Slack gets an escaped ampersand in the text, and otherwise the JSON message", () => {
+  const [slack, json] = [JSON.parse(smallBody("slack")), JSON.parse(smallBody("json"))];
+  expect(slack.text).toMatch(/`R&amp;D`.*&amp;lt/);
+  expect({ ...slack, text: json.text }).toEqual(json);
+});
+
+test("Teams and ntfy, which would show backticks, get none", () => {
+  const card = JSON.stringify(JSON.parse(smallBody("teams")).attachments);
+  for (const text of [card, smallBody("ntfy")]) {
+    expect(text).toContain("Run holdfast partitions forget app/tenants");
+    expect(text).not.toContain("`");
+  }
+  expect(smallBody("ntfy")).toContain("b.\nout\nRun");
 });

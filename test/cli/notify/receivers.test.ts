@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { type Envelope, envelopeOf, KEPT_BYTES, Mailer } from "../../../src/cli/crontab/mail.js";
 import { prose } from "../../../src/cli/notify/chat-text.js";
+import { FORMATS } from "../../../src/cli/notify/formats.js";
 import { messageOf } from "../../../src/cli/notify/message.js";
 import { pipeTo } from "../../../src/cli/notify/piped-command.js";
 import { webhookReceiver } from "../../../src/cli/notify/webhook.js";
@@ -36,15 +37,33 @@ test("ordinary sentences and times stay as they are", () => {
   expect(prose("It failed on ana@web1:7: no disk")).toBe("It failed on `ana@web1:7`: no disk");
 });
 
-async function post(respond: RequestListener, signal = NEVER) {
+async function urlOf(respond: RequestListener): Promise<URL> {
   const server = createServer(respond).listen(0, "127.0.0.1");
   await once(server, "listening");
   onTestFinished(() => {
     server.close().closeAllConnections();
   });
   const { port } = server.address() as AddressInfo;
-  return webhookReceiver(new URL(`http://127.0.0.1:${port}/secret`))("{}", signal);
+  return new URL(`http://127.0.0.1:${port}/secret`);
 }
+
+const post = async (respond: RequestListener, signal = NEVER) =>
+  webhookReceiver(await urlOf(respond))("{}", signal);
+
+test.each([
+  ["discord", [/^DiscordBot \(holdfast-notify, \d+\)$/], /404.*new webhook/],
+  ["json", [/^holdfast-notify$/, /^holdfast-notify$/], /404$/],
+] as const)("%s gets its user agent, and a retry after 404 if allowed", async (name, sent, why) => {
+  const agents: unknown[] = [];
+  const url = await urlOf(({ headers }, response) => {
+    agents.push(headers["user-agent"]);
+    response.writeHead(404).end();
+  });
+  const send = webhookReceiver(url, undefined, FORMATS[name]);
+  await send("{}", NEVER);
+  expect((await send("{}", NEVER))?.reason).toMatch(why);
+  expect(agents).toEqual(sent.map(agent => expect.stringMatching(agent)));
+});
 
 test("a webhook's failures are classified, and never quote the URL or the response", async () => {
   const status = (code: number, headers = {}) =>
