@@ -81,7 +81,7 @@ func writeFile(t *testing.T, content string) string {
 
 func TestEndpoints(t *testing.T) {
 	clearEnvironment(t)
-	t.Setenv("HOLDFAST_ENDPOINTS", " a , HTTPS://B:1/,wss://[::1],,a:2379")
+	t.Setenv("HOLDFAST_ENDPOINTS", "\uFEFF a , HTTPS://B:1/\u200B,wss://[::1],,a:2379")
 	want := []string{"http://a:2379", "https://b:1", "https://[::1]:2379"}
 	if got := must(newSettings(Options{})).Endpoints; !slices.Equal(got, want) {
 		t.Errorf("the endpoints are %v, want %v", got, want)
@@ -111,6 +111,8 @@ func TestCredentialsComeFromTheEnvironment(t *testing.T) {
 	for _, test := range []struct{ name, value, want string }{
 		{"HOLDFAST_AUTH_TOKEN", "\uFEFFt1\r\n", "t1"},
 		{"HOLDFAST_AUTH_TOKEN_FILE", writeFile(t, "\xFF\xFEt\x002\x00\r\x00\n\x00"), "t2"},
+		{"HOLDFAST_AUTH_TOKEN", "\u200Bt\u00A03\u2060\n", "t3"},
+		{"HOLDFAST_AUTH_TOKEN_FILE", writeFile(t, "\u200Bt\u00AD\uFEFF4\r\n\x1A"), "t4"},
 		{"HOLDFAST_USER", "ana", "Basic YW5hOnB3"},
 	} {
 		clearEnvironment(t)

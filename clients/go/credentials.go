@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"unicode"
 	"unicode/utf16"
 )
 
@@ -52,7 +53,7 @@ func (s *settings) resolveCredentials() error {
 }
 
 func (s *settings) credentialsFromEnvironment() {
-	s.Token = strings.TrimSpace(strings.TrimPrefix(os.Getenv("HOLDFAST_AUTH_TOKEN"), "\uFEFF"))
+	s.Token = withoutInvisible(os.Getenv("HOLDFAST_AUTH_TOKEN"))
 	if s.Token != "" {
 		return
 	}
@@ -141,16 +142,30 @@ func readKeyPair(certPath, keyPath string) (pair tls.Certificate, err error) {
 }
 
 func readToken(path string) (string, error) {
-	token, err := readText("token file", path)
+	text, err := readText("token file", path)
+	token := withoutInvisible(text)
 	switch {
 	case err != nil:
 		return "", err
+	case token == "":
+		return "", errEmpty
 	case strings.ContainsAny(token, "\x00\uFFFD"):
 		return "", fmt.Errorf("the token file %s has an unknown encoding; save it as UTF-8", path)
 	case strings.Contains(token, "\n"):
 		return "", fmt.Errorf("the token file %s has several lines; keep only the token", path)
 	}
 	return token, nil
+}
+
+// withoutInvisible trims a token or URL, and removes characters such as zero-width and non-breaking
+// spaces. NUL indicates a wrong encoding, and tabs and line ends separate words, so those are kept.
+func withoutInvisible(text string) string {
+	return strings.TrimSpace(strings.Map(func(r rune) rune {
+		if unicode.In(r, unicode.Cc, unicode.Cf, unicode.Z) && !strings.ContainsRune("\x00\t\n\r ", r) {
+			return -1
+		}
+		return r
+	}, text))
 }
 
 var errEmpty = errors.New("empty")

@@ -185,7 +185,7 @@ func (s *settings) resolveEndpoints() (err error) {
 // parseEndpoints parses a comma-separated list, and removes duplicates.
 func (s *settings) parseEndpoints(given string) (endpoints []string, _ error) {
 	for _, text := range strings.Split(given, ",") {
-		if text = strings.TrimSpace(text); text == "" {
+		if text = withoutInvisible(text); text == "" {
 			continue
 		}
 		url := text

@@ -2,7 +2,9 @@
  * The context that all commands share. This module creates a client for the given endpoints, prints
  * output, and converts each error to a message on stderr and an exit code.
  */
+
 import { type Client, type ConnectOptions, connect, HoldfastError } from "holdfast-client";
+import { withoutInvisible } from "holdfast-protocol";
 import { EXIT, exitCodeOf } from "./output/exit-codes.js";
 import { printableJson } from "./output/json.js";
 import { columnsOf, wrap } from "./output/terminal.js";
@@ -78,12 +80,13 @@ export const printJson = (value: unknown): void => print(JSON.stringify(printabl
 function makeClient(options: CommonOptions, manner: Manner): Client {
   const { ttlMs, marginMs, owner } = manner;
   const { HOLDFAST_ENDPOINTS, HOLDFAST_PREFERRED_ENDPOINTS = "" } = process.env;
+  const isInherited =
+    options.endpoints === (HOLDFAST_ENDPOINTS && withoutInvisible(HOLDFAST_ENDPOINTS));
   const isOnlyEndpoint = !(options.endpoints ?? HOLDFAST_ENDPOINTS ?? "").includes(",");
   return connect(options.endpoints, {
     allowStandby: manner.inspects === true && isOnlyEndpoint,
     // The preference refers to the endpoints in the environment, which a flag may have replaced.
-    preferredEndpoints:
-      options.endpoints === HOLDFAST_ENDPOINTS ? HOLDFAST_PREFERRED_ENDPOINTS : [],
+    preferredEndpoints: isInherited ? HOLDFAST_PREFERRED_ENDPOINTS : [],
     quiet: true,
     timeoutMs: manner.callWithinMs ?? options.timeout ?? DEFAULT_TIMEOUT_MS,
     ...(ttlMs === undefined ? {} : { ttlMs }),

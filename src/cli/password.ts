@@ -7,7 +7,7 @@ import { readFileSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { Writable } from "node:stream";
 import { HoldfastError } from "holdfast-client";
-import { fileText, pemText, tokenText } from "holdfast-protocol";
+import { fileText, pemText, tokenText, withoutInvisible } from "holdfast-protocol";
 
 type Variables = NodeJS.ProcessEnv;
 
@@ -130,7 +130,7 @@ export async function completeLogin(): Promise<void> {
  * Returns a hint for a NOT_AUTHENTICATED error. The hint is needed because the error's own message
  * reports a wrong password, even if no password was given.
  */
-export function hintOfLogin({ code }: HoldfastError): string {
+export function hintOfLogin({ code }: Pick<HoldfastError, "code">): string {
   const { HOLDFAST_USER: user, HOLDFAST_PASSWORD: password } = process.env;
   const { HOLDFAST_AUTH_TOKEN: token, HOLDFAST_AUTH_TOKEN_FILE: file } = process.env;
   if (code !== "NOT_AUTHENTICATED" || !user || password || token || file) return "";
@@ -141,7 +141,7 @@ export function hintOfLogin({ code }: HoldfastError): string {
 export function authorizationIn(variables: Variables): string | undefined {
   const { HOLDFAST_AUTH_TOKEN_FILE: file, HOLDFAST_USER: user } = variables;
   const { HOLDFAST_PASSWORD: password = "" } = variables;
-  const token = variables.HOLDFAST_AUTH_TOKEN || (file && readToken(file));
+  const token = withoutInvisible(variables.HOLDFAST_AUTH_TOKEN ?? "") || (file && readToken(file));
   if (token) return `Bearer ${token}`;
   if (file) {
     // Like the client libraries, do not fall back to the password.

@@ -3,7 +3,7 @@
  * codes.
  */
 import { Command, type CommanderError, Help, InvalidArgumentError, Option } from "commander";
-import { parseDuration } from "holdfast-protocol";
+import { parseDuration, withoutInvisible } from "holdfast-protocol";
 import { type CommonOptions, errorDocument, misuseError } from "./context.js";
 import { withAdvice, withoutValue } from "./other-options.js";
 import { EXIT, HELD_EXIT } from "./output/exit-codes.js";
@@ -48,7 +48,8 @@ export function timeoutMs(text: string): number {
 
 /** Checks that there is at least one endpoint. The client validates the individual endpoints. */
 export function endpoints(text: string): string {
-  if (text.split(",").some(one => one.trim() !== "")) return text;
+  const visible = withoutInvisible(text);
+  if (visible.split(",").some(one => one.trim() !== "")) return visible;
   throw new InvalidArgumentError("specify at least one node, such as 127.0.0.1:2379.");
 }
 

@@ -60,6 +60,7 @@ export {
   markedEncoding,
   pemText,
   tokenText,
+  withoutInvisible,
 } from "./text-files.js";
 export type {
   Compare,

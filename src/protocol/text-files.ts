@@ -80,9 +80,18 @@ export function fileText(name: string, bytes: Uint8Array): string {
   return new TextDecoder(encoding).decode(bytes).replace(/\r\n?/g, "\n");
 }
 
+/** NUL indicates a wrong encoding, and tabs and line ends separate words, so those are kept. */
+const INVISIBLE = /(?![\0\t\n\r ])[\p{Cc}\p{Cf}\p{Z}]/gu;
+
+/**
+ * Trims a token or URL, and removes the characters that a copy from a web page or a chat can add,
+ * such as zero-width and non-breaking spaces.
+ */
+export const withoutInvisible = (text: string): string => text.replace(INVISIBLE, "").trim();
+
 /** Returns the token in the file `name`. The token may be empty. Errors never quote the file. */
 export function tokenText(name: string, bytes: Uint8Array): string {
-  const token = fileText(name, bytes).trim();
+  const token = withoutInvisible(fileText(name, bytes));
   if (/[^!-~]/.test(token))
     throw new Error(`${name} must contain only a token, on one line and without spaces`);
   return token;

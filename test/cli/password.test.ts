@@ -75,3 +75,9 @@ test("a piped password in Latin-1 is rejected, because nobody could type it agai
   const input = Readable.from([Buffer.from("geheim\u00e9\n", "latin1")]);
   await expect(firstLine(input)).rejects.toThrow("not valid UTF-8");
 });
+
+test("invisible characters in the variable's token do not reach the header", () => {
+  expect(authorizationIn({ HOLDFAST_AUTH_TOKEN: "\ufeffhfk_\u200bx\u00a0\r\n" })).toBe(
+    "Bearer hfk_x",
+  );
+});

@@ -75,6 +75,11 @@ test("six commands make a cluster that serves only those it knows", async () => 
   expect(write).not.toContain(token);
   expect(wrong).toMatch(/^4 .*no user web with this password$/m);
   expect(none).toMatch(/^4 .*no user ana with this password \(no password was given/);
+  const pasted = 'HOLDFAST_ENDPOINTS="\u200b$HOLDFAST_ENDPOINTS" holdfast status --user';
+  expect(await sh(`${pasted} root:"$PASSWORD"`, { env: { PASSWORD } })).toMatch(/^0 .*leader/s);
+  expect(await sh("echo secret | holdfast auth whoami --timeout 30s --user ben")).toMatch(
+    /^1 not authenticated: .*\(no password was given/,
+  );
 });
 
 test("HTTP takes both forms of the header, and shows no metrics to strangers", async () => {

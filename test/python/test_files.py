@@ -8,6 +8,7 @@ import subprocess
 
 import pytest
 
+from holdfast_client._core.endpoints import urls_of
 from holdfast_client._files import UnusableFile, read_token, tls_context
 from holdfast_client._settings import _credentials
 
@@ -45,6 +46,16 @@ def test_a_token_file_saved_on_windows_is_read(encoding, tmp_path, monkeypatch):
     monkeypatch.delenv("HOLDFAST_AUTH_TOKEN", raising=False)
     monkeypatch.setenv("HOLDFAST_AUTH_TOKEN_FILE", saved(tmp_path / "token", "abc\n", encoding))
     assert _credentials(None)[0]() == "abc"
+
+
+@pytest.mark.parametrize("invisible", "\u200b\ufeff\u2060\xad\xa0\u202f\x1a\x7f")
+def test_invisible_characters_are_removed_from_tokens_and_urls(invisible, tmp_path, monkeypatch):
+    text = invisible.join(["", "hfk_", "abc", "\n"])
+    (tmp_path / "token").write_bytes(text.encode())
+    assert read_token(str(tmp_path / "token")) == "hfk_abc"
+    monkeypatch.setenv("HOLDFAST_AUTH_TOKEN", text)
+    assert _credentials(None)[0] == "hfk_abc"
+    assert urls_of(f"{invisible}http://a:1{invisible},b{invisible}:2") == urls_of("a:1,b:2")
 
 
 @pytest.mark.parametrize("content", [b"", codecs.BOM_UTF8 + b"\r\n"])

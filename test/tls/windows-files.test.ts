@@ -3,6 +3,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createSecureContext } from "node:tls";
 import { afterAll, expect, test, vi } from "vitest";
+import { webSocketUrls } from "../../clients/typescript/core/connection/connect-arguments.js";
 import { withCredentials } from "../../clients/typescript/node/credentials.js";
 import { connectionOptions } from "../../clients/typescript/node/tls.js";
 import { readCertificates } from "../../src/server/tls/certificates.js";
@@ -65,4 +66,17 @@ test("an empty token file is named in a warning, and one with other text is reje
     warn.mockRestore();
   }
   await expect(tokenIn(saved("two", "# web\nhfk_abc\n"))).rejects.toThrow("only a token");
+});
+
+test.each(["200b", "feff", "2060", "ad", "a0", "202f", "1a", "7f"])(
+  "the invisible character 0x%s is removed from a token",
+  async code => {
+    const text = ["", "hfk_", "abc", "\n"].join(String.fromCodePoint(Number.parseInt(code, 16)));
+    expect(await tokenIn(saved("token", text))).toBe("hfk_abc");
+    expect(withCredentials({}, { HOLDFAST_AUTH_TOKEN: text })).toEqual({ token: "hfk_abc" });
+  },
+);
+
+test("invisible characters are removed from endpoints", () => {
+  expect(webSocketUrls("\u200bhttp://a:1\u2060,b\u00ad:2")).toEqual(webSocketUrls("a:1,b:2"));
 });

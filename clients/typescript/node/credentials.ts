@@ -1,6 +1,6 @@
 /** Reads credentials from the same environment variables as the `holdfast` command. */
 import { readFileSync } from "node:fs";
-import { tokenText } from "holdfast-protocol";
+import { tokenText, withoutInvisible } from "holdfast-protocol";
 import type { ConnectOptions } from "../core/index.js";
 
 type Credentials = Pick<ConnectOptions, "token" | "user" | "password">;
@@ -34,12 +34,12 @@ function tokenReader(file: string): () => Promise<string> {
 
 function fromVariables(variables: NodeJS.ProcessEnv): Credentials {
   const {
-    HOLDFAST_AUTH_TOKEN: token,
     HOLDFAST_AUTH_TOKEN_FILE: file,
     HOLDFAST_USER: user,
     HOLDFAST_PASSWORD: password = "",
   } = variables;
-  if (token?.trim()) return { token };
+  const token = withoutInvisible(variables.HOLDFAST_AUTH_TOKEN ?? "");
+  if (token) return { token };
   if (file) return { token: tokenReader(file) };
   const name = user?.trim();
   return name ? { user: name, password } : {};

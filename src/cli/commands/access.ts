@@ -5,7 +5,7 @@ import { formatDuration, type WireParamsOf, type WireResultOf } from "holdfast-p
 import { type CommonOptions, type Context, withContext } from "../context.js";
 import { EXIT } from "../output/exit-codes.js";
 import { printable, table } from "../output/table.js";
-import { newPassword } from "../password.js";
+import { hintOfLogin, newPassword } from "../password.js";
 import { action, clusterCommand, durationMs, familyCommand } from "../program.js";
 import type { MakeCommand } from "./table.js";
 
@@ -129,8 +129,9 @@ const authCommands: readonly MakeCommand[] = [
         const who = await client.call("auth.whoami", {});
         const { user, by, roles, reason } = who;
         const known = `${user}, authenticated by ${by}, roles: ${roles.join(", ") || "none"}`;
+        const unknown = `not authenticated: ${reason}${hintOfLogin({ code: "NOT_AUTHENTICATED" })}`;
         if (json) printJson(who);
-        else print(user === undefined ? `not authenticated: ${reason}` : known);
+        else print(user === undefined ? unknown : known);
         return user === undefined ? EXIT.negative : EXIT.done;
       },
     ),

@@ -9,6 +9,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
+from ._core.text import without_invisible
+
 MAX_PRIVATE_CAS = 8
 
 
@@ -29,7 +31,7 @@ def _read(what: str, path: str) -> tuple[bytes, str]:
 
 
 def read_token(path: str) -> str:
-    token = _read("token file", path)[1].strip()
+    token = without_invisible(_read("token file", path)[1])
     if "\0" in token or "\ufffd" in token:
         raise UnusableFile(f"the token file {path} has an unknown encoding; save it as UTF-8")
     if "\n" in token:

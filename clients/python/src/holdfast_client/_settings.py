@@ -16,6 +16,7 @@ from typing import Callable, Union
 from ._core.address_rules import AddressRules, HostPattern, patterns_of
 from ._core.discovery import Memory
 from ._core.endpoints import LOCAL, preferred_among, shown, urls_of
+from ._core.text import without_invisible
 from ._durations import Duration, ms_of
 from ._files import is_private_ca, read_token
 from ._hook import Hook, Interceptor
@@ -171,7 +172,7 @@ def _credentials(
 ) -> tuple[Secret | None, str | None, Secret | None]:
     if password is not None:
         raise invalid("password", "given with a user")
-    token = os.environ.get("HOLDFAST_AUTH_TOKEN", "").lstrip("\ufeff").strip()
+    token = without_invisible(os.environ.get("HOLDFAST_AUTH_TOKEN", ""))
     path = os.environ.get("HOLDFAST_AUTH_TOKEN_FILE")
     user = os.environ.get("HOLDFAST_USER")
     if token:

@@ -1,6 +1,6 @@
 /** Parses the arguments of `connect` into WebSocket URLs and credentials. */
 
-import { parseEndpoint } from "holdfast-protocol";
+import { parseEndpoint, withoutInvisible } from "holdfast-protocol";
 import { checkText, invalid, listFrom } from "../arguments.js";
 import type { Platform } from "../platform.js";
 import type { ConnectOptions } from "../types.js";
@@ -58,7 +58,7 @@ export function preferredAmong(
 const splitEndpoints = (parameter: string, endpoints: Endpoints): string[] =>
   listFrom(parameter, endpoints, "a URL such as http://127.0.0.1:2379, or an array of URLs")
     .flatMap(text => text.split(","))
-    .map(text => text.trim())
+    .map(withoutInvisible)
     .filter(text => text !== "");
 
 function webSocketUrl(endpoint: string, hasTlsOptions: boolean): string {

@@ -8,6 +8,7 @@ from typing import Union
 
 from ..errors import invalid
 from .platform import Fields
+from .text import without_invisible
 
 #: The endpoints of `holdfast dev` on this machine.
 LOCAL = ["http://127.0.0.1:2379", "http://127.0.0.1:22379", "http://127.0.0.1:32379"]
@@ -22,7 +23,8 @@ def urls_of(endpoints: Union[str, Sequence[str]], has_tls_options: bool = False)
     """
     usual = "https" if has_tls_options else "http"
     texts = [endpoints] if isinstance(endpoints, str) else list(endpoints)
-    urls = [_url(one.strip(), usual) for text in texts for one in text.split(",") if one.strip()]
+    parts = [without_invisible(one) for text in texts for one in text.split(",")]
+    urls = [_url(one, usual) for one in parts if one]
     if not urls:
         raise invalid("endpoints", "at least one URL, such as http://127.0.0.1:2379")
     return urls
