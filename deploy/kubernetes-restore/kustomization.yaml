@@ -10,6 +10,7 @@ patches:
       - { op: add, path: /spec/template/spec/containers/0/command, value: [sleep, infinity] }
       - { op: remove, path: /spec/template/spec/containers/0/livenessProbe }
       - { op: remove, path: /spec/template/spec/containers/0/readinessProbe }
+      - { op: remove, path: /spec/template/spec/containers/0/startupProbe }
   - target: { kind: CronJob, name: holdfast-backup }
     patch: |
       - { op: add, path: /spec/suspend, value: true }

@@ -32,7 +32,7 @@ metadata:
   name: holdfast
   labels: { app.kubernetes.io/name: holdfast }
   # The chart compares this value to find out whether an upgrade restarts the pods.
-  annotations: { holdfast/rollout-checksum: "50677355fab5d2fc" }
+  annotations: { holdfast/rollout-checksum: "75f334377f6d0fcf" }
 spec:
   serviceName: holdfast-nodes
   # Changing the number of replicas also requires `holdfast member add` or `member remove`.
@@ -98,6 +98,12 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 3
             failureThreshold: 2
+          # A node responds only after it has loaded its data, which can outlast the liveness probe.
+          startupProbe:
+            httpGet: { path: /version, port: client, scheme: HTTP }
+            periodSeconds: 5
+            timeoutSeconds: 5
+            failureThreshold: 720
           # Do not use /health. It fails on all nodes without a quorum, and restarts do not help.
           livenessProbe:
             httpGet: { path: /version, port: client, scheme: HTTP }

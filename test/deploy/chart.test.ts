@@ -1,8 +1,10 @@
 /** The Helm chart without a cluster: its values, and the plain manifests that come from it. */
+import { execFileSync } from "node:child_process";
 import { cpSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
+import { pathOf } from "../../scripts/test/programs.js";
 import { environmentNames } from "../../src/server/flags.js";
 import { ROOT, read, readJson } from "../tidy/repository.js";
 import { CHART, helm, manifestOf, manifestsIn, render, SECURE } from "./chart.js";
@@ -109,6 +111,16 @@ describe("the chart", () => {
     const specOf = (values: string) => manifestOf(manifestsIn(render(values)), "StatefulSet").spec;
     const reused = specOf("enabled=null,updateStrategy=null,minReadySeconds=null");
     expect(specOf("minReadySeconds=60")).toEqual({ ...reused, minReadySeconds: 60 });
+  });
+
+  test("allows a node an hour to load its data, and probes no pod of a restore", () => {
+    const httpGet = { path: "/version", port: "client", scheme: "HTTPS" };
+    const startupProbe = { httpGet, periodSeconds: 5, failureThreshold: 720 };
+    expect(manifestOf(manifestsIn(render(SECURE)), "StatefulSet").spec).toMatchObject({
+      template: { spec: { containers: [{ startupProbe }] } },
+    });
+    const restore = ["kustomize", join(ROOT, "deploy/kubernetes-restore")];
+    expect(execFileSync(pathOf("kubectl"), restore, { encoding: "utf8" })).not.toContain("Probe:");
   });
 
   test("mounts zone files where the nodes look for them", () => {

@@ -60,6 +60,12 @@ spec:
         periodSeconds: 5
         timeoutSeconds: 3
         failureThreshold: 2
+      # A node responds only after it has loaded its data, which can outlast the liveness probe.
+      startupProbe:
+        httpGet: { path: /version, port: client, scheme: {{ upper $scheme }} }
+        periodSeconds: 5
+        timeoutSeconds: 5
+        failureThreshold: 720
       # Do not use /health. It fails on all nodes without a quorum, and restarts do not help.
       livenessProbe:
         httpGet: { path: /version, port: client, scheme: {{ upper $scheme }} }
