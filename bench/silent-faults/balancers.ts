@@ -7,16 +7,17 @@ import { until } from "../processes.js";
 import { REPOSITORY } from "../result-file.js";
 import type { Balancer } from "./cases.js";
 import { BALANCER, type Command, type Network, SERVICE_NAME } from "./network.js";
+import { TLS_PORT } from "./nodes.js";
 
 export const BALANCER_URL = `https://${SERVICE_NAME}:443`;
 
-/** Writes the configuration files. Only their directory differs from the manual. */
+/** Writes the manual's configuration files, with another directory and port of the nodes. */
 function configure(balancer: Balancer, directory: string): Command {
   const manual = readFileSync(join(REPOSITORY, "docs/operating/proxies.md"), "utf8");
   const block = (opening: string): string => {
     const text = manual.split(`\`\`\`${opening}\n`)[1]?.split("```")[0];
     if (text === undefined) throw new Error(`proxies.md has no code block "${opening}"`);
-    return text.replaceAll(`/etc/${balancer}`, directory);
+    return text.replaceAll(`/etc/${balancer}`, directory).replaceAll(":2379", `:${TLS_PORT}`);
   };
   const file = (name: string, text: string): string => {
     writeFileSync(join(directory, name), text);

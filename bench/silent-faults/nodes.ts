@@ -1,7 +1,8 @@
 /** Three Holdfast or etcd nodes with default settings, each on its own host. */
+import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { PROGRAM, untilReady } from "../load/cluster.js";
-import type { Trial } from "./cases.js";
+import { isBalancer, type Trial } from "./cases.js";
 import {
   addressOf,
   type Command,
@@ -13,10 +14,28 @@ import {
 
 export const clientUrlOf = (host: number): string => `http://${addressOf(host)}:2379`;
 const peerUrlOf = (host: number): string => `http://${addressOf(host)}:2380`;
+/** Balancers connect with TLS, as in the manual. The observer uses the plaintext port. */
+export const TLS_PORT = 2381;
+
+/** Creates `server-ca.crt` and a certificate like the manual's. Returns the flags that use it. */
+function tlsFlags(directory: string, host: number): string[] {
+  const [certFile, keyFile] = [join(directory, `n${host}.crt`), join(directory, `n${host}.key`)];
+  const [caFile, caKey] = [join(directory, "server-ca.crt"), join(directory, "server-ca.key")];
+  const key = ["-nodes", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256"];
+  const create = (...args: string[]) =>
+    execFileSync("openssl", ["req", "-x509", ...key, ...args], { stdio: "pipe" });
+  if (host === NODES[0]) create("-subj", "/CN=server CA", "-out", caFile, "-keyout", caKey);
+  create(
+    ...["-subj", `/CN=n${host}`, "-CA", caFile, "-CAkey", caKey],
+    ...["-addext", `subjectAltName=IP:${addressOf(host)},DNS:${SERVICE_NAME}`],
+    ...["-out", certFile, "-keyout", keyFile],
+  );
+  return [`--cert-file=${certFile}`, `--key-file=${keyFile}`];
+}
 
 export async function startNodes(
   network: Network,
-  { system, programs, directory }: Trial,
+  { system, route, programs, directory }: Trial,
 ): Promise<ReadonlyMap<number, Program>> {
   const server: Command =
     system === "etcd"
@@ -24,11 +43,13 @@ export async function startNodes(
       : [process.execPath, PROGRAM, "--insecure", `--allowed-hosts=${SERVICE_NAME}`];
   const nodes = new Map<number, Program>();
   for (const host of NODES) {
+    const secureUrl = isBalancer(route) ? `,https://${addressOf(host)}:${TLS_PORT}` : "";
     const node = network.start(host, [
       ...server,
       `--name=n${host}`,
       `--data-dir=${join(directory, `n${host}`)}`,
-      `--listen-client-urls=${clientUrlOf(host)}`,
+      ...(isBalancer(route) ? tlsFlags(directory, host) : []),
+      `--listen-client-urls=${clientUrlOf(host)}${secureUrl}`,
       `--advertise-client-urls=${clientUrlOf(host)}`,
       `--listen-peer-urls=${peerUrlOf(host)}`,
       `--initial-advertise-peer-urls=${peerUrlOf(host)}`,

@@ -101,6 +101,11 @@ const PROGRAMS = /** @satisfies {Record<string, Program>} */ ({
     "install",
     "github.com/summerwind/h2spec/cmd/h2spec@v2.2.1+incompatible",
   ]),
+  haproxy: {
+    // Debian puts it on the PATH only for root.
+    find: () => firstOf(...onPath("haproxy"), "/usr/sbin/haproxy"),
+    install: () => installWithApt("haproxy"),
+  },
   helm: fromConda("helm", "kubernetes-helm"),
   "kube-apiserver": fromConda("kube-apiserver", "kubernetes-server", "kubernetes"),
   kubectl: fromConda("kubectl", "kubernetes-client"),

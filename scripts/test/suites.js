@@ -141,10 +141,16 @@ export const SUITES = [
   },
   {
     name: "deploy",
-    about: "the Helm chart, Kubernetes and the alerts",
-    files: ["test/deploy/", "test/etcd/kubernetes.", ...e2e("chart.", "kits.")],
-    needs: ["helm", "kubectl", "kube-apiserver", "etcd", "promtool"],
-    covers: ["deploy/", ...src("server", "metrics"), "test/deploy/"],
+    about: "the Helm chart, Kubernetes, HAProxy and the alerts",
+    files: ["test/deploy/", "test/etcd/kubernetes.", ...e2e("chart.", "kits.", "proxy.")],
+    needs: ["helm", "kubectl", "kube-apiserver", "etcd", "promtool", "haproxy", "openssl"],
+    covers: [
+      "deploy/",
+      "docs/operating/cluster.md",
+      "docs/operating/proxies.md",
+      ...src("server", "metrics"),
+      "test/deploy/",
+    ],
   },
   {
     name: "package",
