@@ -22,6 +22,7 @@ import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { ASCII_OUTPUT } from "./bundle-ascii.js";
 import { makePage } from "./bundle-page.js";
+import { STUBBED } from "./bundle-stubs.js";
 import { declare } from "./declarations.js";
 
 const ROOT = fileURLToPath(new URL("..", import.meta.url));
@@ -78,13 +79,10 @@ const programPaths = {
       : null,
 };
 
-/**
- * These are a fifth of the server's code and never run. See `noSchemas` in src/api/http/server.ts.
- */
-const COMPILERS = /node_modules\/@fastify\/(ajv|fast-json-stringify)-compiler\//;
+const isStubbed = id => STUBBED.some(name => id.includes(`node_modules/${name}/`));
 const withoutCompilers = {
   name: "without-compilers",
-  load: id => (COMPILERS.test(id) ? "module.exports = undefined;" : null),
+  load: id => (isStubbed(id) ? "module.exports = undefined;" : null),
 };
 
 /**

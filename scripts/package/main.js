@@ -1,11 +1,12 @@
-// `npm run package` builds the single executable and the two Python wheels for this platform.
-import { copyFileSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+// `npm run package` builds the single executable, the two Python wheels and the bill of materials.
+import { copyFileSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { Command } from "commander";
 import { makeExecutable } from "./executable.js";
 import { CannotPackage, inspectRuntime } from "./runtime.js";
+import { billOfMaterials } from "./sbom.js";
 import { makeWheels, wheelBuilder } from "./wheels.js";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
@@ -28,7 +29,9 @@ function build({ node, nodeLicense, python, wheels, out }, staging) {
   const builder = wheels ? wheelBuilder(python) : null;
   console.error(`holdfast: packaging Node ${runtime.version} for ${runtime.tag}`);
   const executable = makeExecutable(ROOT, runtime, staging);
-  const files = [executable];
+  const sbom = join(staging, "holdfast.cdx.json");
+  writeFileSync(sbom, billOfMaterials(ROOT, runtime.version));
+  const files = [executable, sbom];
   if (builder !== null) {
     const folder = makeWheels({ root: ROOT, executable, tag: runtime.tag, staging, builder });
     const names = readdirSync(folder).filter(name => name.endsWith(".whl"));
@@ -43,7 +46,7 @@ const options = new Command("npm run package --")
   .option("--node <file>", "the Node binary to embed", process.execPath)
   .option("--node-license <file>", "Node's LICENSE, if it is not installed with the binary")
   .option("--python <program>", "the Python whose pip builds the wheels (default: python3)")
-  .option("--no-wheels", "build only the executable")
+  .option("--no-wheels", "build only the executable and its bill of materials")
   .option("--out <directory>", "where to write the files", join(ROOT, "dist/package"))
   .parse()
   .opts();

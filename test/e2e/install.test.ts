@@ -105,6 +105,12 @@ describe("holdfast, installed alone,", () => {
     expect(packages.filter(name => !name.startsWith("."))).toEqual(["holdfast"]);
   });
 
+  test("contains the security policy", () => {
+    expect(readdirSync(join(installed.directory, "node_modules/holdfast"))).toContain(
+      "SECURITY.md",
+    );
+  });
+
   test("has a cluster, a client and a command", async () => {
     const command = join(installed.directory, "node_modules/.bin/holdfast");
     dev = new Program(relative(ROOT, command), ["dev", "--memory", "--port", "0", "--json"], {});

@@ -12,9 +12,10 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
+import { Ajv } from "ajv";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 import { pathOf } from "../../scripts/test/programs.js";
-import { ROOT } from "../tidy/repository.js";
+import { ROOT, read, readJson } from "../tidy/repository.js";
 import { endAll, Holdfast } from "./cli/holdfast.js";
 import { lives } from "./cli/processes.js";
 import { freePorts } from "./harness/ports.js";
@@ -99,6 +100,40 @@ describe.skipIf(!canEmbed)("the package (needs Linux and a Node without libnode)
     const { out } = await start(["licenses"]).ended;
     for (const part of ["Apache License", "## fastify", "## preact", "Node.js is licensed"])
       expect(out).toContain(part);
+  });
+
+  test("lists exactly the bundled libraries and Node in valid CycloneDX", () => {
+    const text = readFileSync(at("out/holdfast.cdx.json"), "utf8");
+    const bom = JSON.parse(text) as { components: { purl: string }[] };
+    const schemaOf = (name: string) =>
+      readJson(`node_modules/@cyclonedx/cyclonedx-library/res/schema/${name}.SNAPSHOT.schema.json`);
+    const ajv = new Ajv({ strict: false, validateFormats: false });
+    for (const name of ["spdx", "jsf-0.82"])
+      ajv.addSchema(
+        schemaOf(name) as object,
+        `http://cyclonedx.org/schema/${name}.SNAPSHOT.schema.json`,
+      );
+    expect(ajv.validate(schemaOf("bom-1.6") as object, bom), ajv.errorsText()).toBe(true);
+    expect(text).not.toContain(ROOT);
+    expect(text.match(/\w+:\/\/[^/]+/g)).toEqual(["http://cyclonedx.org"]);
+
+    // A comment with its path precedes each module. Emptied modules do not count.
+    const MODULE =
+      /^\/\/ (\S*node_modules\/(?:@[^/]+\/)?[^/]+)\/.*\n(?!.*\n\tmodule.exports = void 0;)/gm;
+    const folders = ["dist/cjs", "dist/client/cjs"].flatMap(dist =>
+      readdirSync(join(ROOT, dist))
+        .filter(name => name.endsWith(".cjs"))
+        .flatMap(name => [...read(`${dist}/${name}`).matchAll(MODULE)].map(([, path]) => path)),
+    );
+    // The web UI is minified, and has no such comments.
+    const ofUi = ["preact", "@preact/signals", "@preact/signals-core"];
+    const urls = [...new Set(folders), ...ofUi.map(name => `node_modules/${name}`)].map(path => {
+      const { name, version } = readJson(`${path}/package.json`) as Record<string, string>;
+      return `pkg:npm/${name?.replace("@", "%40")}@${version}`;
+    });
+    expect(bom.components.map(({ purl }) => purl).sort()).toEqual(
+      [...new Set(urls), `pkg:generic/node@${process.versions.node}`].sort(),
+    );
   });
 
   test("gives pytest a cluster from the wheels alone", async () => {

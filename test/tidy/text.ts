@@ -56,7 +56,7 @@ export function emptyName(path: string): string | null {
 
 const TOP_LEVEL = new Set([
   ..."package.json package-lock.json biome.json vitest.config.ts".split(" "),
-  ..."tsconfig.json tsconfig.base.json README.md CONTRIBUTING.md LICENSE".split(" "),
+  ..."tsconfig.json tsconfig.base.json README.md CONTRIBUTING.md SECURITY.md LICENSE".split(" "),
   ..."src clients test bench deploy docs examples scripts".split(" "),
 ]);
 
