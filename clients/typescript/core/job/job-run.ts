@@ -4,12 +4,13 @@ import { LIMITS } from "holdfast-protocol";
 import { afterAny } from "../base/sleep.js";
 import { asIs, type ClientContext } from "../context.js";
 import { HoldfastError, type LockLostError, RunStoppedError, StuckError } from "../errors.js";
-import { HeldClaim, isLossOf } from "../lock/held.js";
+import { isLossOf } from "../lock/held.js";
 import { textWithin } from "../protocol/text.js";
 import type { Fields } from "../request/call.js";
 import type { Lease } from "../session/lease.js";
 import { functionFailure, type RunningFunction } from "../session/running-functions.js";
 import { endingOf, type Failure, INTERRUPTION, type Stop } from "../session/work-ending.js";
+import { HeldClaim } from "./held-claim.js";
 import type { JobRun } from "./job-types.js";
 import { outputOf } from "./stack-trace.js";
 

@@ -18,7 +18,8 @@ import type { SessionImpl } from "../session/session.js";
 import { isWorthAnotherTry, RETRY_BACKOFF_MS } from "../session/worker-life.js";
 import type { CallOptions } from "../types.js";
 import { AcquireFlow } from "./acquire.js";
-import { HeldLeadership, isLossOf } from "./held.js";
+import { isLossOf } from "./held.js";
+import { HeldLeadership } from "./held-leadership.js";
 import { runHolding } from "./lock.js";
 import type {
   Election,

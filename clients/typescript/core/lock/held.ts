@@ -5,7 +5,7 @@
 
 import { LIMITS, type OperationName } from "holdfast-protocol";
 import { checkText } from "../arguments.js";
-import { bound, emptyScope } from "../base/scope.js";
+import { emptyScope } from "../base/scope.js";
 import { isCausedBy } from "../base/thrown.js";
 import { asIs, type ClientContext } from "../context.js";
 import {
@@ -13,25 +13,22 @@ import {
   LockLostError,
   type LossReason,
   lossReason,
-  YieldAsked,
+  type YieldAsked,
 } from "../errors.js";
-import type { Claim } from "../job/job-types.js";
 import type { Scope } from "../platform.js";
 import { blameOf, isFields } from "../protocol/parse.js";
-import { textOf, textsOf, textWithin, type Value } from "../protocol/text.js";
+import { textOf, textsOf, textWithin } from "../protocol/text.js";
 import { Call, type Fields, RELEASE } from "../request/call.js";
 import { lateOutcome } from "../request/late-outcome.js";
-import { CLOCK_RATE } from "../session/clock.js";
 import type { Lease, LeasedGrant } from "../session/lease.js";
 import { functionFailure, RunningFunction, type WorkedHold } from "../session/running-functions.js";
 import type { CallOptions } from "../types.js";
-import type { Held, Leadership } from "./lock-types.js";
+import type { Held } from "./lock-types.js";
+import { YieldRequests } from "./yield-requests.js";
 
 type Released = { readonly heldToTheEnd: boolean };
 
 const NOT_TO_THE_END: Released = { heldToTheEnd: false };
-/** A yield request counts as new if it extends the grace period by more than this. */
-const SAME_GRACE_MS = 1000;
 
 export class HeldGrant implements Held, LeasedGrant, WorkedHold {
   readonly name: string;
@@ -53,11 +50,8 @@ export class HeldGrant implements Held, LeasedGrant, WorkedHold {
   readonly #keys: readonly string[];
   #controller: AbortController | null = null;
   #lossController: AbortController | null = null;
-  #yield: AbortController | null = null;
-  /** The most recent request to release the lock. */
-  #yieldRequest: YieldAsked | null = null;
-  #graceEndMs = 0;
-  #yieldListeners: Set<(yieldRequest: YieldAsked) => void> | null = null;
+  /** Created on demand, because most grants are never asked to yield. */
+  #yieldRequests: YieldRequests | null = null;
   /** The progress message to send after the report that is in flight. */
   #progress: string | null = null;
   #isSendingProgress = false;
@@ -142,51 +136,30 @@ export class HeldGrant implements Held, LeasedGrant, WorkedHold {
     return [this.key, ...this.#keys];
   }
 
+  get #yields(): YieldRequests {
+    this.#yieldRequests ??= new YieldRequests(this.context.platform, this, this.#lease);
+    return this.#yieldRequests;
+  }
+
   get yieldSignal(): AbortSignal {
-    if (this.#yield === null) {
-      this.#yield = new AbortController();
-      if (this.#yieldRequest !== null) this.#yield.abort(this.#yieldRequest);
-    }
-    return this.#yield.signal;
+    return this.#yields.signal;
   }
 
   /** Whether the holder can learn of a yield request, which announces a break. */
   protected get hasYieldListener(): boolean {
-    return this.#yield !== null || this.#yieldListeners !== null;
+    return this.#yieldRequests?.hasListener === true;
   }
 
   onYieldAsked(listener: (yieldRequest: YieldAsked) => void): () => void {
-    const own = bound(this.context.platform, listener);
-    const earlier = this.#yieldRequest;
-    this.#yieldListeners ??= new Set();
-    const listeners = this.#yieldListeners.add(own);
-    if (earlier !== null)
-      this.context.platform.schedule(() => {
-        // Skip the earlier request if a newer request has been reported in the meantime.
-        if (earlier === this.#yieldRequest && listeners.has(own) && !this.isOver) own(earlier);
-      });
-    return () => void listeners.delete(own);
+    return this.#yields.listen(listener);
   }
 
   onYieldRequested(request: Fields): void {
-    if (this.isOver) return;
-    const stopInMs =
-      request.breaks === true
-        ? Math.max(0, Math.floor(Number(request.graceMs) * CLOCK_RATE - this.#lease.marginMs))
-        : undefined;
-    const yieldRequest = new YieldAsked(this.name, request, stopInMs);
-    this.#yieldRequest = yieldRequest;
-    this.#graceEndMs = this.context.platform.monotonicMs() + yieldRequest.graceMs;
-    this.scope(() => this.#yield?.abort(yieldRequest));
-    for (const listener of [...(this.#yieldListeners ?? [])]) listener(yieldRequest);
+    this.#yields.requested(request);
   }
 
   onYieldPending(request: Fields): void {
-    const { by, why, graceMs } = new YieldAsked(this.name, request);
-    const isKnown =
-      this.#yieldRequest !== null && by === this.#yieldRequest.by && why === this.#yieldRequest.why;
-    const graceEndMs = this.context.platform.monotonicMs() + graceMs;
-    if (!isKnown || graceEndMs > this.#graceEndMs + SAME_GRACE_MS) this.onYieldRequested(request);
+    if (!this.#yields.knows(request)) this.onYieldRequested(request);
   }
 
   /** Whether the grant was lost, released or otherwise finished. */
@@ -433,62 +406,6 @@ export class HeldGrant implements Held, LeasedGrant, WorkedHold {
   }
 }
 
-export class HeldLeadership extends HeldGrant implements Leadership {
-  protected override get releasing(): OperationName {
-    return "election.resign";
-  }
-
-  proclaim(value: Value, options?: CallOptions): Promise<void> {
-    return this.context.request("election.proclaim", { key: this.key, value }, options, nothing);
-  }
-
-  async handOver(options: CallOptions & { readonly to?: string } = {}): Promise<void> {
-    const { to, ...callOptions } = options;
-    this.assertHeld();
-    if (to === undefined) {
-      await this.release(callOptions);
-      return;
-    }
-    const params = { key: this.key, toKey: to };
-    const isOver = await this.context.request(
-      "election.resign",
-      params,
-      callOptions,
-      ok => ok.released === true,
-    );
-    if (isOver) this.endedWell();
-    else await this.confirm(callOptions);
-  }
-}
-
-export class HeldClaim extends HeldGrant implements Claim {
-  done(note?: string, options?: CallOptions): Promise<void> {
-    return this.#finish("done", note, options);
-  }
-
-  fail(note?: string, options?: CallOptions): Promise<void> {
-    return this.#finish("failed", note, options);
-  }
-
-  /**
-   * Finishes the run as unused. A plain release would count as an abandoned run, so a release is
-   * used only as a fallback for older nodes.
-   */
-  override giveBackUnused(): void {
-    this.#finish("unused", undefined, undefined).catch(() => this.abandon());
-  }
-
-  async #finish(
-    outcome: "done" | "failed" | "unused",
-    note: string | undefined,
-    options: CallOptions | undefined,
-  ): Promise<void> {
-    const params = { key: this.key, outcome, ...(note === undefined ? {} : { note }) };
-    await this.context.request("slot.finish", params, options, nothing);
-    this.endedWell();
-  }
-}
-
 /**
  * Returns whether `error` was caused by the loss of `held`. The error may be the `LockLostError`
  * itself, an abort triggered by the loss, or the cluster's rejection of a write after the grant
@@ -511,6 +428,6 @@ function isRefusalOf(error: unknown, { key, name, token }: HeldGrant): boolean {
   return grant.key === key || (grant.name === name && grant.token === token);
 }
 
-function nothing(): void {
+export function nothing(): void {
   // The response is not needed.
 }
