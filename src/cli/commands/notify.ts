@@ -26,7 +26,7 @@ interface Options extends CommonOptions, NotifyOptions {
 }
 
 const HELP = `
-Run this command on two or more hosts. One of them sends, at most once a minute.
+Run this on two or more hosts, as one user. One host sends, at most once a minute.
 The webhook can belong to Slack, Mattermost, Rocket.Chat, Discord, Teams, Google
 Chat or ntfy. CMD receives JSON on standard input, and must exit with 0.
 

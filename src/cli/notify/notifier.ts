@@ -3,25 +3,19 @@
  * observes the cluster, stores its progress and starts a delivery. Deliveries run beside the loop,
  * so a slow receiver delays no observation.
  */
-import {
-  type CallOptions,
-  type Client,
-  HoldfastError,
-  type Leadership,
-  type Session,
-} from "holdfast-client";
-import type { Announce } from "../held/messages.js";
+import { type CallOptions, HoldfastError, type Leadership, type Session } from "holdfast-client";
 import { EXIT, exitCodeOf } from "../output/exit-codes.js";
 import type { Channel } from "./channel.js";
 import { type Clock, Delivery, FINISH_MS, MESSAGE_EVERY_MS } from "./delivery.js";
 import type { Heartbeat } from "./heartbeat.js";
+import { Home, type HomeOptions } from "./home.js";
 import { idOf } from "./message.js";
 import { Outage, type Trouble } from "./outage.js";
 import { outputsOf } from "./output.js";
 import { addOutage, composeMessage, interrupt, observe, type Progress } from "./progress.js";
 import { ReplacementWatch } from "./replacement.js";
 import { RestoreWatch } from "./restore-watch.js";
-import { NOTIFY_PREFIX, Store } from "./store.js";
+import { Store } from "./store.js";
 import { survey, unavailable } from "./survey.js";
 import { withUnrepeated } from "./unrepeated.js";
 import { Visibility } from "./visibility.js";
@@ -36,16 +30,12 @@ const HAND_OVER_MS = POLL_MS + CALL_MS;
 /** A session would otherwise inherit the margin of the client, which follows `cron --ttl`. */
 const ELECTION_LEASE = { ttlMs: 10_000, marginMs: 2_000 };
 
-export interface NotifierOptions {
-  readonly client: Client;
+export interface NotifierOptions extends HomeOptions {
   readonly channel: Channel;
   readonly heartbeat?: Heartbeat | undefined;
   /** The other sender of this process. Its failures also stop the heartbeat. */
   readonly hostProblems?: { readonly isFailing: boolean } | undefined;
   readonly clock: Clock;
-  readonly announce: Announce;
-  /** Identifies the destination and the filter. Notifiers of one group elect one sender. */
-  readonly group: string;
   readonly owner: string;
   /** The prefixes of the selected names, or [""] for all names. */
   readonly only: readonly string[];
@@ -65,6 +55,8 @@ interface Candidacy {
   progress?: Progress;
   /** Each candidacy reads the ID again, because a restore can change it. */
   clusterId?: string;
+  /** Each candidacy chooses the prefix again, because a restore can change the keys and users. */
+  isAtHome?: boolean;
   error?: unknown;
 }
 
@@ -86,9 +78,8 @@ const isFault = (error: unknown): boolean =>
   (!error.retryable && exitCodeOf(error) === EXIT.refused) ||
   hasCode(error, "STATE_FULL");
 
-function explained(error: HoldfastError): HoldfastError {
+function explained(error: HoldfastError, { grant }: Home): HoldfastError {
   if (error.code !== "PERMISSION_DENIED") return error;
-  const grant = `holdfast role grant ROLE read,write ${NOTIFY_PREFIX} --prefix`;
   const message = `${error.message}; a notifier needs: ${grant}`;
   return new HoldfastError({ code: error.code, message, details: error.details });
 }
@@ -96,6 +87,7 @@ function explained(error: HoldfastError): HoldfastError {
 export class Notifier {
   readonly #options: NotifierOptions;
   readonly #store: Store;
+  readonly #home: Home;
   readonly #replacement: ReplacementWatch;
   readonly #restore: RestoreWatch;
   readonly #delivery: Delivery;
@@ -115,7 +107,8 @@ export class Notifier {
 
   constructor(options: NotifierOptions) {
     this.#options = options;
-    this.#store = new Store(options.client, options.group);
+    this.#store = new Store(options.client);
+    this.#home = new Home(options, this.#store);
     this.#replacement = new ReplacementWatch(this.#store, options.clock);
     this.#delivery = new Delivery(options.channel, options.clock, options.announce);
     this.#restore = new RestoreWatch({ ...options, store: this.#store, delivery: this.#delivery });
@@ -164,10 +157,15 @@ export class Notifier {
   async #step(calls: CallOptions): Promise<void> {
     const { error, leadership: former } = this.#candidacy ?? {};
     if (error !== undefined || former?.signal.aborted === true) this.#withdraw();
-    const isNew = this.#candidacy === null;
+    const previous = this.#candidacy;
+    // A campaign that waits during an outage wins as soon as the cluster is back.
+    if (this.#store.prefix !== "") this.#candidacy ??= this.#campaign();
+    const hasMoved = await this.#chooseHome(calls);
     this.#candidacy ??= this.#campaign();
     const candidacy = this.#candidacy;
-    if (isDenial(error)) throw error;
+    candidacy.isAtHome = true;
+    const isNew = candidacy !== previous;
+    if (isDenial(error) && !hasMoved) throw error;
     const { client, channel, owner, only } = this.#options;
     candidacy.clusterId ??= (await client.call("cluster.status", {}, calls)).clusterId;
     channel.clusterId = candidacy.clusterId;
@@ -196,6 +194,19 @@ export class Notifier {
     }
     this.#said.delete("fault");
     this.#hasWorked = true;
+  }
+
+  /** Returns true if the notifier has changed its prefix, and has withdrawn from the election. */
+  async #chooseHome(calls: CallOptions): Promise<boolean> {
+    if (this.#candidacy?.isAtHome === true && !(await this.#home.mustMove(calls))) return false;
+    const choice = await this.#home.choose(calls);
+    const hasMoved = choice.prefix !== this.#store.prefix;
+    if (hasMoved) {
+      await this.#replacement.leave(calls);
+      this.#withdraw();
+    }
+    this.#store.use(choice);
+    return hasMoved;
   }
 
   #campaign(): Candidacy {
@@ -288,14 +299,14 @@ export class Notifier {
 
   #failed(error: unknown, startedMs: number): void {
     const { client, clock, exitsIfDenied } = this.#options;
-    if (isDenial(error) && !this.#hasWorked && exitsIfDenied) throw explained(error);
+    if (isDenial(error) && !this.#hasWorked && exitsIfDenied) throw explained(error, this.#home);
     if (this.#candidacy?.progress !== undefined) interrupt(this.#candidacy.progress);
     let trouble: Trouble = {
       kind: TROUBLE_BY_STATE[client.state],
       reason: "",
     };
     if (isFault(error)) {
-      const cause = error instanceof HoldfastError ? explained(error) : error;
+      const cause = error instanceof HoldfastError ? explained(error, this.#home) : error;
       const reason = cause instanceof Error ? cause.message : String(cause);
       trouble = { kind: "fault", reason };
       this.#sayOnce("fault", "warning", `problems cannot be reported: ${trouble.reason}`);

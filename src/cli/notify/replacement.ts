@@ -18,6 +18,13 @@ export class ReplacementWatch {
     this.#clock = clock;
   }
 
+  /** Call this before the store changes its prefix, under which the marker will differ. */
+  async leave(calls: CallOptions): Promise<void> {
+    if (this.#marker === undefined) return;
+    const { value, isDenied } = await this.#store.peekMarker(calls);
+    if (isDenied || value === this.#marker) this.#marker = undefined;
+  }
+
   /** Standbys check too, because the elected notifier may never have seen the old data. */
   async check(clusterId: string, calls: CallOptions): Promise<void> {
     const nowMs = this.#clock.wallMs();

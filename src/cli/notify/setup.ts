@@ -29,14 +29,20 @@ export interface NotifyOptions {
   readonly only?: readonly string[];
   readonly remind?: number;
   readonly settle?: number;
+  readonly team?: string;
   readonly unreachable?: number;
   readonly withOutput?: boolean;
 }
 
-function addPrefix(prefix: string, earlier: readonly string[] = []): readonly string[] {
-  if (prefix !== "" && Buffer.byteLength(prefix) <= LIMITS.textBytes) return [...earlier, prefix];
+function shortText(text: string): string {
+  if (text !== "" && Buffer.byteLength(text) <= LIMITS.textBytes) return text;
   throw new InvalidArgumentError(`it must have 1 to ${LIMITS.textBytes} bytes.`);
 }
+
+const addPrefix = (prefix: string, earlier: readonly string[] = []): readonly string[] => [
+  ...earlier,
+  shortText(prefix),
+];
 
 const remindMs = (text: string): number =>
   text === "never" ? Number.POSITIVE_INFINITY : durationWithin("1m", "365d")(text);
@@ -71,6 +77,11 @@ export const withNotifyOptions = (command: Command, flag: string): Command =>
       durationWithin("0", "24h"),
     )
     .option(
+      "--team <name>",
+      "elect one sender with the notifiers of this team (default: the user's name)",
+      shortText,
+    )
+    .option(
       "--unreachable <duration>",
       "time after which an unavailable cluster is reported (default 1m)",
       durationWithin("1s", "24h"),
@@ -84,6 +95,7 @@ const OPTION_NAMES = [
   "only",
   "remind",
   "settle",
+  "team",
   "unreachable",
   "withOutput",
 ] as const;
@@ -236,6 +248,7 @@ export function notifierFor(
   return new Notifier({
     ...{ ...host, channel, clock: CLOCK, group: keyOf(destination, only), only },
     heartbeat: heartbeat && new Heartbeat(heartbeat, CLOCK, host.announce),
+    team: options.team,
     settleMs: options.settle ?? DEFAULT_SETTLE_MS,
     unreachableMs: options.unreachable ?? DEFAULT_UNREACHABLE_MS,
     remindMs: options.remind ?? DEFAULT_REMIND_MS,

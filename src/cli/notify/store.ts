@@ -18,23 +18,78 @@ function parsed<T>(text: string): T | null {
 
 const encoded = (value: unknown): string => JSON.stringify({ format: FORMAT, value });
 
+const isDenied = (error: unknown): boolean =>
+  error instanceof HoldfastError && error.code === "PERMISSION_DENIED";
+
+/** Returns whether notifiers have kept their keys under `prefix`, if the user may do so too. */
+export async function probe(
+  client: Client,
+  prefix: string,
+  calls: CallOptions,
+): Promise<"used" | "unused" | "denied"> {
+  const absent = (name: string) =>
+    ({ key: `${prefix}${name}`, target: "version", op: "=", to: 0 }) as const;
+  // Deleting an absent key changes nothing, but requires the permission to write.
+  const success = [{ delete: { key: `${prefix}marker` } }];
+  try {
+    const compare = [absent("marker"), absent("progress")];
+    return (await client.call("kv.txn", { compare, success }, calls)).succeeded ? "unused" : "used";
+  } catch (error) {
+    if (isDenied(error)) return "denied";
+    throw error;
+  }
+}
+
+/** A copy of the progress that a group writes under the prefix that it will move to. */
+const INHERITED = "inherited";
+
 export class Store {
-  readonly election: string;
   readonly #client: Client;
-  readonly #progressKey: string;
-  readonly #markerKey: string;
-  readonly #restoreKey: string;
-  readonly #outagesPrefix: string;
+  #prefix = "";
+  #next: string | undefined;
   /** The value of the progress key, which only the elected notifier writes. */
   #stored = "";
+  #copied = "";
+  #hasInherited = false;
 
-  constructor(client: Client, group: string) {
+  constructor(client: Client) {
     this.#client = client;
-    this.election = `${NOTIFY_PREFIX}${group}/election`;
-    this.#progressKey = `${NOTIFY_PREFIX}${group}/progress`;
-    this.#markerKey = `${NOTIFY_PREFIX}${group}/marker`;
-    this.#restoreKey = `${NOTIFY_PREFIX}${group}/restore`;
-    this.#outagesPrefix = `${NOTIFY_PREFIX}${group}/outages/`;
+  }
+
+  /** Empty until `use` is called. */
+  get prefix(): string {
+    return this.#prefix;
+  }
+
+  /** See `Home.choose`. */
+  use({ prefix, next }: { readonly prefix: string; readonly next?: string }): void {
+    this.#prefix = prefix;
+    this.#next = next;
+  }
+
+  get election(): string {
+    return `${this.#prefix}election`;
+  }
+
+  get #progressKey(): string {
+    return `${this.#prefix}progress`;
+  }
+
+  get #markerKey(): string {
+    return `${this.#prefix}marker`;
+  }
+
+  get #outagesPrefix(): string {
+    return `${this.#prefix}outages/`;
+  }
+
+  async peekMarker(calls: CallOptions): Promise<{ value?: string | undefined; isDenied?: true }> {
+    try {
+      return { value: (await this.#client.kv.get(this.#markerKey, calls))?.value };
+    } catch (error) {
+      if (isDenied(error)) return { isDenied: true };
+      throw error;
+    }
   }
 
   /** Returns the marker, which becomes `initial` if it is missing and the cluster is not full. */
@@ -56,16 +111,26 @@ export class Store {
 
   /** Starts afresh if the key is missing or unreadable, which repeats the open problems. */
   async load(calls: CallOptions): Promise<Progress> {
-    this.#stored = (await this.#client.kv.get(this.#progressKey, calls))?.value ?? "";
-    return { ...newProgress(), ...parsed<Progress>(this.#stored) };
+    const { kv } = this.#client;
+    const stored = await kv.get(this.#progressKey, calls);
+    const inherited = await kv.get(`${this.#prefix}${INHERITED}`, calls);
+    this.#stored = stored?.value ?? "";
+    this.#copied = "";
+    this.#hasInherited = inherited !== null;
+    return { ...newProgress(), ...parsed<Progress>((stored ?? inherited)?.value ?? "") };
   }
 
   /** Fails with `NOT_HELD` once another notifier can have been elected. */
   async save(progress: Progress, heldBy: Leadership, calls: CallOptions): Promise<void> {
     const value = encoded(progress);
-    if (value === this.#stored) return;
-    await this.#client.kv.put(this.#progressKey, value, { heldBy, ...calls });
+    const { kv } = this.#client;
+    if (value !== this.#stored) await kv.put(this.#progressKey, value, { heldBy, ...calls });
     this.#stored = value;
+    if (this.#next !== undefined && value !== this.#copied)
+      await kv.put(`${this.#next}${INHERITED}`, value, { heldBy, ...calls });
+    this.#copied = value;
+    if (this.#hasInherited) await kv.delete(`${this.#prefix}${INHERITED}`, { heldBy, ...calls });
+    this.#hasInherited = false;
   }
 
   /** Leaves the end of an outage to the elected notifier, so that only one message reports it. */
@@ -77,7 +142,7 @@ export class Store {
   /** Like `handOver`, but only once for each restore. Returns false if that has been done. */
   async handOverRestore(outage: PastOutage, calls: CallOptions): Promise<boolean> {
     const { problem } = outage.began;
-    const recorded = { key: this.#restoreKey, value: problem };
+    const recorded = { key: `${this.#prefix}restore`, value: problem };
     const handedOver = { key: `${this.#outagesPrefix}${problem}`, value: encoded(outage) };
     try {
       const { succeeded } = await this.#client.call(

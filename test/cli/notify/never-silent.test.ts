@@ -248,7 +248,11 @@ test("a notifier that loses its permission reports that, and closes no problem",
   const { rig, operator } = await begin(0);
   const [role, user, password] = ["notifier", "notifier", "a password"];
   await rig.until(operator.call("role.add", { role }));
-  const own = { role, prefix: ".holdfast/notify/", verbs: ["read", "write"] } as const;
+  const own = {
+    role,
+    prefix: ".holdfast/notify/team/notifier/",
+    verbs: ["read", "write"],
+  } as const;
   await rig.until(operator.call("role.grant", own));
   const grantAll = { role, prefix: "", verbs: ["read"] } as const;
   await rig.until(operator.call("role.grant", grantAll));

@@ -175,11 +175,11 @@ test("a notifier names the permission that it lacks, and reports only visible na
   await rig.until(operator.call("auth.configure", { mode: "on" }));
   const { client: root } = rig.host({ user: "root", password });
   const login = { user: "notifier", password };
-  await grant(".holdfast/notify/", "read");
+  await grant(".holdfast/notify/team/notifier/", "read");
   expect(String(await rig.until(rig.start({}, login).ended))).toContain(
-    "a notifier needs: holdfast role grant ROLE read,write .holdfast/notify/ --prefix",
+    "a notifier needs: holdfast role grant ROLE read,write .holdfast/notify/team/notifier/ --prefix",
   );
-  await grant(".holdfast/notify/", "read", "write");
+  await grant(".holdfast/notify/team/notifier/", "read", "write");
   await grant("app/", "read");
   const { log } = rig.start({ only: ["app/", "secret/"] }, login);
   await rig.advance(1_000);
@@ -187,7 +187,7 @@ test("a notifier names the permission that it lacks, and reports only visible na
   await rig.advance(15_000);
   expect(toldOf(rig)).toEqual(["began run-failed app/report"]);
   expect(log.filter(line => line.includes("lacks"))).toEqual([expect.stringContaining("secret/")]);
-  await grant(".holdfast/notify/", "read");
+  await grant(".holdfast/notify/team/notifier/", "read");
   await rig.advance(3 * MINUTE);
   expect(rig.received.at(-1)?.text).toMatch(/unable to check the cluster.*role grant/);
 });
