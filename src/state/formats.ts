@@ -289,4 +289,6 @@ export const SINCE = {
   recover: 8,
   /** The log's configurations may mark a learner as a standby. */
   standbys: 8,
+  /** While access control is enforced, each user has its own responses under a client ID. */
+  windowsPerUser: 8,
 } as const;

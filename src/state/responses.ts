@@ -3,13 +3,14 @@
  * deduplication table, so that a retry receives the same result and is not executed again.
  */
 
-import { keysOf } from "./access/request-keys.js";
+import { keysOf, windowOf } from "./access/request-keys.js";
 import { budgetFull } from "./budget/room.js";
 import type { Command, CommandOf } from "./command/command.js";
 import type { EntryReader } from "./command/entry.js";
 import { type CommandResult, requestKeyOf } from "./command/result.js";
 import { foundNothing } from "./dedup/purpose.js";
 import { isProvisional } from "./dedup/retention.js";
+import { SINCE } from "./formats.js";
 import { isActiveRequest } from "./kv/record.js";
 import { confirmedRequest } from "./lease/restored.js";
 import { requestIdOf } from "./output.js";
@@ -21,8 +22,9 @@ export class Responses {
   readonly #entry: EntryReader;
   /** Whether a stored result refers to a lock request or a claim that has not ended. */
   readonly isLive: (result: CommandResult) => boolean;
-  /** The current command's idempotency key, as the client sent it. */
+  /** The current command's idempotency key and client ID, as the client sent them. */
   #givenKey = "";
+  #givenClient = "";
   /** Whether the current command needs a new row, which it gets only if it removes something. */
   #isProvisional = false;
 
@@ -49,7 +51,10 @@ export class Responses {
     const { dedup, access, leases } = this.#state;
     const request = this.#entry;
     this.#isProvisional = false;
+    this.#givenClient = request.client;
     if (request.client !== "") {
+      if (request.format >= SINCE.windowsPerUser)
+        request.client = windowOf(access, dedup, request.callerUser, request.client);
       this.#isProvisional = !dedup.hasWindow(request.client) && isProvisional(this.#state, request);
       const { sessionLease } = request;
       const lease = sessionLease !== "" && leases.has(sessionLease) ? sessionLease : "";
@@ -93,7 +98,10 @@ export class Responses {
     const request = this.#entry;
     const result = markOpen(command, executed);
     this.#state.dedup.keep(this.#state, request, result, this.isLive);
-    if (isWaitingClaim(command)) this.#reportClaim(command, result, requestIdOf(request));
+    if (isWaitingClaim(command)) {
+      const identity = { client: this.#givenClient, number: request.number };
+      this.#reportClaim(command, result, requestIdOf(identity));
+    }
     return result;
   }
 

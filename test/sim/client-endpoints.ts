@@ -33,6 +33,7 @@ export interface PlainCall {
   readonly op: OperationName;
   readonly params: Record<string, unknown>;
   readonly key?: string;
+  readonly request?: { readonly client: string; readonly number: number; readonly low: number };
   /** The node assigns a request id, as it does for etcd's clients. */
   readonly numbered?: boolean;
   /** Who calls, in a cluster that has users. Absent: somebody who may do everything. */
@@ -91,7 +92,8 @@ export function serveCall(connection: Connection, replica: Replica, hasUsers: bo
       const call = JSON.parse(Buffer.from(bytes).toString()) as PlainCall;
       key = call.key;
       calls = replica.coordinator.connect(null, { numbersRequests: call.numbered === true });
-      const context = key === undefined ? {} : { idempotencyKey: key };
+      const byNumber = call.request === undefined ? {} : { request: call.request };
+      const context = key === undefined ? byNumber : { idempotencyKey: key };
       const serve = (): void =>
         void calls?.call(call.op, call.params as never, context, (outcome: Outcome) => {
           answered = true;

@@ -3,10 +3,12 @@
  * user writes and reads at all nodes. What is asked after a change was acknowledged, and answered
  * before the next one is asked for, goes by that change; and while the right is missing, no write
  * of the user comes into the log, however long it was under way, and none of its requests waits for
- * a lock. Nor can it delete keys by revoking the lease of a directory that it put earlier.
+ * a lock. Nor can it delete keys by revoking the lease of a directory that it put earlier, or
+ * obtain the response to another user's request by sending the same request ID.
  */
 import type { ErrorCode, OperationName, WireParamsOf } from "holdfast-protocol";
 import { HoldfastError } from "../../clients/typescript/core/index.js";
+import { SINCE } from "../../src/state/index.js";
 import type { SimClient } from "./client.js";
 import { sometimes } from "./coverage.js";
 import { notDone, pick, resultOf, TAKING, tolerate, type Work, type Workload } from "./work.js";
@@ -26,6 +28,7 @@ export const users: Workload = async (me, work) => {
       user.works(),
       user.locks(),
       user.directories(),
+      user.copiesRequests(),
     ]);
     while (!work.isOver() && (await user.isChanged())) await me.sleep(me.random.below(400));
     user.isGone = true;
@@ -126,6 +129,20 @@ class User {
       const node = pick(this.#me, this.#me.cluster.names);
       await this.#asks(node, { op: "lock.acquire", params }, "", TAKING);
       await this.#me.sleep(100);
+    }
+  }
+
+  /** Repeats a request of an administrator, with the same ID. */
+  async copiesRequests(): Promise<void> {
+    const me = this.#me;
+    while (await this.#untilMay(false)) {
+      if (me.cluster.truth.machine.entryFormat < SINCE.windowsPerUser) continue;
+      const client = `c0${this.#work.nextNumber().toString(16).padStart(14, "0")}`;
+      const params = { key: `of/${this.#name}/copied`, value: "" };
+      const call = { op: "kv.put", params, request: { client, number: 1, low: 1 } } as const;
+      resultOf(await me.plainCall(pick(me, me.cluster.names), call, 5_000), this.#work);
+      await this.#asks(pick(me, me.cluster.names), call, "");
+      await me.sleep(200);
     }
   }
 

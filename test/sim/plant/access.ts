@@ -16,6 +16,16 @@ export const ACCESS: readonly Bug[] = [
     overrides: USERS,
   },
   {
+    name: "all users share the responses under a client ID",
+    file: "dist/state/access/request-keys.js",
+    find: 'return mode === "on" && !windows.hasWindow(client) ? ofUser : client;',
+    replace: "return client;",
+    withinSeeds: 5,
+    why: "a user without permission receives the response to another user's write",
+    by: /has no right to kv.put/,
+    overrides: USERS,
+  },
+  {
     name: "a wait outlasts its right",
     file: "dist/state/access/access-commands.js",
     find: "permissionsLost(state, losers);",
