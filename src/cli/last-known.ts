@@ -49,7 +49,7 @@ export async function listLocks(
   isCurrent: boolean,
 ): Promise<LockSummary[]> {
   const found: LockSummary[] = [];
-  const range = prefix === undefined ? {} : { prefix };
+  const range = prefix ? { prefix } : {};
   if (isCurrent) {
     for await (const lock of client.locks(range)) found.push(lock);
     return found;

@@ -68,21 +68,6 @@ function covers(verbs: readonly Verb[], start: string, end: string | null): bool
   return false;
 }
 
-const SEEING: readonly Verb[] = ["read", "write", "lock", "break", "work", "configure"];
-
-/** Returns the widest prefixes that begin with `prefix`, and whose names the user may list. */
-export function visiblePrefixes(prefix: string): readonly string[] {
-  if (covers(SEEING, keyText(prefix), endOf(keyText(prefix)))) return [prefix];
-  const granted = access.value.permissions.flatMap(({ verbs, prefix: one }) =>
-    typeof one === "string" && one.startsWith(prefix) && verbs.some(verb => SEEING.includes(verb))
-      ? [one]
-      : [],
-  );
-  return [...new Set(granted)].filter(
-    one => !granted.some(other => other !== one && one.startsWith(other)),
-  );
-}
-
 async function readAccess(): Promise<Access> {
   const client = hf();
   const { mode } = await client.call("auth.status", {});

@@ -4,7 +4,6 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import { hasLeader, hf } from "./connection.js";
 import { Description, UserText } from "./parts.js";
 import { go, listOf, thing } from "./route.js";
-import { listSequences } from "./sequence-read.js";
 import { asText, shown } from "./words.js";
 
 type Match =
@@ -19,7 +18,11 @@ async function findSequences(prefix: string, signal: AbortSignal): Promise<reado
   if (!hasLeader.peek()) return [];
   try {
     const options = { signal, timeoutMs: SEQUENCES_WITHIN_MS };
-    const { sequences } = await listSequences({ prefix, after: "", limit: 4 }, options);
+    const { sequences } = await hf().call(
+      "sequence.list",
+      { prefix, limit: 4, onlyVisible: true },
+      options,
+    );
     return sequences.map(({ name }) => ({ kind: "sequence", name: asText(name) }));
   } catch {
     return [];

@@ -127,6 +127,20 @@ test("a copy is released if its caller has lost the permission in the meantime",
   expect([status, state.released]).toEqual([403, 1]);
 });
 
+test("a download stops when its caller loses the permission", async () => {
+  const { coordinator } = node;
+  const { refusalOf } = coordinator;
+  onTestFinished(() => {
+    coordinator.refusalOf = refusalOf;
+  });
+  const state = offer(200);
+  const denied = { code: "PERMISSION_DENIED", message: "revoked" } as const;
+  coordinator.refusalOf = () => (state.taken < 2 ? null : denied);
+  const response = await open();
+  await expect(finished(response.resume())).rejects.toThrow("aborted");
+  expect(state.taken).toBe(2);
+});
+
 test("who may not have a backup takes no place from those who may", async () => {
   const { coordinator } = node;
   const { refusalOf, identify } = coordinator;

@@ -184,7 +184,7 @@ describe("lists", () => {
       ["a", 2],
       ["b", 0],
     ]);
-    expect(cluster.node.last("lock.list").params).toEqual({ prefix: "", limit: 1000, after: "a" });
+    expect(cluster.node.last("lock.list").params).toEqual({ limit: 1000, after: "a" });
     const leases = [
       { leases: [{ lease: "a1", ttlMs: 1, remainingMs: 1, keyCount: 0 }], more: true },
       { leases: [{ lease: "a2", ttlMs: 1, remainingMs: 1, keyCount: 0 }], more: false },

@@ -248,7 +248,7 @@ class ClientImpl implements Client {
     const { prefix, owner, signal } = options;
     const page = {
       limit: PAGE,
-      ...(prefix === undefined ? {} : { prefix }),
+      ...(prefix === undefined || prefix.length === 0 ? {} : { prefix }),
       ...(owner === undefined ? {} : { owner }),
     };
     const callOptions = signal === undefined ? {} : { signal };

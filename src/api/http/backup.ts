@@ -60,6 +60,7 @@ export function addBackup(
             context,
             isLocal ? { ...copied, isLocal } : copied,
             begun(reply, copied),
+            refusal,
           );
           stream.start();
         });
@@ -118,10 +119,18 @@ class BackupStream {
   readonly #copy: StateCopy;
   readonly #response: ServerResponse;
   readonly #encoder: BackupEncoder;
+  /** A slow reader can prolong its download, so the permission is checked for each piece. */
+  readonly #refusal: () => Failure | null;
   #isClosed = false;
   #cancel: Cancel = () => {};
 
-  constructor(context: ApiContext, copy: StateCopy, response: ServerResponse) {
+  constructor(
+    context: ApiContext,
+    copy: StateCopy,
+    response: ServerResponse,
+    refusal: () => Failure | null,
+  ) {
+    this.#refusal = refusal;
     this.#context = context;
     this.#copy = copy;
     this.#response = response;
@@ -151,7 +160,7 @@ class BackupStream {
 
   #next(): void {
     try {
-      const piece = this.#copy.next(PIECE_BYTES);
+      const piece = this.#refusal() ?? this.#copy.next(PIECE_BYTES);
       if (piece === null) this.#response.end(this.#encoder.end());
       else if (piece instanceof Uint8Array) this.#write(this.#encoder.piece(piece));
       else this.#write(this.#encoder.aborted(piece.message), () => void this.#response.destroy());

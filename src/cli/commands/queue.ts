@@ -142,7 +142,11 @@ function list(): Command {
       async ({ client, json, isCurrent, print, printJson }) => {
         const queues = await allPages(
           async place => {
-            const range = { prefix, ...place, ...consistencyOf(isCurrent) };
+            const range = {
+              ...(prefix === "" ? {} : { prefix }),
+              ...place,
+              ...consistencyOf(isCurrent),
+            };
             const found = await withNewer(WORKERS, more =>
               client.call("queue.list", { ...range, ...more }),
             );

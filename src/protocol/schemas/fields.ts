@@ -92,7 +92,7 @@ export const Consistency = Type.Union(
 );
 
 export const OnlyVisible = flag(
-  "Omit the entries that the caller does not have permission to see. Without this option, a list that includes such entries is denied.",
+  "Omit the entries that the caller does not have permission to see. This is the default without `prefix`. Otherwise the caller needs a permission for the whole prefix.",
 );
 export const NextName = bytes("If `more` is true, pass this name as `after` to get the next page.");
 

@@ -20,6 +20,7 @@ import {
   Lease,
   LeaseTtlMs,
   Name,
+  OnlyVisible,
   Owner,
   PollMs,
   Prefix,
@@ -223,6 +224,7 @@ export const LockListParams = record({
       1_000_000,
     ),
   ),
+  onlyVisible: Type.Optional(OnlyVisible),
   consistency: Type.Optional(Consistency),
 });
 export const LockListResult = record({

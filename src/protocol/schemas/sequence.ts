@@ -2,7 +2,7 @@
 
 import * as Type from "typebox";
 import { LIMITS } from "../limits.js";
-import { bytes, ClaimRef, count, flag, record, remark, text } from "./fields.js";
+import { bytes, ClaimRef, count, flag, OnlyVisible, record, remark, text } from "./fields.js";
 
 export const SequenceName = text(
   "The name of a sequence: 1 to 256 bytes. A sequence starts at 1.",
@@ -51,6 +51,7 @@ export const SequenceListParams = record({
   prefix: Type.Optional(text("Only sequences whose names begin with this prefix.")),
   after: Type.Optional(text("Start after this name. Used for pagination.")),
   limit: Type.Optional(Limit),
+  onlyVisible: Type.Optional(OnlyVisible),
 });
 export const SequenceListResult = record({
   sequences: Type.Array(record({ name: SequenceName, ...status })),

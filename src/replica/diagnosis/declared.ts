@@ -1,15 +1,21 @@
 /** Lists mutes and expectations. */
+
 import { listExpectations, listMutes } from "../../state/index.js";
 import { reading } from "../kernel/calls/call.js";
 import { needing } from "../kernel/calls/operation.js";
-import { seeingAll } from "../kernel/permissions/operation-permissions.js";
+import { pageFor, seenBy } from "../kernel/calls/visibility.js";
+import { anyUser } from "../kernel/permissions/operation-permissions.js";
 import type { Finding } from "./findings/finding.js";
 
 const DEFAULT_SHOWN = 1_000;
 
-const mutes = reading<"diagnosis.mutes">(({ core }, { after = "", limit = DEFAULT_SHOWN }) => {
+const mutes = reading<"diagnosis.mutes">((call, { after = "", limit = DEFAULT_SHOWN }) => {
+  const { core } = call;
+  const sees = seenBy(call);
   const wallMs = core.wall.nowMs();
-  const page = listMutes(core.machine.state, after, limit, wallMs);
+  const page = listMutes(core.machine.state, { after, limit, wallMs }, ({ subject, name }) =>
+    sees({ kind: subject, name }),
+  );
   const shown = page.mutes.map(({ subject, name, code, by, why, untilWallMs }) => ({
     kind: subject,
     name,
@@ -22,9 +28,12 @@ const mutes = reading<"diagnosis.mutes">(({ core }, { after = "", limit = DEFAUL
 });
 
 const expectations = reading<"diagnosis.expectations">(
-  ({ core }, { kind, after = "", limit = DEFAULT_SHOWN }) => {
-    const { found, more } = listExpectations(core.machine.state, kind, after, limit);
-    const shown = found.map(({ name, holdMs, waitMs, permanent }) => ({
+  (call, { kind, after = "", limit = DEFAULT_SHOWN }) => {
+    const { items, more } = pageFor(call, { after, limit }, place => {
+      const page = listExpectations(call.core.machine.state, kind, place.after, place.limit);
+      return { items: page.found, more: page.more };
+    });
+    const shown = items.map(({ name, holdMs, waitMs, permanent }) => ({
       name,
       ...(holdMs === 0 ? {} : { holdMs }),
       ...(waitMs === 0 ? {} : { waitMs }),
@@ -34,14 +43,8 @@ const expectations = reading<"diagnosis.expectations">(
   },
 );
 
-/** The lists contain the names of all users, so the caller must be allowed to see every name. */
+/** The lists omit the names that the caller may not see. */
 export const DECLARED_OPERATIONS = {
-  "diagnosis.mutes": needing<"diagnosis.mutes">(
-    (_, permissions) => seeingAll({}, permissions),
-    mutes,
-  ),
-  "diagnosis.expectations": needing<"diagnosis.expectations">(
-    (_, permissions) => seeingAll({}, permissions),
-    expectations,
-  ),
+  "diagnosis.mutes": needing<"diagnosis.mutes">(anyUser, mutes),
+  "diagnosis.expectations": needing<"diagnosis.expectations">(anyUser, expectations),
 };

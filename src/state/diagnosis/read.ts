@@ -16,12 +16,15 @@ export interface MuteList {
 /** Expired mutes are stored until their space is needed, so a page can be short or empty. */
 export function listMutes(
   { mutes, limits }: ReadonlyState,
-  after: string,
-  limit: number,
-  wallMs: number,
+  { after, limit, wallMs }: Readonly<{ after: string; limit: number; wallMs: number }>,
+  isShown: (mute: Mute) => boolean = () => true,
 ): MuteList {
+  // The number of mutes is limited, so hidden mutes need not be skipped in ranges.
+  const shown: Pick<typeof mutes, "scan"> = {
+    scan: (from, to, visit) => mutes.scan(from, to, (key, one) => !isShown(one) || visit(key, one)),
+  };
   const bytes = MUTE_BYTES + limits.maxOwnerBytes + limits.maxProgressBytes;
-  const { found, more } = pageByName(mutes, ["", after, limit], limits.maxRangeBytes, bytes);
+  const { found, more } = pageByName(shown, ["", after, limit], limits.maxRangeBytes, bytes);
   const last = found.at(-1);
   const next = more && last !== undefined ? muteKey(last) : null;
   return { mutes: found.filter(({ untilWallMs }) => untilWallMs > wallMs), next };

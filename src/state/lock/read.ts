@@ -21,7 +21,7 @@ import {
   requestViewOf,
   requestViews,
 } from "./grant-status.js";
-import { type QueuePosition, queuePositionOf } from "./lock-queue.js";
+import { type LockQueue, type QueuePosition, queuePositionOf } from "./lock-queue.js";
 import { ruleViewOf } from "./settings.js";
 import type { LockRequestView, RuleView } from "./views.js";
 
@@ -222,36 +222,83 @@ export function listLocks(
   owner: string | null = null,
   budget = new ByteBudget(state.limits.maxRangeBytes),
 ): LockQueueList {
+  return listOf(state, visit => scanQueues(state, prefix, after, visit), { limit, owner, budget });
+}
+
+/** Like `listLocks`, for a page of the names that `listLockNames` has returned. */
+export function listNamedLocks(
+  state: ReadonlyState,
+  names: readonly { readonly name: string }[],
+  limit: number,
+  owner: string | null,
+): LockQueueList {
+  const scan = (visit: Visitor): void => {
+    for (const { name } of names) {
+      const queue = state.lockQueues.get(name);
+      if (queue !== undefined && !visit(queue)) return;
+    }
+  };
+  return listOf(state, scan, { limit, owner, budget: new ByteBudget(state.limits.maxRangeBytes) });
+}
+
+export function listLockNames(
+  state: ReadonlyState,
+  prefix: string,
+  { after, limit }: { readonly after: string; readonly limit: number },
+): { readonly items: readonly { readonly name: string }[]; readonly more: boolean } {
+  const items: { readonly name: string }[] = [];
+  let more = false;
+  scanQueues(state, prefix, after, ({ name, size }) => {
+    more = size > 0 && items.length >= limit;
+    if (size > 0 && !more) items.push({ name });
+    return !more;
+  });
+  return { items, more };
+}
+
+type Visitor = (queue: Pick<LockQueue, "name" | "size" | "granted">) => boolean;
+
+function scanQueues(state: ReadonlyState, prefix: string, after: string, visit: Visitor): void {
+  const from = after !== "" && after >= prefix ? `${after}\0` : prefix;
+  state.lockQueues.scan(from, prefixEnd(prefix), visit);
+}
+
+interface Selection {
+  readonly limit: number;
+  readonly owner: string | null;
+  readonly budget: ByteBudget;
+}
+
+function listOf(
+  state: ReadonlyState,
+  scan: (visit: Visitor) => void,
+  { limit, owner, budget }: Selection,
+): LockQueueList {
   const queues: LockQueueList["queues"][number][] = [];
   let more = false;
   let looked = 0;
   let last = "";
-  const from = after > prefix || after === prefix ? `${after}\0` : prefix;
-  state.lockQueues.scan(
-    after === "" ? prefix : from,
-    prefixEnd(prefix),
-    ({ name, size, granted }) => {
-      if (size === 0) return true;
-      more = queues.length >= limit || looked >= MAX_EXAMINED;
-      if (more) return false;
-      looked += 1;
-      if (owner !== null) {
-        looked += Math.min(granted, MAX_EXAMINED);
-        if (!holdsIn(state, name, owner)) {
-          last = name;
-          return true;
-        }
+  scan(({ name, size, granted }) => {
+    if (size === 0) return true;
+    more = queues.length >= limit || looked >= MAX_EXAMINED;
+    if (more) return false;
+    looked += 1;
+    if (owner !== null) {
+      looked += Math.min(granted, MAX_EXAMINED);
+      if (!holdsIn(state, name, owner)) {
+        last = name;
+        return true;
       }
-      const ofHolders = holdersBudget();
-      const holders = holderViews(state, name, ofHolders);
-      more = !budget.take(QUEUE_BYTES + name.length + ofHolders.takenBytes);
-      if (more) return false;
-      last = name;
-      const rule = ruleViewOf(state, name);
-      queues.push({ name, rule, holders, holderCount: granted, waiterCount: size - granted });
-      return true;
-    },
-  );
+    }
+    const ofHolders = holdersBudget();
+    const holders = holderViews(state, name, ofHolders);
+    more = !budget.take(QUEUE_BYTES + name.length + ofHolders.takenBytes);
+    if (more) return false;
+    last = name;
+    const rule = ruleViewOf(state, name);
+    queues.push({ name, rule, holders, holderCount: granted, waiterCount: size - granted });
+    return true;
+  });
   return { queues, more, ...(more ? { next: last } : {}) };
 }
 

@@ -1,12 +1,15 @@
 /** The sequences with their next numbers. */
+
+import type { WireResultOf } from "holdfast-protocol";
 import { isAccessKnown } from "../access.js";
-import { hasLeader } from "../connection.js";
+import { hasLeader, hf } from "../connection.js";
 import { useRead } from "../live.js";
 import { Command, Empty, Shown, UserText } from "../parts.js";
-import { listSequences, type SequenceRow } from "../sequence-read.js";
 import { useRepeated } from "../slow-read.js";
 import { asText, commandText, numberText } from "../words.js";
 import { ListHead, NamePager } from "./list.js";
+
+type SequenceRow = WireResultOf<"sequence.list">["sequences"][number];
 
 const PAGE_SIZE = 100;
 
@@ -72,7 +75,11 @@ interface Props {
 function SequenceList({ search, after = "" }: Props) {
   const range = { prefix: search, after, limit: PAGE_SIZE };
   return (
-    <Shown of={useRepeated(range, signal => listSequences(range, { signal }))}>
+    <Shown
+      of={useRepeated(range, signal =>
+        hf().call("sequence.list", { ...range, onlyVisible: true }, { signal }),
+      )}
+    >
       {({ sequences, more }) => (
         <>
           {sequences.length > 0 ? (

@@ -344,7 +344,7 @@ describe("with rights", () => {
     const own = ["open/1"];
     expect(seen(ana)).toEqual({ findings: own, locks: own, queues: own, found: 2, held: 1 });
     expect(s.code(ana.call("diagnosis.explain", { name: "secret/1" }))).toBe("PERMISSION_DENIED");
-    expect(s.code(ana.call("queue.list", {}))).toBe("PERMISSION_DENIED");
+    expect(s.code(ana.call("queue.list", { prefix: "" }))).toBe("PERMISSION_DENIED");
     expect(s.code(s.client().call("diagnosis.list", {}))).toBe("NOT_AUTHENTICATED");
     const read = { operation: "lock.inspect", params: { name: "secret/1" } } as const;
     expect(s.result(ana.call("live.next", { reads: [read] }))).toMatchObject({

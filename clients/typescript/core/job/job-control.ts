@@ -154,7 +154,7 @@ export async function* listJobs(
   checkOptions(options, LIST_OPTIONS);
   const { prefix, runs } = options;
   for (let after: unknown; ; ) {
-    const params = present({ prefix, runs, after });
+    const params = present({ prefix: prefix === "" ? undefined : prefix, runs, after });
     const { items, ok } = await context.request("job.list", params, options, jobsOf);
     yield* items.map(infoOf);
     // The cursor is the name exactly as received, which need not be valid UTF-8.

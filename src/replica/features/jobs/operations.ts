@@ -43,16 +43,10 @@ const get = reading<"job.get">(({ core }, { job, runs = DEFAULT_RUNS }) => {
 });
 
 const list = reading<"job.list">((call, params) => {
-  const {
-    prefix = "",
-    after = "",
-    limit = DEFAULT_LIMIT,
-    runs = DEFAULT_RUNS,
-    onlyVisible,
-  } = params;
+  const { prefix = "", after = "", limit = DEFAULT_LIMIT, runs = DEFAULT_RUNS } = params;
   const { core } = call;
   const { state } = core.machine;
-  const { items, ...place } = pageFor(call, { after, limit, onlyVisible }, page => {
+  const { items, ...place } = pageFor(call, { after, limit }, page => {
     const { names, more } = listJobNames(state, prefix, page.after, page.limit);
     return { items: names.map(name => ({ name })), more };
   });

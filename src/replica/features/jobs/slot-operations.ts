@@ -103,7 +103,7 @@ class Claim implements Proposer {
 
   #granted(grant: Grant): void {
     const { core, connection } = this.#call;
-    connection.attach(grant.lease);
+    connection.attach(grant.lease, this.caller);
     const sinceMs = this.#params.lease === undefined ? this.#arrivedMs : null;
     const deadline = grantDeadline(core.machine.state, grant.key);
     const answer = (remainingMs: number): void => {
@@ -158,9 +158,9 @@ export const list = reading<"slot.list">(
 );
 
 export const jobs = reading<"slot.jobs">(
-  (call, { prefix = "", after = "", limit = DEFAULT_SHOWN, runs: shown = 0, onlyVisible }) => {
+  (call, { prefix = "", after = "", limit = DEFAULT_SHOWN, runs: shown = 0 }) => {
     const { machine, diagnosis } = call.core;
-    const found = pageFor(call, { after, limit, onlyVisible }, place => {
+    const found = pageFor(call, { after, limit }, place => {
       const { jobs: items, more } = listJobs(machine.state, prefix, place.after, place.limit);
       return { items, more };
     });

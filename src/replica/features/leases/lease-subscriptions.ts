@@ -1,7 +1,8 @@
 /**
  * Tracks which connections are notified about which leases, and when each lease was last renewed as
  * far as this node knows. A connection is notified when a grant or lease ends, unless that
- * connection's own command caused the end.
+ * connection's own command caused the end. A connection can name a lease before it exists, and can
+ * lose its credentials, so its permission is checked for each event.
  */
 import type { PushedEvent } from "holdfast-protocol";
 import {
@@ -31,7 +32,8 @@ const yieldEvent = ({ by, why, ...ask }: YieldAsk): PushedEvent => ({
 
 /** A connection on this node that receives notifications. */
 export interface Listener {
-  push(event: PushedEvent): void;
+  /** Sends the event if the connection may receive it. `owner` is the user of the event's lease. */
+  pushFor(owner: number, event: PushedEvent): void;
   /** Called when the lease has ended and no longer counts as attached. */
   forget(lease: string): void;
 }
@@ -40,15 +42,18 @@ export interface Listener {
 export interface Unanswered {
   readonly key: string;
   readonly listener: Listener;
-  readonly asks: { readonly ask: YieldAsk; readonly atMs: number }[];
+  readonly asks: { readonly ask: YieldAsk; readonly owner: number; readonly atMs: number }[];
 }
 
 class Attachment {
   readonly listeners: Listener[];
   /** When the last successful renewal arrived, by this process's clock, or null if unknown. */
   extendedAtMs: number | null = null;
+  /** The lease's user, or 0 while the lease is unknown. The lease is gone at its last events. */
+  owner: number;
 
-  constructor(first: Listener) {
+  constructor(first: Listener, owner: number) {
+    this.owner = owner;
     // Pushing to an empty array would allocate room for 17 listeners, and most leases have one.
     this.listeners = [first];
   }
@@ -70,10 +75,15 @@ export class LeaseSubscriptions {
     return this.#byLease.size;
   }
 
-  attach(lease: string, listener: Listener): void {
+  attach(lease: string, owner: number, listener: Listener): void {
     const attachment = this.#byLease.get(lease);
-    if (attachment === undefined) this.#byLease.set(lease, new Attachment(listener));
+    if (attachment === undefined) this.#byLease.set(lease, new Attachment(listener, owner));
     else if (!attachment.listeners.includes(listener)) attachment.listeners.push(listener);
+  }
+
+  leaseGranted({ id, user }: LeaseView): void {
+    const attachment = this.#byLease.get(id);
+    if (attachment !== undefined) attachment.owner = user;
   }
 
   detach(lease: string, listener: Listener): void {
@@ -112,10 +122,11 @@ export class LeaseSubscriptions {
   }
 
   yieldAsked(ask: YieldAsk): void {
-    for (const listener of this.#byLease.get(ask.lease)?.listeners ?? []) {
+    const { listeners = [], owner = 0 } = this.#byLease.get(ask.lease) ?? {};
+    for (const listener of listeners) {
       const held = this.#unanswered.get(ask.key)?.find(one => one.listener === listener);
-      if (held === undefined) listener.push(yieldEvent(ask));
-      else held.asks.push({ ask, atMs: this.#time.nowMs() });
+      if (held === undefined) listener.pushFor(owner, yieldEvent(ask));
+      else held.asks.push({ ask, owner, atMs: this.#time.nowMs() });
     }
   }
 
@@ -133,15 +144,16 @@ export class LeaseSubscriptions {
     const others = this.#unanswered.get(held.key)?.filter(one => one !== held) ?? [];
     if (others.length === 0) this.#unanswered.delete(held.key);
     else this.#unanswered.set(held.key, others);
-    for (const { ask, atMs } of held.asks) {
+    for (const { ask, owner, atMs } of held.asks) {
       const graceMs = Math.max(0, Math.floor(ask.graceMs - (this.#time.nowMs() - atMs)));
-      held.listener.push(yieldEvent({ ...ask, graceMs }));
+      held.listener.pushFor(owner, yieldEvent({ ...ask, graceMs }));
     }
   }
 
   claimEnded({ lease, queue, token, reason }: ClaimEnd): void {
-    for (const listener of this.#byLease.get(lease)?.listeners ?? [])
-      listener.push({ event: "itemLost", lease, name: queue, token, reason });
+    const { listeners = [], owner = 0 } = this.#byLease.get(lease) ?? {};
+    for (const listener of listeners)
+      listener.pushFor(owner, { event: "itemLost", lease, name: queue, token, reason });
   }
 
   get hasReleased(): boolean {
@@ -171,10 +183,17 @@ export class LeaseSubscriptions {
    */
   restored(before: StateMachine, machine: StateMachine): void {
     for (const lease of [...this.#byLease.keys()].sort()) {
-      if (before.state.leases.get(lease) === undefined) continue;
-      this.#reportSkipped(lease, before, machine);
-      if (machine.state.leases.get(lease) !== undefined) continue;
-      this.#end(lease, leaseEndReason(machine.state, lease) ?? "forgotten", false);
+      const [old, current] = [before, machine].map(({ state }) => state.leases.get(lease));
+      if (old === undefined) {
+        if (current !== undefined) this.leaseGranted(current);
+      } else if (current !== undefined && current.user !== old.user) {
+        // The lease has ended, and another user has chosen its ID.
+        this.#end(lease, "forgotten", false);
+      } else {
+        this.#reportSkipped(lease, before, machine);
+        if (current === undefined)
+          this.#end(lease, leaseEndReason(machine.state, lease) ?? "forgotten", false);
+      }
     }
   }
 
@@ -194,7 +213,7 @@ export class LeaseSubscriptions {
     for (const listener of attachment.listeners) {
       if (listener === releaser) continue;
       this.lost++;
-      listener.push(event);
+      listener.pushFor(attachment.owner, event);
     }
   }
 
@@ -205,7 +224,7 @@ export class LeaseSubscriptions {
     const reason = endReason(ended);
     for (const listener of attachment.listeners) {
       listener.forget(lease);
-      if (!silent) listener.push({ event: "leaseEnded", lease, reason });
+      if (!silent) listener.pushFor(attachment.owner, { event: "leaseEnded", lease, reason });
     }
   }
 }

@@ -86,7 +86,8 @@ class LeaseGrant implements Proposer {
     const { lease, ttlMs } = result;
     // On a retry, the lease may already have ended. Do not attach an ended lease, because no event
     // would ever report the end and detach the lease.
-    if (call.core.machine.state.leases.get(lease) !== undefined) call.connection.attach(lease);
+    if (call.core.machine.state.leases.get(lease) !== undefined)
+      call.connection.attach(lease, call.caller);
     if (call.core.justGranted === lease) {
       call.core.subscriptions.extended(lease, this.#arrivedMs);
       this.#answer(lease, ttlMs, ttlMs);
@@ -116,6 +117,8 @@ class KeepAlive implements LeaseWaiter {
   readonly #leases: readonly string[];
   readonly #arrivedMs: number;
   #asked: readonly string[] = [];
+  /** With access control, the leases that did not exist when the call was admitted. */
+  #unknown: Set<string> | null = null;
 
   constructor(call: PendingCall<"lease.keepalive">, params: ParamsOf<"lease.keepalive">) {
     this.#call = call;
@@ -131,8 +134,14 @@ class KeepAlive implements LeaseWaiter {
   /** `leases` are the leases to renew, in the order of the request. */
   start(leases = this.#leases): void {
     this.#asked = leases;
-    const { keepAlives, limits } = this.#call.core;
+    const { keepAlives, limits, machine } = this.#call.core;
     const { connection } = this.#call;
+    if (machine.access.mode === "on")
+      for (const lease of leases) {
+        if (machine.possiblyHalfApplied.leases.has(lease)) continue;
+        this.#unknown ??= new Set();
+        this.#unknown.add(lease);
+      }
     const isRoutine =
       connection.lastKeepAliveMs === null
         ? keepAlives.isCrowded
@@ -149,6 +158,10 @@ class KeepAlive implements LeaseWaiter {
     if (replies !== null) this.#call.charge(bytesOfNotices(deadlines));
     if (replies === null || this.account?.isGone === true) {
       this.#call.fail(unavailable("the keep-alive was not confirmed", null));
+      return;
+    }
+    if (this.#mayRevealLocks(deadlines)) {
+      this.#call.fail(unavailable("a lease was created during the keep-alive", null));
       return;
     }
     const { stamp } = this.#params;
@@ -185,6 +198,13 @@ class KeepAlive implements LeaseWaiter {
         ...(deadlines[0] === undefined ? {} : { deadlines: deadlines[0].map(shownNotice) }),
         ...echoed,
       });
+  }
+
+  /** Notices name locks, and another user may have created the lease since the call's admission. */
+  #mayRevealLocks(deadlines: LeaseDeadlines): boolean {
+    const unknown = this.#unknown;
+    if (unknown === null) return false;
+    return this.#asked.some((lease, at) => deadlines[at] !== undefined && unknown.has(lease));
   }
 
   #one(

@@ -46,6 +46,7 @@ import {
   type Grant,
   holderBefore,
   type LockRequestView,
+  lockNameOf,
   type Refusal,
   requestPosition,
   type WaitingResult,
@@ -53,6 +54,7 @@ import {
 import type { Caller, Failure } from "../../coordinator/index.js";
 import { unexpectedResult } from "../../kernel/calls/call.js";
 import type { ConnectionResource } from "../../kernel/calls/connection-resources.js";
+import { seenBy } from "../../kernel/calls/visibility.js";
 import type { Proposer } from "../../kernel/proposals/proposal.js";
 import { outcomeUnknown } from "../../kernel/results/failure.js";
 import { holderOf } from "../../kernel/results/views.js";
@@ -174,7 +176,13 @@ export class Acquire implements Proposer, Waiter, Recipient, ConnectionResource 
   }
 
   cancelled(position: number, holders: readonly LockRequestView[]): void {
-    this.failed(this.#unfulfilled(position, holders));
+    this.failed(this.#unfulfilled(position, this.#visible(holders)));
+  }
+
+  /** A caller can wait for another user's request for several locks, or with a revoked token. */
+  #visible(holders: readonly LockRequestView[]): readonly LockRequestView[] {
+    const sees = seenBy(this.#call);
+    return holders.filter(({ key }) => sees({ kind: "lock", name: lockNameOf(key) }));
   }
 
   ended(reason: EndReason, wasGranted: boolean): void {
@@ -239,7 +247,7 @@ export class Acquire implements Proposer, Waiter, Recipient, ConnectionResource 
       event: "position",
       id: context.id ?? 0,
       position,
-      holders: head === undefined ? [] : [holderOf(head, now)],
+      holders: this.#visible(head === undefined ? [] : [head]).map(one => holderOf(one, now)),
     });
   }
 

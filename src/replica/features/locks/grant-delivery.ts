@@ -5,6 +5,7 @@
  * If less than `minRemainingMs` remains, the lock is released and the call fails. If another copy
  * of the request may have delivered the grant, the lease is renewed instead.
  */
+
 import type { OperationName } from "holdfast-protocol";
 import {
   type CommandResult,
@@ -16,6 +17,7 @@ import {
 } from "../../../state/index.js";
 import type { Failure } from "../../coordinator/index.js";
 import type { PendingCall } from "../../kernel/calls/call.js";
+import { seenBy } from "../../kernel/calls/visibility.js";
 import { outcomeUnknown } from "../../kernel/results/failure.js";
 import { grantedOf } from "../../kernel/results/views.js";
 import type { LeaseOutcomes } from "../leases/lease-rpc.js";
@@ -75,7 +77,8 @@ export class GrantDelivery {
   /** `isImmediate` means that the call did not wait in the queue. */
   deliver(grant: Grant, isImmediate: boolean): void {
     const { core, connection } = this.#call;
-    if (!this.#onlyWaits || this.#mayUse(grant.lease)) connection.attach(grant.lease);
+    if (!this.#onlyWaits || this.#mayUse(grant.lease))
+      connection.attach(grant.lease, this.#call.caller);
     if (this.#onlyWaits && mayBeGivenBack(core, grant)) {
       this.#adopt(grant);
       return;
@@ -198,14 +201,29 @@ export class GrantDelivery {
     });
   }
 
+  /** Another user's grant can include locks that the caller may not see. */
+  #asSeen(grant: Grant): Grant | Failure {
+    const { core, caller } = this.#call;
+    if (core.machine.state.leases.get(grant.lease)?.user === caller.user) return grant;
+    const denied = this.#call.denied();
+    if (denied !== null || grant.parts === undefined) return denied ?? grant;
+    const sees = seenBy(this.#call);
+    return { ...grant, parts: grant.parts.filter(({ name }) => sees({ kind: "lock", name })) };
+  }
+
   #answer(grant: Grant, remainingMs: number): void {
     const { core } = this.#call;
+    const shown = this.#onlyWaits ? this.#asSeen(grant) : grant;
+    if ("code" in shown) {
+      this.#recipient.failed(shown);
+      return;
+    }
     const unanswered = this.#unanswered;
     // Finishing the call would send the requests to yield before the response.
     this.#unanswered = null;
     this.#recipient.responding(grant);
     const field = this.#timing.field(grantDeadline(core.machine.state, grant.key));
-    this.#call.succeed(Object.assign(grantedOf(grant, remainingMs), field));
+    this.#call.succeed(Object.assign(grantedOf(shown, remainingMs), field));
     if (unanswered !== null) core.subscriptions.answered(unanswered);
   }
 }

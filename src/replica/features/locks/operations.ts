@@ -20,7 +20,9 @@ import {
   isRestoredRequest,
   type LockQueueList,
   type LockRequestView,
+  listLockNames,
   listLocks,
+  listNamedLocks,
   lockFacts,
   NEED,
   type PastEntry,
@@ -35,7 +37,7 @@ import {
   writing,
 } from "../../kernel/calls/call.js";
 import { inLog, needing, type Operations } from "../../kernel/calls/operation.js";
-import { seenBy } from "../../kernel/calls/visibility.js";
+import { hidesNames, pageFor, seenBy } from "../../kernel/calls/visibility.js";
 import { withSurvey } from "../../kernel/calls/with-survey.js";
 import type { ReplicaCore } from "../../kernel/core.js";
 import { seeing, seeingGrant, seeingList } from "../../kernel/permissions/operation-permissions.js";
@@ -192,12 +194,25 @@ export const list: Handler<"lock.list"> = (call, params) => {
     return;
   }
   const read = (): void => {
-    const { queues, more, next } = listLocks(core.machine.state, prefix, after, limit, owner);
+    const { queues, more, next } = hidesNames(call)
+      ? listVisible(call, params)
+      : listLocks(core.machine.state, prefix, after, limit, owner);
     const place = next === undefined ? {} : { next };
     answerList(call, queues, { more, ...place });
   };
   withState(call, params, read, isLongListing(params));
 };
+
+function listVisible(call: PendingCall<"lock.list">, params: ParamsOf<"lock.list">): LockQueueList {
+  const { prefix = "", after = "", limit = DEFAULT_SHOWN, owner = null } = params;
+  const { state } = call.core.machine;
+  const examined = owner === null ? limit : Math.max(limit, DEFAULT_SHOWN);
+  const { items, ...rest } = pageFor(call, { after, limit: examined }, place =>
+    listLockNames(state, prefix, place),
+  );
+  const page = listNamedLocks(state, items, limit, owner);
+  return page.more ? page : { ...page, ...rest };
+}
 
 type ListedQueue = LockQueueList["queues"][number];
 type Page = Pick<ResultOf<"lock.list">, "more" | "next" | "total">;

@@ -38,9 +38,9 @@ const forget = writing<"partition.forget">(
 );
 
 const list = reading<"partition.list">((call, params) => {
-  const { prefix = "", after = "", limit = DEFAULT_LIMIT, onlyVisible } = params;
+  const { prefix = "", after = "", limit = DEFAULT_LIMIT } = params;
   const { state, revision } = call.core.machine;
-  const page = pageFor(call, { after, limit, onlyVisible }, place => {
+  const page = pageFor(call, { after, limit }, place => {
     const { found, more } = listPartitionSets(state, prefix, place.after, place.limit);
     return { items: found, more };
   });

@@ -39,7 +39,7 @@ import { pageFor } from "../../kernel/calls/visibility.js";
 import { withSurvey } from "../../kernel/calls/with-survey.js";
 import { clockDoubt } from "../../kernel/clock/doubt.js";
 import type { ReplicaCore } from "../../kernel/core.js";
-import { seeing, seeingAll, seeingList } from "../../kernel/permissions/operation-permissions.js";
+import { seeing, seeingList } from "../../kernel/permissions/operation-permissions.js";
 import type { Proposer } from "../../kernel/proposals/proposal.js";
 import { overloaded, unavailable } from "../../kernel/results/failure.js";
 import { given } from "../../kernel/results/given.js";
@@ -218,9 +218,13 @@ export const getSequence = reading<"sequence.get">(({ core }, { name }) =>
 );
 
 export const listSequences = reading<"sequence.list">(
-  ({ core }, { prefix = "", after = "", limit = DEFAULT_SHOWN }) => {
-    const { sequences, more } = readSequences(core.machine.state, prefix, after, limit);
-    const shown = sequences.map(({ name }) => ({ name, ...sequenceView(core, name) }));
+  (call, { prefix = "", after = "", limit = DEFAULT_SHOWN }) => {
+    const { core } = call;
+    const { items, more } = pageFor(call, { after, limit }, place => {
+      const page = readSequences(core.machine.state, prefix, place.after, place.limit);
+      return { items: page.sequences, more: page.more };
+    });
+    const shown = items.map(({ name }) => ({ name, ...sequenceView(core, name) }));
     return { sequences: shown, more };
   },
 );
@@ -276,7 +280,7 @@ export const list: Handler<"queue.list"> = (call, params) =>
     const { prefix = "", after = "" } = params;
     const limit = Math.min(params.limit ?? DEFAULT_SHOWN, MAX_LISTED_QUEUES);
     const read = (): void => {
-      const page = pageFor(call, { after, limit, onlyVisible: params.onlyVisible }, place => {
+      const page = pageFor(call, { after, limit }, place => {
         const { queues, more } = listWorkQueues(
           core.machine.state,
           prefix,
@@ -363,7 +367,7 @@ export const QUEUE_OPERATIONS: Operations<"queue" | "sequence"> = {
   "queue.configure": inLog(configure),
   "sequence.next": inLog(nextNumbers),
   "sequence.get": needing(seeing, getSequence),
-  "sequence.list": needing(seeingAll, listSequences),
+  "sequence.list": needing(seeingList, listSequences),
   "sequence.set": inLog(setSequence),
   "sequence.drop": inLog(dropSequence),
   "sequence.dropkeys": inLog(dropSequenceKeys),

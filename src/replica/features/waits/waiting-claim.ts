@@ -307,7 +307,7 @@ export class WaitingClaim<Name extends ClaimOperation>
       return;
     }
     this.#call.onCancel = null;
-    connection.attach(work.lease);
+    connection.attach(work.lease, this.caller);
     const sinceMs = this.#params.lease === undefined ? this.#proposedMs : null;
     this.#timing.whenFresh(work.deadline, () =>
       withTimeLeft(core, work, sinceMs, remainingMs => this.#answer(work, remainingMs)),

@@ -74,6 +74,7 @@ export class Applier implements MachineOutput {
   leaseGranted(lease: LeaseView): void {
     this.#core.justGranted = lease.id;
     this.#leaseClock.granted(lease);
+    this.#core.subscriptions.leaseGranted(lease);
   }
 
   leaseEnded(lease: LeaseView, reason: EndReason): void {

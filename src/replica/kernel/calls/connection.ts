@@ -3,6 +3,7 @@
  * client. When the connection closes, it terminates its streams and waits. It does not interpret
  * the operations.
  */
+
 import {
   OPERATION_TABLE,
   type OperationName,
@@ -24,6 +25,7 @@ import type { Listener } from "../../features/leases/lease-subscriptions.js";
 import type { RequestNumbers } from "../../host/dispatch/request-numbers.js";
 import type { ReplicaCore } from "../core.js";
 import { HeldInput } from "../gate/held-input.js";
+import { LeaseAudience } from "../permissions/lease-audience.js";
 import type { ReadTask } from "../reads/reads.js";
 import { tooMany, tooManyLeases } from "../results/failure.js";
 import { type ConnectionResource, ConnectionResources } from "./connection-resources.js";
@@ -89,6 +91,7 @@ export class ClientConnection implements Connection, Listener, Recipient {
   readonly #numbers: RequestNumbers | null;
   readonly #resources = new ConnectionResources();
   readonly #leases = new Set<string>();
+  #audience: LeaseAudience | null = null;
   #session: string | null = null;
   /** The shortest TTL in the last successful keep-alive, or null if there is no lease. */
   #renewedTtlMs: number | null = null;
@@ -230,7 +233,7 @@ export class ClientConnection implements Connection, Listener, Recipient {
 
   attachLeases(leases: readonly string[]): void {
     const attach = (): void => {
-      for (const lease of leases) if (!this.#isForeign(lease)) this.attach(lease);
+      for (const lease of leases) if (!this.#isForeign(lease)) this.attach(lease, this.caller);
     };
     if (!this.#core.gate.holdsClients) attach();
     else if (!this.hasLeft) this.held.attachment(leases, attach);
@@ -255,11 +258,15 @@ export class ClientConnection implements Connection, Listener, Recipient {
     return tooManyLeases(limit);
   }
 
-  attach(lease: string): void {
+  attach(lease: string, caller: Caller | null): void {
     if (this.closed || !this.takesEvents) return;
+    const { state } = this.#core.machine;
+    const known = state.leases.get(lease);
     this.#leases.add(lease);
-    if (this.#session === null && this.#lives(lease)) this.#session = lease;
-    this.#core.subscriptions.attach(lease, this);
+    if (this.#session === null && known !== undefined) this.#session = lease;
+    this.#audience ??= new LeaseAudience();
+    this.#audience.attached(state, caller);
+    this.#core.subscriptions.attach(lease, known?.user ?? 0, this);
   }
 
   forget(lease: string): void {
@@ -397,6 +404,11 @@ export class ClientConnection implements Connection, Listener, Recipient {
 
   push(event: PushedEvent): void {
     if (this.takesEvents) this.#core.outbox.post(new EventParcel(this, event));
+  }
+
+  pushFor(owner: number, event: PushedEvent): void {
+    const state = this.#core.machine.possiblyHalfApplied;
+    if (this.#audience?.mayReceive(state, owner, event) === true) this.push(event);
   }
 
   deliver(event: PushedEvent): void {

@@ -1,9 +1,11 @@
 /** Limits lists and findings to the names that the caller may see. */
+
 import { prefixEnd } from "../../../base/byte-string.js";
 import { NEED, type Permissions, permissionsOf, type Refusal } from "../../../state/index.js";
 import type { Caller } from "../../coordinator/index.js";
 import type { Sees } from "../../diagnosis/findings/finding.js";
 import type { ReplicaCore } from "../core.js";
+import { isFiltered, type Listing } from "../permissions/operation-permissions.js";
 import { isRefusal } from "./call.js";
 import { type Page, type Place, visiblePage } from "./visible-page.js";
 
@@ -36,16 +38,19 @@ export function seenBy(call: Asking): Sees {
   };
 }
 
-/**
- * Reads one page of a list that is sorted by name. With `onlyVisible`, omits entries that the
- * caller may not see.
- */
+/** Returns whether the list must omit the entries that the caller may not see. */
+export const hidesNames = (call: Asking & { readonly params: object }): boolean =>
+  isFiltered(call.params) && limitsOf(call) !== null;
+
+/** Reads one page of a list that is sorted by name, and filters it if the call asks for that. */
 export function pageFor<Item extends { readonly name: string }>(
-  call: Asking,
-  { onlyVisible, ...place }: Place & { readonly onlyVisible: boolean | undefined },
+  call: Asking & { readonly params: object },
+  place: Place,
   read: (place: Place) => Page<Item>,
 ): Page<Item> {
-  if (onlyVisible !== true) return read(place);
+  const { onlyVisible }: Listing = call.params;
+  // Only an explicit `onlyVisible` adds the field `next` for a caller who sees everything.
+  if (onlyVisible !== true && !hidesNames(call)) return read(place);
   const permissions = limitsOf(call);
   if (permissions !== null && isRefusal(permissions)) return { items: [], more: false };
   return visiblePage(place, permissions, read);

@@ -19,6 +19,8 @@ export interface Page<Item> {
 
 /** How many names are read at a time. */
 const STEP = 100;
+/** A page ends early if its names are this long together. */
+const MAX_NAME_BYTES = 1024 * 1024;
 
 /** `permissions` is null if the caller may see everything. */
 export function visiblePage<Item extends { readonly name: string }>(
@@ -27,13 +29,16 @@ export function visiblePage<Item extends { readonly name: string }>(
   read: (place: Place) => Page<Item>,
 ): Page<Item> {
   const items: Item[] = [];
+  let nameBytes = 0;
   let starts: string[] | null = null;
   for (let position = after; ; ) {
     const page = read({ after: position, limit: STEP });
     for (const item of page.items) {
       if (permissions !== null && permissions.name(NEED.see, item.name) !== null) continue;
-      if (items.length >= limit) return { items, more: true, next: items.at(-1)?.name ?? after };
+      if (items.length >= limit || nameBytes >= MAX_NAME_BYTES)
+        return { items, more: true, next: items.at(-1)?.name ?? after };
       items.push(item);
+      nameBytes += item.name.length;
     }
     const last = page.items.at(-1)?.name;
     if (!page.more || last === undefined) return { items, more: false };

@@ -36,20 +36,25 @@ export const seeing = (
 ): Refusal | null => permissions.name(NEED.see, name);
 
 /** Requires permission to see every entry of the list. */
-export const seeingAll = (
-  { prefix = "" }: { readonly prefix?: string },
-  permissions: Permissions,
-) => permissions.span(NEED.see, spanOf({ prefix }) as KeySpan);
+const seeingAll = ({ prefix = "" }: { readonly prefix?: string }, permissions: Permissions) =>
+  permissions.span(NEED.see, spanOf({ prefix }) as KeySpan);
 
-interface Listing {
+export interface Listing {
   readonly prefix?: string;
   readonly onlyVisible?: boolean;
   readonly orderBy?: string;
 }
 
+/**
+ * An empty prefix is not the same as none: it asks for every name, and so lets a notifier find out
+ * that it has lost a permission.
+ */
+export const isFiltered = ({ prefix, onlyVisible }: Listing): boolean =>
+  onlyVisible ?? prefix === undefined;
+
 /** Any user may request a filtered list, which omits the entries that the user may not see. */
 export const seeingList = (list: Listing, permissions: Permissions): Refusal | null =>
-  list.onlyVisible === true || list.orderBy === "wait" ? null : seeingAll(list, permissions);
+  isFiltered(list) || list.orderBy === "wait" ? null : seeingAll(list, permissions);
 
 export const seeingGrant = (grant: GrantRef, permissions: Permissions): Refusal | null =>
   permissions.grant(NEED.see, grant);

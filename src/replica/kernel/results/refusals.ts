@@ -119,6 +119,9 @@ const MESSAGES: { readonly [Code in StateErrorCode]: (details: Details) => strin
     const who = d.user === undefined ? "an unauthenticated caller" : `user ${shown(d, "user")}`;
     if (d.role !== undefined) return `${who} does not have the role ${shown(d, "role")}`;
     if (d.lease !== undefined) return `lease ${shown(d, "lease")} belongs to another user`;
+    // A permission for all keys would end the separation of users, so the message advises none.
+    if (d.prefix === "" || (d.toEnd !== undefined && String(d.key) <= "\0"))
+      return `${who} does not have the "${shown(d, "verb")}" permission for all keys; name a prefix that the user's roles cover`;
     // Mention the prefix `name/`, because a permission for only the key `name` is not enough.
     const range = d.name === undefined ? "" : ` for the prefix ${shown(d, "name")}/`;
     return `${who} does not have the "${shown(d, "verb")}" permission for ${whereOf(d)}; an administrator can grant it${range}`;
@@ -142,7 +145,6 @@ const untilUnused = ({ workers }: Details): string =>
 /** Describes the name or the keys for which a permission is missing. */
 function whereOf(details: Details): string {
   if (details.name !== undefined) return shown(details, "name");
-  if (details.prefix === "") return "all keys";
   if (details.prefix !== undefined) return `all keys that begin with ${shown(details, "prefix")}`;
   if (details.toEnd !== undefined) return `all keys from ${shown(details, "key")} on`;
   if (details.rangeEnd === undefined) return `key ${shown(details, "key")}`;

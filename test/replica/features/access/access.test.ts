@@ -253,8 +253,6 @@ describe("a right", () => {
       ana.call("lock.acquire", { name: "open/l", lease }),
       ana.call("cluster.transfer", {}),
       ana.call("user.get", { user: "root" }),
-      ana.call("diagnosis.mutes", {}),
-      ana.call("diagnosis.expectations", { kind: "lock" }),
       ana.call("token.create", { user: "root" }),
     ];
     expect(denied.map(asked => s.code(asked))).toEqual(denied.map(() => "PERMISSION_DENIED"));

@@ -355,7 +355,7 @@ test("a worker loses its stream and its share together with its permission", () 
   expect(s.result(client.call("partition.list", { onlyVisible: true })).sets).toMatchObject([
     { name: "kept", workers: 1 },
   ]);
-  expect(s.code(client.call("partition.list", {}))).toBe("PERMISSION_DENIED");
+  expect(s.code(client.call("partition.list", { prefix: "" }))).toBe("PERMISSION_DENIED");
   for (const hidden of [name, "absent"])
     expect(s.code(client.call("partition.inspect", { name: hidden }))).toBe("PERMISSION_DENIED");
 });
