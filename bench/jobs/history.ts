@@ -114,8 +114,11 @@ async function sampleAll(
     if (counts.lastError !== lastError) console.log(`a worker reported: ${counts.lastError}`);
     lastError = counts.lastError;
     const sample: Sample = {
-      ...{ seconds: afterMs / 1_000, ...(await sizesOf(endpoints, nodes)) },
-      ...{ runs: counts.runs, failedClaims: counts.errors, ...locks },
+      seconds: afterMs / 1_000,
+      ...(await sizesOf(endpoints, nodes)),
+      runs: counts.runs,
+      failedClaims: counts.errors,
+      ...locks,
     };
     print(sample);
     samples.push(sample);

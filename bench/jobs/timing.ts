@@ -123,15 +123,23 @@ async function main(): Promise<void> {
   const hf = connect(endpoints, { timeoutMs: 120_000 });
   try {
     const everySecond = await measure(hf, endpoints, {
-      ...{ prefix: "steady/", jobs, everyS: 1, isShared: true },
-      ...{ warmUpRounds: warmUpS, rounds: seconds },
+      prefix: "steady/",
+      jobs,
+      everyS: 1,
+      isShared: true,
+      warmUpRounds: warmUpS,
+      rounds: seconds,
     });
     const steady = summary(everySecond.flat(), jobs * seconds);
     print(`${jobs} jobs, every second`, steady);
     for (let number = 0; number < jobs; number++) await hf.schedule(`steady/${number}`).forget();
     const rounds = await measure(hf, endpoints, {
-      ...{ prefix: "burst/", jobs: burstJobs, everyS: burstEveryS, isShared: false },
-      ...{ warmUpRounds: 0, rounds: bursts },
+      prefix: "burst/",
+      jobs: burstJobs,
+      everyS: burstEveryS,
+      isShared: false,
+      warmUpRounds: 0,
+      rounds: bursts,
     });
     const burst = rounds.map(delays => summary(delays, burstJobs));
     for (const one of burst) print(`${burstJobs} jobs in the same second`, one);

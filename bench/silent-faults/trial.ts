@@ -127,7 +127,11 @@ observer.unblock();
 const noiseMs = await observe(drivers, fromMs);
 const toMs = performance.now();
 const figures: TrialFigures = {
-  ...{ name, route, system, noiseMs, isDisturbed },
+  name,
+  route,
+  system,
+  noiseMs,
+  isDisturbed,
   cluster: longestStall([pulse], fromMs, toMs),
   clients: drivers.map(driver => driver.figures(fromMs, toMs)),
   terms: (await statusOf(healthy)).term - term,

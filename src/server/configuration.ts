@@ -438,16 +438,12 @@ export function configurationFrom(
   );
   const advertisePeerUrls = advertised.map(reachable);
   const token = flags.initialClusterToken ?? DEFAULT_TOKEN;
-  const hello = Buffer.byteLength([token, ...advertisePeerUrls].join());
-  if (hello > MAX_HELLO_TEXT_BYTES) {
-    refuse(
-      "initial-advertise-peer-urls",
-      `these URLs and --initial-cluster-token exceed ${MAX_HELLO_TEXT_BYTES} bytes (${hello})`,
-    );
-  }
+  checkHelloSize(token, advertisePeerUrls);
   const { initialClusterState: state = "new", zoneDir: zoneDirectory = null } = flags;
   return {
-    ...{ name, dataDirectory, zoneDirectory },
+    name,
+    dataDirectory,
+    zoneDirectory,
     listenPeer,
     advertisePeerUrls,
     listenClient: listenClient.map(one =>
@@ -457,7 +453,8 @@ export function configurationFrom(
     listenMetrics: metricsEndpoints(flags, tls),
     initialCluster: members.length === 1 ? [{ name, peerUrls: advertisePeerUrls }] : members,
     initialClusterState: oneOf("initial-cluster-state", state, ["new", "existing"]),
-    ...{ token, allowedOrigins },
+    token,
+    allowedOrigins,
     allowedHosts: splitList(flags.allowedHosts ?? ""),
     clientTls: tls,
     peerTls: ofPeers,
@@ -474,6 +471,16 @@ export function configurationFrom(
     auditLog: flags.auditLog ?? null,
     supervised: flags.supervised === true,
   };
+}
+
+function checkHelloSize(token: string, advertisePeerUrls: readonly string[]): void {
+  const hello = Buffer.byteLength([token, ...advertisePeerUrls].join());
+  if (hello > MAX_HELLO_TEXT_BYTES) {
+    refuse(
+      "initial-advertise-peer-urls",
+      `these URLs and --initial-cluster-token exceed ${MAX_HELLO_TEXT_BYTES} bytes (${hello})`,
+    );
+  }
 }
 
 export const dataDirectoryOf = ({ dataDir, name = "default" }: Flags): string =>

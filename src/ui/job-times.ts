@@ -39,8 +39,13 @@ const formats = new Map<string | undefined, Intl.DateTimeFormat>();
 function createFormat(timeZone: string | undefined): Intl.DateTimeFormat {
   try {
     return new Intl.DateTimeFormat("en-GB", {
-      ...{ weekday: "short", year: "numeric", month: "2-digit", day: "2-digit" },
-      ...{ hour: "2-digit", minute: "2-digit", second: "2-digit" },
+      weekday: "short",
+      year: "numeric",
+      month: "2-digit",
+      day: "2-digit",
+      hour: "2-digit",
+      minute: "2-digit",
+      second: "2-digit",
       timeZone,
       timeZoneName: "short",
     } as Intl.DateTimeFormatOptions);

@@ -18,7 +18,12 @@ const queue = (name: string, more: Partial<Queue> = {}): Queue => ({
     blockOnDead: false,
     paused: false,
   },
-  ...{ ready: 3, blocked: 0, delayed: 0, claimed: 0, dead: 0, oldestMs: 7_200_000 },
+  ready: 3,
+  blocked: 0,
+  delayed: 0,
+  claimed: 0,
+  dead: 0,
+  oldestMs: 7_200_000,
   ...more,
 });
 

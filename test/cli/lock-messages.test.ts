@@ -126,7 +126,12 @@ test("a release during a pending break is shown with the break's sender and reas
 
 describe("the holder that was asked to release is named", () => {
   const past = (more: Partial<Transition>): Transition => ({
-    ...{ key: "x/1", token: 1, lease: "a", owner: "cron@web1", heldMs: 5, sinceMs: 1 },
+    key: "x/1",
+    token: 1,
+    lease: "a",
+    owner: "cron@web1",
+    heldMs: 5,
+    sinceMs: 1,
     reason: "released",
     ...more,
   });

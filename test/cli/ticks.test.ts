@@ -46,7 +46,11 @@ test("a job's runs are shown by their ticks, with their names for further comman
   const holder = { key: "k", token: 7, lease: "a", owner: "cron@web1", sinceMs: 12_000 };
   const base = { rule: { kind: "lock" }, holderCount: 1, waiterCount: 0 } as const;
   const run = (slot: number, tick: string | null) => ({
-    ...{ ...base, name: runName("report", slot), holders: [holder], slot, tick },
+    ...base,
+    name: runName("report", slot),
+    holders: [holder],
+    slot,
+    tick,
   });
   const lines = describeRuns([run(118, null), run(NOON, tickText(NOON))]).split("\n");
   expect(lines.slice(2)).toEqual([

@@ -53,7 +53,7 @@ describe("a break that asks first", () => {
     expect(fate).toEqual({});
     const asked = cluster.node.of("lock.break");
     expect(asked.map(({ id, params }) => [id, params])).toEqual(
-      Array(2).fill([asked[0]?.id, { name: "x", ...{ token: 7, why: "stuck" } }]),
+      Array(2).fill([asked[0]?.id, { name: "x", token: 7, why: "stuck" }]),
     );
     cluster.node.last("lock.break").ok({ broken: true });
     await cluster.settle();

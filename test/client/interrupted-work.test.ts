@@ -106,7 +106,9 @@ test("a stuck handler is reported once, and the worker continues with its other 
   await queue.push("hangs");
   await queue.push("last", { delayMs: 20_000 });
   const work = queue.work(({ value }) => (value === "hangs" ? forever() : stop.abort()), {
-    ...{ concurrency: 2, ttlMs: 3_000, signal: stop.signal },
+    concurrency: 2,
+    ttlMs: 3_000,
+    signal: stop.signal,
     onError: (error, { value }) => errors.push(error, value),
   });
   await t.until(work);

@@ -172,7 +172,9 @@ describe("who", () => {
     expect(out).toMatch(/\nkinds\/permits .* 2 of 3 +0 +p1\nkinds\/readers .* 2 shared +0 +r1\n$/);
     expect((await run("locks", "kinds/", "--prefix", "kinds/")).code).toBe(2);
     expect(await run("locks", "--prefix", "nothing/")).toMatchObject({
-      ...{ code: 0, out: "", err: "holdfast: no locks\n" },
+      code: 0,
+      out: "",
+      err: "holdfast: no locks\n",
     });
     expect((await run("locks", "nothing/", "--json")).out).toBe("[]\n");
   });

@@ -76,8 +76,12 @@ async function grpcStatusOf(port: number): Promise<unknown> {
   const session = connect(`https://127.0.0.1:${port}`, { ca: publicCa.ca, servername: NAME });
   onTestFinished(() => session.destroy());
   const call = session.request({
-    ...{ ":method": "POST", ":authority": NAME, ":path": "/etcdserverpb.KV/Range" },
-    ...{ "content-type": "application/grpc", te: "trailers", token },
+    ":method": "POST",
+    ":authority": NAME,
+    ":path": "/etcdserverpb.KV/Range",
+    "content-type": "application/grpc",
+    te: "trailers",
+    token,
   });
   let status: unknown;
   const note = (headers: Record<string, unknown>): void => {

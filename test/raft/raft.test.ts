@@ -502,16 +502,26 @@ test("a leader that is the only voter confirms requests also if a heartbeat is d
 test("a node that is no voter by its own log also forgets a silent leader: its vote may be needed", () => {
   const raft = start([], 1, {}, voters([1, 2], [3]), other);
   raft.step({
-    ...{ type: "heartbeat", from: me, to: other, term: term(1) },
-    ...{ commit: logIndex(0), commitTerm: term(0), round: 0, held: logIndex(0) },
+    type: "heartbeat",
+    from: me,
+    to: other,
+    term: term(1),
+    commit: logIndex(0),
+    commitTerm: term(0),
+    round: 0,
+    held: logIndex(0),
   });
   for (let tick = 0; tick < DEFAULT_RAFT_OPTIONS.electionTicksMax; tick++) raft.tick();
   raft.take();
   for (let tick = 0; tick < 200; tick++) {
     raft.tick();
     raft.step({
-      ...{ type: "pre-vote", from: peer, to: other, term: term(2) },
-      ...{ lastIndex: logIndex(5), lastTerm: term(1) },
+      type: "pre-vote",
+      from: peer,
+      to: other,
+      term: term(2),
+      lastIndex: logIndex(5),
+      lastTerm: term(1),
     });
     expect(raft.take().messages).toMatchObject([{ type: "pre-vote-reply", granted: true }]);
   }

@@ -89,8 +89,14 @@ test.each([
 function unreadable(directory: string): Promise<void> {
   const slices = [Buffer.from("not a state at all"), null];
   const options = {
-    ...{ disk: nodeDisk, clock: nodeClock, random: nodeRandom },
-    ...{ bytes: nodeBytes, checksum: nodeChecksum, directory, name: "n1", token: "" },
+    disk: nodeDisk,
+    clock: nodeClock,
+    random: nodeRandom,
+    bytes: nodeBytes,
+    checksum: nodeChecksum,
+    directory,
+    name: "n1",
+    token: "",
     initialCluster: [{ name: "n1", peerUrls: ["http://127.0.0.1:2380"] }],
   };
   const state = { index: 7, next: () => slices.shift() ?? null };

@@ -362,11 +362,21 @@ export class JobModel {
     if (command.kind === "job.define") {
       const { job: name, definition } = command;
       const job: ModelJob = this.#jobs.get(name) ?? {
-        ...{ definition, isPaused: false, schedules: [], changedMs: 0, controlledMs: 0 },
-        ...{ manualSlots: new Set(), runs: new Map(), claims: new Map(), inherited: new Map() },
+        definition,
+        isPaused: false,
+        schedules: [],
+        changedMs: 0,
+        controlledMs: 0,
+        manualSlots: new Set(),
+        runs: new Map(),
+        claims: new Map(),
+        inherited: new Map(),
         knowsNextTime: false,
         requests: new JobRequestsModel(this.#fail),
-        ...{ finishedMs: 0, repeatedMs: 0, pausedUntilMs: 0, waiting: [] },
+        finishedMs: 0,
+        repeatedMs: 0,
+        pausedUntilMs: 0,
+        waiting: [],
       };
       this.#resumed(name, nowMs);
       this.#jobs.set(name, job);

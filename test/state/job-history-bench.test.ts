@@ -5,9 +5,17 @@ import { missesOf, type Sample } from "../../bench/jobs/history-judge.js";
 const judged = (change: (round: number) => Partial<Sample>): string =>
   missesOf(
     Array.from({ length: 12 }, (_, round) => ({
-      ...{ seconds: round, historyMib: Math.min(round, 6), budgetMib: 6, stateMib: 9 },
-      ...{ liveHeapMib: 40, residentMib: 90, failedClaims: 0, failedLocks: 0 },
-      ...{ runs: 100 * round, locks: round, ...change(round) },
+      seconds: round,
+      historyMib: Math.min(round, 6),
+      budgetMib: 6,
+      stateMib: 9,
+      liveHeapMib: 40,
+      residentMib: 90,
+      failedClaims: 0,
+      failedLocks: 0,
+      runs: 100 * round,
+      locks: round,
+      ...change(round),
     })),
     100,
   ).join();

@@ -14,7 +14,12 @@ import { Dice } from "./random/dice.js";
 const LEASE = "a";
 const LIMIT = 100_000;
 const DEFINITION = {
-  ...{ cron: "", everyMs: 1_000, tz: "UTC", lateMs: 0, maxRunMs: 0, retries: 100 },
+  cron: "",
+  everyMs: 1_000,
+  tz: "UTC",
+  lateMs: 0,
+  maxRunMs: 0,
+  retries: 100,
   overlap: "allow",
   onAbandon: "reclaim",
   isExternal: false,

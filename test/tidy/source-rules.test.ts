@@ -3,6 +3,7 @@ import { dirname, join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { MODULES, PROJECTS } from "./module-boundaries.js";
 import { filesLike, PATHS, ROOT, read, readJson } from "./repository.js";
+import { packedLines } from "./syntax.js";
 import { emptyName, leftovers, strayTopLevel, tooLong, wideLines } from "./text.js";
 
 const CODE = /\.(tsx?|js|mjs|sh)$|^\.ci\/run$/;
@@ -76,6 +77,17 @@ describe("the text", () => {
     expect(wideLines(`ok();\n${"word ".repeat(21)}\n`)).toEqual([2]);
     expect(wideLines(`const message = "${"word ".repeat(21)}";`)).toEqual([]);
     expect(wideLines(`// see https://example.org/${"x".repeat(90)}`)).toEqual([]);
+  });
+
+  test("spreads no object literal to pack fields onto a line", () => {
+    const packed = filesLike(/\.(tsx?|m?js)$/).flatMap(({ path, text }) =>
+      packedLines(path, text).map(line => `${path}:${line}`),
+    );
+    expect(packed).toEqual([]);
+
+    expect(packedLines("a.ts", "f({\n  ...{ a, b },\n});")).toEqual([2]);
+    expect(packedLines("a.tsx", "<p {...{ a }} />;")).toEqual([1]);
+    expect(packedLines("a.ts", "f({ ...(a ? { a } : {}) }, '...{');")).toEqual([]);
   });
 
   test("has no notes to self, skipped tests, or paths of one machine", () => {

@@ -1,6 +1,6 @@
 /**
- * A walk over a syntax tree, and the constructs that would make a deterministic module differ
- * between runs.
+ * A walk over a syntax tree, and the constructs that the tidy tests forbid, such as those that
+ * would make a deterministic module differ between runs.
  */
 import { parseSync } from "vite";
 
@@ -74,4 +74,17 @@ export function nondeterminism(path: string, code: string): string[] {
     if (what !== null) found.push(`${code.slice(0, node.start).split("\n").length}: ${what}`);
   });
   return found;
+}
+
+/** The lines with a spread of an object literal, which only packs more fields onto a line. */
+export function packedLines(path: string, code: string): number[] {
+  // Parsing takes nearly all of the time, and few files need it.
+  if (!/\.{3}\{/.test(code)) return [];
+  const lines: number[] = [];
+  visit(parseSync(path, code).program, ({ type, argument, start }) => {
+    const isSpread = type === "SpreadElement" || type === "JSXSpreadAttribute";
+    if (isSpread && isNode(argument) && argument.type === "ObjectExpression")
+      lines.push(code.slice(0, start).split("\n").length);
+  });
+  return lines;
 }

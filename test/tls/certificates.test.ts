@@ -98,8 +98,10 @@ test.each([0, 1])(
     const alice = authority.issue("alice");
     const { certFile, keyFile } = server;
     const files = {
-      ...{ ...settings, pair: { certFile, keyFile } },
-      ...{ trustedCaFile: authority.caFile, crlFile: authority.revoke() },
+      ...settings,
+      pair: { certFile, keyFile },
+      trustedCaFile: authority.caFile,
+      crlFile: authority.revoke(),
     };
     const certificates = openCertificates(files, logger, 20);
     const tls: ApiTls = { certificates: certificates.current, requiresClientCertificate: true };

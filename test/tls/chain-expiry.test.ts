@@ -11,9 +11,13 @@ const [node, middle, root, nextRoot] = [party("n1"), party("middle"), party("roo
 
 const issue = (subject: Party, issuer: Party, days: number): string =>
   makeCertificate({
-    ...{ subject: subject.name, issuer: issuer.name, hosts: subject === node ? ["n1"] : [] },
-    ...{ from: new Date(0), until: new Date(days * DAY) },
-    ...{ publicKey: subject.publicKey, signingKey: issuer.privateKey },
+    subject: subject.name,
+    issuer: issuer.name,
+    hosts: subject === node ? ["n1"] : [],
+    from: new Date(0),
+    until: new Date(days * DAY),
+    publicKey: subject.publicKey,
+    signingKey: issuer.privateKey,
   });
 const ca = (owner: Party, days: number): string => issue(owner, owner, days);
 const [leaf, intermediate] = [issue(node, middle, 365), issue(middle, root, 500)];

@@ -23,12 +23,17 @@ interface Setup {
 }
 
 const FILES = {
-  ...{ "Arctic/Longyearbyen": BERLIN, "Europe/Berlin": BERLIN, "Europe/Paris": NEW_PARIS },
-  ...{ "Asia/Tokyo": TOKYO, "posix/Asia/Tokyo": TOKYO, "Etc/UTC": UTC },
+  "Arctic/Longyearbyen": BERLIN,
+  "Europe/Berlin": BERLIN,
+  "Europe/Paris": NEW_PARIS,
+  "Asia/Tokyo": TOKYO,
+  "posix/Asia/Tokyo": TOKYO,
+  "Etc/UTC": UTC,
 };
 /** A mount on /etc/localtime replaces the file that the image's link points to. */
 const mounted = (file: Buffer, others: Setup["files"] = FILES): Setup => ({
-  ...{ localtime: "Etc/UTC", timezone: "Etc/UTC" },
+  localtime: "Etc/UTC",
+  timezone: "Etc/UTC",
   files: { ...others, "Etc/UTC": file },
 });
 

@@ -278,7 +278,12 @@ export async function runWhileHeld(
     };
     try {
       return await takeAndRun(acquisition, take, {
-        ...{ command, ttlMs, killAfterMs, announce, interruption, patience },
+        command,
+        ttlMs,
+        killAfterMs,
+        announce,
+        interruption,
+        patience,
         ...signalled,
       });
     } finally {

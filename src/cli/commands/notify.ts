@@ -39,8 +39,14 @@ Examples:
 async function sendExample({ channel }: Destination, announce: Announce): Promise<number> {
   const problem = `test-${Date.now()}`;
   const event: Event = {
-    ...{ id: problem, event: "test", problem, code: "test", kind: "job", name: "example" },
-    ...{ severity: "warning", beganAtMs: Date.now() },
+    id: problem,
+    event: "test",
+    problem,
+    code: "test",
+    kind: "job",
+    name: "example",
+    severity: "warning",
+    beganAtMs: Date.now(),
     cause: `Nothing is wrong. ${defaultOwner()} is testing this destination.`,
   };
   const [message] = channel.messagesOf([event], new Map(), Date.now());

@@ -72,8 +72,11 @@ export class Reporting {
     this.#mailer = sendmail === null ? null : new Mailer(sendmail);
     if (this.#webhook === null) return;
     this.#problems = new HostProblems({
-      ...{ channel: this.#webhook.channel, clock: CLOCK, announce: this.#announce },
-      ...{ owner: this.#owner, remindMs: options.remind ?? DEFAULT_REMIND_MS },
+      channel: this.#webhook.channel,
+      clock: CLOCK,
+      announce: this.#announce,
+      owner: this.#owner,
+      remindMs: options.remind ?? DEFAULT_REMIND_MS,
     });
   }
 

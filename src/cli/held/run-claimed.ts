@@ -38,7 +38,9 @@ export async function runClaimed(what: Process, run: ClaimedRun): Promise<RunEnd
       : Math.min(claim.marginMs / 2, STOP_WITHIN_MS);
   try {
     return await runSupervised(what, {
-      ...{ held: claim, ttlMs, killAfterMs },
+      held: claim,
+      ttlMs,
+      killAfterMs,
       events: guardEvents(run.announce, `its ${run.what}`, claim),
       mayStart: () => !signals.some(({ aborted }) => aborted),
       onStart({ stop }) {

@@ -31,7 +31,9 @@ export async function runForPartition(
     return await runSupervised(
       { command, input: "", options: { env } },
       {
-        ...{ held: partition, ttlMs, killAfterMs: graceMs },
+        held: partition,
+        ttlMs,
+        killAfterMs: graceMs,
         events: guardEvents(announce, `partition ${index}`, partition),
         mayStart: () => !signal.aborted,
         onStart({ stop }) {

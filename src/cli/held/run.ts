@@ -123,7 +123,9 @@ async function runWatched(run: HeldRun): Promise<Outcome> {
     process.exit(isLost ? HELD_EXIT.lost : exitCode);
   };
   const end = await runSupervised(what, {
-    ...{ held, ttlMs, killAfterMs },
+    held,
+    ttlMs,
+    killAfterMs,
     events: {
       ...events,
       onLeft(members) {

@@ -89,9 +89,16 @@ export class Supervisor {
     if (origin === undefined) return undefined;
     const announcedMs = clockMs();
     const run: Run = {
-      ...{ order: { mark }, tree: new ProcessTree(this.#table, origin), announcedMs },
-      ...{ isAsked: false, stoppingMs: null, killedMs: null, lookMs: 0 },
-      ...{ wasForwarded: false, isLeftReported: false, denied: new Set() },
+      order: { mark },
+      tree: new ProcessTree(this.#table, origin),
+      announcedMs,
+      isAsked: false,
+      stoppingMs: null,
+      killedMs: null,
+      lookMs: 0,
+      wasForwarded: false,
+      isLeftReported: false,
+      denied: new Set(),
     };
     this.#runs.set(mark, run);
     return run;

@@ -34,9 +34,22 @@ const INTERPRETER = /^(?:python|php|node|nodejs|ruby|perl|java|tsx|ts-node|Rscri
 /** The programs that run another program, each with its options that take a value. */
 const WRAPPERS = new Map(
   Object.entries({
-    ...{ env: "-u -C", exec: "", nohup: "", time: "-f -o", chronic: "", setsid: "", npx: "-p" },
-    ...{ nice: "-n", ionice: "-c -n", sudo: "-u -g -p", timeout: "-s -k", flock: "-w -E" },
-    ...{ "bundle exec": "", "poetry run": "", "pipenv run": "", "uv run": "--with --project" },
+    env: "-u -C",
+    exec: "",
+    nohup: "",
+    time: "-f -o",
+    chronic: "",
+    setsid: "",
+    npx: "-p",
+    nice: "-n",
+    ionice: "-c -n",
+    sudo: "-u -g -p",
+    timeout: "-s -k",
+    flock: "-w -E",
+    "bundle exec": "",
+    "poetry run": "",
+    "pipenv run": "",
+    "uv run": "--with --project",
   }).map(([name, options]) => [name, words(options)]),
 );
 /** These wrappers take one argument before the program. */

@@ -33,7 +33,12 @@ function withoutTexts(event: Event): Event {
 function rejectionNotice(events: readonly Event[], nowMs: number): Event {
   const id = `${events[0]?.id}-rejected`;
   return {
-    ...{ id, event: "began", problem: id, code: "message-rejected", kind: "cluster", name: "" },
+    id,
+    event: "began",
+    problem: id,
+    code: "message-rejected",
+    kind: "cluster",
+    name: "",
     severity: events.some(({ severity }) => severity === "critical") ? "critical" : "warning",
     beganAtMs: nowMs,
     cause: "This destination has rejected a message about problems that began or ended.",

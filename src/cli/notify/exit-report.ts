@@ -42,8 +42,15 @@ export async function reportExit(
   const beganAtMs = Date.now();
   const problem = `${beganAtMs}-${hashOf(owner)}`;
   const event: Event = {
-    ...{ id: `${problem}-began`, event: "began", problem, code: "host-exited", kind: "host" },
-    ...{ name: owner, severity: "critical", beganAtMs, cause: shownCause(cause) },
+    id: `${problem}-began`,
+    event: "began",
+    problem,
+    code: "host-exited",
+    kind: "host",
+    name: owner,
+    severity: "critical",
+    beganAtMs,
+    cause: shownCause(cause),
     advice: "Fix the error, and start the process again.",
   };
   const delivery = new Delivery(destination.channel, CLOCK, announce, { retries: false });

@@ -66,8 +66,12 @@ export class HostProblems {
     const progress = this.#progress;
     const rules = { token: hashOf(owner), settleMs: 0, remindMs };
     const seen = {
-      ...{ wallMs: clock.wallMs(), monotonicMs: clock.monotonicMs() },
-      ...{ findings: [...this.#open.values()], jobs: new Map(), isCutOff: false, hasTotals: false },
+      wallMs: clock.wallMs(),
+      monotonicMs: clock.monotonicMs(),
+      findings: [...this.#open.values()],
+      jobs: new Map(),
+      isCutOff: false,
+      hasTotals: false,
     };
     observe(progress, seen, rules);
     if (this.#delivery.isReady) {

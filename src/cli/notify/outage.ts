@@ -104,9 +104,16 @@ export class Outage {
       : "While the cluster is down, no job starts and no lock is granted.";
     if (kind === "fault") effect = `The error is: ${within(reason, MAX_TEXT_BYTES)}.`;
     return {
-      ...{ id: `${problem}-began`, event: "began", problem },
-      ...{ code: kind === "no-majority" ? kind : UNREACHABLE, kind: "cluster", name },
-      ...{ severity: "critical", beganAtMs, summary, cause: `${summary} ${effect}` },
+      id: `${problem}-began`,
+      event: "began",
+      problem,
+      code: kind === "no-majority" ? kind : UNREACHABLE,
+      kind: "cluster",
+      name,
+      severity: "critical",
+      beganAtMs,
+      summary,
+      cause: `${summary} ${effect}`,
       createdAtMs: beganAtMs + forMs,
       advice:
         kind === "fault"

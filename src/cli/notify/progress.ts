@@ -266,7 +266,11 @@ function admit(
       problems[key] = {
         // The time tells clusters apart, whose tokens and even whose IDs can be equal.
         id: `${token}-${++progress.sequence}-${Math.floor(wallMs).toString(36)}`,
-        ...{ code, kind, name: within(name, MAX_NAME_BYTES), severity, beganMs: wallMs },
+        code,
+        kind,
+        name: within(name, MAX_NAME_BYTES),
+        severity,
+        beganMs: wallMs,
         returns: known === undefined ? 0 : known.returns + 1,
         details: detailed++ < MAX_DETAILED || code === MORE_PROBLEMS ? details : undefined,
       };
@@ -334,7 +338,13 @@ export function addOutage({ problems }: Progress, outage: PastOutage): void {
   } = outage.began;
   if (!outage.wasTold && Object.keys(problems).length >= MAX_PROBLEMS + RESERVED) return;
   problems[hashOf(id)] ??= {
-    ...{ id, code, kind, name, severity, beganMs: beganAtMs, returns: 0 },
+    id,
+    code,
+    kind,
+    name,
+    severity,
+    beganMs: beganAtMs,
+    returns: 0,
     ...(outage.wasTold ? { toldMs: beganAtMs } : { details: { cause, advice } }),
     end: { atMs: outage.endedAtMs, ending: "cleared" },
   };

@@ -35,8 +35,14 @@ export class ReplacementWatch {
       // All notifiers derive the same ID, so only one message is sent.
       const problem = `replaced-${hashOf(`${this.#marker} ${marker}`)}`;
       const began: Event = {
-        ...{ id: `${problem}-began`, event: "began", problem, beganAtMs: nowMs },
-        ...{ code: CLUSTER_REPLACED, kind: "cluster", name: clusterId, severity: "critical" },
+        id: `${problem}-began`,
+        event: "began",
+        problem,
+        beganAtMs: nowMs,
+        code: CLUSTER_REPLACED,
+        kind: "cluster",
+        name: clusterId,
+        severity: "critical",
         cause:
           "The cluster no longer contains data that it had stored. It was started with an empty data directory, restored from an older backup or replaced, or the notifier's keys were deleted. Locks, queue items, job records and users may be missing.",
         advice:

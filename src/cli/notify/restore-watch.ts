@@ -80,8 +80,15 @@ function eventOf(restore: Restore, clusterId: string, nowMs: number): Event {
   const jump =
     quietMs === undefined || jumpingSequences === 0 ? "" : ` ${jumpText(jumpingSequences)}`;
   return {
-    ...{ id: `${problem}-began`, event: "began", problem, beganAtMs: atMs, createdAtMs: nowMs },
-    ...{ code: CLUSTER_RESTORED, kind: "cluster", name: clusterId, severity: "warning" },
+    id: `${problem}-began`,
+    event: "began",
+    problem,
+    beganAtMs: atMs,
+    createdAtMs: nowMs,
+    code: CLUSTER_RESTORED,
+    kind: "cluster",
+    name: clusterId,
+    severity: "warning",
     cause: `${restoreText(restore)} Later changes are lost, and finished work may be repeated.${quiet}${held}${jump}`,
     advice: "Check the quiet time and the sequences with holdfast recovery status.",
   };

@@ -246,7 +246,11 @@ export function notifierFor(
   const only = [...new Set(options.only ?? [""])].sort();
   const { channel, heartbeat } = destination;
   return new Notifier({
-    ...{ ...host, channel, clock: CLOCK, group: keyOf(destination, only), only },
+    ...host,
+    channel,
+    clock: CLOCK,
+    group: keyOf(destination, only),
+    only,
     heartbeat: heartbeat && new Heartbeat(heartbeat, CLOCK, host.announce),
     team: options.team,
     settleMs: options.settle ?? DEFAULT_SETTLE_MS,

@@ -35,7 +35,11 @@ export function endPeriod(
 
 export const endPause = (state: ReplicatedState, job: Job, untilMs = state.wallTimeMs): Job => ({
   ...endPeriod(state, job, "paused", untilMs),
-  ...{ isPaused: false, pausedBy: "", pausedWhy: "", pausedWallMs: 0, pausedUntilMs: 0 },
+  isPaused: false,
+  pausedBy: "",
+  pausedWhy: "",
+  pausedWallMs: 0,
+  pausedUntilMs: 0,
 });
 
 /**

@@ -136,7 +136,11 @@ function attempted(
 ): JobRun {
   const attempts = state.jobs.attempts.of(name, slot).map(
     ({ outcome, note, token, owner, heldMs, endedWallMs, ...marks }): JobAttempt => ({
-      ...{ note, token, owner, heldMs, endedWallMs },
+      note,
+      token,
+      owner,
+      heldMs,
+      endedWallMs,
       ...marksOf(marks),
       state: outcome,
       progress: "",

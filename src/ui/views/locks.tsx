@@ -71,7 +71,10 @@ export function LocksView({ search, skip }: { readonly search: string; readonly 
                 <LockTable locks={locks} />
                 <Pager
                   view="locks"
-                  {...{ search, skip, more, total }}
+                  search={search}
+                  skip={skip}
+                  more={more}
+                  total={total}
                   size={PAGE}
                   shown={locks.length}
                 />

@@ -15,7 +15,10 @@ async function serve(change: unknown) {
   vi.spyOn(CrontabWorkers.prototype, "declareAgain").mockResolvedValue();
   const stop = new AbortController();
   const host = {
-    ...{ stopping: stop.signal, failure: null, announce() {}, announcerOf: () => () => {} },
+    stopping: stop.signal,
+    failure: null,
+    announce() {},
+    announcerOf: () => () => {},
     async work({ job }: { job: string }) {
       if (job !== "first") throw new Error("permission denied");
     },
@@ -28,7 +31,11 @@ async function serve(change: unknown) {
     vi.restoreAllMocks();
   });
   const crontab = {
-    ...{ name: "app", lines: lines.slice(0, 1), watch: true, reporting, onSignal() {} },
+    name: "app",
+    lines: lines.slice(0, 1),
+    watch: true,
+    reporting,
+    onSignal() {},
     changes: { check: vi.fn().mockResolvedValueOnce(change) },
     load: async () => lines,
   };

@@ -9,8 +9,15 @@ function largestBody(format: FormatName, cause = "磁盘已满 ".repeat(100)): s
   const events = Array.from(
     { length: 99 },
     (_, at): Event => ({
-      ...{ id: `${at}`, problem: `${at}`, event: "began", severity: "warning", beganAtMs: 0 },
-      ...{ code: "run-failed", kind: "job", name: `备份${at}`, cause },
+      id: `${at}`,
+      problem: `${at}`,
+      event: "began",
+      severity: "warning",
+      beganAtMs: 0,
+      code: "run-failed",
+      kind: "job",
+      name: `备份${at}`,
+      cause,
     }),
   );
   const outputs = new Map(events.slice(0, 5).map(({ id }) => [id, "x\n".repeat(1_000)]));
@@ -57,8 +64,15 @@ test("Google Chat gets no unknown field, and ntfy gets at most 4,096 bytes of te
 /** Returns the body of a message whose name and advice need code spans. */
 function smallBody(format: FormatName): string {
   const event: Event = {
-    ...{ id: "1", problem: "1", event: "began", severity: "warning", beganAtMs: 0 },
-    ...{ code: "no-owner", kind: "lock", name: "R&D", cause: "It printed `a` &lt; b." },
+    id: "1",
+    problem: "1",
+    event: "began",
+    severity: "warning",
+    beganAtMs: 0,
+    code: "no-owner",
+    kind: "lock",
+    name: "R&D",
+    cause: "It printed `a` &lt; b.",
     advice: "Run holdfast partitions forget app/tenants",
   };
   const channel = new Channel(async () => null, FORMATS[format], { name: "live", address: "" });

@@ -127,7 +127,10 @@ test("a host's problem is retried, updated, repeated and ended without a cluster
   const receiver = async (text: string) => (texts.push(text) === 1 ? { reason: "down" } : null);
   const problems = new HostProblems({
     channel: new Channel(receiver, FORMATS.ntfy, { address: "n1" }),
-    ...{ clock: rig.loop, announce() {}, owner: "web1", remindMs: 3.5 * MINUTE },
+    clock: rig.loop,
+    announce() {},
+    owner: "web1",
+    remindMs: 3.5 * MINUTE,
   });
   for (const cause of ["line 1", "line 2", "line 2", null]) {
     problems.set("crontab-not-loaded", cause === null ? null : { cause });

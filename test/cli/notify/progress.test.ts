@@ -15,7 +15,10 @@ import {
 
 const MINUTE = 60_000;
 const found = (code: string, name: string, more: Partial<Found> = {}): Found => ({
-  ...{ code, kind: code === "wait-long" ? "lock" : "job", name, severity: "warning" },
+  code,
+  kind: code === "wait-long" ? "lock" : "job",
+  name,
+  severity: "warning",
   details: { cause: `${name} has ${code}.` },
   ...more,
 });

@@ -22,8 +22,14 @@ test.each([
 ])("the name, note or output %j is neither markup nor a mention in the text", hostile => {
   const event = {
     ...({ id: "1", problem: "1", event: "began", severity: "warning", beganAtMs: 0 } as const),
-    ...{ code: "run-failed", kind: "job", name: hostile, description: hostile, source: hostile },
-    ...{ cause: `It failed: ${hostile}`, advice: `Fix ${hostile}`, command: `why ${hostile}` },
+    code: "run-failed",
+    kind: "job",
+    name: hostile,
+    description: hostile,
+    source: hostile,
+    cause: `It failed: ${hostile}`,
+    advice: `Fix ${hostile}`,
+    command: `why ${hostile}`,
   };
   const { text } = messageOf([event], new Map([["1", hostile]]));
   expect(text).not.toMatch(/[<>]|:\/\/|\]\(|(^|[^a-z0-9])[@#]\w|\\`/);

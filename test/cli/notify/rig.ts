@@ -138,8 +138,15 @@ export class Rig {
       return null;
     };
     const notifier = new Notifier({
-      ...{ client, clock: process, group: "test", owner: name, only: [""], withOutput: false },
-      ...{ settleMs: 5 * MINUTE, unreachableMs: MINUTE, exitsIfDenied: true },
+      client,
+      clock: process,
+      group: "test",
+      owner: name,
+      only: [""],
+      withOutput: false,
+      settleMs: 5 * MINUTE,
+      unreachableMs: MINUTE,
+      exitsIfDenied: true,
       announce: (event, text) => {
         if (event === "elected") this.sender = running;
         running.log.push(text);

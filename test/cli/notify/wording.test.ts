@@ -65,8 +65,15 @@ test("a member is reported only after it has been away for a minute", async () =
 test("dead items are not called resolved, because their warning also ends with age", () => {
   const ends = ["no-worker", "dead-items"].map(
     (code): Event => ({
-      ...{ id: code, problem: code, code, event: "ended", ending: "cleared" },
-      ...{ kind: "queue", name: "mail", severity: "warning", beganAtMs: 0 },
+      id: code,
+      problem: code,
+      code,
+      event: "ended",
+      ending: "cleared",
+      kind: "queue",
+      name: "mail",
+      severity: "warning",
+      beganAtMs: 0,
     }),
   );
   expect(messageOf(ends).text.split("\n\n")).toEqual([

@@ -4,7 +4,12 @@ import { nodeBytes } from "../../../src/server/ports/index.js";
 import { Driver } from "../../state/driver.js";
 
 const DEFINITION = {
-  ...{ cron: "", everyMs: 1_000, tz: "UTC", lateMs: 0, maxRunMs: 0, retries: 0 },
+  cron: "",
+  everyMs: 1_000,
+  tz: "UTC",
+  lateMs: 0,
+  maxRunMs: 0,
+  retries: 0,
   overlap: "allow",
   onAbandon: "reclaim",
   isExternal: false,

@@ -8,8 +8,13 @@ import { HOUR, MINUTE, Situation } from "./situation.js";
 afterEach(() => vi.restoreAllMocks());
 
 const finding = (name: string): Finding => ({
-  ...{ code: "wait-long", severity: "warning", kind: "lock", name },
-  ...{ cause: "hung", advice: "", waitingCount: 1 },
+  code: "wait-long",
+  severity: "warning",
+  kind: "lock",
+  name,
+  cause: "hung",
+  advice: "",
+  waitingCount: 1,
 });
 
 /** The history of a node that started at 0 and saw these findings for ten minutes. */

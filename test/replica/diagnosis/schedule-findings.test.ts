@@ -195,7 +195,11 @@ test.each<[string, (s: Story) => unknown, readonly string[], RegExp]>([
 test("a schedule in a zone that this node does not know", () => {
   const moment = { bytes: { utf8Decode: (text: string) => text }, wallMs: MINUTE } as Moment;
   const stored = {
-    ...{ name: job, open: [], formerTz: "", postponedWallMs: 0, plainClaim: { wallMs: 0 } },
+    name: job,
+    open: [],
+    formerTz: "",
+    postponedWallMs: 0,
+    plainClaim: { wallMs: 0 },
     definition: { cron: "0 3 * * *", tz: "Mars/Olympus" },
   } as unknown as Job;
   const found = notDue({ moment, job: stored, runs: () => [] }, { floor: 0, isOverShare: false });

@@ -2,8 +2,13 @@
 import type { Bug } from "./bug.js";
 
 const SMALL = {
-  ...{ workloads: ["frequent", "frequent"], workMs: 6_000, calm: true, operator: false },
-  ...{ single: true, slow: [], settings: { maxStateBytes: 32_000 } },
+  workloads: ["frequent", "frequent"],
+  workMs: 6_000,
+  calm: true,
+  operator: false,
+  single: true,
+  slow: [],
+  settings: { maxStateBytes: 32_000 },
 };
 const HISTORY = "dist/state/run-history";
 

@@ -4,8 +4,15 @@ import type { Subjects } from "../random/subjects.js";
 import { ADMIN, type PermissionCases, type Recipes } from "./example.js";
 
 const definition: JobDefinition = {
-  ...{ cron: "* * * * *", everyMs: 0, tz: "UTC", lateMs: 0, overlap: "skip" },
-  ...{ onAbandon: "reclaim", retries: 0, maxRunMs: 0, isExternal: false },
+  cron: "* * * * *",
+  everyMs: 0,
+  tz: "UTC",
+  lateMs: 0,
+  overlap: "skip",
+  onAbandon: "reclaim",
+  retries: 0,
+  maxRunMs: 0,
+  isExternal: false,
 };
 
 export const jobReportCommands = (of: Subjects): Recipes<"job.report"> => ({

@@ -127,7 +127,13 @@ export const jobPermissions = (): PermissionCases<Kind> => ({
     [
       {
         kind: "job.request",
-        ...{ job: "j", by: "", form: "range", fromMs: 0, toMs: 0, unrecordedMs: 0, times: [] },
+        job: "j",
+        by: "",
+        form: "range",
+        fromMs: 0,
+        toMs: 0,
+        unrecordedMs: 0,
+        times: [],
         schedule: { cron: "", everyMs: 1_000, tz: "UTC" },
       },
       "lock write",

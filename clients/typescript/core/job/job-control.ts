@@ -119,7 +119,8 @@ export class JobControl {
     const params = {
       slot: optionalTime("at", options?.at),
       graceMs: optionalDuration("grace", options?.grace),
-      ...{ by: this.#by, why: options?.reason },
+      by: this.#by,
+      why: options?.reason,
     };
     return (await this.#call("job.stop", params, options, STOP_OPTIONS)) as Stopped;
   }

@@ -33,7 +33,11 @@ export function copyOf(error: unknown): unknown {
   if (!(error instanceof HoldfastError) || error instanceof LockLostError) return error;
   const { code, message, retryable, outcome, details, requestId, cause } = error;
   const fields: HoldfastErrorFields = {
-    ...{ code, message, retryable, outcome, details },
+    code,
+    message,
+    retryable,
+    outcome,
+    details,
     ...(requestId === undefined ? {} : { requestId }),
     ...(cause === undefined ? {} : { cause }),
   };

@@ -83,7 +83,9 @@ export function skippedFinding(subject: JobSubject, runs: readonly JobRun[]): Fi
   const isSkipped = ({ state }: JobRun): boolean => state === "skipped";
   const found = (skips: readonly JobRun[], summary: string, details: string): Finding =>
     jobFinding(subject, {
-      ...{ code: "run-skipped", summary, details },
+      code: "run-skipped",
+      summary,
+      details,
       ...since(subject, skips.at(-1)?.slot ?? 0),
       times: skips.map(({ slot, lastSlot }) => ({
         ...(lastSlot === slot ? { slot } : { slot, lastSlot }),

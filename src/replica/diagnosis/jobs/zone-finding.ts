@@ -34,7 +34,11 @@ export function zoneRulesFinding(moment: Moment, { name, definition }: Job): Fin
     const { sources, consequence, advice, isHarmless } = conflict;
     const isUrgent = !isHarmless && Math.min(...times) < moment.wallMs + WARN_BEFORE_MS;
     const finding: Finding = {
-      ...{ kind: "job", name, code: "zone-rules", waitingCount: 0, advice },
+      kind: "job",
+      name,
+      code: "zone-rules",
+      waitingCount: 0,
+      advice,
       severity: isUrgent ? "warning" : "notice",
       cause: `The rules for ${definition.tz} differ. A run is due at ${timeText(times[0])} according to ${sources[0].text}, but at ${timeText(times[1])} according to ${sources[1].text}. ${consequence}`,
       ...command(moment, "job", "show", name),

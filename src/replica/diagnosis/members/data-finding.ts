@@ -13,7 +13,10 @@ export function dataFindings(moment: Moment, { members }: ClusterView): Finding[
   return members
     .filter(({ report }) => report?.isDataMissing === true)
     .map(({ id, name }) => ({
-      ...{ code: "data-missing", severity: "critical", kind: "member", waitingCount: 0 },
+      code: "data-missing",
+      severity: "critical",
+      kind: "member",
+      waitingCount: 0,
       name: moment.bytes.utf8Encode(name || formatNodeId(id)),
       cause:
         "The member's data directory was deleted, moved or unmounted. The member still has the state in memory, but can exit at any time and then loses it.",

@@ -58,7 +58,10 @@ export function tokenFindings(
   const isCritical = tokens.some(token => leftMs(token) < warningPeriodMs(token) * CRITICAL_PART);
   return [
     {
-      ...{ code: "token-expires", kind: "cluster", name: cluster.clusterId, waitingCount: 0 },
+      code: "token-expires",
+      kind: "cluster",
+      name: cluster.clusterId,
+      waitingCount: 0,
       severity: isCritical ? "critical" : "warning",
       ...stated(summary, details.join(" ")),
       advice:

@@ -28,7 +28,10 @@ export function shownDefinition(
   const { cron, everyMs, tz, lateMs, overlap, onAbandon, retries, maxRunMs } = definition;
   return {
     ...given({ cron: cron || undefined, everyMs: everyMs || undefined }),
-    ...{ tz, overlap, onAbandon, retries },
+    tz,
+    overlap,
+    onAbandon,
+    retries,
     ...given({
       lateMs: lateMs || undefined,
       maxRunMs: maxRunMs || undefined,

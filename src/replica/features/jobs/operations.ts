@@ -84,7 +84,10 @@ export const JOB_OPERATIONS: Operations<"job"> = {
     writing<"job.pause">(
       ({ job, by = "", why = "", ifNoWorker = false, forMs }) => ({
         kind: "job.pause",
-        ...{ job, by, why, ifNoWorker },
+        job,
+        by,
+        why,
+        ifNoWorker,
         ...given({ forMs }),
       }),
       changed,

@@ -11,7 +11,9 @@ const stored = (result: CommandResult): { stored: boolean } | null =>
 const describe = writing<"job.describe">(
   ({ job, description = "", source = "", private: isPrivate }, { core }) => ({
     kind: "job.describe",
-    ...{ job, description, source },
+    job,
+    description,
+    source,
     isPrivate: isPrivate ?? core.machine.state.descriptions.get(job)?.isPrivate ?? false,
   }),
   stored,
@@ -20,8 +22,11 @@ const describe = writing<"job.describe">(
 const attach = writing<"job.attach">(
   ({ key, command = "", output = "", note = "", truncated = false }) => ({
     kind: "job.attach",
-    ...{ grant: { key }, note: maskSecrets(note), isTruncated: truncated },
-    ...{ command: maskSecrets(command), text: maskSecrets(output) },
+    grant: { key },
+    note: maskSecrets(note),
+    isTruncated: truncated,
+    command: maskSecrets(command),
+    text: maskSecrets(output),
   }),
   stored,
 );

@@ -44,7 +44,8 @@ function recordAt(core: StatusCore, job: string, slot: number): Recorded | undef
 function fromOutput(outputs: readonly Output[]): Recorded | undefined {
   const last = outputs.at(-1);
   const attempts = outputs.map(({ state, token, owner, endedWallMs }) => ({
-    ...{ state, token },
+    state,
+    token,
     ...given({ owner: owner || undefined, endedAtMs: endedWallMs || undefined }),
   }));
   return last && { slot: last.slot, state: last.state, attempts };

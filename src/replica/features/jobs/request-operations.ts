@@ -110,7 +110,9 @@ const request: Handler<"job.request"> = (call, params) => {
 const stop = writing<"job.stop">(
   ({ job, by = "", why = "", slot, requested, graceMs }) => ({
     kind: "job.stop",
-    ...{ job, by, why },
+    job,
+    by,
+    why,
     ...given({ slot, requested, graceMs }),
   }),
   result => {

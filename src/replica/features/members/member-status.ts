@@ -53,9 +53,17 @@ export const STATUS: Method<Nothing, StatusView> = {
     const members = readMembers(from);
     from.end("status reply");
     return {
-      ...{ clusterId, nodeId, name, version },
+      clusterId,
+      nodeId,
+      name,
+      version,
       ...(leader === "" ? {} : { leader }),
-      ...{ term, commitIndex, appliedIndex, revision, clusterTimeMs, state },
+      term,
+      commitIndex,
+      appliedIndex,
+      revision,
+      clusterTimeMs,
+      state,
       ...(waitingFor === "" ? {} : { waitingFor }),
       members,
     };

@@ -233,7 +233,9 @@ export class TrustedClock {
     const ownMs = this.#ownMs();
     this.#floorMs ??= this.#ports.appliedWallMs() - startedMs;
     const comparison: Comparison = {
-      ...{ startedMs, ownMs, term: this.#ledTerm },
+      startedMs,
+      ownMs,
+      term: this.#ledTerm,
       readings: new Map([[self(), exactly(ownMs)]]),
       missing: others.length,
       isOver: false,

@@ -105,7 +105,9 @@ describe("the diagnosis", () => {
     write(s, 589);
     expect(findings(s)).toMatchObject([
       {
-        ...{ code: "standby-behind", severity: "warning", name: "n4" },
+        code: "standby-behind",
+        severity: "warning",
+        name: "n4",
         cause: expect.stringMatching(/writes of the last 10 min \(599 log entries\)/),
       },
     ]);
