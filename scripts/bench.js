@@ -12,7 +12,6 @@ const BENCHMARKS = {
   failover: node("dist/bench/failover.js"),
   "silent-faults": node("dist/bench/silent-faults/main.js"),
   fleet: node("dist/bench/fleet/main.js"),
-  diagnosis: node("dist/bench/diagnosis.js"),
   idle: node("dist/bench/idle.js"),
   mixed: node("dist/bench/mixed/main.js"),
   memory: node("dist/bench/memory/main.js"),
@@ -25,12 +24,9 @@ const BENCHMARKS = {
   "job-kills": node("dist/bench/jobs/kill-run.js"),
   "queue-kills": node("dist/bench/queues/kill-run.js"),
   "queue-rates": node("dist/bench/queues/rates.js"),
-  "queue-groups": node("dist/bench/queues/groups.js"),
-  "queue-depth": node("dist/bench/queues/depth.js"),
   "lock-queues": node("--expose-gc", "dist/bench/micro/line.js"),
   apply: node("--expose-gc", "dist/bench/micro/apply.js"),
   python: node("dist/bench/peers/python/main.js"),
-  "python-instructions": ["clients/python/.venv/bin/python", "bench/peers/python/instructions.py"],
   docs: node("dist/bench/publish/page.js"),
 };
 

@@ -89,18 +89,3 @@ export function startDriver(
 
 /** Long enough that a driver with many workers is not measured while it compiles its own code. */
 export const WARM_UP_MS = 6_000;
-
-/** One turn after a warm-up, by the driver for Holdfast. */
-export async function measureOnce(
-  work: Work,
-  ms: number,
-  environment: Readonly<Record<string, string>> = {},
-): Promise<Report> {
-  const driver = startDriver([process.execPath, HOLDFAST_DRIVER], work, environment);
-  try {
-    await driver.turn(Math.min(WARM_UP_MS, 2 * ms));
-    return await driver.turn(ms);
-  } finally {
-    await driver.stop();
-  }
-}
