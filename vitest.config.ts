@@ -60,6 +60,8 @@ const builtThreads: Plugin = {
       : null,
 };
 
+const CPU_TIME = "test/cpu-time.ts";
+
 const shared = {
   environment: "node",
   env: TEST_ENVIRONMENT,
@@ -103,7 +105,7 @@ export default defineConfig({
             "--min-semi-space-size=64",
             "--max-semi-space-size=64",
           ],
-          setupFiles: ["test/seed.ts"],
+          setupFiles: [CPU_TIME, "test/seed.ts"],
           include: ["test/**/*.test.ts"],
           exclude: [`${WITH_PROCESSES}/**`, `${MEASURING_HEAP}/**`],
           // The timeouts only end a test that hangs, and must not fail a test on a busy machine.
@@ -120,7 +122,7 @@ export default defineConfig({
           ...shared,
           name: "restored",
           env: { ...TEST_ENVIRONMENT, TEST_RESTORED: "1" },
-          setupFiles: ["test/seed.ts"],
+          setupFiles: [CPU_TIME, "test/seed.ts"],
           include: WITH_REVISIONS,
           testTimeout: 180_000,
           hookTimeout: 180_000,
@@ -137,6 +139,7 @@ export default defineConfig({
           isolate: true,
           env: { ...TEST_ENVIRONMENT, NODE_OPTIONS: "" },
           execArgv: ["--expose-gc", "--single-threaded", "--no-flush-bytecode"],
+          setupFiles: [CPU_TIME],
           include: [`${MEASURING_HEAP}/*.test.ts`],
           testTimeout: 180_000,
           maxWorkers: availableParallelism(),
@@ -148,6 +151,7 @@ export default defineConfig({
         test: {
           ...shared,
           name: "e2e",
+          setupFiles: [CPU_TIME],
           include: [`${WITH_PROCESSES}/**/*.test.ts`],
           testTimeout: 300_000,
           hookTimeout: 300_000,

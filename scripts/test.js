@@ -1,5 +1,6 @@
 // `npm test` builds the project and runs the suites that its arguments select (test/suites.js). Its
 // last line is `N passed, N failed`, followed by `, N skipped` if anything was skipped.
+import { cpuTimes } from "./test/cpu-times.js";
 import { pathOf, setUp } from "./test/programs.js";
 import { describeSuites, select, suiteOf, testFiles } from "./test/selection.js";
 import * as steps from "./test/steps.js";
@@ -88,5 +89,6 @@ await runSuites();
 const leftOut = SUITES.filter(suite => !suites.includes(suite));
 if (leftOut.length > 0)
   console.log(`\nThese suites were not run:\n${describeSuites(leftOut)}\n\n${USAGE}\n`);
+console.log(cpuTimes.save());
 console.log(tally.summary());
 process.exitCode = tally.failures.length === 0 ? 0 : 1;

@@ -43,6 +43,7 @@ export default class Reporter {
       files: modules.map(module => ({
         file: relative(ROOT, module.moduleId),
         seconds: (module.diagnostic().collectDuration + module.diagnostic().duration) / 1000,
+        cpuSeconds: module.meta().cpuSeconds ?? 0,
         tests: testsOf(module),
       })),
     };

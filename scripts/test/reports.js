@@ -6,7 +6,9 @@
  * The report that `reporter.js` writes.
  * @typedef {object} VitestReport
  * @property {readonly string[]} errors The errors outside of any test.
- * @property {readonly { file: string, seconds: number, tests: readonly VitestTest[] }[]} files
+ * @property {readonly VitestFile[]} files
+ * @typedef {{ file: string, seconds: number, cpuSeconds: number, tests: readonly VitestTest[] }}
+ *   VitestFile
  * @typedef {{ title: string, state: string, details: string }} VitestTest
  */
 

@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { basename, delimiter, dirname, join, relative } from "node:path";
 import { TEST_ENVIRONMENT } from "../test-environment.js";
 import { ROOT, run } from "./commands.js";
+import { cpuTimes } from "./cpu-times.js";
 import { GO_BUILD } from "./installers.js";
 import { pathOf } from "./programs.js";
 import { countGo, countJunit, countVitest } from "./reports.js";
@@ -13,7 +14,6 @@ import { countGo, countJunit, countVitest } from "./reports.js";
 /** @typedef {import("./commands.js").RunOptions} RunOptions */
 /** @typedef {Awaited<ReturnType<typeof run>>} Result */
 
-const SLOWEST_SHOWN = 10;
 /** The simulator checks its rare paths from this number of seeds on. */
 const FRESH_SEEDS = 300;
 
@@ -123,10 +123,7 @@ export async function vitest(
       countVitest(tally, report);
       for (const file of files)
         if (!report.files.some(ran => ran.file === file)) tally.skip(file, "vitest did not run it");
-      console.log("The slowest files, in seconds:");
-      const slowest = report.files.toSorted((a, b) => b.seconds - a.seconds);
-      for (const { file, seconds } of slowest.slice(0, SLOWEST_SHOWN))
-        console.log(`${seconds.toFixed(1).padStart(7)}  ${file}`);
+      console.log(cpuTimes.add(title, report.files));
     },
   );
 }

@@ -73,7 +73,7 @@ describe("the summary", () => {
   function summaryOf(isCi: boolean): string {
     const tally = new Tally(isCi);
     const tests = ["passed", "failed", "skipped"].map(state => ({ title: "", state, details: "" }));
-    countVitest(tally, { errors: [], files: [{ file: "a", seconds: 0, tests }] });
+    countVitest(tally, { errors: [], files: [{ file: "a", seconds: 0, cpuSeconds: 0, tests }] });
     const testcase = (inner: string) => `<testcase classname="m" name="t">${inner}</testcase>`;
     const outcomes = ["", '<failure message="no"/>', '<skipped type="s" message="why"/>'];
     countJunit(tally, outcomes.map(testcase).join(""));
