@@ -10,7 +10,7 @@ import { execFileSync, spawn } from "node:child_process";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
 
@@ -33,15 +33,18 @@ function freePort() {
 const directory = mkdtempSync(join(tmpdir(), "holdfast-release-"));
 const [client, peer] = [await freePort(), await freePort()];
 const url = `http://127.0.0.1:${client}`;
+const peerUrl = `http://127.0.0.1:${peer}`;
+const dataFlag = `--data-dir=${join(directory, "n1")}`;
+const SMALL_SNAPSHOTS = "--snapshot-after-bytes=65536";
 const flags = [
   "--name=n1",
-  `--data-dir=${join(directory, "n1")}`,
+  dataFlag,
   `--listen-client-urls=${url}`,
-  `--listen-peer-urls=http://127.0.0.1:${peer}`,
+  `--listen-peer-urls=${peerUrl}`,
 ];
 const start = (...more) =>
   spawn(process.execPath, [program, ...flags, ...more], { stdio: "ignore" });
-let node = start("--snapshot-after-bytes=65536");
+let node = start(SMALL_SNAPSHOTS);
 process.once("exit", () => node.kill("SIGKILL"));
 
 function stop(signal) {
@@ -81,6 +84,42 @@ const LONG = { ttlMs: 3_600_000 };
 
 const ready = () => until(async () => (await fetch(`${url}/readyz`)).ok);
 await ready();
+
+async function download() {
+  const backup = await fetch(`${url}/v1/backup`);
+  if (!backup.ok) throw new Error(`no backup: ${await backup.text()}`);
+  return Buffer.from(await backup.arrayBuffer());
+}
+
+/**
+ * Replaces the cluster with a restored copy. This comes first, because a restore makes all leases
+ * unrenewable and empties the partition sets. Sequences stay held until after the last snapshot.
+ */
+async function restore() {
+  const { lease } = await done("lease/grant", { ...LONG, owner: "worker@lost" });
+  await done("kv/put", { key: "members/lost", value: "up", lease });
+  for (const name of ["restored-unset", "restored-set"])
+    await done("sequence/next", { name, count: 5 });
+  const input = await download();
+  await stop("SIGKILL");
+  rmSync(join(directory, "n1"), { recursive: true });
+  const command = [join(dirname(program), "holdfast.cjs"), "backup", "restore", "-"];
+  const member = ["--name=n1", dataFlag, `--initial-advertise-peer-urls=${peerUrl}`];
+  execFileSync(process.execPath, [...command, ...member, "--hold-sequences"], { input });
+  node = start(SMALL_SNAPSHOTS);
+  await ready();
+  await done("recovery/update", { quietMs: 0 });
+  await setSequence("restored-set", 20);
+  return [
+    ["recovery/get", {}],
+    ["lease/keepalive", { lease }],
+    ["sequence/get", { name: "restored-unset" }],
+    ["sequence/get", { name: "restored-set" }],
+  ];
+}
+const setSequence = (name, nextNumber) =>
+  done("sequence/set", { name, nextNumber, afterRestore: true });
+const restoreReads = await restore();
 
 // Enough for a snapshot or two before everything else, and again in the middle.
 async function fill(prefix) {
@@ -207,8 +246,24 @@ async function numberOrders(name) {
     { name, key: "order-a7" },
     { name, key: "Bestellung-ü", count: 3, keepMs: 86_400_000 },
   ];
+  await setSequence(name, 1);
   for (const request of requests) await write("sequence/next", request);
   return requests.map(request => ["sequence/next", request]);
+}
+
+/** Each key is used twice, which has an effect only if the key was dropped in between. */
+async function dropKeys(name) {
+  await setSequence(name, 1);
+  await write("sequence/next", { name, key: "a7" });
+  await write("sequence/dropkeys", { name });
+  await write("sequence/next", { name, key: "a7" });
+  await write("queue/push", { name, value: "first", dedupeKey: "a7" });
+  await write("queue/dropkeys", { name });
+  await write("queue/push", { name, value: "again", dedupeKey: "a7" });
+  return [
+    ["sequence/get", { name }],
+    ["queue/items", { name }],
+  ];
 }
 
 /** Snapshots and log entries have separate encodings, so both must contain these features. */
@@ -217,6 +272,7 @@ const writeFeatures = async place => [
   ...(await dividePartitions(`feeds-${place}`)),
   ...(await labelItems(`labelled-${place}`)),
   ...(await numberOrders(`orders-${place}`)),
+  ...(await dropKeys(`dropped-${place}`)),
 ];
 const featureReads = await writeFeatures("in-snapshot");
 await fill("between");
@@ -225,6 +281,7 @@ await stop("SIGTERM");
 node = start();
 await ready();
 featureReads.push(...(await writeFeatures("in-log")));
+await done("recovery/update", { releaseSequences: true });
 
 const claims = [];
 for (const [slot, outcome] of [
@@ -341,15 +398,14 @@ for (const [path, body, fields] of [
   ["role/get", { role: "ops" }],
   ["token/list", { user: "ana" }],
   ...featureReads,
+  ...restoreReads,
 ]) {
   const { status, body: all } = await call(path, body);
   const answer = fields ? Object.fromEntries(fields.map(field => [field, all[field]])) : all;
   reads.push({ path, body, status, answer });
 }
 
-const backup = await fetch(`${url}/v1/backup`);
-if (!backup.ok) throw new Error(`no backup: ${await backup.text()}`);
-const saved = Buffer.from(await backup.arrayBuffer());
+const saved = await download();
 
 await stop("SIGKILL");
 
