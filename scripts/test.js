@@ -2,7 +2,7 @@
 // last line is `N passed, N failed`, followed by `, N skipped` if anything was skipped.
 import { cpuTimes } from "./test/cpu-times.js";
 import { pathOf, setUp } from "./test/programs.js";
-import { describeSuites, select, suiteOf, testFiles } from "./test/selection.js";
+import { describeSuites, filesBySteps, select, testFiles } from "./test/selection.js";
 import * as steps from "./test/steps.js";
 import { ON_NODE_20, SUITES } from "./test/suites.js";
 import { Tally } from "./test/tally.js";
@@ -46,9 +46,6 @@ async function setUpSuites() {
   });
 }
 
-/** @param {readonly Suite[]} among */
-const filesOf = among => testFiles().filter(file => among.some(suite => suite === suiteOf(file)));
-
 /** @type {(among: readonly Suite[], step: NonNullable<Suite["step"]>) => boolean} */
 const hasStep = (among, step) => among.some(suite => suite.step === step);
 
@@ -58,15 +55,16 @@ async function runSuites() {
   if (!(await steps.build(tally))) return;
   // The simulator has no real timers, so it can take whatever CPU time the other steps leave.
   const simulating = hasStep(suites, "simulator") && steps.simulator(tally);
-  const filesNamed = (/** @type {string} */ name) => filesOf(suites.filter(s => s.name === name));
+  const files = filesBySteps(suites);
   // The unit tests compute, whereas the smoke tests mostly wait.
   await Promise.all([
     hasStep(suites, "lint") && steps.lint(tally),
-    steps.vitest(tally, "unit", filesNamed("unit"), { env, isShown: true }),
-    steps.vitest(tally, "smoke", filesNamed("smoke"), { env }),
+    steps.vitest(tally, "unit", files.unit, { env, isShown: true }),
+    steps.vitest(tally, "smoke", files.smoke, { env }),
   ]);
-  const ready = (await settingUp).filter(suite => !suite.isFast);
-  await steps.vitest(tally, "tests with processes", filesOf(ready), { env, isShown: true });
+  const ready = await settingUp;
+  const { withProcesses } = filesBySteps(ready);
+  await steps.vitest(tally, "tests with processes", withProcesses, { env, isShown: true });
   const onNode20 = testFiles().filter(file => ON_NODE_20.some(start => file.startsWith(start)));
   // The tests of the clients mostly wait, so these steps run side by side.
   await Promise.all([
@@ -79,10 +77,11 @@ async function runSuites() {
       }),
     simulating,
   ]);
-  // The simulator uses every core, and `limits` needs an idle machine.
+  // The simulator uses every core, and the benchmarks need an idle machine.
   if (hasStep(ready, "seeds")) await steps.seeds(tally);
   if (hasStep(ready, "bugs")) await steps.bugs(tally);
-  if (hasStep(ready, "limits")) await steps.limits(tally);
+  for (const { name, benchmark } of ready)
+    if (benchmark !== undefined) await steps.benchmark(tally, name, benchmark);
 }
 
 await runSuites();

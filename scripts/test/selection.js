@@ -4,6 +4,7 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { ROOT } from "./commands.js";
+import { isTestCode, testCodeOf } from "./imports.js";
 import { SUITES } from "./suites.js";
 
 /** @typedef {import("./suites.js").Suite} Suite */
@@ -29,9 +30,32 @@ export function suiteOf(file) {
   return matches.sort((a, b) => b.start.length - a.start.length)[0]?.suite;
 }
 
-/** @type {(suite: Suite, path: string) => boolean} */
-const isAffected = (suite, path) =>
-  isTestFile(path) ? suiteOf(path) === suite : suite.covers.some(start => path.startsWith(start));
+/** @param {readonly Suite[]} suites */
+const filesOf = suites => testFiles().filter(file => suites.some(suite => suite === suiteOf(file)));
+
+/**
+ * Divides the files of some suites among the runs of vitest.
+ * @param {readonly Suite[]} suites
+ */
+export function filesBySteps(suites) {
+  const others = suites.filter(suite => !suite.runsWithUnit);
+  return {
+    unit: filesOf(suites.filter(suite => suite.runsWithUnit)),
+    smoke: filesOf(others.filter(suite => suite.isFast)),
+    withProcesses: filesOf(others.filter(suite => !suite.isFast)),
+  };
+}
+
+/** @type {(suite: Suite, paths: readonly string[]) => boolean} */
+function isAffected(suite, paths) {
+  const isCovered = (/** @type {string} */ path) =>
+    isTestFile(path) ? suiteOf(path) === suite : suite.covers.some(start => path.startsWith(start));
+  if (paths.some(isCovered)) return true;
+  const helpers = paths.filter(path => isTestCode(path) && !isTestFile(path));
+  if (helpers.length === 0) return false;
+  const imported = testCodeOf(filesOf([suite]));
+  return helpers.some(path => imported.has(path));
+}
 
 /** Lists the paths that differ from a commit, including uncommitted and new files. */
 function changedSince(/** @type {string} */ commit) {
@@ -64,10 +88,12 @@ export function select(args, changed = changedSince) {
   if (values.changed) {
     if (positionals.length > 1) throw new Error("--changed takes at most one commit");
     const paths = changed(positionals[0] ?? "HEAD");
-    const affected = SUITES.filter(suite => paths.some(path => isAffected(suite, path)));
+    const affected = SUITES.filter(suite => isAffected(suite, paths));
     return {
       suites: SUITES.filter(suite => suite.isFast || affected.includes(suite)),
-      isThorough: affected.some(({ name }) => name === "unit"),
+      isThorough:
+        affected.some(({ name }) => name === "unit") ||
+        paths.some(path => isTestFile(path) && suiteOf(path)?.runsWithUnit),
     };
   }
   if (positionals.length === 0)
@@ -80,4 +106,4 @@ export function select(args, changed = changedSince) {
 
 /** @param {readonly Suite[]} suites */
 export const describeSuites = suites =>
-  suites.map(({ name, about }) => `  ${name.padEnd(10)} ${about}`).join("\n");
+  suites.map(({ name, about }) => `  ${name.padEnd(11)} ${about}`).join("\n");

@@ -91,10 +91,10 @@ export function seeds(tally) {
 /** @param {Tally} tally */
 export const bugs = tally => longCheck(tally, "injected bugs", "dist/sim/main.js", "plant");
 
-/** @param {Tally} tally */
-export async function limits(tally) {
-  if (process.platform === "linux") await longCheck(tally, "limits", "dist/bench/limits/main.js");
-  else tally.skip("suite limits", "it reads CPU times from Linux's /proc");
+/** @type {(tally: Tally, name: string, program: string) => Promise<void>} */
+export async function benchmark(tally, name, program) {
+  if (process.platform === "linux") await longCheck(tally, name, program);
+  else tally.skip(`suite ${name}`, "the benchmarks of the release check need Linux");
 }
 
 /**

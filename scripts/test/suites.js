@@ -9,49 +9,96 @@
  * @property {boolean} [isFast] Whether a plain `npm test` runs it. It may then install nothing.
  * @property {boolean} [isForRelease] Whether it runs only by name or with `--release`.
  * @property {readonly string[]} [files] Its vitest files. A file belongs to the longest prefix.
- * @property {"lint" | "node20" | "pytest" | "go" | "simulator" | "seeds" | "bugs" | "limits"} [step]
+ * @property {boolean} [runsWithUnit] Whether its files share the workers of the `unit` suite.
+ * @property {"lint" | "node20" | "pytest" | "go" | "simulator" | "seeds" | "bugs"} [step]
  *   What it runs besides those.
+ * @property {string} [benchmark] A built benchmark that exits with 1 if it finds a fault.
  * @property {readonly import("./programs.js").ProgramName[]} [needs]
- * @property {readonly string[]} covers A change to these paths, or to its files, selects the suite.
+ * @property {readonly string[]} covers A change to these paths selects the suite. So does a change
+ *   to its files, or to the test code that they import.
  */
 
 /** @type {(...names: string[]) => string[]} */
 const e2e = (...names) => names.map(name => `test/e2e/${name}`);
 /** @type {(...names: string[]) => string[]} */
 const src = (...names) => names.map(name => `src/${name}/`);
+/** @type {(folder: string, ...names: string[]) => string[]} */
+const tests = (folder, ...names) => names.map(name => `test/${folder}/${name}.test.ts`);
 
 const CONSENSUS = src("base", "raft", "storage", "peer", "log");
 const REPLICATED = [...CONSENSUS, ...src("cron", "state", "replica")];
-const EVERY_CLIENT = ["src/protocol/", "clients/conformance/", "test/conformance/"];
+const IN_ONE_PROCESS = [
+  ...REPLICATED,
+  ...src("protocol", "transport", "api", "etcd"),
+  "clients/typescript/",
+];
+const LOCKS = src("state/lock", "state/lease", "replica/features/locks", "replica/features/leases");
+const EVERY_CLIENT = [...src("protocol", "api"), "clients/conformance/", "test/conformance/"];
 
 /** @type {readonly Suite[]} */
 export const SUITES = [
   { name: "lint", about: "formatting and lint rules", isFast: true, step: "lint", covers: [] },
   {
     name: "unit",
-    about: "everything that needs no real cluster",
+    about: "everything that needs no real cluster, except for the slowest files",
     isFast: true,
     files: ["test/"],
-    covers: [...REPLICATED, ...src("protocol", "transport", "api", "etcd"), "clients/typescript/"],
+    runsWithUnit: true,
+    covers: IN_ONE_PROCESS,
   },
   {
     name: "smoke",
-    about: "real processes: a lock, a job, a queue, a leader kill, old data, conformance",
+    about: "real processes: a lock, a job, a queue, a leader kill, conformance",
     isFast: true,
     files: [
-      ...e2e("tutorial.", "cli.", "cli-cron.", "once.", "minority.", "access."),
-      ...["test/compat/opens.", "test/conformance/clients."],
+      ...e2e("tutorial.", "cli.", "once.", "minority.", "access."),
+      "test/conformance/clients.",
     ],
     covers: [],
+  },
+  {
+    name: "slow",
+    about: "the files without a real cluster that take the most CPU time",
+    files: [
+      "test/state/heap/",
+      ...tests("sim", "sim", "leaders"),
+      ...tests("fuzz", "fuzz"),
+      ...tests("storage", "crash", "damage"),
+      ...tests("log", "resume"),
+      ...tests("cron", "timetable"),
+      ...tests("api", "memory-budget", "etcd-txn"),
+      ...tests("testing", "faults", "job-worker"),
+      ...tests("checker", "generated"),
+      ...tests("tls", "client-port"),
+      ...tests("replica/diagnosis", "situations", "survey-size", "diagnosis"),
+      ...tests("replica/features/jobs", "job-catch-up", "job-clocks"),
+      ...tests("replica/features/access", "lasting-permissions"),
+    ],
+    runsWithUnit: true,
+    covers: [...IN_ONE_PROCESS, ...src("server", "testing"), "test/fuzz/"],
+  },
+  {
+    name: "slow-cli",
+    about: "days of notifications and deployments of crontabs, in virtual time",
+    files: [
+      ...tests("cli/notify", "never-silent", "restores", "notifier", "healthy-week"),
+      ...tests("cli", "crontab-deployments"),
+    ],
+    runsWithUnit: true,
+    covers: [
+      ...src("cli", "cron", "state", "replica", "protocol", "testing"),
+      "clients/typescript/",
+    ],
   },
   {
     name: "cli",
     about: "the command-line tool against real clusters",
     files: e2e("cli-", "members-by-hand.", "stuck-lock."),
     covers: [
-      ...src("cli", "zoneinfo", "replica/diagnosis"),
+      ...src("cli", "cron", "zoneinfo", "protocol", "replica/diagnosis", "replica/features"),
       "clients/typescript/",
       "test/e2e/cli/",
+      "docs/operating/",
     ],
   },
   {
@@ -59,28 +106,41 @@ export const SUITES = [
     about: "holdfast cron compared with Debian's cron, which needs root",
     files: e2e("debian-cron."),
     needs: ["cron", "libfaketime"],
-    covers: [],
+    covers: [...src("cli/crontab", "cli/job", "cli/held", "cron"), ...e2e("debian-cron/")],
   },
   {
     name: "cluster",
     about: "real nodes under kills, pauses, partitions, wrong clocks and bad input",
     files: ["test/e2e/"],
     needs: ["libfaketime"],
-    covers: [...REPLICATED, ...src("transport", "api", "server"), ...e2e("harness/")],
+    covers: [
+      ...REPLICATED,
+      ...src("protocol", "transport", "api", "server", "cli/backup"),
+      "clients/typescript/core/",
+      "clients/typescript/node/",
+      ...e2e("harness/"),
+      "docs/operating/backup.md",
+    ],
   },
   {
     name: "upgrade",
-    about: "rolling upgrades from the last release",
+    about: "the data of earlier releases, and rolling upgrades from the last release",
     files: ["test/compat/"],
     needs: ["git-history"],
-    covers: [...REPLICATED, ...src("server"), "test/compat/"],
+    covers: [...REPLICATED, ...src("protocol", "api", "server", "cli/backup"), "test/compat/"],
   },
   {
     name: "simulator",
     about: "the simulator's seeds, and a sample of the injected bugs",
     files: e2e("injected-bugs."),
     step: "simulator",
-    covers: [...REPLICATED, "clients/typescript/core/", "test/sim/", "test/checker/core/"],
+    covers: [
+      ...REPLICATED,
+      ...src("protocol", "testing"),
+      "clients/typescript/core/",
+      "test/sim/",
+      "test/checker/core/",
+    ],
   },
   {
     name: "examples",
@@ -90,7 +150,16 @@ export const SUITES = [
       ...["snippets.", "testing-kit."],
     ),
     needs: ["python", "postgres", "redis", "go"],
-    covers: ["examples/", "docs/guides/", "docs/concepts/", "clients/typescript/", "src/testing/"],
+    covers: [
+      "examples/",
+      "docs/guides/",
+      "docs/concepts/",
+      "docs/reference/metrics.md",
+      "docs/reference/queue-rules.md",
+      "README.md",
+      "clients/",
+      "src/testing/",
+    ],
   },
   {
     name: "python",
@@ -116,28 +185,42 @@ export const SUITES = [
     about: "workers in all three languages together",
     files: e2e("languages.", "deployment.", "shared-partitions."),
     needs: ["python", "go"],
-    covers: ["clients/", "bench/languages/", "test/e2e/deployment/", "examples/partitions/"],
+    covers: [
+      ...LOCKS,
+      ...src("state/partition", "replica/features/partitions"),
+      "clients/",
+      "bench/languages/",
+      "test/e2e/deployment/",
+      "examples/partitions/",
+    ],
   },
   {
     name: "browser",
     about: "the web UI and the client in Chromium",
     files: ["test/browser/"],
     needs: ["chromium"],
-    covers: [...src("ui", "replica/diagnosis"), "clients/typescript/", "test/browser/"],
+    covers: [
+      ...src("ui", "protocol", "api", "replica/diagnosis"),
+      "clients/typescript/",
+      "test/browser/",
+    ],
   },
   {
     name: "redlock",
     about: "the replacement for redlock, compared with Redis",
     files: ["test/redlock/", ...e2e("guide-redlock.")],
     needs: ["redis"],
-    covers: ["clients/typescript/redlock/", "test/redlock/"],
+    covers: [...LOCKS, "clients/typescript/core/", "clients/typescript/redlock/", "test/redlock/"],
   },
   {
     name: "etcd",
     about: "etcd's clients, comparisons with etcd, the migration, and HTTP/2",
     files: ["test/etcd/", ...e2e("h2spec.")],
     needs: ["etcd", "etcdctl", "go", "new-etcd", "h2spec", "postgres", "python"],
-    covers: [...src("etcd", "transport", "state/kv", "server/offline"), "test/etcd/"],
+    covers: [
+      ...src("etcd", "transport", "state", "replica", "server/offline", "server/listeners"),
+      "test/etcd/",
+    ],
   },
   {
     name: "deploy",
@@ -148,7 +231,7 @@ export const SUITES = [
       "deploy/",
       "docs/operating/cluster.md",
       "docs/operating/proxies.md",
-      ...src("server", "metrics"),
+      ...src("server", "metrics", "etcd"),
       "test/deploy/",
     ],
   },
@@ -157,14 +240,23 @@ export const SUITES = [
     about: "the packed and installed packages, the executable and the wheels",
     files: e2e("install.", "package."),
     needs: ["python", "bun", "deno"],
-    covers: ["scripts/", "package.json", "package-lock.json", "clients/typescript/package.json"],
+    covers: [
+      "scripts/",
+      "package.json",
+      "package-lock.json",
+      "clients/typescript/package.json",
+      "clients/python/pyproject.toml",
+    ],
   },
   {
     name: "node20",
     about: "the tests that depend on the runtime, on the oldest supported Node",
     step: "node20",
     needs: ["node20"],
-    covers: src("server", "transport", "api"),
+    covers: [
+      ...src("server", "transport", "api", "etcd", "cli", "zoneinfo"),
+      "clients/typescript/node/",
+    ],
   },
   {
     name: "seeds",
@@ -184,16 +276,61 @@ export const SUITES = [
     name: "limits",
     about: "the most expensive input of every operation (release check)",
     isForRelease: true,
-    step: "limits",
+    benchmark: "dist/bench/limits/main.js",
+    covers: [],
+  },
+  {
+    name: "memory",
+    about: "nodes with small heaps are filled, restarted and caught up (release check)",
+    isForRelease: true,
+    benchmark: "dist/bench/memory/main.js",
+    covers: [],
+  },
+  {
+    name: "job-kills",
+    about: "no run is lost or repeated while hosts and leaders are killed (release check)",
+    isForRelease: true,
+    benchmark: "dist/bench/jobs/kill-run.js",
+    needs: ["python"],
+    covers: [],
+  },
+  {
+    name: "job-history",
+    about: "memory stays flat once the history of runs has reached its budget (release check)",
+    isForRelease: true,
+    benchmark: "dist/bench/jobs/history.js",
     covers: [],
   },
 ];
 
-/** The files that the `node20` suite runs again: sockets, files, processes, the heap and `Intl`. */
+/**
+ * The files that the `node20` suite runs again: those that use sockets, files, processes, the heap,
+ * stack traces or time zones. The compiler's settings keep the other code to what Node 20 offers.
+ */
 export const ON_NODE_20 = [
-  ...["api", "http2", "tls", "server", "cli", "client", "cron", "zoneinfo"].map(
-    name => `test/${name}/`,
+  ...["api", "http2", "tls", "server", "zoneinfo"].map(name => `test/${name}/`),
+  ...tests(
+    "client",
+    "discovery",
+    "leaks",
+    "loading",
+    "logging",
+    "node-platform",
+    "own-certificate",
   ),
+  ...tests(
+    "client",
+    "slept-clock",
+    "slow-preparation",
+    "sockets",
+    "stack",
+    "tracing",
+    "unreachable",
+  ),
+  ...tests("cli", "backup-save", "child", "compile-cache", "crontab", "crontab-changes"),
+  ...tests("cli", "crontab-mail", "job-output", "notify/receivers", "password", "processes"),
+  ...tests("cli", "script-check", "supervisor", "supported-node", "tick", "times"),
+  ...tests("cron", "examples"),
   ...["test/storage/disk.", "test/compat/opens."],
   ...e2e("tutorial.", "once.", "small-heap.", "bad-input.", "orderly-stop."),
 ];

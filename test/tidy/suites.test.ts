@@ -1,7 +1,9 @@
 /** The test runner: which suites it selects, and that nothing passes by being left out. */
+import { basename, dirname } from "node:path";
 import { describe, expect, test } from "vitest";
+import { CpuTimes } from "../../scripts/test/cpu-times.js";
 import { countGo, countJunit, countVitest } from "../../scripts/test/reports.js";
-import { select, suiteOf, testFiles } from "../../scripts/test/selection.js";
+import { filesBySteps, select, suiteOf, testFiles } from "../../scripts/test/selection.js";
 import { ON_NODE_20, SUITES } from "../../scripts/test/suites.js";
 import { Tally } from "../../scripts/test/tally.js";
 import { PATHS, read } from "./repository.js";
@@ -29,8 +31,24 @@ describe("the table of suites", () => {
     expect(unlisted).toEqual([]);
   });
 
-  test("lets the fast suites need nothing but Node", () => {
-    expect(SUITES.filter(suite => suite.isFast && suite.needs !== undefined)).toEqual([]);
+  test("lets the suites that start before anything is installed need nothing but Node", () => {
+    const early = SUITES.filter(suite => suite.isFast || suite.runsWithUnit);
+    expect(early.filter(suite => suite.needs !== undefined)).toEqual([]);
+  });
+
+  test("repeats on Node 20 each test of the client or the CLI that uses sockets or processes", () => {
+    const usesRuntime = /from "node:(net|https?|http2|tls|dns|child_process|worker_threads|v8)\b/;
+    const files = testFiles().filter(file => /^test\/(cli|client)\//.test(file));
+    const left = files.filter(file => !ON_NODE_20.some(start => file.startsWith(start)));
+    expect(left.filter(file => usesRuntime.test(read(file)))).toEqual([]);
+  });
+
+  test("runs only benchmarks that `npm run bench` knows", () => {
+    const known = read("scripts/bench.js");
+    const unknown = SUITES.filter(
+      ({ benchmark }) => benchmark && !known.includes(`"${benchmark}"`),
+    );
+    expect(unknown).toEqual([]);
   });
 
   test("is listed on the page about testing", () => {
@@ -48,19 +66,54 @@ describe("npm test", () => {
 
   test("leaves only the long suites to the release check, which runs every suite", () => {
     expect(select(["--all", "--release"])).toEqual({ suites: SUITES, isThorough: true });
-    expect([...selected(["--all"]), "seeds", "bugs", "limits"]).toEqual(selected(["--release"]));
+    const long = ["seeds", "bugs", "limits", "memory", "job-kills", "job-history"];
+    expect([...selected(["--all"]), ...long]).toEqual(selected(["--release"]));
     expect(select(["--all"]).isThorough).toBe(true);
   });
 
+  test("runs every test file of the repository exactly once in CI", () => {
+    expect(read(".ci/run")).toContain("exec npm test -- --all");
+    const run = Object.values(filesBySteps(select(["--all"]).suites)).flat();
+    expect(run.length).toBeGreaterThan(500);
+    const all = PATHS.filter(path => /\.(test|spec)\.[cm]?[jt]sx?$/.test(path));
+    // One test runs these examples in a project that has installed the package.
+    const examples = all.filter(path => dirname(path) === "examples/testing");
+    const kit = read("test/e2e/testing-kit.test.ts");
+    expect(examples.filter(path => !kit.includes(basename(path)))).toEqual([]);
+    expect(run.sort()).toEqual(all.filter(path => !examples.includes(path)));
+  });
+
   test.each([
-    ["README.md", []],
-    ["clients/python/src/holdfast_client/__init__.py", ["python", "languages"]],
-    ["src/cli/held/watchdog.ts", ["cli"]],
+    ["CONTRIBUTING.md", []],
+    ["clients/python/src/holdfast_client/__init__.py", ["examples", "python", "languages"]],
+    ["src/cli/held/watchdog.ts", ["slow-cli", "cli", "cron", "node20"]],
     ["src/ui/main.tsx", ["browser"]],
     ["test/e2e/cli-why.test.ts", ["cli"]],
     ["test/etcd/kubernetes.test.ts", ["deploy"]],
+    ["test/storage/crash.test.ts", ["slow"]],
   ])("--changed adds the suites that cover %s", (path, added) => {
     expect(selected(["--changed", "main"], [path])).toEqual([...FAST, ...added]);
+  });
+
+  test.each([
+    "src/state/lock/admit.ts",
+    "src/state/lease/lease-commands.ts",
+    "src/replica/features/locks/pending-waits.ts",
+  ])("--changed adds every suite that tests mutual exclusion for %s", path => {
+    expect(PATHS).toContain(path);
+    const names = ["slow", "cluster", "simulator", "languages", "redlock", "etcd"];
+    expect(selected(["--changed"], [path])).toEqual(expect.arrayContaining(names));
+  });
+
+  test("--changed adds the suites that import a changed helper", () => {
+    const names = selected(["--changed"], ["test/e2e/harness/ports.ts"]);
+    expect(names).toEqual(expect.arrayContaining(["cli", "upgrade", "etcd"]));
+    expect(selected(["--changed"], ["test/docs/command-tree.ts"])).toEqual(FAST);
+  });
+
+  test("--changed runs all random cases of a changed slow file", () => {
+    expect(select(["--changed"], () => ["test/storage/crash.test.ts"]).isThorough).toBe(true);
+    expect(select(["--changed"], () => ["src/cli/run.ts"]).isThorough).toBe(false);
   });
 
   test.each([["pyhton"], ["--al"], ["--changed", "a", "b"]])("rejects %s", (...args) => {
@@ -92,4 +145,16 @@ describe("the summary", () => {
   test("counts an unexpected skip as a failure in CI", () => {
     expect(summaryOf(true)).toBe("3 passed, 6 failed");
   });
+});
+
+test("the CPU times list the most expensive files first, whatever their wall time", () => {
+  const times = new CpuTimes();
+  const waits = { file: "waits", seconds: 60, cpuSeconds: 1 };
+  const computes = { file: "computes", seconds: 5, cpuSeconds: 4 };
+  expect(times.add("unit", [waits, computes])).toMatch(/^unit: 5 s .*\n +4\.0 +computes\n/);
+  expect(times.table().split("\n").slice(1)).toEqual([
+    "4.00\t5.00\tunit\tcomputes",
+    "1.00\t60.00\tunit\twaits",
+    "",
+  ]);
 });
