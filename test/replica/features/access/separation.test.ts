@@ -294,6 +294,8 @@ test("a wait for another user's request gets no grant in the entry that revokes 
   s.login("a").call("lock.acquire", acquire);
   s.loop.advance(100);
   const [waiter] = s.do("lock.inspect", { name: SHARED }).waiters;
+  // A wait would otherwise write the key itself, and that write would be denied.
+  s.do("kv.put", { key: waiter.key, value: "", keepValue: true, keepLease: true });
   const asked = s.login("b").call("lock.wait", { key: waiter.key });
   s.loop.advance(100);
   s.root.call("role.revoke", { role: "b", prefix: "shared/" });
