@@ -81,7 +81,7 @@ export const SUITES = [
     name: "slow-cli",
     about: "days of notifications and deployments of crontabs, in virtual time",
     files: [
-      ...tests("cli/notify", "never-silent", "restores", "notifier", "healthy-week"),
+      ...tests("cli/notify", "never-silent", "restores", "notifier", "healthy-week", "teams"),
       ...tests("cli", "crontab-deployments"),
     ],
     runsWithUnit: true,

@@ -240,7 +240,9 @@ export class Notifier {
     const { client, only, clock, settleMs, remindMs, withOutput } = this.#options;
     const delivery = this.#delivery;
     if (candidacy.progress === undefined) {
-      candidacy.progress = await this.#store.load(calls);
+      const loaded = await this.#store.load(calls);
+      await this.#visibility.dropHidden({ client, only, calls }, loaded);
+      candidacy.progress = loaded;
       interrupt(candidacy.progress);
       delivery.respect(candidacy.progress.pause);
       this.#sayOnce("role", "elected", "this process now sends the messages");

@@ -2,7 +2,7 @@
 import { scryptSync } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { type Command, InvalidArgumentError, Option } from "commander";
-import { fileText, LIMITS } from "holdfast-protocol";
+import { fileText, LIMITS, withoutInvisible } from "holdfast-protocol";
 import { misuseError } from "../context.js";
 import type { Announce } from "../held/messages.js";
 import { durationWithin } from "../program.js";
@@ -142,6 +142,7 @@ function readUrlFile(path: string): string {
 }
 
 function parsedUrl(text: string, what: string): URL {
+  if (text === "") throw misuseError(`${what} is empty`);
   try {
     const url = new URL(text);
     // Node decodes the credentials for each request, and throws if that is impossible.
@@ -155,7 +156,7 @@ function parsedUrl(text: string, what: string): URL {
 
 /** Parses a URL, and keeps it from the commands that this process starts and from `ps`. */
 function takeUrl(text: string, what: string, announce: Announce): URL {
-  const url = parsedUrl(text, what);
+  const url = parsedUrl(withoutInvisible(text), what);
   for (const [name, value = ""] of Object.entries(process.env)) {
     if (value.trim() !== text) continue;
     delete process.env[name];

@@ -1,6 +1,8 @@
 /** Checks that the notifier's user may see the selected names. */
 import { HoldfastError } from "holdfast-client";
 import type { Announce } from "../held/messages.js";
+import type { Subject } from "./events.js";
+import type { Progress } from "./progress.js";
 import type { Surveyor } from "./survey.js";
 
 async function mayRead({ client, calls }: Surveyor, prefix: string): Promise<boolean> {
@@ -15,6 +17,9 @@ async function mayRead({ client, calls }: Surveyor, prefix: string): Promise<boo
 
 const namesOf = (prefix: string): string =>
   prefix === "" ? "all names" : `all names that begin with ${prefix}`;
+
+/** Every user may see the problems of these kinds. */
+const PUBLIC_KINDS = ["cluster", "member"];
 
 export class Visibility {
   readonly #announce: Announce;
@@ -39,8 +44,26 @@ export class Visibility {
           `the user has lost the read permission for ${names}; grant it again, or restart the notifier if the change is intended`,
         );
       const effect = "problems with the hidden locks, queues and jobs are not reported";
-      this.#announce("warning", `the user lacks the read permission for ${names}, so ${effect}`);
+      const advice = "name the user's own prefixes with --only";
+      const text = `the user lacks the read permission for ${names}, so ${effect}; ${advice}`;
+      this.#announce("warning", text);
     }
     this.#readable ??= prefixes.filter(prefix => !hidden.includes(prefix));
+  }
+
+  /**
+   * Removes the problems that this user may not see from a predecessor's progress, which may be
+   * another team's. This notifier would otherwise send them, and then report them as resolved.
+   */
+  async dropHidden(surveyor: Surveyor, progress: Progress): Promise<void> {
+    const isVisible = async ({ kind, name }: Subject): Promise<boolean> =>
+      PUBLIC_KINDS.includes(kind) ||
+      this.#readable?.some(prefix => name.startsWith(prefix)) === true ||
+      mayRead(surveyor, `${name}/`);
+    for (const [key, problem] of Object.entries(progress.problems))
+      if (!(await isVisible(problem))) delete progress.problems[key];
+    const sending = [];
+    for (const event of progress.sending) if (await isVisible(event)) sending.push(event);
+    progress.sending = sending;
   }
 }

@@ -136,6 +136,30 @@ test.each([0, 3])(
   },
 );
 
+test("a team that takes over an old group's progress sends nothing of another team", async () => {
+  const { rig, root, tokens, grant, revoke, enforce, old } = await withOldGroup("b");
+  await rig.runOnce(root, "b/report", "failed");
+  await rig.advance(2 * MINUTE);
+  rig.reply = () => ({ failure: { reason: "down", isUncertain: false } });
+  await rig.runOnce(root, "a/undelivered", "failed");
+  await rig.advance(2 * MINUTE);
+  old.stop.abort();
+  await rig.advance(5_000);
+  rig.reply = () => ({});
+  rig.received.length = 0;
+  for (const prefix of [WIDE, teamPrefix("b")]) await grant("b", prefix);
+  await enforce();
+  rig.start({ settleMs: 30_000 }, tokens.b);
+  await rig.advance(MINUTE);
+  await revoke("b", WIDE);
+  await rig.runOnce(root, "b/second", "failed");
+  await rig.advance(8 * MINUTE);
+  const failed = rig.events.filter(({ code }) => code === "run-failed").map(({ name }) => name);
+  expect(failed).toEqual(["b/second"]);
+  const keys = await rig.until(root.call("kv.range", { prefix: teamPrefix("b") }));
+  expect(JSON.stringify([rig.received, keys])).not.toMatch(/a\/(report|undelivered)/);
+});
+
 test("an old group stays together if its permission is revoked by mistake", async () => {
   const { rig, root, tokens, grant, revoke, enforce, told, old } = await withOldGroup("a");
   old.stop.abort();

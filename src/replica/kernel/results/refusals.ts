@@ -122,6 +122,8 @@ const MESSAGES: { readonly [Code in StateErrorCode]: (details: Details) => strin
     // A permission for all keys would end the separation of users, so the message advises none.
     if (d.prefix === "" || (d.toEnd !== undefined && String(d.key) <= "\0"))
       return `${who} does not have the "${shown(d, "verb")}" permission for all keys; name a prefix that the user's roles cover`;
+    if (d.prefix !== undefined && !String(d.prefix).includes("/"))
+      return `${who} does not have the "${shown(d, "verb")}" permission for ${whereOf(d)}; use a longer prefix such as ${shown(d, "prefix")}/, or ask an administrator to grant it`;
     // Mention the prefix `name/`, because a permission for only the key `name` is not enough.
     const range = d.name === undefined ? "" : ` for the prefix ${shown(d, "name")}/`;
     return `${who} does not have the "${shown(d, "verb")}" permission for ${whereOf(d)}; an administrator can grant it${range}`;

@@ -214,6 +214,13 @@ describe("a list without a prefix", () => {
   });
 });
 
+test("a team that forgets the slash of its prefix is told to add it", () => {
+  const s = new World();
+  const asked = s.login("b").call("lock.list", { prefix: "b" });
+  expect(s.code(asked)).toBe("PERMISSION_DENIED");
+  expect(JSON.stringify(asked.outcome)).toContain("a longer prefix such as b/,");
+});
+
 describe("the events of a lease", () => {
   const breakLock = (s: World, client: Client, name: string) => {
     const { key } = s.do("lock.acquire", { name, lease: "1" }, client);
