@@ -200,7 +200,7 @@ export const SUITES = [
     files: ["test/browser/"],
     needs: ["chromium"],
     covers: [
-      ...src("ui", "protocol", "api", "replica/diagnosis"),
+      ...src("ui", "protocol", "api", "replica/diagnosis", "replica/features/live"),
       "clients/typescript/",
       "test/browser/",
     ],

@@ -67,6 +67,8 @@ test("each team sees and is told only its own names", async () => {
     expect(out).toContain(`an error of ${TEAMS[at]}`);
     expect(out).not.toContain(TEAMS[1 - at]);
   }
+  const other = await holdfast(["notify", "--team", "search", "--", "cat"], as("billing"));
+  expect(other).toMatchObject({ code: 4, err: expect.stringContaining("notify/team/search/ --") });
   const keys = await holdfast(["range", ".holdfast/notify/team/search/"], as("billing"));
   expect(keys.code).toBe(4);
 });

@@ -5,11 +5,13 @@
  *
  * A group that already exists under the common prefix stays there for as long as it is permitted
  * to, because older notifiers must take part in the same election. The choice depends only on the
- * keys and the permissions, so all notifiers of a team agree on it.
+ * keys and the permissions, so all notifiers of a team agree on it. It needs no write, because a
+ * notifier must also start while the cluster is full.
  */
 import type { CallOptions, Client } from "holdfast-client";
+import type { WireResultOf } from "holdfast-protocol";
 import type { Announce } from "../held/messages.js";
-import { NOTIFY_PREFIX, probe, type Store } from "./store.js";
+import { isUsed, NOTIFY_PREFIX, type Place } from "./store.js";
 
 /** The encoding keeps the prefix of the team `a` from covering the team `a/b`. */
 export const teamPrefix = (team: string): string =>
@@ -27,17 +29,25 @@ export interface HomeOptions {
   readonly team?: string | undefined;
 }
 
+export interface Choice extends Place {
+  /** False while a group with a team uses the common prefix. It must then keep choosing. */
+  readonly isFinal: boolean;
+}
+
+type Permission = WireResultOf<"role.get">["permissions"][number];
+
+function covers({ prefix, key, rangeEnd, toEnd }: Permission, wanted: string): boolean {
+  if (key === undefined) return typeof prefix === "string" && wanted.startsWith(prefix);
+  return key <= wanted && (toEnd === true || (rangeEnd !== undefined && rangeEnd > wanted));
+}
+
 export class Home {
   readonly #options: HomeOptions;
-  readonly #store: Store;
   #team: string | undefined;
-  /** Whether the group has a team, but still uses the common prefix. */
-  #mayMove = false;
   #hasWarned = false;
 
-  constructor(options: HomeOptions, store: Store) {
+  constructor(options: HomeOptions) {
     this.#options = options;
-    this.#store = store;
     this.#team = options.team;
   }
 
@@ -51,36 +61,46 @@ export class Home {
     return `${NOTIFY_PREFIX}${this.#options.group}/`;
   }
 
-  /** Whether the group has lost its keys or its permission under the common prefix. */
-  async mustMove(calls: CallOptions): Promise<boolean> {
-    return this.#mayMove && (await this.#store.peekMarker(calls)).value === undefined;
-  }
-
-  /** Returns the prefix to use, and the prefix that the group would move to. */
-  async choose(calls: CallOptions): Promise<{ prefix: string; next?: string }> {
+  async choose(calls: CallOptions): Promise<Choice> {
     const { client, group, team } = this.#options;
+    // This call makes the client replace a rejected token, which `auth.whoami` would accept.
+    const { mode } = await client.call("auth.status", {}, calls);
     const { user, roles } = await client.call("auth.whoami", {}, calls);
-    this.#team = team ?? (user === undefined ? undefined : String(user));
-    const own = this.#team === undefined ? undefined : `${teamPrefix(this.#team)}${group}/`;
-    let choice: { prefix: string; next?: string } = { prefix: own ?? this.#common };
-    const ofOwn = own === undefined ? "used" : await probe(client, own, calls);
-    if (own !== undefined && ofOwn !== "used") {
-      const ofCommon = await probe(client, this.#common, calls);
-      if (ofCommon === "used" && ofOwn === "unused") choice = { prefix: this.#common, next: own };
-      else if (ofCommon !== "denied" && ofOwn === "denied") choice = { prefix: this.#common };
-    }
-    if (choice.next !== undefined && !roles.includes("root")) await this.#warn(calls);
-    this.#mayMove = own !== undefined && choice.prefix !== own;
-    return choice;
+    // Without enforcement, a token that has expired must not move the notifier out of its group.
+    this.#team = team ?? (user === undefined ? this.#team : String(user));
+    const common = this.#common;
+    if (this.#team === undefined) return { prefix: common, isFinal: true };
+    const own = `${teamPrefix(this.#team)}${group}/`;
+    const isAdmin = roles.includes("root");
+    const mayUse = mode !== "on" || isAdmin ? () => true : await this.#permitted(roles, calls);
+    if (!mayUse(common)) return { prefix: own, isFinal: true };
+    if (!mayUse(own)) return { prefix: common, isFinal: false };
+    if ((await isUsed(client, own, calls)) || !(await isUsed(client, common, calls)))
+      return { prefix: own, isFinal: true };
+    if (mode !== "off" && !isAdmin) this.#warn();
+    return { prefix: common, next: own, isFinal: false };
   }
 
-  async #warn(calls: CallOptions): Promise<void> {
-    const { client, announce } = this.#options;
-    if (this.#hasWarned || (await client.call("auth.status", {}, calls)).mode === "off") return;
+  /** Returns whether the roles allow reading and writing under a group's prefix. */
+  async #permitted(
+    roles: readonly string[],
+    calls: CallOptions,
+  ): Promise<(prefix: string) => boolean> {
+    const { client } = this.#options;
+    const found = await Promise.all(roles.map(role => client.call("role.get", { role }, calls)));
+    const permissions = found.flatMap(role => role.permissions);
+    return prefix =>
+      (["read", "write"] as const).every(verb =>
+        permissions.some(one => one.verbs.includes(verb) && covers(one, prefix)),
+      );
+  }
+
+  #warn(): void {
+    if (this.#hasWarned) return;
     this.#hasWarned = true;
-    announce(
+    this.#options.announce(
       "warning",
-      `other teams with a permission for ${NOTIFY_PREFIX} can read and replace this notifier; ` +
+      `this notifier keeps its keys under ${this.#common}, which other teams' notifiers may share; ` +
         `after upgrading all its hosts, run "${this.grant}" and revoke the wider permission`,
     );
   }

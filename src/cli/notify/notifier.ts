@@ -108,7 +108,7 @@ export class Notifier {
   constructor(options: NotifierOptions) {
     this.#options = options;
     this.#store = new Store(options.client);
-    this.#home = new Home(options, this.#store);
+    this.#home = new Home(options);
     this.#replacement = new ReplacementWatch(this.#store, options.clock);
     this.#delivery = new Delivery(options.channel, options.clock, options.announce);
     this.#restore = new RestoreWatch({ ...options, store: this.#store, delivery: this.#delivery });
@@ -160,10 +160,10 @@ export class Notifier {
     const previous = this.#candidacy;
     // A campaign that waits during an outage wins as soon as the cluster is back.
     if (this.#store.prefix !== "") this.#candidacy ??= this.#campaign();
-    const hasMoved = await this.#chooseHome(calls);
+    const { hasMoved, isFinal } = await this.#chooseHome(calls);
     this.#candidacy ??= this.#campaign();
     const candidacy = this.#candidacy;
-    candidacy.isAtHome = true;
+    candidacy.isAtHome = isFinal;
     const isNew = candidacy !== previous;
     if (isDenial(error) && !hasMoved) throw error;
     const { client, channel, owner, only } = this.#options;
@@ -196,9 +196,9 @@ export class Notifier {
     this.#hasWorked = true;
   }
 
-  /** Returns true if the notifier has changed its prefix, and has withdrawn from the election. */
-  async #chooseHome(calls: CallOptions): Promise<boolean> {
-    if (this.#candidacy?.isAtHome === true && !(await this.#home.mustMove(calls))) return false;
+  /** A notifier that changes its prefix withdraws from the election. */
+  async #chooseHome(calls: CallOptions): Promise<{ hasMoved: boolean; isFinal: boolean }> {
+    if (this.#candidacy?.isAtHome === true) return { hasMoved: false, isFinal: true };
     const choice = await this.#home.choose(calls);
     const hasMoved = choice.prefix !== this.#store.prefix;
     if (hasMoved) {
@@ -206,7 +206,7 @@ export class Notifier {
       this.#withdraw();
     }
     this.#store.use(choice);
-    return hasMoved;
+    return { hasMoved, isFinal: choice.isFinal };
   }
 
   #campaign(): Candidacy {
@@ -302,6 +302,8 @@ export class Notifier {
   #failed(error: unknown, startedMs: number): void {
     const { client, clock, exitsIfDenied } = this.#options;
     if (isDenial(error) && !this.#hasWorked && exitsIfDenied) throw explained(error, this.#home);
+    // The client may have logged in as another user, who belongs under another prefix.
+    if (isDenial(error) && this.#candidacy !== null) this.#candidacy.isAtHome = false;
     if (this.#candidacy?.progress !== undefined) interrupt(this.#candidacy.progress);
     let trouble: Trouble = {
       kind: TROUBLE_BY_STATE[client.state],

@@ -21,23 +21,17 @@ const encoded = (value: unknown): string => JSON.stringify({ format: FORMAT, val
 const isDenied = (error: unknown): boolean =>
   error instanceof HoldfastError && error.code === "PERMISSION_DENIED";
 
-/** Returns whether notifiers have kept their keys under `prefix`, if the user may do so too. */
-export async function probe(
-  client: Client,
-  prefix: string,
-  calls: CallOptions,
-): Promise<"used" | "unused" | "denied"> {
-  const absent = (name: string) =>
-    ({ key: `${prefix}${name}`, target: "version", op: "=", to: 0 }) as const;
-  // Deleting an absent key changes nothing, but requires the permission to write.
-  const success = [{ delete: { key: `${prefix}marker` } }];
-  try {
-    const compare = [absent("marker"), absent("progress")];
-    return (await client.call("kv.txn", { compare, success }, calls)).succeeded ? "unused" : "used";
-  } catch (error) {
-    if (isDenied(error)) return "denied";
-    throw error;
-  }
+/** Returns whether a group has kept its keys under `prefix`. Release 0.5.0 wrote no marker. */
+export async function isUsed(client: Client, prefix: string, calls: CallOptions): Promise<boolean> {
+  for (const name of ["marker", "progress"])
+    if ((await client.kv.get(`${prefix}${name}`, calls)) !== null) return true;
+  return false;
+}
+
+export interface Place {
+  readonly prefix: string;
+  /** The prefix that the group will move to. */
+  readonly next?: string;
 }
 
 /** A copy of the progress that a group writes under the prefix that it will move to. */
@@ -61,8 +55,8 @@ export class Store {
     return this.#prefix;
   }
 
-  /** See `Home.choose`. */
-  use({ prefix, next }: { readonly prefix: string; readonly next?: string }): void {
+  use({ prefix, next }: Place): void {
+    if (next !== this.#next) this.#copied = "";
     this.#prefix = prefix;
     this.#next = next;
   }

@@ -1,6 +1,7 @@
 /** The notifiers of several teams, and those that began under the common prefix. */
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { teamPrefix } from "../../../src/cli/notify/home.js";
+import { STATE_LIMITS } from "../../../src/state/index.js";
 import { MINUTE, Rig } from "./rig.js";
 
 const WIDE = ".holdfast/notify/";
@@ -200,4 +201,101 @@ test("an old group reports the loss of its keys once, although it then moves", a
   expect(told().filter(line => line.includes("cluster-replaced"))).toHaveLength(1);
   const marker = await rig.until(root.kv.get(`${teamPrefix("a")}test/marker`));
   expect(marker).not.toBeNull();
+});
+
+test("a group with the permission for only its old keys moves without a repetition", async () => {
+  const { rig, root, tokens, grant, revoke, enforce, told, old } = await withOldGroup("a");
+  old.stop.abort();
+  await rig.advance(5_000);
+  await grant("a", COMMON);
+  await enforce();
+  rig.start({}, tokens.a);
+  await rig.advance(20_000);
+  await grant("a", teamPrefix("a"));
+  await rig.advance(20_000);
+  await revoke("a", COMMON);
+  await rig.runOnce(root, "a/second", "failed");
+  await rig.advance(2 * MINUTE);
+  expect(told()).toEqual(["began run-failed a/report", "began run-failed a/second"]);
+});
+
+test("a group of release 0.5.0, which has no marker, keeps its progress", async () => {
+  const { rig, root, tokens, told, old } = await withOldGroup("a");
+  old.stop.abort();
+  await rig.advance(5_000);
+  await rig.until(root.kv.delete(`${COMMON}marker`));
+  rig.start({}, tokens.a);
+  await rig.advance(2 * MINUTE);
+  expect(told()).toEqual(["began run-failed a/report"]);
+});
+
+test("a team's own progress takes precedence over a copy that it has inherited", async () => {
+  const { rig, root, tokens, told } = await begin("a");
+  const first = rig.start({}, tokens.a);
+  await rig.advance(5_000);
+  await rig.runOnce(root, "a/report", "failed");
+  await rig.advance(MINUTE);
+  await rig.until(root.kv.put(`${teamPrefix("a")}test/inherited`, '{"format":1,"value":{}}'));
+  first.stop.abort();
+  rig.start({}, tokens.a);
+  await rig.advance(2 * MINUTE);
+  expect(told()).toEqual(["began run-failed a/report"]);
+});
+
+test.each([0, 1_300, 2_600])(
+  "a group stays together while its token is replaced (%i)",
+  async ms => {
+    const { rig, root, grant, enforce, told } = await begin("a");
+    await grant("a", WIDE);
+    await enforce();
+    const create = () => rig.until(root.call("token.create", { user: "a" }));
+    let current = await create();
+    for (let count = 0; count < 2; count++) {
+      rig.start({ only: ["a/"] }, { token: async () => current.token });
+      await rig.advance(2_100);
+    }
+    await rig.runOnce(root, "a/report", "failed");
+    await rig.advance(MINUTE);
+    await rig.until(root.call("token.revoke", { id: current.id }));
+    await rig.advance(3 * MINUTE + ms);
+    current = await create();
+    await rig.advance(2 * MINUTE);
+    expect(told().filter(line => line.includes("run-failed"))).toHaveLength(1);
+    expect(await rig.until(root.call("kv.range", { prefix: COMMON }))).toMatchObject({ count: 0 });
+  },
+);
+
+test("a notifier that gets its token after its start works once that is required", async () => {
+  const { rig, root, tokens, grant, enforce, told } = await begin("a");
+  let token = "not yet";
+  rig.start({ only: ["a/"] }, { token: async () => token });
+  await rig.advance(20_000);
+  await grant("a", teamPrefix("a"));
+  token = tokens.a!.token;
+  await enforce();
+  await rig.advance(MINUTE);
+  await rig.runOnce(root, "a/report", "failed");
+  await rig.advance(2 * MINUTE);
+  expect(told()).toEqual(["began run-failed a/report"]);
+});
+
+test("a notifier of an old group starts in a cluster that stores no more responses", async () => {
+  const { maxStateBytes } = STATE_LIMITS;
+  Object.assign(STATE_LIMITS, { maxStateBytes: 2 * 1024 * 1024 });
+  onTestFinished(() => void Object.assign(STATE_LIMITS, { maxStateBytes }));
+  const { rig, root, tokens, told } = await begin("a");
+  const old = rig.start();
+  await rig.advance(10_000);
+  old.stop.abort();
+  await rig.advance(5_000);
+  let keys = 0;
+  const failureOf = (client: typeof root, bytes: number) =>
+    rig.until(client.kv.put(`k/${keys++}`, "x".repeat(bytes)).then(() => "", String));
+  for (const bytes of [50_000, 1_000, 10]) while ((await failureOf(root, bytes)) === "");
+  // Each rejected write of a new client takes a row of the table.
+  for (let count = 0; count < 80; count++)
+    await failureOf(rig.host({ timeoutMs: 200 }).client, 100);
+  rig.start({}, tokens.a);
+  await rig.advance(MINUTE);
+  expect(told().join()).toContain("began state-full");
 });

@@ -78,7 +78,7 @@ export class GrantDelivery {
   deliver(grant: Grant, isImmediate: boolean): void {
     const { core, connection } = this.#call;
     if (!this.#onlyWaits || this.#mayUse(grant.lease))
-      connection.attach(grant.lease, this.#call.caller);
+      connection.attach(grant.lease, this.#call.caller, grant.key);
     if (this.#onlyWaits && mayBeGivenBack(core, grant)) {
       this.#adopt(grant);
       return;

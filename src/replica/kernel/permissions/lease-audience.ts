@@ -6,13 +6,21 @@ import { UNKNOWN } from "./caller.js";
 
 export class LeaseAudience {
   #caller = UNKNOWN;
+  #wasAdmin = false;
   /** The highest tokens of the grants and claims that the connection can have received. */
   #grantToken = 0;
   #claimToken = 0;
 
-  /** Called when the connection names a lease, or receives something that is held by a lease. */
-  attached(state: ReadonlyState, caller: Caller | null): void {
+  /** Called when the connection names a lease, or receives a hold such as the grant `key`. */
+  attached(state: ReadonlyState, caller: Caller | null, key = ""): void {
     if (caller !== null && caller.user !== NOBODY.user) this.#caller = caller;
+    const permissions = state.access.mode === "on" ? permissionsOf(state, this.#caller) : null;
+    if (permissions !== null && "kind" in permissions) {
+      // A request that was waiting when its token was revoked is still granted.
+      this.#grantToken = Math.max(this.#grantToken, requestedAt(state, key) ?? 0);
+      return;
+    }
+    this.#wasAdmin ||= permissions?.hasAll === true;
     this.#grantToken = state.revision;
     this.#claimToken = state.workQueues.counter;
   }
@@ -25,11 +33,14 @@ export class LeaseAudience {
     if (state.access.mode !== "on" || owner === NOBODY.user) return true;
     const isOwner = this.#caller.user === owner;
     const permissions = permissionsOf(state, this.#caller);
-    if (!("kind" in permissions)) return isOwner || permissions.hasAll;
-    if (!isOwner) return false;
+    if (!("kind" in permissions) && (isOwner || permissions.hasAll)) return true;
+    if (!isOwner && !this.#wasAdmin) return false;
     if (event.event === "itemLost") return event.token <= this.#claimToken;
     if (event.event === "lost") return event.token <= this.#grantToken;
     if (event.event !== "yield") return true;
-    return (state.kv.get(event.key)?.createRevision ?? Infinity) <= this.#grantToken;
+    return (requestedAt(state, event.key) ?? Number.POSITIVE_INFINITY) <= this.#grantToken;
   }
 }
+
+const requestedAt = (state: ReadonlyState, key: string): number | undefined =>
+  state.kv.get(key)?.createRevision;

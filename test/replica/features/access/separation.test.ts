@@ -3,13 +3,17 @@
  * returns data, and must learn no name, value or error of the first team.
  */
 import { OPERATION_TABLE, type OperationName } from "holdfast-protocol";
-import { describe, expect, test } from "vitest";
+import { afterEach, describe, expect, test, vi } from "vitest";
+import { LeaseRpc } from "../../../../src/replica/features/leases/lease-rpc.js";
+import { EntryFormat } from "../../../../src/replica/kernel/proposals/entry-format.js";
 import { ADMIN_TOKEN, type Client, Cluster } from "../../cluster.js";
 
 const TTL_MS = 600_000;
 const SECRET = /secret/i;
 const SHARED = "shared/db";
 const CLIENT = "0123456789abcdef";
+
+afterEach(() => void vi.restoreAllMocks());
 
 class World extends Cluster {
   readonly root = this.known({ token: ADMIN_TOKEN });
@@ -33,6 +37,16 @@ class World extends Cluster {
   // biome-ignore lint/suspicious/noExplicitAny: the results of all operations
   do(operation: OperationName, params: object, client = this.root): any {
     return this.result(client.call(operation, params as never));
+  }
+
+  /** Makes the second node skip the entries that it lags behind by. */
+  installSnapshot(): void {
+    const count = this.log(1).snapshots.length;
+    this.log(1).host.snapshotWanted();
+    this.loop.runUntil(() => this.log(1).snapshots[count]?.done === true, 30_000);
+    this.log(2).jump(this.log(1));
+    this.loop.advance(100);
+    this.log(2).lagging = false;
   }
 
   /** Each connection has a token of its own. */
@@ -240,18 +254,86 @@ describe("the events of a lease", () => {
     for (const one of [early, second]) one.connection.attachLeases(["1"]);
     s.log(2).lagging = isSkipped;
     s.do("lease.grant", { lease: "1", ttlMs: TTL_MS }, a);
-    if (isSkipped) {
-      s.log(1).host.snapshotWanted();
-      s.loop.runUntil(() => s.log(1).snapshots.some(({ done }) => done), 30_000);
-      s.log(2).jump(s.log(1));
-      s.loop.advance(100);
-      s.log(2).lagging = false;
-    }
+    if (isSkipped) s.installSnapshot();
     breakLock(s, a, "a/secret");
     s.do("lease.revoke", { lease: "1" });
     s.loop.advance(100);
     expect(early.events).toEqual([]);
     expect(second.events.map(({ event }) => event)).toEqual(["yield", "lost", "leaseEnded"]);
+  });
+
+  test("stop when a snapshot shows that another user has reused the ID", () => {
+    const s = new World();
+    const [a, b] = [s.login("a"), s.login("b", 2)];
+    s.do("lease.grant", { lease: "1", ttlMs: TTL_MS }, b);
+    s.log(2).lagging = true;
+    s.do("lease.revoke", { lease: "1" });
+    s.do("lease.grant", { lease: "1", ttlMs: TTL_MS }, a);
+    s.installSnapshot();
+    breakLock(s, a, "a/secret");
+    expect(b.events).toEqual([{ event: "leaseEnded", lease: "1", reason: "forgotten" }]);
+  });
+
+  test("are not named by a keep-alive that was admitted before the lease existed", () => {
+    const s = new World();
+    const [a, b] = [s.login("a"), s.login("b", 2)];
+    const request = LeaseRpc.prototype.request;
+    let send = (): void => {};
+    vi.spyOn(LeaseRpc.prototype, "request").mockImplementationOnce(function (
+      this: LeaseRpc,
+      ...all
+    ) {
+      send = () => void request.apply(this, all);
+      return true;
+    });
+    const asked = b.call("lease.keepalive", { lease: "1" });
+    s.loop.advance(100);
+    s.do("lease.grant", { lease: "1", ttlMs: TTL_MS }, a);
+    a.call("lock.break", { key: s.do("lock.acquire", { name: "a/secret", lease: "1" }, a).key });
+    s.loop.advance(100);
+    send();
+    expect(s.code(asked)).toBe("UNAVAILABLE");
+  });
+
+  test("reach the holder of an anonymous lease after enforcement has begun", () => {
+    const s = new World();
+    s.do("auth.configure", { mode: "off" });
+    const holder = s.client();
+    const { key } = s.do("lock.acquire", { name: "a/lock", ttlMs: TTL_MS }, holder);
+    s.do("auth.configure", { mode: "on" });
+    s.do("lock.break", { key, force: true });
+    s.loop.advance(100);
+    expect(holder.of("lost")).toMatchObject([{ key }]);
+  });
+
+  test.each([false, true])(
+    "reach an administrator who holds a lock with that lease (token revoked: %s)",
+    isRevoked => {
+      const s = new World();
+      const admin = s.login("root");
+      s.do("lease.grant", { lease: "1", ttlMs: TTL_MS }, s.login("a"));
+      s.do("lock.acquire", { name: "a/lock", lease: "1" }, admin);
+      if (isRevoked) s.do("token.revoke", { id: admin.tokenId });
+      s.do("lease.revoke", { lease: "1" });
+      s.loop.advance(100);
+      expect(admin.events.map(({ event }) => event)).toEqual(["lost", "leaseEnded"]);
+    },
+  );
+
+  test("tell a revoked token about a grant that it was waiting for, and no other", () => {
+    const s = new World();
+    const [stolen, a] = [s.login("a"), s.login("a")];
+    s.do("lease.grant", { lease: "1", ttlMs: TTL_MS }, stolen);
+    const { key } = s.do("lock.acquire", { name: "a/lock", ttlMs: TTL_MS });
+    const asked = stolen.call("lock.acquire", { name: "a/lock", lease: "1", waitMs: -1 });
+    s.loop.advance(100);
+    s.do("token.revoke", { id: stolen.tokenId });
+    s.do("lock.acquire", { name: "a/secret", lease: "1" }, a);
+    s.do("lock.release", { key });
+    expect(s.code(asked)).toBe("ok");
+    s.do("lease.revoke", { lease: "1" });
+    s.loop.advance(100);
+    expect(stolen.events).toMatchObject([{ name: "a/lock" }, { event: "leaseEnded" }]);
   });
 
   test("tell a revoked token about its own holds, but not about later holds", () => {
@@ -323,6 +405,13 @@ describe("a client ID", () => {
     expect(s.code(b.call("kv.put", put, as(1)))).toBe("PERMISSION_DENIED");
     s.result(b.call("kv.put", { key: "b/key", value: "" }, as(100, 100)));
     expect(s.code(a.call("kv.put", put, as(2)))).toBe("ok");
+  });
+
+  test("is common to all users while the log has the format of release 0.6.0", () => {
+    vi.spyOn(EntryFormat.prototype, "of").mockReturnValue(7);
+    const s = new World();
+    const first = next(s, s.login("a"), as(1));
+    expect(next(s, s.login("b"), as(1))).toEqual(first);
   });
 
   test("executes a retry once, across a change of the token or of the mode", () => {
