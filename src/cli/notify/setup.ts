@@ -1,8 +1,7 @@
 /** The options that `notify` and `cron` share, and the handling of the secret URLs. */
 import { scryptSync } from "node:crypto";
-import { readFileSync } from "node:fs";
 import { type Command, InvalidArgumentError, Option } from "commander";
-import { fileText, LIMITS, withoutInvisible } from "holdfast-protocol";
+import { LIMITS } from "holdfast-protocol";
 import { misuseError } from "../context.js";
 import type { Announce } from "../held/messages.js";
 import { durationWithin } from "../program.js";
@@ -12,6 +11,7 @@ import { FORMATS, type FormatName, formatOf } from "./formats.js";
 import { Heartbeat } from "./heartbeat.js";
 import { Notifier, type NotifierOptions } from "./notifier.js";
 import { pipeTo } from "./piped-command.js";
+import { parsedUrl, readUrlFile } from "./urls.js";
 import { webhookReceiver } from "./webhook.js";
 
 const URL_VARIABLE = "HOLDFAST_WEBHOOK";
@@ -131,32 +131,9 @@ const commandReceiver =
     return failure && { ...failure, rejection: failure.isUncertain ? undefined : "possible" };
   };
 
-function readUrlFile(path: string): string {
-  try {
-    return fileText("it", readFileSync(path));
-  } catch (error) {
-    // The path is left out, because it may be a URL that was given to the wrong option.
-    const { code, message } = error as NodeJS.ErrnoException;
-    throw misuseError(`the file with the webhook's URL cannot be read (${code ?? message})`);
-  }
-}
-
-function parsedUrl(text: string, what: string): URL {
-  if (text === "") throw misuseError(`${what} is empty`);
-  try {
-    const url = new URL(text);
-    // Node decodes the credentials for each request, and throws if that is impossible.
-    decodeURIComponent(`${url.username}:${url.password}`);
-    if (/^https?:$/.test(url.protocol) && !/\s/.test(text)) return url;
-  } catch {
-    // The error would contain the URL.
-  }
-  throw misuseError(`${what} is invalid; give one http:// or https:// URL`);
-}
-
 /** Parses a URL, and keeps it from the commands that this process starts and from `ps`. */
 function takeUrl(text: string, what: string, announce: Announce): URL {
-  const url = parsedUrl(withoutInvisible(text), what);
+  const url = parsedUrl(text, what);
   for (const [name, value = ""] of Object.entries(process.env)) {
     if (value.trim() !== text) continue;
     delete process.env[name];

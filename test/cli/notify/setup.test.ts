@@ -16,11 +16,3 @@ test("a heartbeat without a webhook causes a warning that omits its URL", () => 
   expect(take()).toBeNull();
   expect(lines).toEqual(["the heartbeat is not sent without a webhook; set HOLDFAST_WEBHOOK_FILE"]);
 });
-
-test("invisible characters are removed from a webhook's URL, and an empty URL is named", () => {
-  const take = (url: string) => takeDestination({ url, file: undefined }, {}, () => {});
-  expect(take("\u200bhttps://chat.invalid/a\u00adb\u200e")?.identity).toBe(
-    "https://chat.invalid/ab",
-  );
-  expect(() => take("\u200b ")).toThrow("the webhook's URL is empty");
-});
