@@ -16,6 +16,8 @@ import { countGo, countJunit, countVitest } from "./reports.js";
 
 /** The simulator checks its rare paths from this number of seeds on. */
 const FRESH_SEEDS = 300;
+/** A benchmark may retry forever if the cluster stops accepting writes. */
+const BENCHMARK_TIMEOUT_MS = 2 * 3_600_000;
 
 /**
  * Steps run side by side, so each prints its output in one piece, unless `isShown` is set.
@@ -93,7 +95,8 @@ export const bugs = tally => longCheck(tally, "injected bugs", "dist/sim/main.js
 
 /** @type {(tally: Tally, name: string, program: string) => Promise<void>} */
 export async function benchmark(tally, name, program) {
-  if (process.platform === "linux") await longCheck(tally, name, program);
+  const options = { isShown: true, timeoutMs: BENCHMARK_TIMEOUT_MS };
+  if (process.platform === "linux") await check(tally, name, [process.execPath, program], options);
   else tally.skip(`suite ${name}`, "the benchmarks of the release check need Linux");
 }
 
