@@ -254,7 +254,7 @@ export const SUITES = [
     step: "node20",
     needs: ["node20"],
     covers: [
-      ...src("server", "transport", "api", "etcd", "cli", "zoneinfo"),
+      ...src("server", "transport", "api", "etcd", "cli", "cron", "zoneinfo"),
       "clients/typescript/node/",
     ],
   },
@@ -330,7 +330,7 @@ export const ON_NODE_20 = [
   ...tests("cli", "backup-save", "child", "compile-cache", "crontab", "crontab-changes"),
   ...tests("cli", "crontab-mail", "job-output", "notify/receivers", "password", "processes"),
   ...tests("cli", "script-check", "supervisor", "supported-node", "tick", "times"),
-  ...tests("cron", "examples"),
+  ...tests("cron", "examples", "expression"),
   ...["test/storage/disk.", "test/compat/opens."],
   ...e2e("tutorial.", "once.", "small-heap.", "bad-input.", "orderly-stop."),
 ];

@@ -44,8 +44,18 @@ const MONTH: Field = {
   min: 1,
   max: 12,
   names: [
-    ...["january", "february", "march", "april", "may", "june", "july", "august"],
-    ...["september", "october", "november", "december"],
+    "january",
+    "february",
+    "march",
+    "april",
+    "may",
+    "june",
+    "july",
+    "august",
+    "september",
+    "october",
+    "november",
+    "december",
   ],
 };
 const WEEKDAY: Field = {

@@ -100,7 +100,10 @@ export const SINCE = {
 
   /** A directory records who put it, and deletes nothing while that user lacks permission. */
   directoryUser: 5,
-  /** The work budget includes rejected commands, which stop early once the budget is used up. */
+  /**
+   * The work budget includes rejected commands, which stop early once the budget is used up. A plan
+   * that ends a lease with too many keys is rejected before those keys are examined.
+   */
   rejectedWork: 5,
   /** The work budget includes the keys below a directory that are examined but kept. */
   keptKeysWork: 5,
@@ -253,7 +256,10 @@ export const SINCE = {
    * defined jobs.
    */
   surcharges: 8,
-  /** Growth other than data may use a reserve above the state limit. */
+  /**
+   * Growth other than data may use a reserve above the state limit. Snapshots store the admitted
+   * size, and requeueing fails if there is no room.
+   */
   reserve: 8,
   /** New rows of the deduplication tables may use the reserve, according to their purpose. */
   responsesUseReserve: 8,

@@ -145,7 +145,7 @@ describe("the check of imports", () => {
     ["src/log/port/index.ts", "../../raft/message/entry.js"],
     ["src/replica/kernel/core.ts", "../../log/loop.js"],
     ["src/replica/kernel/core.ts", "../../raft/core.js"],
-    ["src/api/http/routes.ts", "../../replica/apply/applier.js"],
+    ["src/api/http/routes.ts", "../../replica/host/apply/applier.js"],
     ["src/api/http/routes.ts", "../../log/port/index.js"],
     ["src/api/http/routes.ts", "../../state/machine.js"],
     ["src/api/http/routes.ts", "../../etcd/v3/kv.js"],

@@ -2,7 +2,7 @@
  * Acquires the Redis part of a combined lock, and declares the types of the npm package `redlock`
  * that this module uses.
  */
-import { setTimeout as backoffMs } from "node:timers/promises";
+import { setTimeout as sleep } from "node:timers/promises";
 import { asError, ExecutionError } from "./errors.js";
 import type { Attempts, ExecutionResult, ExecutionStats, Settings } from "./types.js";
 
@@ -48,7 +48,7 @@ export async function acquireInRedis<L extends RedisLock>(
     if (!(failure instanceof Error)) return failure;
     if (retryCount !== -1 && tries >= retryCount) throw failure;
     const delayMs = retryDelay + Math.floor((Math.random() * 2 - 1) * retryJitter);
-    await backoffMs(Math.max(delayMs, 0), undefined, { signal }).catch(() => {});
+    await sleep(Math.max(delayMs, 0), undefined, { signal }).catch(() => {});
   }
 }
 

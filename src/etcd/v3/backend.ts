@@ -46,7 +46,7 @@ const releasing = (call: RpcCall): CallContext =>
 /** No client receives this error. It is shared, because thousands of calls may end together. */
 export const ABANDONED = new RpcError(STATUS.cancelled, "context canceled");
 
-/** The pause before a failed clean-up is retried. */
+/** The delay before a failed clean-up is retried. */
 const RETRY_MS = 1_000;
 
 type Reject = (error: Error) => void;

@@ -19,7 +19,13 @@ const DEFINITION_OPTIONS = [
   "private",
 ] as const;
 const OPTIONS = new Set([
-  ...["every", "tz", "onAbandon", "late", "lateMs", "retry", "asJob"],
+  "every",
+  "tz",
+  "onAbandon",
+  "late",
+  "lateMs",
+  "retry",
+  "asJob",
   ...DEFINITION_OPTIONS,
 ]);
 const MIN_EVERY_MS = 1000;

@@ -66,8 +66,8 @@ export function stateDiffers(id: string, verdict: Verdict, isInSnapshot: boolean
 export const memberTooOld = (name: string): LogFailure => ({
   code: "MEMBER_TOO_OLD",
   message:
-    `the member ${name} runs a release before 0.4.0, which cannot share a cluster with this ` +
-    "version. Upgrade every member to 0.4.0 first, or stop all members and then start this " +
+    `the member ${name} runs a release that is too old to share a cluster with this version. ` +
+    "Upgrade every member one release at a time, or stop all members and then start this " +
     "version on all of them",
 });
 
