@@ -6,6 +6,7 @@ import { pino } from "pino";
 import { afterEach, expect, test } from "vitest";
 import { WebSocket } from "ws";
 import { API_LIMITS } from "../../src/api/limits.js";
+import { freePorts } from "../e2e/harness/ports.js";
 import { startNode } from "./node-under-test.js";
 
 const dialled: (Socket | WebSocket)[] = [];
@@ -45,7 +46,7 @@ test("a port in use is refused with Node's error, and nothing stays open", async
   const { startApi } = await import("../../src/server/listeners/index.js");
   const { nodeBytes, nodeClock, nodeEndOfTurn } = await import("../../src/server/ports/index.js");
   const { pino } = await import("pino");
-  const free = node.port + 50;
+  const [free = 0] = await freePorts(1);
   const second = startApi({
     coordinator: node.coordinator,
     clock: nodeClock,

@@ -137,9 +137,9 @@ test("a host's problem is retried, updated, repeated and ended without a cluster
     for (let step = 0; step < 24; step++) await rig.advance(5_000);
   }
   expect(texts.map(text => text.split("\n")[1])).toEqual([
-    ...Array(2).fill("Problem with host `web1`: line 1"),
-    ...Array(2).fill("Continuing problem with host `web1`: line 2"),
-    expect.stringMatching(/^Resolved: host `web1`/),
+    ...Array(2).fill("Problem with host web1: line 1"),
+    ...Array(2).fill("Continuing problem with host web1: line 2"),
+    expect.stringMatching(/^Resolved: host web1 /),
   ]);
 });
 
