@@ -134,7 +134,7 @@ test("a break says what will happen, wants a reason, and hands the lock on", asy
   await press("Break the lock", "dialog");
   expect((await granted).token).toBeGreaterThan(held.token);
   await shows(".holder", "import@db2");
-  await shows(".turns", "had its lock broken by ana (db1 is gone)");
+  await shows(".tenures", "had its lock broken by ana (db1 is gone)");
   await page.until("the focus in the view", 'document.activeElement.closest("main") !== null');
   await next.close();
 });
