@@ -295,6 +295,9 @@ export const SINCE = {
   recover: 8,
   /** The log's configurations may mark a learner as a standby. */
   standbys: 8,
-  /** While access control is enforced, each user has its own responses under a client ID. */
+  /**
+   * While access control is enforced, each user has its own responses under a client ID. A request
+   * that another user has executed under that ID is rejected.
+   */
   windowsPerUser: 8,
 } as const;

@@ -275,6 +275,8 @@ export class StateMachine {
     const caller = state.access.mode === "on" ? this.#entry.caller : null;
     const refused = caller === null ? null : checkPermission(state, caller, command);
     if (refused !== null) return refused;
+    const repeated = this.#responses.refusalOfRetry();
+    if (repeated !== null) return repeated;
     this.#recordsBefore = state.runLedger.bytes;
     this.#unusedBefore = state.runLedger.unusedBytes;
     const result = execute(state, command);

@@ -7,7 +7,7 @@ import { keysOf, windowOf } from "./access/request-keys.js";
 import { budgetFull } from "./budget/room.js";
 import type { Command, CommandOf } from "./command/command.js";
 import type { EntryReader } from "./command/entry.js";
-import { type CommandResult, requestKeyOf } from "./command/result.js";
+import { type CommandResult, type Refusal, refuse, requestKeyOf } from "./command/result.js";
 import { foundNothing } from "./dedup/purpose.js";
 import { isProvisional } from "./dedup/retention.js";
 import { SINCE } from "./formats.js";
@@ -66,6 +66,20 @@ export class Responses {
     request.idempotencyKey = former !== null && dedup.hasKey(former) ? former : own;
     this.#isProvisional = isProvisional(this.#state, request);
     return dedup.findKey(this.#state, request);
+  }
+
+  /**
+   * A client can log in as another user before it retries. The retry must neither be executed again
+   * nor receive the other user's response, so its outcome is reported as unknown.
+   */
+  refusalOfRetry(): Refusal | null {
+    const { access, dedup } = this.#state;
+    const request = this.#entry;
+    if (request.client === "" || access.revision === 1) return null;
+    if (request.format < SINCE.windowsPerUser) return null;
+    return dedup.wasExecutedElsewhere(this.#givenClient, request)
+      ? refuse("REQUEST_EXPIRED", { low: 0 })
+      : null;
   }
 
   /** Reports the result of a command that was executed, and stores the result for retries. */

@@ -74,11 +74,9 @@ export class Audit {
    */
   answered(result: CommandResult): Answered {
     if (!this.#hasCommand) this.#events.fail("an answer without a command");
-    const { client, number, idempotencyKey, command, callerUser } = this.#reader;
+    const { client, number, idempotencyKey, command } = this.#reader;
     if (command !== null) mark(command, result);
-    // Each user has its own client IDs.
-    const ofUser = client === "" || callerUser === 0 ? "" : ` of user ${callerUser}`;
-    const id = idempotencyKey === "" ? `${client}/${number}${ofUser}` : `key ${idempotencyKey}`;
+    const id = idempotencyKey === "" ? `${client}/${number}` : `key ${idempotencyKey}`;
     this.#once(id, result);
     const same = result.kind === "refused" ? this.#answered.refused : this.#answered.done;
     const again = same.has(id);

@@ -141,7 +141,7 @@ class User {
       const params = { key: `of/${this.#name}/copied`, value: "" };
       const call = { op: "kv.put", params, request: { client, number: 1, low: 1 } } as const;
       resultOf(await me.plainCall(pick(me, me.cluster.names), call, 5_000), this.#work);
-      await this.#asks(pick(me, me.cluster.names), call, "");
+      await this.#asks(pick(me, me.cluster.names), call, "", ["REQUEST_EXPIRED"]);
       await me.sleep(200);
     }
   }

@@ -67,6 +67,12 @@ export interface KeyedRequest extends NewRow {
  */
 const MAX_FORGOTTEN = 1_500;
 
+/** The number of users of one client ID that a request is compared with. Part of log format 8. */
+const MAX_SIBLINGS = 4;
+
+const hadEffect = (result: CommandResult | null): boolean =>
+  result?.kind !== "refused" && !(result?.kind === "claimed" && result.count === 0);
+
 /** Whether a response belongs to a lock request that is queued or held. */
 export type IsLive = (result: CommandResult) => boolean;
 
@@ -191,6 +197,21 @@ export class DedupTable {
   #count({ bytes, surcharge }: ClientWindow | IdempotentAnswer, sign: 1 | -1): void {
     this.#bytes += sign * bytes;
     this.#surcharge += sign * surcharge;
+  }
+
+  /**
+   * Returns whether another user's window under the same client ID shows that the request may have
+   * taken effect. Only a node's own ID has many windows, and a node never retries as another user.
+   */
+  wasExecutedElsewhere(id: string, { client, number, fingerprint }: NumberedRequest): boolean {
+    let isFound = false;
+    let examined = 0;
+    this.#windows.scan(id, `${id}\x01`, (name, { answers }) => {
+      const kept = name === client ? undefined : answers.get(number);
+      isFound = kept?.a === fingerprint.a && kept.b === fingerprint.b && hadEffect(kept.result);
+      return !isFound && ++examined < MAX_SIBLINGS;
+    });
+    return isFound;
   }
 
   hasWindow(client: string): boolean {

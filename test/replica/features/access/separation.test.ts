@@ -414,6 +414,25 @@ describe("a client ID", () => {
     expect(next(s, s.login("b"), as(1))).toEqual(first);
   });
 
+  test.each(["on", "off"])("does not execute a retry as another user again (mode %s)", mode => {
+    const s = new World();
+    const [a, b] = [s.login("a"), s.login("b")];
+    const params = { name: "shared/n" };
+    next(s, a, as(1));
+    s.do("auth.configure", { mode });
+    const before = s.do("sequence.get", params);
+    expect(s.code(b.call("sequence.next", params, as(1)))).toBe("REQUEST_EXPIRED");
+    expect(s.do("sequence.get", params).nextNumber).toBe(before.nextNumber);
+    expect(s.code(b.call("sequence.next", params, as(2)))).toBe("ok");
+  });
+
+  test("cannot be blocked by another user's denied copy of a request", () => {
+    const s = new World();
+    const put = { key: "a/key", value: "" };
+    expect(s.code(s.login("b").call("kv.put", put, as(1)))).toBe("PERMISSION_DENIED");
+    expect(s.code(s.login("a").call("kv.put", put, as(1)))).toBe("ok");
+  });
+
   test("executes a retry once, across a change of the token or of the mode", () => {
     const s = new World();
     const [a, b] = [s.login("a"), s.login("b")];
