@@ -35,8 +35,7 @@ beforeAll(async () => {
   client = connect(cluster.endpoints, PATIENT);
   node = await cluster.follower();
   pristine = `${node.dataDirectory}.pristine`;
-  await fill();
-  await stopIdle();
+  await stopWithLongLog();
   cpSync(node.dataDirectory, pristine, { recursive: true });
 });
 afterAll(async () => {
@@ -125,6 +124,17 @@ async function stopIdle(): Promise<void> {
     });
     expect(await node.stop()).toBe(0);
     if (!isLastInSnapshot()) break;
+    node.start();
+    await cluster.until("it to be ready", () => node.ready());
+  }
+}
+
+/** A snapshot that is finished late can compact the log to one segment, which has no middle. */
+async function stopWithLongLog(): Promise<void> {
+  for (;;) {
+    await fill();
+    await stopIdle();
+    if (used().length >= 2 && snapshots().length >= 2) break;
     node.start();
     await cluster.until("it to be ready", () => node.ready());
   }
