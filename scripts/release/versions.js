@@ -16,6 +16,8 @@ const forPython = (/** @type {string} */ version) => version.replace(/-dev$/, ".
 const MANIFESTS = /(^|\/)package(-lock)?\.json$/;
 /** The changelog and the upgrade guide name earlier versions on purpose. */
 const PAGES_AND_KITS = /^(?!docs\/(CHANGELOG|operating\/upgrades)\.md)(.*\.md$|deploy\/)/;
+const POMS_AND_PAGES = /^(?!docs\/(CHANGELOG|operating\/upgrades)\.md).*(\.md|\bpom\.xml)$/;
+const MAVEN_VERSION = /(?<=<artifactId>holdfast-[\w-]+<\/artifactId>\s*<version>)\d[^<]+/g;
 
 /**
  * Each row lists the paths, a pattern that matches only the version, and the version's spelling.
@@ -25,6 +27,8 @@ const PLACES = [
   [MANIFESTS, /(?<="name": "holdfast(?:-client|-protocol)?",\s+"version": ")[^"]+/g, forNpm],
   [MANIFESTS, /(?<="holdfast-(?:client|protocol)": ")\d[^"]+/g, forNpm],
   [/^clients\/python\/pyproject\.toml$/, /(?<=^version = ")[^"]+/gm, forPython],
+  [POMS_AND_PAGES, MAVEN_VERSION, forNpm],
+  [POMS_AND_PAGES, /(?<=\bholdfast:holdfast-[\w-]+:)\d+\.\d+\.\d+(?:-dev)?/g, forNpm],
   [/^deploy\/.*\.yaml$/, /(?<=^(?:version|appVersion| +newTag): )\d+\.\d+\.\S+/gm, releaseOf],
   [PAGES_AND_KITS, /(?<=\bholdfast:)\d+\.\d+\.\d+/g, releaseOf],
   [PAGES_AND_KITS, /(?<=\bholdfast-(?:client-)?)\d+\.\d+\.\d+(?:-dev)?(?=\.tgz)/g, forNpm],

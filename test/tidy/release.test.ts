@@ -100,6 +100,8 @@ describe("the release script", () => {
     await moveTo(root, "90.9.0", record);
     expect(text("package-lock.json")).not.toContain("90.9.0-dev");
     expect(text("clients/python/pyproject.toml")).toContain('version = "90.9.0"');
+    for (const pom of ["clients/java/pom.xml", "clients/java/holdfast-client/pom.xml"])
+      expect(text(pom)).toContain("<version>90.9.0</version>");
     expect(text("docs/CHANGELOG.md")).toMatch(/## 90\.9\.0\n\nReleased on \d{4}-\d\d-\d\d\. /);
     expect(text(FORMATS)).toContain(`// Format ${format} (90.9.0)`);
     expect(constant("scripts/test/programs.js", "LAST_RELEASE")).toBe("0123abcd");
