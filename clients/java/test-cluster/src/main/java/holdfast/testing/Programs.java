@@ -1,0 +1,107 @@
+package holdfast.testing;
+
+import static java.util.concurrent.TimeUnit.SECONDS;
+
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.regex.Pattern;
+
+/** Finds and runs the programs that tests need. */
+public final class Programs {
+  private static final Pattern WORD = Pattern.compile("(?:\"[^\"]*\"|'[^']*'|\\S)+");
+  private static final Pattern QUOTED = Pattern.compile("\"([^\"]*)\"|'([^']*)'");
+  private static final int TIMEOUT_SECONDS = 60;
+
+  /** The exit code and the output of a program that has finished. */
+  public record Result(int exitCode, String stdout, String stderr) {
+    /** Returns the standard output without surrounding space, or throws if the program failed. */
+    public String orThrow() {
+      if (exitCode != 0)
+        throw new IllegalStateException("exit code " + exitCode + ": " + stdout + stderr);
+      return stdout.strip();
+    }
+  }
+
+  private Programs() {}
+
+  /**
+   * Returns the command in {@code HOLDFAST_COMMAND}, in which words with spaces must be quoted. The
+   * default is the command that {@code npm run build} has built in this checkout.
+   */
+  public static List<String> holdfast() {
+    String command = System.getenv().getOrDefault("HOLDFAST_COMMAND", "");
+    if (!command.isBlank()) {
+      return WORD.matcher(command)
+          .results()
+          .map(word -> QUOTED.matcher(word.group()).replaceAll("$1$2"))
+          .toList();
+    }
+    for (Path folder = Path.of("").toAbsolutePath(); folder != null; folder = folder.getParent()) {
+      Path built = folder.resolve("dist/cjs/holdfast.cjs");
+      if (Files.exists(built)) return List.of("node", built.toString());
+    }
+    throw new IllegalStateException(
+        "the holdfast command was not found; run `npm run build`, or set HOLDFAST_COMMAND");
+  }
+
+  /** Returns the {@code java} command of a JDK that has virtual threads. */
+  public static Path java21() {
+    String name = "HOLDFAST_JAVA_21";
+    String chosen = System.getProperty(name, System.getenv(name));
+    if (chosen != null) return Path.of(chosen);
+    if (Runtime.version().feature() >= 21)
+      return Path.of(System.getProperty("java.home"), "bin", "java");
+    throw new IllegalStateException(
+        "this test needs JDK 21 or later; run `npm test -- java`, or set "
+            + name
+            + " to its bin/java");
+  }
+
+  /** Prepares a process that inherits none of this process's {@code HOLDFAST_*} variables. */
+  public static ProcessBuilder builder(List<String> command, Map<String, String> variables) {
+    ProcessBuilder builder = new ProcessBuilder(command);
+    builder.environment().keySet().removeIf(name -> name.startsWith("HOLDFAST_"));
+    builder.environment().putAll(variables);
+    return builder;
+  }
+
+  /** Runs a program without input until it exits. Kills it and throws after one minute. */
+  public static Result run(ProcessBuilder builder) {
+    return Unchecked.get(
+        () -> {
+          Path stdout = Files.createTempFile("holdfast-java-", ".out");
+          Path stderr = Files.createTempFile("holdfast-java-", ".err");
+          try {
+            Process process =
+                builder.redirectOutput(stdout.toFile()).redirectError(stderr.toFile()).start();
+            try {
+              process.getOutputStream().close();
+              if (!process.waitFor(TIMEOUT_SECONDS, SECONDS)) {
+                throw new IllegalStateException(
+                    builder.command()
+                        + " timed out: "
+                        + Files.readString(stdout)
+                        + Files.readString(stderr));
+              }
+              return new Result(
+                  process.exitValue(), Files.readString(stdout), Files.readString(stderr));
+            } finally {
+              if (process.isAlive()) process.descendants().forEach(ProcessHandle::destroyForcibly);
+              process.destroyForcibly();
+            }
+          } finally {
+            Files.delete(stdout);
+            Files.delete(stderr);
+          }
+        });
+  }
+
+  static List<String> concat(List<String> first, String... rest) {
+    List<String> all = new ArrayList<>(first);
+    all.addAll(List.of(rest));
+    return all;
+  }
+}

@@ -1,0 +1,175 @@
+package holdfast.testing;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.Proxy;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.net.URI;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicReference;
+
+/** A loopback proxy in front of one node, which injects network faults. */
+public final class TcpProxy implements AutoCloseable {
+  private final URI target;
+  private final ServerSocket listener = Ports.listen(Ports.reserve()).orElseThrow();
+  private final Set<Connection> connections = ConcurrentHashMap.newKeySet();
+  private final AtomicReference<String> requestToDrop = new AtomicReference<>();
+  private final AtomicInteger droppedResponses = new AtomicInteger();
+  private final StringBuilder requests = new StringBuilder();
+  private volatile boolean isBlackHole;
+
+  private TcpProxy(URI target) {
+    this.target = target;
+  }
+
+  /** Starts a proxy that forwards everything to the node. */
+  public static TcpProxy to(TestNode node) {
+    TcpProxy proxy = new TcpProxy(URI.create(node.endpoint()));
+    inBackground(proxy::accept);
+    return proxy;
+  }
+
+  /** Returns the URL to use instead of the node's. */
+  public String endpoint() {
+    return target.getScheme() + "://" + Ports.HOST + ":" + listener.getLocalPort();
+  }
+
+  /**
+   * Forwards the next request for an operation such as {@code "kv.put"}, and closes the connection
+   * instead of forwarding the response. This works only for HTTP/1.1 without TLS.
+   */
+  public void dropNextResponse(String operation) {
+    requestToDrop.set(requestLine(operation));
+  }
+
+  /** Returns the number of responses that {@link #dropNextResponse} has dropped. */
+  public int droppedResponses() {
+    return droppedResponses.get();
+  }
+
+  /** Counts the requests for an operation that were forwarded as HTTP/1.1 without TLS. */
+  public int requests(String operation) {
+    synchronized (requests) {
+      return requests.toString().split(requestLine(operation), -1).length - 1;
+    }
+  }
+
+  /**
+   * Discards all data on current and new connections, and hides from each side that the other has
+   * closed.
+   */
+  public void blackHole() {
+    isBlackHole = true;
+    connections.forEach(connection -> connection.isSilent = true);
+  }
+
+  /**
+   * Forwards new connections again. Connections in the black hole stay silent until {@link #cut}.
+   */
+  public void heal() {
+    isBlackHole = false;
+  }
+
+  /** Closes all current connections. Clients can connect again. */
+  public void cut() {
+    connections.forEach(Connection::close);
+  }
+
+  /** Closes all connections, and refuses new connections. */
+  @Override
+  public void close() {
+    Unchecked.run(listener::close);
+    cut();
+  }
+
+  private static String requestLine(String operation) {
+    return "POST /v1/" + operation.replace('.', '/') + " ";
+  }
+
+  private static void inBackground(Runnable task) {
+    Thread thread = new Thread(task, "tcp-proxy");
+    thread.setDaemon(true);
+    thread.start();
+  }
+
+  private void accept() {
+    try {
+      while (true) {
+        Connection connection = new Connection(listener.accept());
+        connections.add(connection);
+        if (isBlackHole) connection.isSilent = true;
+        if (listener.isClosed()) connection.close();
+        inBackground(connection::run);
+      }
+    } catch (IOException closed) {
+      cut();
+    }
+  }
+
+  private final class Connection {
+    private final Socket client;
+    private final Socket node = new Socket(Proxy.NO_PROXY);
+    private volatile boolean isSilent;
+    private volatile boolean dropsResponse;
+
+    Connection(Socket client) {
+      this.client = client;
+    }
+
+    void run() {
+      if (isSilent) return;
+      try {
+        client.setTcpNoDelay(true);
+        node.setTcpNoDelay(true);
+        node.connect(Ports.address(target.getPort()));
+      } catch (IOException nodeIsDown) {
+        close();
+        return;
+      }
+      inBackground(() -> forward(node, client, false));
+      forward(client, node, true);
+    }
+
+    private void forward(Socket from, Socket to, boolean isRequest) {
+      byte[] buffer = new byte[65_536];
+      try {
+        InputStream input = from.getInputStream();
+        for (int length = input.read(buffer); length >= 0; length = input.read(buffer)) {
+          if (isSilent) continue;
+          if (isRequest) {
+            inspect(new String(buffer, 0, length, ISO_8859_1));
+          } else if (dropsResponse) {
+            droppedResponses.incrementAndGet();
+            break;
+          }
+          to.getOutputStream().write(buffer, 0, length);
+        }
+      } catch (IOException reset) {
+        // A reset has the same effect as the end of the stream.
+      }
+      if (!isSilent) close();
+    }
+
+    /** Clients write a request line in one piece, so it arrives in one read. */
+    private void inspect(String data) {
+      String line = requestToDrop.get();
+      if (line != null && data.contains(line) && requestToDrop.compareAndSet(line, null)) {
+        dropsResponse = true;
+      }
+      synchronized (requests) {
+        requests.append(data);
+      }
+    }
+
+    void close() {
+      connections.remove(this);
+      Unchecked.run(client::close);
+      Unchecked.run(node::close);
+    }
+  }
+}
