@@ -1,8 +1,9 @@
 /**
  * Checks passwords. Each check takes a fraction of a second of CPU time, so checks run one at a
  * time, round-robin between client addresses. Identical logins share one check, because a whole
- * fleet logs in at once after a node restarts. A correct password is cached for a few minutes, in
- * memory only, so that later logins are cheap.
+ * fleet logs in at once after a node restarts. A correct password is cached in memory until it
+ * has been unused for a few minutes. An HTTP client sends its password with every request, and its
+ * keep-alives would otherwise regularly wait behind the checks of other clients.
  *
  * After a wrong password, the user must wait one second before trying again from the same address.
  * The delay doubles with each failure, and is dropped when the password changes. Failures from one
@@ -20,6 +21,8 @@ import type { Access, User } from "../../../state/index.js";
 import type { Failure } from "../../coordinator/index.js";
 
 const KNOWN_FOR_MS = 300_000;
+/** A cached password that is in use gets a new expiry time this often. */
+const EXTEND_AFTER_MS = 10_000;
 const MAX_KNOWN = 10_000;
 const MAX_OF_ADDRESS = 4;
 const MAX_OPEN_CHECKS = 256;
@@ -115,13 +118,14 @@ export class Passwords {
   check(login: Login, done: Done): void {
     const { nowMs, access } = this.#ports;
     const user = access().users.get(login.user);
-    const isCached =
-      user !== undefined && (this.#known.get(this.#digest(user, login)) ?? 0) > nowMs();
+    const digest = user === undefined ? "" : this.#digest(user, login);
+    const cachedForMs = (this.#known.get(digest) ?? 0) - nowMs();
     const id = this.#ports.secrets.digest(`${this.#salt} ${login.user}\0${login.password}`);
     const guesses = this.#recentGuesses(login);
     // A recorded password has been counted already, so repeating it is not a further guess.
     const isGuessing = guesses.size >= MAX_GUESSES && !guesses.has(id);
-    if (isCached && !isGuessing) {
+    if (user !== undefined && cachedForMs > 0 && !isGuessing) {
+      if (cachedForMs < KNOWN_FOR_MS - EXTEND_AFTER_MS) this.#cache(digest);
       done(user);
       return;
     }
@@ -285,7 +289,10 @@ export class Passwords {
       this.#backoffs.delete(pairOf(login.user, address));
       this.#guesses.delete(pairOf(login.user, networkOf(address)));
     }
-    const digest = this.#digest(user, login);
+    this.#cache(this.#digest(user, login));
+  }
+
+  #cache(digest: string): void {
     this.#known.delete(digest);
     putLast(this.#known, digest, this.#ports.nowMs() + KNOWN_FOR_MS, MAX_KNOWN);
   }

@@ -57,6 +57,22 @@ it("equal logins share one check, from wherever they come", () => {
   expect(world.results).toEqual(new Array(300).fill("ok"));
 });
 
+it("a password in use never waits for a check again, and an unused one does", () => {
+  const world = new World();
+  world.login("right");
+  world.checkAll();
+  for (let minute = 1; minute <= 20; minute++) {
+    world.nowMs += 60_000;
+    world.login("wrong", `other ${minute}`);
+    world.login("right");
+  }
+  expect(world.results).toEqual(new Array(21).fill("ok"));
+  world.checkAll();
+  world.nowMs += 300_000;
+  world.login("right");
+  expect(world.checkAll()).toBe(1);
+});
+
 it("after a shared wrong password each address waits, and no other one", () => {
   const world = new World();
   for (const address of ["a", "b", "a"]) world.login("wrong", address);
