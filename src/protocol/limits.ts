@@ -46,7 +46,7 @@ export const LIMITS = {
   expectedMaxMs: 31_622_400_000,
   /** The maximum `waitMs`. A `waitMs` of -1 means no limit. */
   waitMaxMs: 2_147_483_647,
-  pollMinMs: 10,
+  pollMinMs: 1,
   pollMaxMs: 2_147_483_647,
   /**
    * The maximum number of keys that one command may change, and that one lease may have attached.

@@ -2,6 +2,7 @@ import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import type { Socket } from "node:net";
 import { ERRORS, OPERATION_KINDS, OPERATION_NAMES } from "holdfast-protocol";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { purposeOfRequest } from "../../src/api/http/purpose.js";
 import { type NodeUnderTest, startNode } from "./node-under-test.js";
 import { EXAMPLES, isPlain } from "./operation-examples.js";
 import { rev } from "./revisions.js";
@@ -268,6 +269,51 @@ describe("operations over HTTP", () => {
       "TOO_MANY_REQUESTS",
       "TOO_MANY_CONNECTIONS",
     ]);
+  });
+});
+
+describe("a numbered request", () => {
+  const CLIENT = "client=0123456789abcdef";
+  const revoke = (query: string, headers = {}) =>
+    post(`/v1/lease/revoke?${query}`, { lease: "1" }, headers);
+
+  test("acknowledges all earlier requests of its client", async () => {
+    node.coordinator.scripts["lease.revoke"] = call => call.succeed({});
+    expect((await revoke(`id=7&${CLIENT}`)).status).toBe(200);
+    expect(asked().context.request).toEqual({ client: "0123456789abcdef", number: 7, low: 7 });
+  });
+
+  test.each([
+    ["lease/keepalive", { lease: "1" }],
+    ["lock/inspect", { name: "a" }],
+    ["cluster/remove", { member: "n1" }],
+  ])("has no request ID in %s", async (path, params) => {
+    expect((await post(`/v1/${path}?${CLIENT}&id=1`, params)).status).toBe(200);
+    expect(asked().context).not.toHaveProperty("request");
+  });
+
+  test("keeps the priority of a keep-alive", () => {
+    expect(purposeOfRequest("POST", `/v1/lease/keepalive?${CLIENT}&id=1`)).toBe("keepAlive");
+    expect(purposeOfRequest("POST", "/v1/kv/put?a=/keepalive")).toBe("normal");
+  });
+
+  test.each([
+    [CLIENT, "id"],
+    ["id=1", "client"],
+    ["client=0123456789ABCDEF&id=1", "client"],
+    ["client=01&id=1", "client"],
+    [`${CLIENT}&id=1&id=2`, "id"],
+    ...["", "0", "-1", "1.5", "1e3", "9007199254740992"].map(id => [`${CLIENT}&id=${id}`, "id"]),
+  ])("is rejected with the query %s", async (query, parameter) => {
+    const { error } = (await revoke(query)).json;
+    expect(error).toMatchObject({ code: "INVALID_PARAMETER", details: { parameter } });
+  });
+
+  test("is rejected with an Idempotency-Key or another query parameter", async () => {
+    const both = await revoke(`${CLIENT}&id=1`, { "idempotency-key": "7f3a" });
+    expect(both.json.error.details).toEqual({ parameter: "Idempotency-Key" });
+    const { error } = (await revoke(`${CLIENT}&id=1&low=1`)).json;
+    expect(error).toMatchObject({ code: "UNKNOWN_FIELD", details: { field: "low" } });
   });
 });
 

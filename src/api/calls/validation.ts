@@ -15,6 +15,9 @@ import type { Failure } from "../../replica/coordinator/index.js";
 import { explainInvalid } from "./schema-errors.js";
 import { nearest } from "./similar.js";
 
+/** The form of a client ID, which is the first part of a numbered request's ID. */
+export const CLIENT_FORM = /^[0-9a-f]{16}$/;
+
 export type Params = Record<string, unknown>;
 
 /** An operation together with the validator for its parameters. */

@@ -1,4 +1,4 @@
-/** The error responses and the Idempotency-Key header in the OpenAPI document. */
+/** The error responses and the request IDs in the OpenAPI document. */
 import {
   ERRORS,
   type ErrorCode,
@@ -8,10 +8,11 @@ import {
   type OperationName,
 } from "holdfast-protocol";
 import { COMMON_ERRORS, OPERATIONS, WRITE_ERRORS } from "holdfast-protocol/schemas";
+import { CLIENT_FORM } from "../calls/validation.js";
 
 type Json = Record<string, unknown>;
 
-/** Whether a retry with the same `Idempotency-Key` receives the stored original response. */
+/** Whether a retry with the same request ID receives the stored original response. */
 export const keepsAnswers = (name: OperationName): boolean =>
   OPERATION_KINDS[name] === "write" && !isDoneAnew(name);
 
@@ -23,6 +24,25 @@ export const idempotencyKey = {
     "new request, because two clients that use the same key get the same lock grant.",
   schema: { type: "string", minLength: 1, maxLength: LIMITS.idempotencyKeyBytes },
 };
+
+export const requestNumber = [
+  {
+    name: "client",
+    in: "query",
+    description:
+      "With `id`, replaces the Idempotency-Key. Generate the client ID at random, and use it for one " +
+      "request at a time.",
+    schema: { type: "string", pattern: CLIENT_FORM.source },
+  },
+  {
+    name: "id",
+    in: "query",
+    description:
+      "The number of the request. Repeat it in a retry, and increase it for each new request, which " +
+      "discards the client's earlier responses.",
+    schema: { type: "integer", format: "int64", minimum: 1, maximum: Number.MAX_SAFE_INTEGER },
+  },
+];
 
 /** Errors that occur before the operation is known. */
 const TRANSPORT_ERRORS: readonly ErrorCode[] = [

@@ -11,6 +11,7 @@ import { addVary } from "./cross-origin.js";
 import { encodeBytes, endsInSlash, KEY_ROUTE, keyOf, queryOf } from "./path.js";
 import { etagOf, isNotModified, withPreconditions } from "./preconditions.js";
 import { paramsFrom } from "./query.js";
+import { keyedId } from "./request-id.js";
 import { beginCall, sendResult, type UnaryCalls } from "./unary-calls.js";
 
 const RAW_TYPE = "application/octet-stream";
@@ -81,7 +82,7 @@ class Keyspace {
       queryParams("kv.put", request, ["key", "value", "keepValue"]),
     );
     const whole = { ...params, key: keyOf(request.originalUrl), value: rawBody(request) };
-    this.#unaryCalls.run("kv.put", whole, request, reply, result => {
+    this.#unaryCalls.run("kv.put", whole, keyedId("kv.put", request), reply, result => {
       void reply.header("etag", etagOf(result.revision));
       this.#send(reply, result.created ? 201 : 200, result);
     });
@@ -95,7 +96,7 @@ class Keyspace {
     const params = queryParams("kv.append", request, ["prefix", "value"]);
     const prefix = keyOf(request.originalUrl).slice(0, -1);
     const whole = { ...params, prefix, value: rawBody(request) };
-    this.#unaryCalls.run("kv.append", whole, request, reply, result => {
+    this.#unaryCalls.run("kv.append", whole, keyedId("kv.append", request), reply, result => {
       void reply
         .header("etag", etagOf(result.revision))
         .header("location", `/v1/kv/${encodeBytes(result.key)}`);
@@ -109,7 +110,7 @@ class Keyspace {
       key: keyOf(request.originalUrl),
     };
     const form = wantsRaw(request) ? "raw" : "json";
-    this.#unaryCalls.run("kv.get", params, request, reply, record => {
+    this.#unaryCalls.run("kv.get", params, null, reply, record => {
       const { modRevision } = record;
       void reply.header("etag", etagOf(modRevision, form));
       addVary(reply, "accept");
@@ -136,9 +137,7 @@ class Keyspace {
 
   list(request: FastifyRequest, reply: FastifyReply): void {
     const params = paramsFrom("kv.range", queryOf(request.originalUrl));
-    this.#unaryCalls.run("kv.range", params, request, reply, result =>
-      this.#send(reply, 200, result),
-    );
+    this.#unaryCalls.run("kv.range", params, null, reply, result => this.#send(reply, 200, result));
   }
 
   #guarded({ headers }: FastifyRequest, params: Params): Params {
@@ -146,7 +145,7 @@ class Keyspace {
   }
 
   #delete(params: Params, request: FastifyRequest, reply: FastifyReply): void {
-    this.#unaryCalls.run("kv.delete", params, request, reply, result =>
+    this.#unaryCalls.run("kv.delete", params, keyedId("kv.delete", request), reply, result =>
       this.#send(reply, 200, result),
     );
   }

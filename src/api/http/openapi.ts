@@ -4,7 +4,7 @@
  */
 import { ERRORS, OPERATION_NAMES, OPERATION_TABLE, type OperationName } from "holdfast-protocol";
 import { OPERATIONS } from "holdfast-protocol/schemas";
-import { errorResponses, idempotencyKey, keepsAnswers } from "./error-responses.js";
+import { errorResponses, idempotencyKey, keepsAnswers, requestNumber } from "./error-responses.js";
 import { answersGet } from "./operations.js";
 import { operationPath } from "./path.js";
 import { resourcePaths } from "./resource-paths.js";
@@ -64,7 +64,7 @@ function pathItem(name: OperationName): Json {
     operationId: name,
     tags: [name.slice(0, name.indexOf("."))],
     summary: OPERATIONS[name].description,
-    ...(keepsAnswers(name) ? { parameters: [idempotencyKey] } : {}),
+    ...(keepsAnswers(name) ? { parameters: [idempotencyKey, ...requestNumber] } : {}),
     requestBody: { content: json({ $ref: `#/components/schemas/${name}.params` }) },
     responses: responsesOf(name),
   };
@@ -94,7 +94,7 @@ function responsesOf(name: OperationName): Json {
   };
   if (OPERATION_TABLE[name].wait === "pollable")
     responses["202"] = {
-      description: "Still waiting. Send the request again with the same Idempotency-Key.",
+      description: "Still waiting. Send the request again with the same request ID.",
       content,
     };
   return { ...responses, ...errorResponses(name, ["INVALID_JSON"]) };

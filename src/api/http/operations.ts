@@ -2,13 +2,13 @@
  * Adds the route `POST /v1/<group>/<verb>` for every operation. Reads outside the `kv` group also
  * get a route of the form `GET …?name=`.
  */
-import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
+import type { FastifyInstance, FastifyReply } from "fastify";
 import { OPERATION_NAMES, OPERATION_TABLE, type OperationName } from "holdfast-protocol";
-import { RequestError } from "../calls/failure.js";
 import type { Params } from "../calls/validation.js";
 import type { ApiContext } from "../context.js";
 import { operationPath, queryOf } from "./path.js";
 import { paramsFrom } from "./query.js";
+import { postedId, type RequestId } from "./request-id.js";
 import { type EventStreams, isStream } from "./streams.js";
 import { beginCall, jsonParams, sendResult, type UnaryCalls } from "./unary-calls.js";
 
@@ -24,20 +24,20 @@ export function addOperations(
   const answer = (
     name: OperationName,
     params: Params,
-    request: FastifyRequest,
+    id: RequestId | null,
     reply: FastifyReply,
   ): void => {
-    if (isStream(name)) streams.open(name, params, request, reply);
+    if (isStream(name)) streams.open(name, params, reply.request, reply);
     else
-      unaryCalls.run(name, params, request, reply, result =>
+      unaryCalls.run(name, params, id, reply, result =>
         sendResult(context, reply, "waiting" in result ? 202 : 200, result),
       );
   };
   for (const name of OPERATION_NAMES) {
     app.post(operationPath(name), (request, reply) => {
       beginCall(context, name, reply, () => {
-        rejectQuery(request);
-        answer(name, jsonParams(context, request), request, reply);
+        const id = postedId(name, request);
+        answer(name, jsonParams(context, request), id, reply);
       });
     });
     if (answersGet(name))
@@ -47,18 +47,9 @@ export function addOperations(
         url: operationPath(name),
         handler: (request, reply) => {
           beginCall(context, name, reply, () =>
-            answer(name, paramsFrom(name, queryOf(request.originalUrl)), request, reply),
+            answer(name, paramsFrom(name, queryOf(request.originalUrl)), null, reply),
           );
         },
       });
   }
-}
-
-function rejectQuery(request: FastifyRequest): void {
-  for (const name of queryOf(request.originalUrl).keys())
-    throw new RequestError({
-      code: "UNKNOWN_FIELD",
-      message: `unexpected query parameter ${name.slice(0, 80)}: a POST takes its parameters from the body`,
-      details: { field: name.slice(0, 80) },
-    });
 }

@@ -44,8 +44,10 @@ export function sourceOf(
 const always = (): boolean => true;
 
 /** The path of a keep-alive has the same end in the native API and etcd's gateway. */
-export const isKeepAlivePath = (url: string | undefined): boolean =>
-  url?.endsWith("/keepalive") === true;
+export function isKeepAlivePath(url = ""): boolean {
+  const query = url.indexOf("?");
+  return url.endsWith("/keepalive", query < 0 ? url.length : query);
+}
 
 /**
  * Passes one step of a request through fair scheduling. `bodyBytes` is the size of the body that

@@ -1,6 +1,8 @@
 /** Validates decoded client messages, which may be values of any type. */
+
 import { PROTOCOL_VERSION } from "holdfast-protocol";
 import { isLeaseId } from "../../base/ids.js";
+import { CLIENT_FORM } from "../calls/validation.js";
 import type { ApiLimits } from "../limits.js";
 
 /** An invalid message. The connection is closed. */
@@ -52,7 +54,6 @@ function onlyFields(message: Fields, known: readonly string[], what: string): vo
 }
 
 const HELLO_FIELDS = ["v", "token", "client", "leases"];
-const CLIENT_FORM = /^[0-9a-f]{16}$/;
 
 export function readHello(message: Fields, limits: ApiLimits): Hello {
   const { hello } = message;

@@ -82,7 +82,7 @@ export interface CallContext {
   readonly splitsEvents?: boolean;
   /** If absent, the write is never retried, and a lost response is `OUTCOME_UNKNOWN`. */
   readonly request?: RequestIdentity;
-  /** The identity of an HTTP request (1 … 255 bytes). Cannot be combined with `request`. */
+  /** The identity of an HTTP request without a number (1 … 255 bytes). Cannot be combined with `request`. */
   readonly idempotencyKey?: string;
   /** The account that is charged for a large result until the result has been delivered. */
   readonly account?: ClientAccount;

@@ -18,7 +18,7 @@ interface Texts {
 export const FORGET_JOBS =
   "Remove jobs that are no longer needed with holdfast job forget, which also takes --prefix.";
 export const FEWER_RESPONSES =
-  "Share one client in each process, and send fewer requests with an Idempotency-Key. A response expires after 10 minutes.";
+  "Share one client in each process, and number HTTP requests instead of sending an Idempotency-Key. A response expires after 10 minutes.";
 
 const MAX_COMMAND = 200;
 

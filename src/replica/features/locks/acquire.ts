@@ -15,8 +15,8 @@
  * - If `waitMs` passes or the caller cancels, the call proposes `lock.cancel` and the phase becomes
  *   `cancelling`.
  * - If `pollMs` passes, the call responds with `waiting`. The request stays queued.
- * - If the caller disconnects, the call proposes `lock.cancel` and finishes. A request with an
- *   Idempotency-Key stays queued instead.
+ * - If the caller disconnects, the call proposes `lock.cancel` and finishes. A request that its
+ *   client can retry stays queued instead.
  *
  * `cancelling`: `lock.cancel` has been proposed.
  * - If the request is cancelled, the call fails with WAIT_TIMEOUT or CANCELLED.
@@ -287,7 +287,7 @@ export class Acquire implements Proposer, Waiter, Recipient, ConnectionResource 
   }
 
   #queued(result: WaitingResult): void {
-    const { core, connection, context } = this.#call;
+    const { core, connection } = this.#call;
     const { key, lease } = result;
     const cancel = this.#phase.at === "proposed" ? this.#phase.cancel : null;
     // The wait is counted from the first attempt, which may have used another connection. The
@@ -297,7 +297,7 @@ export class Acquire implements Proposer, Waiter, Recipient, ConnectionResource 
     const nowMs = core.time.nowMs();
     this.#waitUntilMs = Math.min(this.#waitUntilMs, nowMs + this.#waitMs - waitedMs);
     const isLeft = connection.closed && cancel === null;
-    if (isLeft && context.idempotencyKey === undefined) {
+    if (isLeft && connection.takesEvents) {
       // The request stays queued until its private lease or its client's lease ends.
       this.#phase = DONE;
       return;
