@@ -70,6 +70,7 @@ async function runSuites() {
   await Promise.all([
     hasStep(ready, "pytest") && steps.pytest(tally),
     hasStep(ready, "go") && steps.go(tally),
+    hasStep(ready, "java") && steps.java(tally),
     hasStep(ready, "node20") &&
       steps.vitest(tally, "Node 20", onNode20, {
         env: { TEST_EFFORT: FAST_EFFORT },

@@ -1,8 +1,8 @@
 // The programs other than Node that tests need: where each is found, and how it is installed. A
 // test calls `pathOf(name)`, and its suite lists that name under `needs` (see `suites.js`).
 import { spawnSync } from "node:child_process";
-import { existsSync, readdirSync } from "node:fs";
-import { delimiter, join } from "node:path";
+import { existsSync, readdirSync, readFileSync, realpathSync } from "node:fs";
+import { delimiter, dirname, join } from "node:path";
 import { ROOT } from "./commands.js";
 import {
   CACHE,
@@ -62,6 +62,39 @@ const byHand = advice => () => Promise.reject(new Error(advice));
 const isNode20 = (/** @type {string} */ path) =>
   spawnSync(path, ["--version"], { encoding: "utf8" }).stdout?.startsWith("v20.");
 
+/** Returns the home of the JDK that a `java` or `javac` command belongs to. */
+export const javaHomeOf = (/** @type {string} */ command) =>
+  dirname(dirname(realpathSync(command)));
+
+/** Returns the major version of the JDK in `home`, or 0 if `home` contains no compiler. */
+function jdkVersion(/** @type {string} */ home) {
+  const release = join(home, "release");
+  if (!existsSync(release) || !existsSync(join(home, "bin/javac"))) return 0;
+  return Number(/^JAVA_VERSION="(\d+)/m.exec(readFileSync(release, "utf8"))?.[1] ?? 0);
+}
+
+/** @type {Promise<void> | undefined} */
+let jdkInstallation;
+
+/** @type {(oldest: number) => Program} */
+const jdk = oldest => ({
+  find() {
+    const homes = [
+      ...(process.env.JAVA_HOME ? [process.env.JAVA_HOME] : []),
+      ...onPath("javac").filter(existsSync).map(javaHomeOf),
+      ...belowEach("/usr/lib/jvm", ""),
+      ...belowEach("/Library/Java/JavaVirtualMachines", "Contents/Home"),
+      join(CACHE, "jdk-21/lib/jvm"),
+    ];
+    const home = homes.find(candidate => jdkVersion(candidate) >= oldest);
+    return home && join(home, "bin/java");
+  },
+  install() {
+    jdkInstallation ??= installWithConda("jdk-21", "openjdk=21");
+    return jdkInstallation;
+  },
+});
+
 const NODE = `node-${process.platform}-${process.arch}`;
 const BUN = `@oven/bun-${process.platform}-${process.arch.replace("arm64", "aarch64")}`;
 const CHROMIUM = ["chromium", "chromium-browser", "google-chrome-stable", "google-chrome"];
@@ -107,12 +140,16 @@ const PROGRAMS = /** @satisfies {Record<string, Program>} */ ({
     install: () => installWithApt("haproxy"),
   },
   helm: fromConda("helm", "kubernetes-helm"),
+  java: jdk(17),
+  // Virtual threads need JDK 21.
+  java21: jdk(21),
   "kube-apiserver": fromConda("kube-apiserver", "kubernetes-server", "kubernetes"),
   kubectl: fromConda("kubectl", "kubernetes-client"),
   libfaketime: {
     find: () => firstOf(...belowEach("/usr/lib", "faketime/libfaketimeMT.so.1")),
     install: () => installWithApt("faketime"),
   },
+  maven: fromConda("mvn", "maven", "maven"),
   node20: {
     find: () => [...onPath("node"), join(CACHE, "node20/bin/node")].find(isNode20),
     install: () => installWithConda("node20", "nodejs=20"),

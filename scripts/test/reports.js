@@ -1,4 +1,4 @@
-// Adds the reports of vitest, pytest and `go test` to a tally.
+// Adds the reports of vitest, pytest, Maven and `go test` to a tally.
 
 /** @typedef {import("./tally.js").Tally} Tally */
 
@@ -23,15 +23,29 @@ export function countVitest(tally, { files, errors }) {
     }
 }
 
+/** @type {Record<string, string>} */
+const ENTITIES = { amp: "&", apos: "'", gt: ">", lt: "<", quot: '"' };
+
+const unescaped = (/** @type {string} */ text) =>
+  text.replace(/&(?:#(\d+)|(\w+));/g, (entity, code, name) =>
+    code === undefined ? (ENTITIES[name] ?? entity) : String.fromCodePoint(Number(code)),
+  );
+
+/** The frames of the JDK and of test libraries, which would hide the frames of the test. */
+const LIBRARY_FRAMES =
+  /^\s+at (java\.base\/|org\.(junit|assertj|awaitility|apache\.maven)\.).*\n?/gm;
+
 /** @type {(tally: Tally, xml: string) => void} */
 export function countJunit(tally, xml) {
   for (const test of xml.split("<testcase ").slice(1)) {
-    const title = `${/classname="([^"]*)"/.exec(test)?.[1]}: ${/ name="([^"]*)"/.exec(test)?.[1]}`;
+    const title = `${/classname="([^"]*)"/.exec(test)?.[1]}: ${/\bname="([^"]*)"/.exec(test)?.[1]}`;
     const [, outcome, attributes = ""] = /<(failure|error|skipped)\b([^>]*)>/.exec(test) ?? [];
-    const message = /message="([^"]*)"/.exec(attributes)?.[1]?.replaceAll("&#10;", "\n");
+    const message = unescaped(/message="([^"]*)"/.exec(attributes)?.[1] ?? "");
+    // Only Maven writes a stack trace in this form. The trace starts with the message.
+    const trace = /<(?:failure|error)\b[^>]*><!\[CDATA\[(.*?)\]\]><\//s.exec(test)?.[1];
     if (outcome === undefined) tally.passed += 1;
     else if (outcome === "skipped") tally.skip(title, message);
-    else tally.fail(title, message);
+    else tally.fail(title, trace?.replace(LIBRARY_FRAMES, "") ?? message);
   }
 }
 

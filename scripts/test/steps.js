@@ -7,7 +7,7 @@ import { TEST_ENVIRONMENT } from "../test-environment.js";
 import { ROOT, run } from "./commands.js";
 import { cpuTimes } from "./cpu-times.js";
 import { GO_BUILD } from "./installers.js";
-import { pathOf } from "./programs.js";
+import { javaHomeOf, pathOf } from "./programs.js";
 import { countGo, countJunit, countVitest } from "./reports.js";
 
 /** @typedef {import("./tally.js").Tally} Tally */
@@ -18,6 +18,8 @@ import { countGo, countJunit, countVitest } from "./reports.js";
 const FRESH_SEEDS = 300;
 /** A benchmark may retry forever if the cluster stops accepting writes. */
 const BENCHMARK_TIMEOUT_MS = 2 * 3_600_000;
+/** The Java tests have their own timeouts, but a thread can ignore an interrupt. */
+const MAVEN_TIMEOUT_MS = 15 * 60_000;
 
 /**
  * Steps run side by side, so each prints its output in one piece, unless `isShown` is set.
@@ -172,4 +174,37 @@ export async function go(tally) {
     countGo(tally, result.output);
     if (!result.ok && tally.failures.length === before) tally.fail(title("tests"), result.output);
   }
+}
+
+/** Returns the paths of the files in a folder, which need not exist. */
+const filesIn = (/** @type {string} */ folder) =>
+  existsSync(folder) ? readdirSync(folder).map(name => join(folder, name)) : [];
+
+/** @param {Tally} tally */
+export async function java(tally) {
+  const cwd = join(ROOT, "clients/java");
+  const targets = filesIn(cwd).map(module => join(module, "target"));
+  // Old reports must not be counted, and the linter sees only the files that are compiled.
+  for (const target of targets.filter(existsSync)) rmSync(target, { recursive: true });
+  const env = {
+    ...TEST_ENVIRONMENT,
+    PATH: [dirname(process.execPath), process.env.PATH].join(delimiter),
+    JAVA_HOME: javaHomeOf(pathOf("java")),
+    HOLDFAST_JAVA_21: pathOf("java21"),
+  };
+  // The reports count failed tests, so Maven continues with the next module. Its exit code then
+  // covers only the compiler, the linter, the formatter and a crash of the tests' JVM.
+  const flags = ["--batch-mode", "--no-transfer-progress", "-Dmaven.test.failure.ignore"];
+  const words = [pathOf("maven"), ...flags, "-Pchecks", "verify"];
+  const options = { cwd, env, timeoutMs: MAVEN_TIMEOUT_MS };
+  const { ok, output } = await timed("java: build and tests", words, options, () => "");
+  const problems = output.match(/^\[(ERROR|WARNING)\] .+/gm)?.join("\n") ?? output;
+  // Some versions of Surefire ignore a crash together with the failed tests.
+  const hasCrashed = output.includes("SurefireBooterForkException");
+  tally.step("java: build", { ok: ok && !hasCrashed, output: problems });
+  const reports = targets
+    .flatMap(target => filesIn(join(target, "surefire-reports")))
+    .filter(path => path.endsWith(".xml"));
+  for (const path of reports) countJunit(tally, readFileSync(path, "utf8"));
+  if (ok && reports.length === 0) tally.fail("java: no test ran", output);
 }

@@ -10,7 +10,7 @@
  * @property {boolean} [isForRelease] Whether it runs only by name or with `--release`.
  * @property {readonly string[]} [files] Its vitest files. A file belongs to the longest prefix.
  * @property {boolean} [runsWithUnit] Whether its files share the workers of the `unit` suite.
- * @property {"lint" | "node20" | "pytest" | "go" | "simulator" | "seeds" | "bugs"} [step]
+ * @property {"lint" | "node20" | "pytest" | "go" | "java" | "simulator" | "seeds" | "bugs"} [step]
  *   What it runs besides those.
  * @property {string} [benchmark] A built benchmark that exits with 1 if it finds a fault.
  * @property {readonly import("./programs.js").ProgramName[]} [needs]
@@ -191,6 +191,13 @@ export const SUITES = [
     step: "go",
     needs: ["go", "staticcheck"],
     covers: ["clients/go/", ...EVERY_CLIENT],
+  },
+  {
+    name: "java",
+    about: "the Java client and its Spring Boot module, against real clusters",
+    step: "java",
+    needs: ["java", "java21", "maven", "openssl"],
+    covers: ["clients/java/", ...LOCKS, ...src("protocol", "api")],
   },
   {
     name: "languages",

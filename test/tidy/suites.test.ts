@@ -86,6 +86,7 @@ describe("npm test", () => {
   test.each([
     ["CONTRIBUTING.md", []],
     ["clients/python/src/holdfast_client/__init__.py", ["examples", "python", "languages"]],
+    ["clients/java/pom.xml", ["examples", "java", "languages"]],
     ["src/cli/held/watchdog.ts", ["slow-cli", "cli", "cron", "node20"]],
     ["src/ui/main.tsx", ["browser"]],
     ["test/e2e/cli-why.test.ts", ["cli"]],
@@ -140,6 +141,24 @@ describe("the summary", () => {
 
   test("counts the skipped tests of vitest, pytest and Go", () => {
     expect(summaryOf(false)).toBe("3 passed, 3 failed, 3 skipped");
+  });
+
+  test("shows a failed Java test with its message and its own stack frames", () => {
+    const tally = new Tally(false);
+    const trace = "Error: <1>\n\tat org.junit.A.b(A.java:1)\n\tat holdfast.T.fails(T.java:7)\n";
+    countJunit(
+      tally,
+      `<testcase name="passes" classname="T"/>
+      <testcase name="fails" classname="T">
+        <failure message="&lt;1&gt;"><![CDATA[${trace}]]></failure>
+      </testcase>
+      <testcase name="skips" classname="T"><skipped message="a &amp; b"/></testcase>`,
+    );
+    expect(tally).toMatchObject({
+      passed: 1,
+      failures: ["T: fails\n    Error: <1>\n    \tat holdfast.T.fails(T.java:7)"],
+      skips: ["T: skips: a & b"],
+    });
   });
 
   test("counts an unexpected skip as a failure in CI", () => {
