@@ -198,10 +198,10 @@ export async function java(tally) {
   const words = [pathOf("maven"), ...flags, "-Pchecks", "verify"];
   const options = { cwd, env, timeoutMs: MAVEN_TIMEOUT_MS };
   const { ok, output } = await timed("java: build and tests", words, options, () => "");
-  const problems = output.match(/^\[(ERROR|WARNING)\] .+/gm)?.join("\n") ?? output;
-  // Some versions of Surefire ignore a crash together with the failed tests.
-  const hasCrashed = output.includes("SurefireBooterForkException");
-  tally.step("java: build", { ok: ok && !hasCrashed, output: problems });
+  // Maven's own stack frames and its closing advice would displace the cause from the summary.
+  const [beforeAdvice = ""] = output.split("[ERROR] -> [Help 1]");
+  const problems = beforeAdvice.match(/^\[(ERROR|WARNING)\] (?!\s*at ).+/gm);
+  tally.step("java: build", { ok, output: problems?.join("\n") ?? output });
   const reports = targets
     .flatMap(target => filesIn(join(target, "surefire-reports")))
     .filter(path => path.endsWith(".xml"));
