@@ -1,0 +1,185 @@
+package holdfast.client;
+
+import java.util.concurrent.CountDownLatch;
+
+/** One wait for a lock or a leadership. The node creates a lease for the grant. */
+final class Acquisition {
+  private static final long MAX_POLL_MS = 5000;
+  private static final long MIN_POLL_MS = 10;
+
+  /** Opens when the caller has the grant, or the request is being withdrawn. */
+  final CountDownLatch done = new CountDownLatch(1);
+
+  private final Core core;
+  private final String operation;
+  private final Fields params;
+  private final long ttlMs;
+  private final long waitUntilMs;
+  private final boolean isInterruptible;
+  private Call current;
+  private volatile boolean isCancelled;
+
+  /** The lease of the current request, once a response has named it. */
+  private String leaseId;
+
+  Acquisition(
+      Core core,
+      String operation,
+      Fields params,
+      long ttlMs,
+      long waitMs,
+      boolean isInterruptible) {
+    this.core = core;
+    this.operation = operation;
+    this.params = params.plus(core.settings.lease(ttlMs));
+    this.ttlMs = ttlMs;
+    this.waitUntilMs = waitMs > Integer.MAX_VALUE ? Clock.NEVER : Clock.now() + waitMs;
+    this.isInterruptible = isInterruptible;
+  }
+
+  /** Returns a hold whose deadlines are being watched. */
+  HoldState run() throws InterruptedException {
+    try {
+      core.register(this);
+      while (true) {
+        HoldState hold = request();
+        if (hold != null) {
+          return hold;
+        }
+      }
+    } finally {
+      core.unregister(this);
+      done.countDown();
+    }
+  }
+
+  synchronized void cancel() {
+    isCancelled = true;
+    if (current != null) {
+      current.cancel();
+    }
+  }
+
+  private synchronized void setCurrent(Call call) {
+    current = call;
+    if (isCancelled) {
+      cancel();
+    }
+  }
+
+  /** Returns null if the request's lease has expired, so that another request is needed. */
+  private HoldState request() throws InterruptedException {
+    long sentAtMs = Clock.now();
+    long waitMs = waitUntilMs == Clock.NEVER ? -1 : Math.max(0, waitUntilMs - sentAtMs);
+    long pollMs = Math.min(ttlMs / 4, MAX_POLL_MS);
+    Fields request = params.with("waitMs", waitMs).with("pollMs", waitMs == 0 ? null : pollMs);
+    // The node needs a moment after the wait to report the timeout.
+    long untilMs = Math.max(waitUntilMs + Call.PATIENCE_MS, sentAtMs + core.settings.timeoutMs());
+    var call = new Call(core.transport, operation);
+    leaseId = null;
+    setCurrent(call);
+    Fields response;
+    try {
+      do {
+        // An unlimited wait survives any outage, but not settings that have never worked.
+        boolean isKnownToWork = core.transport.hasSucceeded || waitMs >= 0;
+        long limitMs = isKnownToWork ? untilMs : sentAtMs + pollMs + core.settings.timeoutMs();
+        long heldMs = Math.max(0, Math.min(pollMs, waitUntilMs - Clock.now()));
+        response = blocking(() -> call.send(request, heldMs, limitMs));
+        leaseId = response.text("lease");
+      } while (response.flag("waiting"));
+    } catch (InterruptedException | RuntimeException e) {
+      setCurrent(null);
+      withdraw(call, request, e instanceof InterruptedException);
+      if (e instanceof HoldfastException failure && hasExpired(failure)) {
+        return null;
+      }
+      throw e;
+    }
+    setCurrent(null);
+    call.close();
+    return accept(response, sentAtMs, Math.max(untilMs, Clock.now() + core.settings.timeoutMs()));
+  }
+
+  private static boolean hasExpired(HoldfastException e) {
+    boolean isExpired = "expired".equals(e.details().get("reason"));
+    return e.is("LEASE_ENDED", "NO_SUCH_LEASE") || (e.is("NOT_HELD") && isExpired);
+  }
+
+  private <T> T blocking(Threads.Interruptible<T> work) throws InterruptedException {
+    return isInterruptible ? work.get() : Threads.uninterruptibly(work);
+  }
+
+  private HoldState accept(Fields grant, long sentAtMs, long untilMs) throws InterruptedException {
+    var lease = new Lease(core, leaseId, ttlMs, sentAtMs, true);
+    var hold =
+        new HoldState(
+            core,
+            lease,
+            params.text("name"),
+            grant.text("key"),
+            grant.number("token"),
+            grant,
+            sentAtMs);
+    core.renewer.add(lease);
+    boolean isAccepted = false;
+    try {
+      if (!blocking(() -> hold.awaitProof(() -> isCancelled || Clock.now() >= untilMs))) {
+        throw isCancelled
+            ? HoldfastException.local("CLOSED", "the client or the worker was closed")
+            : HoldfastException.local(
+                    "UNAVAILABLE", operation + ": the grant could not be confirmed in time")
+                .asTemporary();
+      }
+      Loss loss = hold.start();
+      if (loss == null) {
+        isAccepted = true;
+        return hold;
+      } else if (loss.reason() == Loss.Reason.CLOSED) {
+        throw HoldfastException.local("CLOSED", "the client is closed");
+      } else if (lease.isUsable()) {
+        throw new LockLostException(loss, null);
+      }
+      return null;
+    } finally {
+      if (!isAccepted) {
+        hold.endWork();
+        hold.finish();
+        awaitBriefly(core.cleanUp(() -> core.transport.revoke(lease.id, Clock.now() + ttlMs)));
+      }
+    }
+  }
+
+  /** Removes a request that may still be queued or granted. Its lease would expire otherwise. */
+  private void withdraw(Call call, Fields request, boolean waits) {
+    if (!call.mayHaveApplied()) {
+      call.close();
+      return;
+    }
+    String known = leaseId;
+    CountDownLatch withdrawn =
+        core.cleanUp(
+            () -> {
+              long untilMs = Clock.now() + ttlMs;
+              try (call) {
+                call.resume();
+                Fields poll = request.with("pollMs", request.has("pollMs") ? MIN_POLL_MS : null);
+                String lease =
+                    known != null
+                        ? known
+                        : Threads.uninterruptibly(() -> call.send(poll, 0, untilMs)).text("lease");
+                core.transport.revoke(lease, untilMs);
+              } catch (HoldfastException e) {
+                // The request has ended, or will end with its lease.
+              }
+            });
+    if (waits) {
+      awaitBriefly(withdrawn);
+    }
+  }
+
+  /** The caller's next request should not find the withdrawn one in the queue. */
+  private static void awaitBriefly(CountDownLatch cleanup) {
+    Threads.await(cleanup, Clock.now() + 500);
+  }
+}

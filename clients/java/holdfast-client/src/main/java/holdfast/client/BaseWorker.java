@@ -1,0 +1,297 @@
+package holdfast.client;
+
+import static java.lang.System.Logger.Level.ERROR;
+import static java.lang.System.Logger.Level.WARNING;
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+
+import java.time.Duration;
+import java.util.Set;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Semaphore;
+import java.util.function.Consumer;
+
+/** The life cycle that all workers share: claim, run handlers, drain, and stop. */
+abstract class BaseWorker implements Worker {
+  private static final long WARNING_INTERVAL_MS = 60_000;
+
+  final Core core;
+  final String name;
+  final long ttlMs;
+
+  /** Opens when the worker has made its last claim, and given back what it will not start. */
+  final CountDownLatch claimsEnded = new CountDownLatch(1);
+
+  /** The holds whose handlers are running, or whose results are being recorded. */
+  final Set<HoldState> running = ConcurrentHashMap.newKeySet();
+
+  /** The running holds whose handlers have ignored the order to stop. */
+  final Set<HoldState> stuck = ConcurrentHashMap.newKeySet();
+
+  private final long drainMs;
+  private final boolean interrupts;
+  private final Consumer<Throwable> onError;
+  private final ExecutorService handlers;
+  private final Set<Thread> handlerThreads = ConcurrentHashMap.newKeySet();
+  private final CountDownLatch stopping = new CountDownLatch(1);
+  private final CountDownLatch done = new CountDownLatch(1);
+  private final Semaphore changes = new Semaphore(0);
+  private volatile long drainsUntilMs = Clock.NEVER;
+  private volatile RuntimeException failure;
+  private Runnable cancelClaim = () -> {};
+  private long warnsAtMs;
+
+  BaseWorker(Core core, String name, WorkerBuilder settings) {
+    this.core = core;
+    this.name = name;
+    this.ttlMs = settings.ttlMs;
+    this.drainMs = settings.drainMs;
+    this.interrupts = settings.interrupts;
+    this.onError = settings.onError;
+    this.handlers = Executors.newCachedThreadPool(settings.threadFactory);
+  }
+
+  /** Claims once and starts the handlers, or waits until that is possible. */
+  abstract void step() throws InterruptedException;
+
+  /** Waits for a change among the running handlers. It may fail if they are stuck. */
+  void awaitHandlers() throws InterruptedException {
+    awaitChange(Clock.NEVER);
+  }
+
+  /** Called once, after the last claim. */
+  void claimedLast() {}
+
+  void start() {
+    core.register(this);
+    Threads.named("worker", false).newThread(this::run).start();
+  }
+
+  private void run() {
+    try {
+      guarded(this::claimUntilStopped);
+      claimedLast();
+      claimsEnded.countDown();
+      guarded(
+          () -> {
+            while (!running.isEmpty() && !core.transport.isClosed() && !hasGivenUp()) {
+              awaitHandlers();
+            }
+            return null;
+          });
+    } finally {
+      handlers.shutdown();
+      core.unregister(this);
+      claimsEnded.countDown();
+      done.countDown();
+    }
+  }
+
+  private boolean hasGivenUp() {
+    return failure instanceof HoldfastException e && e.is("STUCK");
+  }
+
+  private void guarded(Threads.Interruptible<Void> work) {
+    try {
+      Threads.uninterruptibly(work);
+    } catch (RuntimeException e) {
+      fail(e);
+    } catch (Error e) {
+      fail(new CompletionException(e));
+    }
+  }
+
+  private Void claimUntilStopped() throws InterruptedException {
+    while (!isStopping()) {
+      try {
+        step();
+      } catch (HoldfastException e) {
+        if (e.is("CLOSED") || isStopping()) {
+          continue;
+        }
+        if (!isWorthRetrying(e)) {
+          throw e;
+        }
+        warnRarely("the worker for " + name + " keeps trying: " + e.getMessage());
+        pause(1000);
+      }
+    }
+    return null;
+  }
+
+  static boolean isWorthRetrying(HoldfastException e) {
+    return e.isTemporary()
+        || e.outcome() == HoldfastException.Outcome.UNKNOWN
+        || e.is("STATE_FULL", "LEASE_FULL", "NOT_HELD");
+  }
+
+  void warnRarely(String message) {
+    if (Clock.now() >= warnsAtMs) {
+      warnsAtMs = Clock.now() + WARNING_INTERVAL_MS;
+      Threads.LOG.log(WARNING, message);
+    }
+  }
+
+  /** Stops the worker, and makes {@link #await} throw the error. */
+  void fail(RuntimeException error) {
+    failure = error;
+    stop();
+    report("the worker for " + name + " has stopped", error);
+  }
+
+  void report(String message, Throwable error) {
+    Threads.LOG.log(error == failure ? ERROR : WARNING, message, error);
+    try {
+      onError.accept(error);
+    } catch (RuntimeException | Error e) {
+      Threads.LOG.log(ERROR, "the error listener of " + name + " has failed", e);
+    }
+  }
+
+  /** What a handler did. The order and the failure are null if there was none. */
+  record Result(Loss order, Throwable failure, long tookMs) {}
+
+  /** Runs the handler on another thread, and then {@code settle} on that thread. */
+  <T extends Hold> void spawn(
+      HoldState state, T hold, Handler<T> handler, Consumer<Result> settle) {
+    running.add(state);
+    if (Clock.now() >= drainsUntilMs) {
+      state.stop(Core.closing(state.name));
+    }
+    state.whenStuck(
+        error -> {
+          stuck.add(state);
+          stuck.retainAll(running);
+          changed();
+          report("a handler is stuck", error);
+        });
+    try {
+      handlers.execute(
+          () -> {
+            handlerThreads.add(Thread.currentThread());
+            try {
+              settle.accept(handle(state, hold, handler));
+            } finally {
+              handlerThreads.remove(Thread.currentThread());
+              finished(state);
+            }
+          });
+    } catch (RuntimeException | Error e) {
+      // The hold must not be renewed for a handler that has no thread.
+      state.endWork();
+      finished(state);
+      throw e;
+    }
+  }
+
+  private <T extends Hold> Result handle(HoldState state, T hold, Handler<T> handler) {
+    long beganMs = Clock.now();
+    Throwable thrown = null;
+    if (interrupts) {
+      state.attach();
+    }
+    try {
+      handler.handle(hold);
+    } catch (Throwable e) {
+      thrown = e;
+    }
+    Loss order = state.endWork();
+    Thread.interrupted(); // A handler that restores its interrupt must not disturb the log.
+    return new Result(order, thrown, Clock.now() - beganMs);
+  }
+
+  private void finished(HoldState state) {
+    state.finish();
+    running.remove(state);
+    stuck.remove(state);
+    changed();
+  }
+
+  void changed() {
+    changes.release();
+  }
+
+  /** Waits at most until {@code untilMs}, and returns at least once a second. */
+  void awaitChange(long untilMs) throws InterruptedException {
+    if (changes.tryAcquire(Math.min(untilMs - Clock.now(), 1000), MILLISECONDS)) {
+      changes.drainPermits();
+    }
+  }
+
+  void pause(long ms) throws InterruptedException {
+    stopping.await(ms, MILLISECONDS);
+  }
+
+  boolean isStopping() {
+    return stopping.getCount() == 0;
+  }
+
+  /** Sets the action that ends the worker's current wait at the cluster. */
+  synchronized void setCancellation(Runnable cancel) {
+    cancelClaim = cancel;
+    if (isStopping()) {
+      cancel.run();
+    }
+  }
+
+  synchronized void cancelClaim() {
+    cancelClaim.run();
+  }
+
+  @Override
+  public void stop() {
+    stop(Duration.ofMillis(drainMs));
+  }
+
+  @Override
+  public void stop(Duration drain) {
+    long leftMs = Clock.millis("the drain time", drain);
+    synchronized (this) {
+      drainsUntilMs = Math.min(drainsUntilMs, Clock.now() + leftMs);
+      stopping.countDown();
+      cancelClaim();
+    }
+    changed();
+    if (leftMs == 0) {
+      stopHandlers();
+    } else if (leftMs < Clock.NEVER) {
+      core.threads.runAfter(leftMs, this::stopHandlers);
+    }
+  }
+
+  private void stopHandlers() {
+    running.forEach(state -> state.stop(Core.closing(state.name)));
+  }
+
+  @Override
+  public boolean isRunning() {
+    return done.getCount() > 0;
+  }
+
+  @Override
+  public void await() throws InterruptedException {
+    done.await();
+    if (failure != null) {
+      throw failure;
+    }
+  }
+
+  @Override
+  public void close() {
+    stop();
+    awaitStop();
+  }
+
+  /** Waits for a stopping worker, unless the caller is one of its handlers. */
+  void awaitStop() {
+    long stopMs = Math.max(core.settings.marginFor(ttlMs), 2000);
+    while (!handlerThreads.contains(Thread.currentThread())
+        && isRunning()
+        && Clock.now() < drainsUntilMs + stopMs) {
+      Threads.await(done, Math.min(drainsUntilMs + stopMs, Clock.now() + 1000));
+    }
+  }
+}

@@ -1,0 +1,294 @@
+package holdfast.client;
+
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+
+import java.io.IOException;
+import java.net.UnknownHostException;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.Future;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.regex.Pattern;
+import javax.net.ssl.SSLException;
+
+/**
+ * One request, which keeps its ID through all attempts, so that a write takes effect at most once.
+ * One thread at a time may send it. Any thread may cancel it.
+ */
+final class Call implements AutoCloseable {
+  /** How long a node may take to respond before the request moves to the next node. */
+  static final long PATIENCE_MS = 2000;
+
+  private static final int MAX_BODY_BYTES = 2 << 20;
+
+  /** 1 Mbit/s, the slowest link that a large request is given time for. */
+  private static final int BYTES_PER_MS = 125;
+
+  private static final Pattern READ =
+      Pattern.compile(
+          "\\w+\\.(get|range|list|inspect|check|leader|status|members|whoami|keepalive)");
+
+  /** The writes that the cluster does not deduplicate. */
+  private static final Pattern SENT_ONCE = Pattern.compile("(cluster|auth|user|role|token)\\.\\w+");
+
+  /** A node can send these errors before it looks for the response to an earlier attempt. */
+  private static final Set<String> EARLY_ERRORS =
+      Set.of(
+          "NOT_AUTHENTICATED",
+          "TOO_MANY_LOGINS",
+          "UNKNOWN_OPERATION",
+          "UNKNOWN_FIELD",
+          "INVALID_PARAMETER",
+          "FORBIDDEN_HOST",
+          "TLS_REQUIRED",
+          "NOT_FOUND");
+
+  private final Transport transport;
+  private final String operation;
+  private final boolean isRead;
+  private final boolean isSentOnce;
+  private final Transport.Lane lane;
+  private final String path;
+  private final Map<String, String> problems = new LinkedHashMap<>();
+  private volatile CountDownLatch cancelled = new CountDownLatch(1);
+  private volatile HttpConnection connection;
+  private boolean mayHaveApplied;
+  private int timeouts;
+  private int responseBytes;
+
+  Call(Transport transport, String operation) {
+    this.transport = transport;
+    this.operation = operation;
+    this.isRead = READ.matcher(operation).matches();
+    this.isSentOnce = !isRead && SENT_ONCE.matcher(operation).matches();
+    this.lane = isRead || isSentOnce ? null : transport.takeLane();
+    this.path = "/v1/" + operation.replace('.', '/') + (lane == null ? "" : lane.nextQuery());
+  }
+
+  /**
+   * Sends the request until a node gives a final response, or until {@code untilMs}. {@code waitMs}
+   * is how long the cluster may hold the request on purpose.
+   */
+  Fields send(Fields params, long waitMs, long untilMs) throws InterruptedException {
+    byte[] body = Json.write(params.map());
+    if (body.length > MAX_BODY_BYTES) {
+      throw failure("BODY_TOO_LARGE", "the request exceeds 2 MiB; send less data", null);
+    }
+    long transferMs = body.length / BYTES_PER_MS;
+    for (int failures = 1; ; failures++) {
+      long leftMs = untilMs - Clock.now();
+      long timeoutMs = isSentOnce ? leftMs : waitMs + transferMs + patience(PATIENCE_MS);
+      try {
+        return attempt(body, Math.min(timeoutMs, leftMs));
+      } catch (HoldfastException e) {
+        if (!e.isTemporary()) {
+          throw e;
+        }
+        long pauseMs =
+            Math.max(backoff(failures, 1000), new Fields(e.details()).number("retryAfterMs"));
+        if (Clock.now() + pauseMs >= untilMs || (isSentOnce && mayHaveApplied)) {
+          throw gaveUp(e);
+        }
+        cancelled.await(pauseMs, MILLISECONDS);
+      }
+    }
+  }
+
+  /** Grows with each timeout, because the nodes may all be slow rather than dead. */
+  long patience(long firstMs) {
+    return firstMs * Math.min(1 + timeouts / 2, 5);
+  }
+
+  /** There is no pause until every node has been tried. */
+  long backoff(int failures, long maxMs) {
+    int rounds = failures / Math.max(1, transport.nodes.count());
+    long limit = Math.min(maxMs, 50L << Math.min(rounds, 8));
+    return rounds == 0 ? 0 : ThreadLocalRandom.current().nextLong(limit / 2, limit + 1);
+  }
+
+  /** Sends the request once. After a temporary error, the next attempt goes to another node. */
+  Fields attempt(byte[] body, long timeoutMs) throws InterruptedException {
+    Node node;
+    try {
+      node = transport.nodes.current();
+    } catch (UnknownHostException e) {
+      checkCancelled();
+      throw temporary("DNS", e.getMessage(), e);
+    }
+    int timeoutsBefore = timeouts;
+    try {
+      return attemptAt(node, body, timeoutMs);
+    } catch (HoldfastException e) {
+      if (e.isTemporary()) {
+        transport.nodes.failed(node, timeouts > timeoutsBefore);
+      }
+      throw e;
+    }
+  }
+
+  Fields attemptAt(Node node, byte[] body, long timeoutMs) throws InterruptedException {
+    boolean couldHaveApplied = mayHaveApplied;
+    HttpResponse response = exchange(node, body, timeoutMs);
+    responseBytes = response.body().length;
+    Object json;
+    try {
+      json = Json.read(response.body());
+    } catch (IOException e) {
+      json = null;
+    }
+    Fields fields = Fields.from(json);
+    if (response.status() / 100 == 2 && json instanceof Map) {
+      transport.hasSucceeded = true;
+      problems.clear();
+      return fields;
+    }
+    Fields error = fields.object("error");
+    if (!error.has("code") || !error.has("outcome")) {
+      // Some proxies answer 404 while they have no route.
+      String problem = "HTTP status " + response.status() + " from a proxy or another service";
+      if (transport.hasSucceeded || response.status() >= 500 || response.asksToRetry()) {
+        throw temporary(node.toString(), problem, null);
+      }
+      mayHaveApplied = couldHaveApplied;
+      throw failure("INVALID_REQUEST", node + ": " + problem + "; check the endpoints", null);
+    }
+    mayHaveApplied = couldHaveApplied || (!isRead && error.text("outcome").equals("unknown"));
+    throw rejection(node, error, response.asksToRetry());
+  }
+
+  private HoldfastException rejection(Node node, Fields error, boolean asksToRetry) {
+    String code = error.text("code");
+    if (code.equals("UNKNOWN_FIELD")
+        && lane != null
+        && error.object("details").text("field").equals("client")) {
+      return temporary(node.toString(), "the Java client needs Holdfast 0.7.0 or newer", null);
+    }
+    boolean isTemporary =
+        asksToRetry || code.equals("OUTCOME_UNKNOWN") || code.equals("REQUEST_TIMEOUT");
+    Credentials credentials = transport.settings.credentials();
+    if (code.equals("NOT_AUTHENTICATED") && credentials.canChange()) {
+      // The new token of a rotation may become available a few seconds late.
+      transport.threads.run(credentials::refresh);
+      isTemporary = true;
+    }
+    if (isTemporary) {
+      problems.put(node.toString(), error.text("message"));
+    } else if (!EARLY_ERRORS.contains(code)) {
+      mayHaveApplied = !isRead && error.text("outcome").equals("unknown");
+    }
+    return HoldfastException.of(operation, error, mayHaveApplied, isTemporary);
+  }
+
+  private HttpResponse exchange(Node node, byte[] body, long timeoutMs)
+      throws InterruptedException {
+    checkCancelled();
+    HttpConnection used;
+    try {
+      // If an idle connection has died, the outcome of a request on it is unknown.
+      used = isSentOnce ? new HttpConnection(node.endpoint) : node.take();
+    } catch (IOException e) {
+      throw temporary(node.toString(), e.toString(), e);
+    }
+    connection = used;
+    transport.began(used);
+    var hasTimedOut = new AtomicBoolean();
+    Future<?> timer =
+        transport.threads.at(
+            Clock.now() + timeoutMs,
+            () -> {
+              hasTimedOut.set(true);
+              used.close();
+            });
+    boolean isReusable = false;
+    try {
+      checkCancelled();
+      if (!used.isConnected()) {
+        used.connect(node.address, transport.settings.tls());
+      }
+      mayHaveApplied = !isRead;
+      HttpResponse response = used.post(path, transport.settings.credentials().header(), body);
+      isReusable = response.keepsAlive();
+      return response;
+    } catch (IOException e) {
+      checkCancelled();
+      node.closeIdle(0);
+      if (hasTimedOut.get()) {
+        timeouts++;
+        throw temporary(node.toString(), "no response within " + timeoutMs + " ms", null);
+      }
+      String advice = e instanceof SSLException ? " (check HOLDFAST_CACERT and HOLDFAST_CERT)" : "";
+      throw temporary(node.toString(), e + advice, e);
+    } finally {
+      connection = null;
+      boolean isInTime = timer.cancel(false) && !hasTimedOut.get();
+      transport.finished(node, used, isReusable && isInTime && !isCancelled());
+    }
+  }
+
+  private void checkCancelled() throws InterruptedException {
+    if (Thread.interrupted()) {
+      throw new InterruptedException(operation + " was interrupted");
+    }
+    if (transport.isClosed() || isCancelled()) {
+      throw failure("CLOSED", "the client or the worker was closed", null);
+    }
+  }
+
+  private HoldfastException temporary(String where, String problem, Throwable cause) {
+    problems.put(where, problem);
+    return failure("UNAVAILABLE", where + ": " + problem, cause).asTemporary();
+  }
+
+  private HoldfastException gaveUp(HoldfastException last) {
+    var message = new StringBuilder("no node could serve the request in time");
+    problems.forEach(
+        (where, problem) -> message.append("; ").append(where).append(": ").append(problem));
+    if (transport.settings.isGuessed() && !transport.hasSucceeded) {
+      message.append("; start a cluster with `holdfast dev`, or set HOLDFAST_ENDPOINTS");
+    }
+    return last.withMessage(operation + ": " + message);
+  }
+
+  /** Returns an error that the client itself has found. */
+  HoldfastException failure(String code, String message, Throwable cause) {
+    return new HoldfastException(code, operation + ": " + message, mayHaveApplied, Map.of(), cause);
+  }
+
+  /** Whether an attempt has taken effect, or may have. */
+  boolean mayHaveApplied() {
+    return mayHaveApplied;
+  }
+
+  /** The size of the last response. */
+  int responseBytes() {
+    return responseBytes;
+  }
+
+  /** Makes {@link #send} fail with CLOSED. The cluster may still process the request. */
+  void cancel() {
+    cancelled.countDown();
+    HttpConnection used = connection;
+    if (used != null) {
+      used.close();
+    }
+  }
+
+  boolean isCancelled() {
+    return cancelled.getCount() == 0;
+  }
+
+  /** Allows a cancelled request to be sent again, in order to learn what became of it. */
+  void resume() {
+    cancelled = new CountDownLatch(1);
+  }
+
+  @Override
+  public void close() {
+    if (lane != null) {
+      transport.giveBack(lane);
+    }
+  }
+}

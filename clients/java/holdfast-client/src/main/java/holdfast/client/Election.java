@@ -1,0 +1,66 @@
+package holdfast.client;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.util.Objects;
+import java.util.Optional;
+
+/** An election, in which one candidate at a time leads and publishes a value. */
+public final class Election {
+  /**
+   * The current leader.
+   *
+   * @param value what the leader has published, such as its address
+   * @param token the fencing token of its term
+   * @param owner who the leader says it is
+   */
+  public record Leader(String value, long token, String owner) {}
+
+  private final Core core;
+  private final String name;
+
+  Election(Core core, String name) {
+    this.core = core;
+    this.name = Objects.requireNonNull(name);
+  }
+
+  /**
+   * Prepares a worker that calls the handler whenever this process becomes the leader. After a
+   * loss, the worker waits for the handler to return, and campaigns again. If the handler returns
+   * or fails while it leads, the worker resigns and stops.
+   */
+  public WorkerBuilder worker(String value, Handler<Leadership> handler) {
+    Fields params = candidate(value);
+    Objects.requireNonNull(handler);
+    return WorkerBuilder.of(
+        core.settings.ttlMs(), settings -> new LeaderWorker(core, params, handler, settings));
+  }
+
+  /** Waits for one term. The caller must close the result, and stop its work after a loss. */
+  public Leadership campaign(String value) throws InterruptedException {
+    long ttlMs = core.settings.ttlMs();
+    HoldState state =
+        new Acquisition(core, "election.campaign", candidate(value), ttlMs, Clock.NEVER, true)
+            .run();
+    state.acquirer = Thread.currentThread();
+    return new Grant(core, state);
+  }
+
+  /** Returns the current leader, if there is one. */
+  public Optional<Leader> leader() {
+    Fields response = core.transport.call("election.leader", Fields.of("name", name));
+    if (!response.has("leader")) {
+      return Optional.empty();
+    }
+    Fields leader = response.object("leader");
+    return Optional.of(
+        new Leader(
+            new String(leader.bytes("value"), UTF_8),
+            leader.number("token"),
+            leader.text("owner")));
+  }
+
+  private Fields candidate(String value) {
+    return Fields.of("name", name).plus(Fields.of("value", value));
+  }
+}

@@ -1,0 +1,18 @@
+package holdfast.client;
+
+import java.util.concurrent.locks.Lock;
+
+/**
+ * A distributed lock as a reentrant JDK {@link Lock}, without conditions.
+ *
+ * <p>After a loss, locking it again on the same thread throws {@link LockLostException}, and so
+ * does the last {@link #unlock}, which still frees the thread to acquire the lock anew.
+ */
+public interface FencedLock extends Lock {
+  /**
+   * Returns the current thread's grant, for its token and its loss. Do not close the grant.
+   *
+   * @throws IllegalMonitorStateException if the current thread has not locked this lock
+   */
+  Held held();
+}

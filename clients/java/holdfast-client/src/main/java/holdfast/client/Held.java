@@ -1,0 +1,22 @@
+package holdfast.client;
+
+/** A lock that the caller holds. Any thread may use or close it. */
+public interface Held extends Hold, AutoCloseable {
+  /** Returns the name of the lock. */
+  String name();
+
+  /** Returns the key that identifies this grant in the cluster. */
+  String key();
+
+  /** Publishes a note for operators, which {@code holdfast who} shows. */
+  void progress(String note);
+
+  /**
+   * Releases the lock, even on an interrupted thread. If the cluster is unavailable, the lock is
+   * left to expire. Further calls do nothing.
+   *
+   * @throws LockLostException if the lock was not held until now
+   */
+  @Override
+  void close();
+}

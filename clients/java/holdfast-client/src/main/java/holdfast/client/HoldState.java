@@ -1,0 +1,436 @@
+package holdfast.client;
+
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.Future;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
+
+/**
+ * The deadlines of one grant or claimed item, and the order to stop its work. The lease's monitor
+ * guards all state, so no method here may block or call user code.
+ */
+final class HoldState {
+  private static final long MIN_STOP_MS = 2000;
+  private static final String OVERDUE = "overdue";
+
+  /** The holds whose interrupt is still meant for their thread. */
+  private static final Set<HoldState> INTERRUPTING = ConcurrentHashMap.newKeySet();
+
+  /** A time at which the cluster can end the hold although its lease is renewed. */
+  private record Limit(long endMs, long marginMs, Fields notice) {}
+
+  final Lease lease;
+  final String name;
+  final long token;
+
+  /** What keep-alives call this hold: a grant's key, or an item's token. */
+  final Object reference;
+
+  /** Opens when the hold has been released or settled. */
+  final CountDownLatch finished = new CountDownLatch(1);
+
+  /** Runs if the client closes before the work has stopped. */
+  volatile Runnable onAbandon = () -> {};
+
+  /** The thread that acquired a handle, or null if the client runs the work. */
+  volatile Thread acquirer;
+
+  private final Core core;
+  private final Map<String, Limit> limits = new HashMap<>();
+  private final List<Consumer<Loss>> listeners = new ArrayList<>();
+  private final List<Future<?>> tasks = new ArrayList<>();
+  private long limitSetAtMs = -1;
+  private long grantedForMs;
+  private Future<?> timer;
+  private volatile Thread thread;
+  private Loss order;
+  private Runnable onLost = () -> {};
+  private boolean isStarted;
+  private boolean isLost;
+  private boolean isOverdue;
+  private boolean isSettling;
+  private boolean isEnding;
+  private boolean mayHaveNoticed;
+
+  /** {@code response} granted the hold to a request that was first sent at {@code sentAtMs}. */
+  HoldState(
+      Core core,
+      Lease lease,
+      String name,
+      Object reference,
+      long token,
+      Fields response,
+      long sentAtMs) {
+    this.core = core;
+    this.lease = lease;
+    this.name = name;
+    this.reference = reference;
+    this.token = token;
+    synchronized (lease) {
+      addLimit(response, sentAtMs);
+      lease.add(this);
+      lease.applyLastNotices(this);
+    }
+  }
+
+  private void addLimit(Fields response, long sentAtMs) {
+    if (response.has("deadline")) {
+      Fields deadline = response.object("deadline");
+      String reason = deadline.text("reason");
+      grantedForMs = deadline.number("inMs");
+      // A short time limit must leave time for the work.
+      long marginMs =
+          reason.equals(OVERDUE) ? Math.min(lease.marginMs, grantedForMs / 5) : lease.marginMs;
+      long endMs = sentAtMs + Clock.atLeast(deadline.number("afterRequestMs"));
+      limits.put(reason, new Limit(endMs, marginMs, deadline));
+    }
+  }
+
+  /** Applies the response to {@code queue.extend}. */
+  void extended(Fields response, long sentAtMs) {
+    synchronized (lease) {
+      if (!isLost) {
+        limits.remove(OVERDUE);
+        addLimit(response, sentAtMs);
+        limitSetAtMs = Clock.now();
+        watch();
+      }
+    }
+  }
+
+  /** Adds a time limit that only this client enforces. */
+  void limitTo(long durationMs) {
+    synchronized (lease) {
+      long marginMs = Math.min(lease.marginMs, durationMs / 5);
+      limits.put(
+          "own", new Limit(Clock.now() + durationMs, marginMs, Fields.of("reason", OVERDUE)));
+      watch();
+    }
+  }
+
+  /** Applies a keep-alive. Each estimate of a deadline is early, so the latest one counts. */
+  void renewed(long sentAtMs, List<Fields> notices, boolean listsAllLimits) {
+    limits.remove("denied"); // The permission may have been given back.
+    boolean isCurrent = sentAtMs > limitSetAtMs;
+    boolean isOverdueListed = false;
+    for (Fields notice : notices) {
+      String reason = notice.text("reason");
+      isOverdueListed |= reason.equals(OVERDUE);
+      if (isCurrent || !reason.equals(OVERDUE)) {
+        raise(reason, sentAtMs + Clock.atLeast(notice.number("inMs")), notice);
+      }
+    }
+    // After a long wait, the grant's own estimate is too early by 1 % of that wait. A short limit
+    // is not raised, because a leader that has not applied the grant yet omits it too.
+    boolean isFar = listsAllLimits && !isOverdueListed && grantedForMs >= 2 * lease.ttlMs;
+    if (isCurrent && isFar && limits.containsKey(OVERDUE)) {
+      raise(OVERDUE, sentAtMs + Clock.atLeast(lease.ttlMs), limits.get(OVERDUE).notice);
+    }
+    if (!notices.isEmpty()) {
+      watch();
+    }
+  }
+
+  private void raise(String reason, long endMs, Fields notice) {
+    limits.merge(
+        reason,
+        new Limit(endMs, lease.marginMs, notice),
+        (known, stated) -> new Limit(Math.max(known.endMs, endMs), known.marginMs, notice));
+  }
+
+  /**
+   * Waits for a keep-alive if the response took so long that the deadlines are in doubt. Returns
+   * false if {@code givesUp} says so first.
+   */
+  boolean awaitProof(BooleanSupplier givesUp) throws InterruptedException {
+    CountDownLatch proof;
+    synchronized (lease) {
+      Limit limit = limits.get(OVERDUE);
+      if (lease.isFresh() && (limit == null || limit.endMs - Clock.now() > grantedForMs * 3 / 4)) {
+        return true;
+      }
+      proof = lease.prove();
+    }
+    while (!proof.await(100, MILLISECONDS)) {
+      if (givesUp.getAsBoolean()) {
+        return false;
+      }
+    }
+    return true;
+  }
+
+  /** Starts to watch the deadlines. Returns the loss if the work must not begin, or else null. */
+  Loss start() {
+    synchronized (lease) {
+      if (!core.register(this)) {
+        stop(Core.closing(name));
+      }
+      isStarted = true;
+      watch();
+      return order;
+    }
+  }
+
+  private long deadlineMs() {
+    long deadlineMs = lease.expiresAtMs() - lease.marginMs;
+    for (Limit limit : limits.values()) {
+      deadlineMs = Math.min(deadlineMs, limit.endMs - limit.marginMs);
+    }
+    return deadlineMs;
+  }
+
+  private void checkDeadlines() {
+    if (!isStarted || isLost || isEnding) {
+      return;
+    }
+    long now = Clock.now();
+    for (Limit limit : limits.values()) {
+      if (now >= limit.endMs - limit.marginMs && limit.endMs <= lease.expiresAtMs()) {
+        isOverdue |= limit.notice.text("reason").equals(OVERDUE);
+        lose(Loss.reported(name, limit.notice));
+      }
+    }
+    if (!isLost && now >= deadlineMs()) {
+      lease.unproven();
+    }
+  }
+
+  private void watch() {
+    synchronized (lease) {
+      if (timer != null) {
+        timer.cancel(false);
+      }
+      checkDeadlines();
+      if (isStarted && !isLost && !isEnding) {
+        timer =
+            core.threads.at(
+                Math.min(deadlineMs(), Clock.now() + Renewer.MAX_SLEEP_MS), this::watch);
+      }
+    }
+  }
+
+  /** The grant or claim has ended, or may end at any moment. */
+  void lose(Loss loss) {
+    synchronized (lease) {
+      if (!isLost && !isEnding) {
+        isLost = true;
+        lease.holdLost();
+        stop(loss);
+        onLost.run();
+      }
+    }
+  }
+
+  /**
+   * Tells the work to stop. Unless the hold is also lost, it is kept until the work has stopped.
+   */
+  void stop(Loss loss) {
+    synchronized (lease) {
+      if (order != null || isEnding) {
+        return;
+      }
+      order = loss;
+      interrupt();
+      listeners.forEach(listener -> core.threads.run(() -> listener.accept(loss)));
+      if (isStarted && loss.reason() != Loss.Reason.CLOSED) {
+        core.threads.warn(loss.message());
+      }
+    }
+  }
+
+  /** Tells the work to stop at a time limit, which makes the attempt count as failed. */
+  void stopAsOverdue(Loss loss) {
+    synchronized (lease) {
+      isOverdue |= !isEnding;
+      stop(loss);
+    }
+  }
+
+  /** Makes an order to stop interrupt the current thread. */
+  void attach() {
+    synchronized (lease) {
+      thread = Thread.currentThread();
+      if (order != null) {
+        interrupt();
+      }
+    }
+  }
+
+  private void interrupt() {
+    if (thread != null) {
+      mayHaveNoticed = true;
+      INTERRUPTING.add(this);
+      thread.interrupt();
+    }
+  }
+
+  /** Withdraws this hold's interrupt, so that the thread's later work does not inherit it. */
+  private void detach() {
+    Thread current = Thread.currentThread();
+    boolean clears = INTERRUPTING.remove(this) && thread == current;
+    thread = null;
+    // An enclosing hold may have been lost as well.
+    if (clears
+        && Thread.interrupted()
+        && INTERRUPTING.stream().anyMatch(hold -> hold.thread == current)) {
+      current.interrupt();
+    }
+  }
+
+  /** Marks the end of the work. Returns the order to stop, if the work has received one. */
+  Loss endWork() {
+    synchronized (lease) {
+      isEnding = true;
+      detach();
+      tasks.forEach(task -> task.cancel(false));
+      watch();
+      return order;
+    }
+  }
+
+  /**
+   * Runs a call with which the work settles its own claim. From then on, the end of the claim is
+   * not a loss, and nothing interrupts the work.
+   */
+  void settling(Runnable call) {
+    synchronized (lease) {
+      isSettling = true;
+    }
+    try {
+      call.run();
+      endWork();
+    } finally {
+      synchronized (lease) {
+        isSettling = false;
+      }
+    }
+  }
+
+  /** A check has found that the claim has ended, possibly because the work is settling it. */
+  void foundEnded(Loss loss) {
+    synchronized (lease) {
+      if (!isSettling) {
+        lose(loss);
+      }
+    }
+  }
+
+  /** Runs a task that may block after a delay, unless the work has ended. */
+  void later(long delayMs, Runnable task) {
+    synchronized (lease) {
+      if (!isEnding) {
+        tasks.removeIf(Future::isDone);
+        tasks.add(core.threads.at(Clock.now() + delayMs, () -> core.threads.run(task)));
+      }
+    }
+  }
+
+  /** The hold has been released or settled, or the client has given up trying. */
+  void finish() {
+    lease.remove(this);
+    core.unregister(this);
+    finished.countDown();
+  }
+
+  /** Returns the order to stop, or null. */
+  Loss order() {
+    synchronized (lease) {
+      checkDeadlines();
+      return order;
+    }
+  }
+
+  /** Like {@link #order}, on behalf of the work. A hold that was given up also counts as lost. */
+  Loss look() {
+    synchronized (lease) {
+      mayHaveNoticed = true;
+      boolean isGivenUp = order() == null && isEnding;
+      return isGivenUp ? Loss.reported(name, Fields.of("reason", "released")) : order;
+    }
+  }
+
+  long remainingMs() {
+    synchronized (lease) {
+      return look() == null ? Math.max(0, deadlineMs() - Clock.now()) : 0;
+    }
+  }
+
+  /** Calls the listener on a background thread when the work is told to stop. */
+  void listen(Consumer<Loss> listener, boolean isForWork) {
+    synchronized (lease) {
+      mayHaveNoticed |= isForWork;
+      Loss loss = order;
+      if (loss == null) {
+        listeners.add(listener);
+      } else {
+        core.threads.run(() -> listener.accept(loss));
+      }
+    }
+  }
+
+  /** Runs the action under the lease's monitor when the hold is lost, even after an order. */
+  void whenLost(Runnable action) {
+    synchronized (lease) {
+      onLost = action;
+    }
+  }
+
+  boolean isLost() {
+    synchronized (lease) {
+      checkDeadlines();
+      return isLost;
+    }
+  }
+
+  boolean isOverdue() {
+    synchronized (lease) {
+      return isOverdue;
+    }
+  }
+
+  boolean isEnding() {
+    synchronized (lease) {
+      return isEnding;
+    }
+  }
+
+  /** Whether the work was interrupted or has looked at the hold, so that it may have quit early. */
+  boolean mayHaveNoticed() {
+    synchronized (lease) {
+      return mayHaveNoticed;
+    }
+  }
+
+  /** How long the work may take to stop before it counts as stuck. */
+  long stopMs() {
+    return Math.max(lease.marginMs, MIN_STOP_MS);
+  }
+
+  /** Reports the work once if it is still running a stop time after the order. */
+  void whenStuck(Consumer<HoldfastException> report) {
+    listen(
+        loss ->
+            later(
+                stopMs(),
+                () -> {
+                  if (!isEnding()) {
+                    String message =
+                        "the function for "
+                            + name
+                            + " is still running "
+                            + stopMs()
+                            + " ms after it was told to stop; make it respond to interrupts";
+                    report.accept(HoldfastException.local("STUCK", message));
+                  }
+                }),
+        false);
+  }
+}

@@ -1,0 +1,104 @@
+package holdfast.client;
+
+import com.fasterxml.jackson.core.JsonFactory;
+import com.fasterxml.jackson.core.JsonGenerator;
+import com.fasterxml.jackson.core.JsonParser;
+import com.fasterxml.jackson.core.JsonToken;
+import java.io.ByteArrayOutputStream;
+import java.io.EOFException;
+import java.io.IOException;
+import java.math.BigInteger;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+
+/** Converts between JSON and maps, lists, strings, numbers and booleans. */
+final class Json {
+  private static final JsonFactory FACTORY = new JsonFactory();
+
+  private Json() {}
+
+  static byte[] write(Object value) {
+    var bytes = new ByteArrayOutputStream();
+    try (JsonGenerator out = FACTORY.createGenerator(bytes)) {
+      write(out, value);
+    } catch (IOException e) {
+      throw new IllegalArgumentException("the value cannot be written as JSON: " + e, e);
+    }
+    return bytes.toByteArray();
+  }
+
+  private static void write(JsonGenerator out, Object value) throws IOException {
+    if (value == null) {
+      out.writeNull();
+    } else if (value instanceof CharSequence text) {
+      out.writeString(text.toString());
+    } else if (value instanceof Boolean flag) {
+      out.writeBoolean(flag);
+    } else if (value instanceof Number number && Double.isFinite(number.doubleValue())) {
+      out.writeNumber(number.toString());
+    } else if (value instanceof Map<?, ?> map) {
+      out.writeStartObject();
+      for (Map.Entry<?, ?> entry : map.entrySet()) {
+        out.writeFieldName(String.valueOf(entry.getKey()));
+        write(out, entry.getValue());
+      }
+      out.writeEndObject();
+    } else if (value instanceof Collection<?> list) {
+      out.writeStartArray();
+      for (Object element : list) {
+        write(out, element);
+      }
+      out.writeEndArray();
+    } else {
+      throw new IllegalArgumentException(
+          "this "
+              + value.getClass().getName()
+              + " cannot be written as JSON; use a map, list, string, finite number or boolean, or pass a Codec");
+    }
+  }
+
+  static Object read(byte[] json) throws IOException {
+    try (JsonParser in = FACTORY.createParser(json)) {
+      Object value = read(in, in.nextToken());
+      if (in.nextToken() != null) {
+        throw new IOException("there is more text after the JSON value");
+      }
+      return value;
+    }
+  }
+
+  private static Object read(JsonParser in, JsonToken token) throws IOException {
+    if (token == JsonToken.START_OBJECT) {
+      Map<String, Object> map = new LinkedHashMap<>();
+      for (String name = in.nextFieldName(); name != null; name = in.nextFieldName()) {
+        map.put(name, read(in, in.nextToken()));
+      }
+      return map;
+    }
+    if (token == JsonToken.START_ARRAY) {
+      List<Object> list = new ArrayList<>();
+      for (JsonToken next = in.nextToken(); next != JsonToken.END_ARRAY; next = in.nextToken()) {
+        list.add(read(in, next));
+      }
+      return list;
+    }
+    if (token == null) {
+      throw new EOFException("the JSON value is missing");
+    }
+    return switch (token) {
+      case VALUE_STRING -> in.getText();
+      case VALUE_NUMBER_INT -> widened(in.getNumberValue());
+      case VALUE_NUMBER_FLOAT -> in.getDoubleValue();
+      case VALUE_TRUE, VALUE_FALSE -> in.getBooleanValue();
+      default -> null;
+    };
+  }
+
+  /** A cast to {@code Long} must not depend on how large a revision happens to be. */
+  private static Number widened(Number integer) {
+    return integer instanceof BigInteger ? integer : Long.valueOf(integer.longValue());
+  }
+}

@@ -1,0 +1,78 @@
+package holdfast.client;
+
+import java.time.Duration;
+import java.util.Objects;
+import java.util.concurrent.CompletionException;
+import java.util.stream.Stream;
+
+/** Follows "Elections" in docs/internals/client-rules.md. */
+final class LeaderWorker extends BaseWorker {
+  private static final int MAX_CAUSES = 20;
+
+  private final Fields params;
+  private final Handler<Leadership> handler;
+  private volatile long pausesUntilMs;
+
+  LeaderWorker(Core core, Fields params, Handler<Leadership> handler, WorkerBuilder settings) {
+    super(core, "election " + params.text("name"), settings);
+    this.params = params;
+    this.handler = handler;
+  }
+
+  @Override
+  void step() throws InterruptedException {
+    if (!running.isEmpty()) {
+      awaitHandlers(); // Campaigning now could run the function twice in this process.
+    } else if (Clock.now() < pausesUntilMs) {
+      pause(pausesUntilMs - Clock.now());
+    } else {
+      var campaign = new Acquisition(core, "election.campaign", params, ttlMs, Clock.NEVER, true);
+      setCancellation(campaign::cancel);
+      var grant = new Grant(core, campaign.run());
+      if (isStopping()) {
+        grant.end();
+      } else {
+        spawn(grant.state, grant, handler::handle, result -> resign(grant, result));
+      }
+    }
+  }
+
+  private void resign(Grant grant, Result result) {
+    boolean wasLost = grant.end() != null || result.order() != null;
+    Throwable failure = result.failure();
+    if (failure == null) {
+      if (!wasLost) {
+        stop();
+      }
+    } else if (!wasLost && !isFromOutage(failure)) {
+      fail(new CompletionException("the leader's function has failed", failure));
+    } else if (!wasLost || !isFromOrder(failure)) {
+      pausesUntilMs = Clock.now() + 1000;
+      report("the leader of " + name + " has failed, and campaigns again", failure);
+    }
+  }
+
+  private static boolean isFromOutage(Throwable failure) {
+    return causes(failure)
+        .anyMatch(
+            cause ->
+                cause instanceof HoldfastException e
+                    && (e.isTemporary() || e.outcome() == HoldfastException.Outcome.UNKNOWN));
+  }
+
+  private static boolean isFromOrder(Throwable failure) {
+    return causes(failure)
+        .anyMatch(
+            cause -> cause instanceof InterruptedException || cause instanceof LockLostException);
+  }
+
+  private static Stream<Throwable> causes(Throwable failure) {
+    return Stream.iterate(failure, Objects::nonNull, Throwable::getCause).limit(MAX_CAUSES);
+  }
+
+  /** A leader's function runs until it is told to stop, so there is nothing to drain. */
+  @Override
+  public void stop(Duration drain) {
+    super.stop(Duration.ZERO);
+  }
+}

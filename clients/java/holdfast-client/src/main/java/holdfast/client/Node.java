@@ -1,0 +1,58 @@
+package holdfast.client;
+
+import java.io.IOException;
+import java.net.InetAddress;
+import java.util.Deque;
+import java.util.concurrent.ConcurrentLinkedDeque;
+
+/** One address of an endpoint, and the idle connections to that address. */
+final class Node {
+  /** Load balancers commonly close a connection after a minute without traffic. */
+  private static final long MAX_IDLE_MS = 25_000;
+
+  final Endpoint endpoint;
+  final InetAddress address;
+
+  /** The node has left a request unanswered, and is tried last until this time. */
+  volatile long avoidUntilMs;
+
+  private final Deque<HttpConnection> idle = new ConcurrentLinkedDeque<>();
+
+  Node(Endpoint endpoint, InetAddress address) {
+    this.endpoint = endpoint;
+    this.address = address;
+  }
+
+  /** Returns an idle connection, or a new one that is not connected yet. */
+  HttpConnection take() throws IOException {
+    for (HttpConnection next = idle.pollFirst(); next != null; next = idle.pollFirst()) {
+      if (next.isOpen() && next.idleMs() < MAX_IDLE_MS) {
+        return next;
+      }
+      next.close();
+    }
+    return new HttpConnection(endpoint);
+  }
+
+  void giveBack(HttpConnection connection) {
+    idle.addFirst(connection);
+  }
+
+  void closeUnused() {
+    closeIdle(MAX_IDLE_MS);
+  }
+
+  void closeIdle(long forMs) {
+    for (HttpConnection connection : idle) {
+      if (connection.idleMs() >= forMs && idle.removeLastOccurrence(connection)) {
+        connection.close();
+      }
+    }
+  }
+
+  @Override
+  public String toString() {
+    String ip = address.getHostAddress();
+    return endpoint.host().equals(ip) ? endpoint.toString() : endpoint + " (" + ip + ")";
+  }
+}

@@ -1,0 +1,159 @@
+package holdfast.client;
+
+import static java.lang.System.Logger.Level.WARNING;
+
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.security.GeneralSecurityException;
+import java.security.KeyFactory;
+import java.security.KeyStore;
+import java.security.PrivateKey;
+import java.security.cert.Certificate;
+import java.security.cert.CertificateFactory;
+import java.security.spec.PKCS8EncodedKeySpec;
+import java.util.ArrayList;
+import java.util.Base64;
+import java.util.List;
+import java.util.function.Supplier;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import javax.net.ssl.KeyManager;
+import javax.net.ssl.KeyManagerFactory;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.TrustManager;
+import javax.net.ssl.TrustManagerFactory;
+
+/** Builds an {@link SSLContext} from PEM files, and builds it again when the files are replaced. */
+final class PemFiles implements Supplier<SSLContext> {
+  private static final Pattern KEY =
+      Pattern.compile("-----BEGIN (RSA |EC |)PRIVATE KEY-----([A-Za-z0-9+/=\\s]*)-----END");
+  private static final Pattern CERTIFICATE =
+      Pattern.compile("-----BEGIN CERTIFICATE-----([A-Za-z0-9+/=\\s]*)-----END");
+  private static final char[] NO_PASSWORD = {};
+
+  private final Path caFile;
+  private final Path certFile;
+  private final Path keyFile;
+  private List<String> contents = List.of();
+  private volatile SSLContext context;
+
+  /** Each file may be null. Without a key file, the key is read from the certificate's file. */
+  PemFiles(Path caFile, Path certFile, Path keyFile) {
+    this.caFile = caFile;
+    this.certFile = certFile;
+    this.keyFile = keyFile == null ? certFile : keyFile;
+    try {
+      load();
+    } catch (IOException | GeneralSecurityException e) {
+      throw new IllegalArgumentException(e.getMessage(), e);
+    }
+  }
+
+  @Override
+  public SSLContext get() {
+    return context;
+  }
+
+  void refresh() {
+    try {
+      load();
+    } catch (IOException | GeneralSecurityException | IllegalArgumentException e) {
+      Threads.LOG.log(WARNING, "the previous TLS files stay in use: " + e.getMessage());
+    }
+  }
+
+  private synchronized void load() throws IOException, GeneralSecurityException {
+    String ca = caFile == null ? "" : Texts.read("CA file", caFile);
+    String cert = certFile == null ? "" : Texts.read("certificate file", certFile);
+    String key = certFile == null ? "" : Texts.read("key file", keyFile);
+    if (!List.of(ca, cert, key).equals(contents)) {
+      SSLContext fresh = SSLContext.getInstance("TLS");
+      fresh.init(
+          certFile == null ? null : identity(cert, key), caFile == null ? null : trust(ca), null);
+      context = fresh;
+      contents = List.of(ca, cert, key);
+    }
+  }
+
+  private TrustManager[] trust(String pem) throws IOException, GeneralSecurityException {
+    KeyStore store = emptyStore();
+    for (Certificate certificate : certificates(pem, caFile)) {
+      store.setCertificateEntry("ca" + store.size(), certificate);
+    }
+    var factory = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
+    factory.init(store);
+    return factory.getTrustManagers();
+  }
+
+  private KeyManager[] identity(String certPem, String keyPem)
+      throws IOException, GeneralSecurityException {
+    Certificate[] chain = certificates(certPem, certFile);
+    KeyStore store = emptyStore();
+    store.setKeyEntry("client", privateKey(keyPem, chain[0]), NO_PASSWORD, chain);
+    var factory = KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
+    factory.init(store, NO_PASSWORD);
+    return factory.getKeyManagers();
+  }
+
+  private static KeyStore emptyStore() throws IOException, GeneralSecurityException {
+    KeyStore store = KeyStore.getInstance(KeyStore.getDefaultType());
+    store.load(null, null);
+    return store;
+  }
+
+  private static Certificate[] certificates(String pem, Path file)
+      throws IOException, GeneralSecurityException {
+    List<Certificate> found = new ArrayList<>();
+    for (Matcher block = CERTIFICATE.matcher(pem); block.find(); ) {
+      var der = new ByteArrayInputStream(Base64.getMimeDecoder().decode(block.group(1)));
+      found.add(CertificateFactory.getInstance("X.509").generateCertificate(der));
+    }
+    if (found.isEmpty()) {
+      throw new IOException(file + " contains no certificate in PEM format");
+    }
+    return found.toArray(Certificate[]::new);
+  }
+
+  private PrivateKey privateKey(String pem, Certificate certificate) throws IOException {
+    Matcher block = KEY.matcher(pem);
+    if (!block.find()) {
+      String problem =
+          pem.contains("ENCRYPTED")
+              ? " is encrypted; decrypt it"
+              : " contains no private key in PEM format";
+      throw new IOException("the key file " + keyFile + problem);
+    }
+    byte[] der = Base64.getMimeDecoder().decode(block.group(2));
+    if (!block.group(1).isEmpty()) {
+      der = toPkcs8(der, certificate.getPublicKey().getEncoded());
+    }
+    try {
+      KeyFactory factory = KeyFactory.getInstance(certificate.getPublicKey().getAlgorithm());
+      return factory.generatePrivate(new PKCS8EncodedKeySpec(der));
+    } catch (GeneralSecurityException e) {
+      throw new IOException(
+          "the key in " + keyFile + " does not fit the certificate in " + certFile, e);
+    }
+  }
+
+  /**
+   * The JDK reads only PKCS#8, but cfssl and cert-manager write PKCS#1 and SEC 1. PKCS#8 wraps
+   * those in the sequence (0, algorithm, key), and a public key starts with the same algorithm.
+   */
+  private static byte[] toPkcs8(byte[] key, byte[] publicKey) {
+    int start = publicKey[1] < 0 ? 2 + (publicKey[1] & 0x7f) : 2;
+    int algorithmLength = 2 + (publicKey[start + 1] & 0x7f);
+    int length = 3 + algorithmLength + 4 + key.length;
+    return ByteBuffer.allocate(4 + length)
+        .putShort((short) 0x3082)
+        .putShort((short) length)
+        .put(new byte[] {2, 1, 0})
+        .put(publicKey, start, algorithmLength)
+        .putShort((short) 0x0482)
+        .putShort((short) key.length)
+        .put(key)
+        .array();
+  }
+}

@@ -1,0 +1,161 @@
+package holdfast.client;
+
+import java.util.List;
+import java.util.concurrent.atomic.AtomicInteger;
+
+/** Follows "Queue workers" in docs/internals/client-rules.md. */
+final class QueueWorker<T> extends ClaimingWorker {
+  private static final int MAX_ITEMS_PER_CLAIM = 100;
+  private static final long IMMEDIATE_MS = 1000;
+  private static final int SUSPECT_FAILURES = 5;
+  private static final long FIRST_PAUSE_MS = 250;
+
+  private final String queue;
+  private final Codec<T> codec;
+  private final Handler<Item<T>> handler;
+  private final int concurrency;
+  private final long maxPauseMs;
+
+  /** First attempts that have failed immediately since the last success. */
+  private final AtomicInteger failures = new AtomicInteger();
+
+  private volatile long pausesUntilMs;
+  private boolean areOthersBusy;
+  private long stuckSinceMs = Clock.NEVER;
+
+  QueueWorker(
+      Core core, String queue, Codec<T> codec, Handler<Item<T>> handler, WorkerBuilder settings) {
+    super(core, "queue " + queue, settings);
+    this.queue = queue;
+    this.codec = codec;
+    this.handler = handler;
+    this.concurrency = settings.concurrency;
+    this.maxPauseMs = settings.maxPauseMs;
+  }
+
+  @Override
+  void step() throws InterruptedException {
+    int idle = concurrency - running.size();
+    boolean isSuspect = maxPauseMs > 0 && failures.get() >= SUSPECT_FAILURES;
+    if (idle <= 0) {
+      awaitHandlers();
+    } else if (isSuspect && areOthersBusy && Clock.now() < pausesUntilMs) {
+      warnRarely(
+          "the worker for "
+              + name
+              + " gives way to others until an item succeeds, because its items fail immediately (see maxPause)");
+      awaitChange(pausesUntilMs);
+    } else {
+      stuckSinceMs = Clock.NEVER;
+      int limit = isSuspect ? 1 : Math.min(idle, MAX_ITEMS_PER_CLAIM);
+      Claim claim = claim("queue.claim", Fields.of("name", queue).with("limit", limit));
+      if (claim != null) {
+        areOthersBusy = claim.response().number("othersClaimed") > 0;
+        start(claim);
+      }
+    }
+  }
+
+  /**
+   * Gives up so that a supervisor can restart the process. A handler without a limit may be slow.
+   */
+  @Override
+  void awaitHandlers() throws InterruptedException {
+    List<HoldState> busy = List.copyOf(running);
+    boolean areAllStuck =
+        !busy.isEmpty()
+            && busy.stream()
+                .allMatch(state -> stuck.contains(state) && state.isOverdue() && !state.isEnding());
+    stuckSinceMs = areAllStuck ? Math.min(stuckSinceMs, Clock.now()) : Clock.NEVER;
+    if (Clock.now() >= stuckSinceMs + 2 * ttlMs) {
+      List<String> items = busy.stream().map(state -> state.name).toList();
+      throw HoldfastException.local(
+          "STUCK",
+          "all handlers are stuck although they have exceeded maxRunMs "
+              + items
+              + "; restart the process");
+    }
+    awaitChange(stuckSinceMs + 2 * ttlMs);
+  }
+
+  private void start(Claim claim) {
+    // All items must be known to the lease first, so that it is not revoked with some of them.
+    List<ClaimedItem<T>> items =
+        claim.response().objects("items").stream().map(fields -> item(claim, fields)).toList();
+    for (ClaimedItem<T> item : items) {
+      HoldState state = item.state;
+      state.onAbandon = () -> giveBack(item);
+      if (!begin(claim, state)) {
+        discard(state, state.onAbandon);
+        continue;
+      }
+      poll(state, ttlMs / 3, item::verify);
+      spawn(
+          state,
+          item,
+          claimed -> {
+            claimed.decode(codec);
+            handler.handle(claimed);
+          },
+          result -> settle(item, result));
+    }
+  }
+
+  private ClaimedItem<T> item(Claim claim, Fields fields) {
+    String label = "item " + fields.number("id") + " of " + name;
+    long token = fields.number("token");
+    var state =
+        new HoldState(core, claim.lease(), label, token, token, claim.response(), claim.sentAtMs());
+    return new ClaimedItem<>(core, state, queue, fields);
+  }
+
+  /** An item that always takes too long must use up its attempts. */
+  private void giveBack(ClaimedItem<T> item) {
+    Fields params =
+        item.state.isOverdue() ? item.failure("the attempt exceeded maxRunMs") : item.returned();
+    record(item.state, "queue.nack", params, true);
+  }
+
+  private void settle(ClaimedItem<T> item, Result result) {
+    HoldState state = item.state;
+    Throwable failure = result.failure();
+    boolean wasInterrupted = wasInterrupted(state, result);
+    if (failure == null) {
+      failures.set(0);
+    } else if (!wasInterrupted) {
+      countFailure(item, result);
+      report("attempt " + item.attempt() + " at " + state.name + " has failed", failure);
+    }
+    if (item.isSettled()) {
+      return;
+    }
+    if (!wasInterrupted) {
+      String operation = failure == null ? "queue.ack" : "queue.nack";
+      record(
+          state,
+          operation,
+          failure == null ? item.reference() : item.failure(failure.toString()),
+          false);
+    } else if (result.order().reason() == Loss.Reason.UNPROVEN) {
+      // A handler that stalls its own process must use up the item's attempts.
+      record(state, "queue.nack", item.failure(result.order().message()).with("delayMs", 0), true);
+    } else {
+      if (state.isOverdue()) {
+        report(
+            "attempt " + item.attempt() + " at " + state.name + " has failed",
+            new LockLostException(result.order(), failure));
+      }
+      giveBack(item);
+    }
+  }
+
+  private void countFailure(ClaimedItem<T> item, Result result) {
+    if (item.attempt() == 1 && result.tookMs() < IMMEDIATE_MS) {
+      int doublings = failures.incrementAndGet() - SUSPECT_FAILURES;
+      if (doublings >= 0) {
+        pausesUntilMs =
+            Clock.now() + Math.min(maxPauseMs, FIRST_PAUSE_MS << Math.min(doublings, 30));
+      }
+    }
+  }
+}

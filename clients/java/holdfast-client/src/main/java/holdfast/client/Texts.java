@@ -1,0 +1,64 @@
+package holdfast.client;
+
+import static java.nio.charset.StandardCharsets.UTF_16;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.regex.Pattern;
+
+/** Reads the text of settings, and shortens text to the cluster's limits. */
+final class Texts {
+  /** NUL indicates a wrong encoding, and tabs and line ends separate words, so those are kept. */
+  private static final Pattern INVISIBLE =
+      Pattern.compile("[\\p{Cc}\\p{Cf}\\p{Z}&&[^\\x00\\t\\n\\r ]]");
+
+  private Texts() {}
+
+  /** Trims a token or URL, and removes characters such as zero-width and non-breaking spaces. */
+  static String withoutInvisible(String text) {
+    return INVISIBLE.matcher(text).replaceAll("").strip();
+  }
+
+  /** Accepts the byte order marks and the UTF-16 that Windows programs write. */
+  static String read(String what, Path file) throws IOException {
+    byte[] bytes;
+    try {
+      bytes = Files.readAllBytes(file);
+    } catch (IOException e) {
+      throw new IOException("cannot read the " + what + ": " + e, e);
+    }
+    boolean isUtf16 = bytes.length >= 2 && (bytes[0] & 0xfe) == 0xfe && (bytes[0] ^ bytes[1]) == 1;
+    return withoutInvisible(new String(bytes, isUtf16 ? UTF_16 : UTF_8));
+  }
+
+  /** Returns the longest start of the text that has at most this many bytes in UTF-8. */
+  static String head(String text, int maxBytes) {
+    byte[] bytes = text.getBytes(UTF_8);
+    int end = Math.min(bytes.length, maxBytes);
+    while (end < bytes.length && isContinuation(bytes[end])) {
+      end--;
+    }
+    return new String(bytes, 0, end, UTF_8);
+  }
+
+  /** Like {@link #head}, for the end of the text. */
+  static String tail(String text, int maxBytes) {
+    byte[] bytes = text.getBytes(UTF_8);
+    int start = Math.max(0, bytes.length - maxBytes);
+    while (start < bytes.length && isContinuation(bytes[start])) {
+      start++;
+    }
+    return new String(bytes, start, bytes.length - start, UTF_8);
+  }
+
+  private static boolean isContinuation(byte b) {
+    return (b & 0xc0) == 0x80;
+  }
+
+  /** Shortens a progress note, an item's error or a run's note. */
+  static String remark(String text) {
+    return head(text, 1024);
+  }
+}

@@ -1,0 +1,152 @@
+package holdfast.client;
+
+import java.net.UnknownHostException;
+import java.security.SecureRandom;
+import java.util.Deque;
+import java.util.HexFormat;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedDeque;
+
+/** What the calls of one client share: the nodes, the credentials and the request IDs. */
+final class Transport {
+  /**
+   * A series of request IDs. A lane carries one call at a time, so the cluster stores only one
+   * response for it, and a slow call cannot be pushed out of the cluster's memory by other calls.
+   */
+  static final class Lane {
+    private final String client = HexFormat.of().toHexDigits(RANDOM.nextLong());
+    private long lastId;
+
+    String nextQuery() {
+      lastId++;
+      return "?client=" + client + "&id=" + lastId;
+    }
+  }
+
+  private static final SecureRandom RANDOM = new SecureRandom();
+  private static final long MAINTENANCE_MS = 10_000;
+
+  final Settings settings;
+  final Threads threads;
+  final Nodes nodes;
+
+  /** Whether a node has ever accepted a request. Until then, a rejection is a wrong setting. */
+  volatile boolean hasSucceeded;
+
+  private final Deque<Lane> freeLanes = new ConcurrentLinkedDeque<>();
+  private final Set<HttpConnection> busy = ConcurrentHashMap.newKeySet();
+  private volatile boolean isClosed;
+
+  Transport(Settings settings, Threads threads, Nodes.Resolver resolver) {
+    this.settings = settings;
+    this.threads = threads;
+    this.nodes = new Nodes(settings, threads, resolver);
+    threads.runAfter(MAINTENANCE_MS, this::maintain);
+  }
+
+  /** Makes a call that does not wait at the cluster. An interrupt fails it with CANCELLED. */
+  Fields call(String operation, Fields params) {
+    return call(operation, params, 0);
+  }
+
+  Fields call(String operation, Fields params, long waitMs) {
+    try (var call = new Call(this, operation)) {
+      try {
+        return call.send(params, waitMs, Clock.now() + waitMs + settings.timeoutMs());
+      } catch (InterruptedException e) {
+        Thread.currentThread().interrupt();
+        throw call.failure("CANCELLED", "the thread was interrupted", e);
+      }
+    }
+  }
+
+  /** Makes a call that gives something up, and must therefore succeed on an interrupted thread. */
+  Fields settle(String operation, Fields params, long untilMs) {
+    try (var call = new Call(this, operation)) {
+      return Threads.uninterruptibly(() -> call.send(params, 0, untilMs));
+    }
+  }
+
+  /** Revokes a lease that is no longer renewed. If that fails, the lease expires instead. */
+  void revoke(String lease, long untilMs) {
+    try {
+      settle("lease.revoke", Fields.of("lease", lease), untilMs);
+    } catch (HoldfastException e) {
+      Threads.LOG.log(System.Logger.Level.DEBUG, "lease " + lease + " is left to expire", e);
+    }
+  }
+
+  Lane takeLane() {
+    Lane lane = freeLanes.pollFirst();
+    return lane == null ? new Lane() : lane;
+  }
+
+  void giveBack(Lane lane) {
+    freeLanes.addFirst(lane);
+  }
+
+  void began(HttpConnection connection) {
+    busy.add(connection);
+  }
+
+  void finished(Node node, HttpConnection connection, boolean isReusable) {
+    busy.remove(connection);
+    if (!isReusable) {
+      connection.close();
+      return;
+    }
+    node.giveBack(connection);
+    if (isClosed) {
+      node.closeIdle(0);
+    }
+  }
+
+  private void maintain() {
+    threads.runAfter(MAINTENANCE_MS, this::maintain);
+    threads.run(settings.credentials()::refresh);
+    if (settings.tls() instanceof PemFiles files) {
+      threads.run(files::refresh);
+    }
+    nodes.resolveSoon();
+    nodes.all().forEach(Node::closeUnused);
+    returnToPreferred();
+  }
+
+  private void returnToPreferred() {
+    try {
+      if (nodes.isPreferred(nodes.current())) {
+        return;
+      }
+    } catch (UnknownHostException e) {
+      return;
+    }
+    nodes.all().stream()
+        .filter(nodes::isPreferred)
+        .filter(this::isReady)
+        .findFirst()
+        .ifPresent(nodes::moveTo);
+  }
+
+  private boolean isReady(Node node) {
+    try (var call = new Call(this, "cluster.status")) {
+      Fields status =
+          Threads.uninterruptibly(
+              () -> call.attemptAt(node, Json.write(Map.of()), Call.PATIENCE_MS));
+      return status.text("state").equals("ready");
+    } catch (HoldfastException e) {
+      return false;
+    }
+  }
+
+  boolean isClosed() {
+    return isClosed;
+  }
+
+  void close() {
+    isClosed = true;
+    busy.forEach(HttpConnection::close);
+    nodes.all().forEach(node -> node.closeIdle(0));
+  }
+}

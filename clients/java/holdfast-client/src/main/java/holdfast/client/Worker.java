@@ -1,0 +1,33 @@
+package holdfast.client;
+
+import java.time.Duration;
+
+/**
+ * A loop that claims work and calls a {@link Handler}. It continues through outages of any length,
+ * and keeps the JVM running until it has stopped.
+ */
+public interface Worker extends AutoCloseable {
+  /**
+   * Stops claiming, and returns at once. Running handlers may finish within the drain time, and are
+   * then told to stop. A leader is told immediately.
+   */
+  void stop();
+
+  /** Like {@link #stop()}, with another drain time. A later call can only shorten that time. */
+  void stop(Duration drain);
+
+  /** Returns false once the worker has stopped or failed, and its handlers have returned. */
+  boolean isRunning();
+
+  /**
+   * Waits until the worker has stopped.
+   *
+   * @throws HoldfastException if the cluster has rejected the worker, or its handlers are stuck
+   * @throws java.util.concurrent.CompletionException if a leader's function has failed
+   */
+  void await() throws InterruptedException;
+
+  /** Stops the worker and waits for it, at most for the drain time and a margin. */
+  @Override
+  void close();
+}

@@ -1,0 +1,110 @@
+package holdfast.client;
+
+import java.time.Duration;
+import java.util.Objects;
+import java.util.concurrent.ThreadFactory;
+import java.util.function.Consumer;
+import java.util.function.Function;
+
+/** The settings of a {@link Worker} that has not started yet. */
+public final class WorkerBuilder {
+  private final Function<WorkerBuilder, BaseWorker> factory;
+  private final boolean isForQueue;
+
+  long ttlMs;
+  long drainMs;
+  int concurrency = 1;
+  long maxPauseMs = 10_000;
+  boolean interrupts = true;
+  Consumer<Throwable> onError = error -> {};
+  ThreadFactory threadFactory = Threads.daemons("handler");
+
+  private WorkerBuilder(
+      Function<WorkerBuilder, BaseWorker> factory, boolean isForQueue, long ttlMs, long drainMs) {
+    this.factory = factory;
+    this.isForQueue = isForQueue;
+    this.ttlMs = ttlMs;
+    this.drainMs = drainMs;
+  }
+
+  static WorkerBuilder forQueue(Function<WorkerBuilder, BaseWorker> factory) {
+    return new WorkerBuilder(factory, true, 30_000, 30_000);
+  }
+
+  static WorkerBuilder of(long ttlMs, Function<WorkerBuilder, BaseWorker> factory) {
+    return new WorkerBuilder(factory, false, ttlMs, Clock.NEVER);
+  }
+
+  /** Sets how many items a queue's worker processes at once, from 1 (the default) to 1,000. */
+  public WorkerBuilder concurrency(int count) {
+    requireQueue("concurrency");
+    if (count < 1 || count > 1000) {
+      throw new IllegalArgumentException("the concurrency must be from 1 to 1000, but is " + count);
+    }
+    concurrency = count;
+    return this;
+  }
+
+  /**
+   * Limits how long a queue's worker gives way to other workers while its items fail immediately.
+   * The default is 10 seconds, and zero turns the pause off.
+   */
+  public WorkerBuilder maxPause(Duration limit) {
+    requireQueue("maxPause");
+    maxPauseMs = Clock.millis("maxPause", limit);
+    return this;
+  }
+
+  /**
+   * Sets the time after which the work of a crashed worker passes on. The default is 30 seconds for
+   * a queue, and otherwise the client's TTL.
+   */
+  public WorkerBuilder ttl(Duration ttl) {
+    ttlMs = Clock.ttlMillis(ttl);
+    return this;
+  }
+
+  /**
+   * Sets how long handlers may continue after {@link Worker#stop()}. The default is 30 seconds for
+   * a queue, and no limit for a job. A leader has no drain time.
+   */
+  public WorkerBuilder drain(Duration time) {
+    drainMs = Clock.millis("the drain time", time);
+    return this;
+  }
+
+  /** With false, handlers are never interrupted, and must watch their {@link Hold} instead. */
+  public WorkerBuilder interruptOnLoss(boolean enabled) {
+    interrupts = enabled;
+    return this;
+  }
+
+  /** Sets a listener for the worker's errors, which are also logged. It is called concurrently. */
+  public WorkerBuilder onError(Consumer<Throwable> listener) {
+    onError = Objects.requireNonNull(listener);
+    return this;
+  }
+
+  /** Sets the factory of the handlers' threads, such as {@code Thread.ofVirtual().factory()}. */
+  public WorkerBuilder threadFactory(ThreadFactory factory) {
+    threadFactory = Objects.requireNonNull(factory);
+    return this;
+  }
+
+  /**
+   * Starts a worker.
+   *
+   * @throws HoldfastException if the cluster rejects a job's definition
+   */
+  public Worker start() {
+    BaseWorker worker = factory.apply(this);
+    worker.start();
+    return worker;
+  }
+
+  private void requireQueue(String setting) {
+    if (!isForQueue) {
+      throw new IllegalStateException(setting + " applies only to the worker of a queue");
+    }
+  }
+}

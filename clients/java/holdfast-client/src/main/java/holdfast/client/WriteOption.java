@@ -1,0 +1,57 @@
+package holdfast.client;
+
+import java.time.Duration;
+import java.util.Map;
+
+/**
+ * A condition or setting of a write. An unmet condition on the key throws {@link
+ * ConditionFailedException}, and an unmet {@code heldBy} throws {@link LockLostException}.
+ */
+public final class WriteOption {
+  final Fields fields;
+
+  private WriteOption(Fields fields) {
+    this.fields = fields;
+  }
+
+  /** Writes only while the lock or leadership is held. */
+  public static WriteOption heldBy(Held held) {
+    return new WriteOption(Fields.of("heldBy", Map.of("key", held.key())));
+  }
+
+  /** Writes only while the run is claimed. */
+  public static WriteOption heldBy(Run run) {
+    return new WriteOption(Fields.of("heldBy", Map.of("key", run.key())));
+  }
+
+  /** Writes only while the item is claimed. */
+  public static WriteOption heldBy(Item<?> item) {
+    return new WriteOption(
+        Fields.of("heldBy", Map.of("queue", item.queue(), "token", item.token())));
+  }
+
+  /** Writes only if the key does not exist. */
+  public static WriteOption ifAbsent() {
+    return new WriteOption(Fields.of("prevExist", false));
+  }
+
+  /** Writes only if the key exists. */
+  public static WriteOption ifPresent() {
+    return new WriteOption(Fields.of("prevExist", true));
+  }
+
+  /** Writes only if the key's last change has this revision. Zero means that it does not exist. */
+  public static WriteOption ifRevision(long modRevision) {
+    return new WriteOption(Fields.of("prevRevision", modRevision));
+  }
+
+  /** Writes only if the key has this value. */
+  public static WriteOption ifValue(String value) {
+    return new WriteOption(Fields.of("prevValue", value));
+  }
+
+  /** Makes the cluster delete the key of a put after this time, which is at least a second. */
+  public static WriteOption expireAfter(Duration ttl) {
+    return new WriteOption(Fields.of("ttlMs", Clock.millis("the TTL", ttl)));
+  }
+}
