@@ -4,10 +4,12 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.OutputStream;
 import java.net.Proxy;
 import java.net.ServerSocket;
 import java.net.Socket;
 import java.net.URI;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -19,6 +21,7 @@ public final class TcpProxy implements AutoCloseable {
   private final ServerSocket listener = Ports.listen(Ports.reserve()).orElseThrow();
   private final Set<Connection> connections = ConcurrentHashMap.newKeySet();
   private final AtomicReference<String> requestToDrop = new AtomicReference<>();
+  private final Map<String, String> rejections = new ConcurrentHashMap<>();
   private final AtomicInteger droppedResponses = new AtomicInteger();
   private final StringBuilder requests = new StringBuilder();
   private volatile boolean isBlackHole;
@@ -60,6 +63,19 @@ public final class TcpProxy implements AutoCloseable {
   }
 
   /**
+   * Responds to an operation with an error such as {@code STATE_FULL}, instead of forwarding its
+   * requests. Only {@code UNAVAILABLE} asks for a retry. This works only for HTTP/1.1 without TLS.
+   */
+  public void reject(String operation, String code) {
+    rejections.put(operation, code);
+  }
+
+  /** Forwards an operation again after {@link #reject}. */
+  public void allow(String operation) {
+    rejections.remove(operation);
+  }
+
+  /**
    * Discards all data on current and new connections, and hides from each side that the other has
    * closed.
    */
@@ -89,6 +105,19 @@ public final class TcpProxy implements AutoCloseable {
 
   private static String requestLine(String operation) {
     return "POST /v1/" + operation.replace('.', '/') + " ";
+  }
+
+  /** Returns the response with which to reject a request, or null. */
+  private String rejectionOf(String request) {
+    String operation = request.replaceFirst("(?s)^POST /v1/(\\w+)/(\\w+).*", "$1.$2");
+    String code = rejections.get(operation);
+    if (code == null) return null;
+    String status = code.equals("UNAVAILABLE") ? "503 Rejected\r\nRetry-After: 1" : "409 Rejected";
+    String body =
+        "{\"error\":{\"code\":\"%s\",\"message\":\"rejected\",\"outcome\":\"not-applied\"}}"
+            .formatted(code);
+    return "HTTP/1.1 %s\r\nConnection: close\r\nContent-Length: %d\r\n\r\n%s"
+        .formatted(status, body.length(), body);
   }
 
   private static void inBackground(Runnable task) {
@@ -142,7 +171,16 @@ public final class TcpProxy implements AutoCloseable {
         for (int length = input.read(buffer); length >= 0; length = input.read(buffer)) {
           if (isSilent) continue;
           if (isRequest) {
-            inspect(new String(buffer, 0, length, ISO_8859_1));
+            String data =
+                new String(buffer, 0, length, ISO_8859_1).replaceFirst("\\?client=\\S+", "");
+            // A test that has seen the request counted can rely on this decision.
+            String rejection = rejectionOf(data);
+            inspect(data);
+            if (rejection != null) {
+              from.getOutputStream().write(rejection.getBytes(ISO_8859_1));
+              input.transferTo(OutputStream.nullOutputStream());
+              break;
+            }
           } else if (dropsResponse) {
             droppedResponses.incrementAndGet();
             break;
