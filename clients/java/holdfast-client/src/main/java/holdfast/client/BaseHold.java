@@ -47,7 +47,7 @@ abstract class BaseHold implements Hold {
     try {
       return core.transport.call(operation, params);
     } catch (LockLostException e) {
-      state.foundEnded(e.loss());
+      state.lose(e.loss());
       throw e;
     }
   }

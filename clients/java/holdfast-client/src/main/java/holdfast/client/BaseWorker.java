@@ -35,7 +35,7 @@ abstract class BaseWorker implements Worker {
   private final boolean interrupts;
   private final Consumer<Throwable> onError;
   private final ExecutorService handlers;
-  private final Set<Thread> handlerThreads = ConcurrentHashMap.newKeySet();
+  private final Set<Thread> ownThreads = ConcurrentHashMap.newKeySet();
   private final CountDownLatch stopping = new CountDownLatch(1);
   private final CountDownLatch done = new CountDownLatch(1);
   private final Semaphore changes = new Semaphore(0);
@@ -71,6 +71,7 @@ abstract class BaseWorker implements Worker {
   }
 
   private void run() {
+    ownThreads.add(Thread.currentThread());
     try {
       guarded(this::claimUntilStopped);
       claimedLast();
@@ -82,6 +83,8 @@ abstract class BaseWorker implements Worker {
             }
             return null;
           });
+      // Daemon threads revoke the lease or withdraw the campaign, and the JVM may exit next.
+      core.awaitCleanups(Clock.now() + Core.CLEANUP_MS);
     } finally {
       handlers.shutdown();
       core.unregister(this);
@@ -158,7 +161,7 @@ abstract class BaseWorker implements Worker {
   <T extends Hold> void spawn(
       HoldState state, T hold, Handler<T> handler, Consumer<Result> settle) {
     running.add(state);
-    if (Clock.now() >= drainsUntilMs) {
+    if (isDrainOver()) {
       state.stop(Core.closing(state.name));
     }
     state.whenStuck(
@@ -171,19 +174,19 @@ abstract class BaseWorker implements Worker {
     try {
       handlers.execute(
           () -> {
-            handlerThreads.add(Thread.currentThread());
+            ownThreads.add(Thread.currentThread());
             try {
               settle.accept(handle(state, hold, handler));
             } finally {
-              handlerThreads.remove(Thread.currentThread());
+              ownThreads.remove(Thread.currentThread());
               finished(state);
             }
           });
     } catch (RuntimeException | Error e) {
-      // The hold must not be renewed for a handler that has no thread.
+      fail(new CompletionException("the handler's thread could not be started", e));
       state.endWork();
+      settle.accept(new Result(Core.closing(state.name), null, 0));
       finished(state);
-      throw e;
     }
   }
 
@@ -227,6 +230,10 @@ abstract class BaseWorker implements Worker {
 
   boolean isStopping() {
     return stopping.getCount() == 0;
+  }
+
+  boolean isDrainOver() {
+    return Clock.now() >= drainsUntilMs;
   }
 
   /** Sets the action that ends the worker's current wait at the cluster. */
@@ -285,10 +292,10 @@ abstract class BaseWorker implements Worker {
     awaitStop();
   }
 
-  /** Waits for a stopping worker, unless the caller is one of its handlers. */
+  /** Waits for a stopping worker, unless the caller is its handler or error listener. */
   void awaitStop() {
     long stopMs = Math.max(core.settings.marginFor(ttlMs), 2000);
-    while (!handlerThreads.contains(Thread.currentThread())
+    while (!ownThreads.contains(Thread.currentThread())
         && isRunning()
         && Clock.now() < drainsUntilMs + stopMs) {
       Threads.await(done, Math.min(drainsUntilMs + stopMs, Clock.now() + 1000));

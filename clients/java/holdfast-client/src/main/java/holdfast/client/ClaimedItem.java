@@ -9,11 +9,10 @@ import java.util.Map;
 import java.util.Optional;
 
 /** An item whose value has not been decoded until its handler's thread runs. */
-final class ClaimedItem<T> extends BaseHold implements Item<T> {
+final class ClaimedItem<T> extends ClaimedHold implements Item<T> {
   private final String queue;
   private final Fields fields;
   private volatile T value;
-  private volatile boolean isSettled;
 
   ClaimedItem(Core core, HoldState state, String queue, Fields fields) {
     super(core, state);
@@ -81,18 +80,6 @@ final class ClaimedItem<T> extends BaseHold implements Item<T> {
     checkHeld();
     long sentAtMs = Clock.now();
     state.extended(call("queue.extend", reference()), sentAtMs);
-  }
-
-  private void settle(String operation, Fields params) {
-    state.settling(
-        () -> {
-          core.transport.settle(operation, params, Clock.now() + core.settings.timeoutMs());
-          isSettled = true;
-        });
-  }
-
-  boolean isSettled() {
-    return isSettled;
   }
 
   /** Fails and tells the handler to stop if the item was purged. */

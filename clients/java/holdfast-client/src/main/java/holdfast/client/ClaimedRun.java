@@ -3,10 +3,9 @@ package holdfast.client;
 import java.time.Instant;
 
 /** The claim of one run. */
-final class ClaimedRun extends BaseHold implements Run {
+final class ClaimedRun extends ClaimedHold implements Run {
   private final String job;
   private final Fields fields;
-  private volatile boolean isSettled;
 
   ClaimedRun(Core core, HoldState state, String job, Fields fields) {
     super(core, state);
@@ -41,16 +40,7 @@ final class ClaimedRun extends BaseHold implements Run {
 
   @Override
   public void finish() {
-    state.settling(
-        () -> {
-          core.transport.settle(
-              "slot.finish", outcome("done"), Clock.now() + core.settings.timeoutMs());
-          isSettled = true;
-        });
-  }
-
-  boolean isSettled() {
-    return isSettled;
+    settle("slot.finish", outcome("done"));
   }
 
   /** Tells the handler to stop if an operator has stopped the run or broken its claim. */

@@ -103,8 +103,11 @@ abstract class ClaimingWorker extends BaseWorker {
 
   /** Returns whether the handler may start. Otherwise, the caller must give the work back. */
   boolean begin(Claim claim, HoldState state) {
+    // The lease may have been retired, and therefore revoked, while the claim was waiting.
     boolean isProven =
-        !claim.isUnwanted() && Threads.uninterruptibly(() -> state.awaitProof(this::isStopping));
+        !claim.isUnwanted()
+            && claim.lease().isUsable()
+            && Threads.uninterruptibly(() -> state.awaitProof(this::isStopping));
     return isProven && !isStopping() && state.start() == null;
   }
 
@@ -124,16 +127,12 @@ abstract class ClaimingWorker extends BaseWorker {
         });
   }
 
-  /** Records a result, through an outage of any length. */
-  void record(HoldState state, String operation, Fields params, boolean expectsLoss) {
+  void record(ClaimedHold hold, String operation, Fields params, boolean expectsLoss) {
     try {
-      core.transport.settle(operation, params, Clock.NEVER);
+      hold.settle(operation, params);
     } catch (HoldfastException e) {
-      if (!(e instanceof LockLostException)) {
-        state.lease.retire(); // The work would otherwise stay claimed.
-      }
       if (!expectsLoss || !(e instanceof LockLostException || e.is("CLOSED"))) {
-        report("the result of " + state.name + " could not be recorded", e);
+        report("the result of " + hold.state.name + " could not be recorded", e);
       }
     }
   }
@@ -155,11 +154,12 @@ abstract class ClaimingWorker extends BaseWorker {
   }
 
   /** Whether a handler that was told to stop may have returned early, or failed for that reason. */
-  static boolean wasInterrupted(HoldState state, Result result) {
+  boolean wasInterrupted(HoldState state, Result result) {
     if (result.order() == null) {
       return false;
     }
-    boolean isClosing = result.order().reason() == Loss.Reason.CLOSED;
+    // The program may also have set a flag that the handler obeys, even after an earlier order.
+    boolean isClosing = result.order().reason() == Loss.Reason.CLOSED || isDrainOver();
     return isClosing || result.failure() != null || state.mayHaveNoticed();
   }
 

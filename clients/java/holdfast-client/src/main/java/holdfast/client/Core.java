@@ -15,7 +15,7 @@ import java.util.concurrent.CountDownLatch;
 /** What the parts of one client share, and the order in which they close. */
 final class Core {
   /** How long closing waits for the cluster, after the work has stopped. */
-  private static final long CLEANUP_MS = 3000;
+  static final long CLEANUP_MS = 3000;
 
   final Settings settings;
   final Threads threads = new Threads();
@@ -164,7 +164,7 @@ final class Core {
     awaitCleanups(untilMs);
   }
 
-  private void awaitCleanups(long untilMs) {
+  void awaitCleanups(long untilMs) {
     List.copyOf(cleanups).forEach(done -> Threads.await(done, untilMs));
   }
 }

@@ -56,7 +56,6 @@ final class HoldState {
   private boolean isStarted;
   private boolean isLost;
   private boolean isOverdue;
-  private boolean isSettling;
   private boolean isEnding;
   private boolean mayHaveNoticed;
 
@@ -296,33 +295,6 @@ final class HoldState {
     }
   }
 
-  /**
-   * Runs a call with which the work settles its own claim. From then on, the end of the claim is
-   * not a loss, and nothing interrupts the work.
-   */
-  void settling(Runnable call) {
-    synchronized (lease) {
-      isSettling = true;
-    }
-    try {
-      call.run();
-      endWork();
-    } finally {
-      synchronized (lease) {
-        isSettling = false;
-      }
-    }
-  }
-
-  /** A check has found that the claim has ended, possibly because the work is settling it. */
-  void foundEnded(Loss loss) {
-    synchronized (lease) {
-      if (!isSettling) {
-        lose(loss);
-      }
-    }
-  }
-
   /** Runs a task that may block after a delay, unless the work has ended. */
   void later(long delayMs, Runnable task) {
     synchronized (lease) {
@@ -393,6 +365,15 @@ final class HoldState {
   boolean isOverdue() {
     synchronized (lease) {
       return isOverdue;
+    }
+  }
+
+  /**
+   * Whether the time limit has been reached, even if the hold was lost earlier for another reason.
+   */
+  boolean isPastLimit() {
+    synchronized (lease) {
+      return isOverdue || (limits.containsKey(OVERDUE) && Clock.now() >= limits.get(OVERDUE).endMs);
     }
   }
 

@@ -6,7 +6,11 @@ import java.util.Optional;
 
 /**
  * A claimed item of a {@link WorkQueue}. The worker acknowledges it when the handler returns, and
- * counts a failed attempt when the handler throws. The handler can also settle the item itself.
+ * counts a failed attempt when the handler throws.
+ *
+ * <p>The handler can also settle the item itself, with {@link #ack}, {@link #fail} or {@link
+ * #giveBack}. These methods wait through an outage and ignore interrupts. Afterwards, the worker
+ * records nothing more, and no longer tells the handler to stop.
  *
  * @param <T> the type of the value
  */

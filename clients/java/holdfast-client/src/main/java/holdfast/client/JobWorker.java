@@ -131,7 +131,7 @@ final class JobWorker extends ClaimingWorker {
             claim.sentAtMs());
     var run = new ClaimedRun(core, state, job, grant);
     if (!begin(claim, state) || !mayClaim() || isRunningAlready(label)) {
-      discard(state, () -> record(state, "slot.finish", run.outcome("unused"), true));
+      discard(state, () -> record(run, "slot.finish", run.outcome("unused"), true));
       return;
     }
     state.whenLost(
@@ -173,25 +173,23 @@ final class JobWorker extends ClaimingWorker {
       return;
     }
     if (isStopped) {
-      record(
-          state, "slot.finish", run.outcome("failed"), true); // The cluster knows who stopped it.
+      record(run, "slot.finish", run.outcome("failed"), true); // The cluster knows who stopped it.
     } else if (state.isOverdue()) {
       record(
-          state,
+          run,
           "slot.finish",
           run.outcome("failed").with("note", "the run exceeded its time limit"),
           true);
     } else if (wasInterrupted(state, result)) {
-      record(state, "lock.release", run.reference(), true);
+      record(run, "lock.release", run.reference(), true);
     } else if (failure == null) {
-      record(state, "slot.finish", run.outcome("done"), false);
+      record(run, "slot.finish", run.outcome("done"), false);
     } else if (description.flag("private")) {
-      record(
-          state, "slot.finish", run.outcome("failed").with("note", "the function failed"), false);
+      record(run, "slot.finish", run.outcome("failed").with("note", "the function failed"), false);
     } else {
       attach(run, failure);
       record(
-          state,
+          run,
           "slot.finish",
           run.outcome("failed").with("note", Texts.remark(failure.toString())),
           false);

@@ -65,7 +65,8 @@ final class QueueWorker<T> extends ClaimingWorker {
     boolean areAllStuck =
         !busy.isEmpty()
             && busy.stream()
-                .allMatch(state -> stuck.contains(state) && state.isOverdue() && !state.isEnding());
+                .allMatch(
+                    state -> stuck.contains(state) && state.isPastLimit() && !state.isEnding());
     stuckSinceMs = areAllStuck ? Math.min(stuckSinceMs, Clock.now()) : Clock.NEVER;
     if (Clock.now() >= stuckSinceMs + 2 * ttlMs) {
       List<String> items = busy.stream().map(state -> state.name).toList();
@@ -113,7 +114,7 @@ final class QueueWorker<T> extends ClaimingWorker {
   private void giveBack(ClaimedItem<T> item) {
     Fields params =
         item.state.isOverdue() ? item.failure("the attempt exceeded maxRunMs") : item.returned();
-    record(item.state, "queue.nack", params, true);
+    record(item, "queue.nack", params, true);
   }
 
   private void settle(ClaimedItem<T> item, Result result) {
@@ -132,13 +133,13 @@ final class QueueWorker<T> extends ClaimingWorker {
     if (!wasInterrupted) {
       String operation = failure == null ? "queue.ack" : "queue.nack";
       record(
-          state,
+          item,
           operation,
           failure == null ? item.reference() : item.failure(failure.toString()),
           false);
     } else if (result.order().reason() == Loss.Reason.UNPROVEN) {
       // A handler that stalls its own process must use up the item's attempts.
-      record(state, "queue.nack", item.failure(result.order().message()).with("delayMs", 0), true);
+      record(item, "queue.nack", item.failure(result.order().message()).with("delayMs", 0), true);
     } else {
       if (state.isOverdue()) {
         report(

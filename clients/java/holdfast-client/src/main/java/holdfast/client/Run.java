@@ -24,7 +24,8 @@ public interface Run extends Hold {
 
   /**
    * Records the run as done. A handler that has finished although it was told to stop must call
-   * this, because its return may mean that it quit early.
+   * this, because its return may mean that it quit early. Like {@link Item#ack}, this method waits
+   * through an outage.
    *
    * @throws LockLostException if the claim has ended, so that the run may be repeated
    */

@@ -23,7 +23,8 @@ public interface Worker extends AutoCloseable {
    * Waits until the worker has stopped.
    *
    * @throws HoldfastException if the cluster has rejected the worker, or its handlers are stuck
-   * @throws java.util.concurrent.CompletionException if a leader's function has failed
+   * @throws java.util.concurrent.CompletionException if a leader's function has failed, or a
+   *     handler's thread could not be started
    */
   void await() throws InterruptedException;
 
