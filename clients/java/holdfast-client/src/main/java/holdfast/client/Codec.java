@@ -2,6 +2,8 @@ package holdfast.client;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import java.nio.ByteBuffer;
+
 /**
  * Converts the values of a {@link WorkQueue}. The clients for other languages expect JSON in UTF-8
  * by default.
@@ -52,9 +54,11 @@ public interface Codec<T> {
     return of(Json::write, Json::read);
   }
 
-  /** Stores text as it is, without the quotes of a JSON string. */
+  /** Stores text as UTF-8, without the quotes of a JSON string. */
   static Codec<String> text() {
-    return of(text -> text.getBytes(UTF_8), bytes -> new String(bytes, UTF_8));
+    return of(
+        text -> text.getBytes(UTF_8),
+        bytes -> UTF_8.newDecoder().decode(ByteBuffer.wrap(bytes)).toString());
   }
 
   /** Stores bytes as they are. */
