@@ -37,7 +37,12 @@ public final class Holdfast implements AutoCloseable {
 
   /** Returns a builder, whose settings take precedence over the variables. */
   public static HoldfastBuilder builder() {
-    return new HoldfastBuilder(System.getenv());
+    return builder(System.getenv());
+  }
+
+  /** Like {@link #builder()}, but reads the variables from a map instead of the environment. */
+  public static HoldfastBuilder builder(Map<String, String> variables) {
+    return new HoldfastBuilder(variables);
   }
 
   /** Returns the lock that has one holder at a time. It is the write side of a shared lock. */
