@@ -2,12 +2,16 @@ package holdfast.client;
 
 import static java.lang.System.Logger.Level.WARNING;
 
+import java.time.Duration;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 /** A granted lock or leadership. */
 final class Grant extends BaseHold implements Leadership {
   private final AtomicBoolean isReleased = new AtomicBoolean();
   private final AtomicBoolean isClosed = new AtomicBoolean();
+
+  /** The margin of the time limit, or -1 if there is no limit. The lease's monitor guards it. */
+  private long limitMarginMs = -1;
 
   Grant(Core core, HoldState state) {
     super(core, state);
@@ -33,16 +37,39 @@ final class Grant extends BaseHold implements Leadership {
     call("election.proclaim", Fields.of("key", key()).with("value", value));
   }
 
+  @Override
+  public void holdAtMost(Duration limit) {
+    holdAtMost(Clock.millis("the limit", limit));
+  }
+
   /** Tells the work to stop a margin before this time has passed, and then releases the lock. */
   void holdAtMost(long durationMs) {
-    state.limitTo(durationMs);
-    state.listen(
-        loss -> {
-          if (state.isOverdue()) {
-            core.threads.runAfter(Math.min(state.lease.marginMs, durationMs / 5), this::release);
-          }
-        },
-        false);
+    synchronized (state.lease) {
+      if (state.order() != null) {
+        return;
+      }
+      if (limitMarginMs < 0) {
+        state.listen(loss -> releaseIfOverdue(), false);
+      }
+      limitMarginMs = Math.min(state.lease.marginMs, durationMs / 5);
+      state.limitTo(durationMs);
+    }
+  }
+
+  private void releaseIfOverdue() {
+    synchronized (state.lease) {
+      if (state.isOverdue()) {
+        core.threads.runAfter(limitMarginMs, this::release);
+      }
+    }
+  }
+
+  /** If the grant is lost, makes {@link #close} skip the release. The cluster ends the grant. */
+  void leaveIfLost() {
+    // A time limit has its own release.
+    if (state.isLost() && !state.isOverdue() && isReleased.compareAndSet(false, true)) {
+      state.finish();
+    }
   }
 
   /** Calls the function and releases the lock. A loss takes precedence over the result. */

@@ -1,5 +1,7 @@
 package holdfast.client;
 
+import java.time.Duration;
+
 /** A lock that the caller holds. Any thread may use or close it. */
 public interface Held extends Hold, AutoCloseable {
   /** Returns the name of the lock. */
@@ -10,6 +12,12 @@ public interface Held extends Hold, AutoCloseable {
 
   /** Publishes a note for operators, which {@code holdfast who} shows. */
   void progress(String note);
+
+  /**
+   * Sets or replaces the limit of {@link DistributedLock#holdAtMost}, counted from now. After a
+   * loss, it has no effect.
+   */
+  void holdAtMost(Duration limit);
 
   /**
    * Releases the lock, even on an interrupted thread. If the cluster is unavailable, the lock is

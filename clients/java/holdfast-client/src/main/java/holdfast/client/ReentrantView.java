@@ -62,6 +62,9 @@ final class ReentrantView implements FencedLock {
     entry.count--;
     if (entry.count == 0) {
       entries.remove(owner());
+      // Spring Integration's leader unlocks before it stops its work. A release would take the
+      // margin from that work, and would block for the whole margin in an outage.
+      ((Grant) entry.held).leaveIfLost();
       entry.held.close();
     }
   }
