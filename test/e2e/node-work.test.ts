@@ -1,7 +1,8 @@
 /**
  * What a put, a lock cycle, a hand-over and a put over gRPC cost a node's process: log entries,
  * system calls that write (to its disk and to client sockets), and allocated memory. It is alone in
- * its cluster, so nothing is sent to peers; test/work/cluster.test.ts counts that.
+ * its cluster, so nothing is sent to peers; test/work/cluster.test.ts counts that. Finished
+ * HTTP requests must also be freed by a collection of the young generation.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -9,6 +10,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect } from "holdfast-client";
+import { H2CClient, Pool } from "undici";
 import { expect, onTestFinished, test } from "vitest";
 import { GrpcClient } from "../api/grpc-client.js";
 import { EXACT, expectNoMoreWork, type Margin, type Work } from "../work/recorded.js";
@@ -29,6 +31,7 @@ const NODE_FLAGS = [
   "--max-semi-space-size=256",
   "--no-opt",
   "--no-maglev",
+  "--expose-gc",
 ];
 
 /** The values are recorded with this release of Node. */
@@ -75,8 +78,8 @@ async function startNode(): Promise<NodeProcess> {
   return { url, child };
 }
 
-async function heapOf({ child }: NodeProcess): Promise<number> {
-  child.send("heap");
+async function heapOf({ child }: NodeProcess, question = "heap"): Promise<number> {
+  child.send(question);
   return (await once(child, "message"))[0] as number;
 }
 
@@ -154,3 +157,70 @@ test.runIf(existsSync("/proc/self/io"))(
     expectNoMoreWork(file, counted, measure => MARGINS[measure] as Margin);
   },
 );
+
+/** A Map or Set keeps only the entries that it holds when it replaces its table. */
+const CONCURRENT = 24;
+const ROUNDS = 8;
+/** A header that makes a surviving request stand out from what its operation stores. */
+const PADDING = { padding: "x".repeat(12_000) };
+/** A single Set on the path of a request keeps more than twice this share. */
+const MAX_SURVIVING_SHARE = 0.3;
+
+type Headers = Readonly<Record<string, string>>;
+type Operation = (headers: Headers) => Promise<unknown>;
+
+/** Returns the share of the requests that only a full collection can free. */
+async function survivingShare(node: NodeProcess, operation: Operation): Promise<number> {
+  const grownBy = async (headers: Headers): Promise<number> => {
+    const before = await heapOf(node, "survivors");
+    const work = async (): Promise<void> => {
+      for (let round = 0; round < ROUNDS; round += 1) await operation(headers);
+    };
+    await Promise.all(Array.from({ length: CONCURRENT }, work));
+    return (await heapOf(node, "survivors")) - before;
+  };
+  // The first batch compiles code and opens connections.
+  await grownBy({});
+  // A table can grow or a full collection can run during a batch, so both are measured twice.
+  const plain = Math.max(await grownBy({}), await grownBy({}));
+  const padded = Math.min(await grownBy(PADDING), await grownBy(PADDING));
+  return (padded - plain) / (CONCURRENT * ROUNDS * PADDING.padding.length);
+}
+
+test("finished HTTP requests do not reach the old generation", async () => {
+  const node = await startNode();
+  const http1 = new Pool(node.url, { connections: CONCURRENT });
+  const http2 = new H2CClient(node.url, { pipelining: CONCURRENT });
+  onTestFinished(async () => void (await Promise.all([http1.close(), http2.close()])));
+  const send = async (
+    [method, path, params]: readonly [string, string, object?],
+    headers: Headers = {},
+    over: Pool | H2CClient = http1,
+  ) => {
+    const body = params === undefined ? null : JSON.stringify(params);
+    const options = { method, path, body, headers, idempotent: true, blocking: false };
+    const response = await over.request(options);
+    expect(response.statusCode).toBeLessThan(300);
+    return (await response.body.json()) as Record<string, string>;
+  };
+  const post = (path: string, params: object, over?: H2CClient) => (headers: Headers) =>
+    send(["POST", path, params], headers, over);
+  const { lease } = await send(["POST", "/v1/lease/grant", { ttlMs: 600_000 }]);
+  const acquire = post("/v1/lock/acquire", { name: "hot", lease, waitMs: -1 });
+  const operations: Record<string, Operation> = {
+    "a put": post("/v1/kv/put", { key: "key", value: "v" }),
+    "a put over HTTP/2": post("/v1/kv/put", { key: "key", value: "v" }, http2),
+    "a keep-alive": post("/v1/lease/keepalive", { lease }),
+    "an expensive read": post("/v1/lock/list", {}),
+    "a hand-over": async headers =>
+      send(["POST", "/v1/lock/release", { key: (await acquire(headers)).key }]),
+    "a claim that waits": post("/v1/queue/claim", { name: "empty", lease, waitMs: 1 }),
+    "a put in etcd's gateway": post("/v3/kv/put", { key: "a2V5", value: "dg==" }),
+    "a read in etcd's gateway": post("/v3/kv/range", { key: "a2V5" }),
+    "a put in etcd's v2 API": headers => send(["POST", "/v2/keys/queue?value=v"], headers),
+  };
+  const shares: Record<string, number> = {};
+  for (const [name, operation] of Object.entries(operations))
+    shares[name] = await survivingShare(node, operation);
+  expect(Object.entries(shares).filter(([, share]) => share > MAX_SURVIVING_SHARE)).toEqual([]);
+});

@@ -9,6 +9,7 @@
  *   only one read.
  * - With 1,000 page reads of 1 ms each, the limit grows from 4 to 100, so hardly any call waits.
  */
+import { type Link, LinkedList } from "../../base/linked-list.js";
 import type { Cancel, Clock } from "../../base/ports.js";
 import { FairQueue } from "../../transport/fairness/queue.js";
 import type { Source } from "../../transport/fairness/source.js";
@@ -64,6 +65,7 @@ interface Waiting {
 interface Running {
   readonly call: LimitedCall;
   readonly startedMs: number;
+  link: Link<Running> | null;
 }
 
 export interface LimiterOptions {
@@ -80,7 +82,7 @@ export class CallLimiter {
   readonly #options: LimiterOptions;
   readonly #clock: Clock;
   readonly #queue = new FairQueue<Waiting>();
-  readonly #running = new Set<Running>();
+  readonly #running = new LinkedList<Running>();
   #runningBytes = 0;
   #maxRunning: number;
   /** The duration of a call on an idle node. */
@@ -138,7 +140,7 @@ export class CallLimiter {
    * Stops tracking the running calls of a connection, because they will never report completion.
    */
   forgetRunning({ connection }: Source): void {
-    for (const running of this.#running)
+    for (const running of this.#running.all())
       if (running.call.source.connection === connection) this.#end(running);
     this.#startNext();
   }
@@ -156,9 +158,9 @@ export class CallLimiter {
   }
 
   #start(call: LimitedCall): void {
-    const running = { call, startedMs: this.#clock.monotonicMs() };
+    const running: Running = { call, startedMs: this.#clock.monotonicMs(), link: null };
     this.#startedMs = running.startedMs;
-    this.#running.add(running);
+    running.link = this.#running.add(running);
     this.#runningBytes += call.bytes;
     call.start(ending => {
       if (!this.#end(running)) return;
@@ -169,7 +171,7 @@ export class CallLimiter {
 
   /** Returns false if the call was no longer running. */
   #end(running: Running): boolean {
-    if (!this.#running.delete(running)) return false;
+    if (running.link === null || !this.#running.remove(running.link)) return false;
     this.#runningBytes -= running.call.bytes;
     return true;
   }

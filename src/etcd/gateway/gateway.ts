@@ -18,6 +18,7 @@ import { handleRequest } from "../../api/http/socket.js";
 import { NO_MEMORY } from "../../api/overload/memory.js";
 import { Liveness } from "../../api/websocket/liveness.js";
 import { AssertionError } from "../../base/assert.js";
+import { LinkedList } from "../../base/linked-list.js";
 import { limitMemory, QUEUED_BYTES } from "../../transport/internals/ws-receiver.js";
 import type { Method, RequestReader, Services, StreamMethod } from "../grpc/method.js";
 import { RpcError, STATUS } from "../grpc/status.js";
@@ -41,9 +42,9 @@ export class JsonGateway {
   readonly #inFlight: InFlightRequests;
   readonly #stopped: RpcError;
   readonly #liveness: Liveness;
-  readonly #calls = new Set<GatewayCall>();
+  readonly #calls = new LinkedList<GatewayCall>();
   /** Calls that may wait indefinitely. */
-  readonly #waiting = new Set<GatewayCall>();
+  readonly #waiting = new LinkedList<GatewayCall>();
 
   /** `stopped` is the error that calls in progress receive when the node stops. */
   constructor(context: ApiContext, inFlight: InFlightRequests, stopped: RpcError) {
@@ -83,13 +84,13 @@ export class JsonGateway {
 
   /** Fails the calls that may wait indefinitely. */
   stop(): void {
-    for (const call of [...this.#waiting]) call.end(this.#stopped);
+    for (const call of this.#waiting.all()) call.end(this.#stopped);
   }
 
   /** Fails all remaining calls. */
   close(): void {
     this.#liveness.stop();
-    for (const call of [...this.#calls]) call.end(this.#stopped);
+    for (const call of this.#calls.all()) call.end(this.#stopped);
   }
 
   #serve(method: Method, request: FastifyRequest, reply: FastifyReply): void {
@@ -172,11 +173,11 @@ export class JsonGateway {
 
   #track(method: Method, call: GatewayCall): void {
     const waits = method.kind === "stream" || method.waits === true;
-    this.#calls.add(call);
-    if (waits) this.#waiting.add(call);
+    const link = this.#calls.add(call);
+    const waiting = waits ? this.#waiting.add(call) : null;
     call.whenOver(() => {
-      this.#calls.delete(call);
-      this.#waiting.delete(call);
+      this.#calls.remove(link);
+      if (waiting !== null) this.#waiting.remove(waiting);
     });
   }
 

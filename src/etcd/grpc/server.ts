@@ -2,6 +2,7 @@
 import { decodedBytes } from "../../api/calls/measure.js";
 import { NO_MEMORY, purposeOf } from "../../api/overload/memory.js";
 import { AssertionError } from "../../base/assert.js";
+import { LinkedList } from "../../base/linked-list.js";
 import type { Clock } from "../../base/ports.js";
 import type { FairInput } from "../../transport/fairness/input.js";
 import type { Headers } from "../../transport/http2/headers.js";
@@ -54,7 +55,7 @@ export interface GrpcOptions {
 }
 
 interface Session extends Http2Client {
-  readonly calls: Set<Http2Call>;
+  readonly calls: LinkedList<Http2Call>;
   /** If set, every call on the connection fails with this error. */
   readonly refusal: RpcError | null;
 }
@@ -64,7 +65,7 @@ export class GrpcServer {
   readonly #methods: ReadonlyMap<string, Method>;
   readonly #sessions = new Set<Session>();
   /** Calls that may wait indefinitely. */
-  readonly #waiting = new Set<Http2Call>();
+  readonly #waiting = new LinkedList<Http2Call>();
   #calls = 0;
   #isStopping = false;
   #whenIdle: () => void = () => {};
@@ -82,7 +83,7 @@ export class GrpcServer {
    * Serves the calls of a new connection. If `refusal` is given, every call fails with that error.
    */
   open({ source, connection }: Http2Client, refusal: RpcError | null): GrpcHandler {
-    const session: Session = { source, connection, calls: new Set(), refusal };
+    const session: Session = { source, connection, calls: new LinkedList(), refusal };
     this.#sessions.add(session);
     return {
       hasCalls: () => session.calls.size > 0,
@@ -94,7 +95,7 @@ export class GrpcServer {
   /** Rejects new calls, fails waiting calls, and resolves when all other calls have finished. */
   async drain(): Promise<void> {
     this.#isStopping = true;
-    for (const call of [...this.#waiting]) call.end(this.#options.stopped);
+    for (const call of this.#waiting.all()) call.end(this.#options.stopped);
     if (this.#calls === 0) return;
     await new Promise<void>(resolve => {
       this.#whenIdle = resolve;
@@ -104,7 +105,7 @@ export class GrpcServer {
   /** Fails the calls that are still in progress. */
   stop(): void {
     for (const { calls } of this.#sessions)
-      for (const call of [...calls]) call.end(this.#options.stopped);
+      for (const call of calls.all()) call.end(this.#options.stopped);
   }
 
   #serve(session: Session, stream: Http2Stream, headers: Headers["values"]): StreamReader {
@@ -206,13 +207,12 @@ export class GrpcServer {
   }
 
   #track({ calls }: Session, call: Http2Call, method: Method, headers: Headers["values"]): void {
-    const waits = mayWait(method);
-    calls.add(call);
-    if (waits) this.#waiting.add(call);
+    const link = calls.add(call);
+    const waiting = mayWait(method) ? this.#waiting.add(call) : null;
     this.#calls += 1;
     call.whenOver(() => {
-      calls.delete(call);
-      if (waits) this.#waiting.delete(call);
+      calls.remove(link);
+      if (waiting !== null) this.#waiting.remove(waiting);
       this.#calls -= 1;
       if (this.#calls === 0) this.#whenIdle();
     });

@@ -1,4 +1,5 @@
 /** Serves `/v2/keys`. */
+
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import { RequestError } from "../../api/calls/failure.js";
 import type { ApiContext } from "../../api/context.js";
@@ -7,6 +8,7 @@ import { pathOf, V2_KEYS_ROUTE, v2PathOf } from "../../api/http/path.js";
 import { sourceOf } from "../../api/http/socket.js";
 import { sendBug, type UnaryCalls } from "../../api/http/unary-calls.js";
 import { AssertionError } from "../../base/assert.js";
+import { LinkedList } from "../../base/linked-list.js";
 import { RpcError } from "../grpc/status.js";
 import { type CollectedPages, collectedPages } from "../v3/collected-pages.js";
 import { backendOf } from "./backend.js";
@@ -26,7 +28,7 @@ export class V2Keys {
   readonly #context: ApiContext;
   readonly #calls: UnaryCalls;
   readonly #inFlight: InFlightRequests;
-  readonly #waits = new Set<KeyWait>();
+  readonly #waits = new LinkedList<KeyWait>();
   readonly #pages: CollectedPages;
   #knownId = "";
 
@@ -44,7 +46,7 @@ export class V2Keys {
 
   /** Closes all waiting requests. The clients then retry the requests. */
   stop(): void {
-    for (const wait of [...this.#waits]) wait.end();
+    for (const wait of this.#waits.all()) wait.end();
   }
 
   register(app: FastifyInstance): void {
@@ -114,10 +116,10 @@ export class V2Keys {
       headers: index => this.#headers(index),
       fail: error => this.#fail(reply, error),
     });
-    this.#waits.add(wait);
+    const link = this.#waits.add(wait);
     wait.start();
     this.#inFlight.whenOver(reply.raw, () => {
-      this.#waits.delete(wait);
+      this.#waits.remove(link);
       wait.close();
     });
   }

@@ -382,6 +382,8 @@ export class Http2Connection implements StreamOwner {
     stream.account.close();
     stream.unreadBytes = 0;
     stream.reader?.closed();
+    // Replaced tables of `#streams` keep the stream in memory; see base/number-map.ts.
+    stream.reader = null;
     this.#endIfIdle();
   }
 

@@ -36,7 +36,8 @@ export class PendingCall<Name extends OperationName> implements Call, OutboxItem
   readonly context: CallContext;
   readonly caller: Caller;
   readonly permission: PermissionCheck<Name>;
-  readonly #done: (outcome: Outcome<Name>) => void;
+  /** Null once delivered, because the tables of finished waits would keep the HTTP request alive. */
+  #done: ((outcome: Outcome<Name>) => void) | null;
   #outcome: Outcome<Name> | null = null;
   #chargedBytes = 0;
   #isCancelling = false;
@@ -114,7 +115,9 @@ export class PendingCall<Name extends OperationName> implements Call, OutboxItem
   deliver(): void {
     if (this.#chargedBytes > 0) this.charge(-this.#chargedBytes);
     this.connection.finished();
-    if (this.#outcome !== null && !this.connection.hasLeft) this.#done(this.#outcome);
+    const done = this.#done;
+    this.#done = null;
+    if (this.#outcome !== null && !this.connection.hasLeft) done?.(this.#outcome);
   }
 
   cancel(): void {
