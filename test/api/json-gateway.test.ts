@@ -35,6 +35,13 @@ test.each(["/v3/kv/put", "/v3beta/kv/put", "/v3alpha/kv/put"])("%s puts a key", 
   });
 });
 
+test("a byte order mark before the body is skipped", async () => {
+  expect((await post("/v3/kv/put", '\ufeff{"key":"aw=="}')).status).toBe(200);
+  node.coordinator.scripts["lease.keepalive"] = call =>
+    call.succeed({ leases: [{ lease: "1", ttlMs: 5_000 }], ttlMs: 5_000 });
+  expect((await post("/v3/lease/keepalive", '\ufeff{"ID":1}')).text).toContain('"TTL":"5"');
+});
+
 test("comparisons with numbers that the node does not have keep their outcome", async () => {
   node.coordinator.scripts["kv.txn"] = call =>
     call.succeed({ succeeded: false, revision: rev(7), results: [] });

@@ -54,6 +54,25 @@ describe("operations over HTTP", () => {
     expect(write.headers["allow"]).toBe("POST");
   });
 
+  test("skip a byte order mark before the body", async () => {
+    expect((await post("/v1/lock/release", '\ufeff{"name":"n","token":1}')).status).toBe(200);
+    expect(asked().params).toEqual({ name: "n", token: 1 });
+    expect((await post("/v1/cluster/status", "\ufeff")).status).toBe(200);
+  });
+
+  test.each([
+    ["lock/acquire", { name: "n", ttlMs: 5_000, lease: null }, "lease"],
+    ["lock/acquire", { name: "n", names: null, ttlMs: 5_000 }, "names"],
+    ["lock/release", { key: "n/00000000000000000118", name: null, token: null }, "name"],
+    ["lease/keepalive", { lease: "1", leases: null }, "leases"],
+    ["kv/put", { key: "a", value: "b", valueBase64: null }, "valueBase64"],
+    ["queue/push", { name: "q", items: [{ value: "", group: null }] }, "items[0].group"],
+    ["kv/txn", { success: [{ put: { key: "a", value: "" }, range: null }] }, "success[0].range"],
+  ])("say that a null field must be omitted (%s, %j)", async (path, params, field) => {
+    const { error } = (await post(`/v1/${path}`, params)).json;
+    expect(error.message).toBe(`${field} must not be null; omit the field, or give it a value`);
+  });
+
   test("read JSON whatever the Content-Type, even a garbled one", async () => {
     const body = '{"name":"n","token":1}';
     for (const type of ["application/x-www-form-urlencoded", "text/plain", "so;wrong/=", "a/b/c"]) {

@@ -34,8 +34,30 @@ const MAX_DEPTH = 32;
 /** Returns the first validation failure of `value`, or null if `value` is valid. */
 export function explainInvalid(schema: object, value: unknown): Failure | null {
   const root = schema as Schema;
-  return problem(root, value, "", root.$defs ?? {}, 0);
+  const found = problem(root, value, "", root.$defs ?? {}, 0);
+  const path = found === null ? null : nullField(value, 0);
+  if (path === null) return found;
+  const shown = shortened(path.replace(/^\./, ""));
+  return invalid(shown, "must not be null; omit the field, or give it a value");
 }
+
+/**
+ * Returns the path of the first field that is null, such as `.items[0].group`. Many serializers
+ * write unset fields as null. Such a field is never valid, and can make a union report the error of
+ * the wrong variant.
+ */
+function nullField(value: unknown, depth: number): string | null {
+  if (typeof value !== "object" || value === null || depth > MAX_DEPTH) return null;
+  if (ArrayBuffer.isView(value)) return null;
+  const isList = Array.isArray(value);
+  for (const [field, inner] of Object.entries(value)) {
+    const rest = inner === null && !isList ? "" : nullField(inner, depth + 1);
+    if (rest !== null) return isList ? `[${field}]${rest}` : `.${field}${rest}`;
+  }
+  return null;
+}
+
+const shortened = (path: string): string => (path.length > 80 ? `${path.slice(0, 80)}…` : path);
 
 function invalid(path: string, message: string): Failure {
   const parameter = path === "" ? "the parameters" : path;
@@ -174,7 +196,7 @@ function unknownField(
   const isAbsent = (name: string): boolean => !Object.hasOwn(value, name);
   const missing = required.filter(isAbsent);
   const didYouMean = nearest(field, known.filter(isAbsent));
-  const shown = path.length > 80 ? `${path.slice(0, 80)}…` : path;
+  const shown = shortened(path);
   let hint = `valid fields: ${known.join(", ") || "none"}`;
   if (didYouMean !== null) hint = `did you mean ${didYouMean}?`;
   else if (missing.length > 0) hint = `missing: ${missing.join(", ")}`;

@@ -9,6 +9,7 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import { LIMITS } from "holdfast-protocol";
 import type { WebSocket } from "ws";
 import { RequestError } from "../../api/calls/failure.js";
+import { jsonText } from "../../api/calls/json-text.js";
 import { decodedBytes, hasTooManyValues, TOO_MANY_VALUES } from "../../api/calls/measure.js";
 import type { ApiContext } from "../../api/context.js";
 import type { InFlightRequests } from "../../api/http/in-flight.js";
@@ -201,14 +202,14 @@ function rejectGet(path: string, reply: FastifyReply): never {
 /** Decodes the body, regardless of its Content-Type. An empty body is an empty object. */
 const messageIn = (method: Method, body: Buffer | undefined): unknown =>
   decoding(body, () => {
-    const json = body === undefined || body.length === 0 ? {} : parseExactly(body.toString("utf8"));
-    return method.request.fromJson(json);
+    const text = body === undefined ? "" : jsonText(body);
+    return method.request.fromJson(text === "" ? {} : parseExactly(text));
   });
 
 /** Decodes the body of a streaming call, which may contain several messages. */
 const messagesIn = (method: Method, body: Buffer | undefined): readonly unknown[] =>
   decoding(body, () => {
-    const values = parseAll(body?.toString("utf8") ?? "", LIMITS.messagesPerFrame);
+    const values = parseAll(body === undefined ? "" : jsonText(body), LIMITS.messagesPerFrame);
     return (values.length === 0 ? [{}] : values).map(json => method.request.fromJson(json));
   });
 
