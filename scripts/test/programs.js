@@ -174,6 +174,7 @@ const PROGRAMS = /** @satisfies {Record<string, Program>} */ ({
     isStale: isVenvStale,
   },
   redis: fromDebian("redis-server", "redis-server"),
+  ruby: fromDebian("ruby", "ruby"),
   staticcheck: fromGo("staticcheck", "0.8.2", [
     "install",
     "honnef.co/go/tools/cmd/staticcheck@v0.8.2",

@@ -161,7 +161,7 @@ export const SUITES = [
       ...["example-", "guide-fencing.", "guide-go.", "guide-jobs."],
       ...["snippets.", "testing-kit."],
     ),
-    needs: ["python", "postgres", "redis", "go"],
+    needs: ["python", "postgres", "redis", "go", "ruby"],
     covers: [
       "examples/",
       "docs/guides/",

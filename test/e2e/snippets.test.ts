@@ -234,13 +234,16 @@ describe("the commands of", () => {
 
   test("the guide for scripts have the described results", async () => {
     const commands = commandsOf("docs/guides/shell.md");
-    expect(commands.length).toBeGreaterThan(7);
+    expect(commands.length).toBeGreaterThan(6);
     for (const command of commands) {
-      const out = await shell(command);
       const [, words] = / -- echo (.*)$/.exec(command) ?? [];
-      if (words !== undefined) expect([command, out]).toEqual([command, `${words}\n`]);
-      else expect(JSON.parse(out)).toMatchObject({ token: expect.any(Number) });
+      expect([command, await shell(command)]).toEqual([command, `${words}\n`]);
     }
+  });
+
+  test("the guide for other languages take a lock", async () => {
+    const [command = ""] = commandsOf("docs/guides/other-languages.md");
+    expect(JSON.parse(await shell(command))).toMatchObject({ token: expect.any(Number) });
   });
 });
 

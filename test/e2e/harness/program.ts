@@ -7,6 +7,11 @@ import { until } from "./until.js";
 
 const PATIENCE_MS = 60_000;
 
+function interpreterOf(path: string): string {
+  if (path.endsWith(".py")) return pathOf("python");
+  return path.endsWith(".rb") ? pathOf("ruby") : process.execPath;
+}
+
 export class Program {
   /** Its output so far, on stdout and stderr. */
   said = "";
@@ -17,7 +22,7 @@ export class Program {
   /** `path` is from the root of the repository. An executable's name must end in `.bin`. */
   constructor(path: string, args: readonly string[], env: NodeJS.ProcessEnv) {
     this.#called = [path, ...args].join(" ");
-    const interpreter = path.endsWith(".py") ? pathOf("python") : process.execPath;
+    const interpreter = interpreterOf(path);
     const file = join(ROOT, path);
     const [program, ...script] = path.endsWith(".bin") ? [file] : [interpreter, file];
     const child = spawn(program, [...script, ...args], {
