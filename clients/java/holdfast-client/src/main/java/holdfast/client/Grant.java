@@ -51,8 +51,7 @@ final class Grant extends BaseHold implements Leadership {
       if (limitMarginMs < 0) {
         state.listen(loss -> releaseIfOverdue(), false);
       }
-      limitMarginMs = Math.min(state.lease.marginMs, durationMs / 5);
-      state.limitTo(durationMs);
+      limitMarginMs = state.limitTo(durationMs);
     }
   }
 

@@ -3,9 +3,7 @@ package holdfast.client;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
@@ -19,13 +17,9 @@ import java.util.function.Consumer;
  */
 final class HoldState {
   private static final long MIN_STOP_MS = 2000;
-  private static final String OVERDUE = "overdue";
 
   /** The holds whose interrupt is still meant for their thread. */
   private static final Set<HoldState> INTERRUPTING = ConcurrentHashMap.newKeySet();
-
-  /** A time at which the cluster can end the hold although its lease is renewed. */
-  private record Limit(long endMs, long marginMs, Fields notice) {}
 
   final Lease lease;
   final String name;
@@ -44,11 +38,9 @@ final class HoldState {
   volatile Thread acquirer;
 
   private final Core core;
-  private final Map<String, Limit> limits = new HashMap<>();
+  private final Limits limits;
   private final List<Consumer<Loss>> listeners = new ArrayList<>();
   private final List<Future<?>> tasks = new ArrayList<>();
-  private long limitSetAtMs = -1;
-  private long grantedForMs;
   private Future<?> timer;
   private volatile Thread thread;
   private Loss order;
@@ -73,23 +65,11 @@ final class HoldState {
     this.name = name;
     this.reference = reference;
     this.token = token;
+    this.limits = new Limits(lease.ttlMs, lease.marginMs);
     synchronized (lease) {
-      addLimit(response, sentAtMs);
+      limits.granted(response, sentAtMs);
       lease.add(this);
       lease.applyLastNotices(this);
-    }
-  }
-
-  private void addLimit(Fields response, long sentAtMs) {
-    if (response.has("deadline")) {
-      Fields deadline = response.object("deadline");
-      String reason = deadline.text("reason");
-      grantedForMs = deadline.number("inMs");
-      // A short time limit must leave time for the work.
-      long marginMs =
-          reason.equals(OVERDUE) ? Math.min(lease.marginMs, grantedForMs / 5) : lease.marginMs;
-      long endMs = sentAtMs + Clock.atLeast(deadline.number("afterRequestMs"));
-      limits.put(reason, new Limit(endMs, marginMs, deadline));
     }
   }
 
@@ -97,52 +77,26 @@ final class HoldState {
   void extended(Fields response, long sentAtMs) {
     synchronized (lease) {
       if (!isLost) {
-        limits.remove(OVERDUE);
-        addLimit(response, sentAtMs);
-        limitSetAtMs = Clock.now();
+        limits.extended(response, sentAtMs);
         watch();
       }
     }
   }
 
-  /** Adds a time limit that only this client enforces. */
-  void limitTo(long durationMs) {
+  /** Adds a time limit that only this client enforces, and returns that limit's margin. */
+  long limitTo(long durationMs) {
     synchronized (lease) {
-      long marginMs = Math.min(lease.marginMs, durationMs / 5);
-      limits.put(
-          "own", new Limit(Clock.now() + durationMs, marginMs, Fields.of("reason", OVERDUE)));
+      long marginMs = limits.limitTo(durationMs).marginMs();
       watch();
+      return marginMs;
     }
   }
 
-  /** Applies a keep-alive. Each estimate of a deadline is early, so the latest one counts. */
   void renewed(long sentAtMs, List<Fields> notices, boolean listsAllLimits) {
-    limits.remove("denied"); // The permission may have been given back.
-    boolean isCurrent = sentAtMs > limitSetAtMs;
-    boolean isOverdueListed = false;
-    for (Fields notice : notices) {
-      String reason = notice.text("reason");
-      isOverdueListed |= reason.equals(OVERDUE);
-      if (isCurrent || !reason.equals(OVERDUE)) {
-        raise(reason, sentAtMs + Clock.atLeast(notice.number("inMs")), notice);
-      }
-    }
-    // After a long wait, the grant's own estimate is too early by 1 % of that wait. A short limit
-    // is not raised, because a leader that has not applied the grant yet omits it too.
-    boolean isFar = listsAllLimits && !isOverdueListed && grantedForMs >= 2 * lease.ttlMs;
-    if (isCurrent && isFar && limits.containsKey(OVERDUE)) {
-      raise(OVERDUE, sentAtMs + Clock.atLeast(lease.ttlMs), limits.get(OVERDUE).notice);
-    }
+    limits.renewed(sentAtMs, notices, listsAllLimits);
     if (!notices.isEmpty()) {
       watch();
     }
-  }
-
-  private void raise(String reason, long endMs, Fields notice) {
-    limits.merge(
-        reason,
-        new Limit(endMs, lease.marginMs, notice),
-        (known, stated) -> new Limit(Math.max(known.endMs, endMs), known.marginMs, notice));
   }
 
   /**
@@ -152,8 +106,7 @@ final class HoldState {
   boolean awaitProof(BooleanSupplier givesUp) throws InterruptedException {
     CountDownLatch proof;
     synchronized (lease) {
-      Limit limit = limits.get(OVERDUE);
-      if (lease.isFresh() && (limit == null || limit.endMs - Clock.now() > grantedForMs * 3 / 4)) {
+      if (lease.isFresh() && !limits.isInDoubt()) {
         return true;
       }
       proof = lease.prove();
@@ -179,11 +132,7 @@ final class HoldState {
   }
 
   private long deadlineMs() {
-    long deadlineMs = lease.expiresAtMs() - lease.marginMs;
-    for (Limit limit : limits.values()) {
-      deadlineMs = Math.min(deadlineMs, limit.endMs - limit.marginMs);
-    }
-    return deadlineMs;
+    return Math.min(lease.expiresAtMs() - lease.marginMs, limits.first().deadlineMs());
   }
 
   private void checkDeadlines() {
@@ -191,13 +140,11 @@ final class HoldState {
       return;
     }
     long now = Clock.now();
-    for (Limit limit : limits.values()) {
-      if (now >= limit.endMs - limit.marginMs && limit.endMs <= lease.expiresAtMs()) {
-        isOverdue |= limit.notice.text("reason").equals(OVERDUE);
-        lose(Loss.reported(name, limit.notice));
-      }
-    }
-    if (!isLost && now >= deadlineMs()) {
+    Limits.Limit limit = limits.first();
+    if (now >= limit.deadlineMs() && limit.endMs() <= lease.expiresAtMs()) {
+      isOverdue |= limit.isTimeLimit();
+      lose(Loss.reported(name, limit.notice()));
+    } else if (now >= deadlineMs()) {
       lease.unproven();
     }
   }
@@ -276,11 +223,12 @@ final class HoldState {
     Thread current = Thread.currentThread();
     boolean clears = INTERRUPTING.remove(this) && thread == current;
     thread = null;
-    // An enclosing hold may have been lost as well.
-    if (clears
-        && Thread.interrupted()
-        && INTERRUPTING.stream().anyMatch(hold -> hold.thread == current)) {
-      current.interrupt();
+    if (clears) {
+      Thread.interrupted();
+      // An enclosing hold may have been lost as well, and one exception consumes both interrupts.
+      if (INTERRUPTING.stream().anyMatch(hold -> hold.thread == current)) {
+        current.interrupt();
+      }
     }
   }
 
@@ -373,7 +321,7 @@ final class HoldState {
    */
   boolean isPastLimit() {
     synchronized (lease) {
-      return isOverdue || (limits.containsKey(OVERDUE) && Clock.now() >= limits.get(OVERDUE).endMs);
+      return isOverdue || limits.isOver();
     }
   }
 
