@@ -3,19 +3,22 @@ package holdfast.client;
 import static java.lang.System.Logger.Level.WARNING;
 
 import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.security.KeyFactory;
 import java.security.KeyStore;
 import java.security.PrivateKey;
+import java.security.PublicKey;
+import java.security.Signature;
 import java.security.cert.Certificate;
 import java.security.cert.CertificateFactory;
 import java.security.spec.PKCS8EncodedKeySpec;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
+import java.util.Map;
 import java.util.function.Supplier;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -31,6 +34,8 @@ final class PemFiles implements Supplier<SSLContext> {
       Pattern.compile("-----BEGIN (RSA |EC |)PRIVATE KEY-----([A-Za-z0-9+/=\\s]*)-----END");
   private static final Pattern CERTIFICATE =
       Pattern.compile("-----BEGIN CERTIFICATE-----([A-Za-z0-9+/=\\s]*)-----END");
+  private static final Map<String, String> SIGNATURES =
+      Map.of("RSA", "SHA256withRSA", "EC", "SHA256withECDSA");
   private static final char[] NO_PASSWORD = {};
 
   private final Path caFile;
@@ -59,7 +64,7 @@ final class PemFiles implements Supplier<SSLContext> {
   void refresh() {
     try {
       load();
-    } catch (IOException | GeneralSecurityException | IllegalArgumentException e) {
+    } catch (IOException | GeneralSecurityException e) {
       Threads.LOG.log(WARNING, "the previous TLS files stay in use: " + e.getMessage());
     }
   }
@@ -103,12 +108,15 @@ final class PemFiles implements Supplier<SSLContext> {
     return store;
   }
 
-  private static Certificate[] certificates(String pem, Path file)
-      throws IOException, GeneralSecurityException {
+  private static Certificate[] certificates(String pem, Path file) throws IOException {
     List<Certificate> found = new ArrayList<>();
     for (Matcher block = CERTIFICATE.matcher(pem); block.find(); ) {
-      var der = new ByteArrayInputStream(Base64.getMimeDecoder().decode(block.group(1)));
-      found.add(CertificateFactory.getInstance("X.509").generateCertificate(der));
+      try {
+        var der = new ByteArrayInputStream(Base64.getMimeDecoder().decode(block.group(1)));
+        found.add(CertificateFactory.getInstance("X.509").generateCertificate(der));
+      } catch (GeneralSecurityException | IllegalArgumentException e) {
+        throw new IOException(file + " contains a damaged certificate", e);
+      }
     }
     if (found.isEmpty()) {
       throw new IOException(file + " contains no certificate in PEM format");
@@ -119,23 +127,40 @@ final class PemFiles implements Supplier<SSLContext> {
   private PrivateKey privateKey(String pem, Certificate certificate) throws IOException {
     Matcher block = KEY.matcher(pem);
     if (!block.find()) {
-      String problem =
+      String flaw =
           pem.contains("ENCRYPTED")
               ? " is encrypted; decrypt it"
               : " contains no private key in PEM format";
-      throw new IOException("the key file " + keyFile + problem);
+      throw new IOException("the key file " + keyFile + flaw);
     }
-    byte[] der = Base64.getMimeDecoder().decode(block.group(2));
-    if (!block.group(1).isEmpty()) {
-      der = toPkcs8(der, certificate.getPublicKey().getEncoded());
-    }
+    String problem = "the key in " + keyFile + " does not fit the certificate in " + certFile;
+    PublicKey publicKey = certificate.getPublicKey();
     try {
-      KeyFactory factory = KeyFactory.getInstance(certificate.getPublicKey().getAlgorithm());
-      return factory.generatePrivate(new PKCS8EncodedKeySpec(der));
-    } catch (GeneralSecurityException e) {
-      throw new IOException(
-          "the key in " + keyFile + " does not fit the certificate in " + certFile, e);
+      byte[] der = Base64.getMimeDecoder().decode(block.group(2));
+      byte[] pkcs8 = block.group(1).isEmpty() ? der : toPkcs8(der, publicKey.getEncoded());
+      KeyFactory factory = KeyFactory.getInstance(publicKey.getAlgorithm());
+      PrivateKey key = factory.generatePrivate(new PKCS8EncodedKeySpec(pkcs8));
+      if (isPair(key, publicKey)) {
+        return key;
+      }
+    } catch (GeneralSecurityException | RuntimeException e) {
+      throw new IOException(problem, e);
     }
+    throw new IOException(problem);
+  }
+
+  /** During a rotation, only one of the two files may have been replaced yet. */
+  private static boolean isPair(PrivateKey key, PublicKey publicKey)
+      throws GeneralSecurityException {
+    String algorithm = SIGNATURES.get(key.getAlgorithm());
+    if (algorithm == null) {
+      return true;
+    }
+    Signature signature = Signature.getInstance(algorithm);
+    signature.initSign(key);
+    byte[] signed = signature.sign();
+    signature.initVerify(publicKey);
+    return signature.verify(signed);
   }
 
   /**
@@ -145,15 +170,25 @@ final class PemFiles implements Supplier<SSLContext> {
   private static byte[] toPkcs8(byte[] key, byte[] publicKey) {
     int start = publicKey[1] < 0 ? 2 + (publicKey[1] & 0x7f) : 2;
     int algorithmLength = 2 + (publicKey[start + 1] & 0x7f);
-    int length = 3 + algorithmLength + 4 + key.length;
-    return ByteBuffer.allocate(4 + length)
-        .putShort((short) 0x3082)
-        .putShort((short) length)
-        .put(new byte[] {2, 1, 0})
-        .put(publicKey, start, algorithmLength)
-        .putShort((short) 0x0482)
-        .putShort((short) key.length)
-        .put(key)
-        .array();
+    var fields = new ByteArrayOutputStream();
+    fields.writeBytes(new byte[] {2, 1, 0});
+    fields.write(publicKey, start, algorithmLength);
+    fields.writeBytes(tagged(0x04, key));
+    return tagged(0x30, fields.toByteArray());
+  }
+
+  /** DER requires the shortest form of a length. */
+  private static byte[] tagged(int tag, byte[] content) {
+    var der = new ByteArrayOutputStream();
+    der.write(tag);
+    if (content.length > 0xff) {
+      der.write(0x82);
+      der.write(content.length >> 8);
+    } else if (content.length > 0x7f) {
+      der.write(0x81);
+    }
+    der.write(content.length);
+    der.writeBytes(content);
+    return der.toByteArray();
   }
 }
