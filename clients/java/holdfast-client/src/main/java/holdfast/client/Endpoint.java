@@ -32,7 +32,7 @@ record Endpoint(boolean isSecure, String host, int port) {
         return new Endpoint(isSecure, parts.group(2), port);
       }
     }
-    String shown = text.replaceFirst("[^/]*@", "***@");
+    String shown = text.replaceFirst("(?s)^(\\w+://)?.*@", "$1***@");
     throw new IllegalArgumentException(
         "endpoints must be URLs like http://127.0.0.1:2379, not \"" + shown + "\"");
   }

@@ -230,13 +230,14 @@ public final class HoldfastBuilder {
     } else if (tokenFile != null) {
       return Credentials.file(tokenFile);
     } else if (!user.isEmpty()) {
-      return Credentials.login(user, variable("HOLDFAST_PASSWORD").replaceFirst("[\\r\\n]+$", ""));
+      return Credentials.login(user, variable("HOLDFAST_PASSWORD"));
     }
     return Credentials.none();
   }
 
+  /** A value keeps its line end if it comes from a file with CRLF, or from a secret. */
   private String variable(String name) {
-    return environment.getOrDefault(name, "");
+    return environment.getOrDefault(name, "").replaceFirst("[\\r\\n]+$", "");
   }
 
   private Path file(String name) {
