@@ -50,8 +50,8 @@ record Fields(Map<String, Object> map) {
   Fields withBytes(String name, byte[] bytes) {
     try {
       String text = UTF_8.newDecoder().decode(ByteBuffer.wrap(bytes)).toString();
-      // An escaped control character takes six bytes, which a large value has no room for.
-      if (text.chars().noneMatch(c -> c < ' ') && bytes.length < 1 << 19) {
+      // Escapes can make text longer than Base64, which a large value has no room for.
+      if (Json.write(text).length <= bytes.length * 4L / 3 + 2) {
         return with(name, text);
       }
     } catch (CharacterCodingException e) {
