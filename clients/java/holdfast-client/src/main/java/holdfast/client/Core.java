@@ -150,7 +150,7 @@ final class Core {
 
   private void revokeAll() {
     long untilMs = Clock.now() + CLEANUP_MS;
-    Deque<Lease> leases = new ConcurrentLinkedDeque<>(renewer.removeAll());
+    Deque<Lease> leases = new ConcurrentLinkedDeque<>(renewer.stop());
     for (int i = Math.min(leases.size(), 16); i > 0; i--) {
       cleanUp(
           () -> {

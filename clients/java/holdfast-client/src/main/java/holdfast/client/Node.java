@@ -17,6 +17,7 @@ final class Node {
   volatile long avoidUntilMs;
 
   private final Deque<HttpConnection> idle = new ConcurrentLinkedDeque<>();
+  private volatile boolean isClosed;
 
   Node(Endpoint endpoint, InetAddress address) {
     this.endpoint = endpoint;
@@ -36,6 +37,15 @@ final class Node {
 
   void giveBack(HttpConnection connection) {
     idle.addFirst(connection);
+    if (isClosed) {
+      closeIdle(0);
+    }
+  }
+
+  /** Closes the idle connections, and each busy connection when its request has finished. */
+  void close() {
+    isClosed = true;
+    closeIdle(0);
   }
 
   void closeUnused() {

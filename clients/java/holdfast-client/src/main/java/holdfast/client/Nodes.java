@@ -128,7 +128,7 @@ final class Nodes {
     for (Node node : all()) {
       if (node.endpoint.equals(endpoint) && !added.remove(node.address)) {
         nodes.remove(node);
-        node.closeIdle(0);
+        node.close();
       }
     }
     for (InetAddress address : added) {

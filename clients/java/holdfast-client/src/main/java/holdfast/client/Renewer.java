@@ -29,6 +29,7 @@ final class Renewer {
   private final Set<Lease> leases = ConcurrentHashMap.newKeySet();
   private final Semaphore wakeUps = new Semaphore(0);
   private volatile long wakesAtMs = Clock.NEVER;
+  private volatile boolean isStopped;
 
   Renewer(Transport transport) {
     this.transport = transport;
@@ -54,17 +55,17 @@ final class Renewer {
     }
   }
 
-  /** Stops renewing, and returns the leases that were still being renewed. */
-  List<Lease> removeAll() {
-    List<Lease> all = List.copyOf(leases);
-    leases.clear();
-    return all;
+  /** Stops the thread, and returns the leases that were still being renewed. */
+  List<Lease> stop() {
+    isStopped = true;
+    wakeUps.release();
+    return List.copyOf(leases);
   }
 
   private void run() {
     Call call = null;
     int failures = 0;
-    while (!transport.isClosed()) {
+    while (!isStopped) {
       List<Lease> batch = Threads.uninterruptibly(this::awaitDue);
       Thread.interrupted(); // Only closing the client stops this thread.
       if (batch.isEmpty()) {
@@ -92,7 +93,7 @@ final class Renewer {
     List<Due> all = leases.stream().map(lease -> new Due(lease, lease.renewAtMs)).toList();
     long now = Clock.now();
     long firstMs = all.stream().mapToLong(Due::atMs).min().orElse(Clock.NEVER);
-    if (firstMs > now) {
+    if (firstMs > now && !isStopped) {
       wakesAtMs = Math.min(firstMs, now + MAX_SLEEP_MS);
       boolean unused = wakeUps.tryAcquire(wakesAtMs - now, MILLISECONDS);
       return List.of();

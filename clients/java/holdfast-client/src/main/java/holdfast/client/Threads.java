@@ -5,7 +5,6 @@ import static java.lang.System.Logger.Level.WARNING;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
 import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.SynchronousQueue;
@@ -28,7 +27,7 @@ final class Threads {
 
   private final ScheduledThreadPoolExecutor timer =
       new ScheduledThreadPoolExecutor(1, daemons("timer"), new ThreadPoolExecutor.DiscardPolicy());
-  private final ExecutorService background =
+  private final ThreadPoolExecutor background =
       new ThreadPoolExecutor(
           0,
           Integer.MAX_VALUE,
@@ -84,9 +83,10 @@ final class Threads {
     run(() -> LOG.log(WARNING, message));
   }
 
-  /** The background threads stay available for late callbacks, and exit when they are idle. */
+  /** A late callback still gets a background thread, but no thread stays idle. */
   void close() {
     timer.shutdownNow();
+    background.setKeepAliveTime(1, MILLISECONDS);
   }
 
   /** Completes the work even if the thread is interrupted, and keeps the interrupt. */

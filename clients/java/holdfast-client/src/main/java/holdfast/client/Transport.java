@@ -93,13 +93,10 @@ final class Transport {
 
   void finished(Node node, HttpConnection connection, boolean isReusable) {
     busy.remove(connection);
-    if (!isReusable) {
+    if (isReusable) {
+      node.giveBack(connection);
+    } else {
       connection.close();
-      return;
-    }
-    node.giveBack(connection);
-    if (isClosed) {
-      node.closeIdle(0);
     }
   }
 
@@ -147,6 +144,6 @@ final class Transport {
   void close() {
     isClosed = true;
     busy.forEach(HttpConnection::close);
-    nodes.all().forEach(node -> node.closeIdle(0));
+    nodes.all().forEach(Node::close);
   }
 }
