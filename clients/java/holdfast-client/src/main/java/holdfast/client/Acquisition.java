@@ -7,6 +7,9 @@ final class Acquisition {
   private static final long MAX_POLL_MS = 5000;
   private static final long MIN_POLL_MS = 10;
 
+  /** How long after the end of a wait the node may still report the timeout itself. */
+  private static final long LAST_POLL_MS = 250;
+
   /** Opens when the caller has the grant, or the request is being withdrawn. */
   final CountDownLatch done = new CountDownLatch(1);
 
@@ -72,9 +75,10 @@ final class Acquisition {
     long sentAtMs = Clock.now();
     long waitMs = waitUntilMs == Clock.NEVER ? -1 : Math.max(0, waitUntilMs - sentAtMs);
     long pollMs = Math.min(ttlMs / 4, MAX_POLL_MS);
-    Fields request = params.with("waitMs", waitMs).with("pollMs", waitMs == 0 ? null : pollMs);
-    // The node needs a moment after the wait to report the timeout.
-    long untilMs = Math.max(waitUntilMs + Call.PATIENCE_MS, sentAtMs + core.settings.timeoutMs());
+    Fields request = params.with("waitMs", waitMs);
+    // If a node freezes during the last poll, another node must have time to respond.
+    long untilMs =
+        Math.max(waitUntilMs + 2 * Call.PATIENCE_MS, sentAtMs + core.settings.timeoutMs());
     var call = new Call(core.transport, operation);
     leaseId = null;
     setCurrent(call);
@@ -84,13 +88,19 @@ final class Acquisition {
         // An unlimited wait survives any outage, but not settings that have never worked.
         boolean isKnownToWork = core.transport.hasSucceeded || waitMs >= 0;
         long limitMs = isKnownToWork ? untilMs : sentAtMs + pollMs + core.settings.timeoutMs();
-        long heldMs = Math.max(0, Math.min(pollMs, waitUntilMs - Clock.now()));
-        response = blocking(() -> call.send(request, heldMs, limitMs));
+        long heldMs = Math.min(pollMs, Math.max(0, waitUntilMs - Clock.now()) + LAST_POLL_MS);
+        Fields poll = request.with("pollMs", waitMs == 0 ? null : heldMs);
+        response = blocking(() -> call.send(poll, heldMs, limitMs));
         leaseId = response.text("lease");
-      } while (response.flag("waiting"));
+      } while (response.flag("waiting") && Clock.now() < waitUntilMs);
+      if (response.flag("waiting")) {
+        // The cluster's wait began late, because the first attempt did not reach it.
+        String message = operation + ": " + params.text("name") + " was not granted in time";
+        throw new LockHeldException("WAIT_TIMEOUT", message, Fields.NONE);
+      }
     } catch (InterruptedException | RuntimeException e) {
       setCurrent(null);
-      withdraw(call, request, e instanceof InterruptedException);
+      withdraw(call, request, e instanceof InterruptedException || e instanceof LockHeldException);
       if (e instanceof HoldfastException failure && hasExpired(failure)) {
         return null;
       }
@@ -163,7 +173,8 @@ final class Acquisition {
               long untilMs = Clock.now() + ttlMs;
               try (call) {
                 call.resume();
-                Fields poll = request.with("pollMs", request.has("pollMs") ? MIN_POLL_MS : null);
+                Fields poll =
+                    request.number("waitMs") == 0 ? request : request.with("pollMs", MIN_POLL_MS);
                 String lease =
                     known != null
                         ? known

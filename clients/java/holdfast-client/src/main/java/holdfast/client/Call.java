@@ -27,12 +27,15 @@ final class Call implements AutoCloseable {
   /** 1 Mbit/s, the slowest link that a large request is given time for. */
   private static final int BYTES_PER_MS = 125;
 
-  private static final Pattern READ =
+  /** The operations that can be executed twice. A test compares them with the node's table. */
+  static final Pattern READ =
       Pattern.compile(
-          "\\w+\\.(get|range|list|inspect|check|leader|status|members|whoami|keepalive)");
+          "\\w+\\.(get|range|list|inspect|check|leader|status|members|whoami|keepalive|jobs|runs"
+              + "|preview|output|groups|items|explain|find|history|expectations|mutes)"
+              + "|(live|activity)\\.\\w+");
 
-  /** The writes that the cluster does not deduplicate. */
-  private static final Pattern SENT_ONCE = Pattern.compile("(cluster|auth|user|role|token)\\.\\w+");
+  /** Apart from the reads, the cluster does not deduplicate these operations. */
+  static final Pattern SENT_ONCE = Pattern.compile("(cluster|auth|user|role|token)\\.\\w+");
 
   /** A node can send these errors before it looks for the response to an earlier attempt. */
   private static final Set<String> EARLY_ERRORS =
@@ -89,7 +92,9 @@ final class Call implements AutoCloseable {
         }
         long pauseMs =
             Math.max(backoff(failures, 1000), new Fields(e.details()).number("retryAfterMs"));
-        if (Clock.now() + pauseMs >= untilMs || (isSentOnce && mayHaveApplied)) {
+        // An attempt that is cut short would replace the real error with an unknown outcome.
+        long neededMs = pauseMs + Math.min(pauseMs, 250);
+        if (Clock.now() + neededMs >= untilMs || (isSentOnce && mayHaveApplied)) {
           throw gaveUp(e);
         }
         cancelled.await(pauseMs, MILLISECONDS);
@@ -177,6 +182,8 @@ final class Call implements AutoCloseable {
     if (isTemporary) {
       problems.put(node.toString(), error.text("message"));
     } else if (!EARLY_ERRORS.contains(code)) {
+      transport.hasSucceeded =
+          true; // An error such as LOCK_HELD also shows that the settings work.
       mayHaveApplied = !isRead && error.text("outcome").equals("unknown");
     }
     return HoldfastException.of(operation, error, mayHaveApplied, isTemporary);

@@ -15,8 +15,7 @@ import java.util.regex.Pattern;
  */
 public final class Holdfast implements AutoCloseable {
   private static final Pattern OPERATION = Pattern.compile("[a-z]+\\.[a-z]+");
-  private static final Set<String> STREAMS =
-      Set.of("watch.start", "election.observe", "partition.observe");
+  static final Set<String> STREAMS = Set.of("watch.start", "election.observe", "partition.observe");
 
   /** These operations wait without {@code waitMs}. A repeated request continues the same wait. */
   private static final Set<String> BLOCKING = Set.of("lock.break", "lock.wait");
