@@ -1,0 +1,191 @@
+package holdfast.client;
+
+import static java.time.Duration.ofMinutes;
+import static java.time.Duration.ofSeconds;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+
+import holdfast.client.HoldfastException.Outcome;
+import holdfast.client.Loss.Reason;
+import holdfast.testing.TcpProxy;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+class InterruptTest extends ClientFixture {
+  /** An abandoned request would outlast the test. */
+  private DistributedLock lockOf(Holdfast hf) {
+    return hf.lock(name).ttl(ofMinutes(10));
+  }
+
+  private void awaitFreeLock() {
+    eventually().until(() -> inspect().list("holders").isEmpty());
+  }
+
+  @Test
+  void aWaitThatIsInterruptedDuringItsFirstRequestLeavesTheQueue() throws Exception {
+    DistributedLock lock = lockOf(client());
+    lock.acquire();
+    Task<Held> waiter = queued(lock::acquire);
+    waiter.thread.interrupt();
+    assertThat(waiter.failure()).isInstanceOf(InterruptedException.class);
+    eventually().until(() -> inspect().number("waiterCount") == 0);
+  }
+
+  @Test
+  void aWaitThatIsInterruptedDuringALaterPollRevokesItsLease() throws Exception {
+    TcpProxy proxy = proxy();
+    lockOf(client()).acquire();
+    Task<Held> waiter = queued(clientBehind(proxy).lock(name).ttl(ofSeconds(4))::acquire);
+    eventually().until(() -> proxy.requests("lock.acquire") > 1);
+    waiter.thread.interrupt();
+    assertThat(waiter.failure()).isInstanceOf(InterruptedException.class);
+    eventually()
+        .until(() -> proxy.requests("lease.revoke") > 0 && inspect().number("waiterCount") == 0);
+  }
+
+  @Test
+  void aGrantThatAnInterruptedWaiterHasNotHeardOfIsReleased() throws Exception {
+    TcpProxy proxy = proxy();
+    Held first = lockOf(client()).acquire();
+    Task<Held> waiter = queued(lockOf(clientBehind(proxy))::acquire);
+    proxy.blackHole();
+    first.close();
+    waiter.thread.interrupt();
+    assertThat(waiter.failure()).isInstanceOf(InterruptedException.class);
+    assertThat(inspect().number("holderCount")).isOne();
+    proxy.heal();
+    proxy.cut();
+    awaitFreeLock();
+  }
+
+  @Test
+  void anInterruptedThreadReleasesAndTriesLocksButMakesNoOtherCalls() throws Exception {
+    Holdfast hf = client();
+    Thread.currentThread().interrupt();
+    lockOf(hf).tryAcquire().orElseThrow().close();
+    assertFails("CANCELLED", Outcome.NOT_APPLIED, () -> hf.kv().put(name, "x"));
+    assertThrows(InterruptedException.class, lockOf(hf)::acquire);
+    assertThat(Thread.interrupted()).isFalse();
+    assertThat(inspect().number("holderCount")).isZero();
+    assertThat(hf.kv().get(name)).isEmpty();
+  }
+
+  @Test
+  void theJdkViewsLockKeepsItsPlaceAndTheInterrupt() throws Exception {
+    TcpProxy proxy = proxy();
+    Held first = lockOf(client()).acquire();
+    FencedLock lock = lockOf(clientBehind(proxy)).asJdkLock();
+    Task<String> waiter =
+        queued(
+            () -> {
+              lock.lock();
+              try {
+                return lock.held().key() + " " + Thread.currentThread().isInterrupted();
+              } finally {
+                lock.unlock();
+              }
+            });
+    String place = inspect().text("waiters.0.key");
+    waiter.thread.interrupt();
+    eventually().until(() -> proxy.requests("lock.acquire") > 1);
+    first.close();
+    assertThat(waiter.get()).isEqualTo(place + " true");
+  }
+
+  @Test
+  void aLossInterruptsTheFunction() throws Exception {
+    var granted = new CompletableFuture<Held>();
+    DistributedLock lock = lockOf(client());
+    Task<Void> holder =
+        inBackground(
+            () ->
+                lock.call(
+                    held -> {
+                      granted.complete(held);
+                      awaitInterrupt();
+                      return null;
+                    }));
+    lose(granted.get());
+    assertThat(holder.failure())
+        .isInstanceOf(LockLostException.class)
+        .hasCauseInstanceOf(InterruptedException.class);
+  }
+
+  @Test
+  void theCallerDoesNotInheritTheClientsInterrupt() {
+    assertLost(Reason.BROKEN, () -> lockOf(client()).run(this::lose));
+    assertThat(Thread.interrupted()).isFalse();
+  }
+
+  @Test
+  void theCallerKeepsItsOwnInterrupt() throws Exception {
+    lockOf(client()).run(held -> Thread.currentThread().interrupt());
+    assertThat(Thread.interrupted()).isTrue();
+    assertThat(inspect().number("holderCount")).isZero();
+  }
+
+  @Test
+  void aFunctionThatSwallowsTheInterruptStillFails() {
+    DistributedLock.LockAction<RuntimeException> swallowing =
+        held -> {
+          lose(held);
+          assertThat(Thread.interrupted()).isTrue();
+        };
+    assertLost(Reason.BROKEN, () -> lockOf(client()).run(swallowing));
+  }
+
+  @Test
+  void losingAnInnerLockDoesNotInterruptTheOuterFunction() throws Exception {
+    Holdfast hf = client();
+    lockOf(hf)
+        .run(
+            outer -> {
+              assertLost(Reason.BROKEN, () -> hf.lock(name + "-inner").run(this::lose));
+              assertThat(Thread.interrupted()).isFalse();
+            });
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void theOuterFunctionStaysInterruptedIfBothLocksAreLost(boolean innerConsumesTheInterrupt) {
+    Holdfast hf = client();
+    DistributedLock.LockAction<RuntimeException> nested =
+        outer -> {
+          DistributedLock.LockAction<RuntimeException> losingBoth =
+              inner -> {
+                lose(outer);
+                lose(inner);
+                if (innerConsumesTheInterrupt) {
+                  awaitInterrupt();
+                }
+              };
+          assertLost(Reason.BROKEN, () -> hf.lock(name + "-inner").run(losingBoth));
+          assertThat(Thread.currentThread().isInterrupted()).isTrue();
+        };
+    assertLost(Reason.BROKEN, () -> lockOf(hf).run(nested));
+    assertThat(Thread.interrupted()).isFalse();
+  }
+
+  @Test
+  void interruptOnLossCanSpareAFunction() {
+    DistributedLock.LockAction<RuntimeException> spared =
+        held -> {
+          lose(held);
+          assertThat(Thread.interrupted()).isFalse();
+        };
+    assertLost(Reason.BROKEN, () -> lockOf(client()).interruptOnLoss(false).run(spared));
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aHandlesThreadIsInterruptedOnlyOnRequest(boolean isRequested) throws Exception {
+    DistributedLock lock = lockOf(client());
+    Held held = (isRequested ? lock.interruptOnLoss(true) : lock).acquire();
+    lose(held);
+    assertThat(Thread.currentThread().isInterrupted()).isEqualTo(isRequested);
+    assertLost(Reason.BROKEN, held::close);
+    assertThat(Thread.interrupted()).isFalse();
+  }
+}

@@ -1,0 +1,127 @@
+package holdfast.client;
+
+import static java.time.Duration.ofMillis;
+import static java.time.Duration.ofSeconds;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import holdfast.testing.Programs;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ForkJoinPool;
+import java.util.concurrent.Future;
+import java.util.concurrent.Semaphore;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+
+/** Runs programs that need a JVM of their own. */
+class ProcessTest extends ClientFixture {
+  private String run(Path java, Class<?> program) {
+    List<String> command =
+        List.of(
+            java.toString(),
+            "-XX:ActiveProcessorCount=4",
+            "-XX:TieredStopAtLevel=1",
+            "-XX:+UseSerialGC",
+            "-cp",
+            System.getProperty("java.class.path"),
+            program.getName(),
+            name);
+    return Programs.run(Programs.builder(command, cluster().environment())).orThrow();
+  }
+
+  @Test
+  void closingLeavesNoThreadsOrSocketsAndAnOpenClientLetsTheJvmExit() {
+    Path java = Path.of(System.getProperty("java.home"), "bin", "java");
+    assertThat(run(java, Leftovers.class)).isEqualTo("threads [], sockets 0");
+  }
+
+  @Test
+  void locksAreRenewedAndLossesReportedWhileTheCommonPoolAndAllCarriersAreBusy() {
+    assertThat(run(Programs.java21(), BusyPools.class)).isEqualTo("renewed true, lost BROKEN");
+  }
+
+  static final class Leftovers {
+    private Leftovers() {}
+
+    public static void main(String[] arguments) throws Exception {
+      // The JDK keeps a socket of its own after the first use of a channel.
+      Holdfast first = Holdfast.connect();
+      first.kv().get(arguments[0]);
+      first.close();
+      long before = sockets();
+
+      try (Holdfast hf = Holdfast.connect()) {
+        DistributedLock lock = hf.lock(arguments[0]);
+        lock.acquire();
+        lock.tryAcquire(ofMillis(10));
+      }
+      // An idle thread of an open client lives for ten seconds.
+      long untilMs = Clock.now() + 5000;
+      for (Thread thread : threads()) {
+        thread.join(Math.max(1, untilMs - Clock.now()));
+      }
+      System.out.println("threads " + threads() + ", sockets " + Math.max(0, sockets() - before));
+      Holdfast.connect().lock(arguments[0]).acquire();
+    }
+
+    private static List<Thread> threads() {
+      return Thread.getAllStackTraces().keySet().stream()
+          .filter(thread -> thread.getName().startsWith("holdfast"))
+          .toList();
+    }
+
+    private static long sockets() throws IOException {
+      try (Stream<Path> files = Files.list(Path.of("/dev/fd"))) {
+        return files.filter(file -> !Files.isRegularFile(file) && !Files.isDirectory(file)).count();
+      }
+    }
+  }
+
+  static final class BusyPools {
+    private BusyPools() {}
+
+    public static void main(String[] arguments) throws Exception {
+      var virtual =
+          (ExecutorService)
+              Executors.class.getMethod("newVirtualThreadPerTaskExecutor").invoke(null);
+      Holdfast hf = virtual.submit(() -> Holdfast.builder().ttl(ofSeconds(9)).connect()).get();
+      Held held = virtual.submit(hf.lock(arguments[0])::acquire).get();
+
+      var occupied = new CountDownLatch(4 + ForkJoinPool.getCommonPoolParallelism());
+      for (int i = 0; i < 4; i++) {
+        virtual.execute(() -> occupy(occupied));
+        ForkJoinPool.commonPool().execute(() -> occupy(occupied));
+      }
+      await(occupied);
+      Future<?> starved = virtual.submit(() -> {});
+      Lease lease = ((Grant) held).state.lease;
+      long before = lease.expiresAtMs();
+      eventually().until(() -> lease.expiresAtMs() > before);
+      boolean isHeld = held.isHeld();
+      hf.call("lock.break", Map.of("key", held.key(), "force", true));
+      System.out.println("renewed " + isHeld + ", lost " + awaitLoss(held).reason());
+      assertThat(starved).as("a virtual thread without a carrier").isNotDone();
+    }
+
+    /** Occupies the thread like a computation, but without using CPU time. */
+    private static void occupy(CountDownLatch occupied) {
+      occupied.countDown();
+      Endless.initialize();
+    }
+  }
+
+  /** A virtual thread keeps its carrier while it runs or waits for a class's initializer. */
+  private static final class Endless {
+    static {
+      new Semaphore(0).acquireUninterruptibly();
+    }
+
+    static void initialize() {}
+  }
+}

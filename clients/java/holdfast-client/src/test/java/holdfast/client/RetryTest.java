@@ -1,0 +1,170 @@
+package holdfast.client;
+
+import static holdfast.client.WriteOption.ifAbsent;
+import static java.time.Duration.ofMillis;
+import static java.time.Duration.ofSeconds;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import holdfast.client.HoldfastException.Outcome;
+import holdfast.testing.Ports;
+import holdfast.testing.TcpProxy;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.regex.MatchResult;
+import java.util.regex.Pattern;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.function.Executable;
+
+class RetryTest extends ClientFixture {
+  private final TcpProxy proxy = proxy();
+  private final Holdfast hf = clientBehind(proxy);
+
+  private Holdfast impatientClient(String endpoint) {
+    return connect(builder().endpoints(endpoint).timeout(ofMillis(500)));
+  }
+
+  @Test
+  void aWriteWhoseResponseIsLostIsAppliedOnce() {
+    proxy.dropNextResponse("kv.put");
+    long revision = hf.kv().put(name, "x", ifAbsent());
+    assertThat(hf.kv().get(name).orElseThrow().modRevision()).isEqualTo(revision);
+    proxy.dropNextResponse("sequence.next");
+    assertThat(List.of(hf.sequence(name).next(), hf.sequence(name).next())).containsExactly(1L, 2L);
+    assertThat(proxy.droppedResponses()).isEqualTo(2);
+  }
+
+  @Test
+  void anAcquisitionAndAReleaseWhoseResponsesAreLostSucceed() {
+    proxy.dropNextResponse("lock.acquire");
+    Held held = hf.lock(name).tryAcquire().orElseThrow();
+    proxy.dropNextResponse("lock.release");
+    held.close();
+    assertThat(proxy.droppedResponses()).isEqualTo(2);
+    assertThat(inspect().number("holderCount")).isZero();
+  }
+
+  @Test
+  void aSlowWriteKeepsItsResponseWhileOtherWritesOvertakeIt() throws Exception {
+    Core core = new Core(builder().settings(), InetAddress::getAllByName);
+    Holdfast direct = closedLater(new Holdfast(core));
+    direct.kv().put(name, "x");
+    try (var slow = new Call(core.transport, "sequence.next")) {
+      byte[] body = Json.write(Map.of("name", name));
+      assertThat(slow.attempt(body, PATIENCE.toMillis()).number("first")).isOne();
+      assertThat(direct.sequence(name).next()).isEqualTo(2);
+      assertThat(slow.attempt(body, PATIENCE.toMillis()).number("first")).isOne();
+    }
+  }
+
+  @Test
+  void aWriteThatIsNotDeduplicatedIsNotResent() {
+    proxy.dropNextResponse("role.add");
+    assertFails("UNAVAILABLE", Outcome.UNKNOWN, () -> hf.call("role.add", Map.of("role", name)));
+    assertThat(proxy.requests("role.add")).isOne();
+  }
+
+  @Test
+  void aRejectedWriteIsRetriedEvenIfItIsNotDeduplicated() throws Exception {
+    proxy.reject("role.add", "UNAVAILABLE");
+    Task<Map<String, Object>> added = inBackground(() -> hf.call("role.add", Map.of("role", name)));
+    eventually().until(() -> proxy.requests("role.add") > 0);
+    proxy.allow("role.add");
+    assertThat(added.get()).containsEntry("changed", true);
+  }
+
+  @Test
+  void onlyAWriteThatWasSentHasAnUnknownOutcome() {
+    KeyValueStore kv = impatientClient(proxy.endpoint()).kv();
+    proxy.blackHole();
+    // On a busy machine, the time can run out before the request is sent.
+    eventually()
+        .untilAsserted(() -> assertFails("UNAVAILABLE", Outcome.UNKNOWN, () -> kv.put(name, "x")));
+    assertFails("UNAVAILABLE", Outcome.NOT_APPLIED, () -> kv.get(name));
+
+    String unused = "http://127.0.0.1:" + Ports.reserve();
+    HoldfastException refused =
+        assertFails(
+            "UNAVAILABLE", Outcome.NOT_APPLIED, () -> impatientClient(unused).kv().put(name, "x"));
+    assertThat(refused).hasMessageContaining(unused).matches(HoldfastException::isTemporary);
+  }
+
+  @Test
+  void anEarlyRejectionOfARetryLeavesTheOutcomeUnknown() throws Exception {
+    Core core =
+        new Core(builder().endpoints(proxy.endpoint()).settings(), InetAddress::getAllByName);
+    closedLater(core::close);
+    try (var call = new Call(core.transport, "kv.put")) {
+      Executable attempt =
+          () -> call.attempt(Json.write(Map.of("key", name, "value", "x")), PATIENCE.toMillis());
+      proxy.dropNextResponse("kv.put");
+      assertFails("UNAVAILABLE", Outcome.UNKNOWN, attempt);
+      proxy.reject("kv.put", "UNAVAILABLE");
+      assertFails("UNAVAILABLE", Outcome.UNKNOWN, attempt);
+      proxy.reject("kv.put", "NOT_AUTHENTICATED");
+      assertFails("NOT_AUTHENTICATED", Outcome.UNKNOWN, attempt);
+      proxy.reject("kv.put", "STATE_FULL");
+      assertFails("STATE_FULL", Outcome.NOT_APPLIED, attempt);
+    }
+  }
+
+  @Test
+  void anUnlimitedWaitFailsIfTheEndpointsHaveNeverWorked() {
+    Holdfast misconfigured = impatientClient("http://127.0.0.1:" + Ports.reserve());
+    assertFails(
+        "UNAVAILABLE", Outcome.NOT_APPLIED, misconfigured.lock(name).ttl(ofSeconds(1))::acquire);
+  }
+
+  @Test
+  void anUnlimitedWaitOutlastsTheTimeoutOnceTheEndpointsHaveWorked() throws Exception {
+    Holdfast impatient = impatientClient(proxy.endpoint());
+    eventually().ignoreExceptions().until(() -> impatient.kv().get(name).isEmpty());
+    proxy.reject("lock.acquire", "UNAVAILABLE");
+    Task<String> waiter =
+        inBackground(() -> impatient.lock(name).ttl(ofSeconds(4)).call(Held::name));
+    eventually().until(() -> proxy.requests("lock.acquire") >= 6 || waiter.isDone());
+    proxy.allow("lock.acquire");
+    assertThat(waiter.get()).isEqualTo(name);
+  }
+
+  @Test
+  void aLimitedWaitThatReachesTheClusterLateStillTimesOutAsHeld() throws Exception {
+    client().lock(name).acquire();
+    proxy.reject("lock.acquire", "UNAVAILABLE");
+    Task<Optional<Held>> waiter =
+        inBackground(() -> hf.lock(name).ttl(ofSeconds(4)).tryAcquire(ofSeconds(2)));
+    // The pauses between six attempts take more than half of the wait.
+    eventually().until(() -> proxy.requests("lock.acquire") >= 6);
+    proxy.allow("lock.acquire");
+    assertThat(waiter.get()).isEmpty();
+    eventually().until(() -> proxy.requests("lease.revoke") > 0);
+  }
+
+  @Test
+  void theClientClassifiesEveryOperationLikeTheNode() throws IOException {
+    Path table = Path.of("../../../src/protocol/operation-table.ts");
+    List<MatchResult> rows =
+        Pattern.compile("(?m)^ +\"(\\S+)\": +(\\w+)\\(\"(\\w+)\"")
+            .matcher(Files.readString(table))
+            .results()
+            .toList();
+    assertThat(rows).hasSizeGreaterThan(100);
+    assertThat(rows)
+        .allSatisfy(
+            row -> {
+              String operation = row.group(1);
+              boolean isRead = Call.READ.matcher(operation).matches();
+              boolean isSentOnce = !isRead && Call.SENT_ONCE.matcher(operation).matches();
+              assertThat(List.of(Holdfast.STREAMS.contains(operation), isRead, isSentOnce))
+                  .as(operation)
+                  .containsExactly(
+                      row.group(2).equals("stream"),
+                      row.group(2).equals("read") || row.group(3).equals("safe"),
+                      row.group(3).equals("once"));
+            });
+  }
+}
