@@ -1,17 +1,20 @@
 package holdfast.client;
 
 import static java.time.Duration.ofMillis;
+import static java.time.Duration.ofMinutes;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import holdfast.client.HoldfastException.Outcome;
 import holdfast.testing.TcpProxy;
 import holdfast.testing.TestCluster;
+import holdfast.testing.TestNode;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.URI;
 import java.net.UnknownHostException;
 import java.util.Map;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -145,6 +148,27 @@ class NodesTest extends ClientFixture {
             });
     core.transport.finished(former, busy, true);
     assertThat(busy.isOpen()).isFalse();
+  }
+
+  @Test
+  void aSlowKeepAliveCountsFromWhenItWasSent() throws Exception {
+    TcpProxy proxy = proxy();
+    TestNode node = cluster.nodes().get(0);
+    Lease lease = ((Grant) clientBehind(proxy).lock(name).ttl(ofMinutes(10)).acquire()).state.lease;
+    // On a busy machine, the keep-alive can time out and be sent again after the thaw.
+    eventually()
+        .untilAsserted(
+            () -> {
+              int before = proxy.requests("lease.keepalive");
+              node.freeze();
+              CountDownLatch proof = lease.prove();
+              eventually().until(() -> proxy.requests("lease.keepalive") > before);
+              long sentByMs = Clock.now();
+              eventually().until(() -> Clock.now() > sentByMs);
+              node.thaw();
+              await(proof);
+              assertThat(lease.expiresAtMs()).isLessThanOrEqualTo(sentByMs + 594_000);
+            });
   }
 
   @Test

@@ -137,6 +137,8 @@ class SecurityTest extends ClientFixture {
     assertThat(held.remaining()).isLessThanOrEqualTo(ofMillis(1400));
     assertThat(awaitLoss(held).message()).contains("the permission was revoked");
     assertThat(inspect().text("holders.0.key")).isEqualTo(held.key());
+    // If the permission were given back, renewals would keep an unclosed handle's lock forever.
+    assertThat(((Grant) held).core.renewer.stop()).isEmpty();
     assertLost(Reason.BROKEN, held::close);
     assertThat(inspect().number("holderCount")).isZero();
   }
