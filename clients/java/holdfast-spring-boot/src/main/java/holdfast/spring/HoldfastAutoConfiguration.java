@@ -1,0 +1,39 @@
+package holdfast.spring;
+
+import holdfast.client.Holdfast;
+import holdfast.client.HoldfastBuilder;
+import java.util.Optional;
+import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.boot.autoconfigure.AutoConfiguration;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
+import org.springframework.boot.context.properties.EnableConfigurationProperties;
+import org.springframework.boot.ssl.SslBundles;
+import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.context.annotation.Bean;
+import org.springframework.util.StringUtils;
+
+/** Provides a {@link Holdfast} client unless the application does, and drains it at shutdown. */
+@AutoConfiguration
+@EnableConfigurationProperties(HoldfastProperties.class)
+public final class HoldfastAutoConfiguration {
+  @Bean
+  @ConditionalOnMissingBean
+  Holdfast holdfast(HoldfastProperties properties, ObjectProvider<SslBundles> bundles) {
+    HoldfastBuilder builder = Holdfast.builder(properties.variables(System.getenv()));
+    Optional.ofNullable(properties.ttl()).ifPresent(builder::ttl);
+    Optional.ofNullable(properties.margin()).ifPresent(builder::margin);
+    Optional.ofNullable(properties.timeout()).ifPresent(builder::timeout);
+    Optional.ofNullable(properties.owner()).ifPresent(builder::owner);
+    Optional.ofNullable(properties.labels()).ifPresent(builder::labels);
+    if (StringUtils.hasText(properties.sslBundle())) {
+      builder.sslContext(bundles.getObject().getBundle(properties.sslBundle()).createSslContext());
+    }
+    return builder.connect();
+  }
+
+  @Bean
+  HoldfastShutdown holdfastShutdown(
+      ConfigurableApplicationContext context, HoldfastProperties properties) {
+    return new HoldfastShutdown(context, properties.drainTime());
+  }
+}
