@@ -187,6 +187,15 @@
   </build>
 
   <profiles>
+    <!-- Builds examples/spring with its own pom against these modules, and runs it. -->
+    <profile>
+      <id>example</id>
+      <modules>
+        <module>../../examples/spring</module>
+        <module>test-example</module>
+      </modules>
+    </profile>
+
     <!--
       The linter and the formatter, in their last versions that run on JDK 17. Both need the flags
       in .mvn/jvm.config. `mvn -Pchecks spotless:apply` formats the sources.

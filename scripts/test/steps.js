@@ -195,7 +195,7 @@ export async function java(tally) {
   // The reports count failed tests, so Maven continues with the next module. Its exit code then
   // covers only the compiler, the linter, the formatter and a crash of the tests' JVM.
   const flags = ["--batch-mode", "--no-transfer-progress", "-Dmaven.test.failure.ignore"];
-  const words = [pathOf("maven"), ...flags, "-Pchecks", "verify"];
+  const words = [pathOf("maven"), ...flags, "-Pchecks,example", "verify"];
   const options = { cwd, env, timeoutMs: MAVEN_TIMEOUT_MS };
   const { ok, output } = await timed("java: build and tests", words, options, () => "");
   // Maven's own stack frames and its closing advice would displace the cause from the summary.

@@ -197,7 +197,7 @@ export const SUITES = [
     about: "the Java client and its Spring Boot module, against real clusters",
     step: "java",
     needs: ["java", "java21", "maven", "openssl"],
-    covers: ["clients/java/", ...LOCKS, ...src("protocol", "api")],
+    covers: ["clients/java/", "examples/spring/", ...LOCKS, ...src("protocol", "api")],
   },
   {
     name: "languages",

@@ -1,0 +1,56 @@
+<?xml version="1.0" encoding="UTF-8"?>
+<project xmlns="http://maven.apache.org/POM/4.0.0"
+         xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
+         xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 https://maven.apache.org/xsd/maven-4.0.0.xsd">
+  <modelVersion>4.0.0</modelVersion>
+
+  <parent>
+    <groupId>holdfast</groupId>
+    <artifactId>holdfast-parent</artifactId>
+    <version>0.7.0-dev</version>
+  </parent>
+
+  <artifactId>test-example</artifactId>
+
+  <name>Test of the Spring Boot example</name>
+  <description>Runs examples/spring, and so covers Spring Boot 4. This module is not published.</description>
+
+  <properties>
+    <module.name>holdfast.example</module.name>
+    <maven.install.skip>true</maven.install.skip>
+    <maven.deploy.skip>true</maven.deploy.skip>
+    <maven.source.skip>true</maven.source.skip>
+  </properties>
+
+  <dependencyManagement>
+    <dependencies>
+      <!-- The versions that the example inherits from Spring Boot. -->
+      <dependency>
+        <groupId>example</groupId>
+        <artifactId>spring-example</artifactId>
+        <version>1</version>
+        <type>pom</type>
+        <scope>import</scope>
+      </dependency>
+    </dependencies>
+  </dependencyManagement>
+
+  <dependencies>
+    <dependency>
+      <groupId>example</groupId>
+      <artifactId>spring-example</artifactId>
+      <version>1</version>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.springframework.integration</groupId>
+      <artifactId>spring-integration-core</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>holdfast</groupId>
+      <artifactId>test-cluster</artifactId>
+      <scope>test</scope>
+    </dependency>
+  </dependencies>
+</project>
