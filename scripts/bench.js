@@ -28,6 +28,7 @@ const BENCHMARKS = {
   "lock-queues": node("--expose-gc", "dist/bench/micro/line.js"),
   apply: node("--expose-gc", "dist/bench/micro/apply.js"),
   python: node("dist/bench/peers/python/main.js"),
+  java: node("dist/bench/peers/java/main.js"),
   docs: node("dist/bench/publish/page.js"),
 };
 

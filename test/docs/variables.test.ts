@@ -22,13 +22,14 @@ const usedIn = (paths: RegExp): string[] =>
 const TYPESCRIPT = usedIn(/^clients\/typescript\/node\/.*\.ts$/);
 /** The command line connects through the TypeScript client. */
 const COMMAND_LINE = sorted([...usedIn(/^src\/cli\/.*\.ts$/), ...TYPESCRIPT]);
+/** Some clients read HOLDFAST_DISCOVER only to warn that they do not support discovery. */
+const withoutDiscovery = (names: string[]): string[] =>
+  names.filter(name => name !== "HOLDFAST_DISCOVER");
 const LIBRARIES = {
   TypeScript: TYPESCRIPT,
   Python: usedIn(/^clients\/python\/src\/.*\.py$/),
-  // The Go client reads HOLDFAST_DISCOVER only to warn that it does not support discovery.
-  Go: usedIn(/^clients\/go\/(holdfasttest\/)?\w+(?<!_test)\.go$/).filter(
-    name => name !== "HOLDFAST_DISCOVER",
-  ),
+  Go: withoutDiscovery(usedIn(/^clients\/go\/(holdfasttest\/)?\w+(?<!_test)\.go$/)),
+  Java: withoutDiscovery(usedIn(/^clients\/java\/holdfast-client\/src\/main\/.*\.java$/)),
 };
 
 const reference = read("docs/reference/cli.md");

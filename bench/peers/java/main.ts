@@ -1,0 +1,71 @@
+/**
+ * `npm run bench -- java`: lock cycles of the Java client, beside jetcd on etcd. This program
+ * starts the servers and compiles `LockCycles.java`, which measures them. It needs a JDK and Maven.
+ */
+import { join } from "node:path";
+import { parseArgs } from "node:util";
+import { positive } from "../../arguments.js";
+import { startHoldfast } from "../../load/cluster.js";
+import { type Cluster, runToEnd, workFolder } from "../../processes.js";
+import { commandOf, type Measured, measured, REPOSITORY, writeResult } from "../../result-file.js";
+import { startEtcd } from "../etcd/cluster.js";
+import { buildEtcdServer } from "../go-programs.js";
+import { javaVersion } from "../versions.js";
+
+export interface Java extends Measured {
+  readonly rows: readonly {
+    readonly client: string;
+    /** Cycles per second. */
+    readonly oneThread: number;
+    readonly manyThreads: number;
+    /** The client's CPU time for one cycle, with many threads. */
+    readonly cpuUs: number;
+  }[];
+}
+
+const HERE = join(REPOSITORY, "bench/peers/java");
+/** The version in `pom.xml`. */
+const JETCD = "0.8.7";
+
+/** Returns the class path. */
+async function compile(directory: string): Promise<string> {
+  const copy = ["dependency:copy-dependencies", `-DoutputDirectory=${directory}`];
+  await runToEnd("mvn", ["--batch-mode", "--quiet", "--file", join(HERE, "pom.xml"), ...copy]);
+  const path = `${directory}:${directory}/*`;
+  const client = join(REPOSITORY, "clients/java/holdfast-client/src/main/java");
+  const sources = ["-sourcepath", client, join(HERE, "LockCycles.java")];
+  await runToEnd("javac", ["-d", directory, "-cp", path, "-proc:none", ...sources]);
+  return path;
+}
+
+const { values: flags } = parseArgs({
+  options: {
+    rounds: { type: "string", default: "5" },
+    "measure-ms": { type: "string", default: "2000" },
+    "warm-up-ms": { type: "string", default: "15000" },
+    output: { type: "string" },
+  },
+});
+const numbers = (["rounds", "measure-ms", "warm-up-ms"] as const).map(flag =>
+  String(positive(flag, flags[flag])),
+);
+
+const about = measured(commandOf("java"), Number(flags.rounds));
+const etcd = await buildEtcdServer();
+const peers = { java: await javaVersion(), jetcd: JETCD, etcd: etcd.version };
+const directory = workFolder();
+const classPath = await compile(join(directory, "classes"));
+const clusters: Cluster[] = [];
+try {
+  clusters.push(await startHoldfast(join(directory, "holdfast")));
+  clusters.push(await startEtcd(etcd.program, join(directory, "etcd")));
+  const urls = clusters.map(({ endpoints }) =>
+    endpoints.map(endpoint => endpoint.replace(/^(http:\/\/)?/, "http://")).join(),
+  );
+  const output = await runToEnd("java", ["-cp", classPath, "LockCycles", ...urls, ...numbers]);
+  const result: Java = { ...about, peers, rows: JSON.parse(output) as Java["rows"] };
+  console.table(result.rows);
+  console.log(`written to ${writeResult("java.json", result, flags.output)}`);
+} finally {
+  await Promise.all(clusters.map(cluster => cluster.stop()));
+}
