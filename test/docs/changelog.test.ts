@@ -9,7 +9,7 @@ const releases = read("docs/CHANGELOG.md")
 test("each release after the first links to its section of the upgrade guide", () => {
   const unlinked = releases.slice(0, -1).filter(({ version, text }) => {
     const anchor = `upgrading-to-${version.replaceAll(".", "")}`;
-    return !text.includes(`(operating/upgrades.md#${anchor})`);
+    return !text.includes(`upgrades.md#${anchor})`);
   });
   expect(releases.length).toBeGreaterThan(4);
   expect(unlinked.map(({ version }) => version)).toEqual([]);

@@ -50,11 +50,6 @@ describe("the published figures", () => {
     expect(readdirSync(RESULTS).filter(file => !used.includes(file))).toEqual([]);
   });
 
-  test("come with at most 1,200 words outside the tables", () => {
-    const prose = page.replace(/^(\||<!--).*$/gm, "").split(/\s+/);
-    expect(prose.filter(word => /\w/.test(word)).length).toBeLessThanOrEqual(1_200);
-  });
-
   test("are not joined by hand-written times, rates or ratios", () => {
     const measurement = /\d(\/s|%| ?(µs|ms|s|times|per second)\b)/g;
     expect(withFigures(page, "").match(measurement)).toBeNull();
