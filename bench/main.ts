@@ -106,6 +106,8 @@ async function measure(
     for (let round = 0; round < (isSingle ? singleWorkerRounds : rounds); round += 1)
       for (const taking of round % 2 === 0 ? all : all.toReversed())
         await attempt(taking, async driver => {
+          // A system is slower just after it has been idle, and the others' turns are that long.
+          await driver.turn(measureMs);
           taking.reports.push(await driver.turn(measureMs));
         });
   } finally {

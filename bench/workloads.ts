@@ -26,6 +26,7 @@ export const WORKLOADS: readonly Workload[] = [
   { workload: "hand-over", workers: 64, connections: 8 },
   { workload: "hand-over", workers: 64, connections: 64, isExtra: true },
   { workload: "http-put", workers: 64, connections: 64 },
+  { workload: "http-lock-cycle", workers: 64, connections: 64 },
   { workload: "etcd-put", workers: 256, connections: 8, by: "etcd-client" },
   { workload: "etcd-put", workers: 256, connections: 256, by: "etcd-client", isExtra: true },
   { workload: "etcd-mutex", workers: 256, connections: 8, by: "etcd-client" },

@@ -8,6 +8,7 @@ import { parseArgs } from "node:util";
 import type * as HoldfastClient from "holdfast-client";
 import type { Client } from "holdfast-client";
 import { Pool } from "undici";
+import { gatewayLockCycle, httpLockCycle, httpPut } from "./http-operations.js";
 import { type Operation, serveTurns } from "./turns.js";
 
 const { values: flags } = parseArgs({
@@ -17,6 +18,8 @@ const { values: flags } = parseArgs({
     workers: { type: "string", default: "1" },
     connections: { type: "string", default: "1" },
     "value-bytes": { type: "string", default: "32" },
+    /** Whether `http-lock-cycle` uses etcd's JSON gateway. */
+    gateway: { type: "boolean", default: false },
     /** The client of another build. */
     client: { type: "string", default: "holdfast-client" },
   },
@@ -63,23 +66,23 @@ function cycle(client: Client, name: string): Operation {
   };
 }
 
-function httpPuts(): Operation[] {
+function overHttp(): Promise<Operation[]> {
   const each = Math.ceil(connections / endpoints.length);
-  const pools = endpoints.map(origin => new Pool(origin, { connections: each, pipelining: 1 }));
+  const origins = endpoints.map(endpoint => endpoint.replace(/^(?!https?:)/, "http://"));
+  const pools = origins.map(origin => new Pool(origin, { connections: each, pipelining: 1 }));
   for (const pool of pools) closers.push(() => pool.close());
-  return Array.from({ length: workers }, (_, w) => {
-    const pool = pools[w % pools.length] as Pool;
-    const path = `/v1/kv/bench/${run}/http/${w}`;
-    return async () => {
-      const answer = await pool.request({ path, method: "PUT", body: value });
-      await answer.body.dump();
-      if (answer.statusCode >= 300) throw new Error(`PUT answered ${answer.statusCode}`);
-    };
-  });
+  return Promise.all(
+    Array.from({ length: workers }, async (_, w) => {
+      const pool = pools[w % pools.length] as Pool;
+      const key = `bench/${run}/${flags.workload}/${w}`;
+      if (flags.workload === "http-put") return httpPut(pool, key, value);
+      return flags.gateway ? await gatewayLockCycle(pool, key) : httpLockCycle(pool, key);
+    }),
+  );
 }
 
 async function operations(): Promise<Operation[]> {
-  if (flags.workload === "http-put") return httpPuts();
+  if (flags.workload.startsWith("http-")) return overHttp();
   const clients = await dial();
   return Promise.all(
     Array.from({ length: workers }, async (_, w): Promise<Operation> => {

@@ -1,6 +1,7 @@
 /** The systems beside which Holdfast is measured, and how each is driven. */
 import { createRequire } from "node:module";
 import { fileURLToPath } from "node:url";
+import { HOLDFAST_DRIVER } from "../load/drive.js";
 import type { Cluster } from "../processes.js";
 import type { Workload } from "../workloads.js";
 import { startEtcd } from "./etcd/cluster.js";
@@ -29,7 +30,10 @@ async function etcd(directory: string): Promise<System> {
   return {
     versions: { etcd: version },
     cluster: await startEtcd(program, directory),
-    driver: ({ workload }) => (workload === "http-put" ? null : [driver]),
+    driver({ workload }) {
+      if (workload === "http-lock-cycle") return [process.execPath, HOLDFAST_DRIVER, "--gateway"];
+      return workload === "http-put" ? null : [driver];
+    },
   };
 }
 
