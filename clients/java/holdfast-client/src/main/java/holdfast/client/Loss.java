@@ -15,11 +15,11 @@ public record Loss(Reason reason, String message, String by, String why) impleme
   public enum Reason {
     /** No keep-alive succeeded in time, so the lease may expire soon. */
     UNPROVEN,
-    /** The lease has expired, or a time limit was reached. */
+    /** The lease has expired, a time limit was reached, or an item's claim has ended. */
     EXPIRED,
     /** The lease was revoked, or the lock was released. */
     REVOKED,
-    /** Another client broke the lock or deleted the item, or the permission was revoked. */
+    /** Another client broke or deleted the lock, or the permission was revoked. */
     BROKEN,
     /** An operator has stopped the run. */
     STOPPED,
