@@ -2,14 +2,14 @@
  * Checks the file to which the workers of `languages` append a line when they begin or finish some
  * work. Appends are atomic, so the order of the lines is the order of the events.
  */
-export const LANGUAGES = ["typescript", "python", "go"] as const;
-export const KINDS = ["lock", "item", "run"] as const;
+export const LANGUAGES = ["typescript", "python", "go", "java"] as const;
+export const KINDS = ["lock", "term", "item", "run"] as const;
 export type Kind = (typeof KINDS)[number];
 
 export interface Event {
   readonly isBegin: boolean;
   readonly kind: string;
-  /** The lock's token, the token of the lock under which the item was pushed, or the run's time. */
+  /** The token of the lock or term, the token that the item contains, or the run's time. */
   readonly id: number;
   readonly token: number;
   readonly language: string;
@@ -20,7 +20,7 @@ export function parseEvents(text: string): Event[] {
   const lines = text.split("\n").slice(0, -1);
   return lines.map(line => {
     const [, edge, kind = "", id, token, language = ""] =
-      /^(begin|end) (lock|item|run) (\d+) (\d+) (\w+)$/.exec(line) ?? [];
+      /^(begin|end) (lock|term|item|run) (\d+) (\d+) (\w+)$/.exec(line) ?? [];
     if (edge === undefined) throw new Error(`invalid line in the log: ${line}`);
     return { isBegin: edge === "begin", kind, id: Number(id), token: Number(token), language };
   });

@@ -1,7 +1,7 @@
 /**
- * `npm run bench -- languages`: workers in TypeScript, Python and Go share a lock, a queue and a
- * schedule while leaders are killed with SIGKILL. Afterwards, `judge.ts` checks what the workers
- * recorded. Exits with 1 if it finds a violation.
+ * `npm run bench -- languages`: workers in TypeScript, Python, Go and Java share a lock, an
+ * election, a queue and a schedule while leaders are killed with SIGKILL. Afterwards, `judge.ts`
+ * checks what the workers recorded. Exits with 1 if it finds a violation.
  */
 import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
@@ -14,6 +14,7 @@ import { connect } from "holdfast-client";
 import { positive } from "../arguments.js";
 import { leaderAmong, type PlannedNode, planHoldfast, untilReady } from "../load/cluster.js";
 import { endedEarly, runToEnd, startProcess, until, workFolder } from "../processes.js";
+import { buildJavaWorker } from "./java.js";
 import { finished, judge, KINDS, LANGUAGES, missingShares, parseEvents } from "./judge.js";
 
 const inRepository = (path: string): string =>
@@ -23,6 +24,7 @@ const { values: flags } = parseArgs({
   options: {
     kills: { type: "string", default: "60" },
     python: { type: "string", default: inRepository("clients/python/.venv/bin/python") },
+    maven: { type: "string", default: "mvn" },
     "ignore-lock": { type: "string" },
   },
 });
@@ -40,16 +42,24 @@ function abort(error: Error): never {
   process.exit(1);
 }
 
-async function startWorkers(endpoints: string): Promise<void> {
+/** Returns the command of each language's worker. */
+async function buildWorkers(): Promise<Record<string, string[]>> {
   const go = join(folder, "worker");
   const source = inRepository("bench/languages/worker.go");
-  await runToEnd("go", ["-C", inRepository("clients/go"), "build", "-o", go, source]);
+  const [java] = await Promise.all([
+    buildJavaWorker(folder, flags.maven),
+    runToEnd("go", ["-C", inRepository("clients/go"), "build", "-o", go, source]),
+  ]);
   process.env.PYTHONPATH = inRepository("clients/python/src");
-  const commands = {
+  return {
     typescript: [process.execPath, inRepository("dist/bench/languages/worker.js")],
     python: [flags.python, "-B", inRepository("bench/languages/worker.py")],
     go: [go],
+    java,
   };
+}
+
+function startWorkers(commands: Record<string, string[]>, endpoints: string): void {
   for (const [language, [program = "", ...first]] of Object.entries(commands)) {
     const args = [...first, endpoints, file, lockOf(language)];
     endedEarly(startProcess(program, args, join(folder, `${language}.log`))).catch(abort);
@@ -95,8 +105,8 @@ async function main(): Promise<number> {
   const nodes = await planHoldfast(folder);
   const running = nodes.map(node => node.start());
   const endpoints = nodes.map(({ url }) => url);
-  await untilReady(endpoints);
-  await startWorkers(endpoints.join());
+  const [commands] = await Promise.all([buildWorkers(), untilReady(endpoints)]);
+  startWorkers(commands, endpoints.join());
   await untilAllWork();
   await killLeaders(nodes, running, kills);
   await untilAllWork();

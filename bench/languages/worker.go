@@ -45,6 +45,16 @@ func main() {
 			return work("run", run.ScheduledAt.UnixMilli(), run.Token(), 300*time.Millisecond)
 		}))
 	}()
+	go func() {
+		lead := func(_ context.Context, term *holdfast.Leadership) error {
+			return work("term", term.Token(), term.Token(), 200*time.Millisecond)
+		}
+		for {
+			if err := hf.Election("leader").Lead(ctx, "go", lead); err != nil {
+				log.Fatal(err)
+			}
+		}
+	}()
 	for err == nil {
 		err = hf.Lock(lockName).Run(ctx, func(ctx context.Context, held *holdfast.Held) error {
 			if _, err := queue.Push(ctx, held.Token(), holdfast.Group("all")); err != nil {

@@ -29,6 +29,13 @@ def handle(item: Item[int]) -> None:
     work("item", item.value, item.token, 0.01)
 
 
+def lead() -> None:
+    election = hf.election("leader")
+    while True:
+        election.run_while_leading("python", lambda term: work("term", term.token, term.token, 0.2))
+
+
+threading.Thread(target=lead, daemon=True).start()
 threading.Thread(target=lambda: queue.work(handle, ttl=60), daemon=True).start()
 while True:
     with hf.lock(lock_name) as held:

@@ -1,4 +1,4 @@
-/** The TypeScript worker of `languages`. `worker.py` and `worker.go` do the same. */
+/** The TypeScript worker of `languages`. The workers in the other languages do the same. */
 import { appendFileSync } from "node:fs";
 import { setTimeout as pause } from "node:timers/promises";
 import { connect } from "holdfast-client";
@@ -22,8 +22,16 @@ async function produce(): Promise<never> {
     });
 }
 
+async function lead(): Promise<never> {
+  for (;;)
+    await hf
+      .election("leader")
+      .runWhileLeading("typescript", ({ token }) => work("term", token, token, 200));
+}
+
 await Promise.all([
   produce(),
+  lead(),
   queue.work(item => work("item", item.value, item.token, 10), { ttlMs: 60_000 }),
   hf
     .schedule("job", { cron: "* * * * * *", overlap: "wait" })

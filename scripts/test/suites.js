@@ -201,9 +201,9 @@ export const SUITES = [
   },
   {
     name: "languages",
-    about: "workers in all three languages together",
+    about: "workers in several languages together",
     files: e2e("languages.", "deployment.", "shared-partitions."),
-    needs: ["python", "go"],
+    needs: ["python", "go", "java", "maven"],
     covers: [
       ...LOCKS,
       ...src("state/partition", "replica/features/partitions"),

@@ -13,9 +13,9 @@ test.each([
     `begin run 20 20 go\n${done("run 21 21 python")}`,
     ["run 21 in python began during run 20 in go"],
   ],
-  [done("item 12 20 python"), ["item 12 in python began a second time"]],
-  [done("run 5 20 python"), ["run 5 in python began after run 12 in go"]],
-  [done("run 20 12 go"), ["run 20 in go has the token 12, which does not exceed 12"]],
+  [done("item 13 20 python"), ["item 13 in python began a second time"]],
+  [done("run 5 20 python"), ["run 5 in python began after run 13 in java"]],
+  [done("run 20 13 go"), ["run 20 in go has the token 13, which does not exceed 13"]],
   [done("lock 20 20 go"), ["item 20, which go pushed, was not processed"]],
 ])("judges a correct log followed by %j", (more, violations) => {
   expect(judge(parseEvents(CORRECT + more))).toEqual(violations);
