@@ -79,7 +79,8 @@ final class Acquisition {
     // If a node freezes during the last poll, another node must have time to respond.
     long untilMs =
         Math.max(waitUntilMs + 2 * Call.PATIENCE_MS, sentAtMs + core.settings.timeoutMs());
-    var call = new Call(core.transport, operation);
+    // A request that has not reached another node within its TTL loses its place.
+    var call = new Call(core.transport, operation, Math.min(Call.PATIENCE_MS, ttlMs / 4));
     leaseId = null;
     setCurrent(call);
     Fields response;

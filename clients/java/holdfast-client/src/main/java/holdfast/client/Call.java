@@ -51,6 +51,7 @@ final class Call implements AutoCloseable {
 
   private final Transport transport;
   private final String operation;
+  private final long patienceMs;
   private final boolean isRead;
   private final boolean isSentOnce;
   private final Transport.Lane lane;
@@ -63,6 +64,11 @@ final class Call implements AutoCloseable {
   private int responseBytes;
 
   Call(Transport transport, String operation) {
+    this(transport, operation, PATIENCE_MS);
+  }
+
+  Call(Transport transport, String operation, long patienceMs) {
+    this.patienceMs = patienceMs;
     this.transport = transport;
     this.operation = operation;
     this.isRead = READ.matcher(operation).matches();
@@ -83,7 +89,7 @@ final class Call implements AutoCloseable {
     long transferMs = body.length / BYTES_PER_MS;
     for (int failures = 1; ; failures++) {
       long leftMs = untilMs - Clock.now();
-      long timeoutMs = isSentOnce ? leftMs : waitMs + transferMs + patience(PATIENCE_MS);
+      long timeoutMs = isSentOnce ? leftMs : waitMs + transferMs + patience(patienceMs);
       try {
         return attempt(body, Math.min(timeoutMs, leftMs));
       } catch (HoldfastException e) {

@@ -1,6 +1,7 @@
 package holdfast.client;
 
 import java.time.Duration;
+import java.util.concurrent.atomic.AtomicReference;
 
 /** The time in milliseconds, on a clock that never goes back and includes suspensions. */
 final class Clock {
@@ -11,25 +12,27 @@ final class Clock {
   private static final long SUSPENSION_MS = 1000;
 
   private static final long ORIGIN_NANOS = System.nanoTime();
-  private static long lastWallMs = System.currentTimeMillis();
-  private static long lastAwakeMs;
-  private static long sleptMs;
+
+  private record Reading(long wallMs, long awakeMs, long sleptMs) {}
+
+  /** Every thread reads this clock, so a lock would let a starved thread hold up the timer. */
+  private static final AtomicReference<Reading> LAST =
+      new AtomicReference<>(new Reading(System.currentTimeMillis(), 0, 0));
 
   private Clock() {}
 
   /** {@code nanoTime} stops while the machine is suspended, but the wall clock continues. */
-  static synchronized long now() {
+  static long now() {
+    long sleptMs = LAST.updateAndGet(Clock::next).sleptMs;
+    return awakeMs() + sleptMs;
+  }
+
+  private static Reading next(Reading last) {
     long beforeMs = awakeMs();
     long wallMs = System.currentTimeMillis();
-    long afterMs = awakeMs();
     // Reading the monotonic clock on both sides keeps a pause of this thread from counting twice.
-    long jumpMs = (wallMs - lastWallMs) - (afterMs - lastAwakeMs);
-    if (jumpMs >= SUSPENSION_MS) {
-      sleptMs += jumpMs;
-    }
-    lastWallMs = wallMs;
-    lastAwakeMs = beforeMs;
-    return afterMs + sleptMs;
+    long jumpMs = (wallMs - last.wallMs) - (awakeMs() - last.awakeMs);
+    return new Reading(wallMs, beforeMs, last.sleptMs + (jumpMs >= SUSPENSION_MS ? jumpMs : 0));
   }
 
   private static long awakeMs() {

@@ -6,8 +6,8 @@ import java.util.concurrent.locks.Lock;
  * A distributed lock as a reentrant JDK {@link Lock}, without conditions.
  *
  * <p>After a loss, locking it again on the same thread throws {@link LockLostException}, and so
- * does the last {@link #unlock}, which still frees the thread to acquire the lock again. A lost
- * lock is not released, but passes on when its margin is over.
+ * does the last {@link #unlock}, which still frees the thread to acquire the lock again. Except at
+ * a time limit, a lost lock is not released, but passes on when its margin is over.
  */
 public interface FencedLock extends Lock {
   /**

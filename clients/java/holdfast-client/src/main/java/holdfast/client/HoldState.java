@@ -4,8 +4,6 @@ import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Future;
 import java.util.function.BooleanSupplier;
@@ -17,9 +15,6 @@ import java.util.function.Consumer;
  */
 final class HoldState {
   private static final long MIN_STOP_MS = 2000;
-
-  /** The holds whose interrupt is still meant for their thread. */
-  private static final Set<HoldState> INTERRUPTING = ConcurrentHashMap.newKeySet();
 
   final Lease lease;
   final String name;
@@ -42,7 +37,7 @@ final class HoldState {
   private final List<Consumer<Loss>> listeners = new ArrayList<>();
   private final List<Future<?>> tasks = new ArrayList<>();
   private Future<?> timer;
-  private volatile Thread thread;
+  private volatile Interrupter interrupter;
   private Loss order;
   private Runnable onLost = () -> {};
   private boolean isStarted;
@@ -203,7 +198,7 @@ final class HoldState {
   /** Makes an order to stop interrupt the current thread. */
   void attach() {
     synchronized (lease) {
-      thread = Thread.currentThread();
+      interrupter = new Interrupter();
       if (order != null) {
         interrupt();
       }
@@ -211,24 +206,9 @@ final class HoldState {
   }
 
   private void interrupt() {
-    if (thread != null) {
+    if (interrupter != null) {
       mayHaveNoticed = true;
-      INTERRUPTING.add(this);
-      thread.interrupt();
-    }
-  }
-
-  /** Withdraws this hold's interrupt, so that the thread's later work does not inherit it. */
-  private void detach() {
-    Thread current = Thread.currentThread();
-    boolean clears = INTERRUPTING.remove(this) && thread == current;
-    thread = null;
-    if (clears) {
-      Thread.interrupted();
-      // An enclosing hold may have been lost as well, and one exception consumes both interrupts.
-      if (INTERRUPTING.stream().anyMatch(hold -> hold.thread == current)) {
-        current.interrupt();
-      }
+      core.threads.run(interrupter::interrupt);
     }
   }
 
@@ -236,11 +216,13 @@ final class HoldState {
   Loss endWork() {
     synchronized (lease) {
       isEnding = true;
-      detach();
       tasks.forEach(task -> task.cancel(false));
       watch();
-      return order;
     }
+    if (interrupter != null) {
+      interrupter.detach();
+    }
+    return order();
   }
 
   /** Runs a task that may block after a delay, unless the work has ended. */
@@ -270,16 +252,27 @@ final class HoldState {
 
   /** Like {@link #order}, on behalf of the work. A hold that was given up also counts as lost. */
   Loss look() {
+    Loss loss;
     synchronized (lease) {
       mayHaveNoticed = true;
-      boolean isGivenUp = order() == null && isEnding;
-      return isGivenUp ? Loss.reported(name, Fields.of("reason", "released")) : order;
+      loss = order();
+      if (loss == null) {
+        return isEnding ? Loss.reported(name, Fields.of("reason", "released")) : null;
+      }
     }
+    // Work that has seen the loss must not be interrupted later, in the middle of its cleanup.
+    if (interrupter != null) {
+      interrupter.interrupt();
+    }
+    return loss;
   }
 
   long remainingMs() {
+    if (look() != null) {
+      return 0;
+    }
     synchronized (lease) {
-      return look() == null ? Math.max(0, deadlineMs() - Clock.now()) : 0;
+      return Math.max(0, deadlineMs() - Clock.now());
     }
   }
 

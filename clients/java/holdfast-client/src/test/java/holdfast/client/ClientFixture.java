@@ -124,6 +124,7 @@ abstract class ClientFixture {
   void lose(Held held) {
     forceBreak(held);
     renewNow(held);
+    assertThat(held.isHeld()).isFalse();
   }
 
   /** Returns when a new keep-alive has been answered. */

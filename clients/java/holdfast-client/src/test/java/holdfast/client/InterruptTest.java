@@ -1,5 +1,6 @@
 package holdfast.client;
 
+import static java.time.Duration.ofMillis;
 import static java.time.Duration.ofMinutes;
 import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -8,7 +9,9 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import holdfast.client.HoldfastException.Outcome;
 import holdfast.client.Loss.Reason;
 import holdfast.testing.TcpProxy;
+import java.nio.channels.spi.AbstractInterruptibleChannel;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -107,10 +110,54 @@ class InterruptTest extends ClientFixture {
                       awaitInterrupt();
                       return null;
                     }));
-    lose(granted.get());
+    forceBreak(granted.get());
+    renewNow(granted.get());
     assertThat(holder.failure())
         .isInstanceOf(LockLostException.class)
         .hasCauseInstanceOf(InterruptedException.class);
+  }
+
+  /** Like a FileChannel on a stalled disk, it blocks the thread that interrupts its user. */
+  private static final class StalledChannel extends AbstractInterruptibleChannel {
+    final CountDownLatch isBusy = new CountDownLatch(1);
+    final CountDownLatch isClosing = new CountDownLatch(1);
+    final CountDownLatch recovers = new CountDownLatch(1);
+
+    void write() {
+      begin();
+      isBusy.countDown();
+      Threads.await(recovers, Clock.NEVER);
+    }
+
+    @Override
+    protected void implCloseChannel() {
+      isClosing.countDown();
+      Threads.await(recovers, Clock.NEVER);
+    }
+  }
+
+  @Test
+  void aHolderOnAStalledDiskDoesNotDelayTheLossOfAnother() throws Exception {
+    Holdfast hf = client();
+    var channel = new StalledChannel();
+    closedLater(channel.recovers::countDown);
+    var granted = new CompletableFuture<Held>();
+    inBackground(
+        () ->
+            lockOf(hf)
+                .call(
+                    held -> {
+                      granted.complete(held);
+                      channel.write();
+                      return null;
+                    }));
+    await(channel.isBusy);
+    Held other = hf.lock(name + "-other").acquire();
+    CompletableFuture<Loss> loss = lossOf(other);
+    granted.get().holdAtMost(ofMillis(100));
+    await(channel.isClosing);
+    other.holdAtMost(ofMillis(100));
+    assertThat(loss).succeedsWithin(ofSeconds(20));
   }
 
   @Test
