@@ -23,6 +23,9 @@ final class Core {
   final Renewer renewer;
   final Map<ReentrantView.Owner, ReentrantView.Entry> reentered = new ConcurrentHashMap<>();
 
+  /** Until this time, starting a job's worker assumes that the cluster is unavailable. */
+  volatile long outageUntilMs;
+
   private final Set<HoldState> holds = new HashSet<>();
   private final Set<Acquisition> acquisitions = new HashSet<>();
   private final Set<BaseWorker> workers = new HashSet<>();

@@ -39,11 +39,15 @@ final class JobWorker extends ClaimingWorker {
   @Override
   void start() {
     try {
-      Threads.uninterruptibly(this::define);
+      // An application with many jobs waits for an outage only once.
+      if (Clock.now() >= core.outageUntilMs) {
+        Threads.uninterruptibly(this::define);
+      }
     } catch (HoldfastException e) {
       if (!isWorthRetrying(e)) {
         throw e;
       }
+      core.outageUntilMs = Clock.now() + core.settings.timeoutMs();
     }
     super.start();
   }

@@ -140,7 +140,6 @@ class InterruptTest extends ClientFixture {
   void aHolderOnAStalledDiskDoesNotDelayTheLossOfAnother() throws Exception {
     Holdfast hf = client();
     var channel = new StalledChannel();
-    closedLater(channel.recovers::countDown);
     var granted = new CompletableFuture<Held>();
     inBackground(
         () ->
@@ -151,6 +150,7 @@ class InterruptTest extends ClientFixture {
                       channel.write();
                       return null;
                     }));
+    closedLater(channel.recovers::countDown);
     await(channel.isBusy);
     Held other = hf.lock(name + "-other").acquire();
     CompletableFuture<Loss> loss = lossOf(other);
