@@ -41,6 +41,7 @@ abstract class BaseWorker implements Worker {
   private final Semaphore changes = new Semaphore(0);
   private volatile long drainsUntilMs = Clock.NEVER;
   private volatile RuntimeException failure;
+  private volatile boolean isAwaited;
   private Runnable cancelClaim = () -> {};
   private long warnsAtMs;
 
@@ -115,10 +116,15 @@ abstract class BaseWorker implements Worker {
         if (e.is("CLOSED") || isStopping()) {
           continue;
         }
-        if (!isWorthRetrying(e)) {
+        // Without a caller to fail, the application would silently continue without its worker.
+        boolean waitsForAccess = e.is("PERMISSION_DENIED", "NOT_AUTHENTICATED") && !isAwaited;
+        if (!isWorthRetrying(e) && !waitsForAccess) {
           throw e;
         }
-        warnRarely("the worker for " + name + " keeps trying: " + e.getMessage());
+        if (waitsForAccess && isTimeToWarn()) {
+          report("the worker for " + name + " is retrying until it has access", e);
+        }
+        warnRarely("the worker for " + name + " is retrying: " + e.getMessage());
         pause(1000);
       }
     }
@@ -132,10 +138,15 @@ abstract class BaseWorker implements Worker {
   }
 
   void warnRarely(String message) {
-    if (Clock.now() >= warnsAtMs) {
-      warnsAtMs = Clock.now() + WARNING_INTERVAL_MS;
+    if (isTimeToWarn()) {
       Threads.LOG.log(WARNING, message);
     }
+  }
+
+  private boolean isTimeToWarn() {
+    boolean isTime = Clock.now() >= warnsAtMs;
+    warnsAtMs = isTime ? Clock.now() + WARNING_INTERVAL_MS : warnsAtMs;
+    return isTime;
   }
 
   /** Stops the worker, and makes {@link #await} throw the error. */
@@ -280,6 +291,7 @@ abstract class BaseWorker implements Worker {
 
   @Override
   public void await() throws InterruptedException {
+    isAwaited = true;
     done.await();
     if (failure != null) {
       throw failure;

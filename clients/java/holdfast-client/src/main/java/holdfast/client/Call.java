@@ -232,7 +232,10 @@ final class Call implements AutoCloseable {
         timeouts++;
         throw temporary(node.toString(), "no response within " + timeoutMs + " ms", null);
       }
-      String advice = e instanceof SSLException ? " (check HOLDFAST_CACERT and HOLDFAST_CERT)" : "";
+      String advice =
+          e instanceof SSLException
+              ? " (check the endpoint's scheme and host name, HOLDFAST_CACERT and HOLDFAST_CERT)"
+              : "";
       throw temporary(node.toString(), e + advice, e);
     } finally {
       connection = null;

@@ -75,7 +75,7 @@ abstract class ClaimingWorker extends BaseWorker {
         if (!e.isTemporary()) {
           throw e;
         }
-        warnRarely("the worker for " + name + " keeps trying: " + e.getMessage());
+        warnRarely("the worker for " + name + " is retrying: " + e.getMessage());
       }
     }
   }

@@ -55,7 +55,8 @@ final class Clock {
 
   static long ttlMillis(Duration ttl) {
     if (ttl.compareTo(Duration.ofSeconds(1)) < 0 || ttl.compareTo(Duration.ofDays(1)) > 0) {
-      throw new IllegalArgumentException("the TTL must be between 1 s and 24 h, but is " + ttl);
+      throw new IllegalArgumentException(
+          "the TTL must be between 1 s and 24 h, but is " + ttl.toMillis() + " ms");
     }
     return ttl.toMillis();
   }

@@ -154,9 +154,12 @@ public final class HoldfastBuilder {
 
   Settings settings() {
     long marginMs = margin == null ? ttlMs / 5 : Clock.millis("the margin", margin);
-    if (marginMs > ttlMs / 2 || timeoutMs == 0) {
+    if (marginMs > ttlMs / 2) {
       throw new IllegalArgumentException(
-          "the margin must be at most half of the TTL, and the timeout must not be zero");
+          "the margin of " + marginMs + " ms must be at most half of the TTL of " + ttlMs + " ms");
+    }
+    if (timeoutMs == 0) {
+      throw new IllegalArgumentException("the timeout must not be zero");
     }
     Path ca = caFile == null ? file("HOLDFAST_CACERT") : caFile;
     Path cert = certFile == null ? file("HOLDFAST_CERT") : certFile;

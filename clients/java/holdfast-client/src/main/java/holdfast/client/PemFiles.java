@@ -133,7 +133,7 @@ final class PemFiles implements Supplier<SSLContext> {
               : " contains no private key in PEM format";
       throw new IOException("the key file " + keyFile + flaw);
     }
-    String problem = "the key in " + keyFile + " does not fit the certificate in " + certFile;
+    String problem = "the key in " + keyFile + " does not match the certificate in " + certFile;
     PublicKey publicKey = certificate.getPublicKey();
     try {
       byte[] der = Base64.getMimeDecoder().decode(block.group(2));

@@ -20,7 +20,8 @@ public interface Worker extends AutoCloseable {
   boolean isRunning();
 
   /**
-   * Waits until the worker has stopped.
+   * Waits until the worker has stopped. From this call on, the worker fails if the cluster denies
+   * it access. A worker that is not awaited retries until it has access.
    *
    * @throws HoldfastException if the cluster has rejected the worker, or its handlers are stuck
    * @throws java.util.concurrent.CompletionException if a leader's function has failed, or a

@@ -61,7 +61,7 @@ class QueueStopTest extends QueueFixture {
 
   @Test
   void keepsTheJvmRunningWhileItTriesToRevokeItsLease() throws Exception {
-    proxy.reject("queue.claim", "PERMISSION_DENIED");
+    proxy.reject("queue.claim", "INVALID_PARAMETER");
     proxy.reject("lease.revoke", "UNAVAILABLE");
     var threads = new LinkedBlockingQueue<Thread>();
     worker().onError(error -> threads.add(Thread.currentThread())).start();
@@ -82,11 +82,23 @@ class QueueStopTest extends QueueFixture {
 
   @Test
   void canBeClosedByItsErrorListener() {
-    proxy.reject("queue.claim", "PERMISSION_DENIED");
+    proxy.reject("queue.claim", "INVALID_PARAMETER");
     var worker = new CompletableFuture<Worker>();
     worker.complete(worker().onError(error -> worker.join().close()).start());
     assertThatThrownBy(() -> awaitStop(worker.join()))
-        .matches(error -> hasCode(error, "PERMISSION_DENIED"));
+        .matches(error -> hasCode(error, "INVALID_PARAMETER"));
+  }
+
+  @Test
+  void retriesWithoutAccessUnlessItIsAwaited() throws Exception {
+    proxy.reject("queue.claim", "PERMISSION_DENIED");
+    Worker worker = start(worker());
+    awaitRequests("queue.claim", 2);
+    assertThat(errors).singleElement().matches(error -> hasCode(error, "PERMISSION_DENIED"));
+    proxy.allow("queue.claim");
+    begin().finish();
+    proxy.reject("queue.claim", "PERMISSION_DENIED");
+    assertThatThrownBy(worker::await).matches(error -> hasCode(error, "PERMISSION_DENIED"));
   }
 
   @ParameterizedTest

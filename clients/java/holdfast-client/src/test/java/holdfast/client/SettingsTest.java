@@ -151,6 +151,6 @@ class SettingsTest {
         Files.writeString(directory.resolve("key"), key.replace("PRIVATE", "ENCRYPTED PRIVATE"));
     assertInvalid(with("ENDPOINTS", "a").certificate(one.cert(), encrypted), "decrypt it");
     assertInvalid(with("ENDPOINTS", "a").certificate(one.cert(), one.cert()), "no private key");
-    assertInvalid(with("ENDPOINTS", "a").certificate(one.cert(), other.key()), "does not fit");
+    assertInvalid(with("ENDPOINTS", "a").certificate(one.cert(), other.key()), "does not match");
   }
 }
