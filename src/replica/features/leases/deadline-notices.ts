@@ -17,7 +17,7 @@ const NOTICE_BYTES = 48;
  * A holder learns of a time limit with its grant, and later notices only correct its estimate. A
  * reply of this size therefore omits further notices about time limits.
  */
-export const OPTIONAL_BYTES = 128 * 1024;
+const OPTIONAL_BYTES = 128 * 1024;
 /** No lease is reported as renewed if its notices would make the reply larger than this. */
 const MAX_BYTES = 3 * 1024 * 1024;
 

@@ -15,8 +15,7 @@
  *
  * The leader limits the deadline notices of a whole call, and does not know where one request ends.
  * A request that may have lost a renewal to the notices of earlier requests in its call is
- * therefore sent again without those requests. So is a request that may have lost the notice of a
- * time limit, if it needs those notices.
+ * therefore sent again without those requests.
  */
 import type { Term } from "../../../base/ids.js";
 import type { ClientAccount } from "../../coordinator/index.js";
@@ -27,7 +26,7 @@ import type { ReplicaLimits } from "../../kernel/limits.js";
 import { Deadlines, type Timed } from "../../kernel/reads/deadlines.js";
 import type { PeerRpc } from "../../kernel/rpc/peer-rpc.js";
 import { BulkQueue } from "./bulk-queue.js";
-import { OPTIONAL_BYTES, sizeOf } from "./deadline-notices.js";
+import { sizeOf } from "./deadline-notices.js";
 import {
   type DeadlineNotice,
   type LeaseMethod,
@@ -48,11 +47,6 @@ const BULK_PER_TURN = 5_000;
  * what time limits add to a reply, so that an ordinary expiry causes no second call.
  */
 const OTHERS_NOTICE_BYTES = 256 * 1024;
-/**
- * A request that needs its time limits has the rest of `OPTIONAL_BYTES` to itself, which is 96 KiB.
- * Notices of that size take more than 64 KiB in JSON, so a smaller response is complete.
- */
-const OTHERS_BYTES_BEFORE_LIMITS = 32 * 1024;
 
 /** This node's own view of the leases. */
 export interface LocalLeases {
@@ -88,8 +82,6 @@ export interface LeaseWaiter {
   readonly account?: ClientAccount | undefined;
   /** True if `replied` may be called while an entry is half applied. */
   readonly passesGate?: boolean;
-  /** True if the notices of other requests must not displace this request's time limits. */
-  readonly needsTimeLimits?: boolean;
   /** Called once. `deadlines` has an element at the position of each lease that has deadlines. */
   replied(replies: LeaseOutcomes, deadlines?: LeaseDeadlines): void;
 }
@@ -144,9 +136,6 @@ function noticeBytes(replies: readonly LeaseReply[]): number {
     if (typeof reply === "object") for (const notice of reply.deadlines) bytes += sizeOf(notice);
   return bytes;
 }
-
-const mayLackTimeLimits = (earlierBytes: number, ownBytes: number): boolean =>
-  earlierBytes > OTHERS_BYTES_BEFORE_LIMITS && earlierBytes + ownBytes > OPTIONAL_BYTES;
 
 export class LeaseRpc {
   readonly #method: () => LeaseMethod;
@@ -343,11 +332,8 @@ export class LeaseRpc {
     for (const group of groups) {
       const full = replies.slice(from, from + group.size);
       from += group.size;
-      const ownBytes = noticeBytes(full);
-      const isDisplaced =
-        (earlierBytes > OTHERS_NOTICE_BYTES && full.includes("expired")) ||
-        (group.waiter?.needsTimeLimits === true && mayLackTimeLimits(earlierBytes, ownBytes));
-      earlierBytes += ownBytes;
+      const isDisplaced = earlierBytes > OTHERS_NOTICE_BYTES && full.includes("expired");
+      earlierBytes += noticeBytes(full);
       if (group.answered) continue;
       if (isDisplaced) {
         displaced.push(group);

@@ -153,11 +153,6 @@ class KeepAlive implements LeaseWaiter {
     }
   }
 
-  /** Without stamps, an HTTP client has only keep-alives to correct its estimate of a time limit. */
-  get needsTimeLimits(): boolean {
-    return !this.#call.connection.takesEvents;
-  }
-
   replied(replies: LeaseOutcomes, deadlines: LeaseDeadlines = []): void {
     // The response can be a thousand times larger than the request that was charged so far.
     if (replies !== null) this.#call.charge(bytesOfNotices(deadlines));

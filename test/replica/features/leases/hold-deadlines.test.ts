@@ -141,44 +141,6 @@ describe("A keep-alive", () => {
     expect(deadlinesOf(s, holder, lease)).toBeUndefined();
   });
 
-  describe("beside leases with many time limits", () => {
-    function claiming(counts: readonly number[]) {
-      const s = upgraded();
-      const worker = s.client(2);
-      s.result(worker.call("queue.configure", { name: "q", maxRunMs: TTL }));
-      const leases = counts.map(count => {
-        const lease = leaseOf(s, worker);
-        for (let left = count; left > 0; left -= 100) {
-          const limit = Math.min(left, 100);
-          const items = Array.from({ length: limit }, () => ({ value: "" }));
-          s.result(worker.call("queue.push", { name: "q", items }));
-          s.result(worker.call("queue.claim", { name: "q", lease, limit }));
-        }
-        return lease;
-      });
-      const renewAll = (client: Client) =>
-        s.results(...leases.map(lease => client.call("lease.keepalive", { lease })));
-      return { s, renewAll };
-    }
-
-    const listed = (result: object): number =>
-      "deadlines" in result ? (result.deadlines as unknown[]).length : 0;
-
-    it("can omit a time limit over WebSocket", () => {
-      const { s, renewAll } = claiming([1_000, 1_000, 1_000, 1]);
-      expect(renewAll(s.client(2)).map(listed)[3]).toBe(0);
-    });
-
-    it.each([
-      [1_000, 1_000, 1_000, 1],
-      [1_000, 1_000, 700, 100],
-      [1_000, 1_000, 1_000, 1_000, 1_000, 1_000, 1],
-    ])("omits none over HTTP in a response below 64 KiB (%#)", (...counts) => {
-      const { s, renewAll } = claiming(counts);
-      expect(renewAll(s.caller(2)).map(listed)).toEqual(counts);
-    });
-  });
-
   it("reports the grace period of a revoked permission until the permission is given back", () => {
     const s = upgraded();
     const [root, ana] = [

@@ -186,6 +186,19 @@ describe("disconnected, with the caller's own lease:", () => {
   });
 });
 
+it("a numbered retry renews its private lease even if it disconnects at once", () => {
+  const s = new Cluster(3);
+  acquire(s.caller(1));
+  const request = { client: "00000000000000a1", number: 1, low: 1 };
+  for (let attempt = 0; attempt < 3; attempt++) {
+    const caller = s.caller(2);
+    acquire(caller, { ttlMs: 3_000 }, { request });
+    caller.connection.close(false);
+    s.loop.advance(2_000);
+    expect(line(s)).toEqual([1, 1]);
+  }
+});
+
 describe("granted, but disconnected before the response was sent:", () => {
   it.each(["of the caller's own", "made for the grant"])("on a lease %s, it is released", whose => {
     const s = new Cluster(3);

@@ -109,7 +109,11 @@ final class Acquisition {
     }
     setCurrent(null);
     call.close();
-    return accept(response, sentAtMs, Math.max(untilMs, Clock.now() + core.settings.timeoutMs()));
+    return accept(
+        response,
+        sentAtMs,
+        call.sentAtMs(),
+        Math.max(untilMs, Clock.now() + core.settings.timeoutMs()));
   }
 
   private static boolean hasExpired(HoldfastException e) {
@@ -121,8 +125,10 @@ final class Acquisition {
     return isInterruptible ? work.get() : Threads.uninterruptibly(work);
   }
 
-  private HoldState accept(Fields grant, long sentAtMs, long untilMs) throws InterruptedException {
-    var lease = new Lease(core, leaseId, ttlMs, sentAtMs, true);
+  /** The lease counts from the first attempt, and a time limit from the last. */
+  private HoldState accept(Fields grant, long firstSentAtMs, long sentAtMs, long untilMs)
+      throws InterruptedException {
+    var lease = new Lease(core, leaseId, ttlMs, firstSentAtMs, true);
     var hold =
         new HoldState(
             core,

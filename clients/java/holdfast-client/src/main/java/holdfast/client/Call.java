@@ -8,7 +8,6 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.Future;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.regex.Pattern;
@@ -61,7 +60,7 @@ final class Call implements AutoCloseable {
   private volatile HttpConnection connection;
   private boolean mayHaveApplied;
   private int timeouts;
-  private int responseBytes;
+  private long sentAtMs;
 
   Call(Transport transport, String operation) {
     this(transport, operation, PATIENCE_MS);
@@ -143,7 +142,6 @@ final class Call implements AutoCloseable {
   Fields attemptAt(Node node, byte[] body, long timeoutMs) throws InterruptedException {
     boolean couldHaveApplied = mayHaveApplied;
     HttpResponse response = exchange(node, body, timeoutMs);
-    responseBytes = response.body().length;
     Object json;
     try {
       json = Json.read(response.body());
@@ -208,7 +206,7 @@ final class Call implements AutoCloseable {
     connection = used;
     transport.began(used);
     var hasTimedOut = new AtomicBoolean();
-    Future<?> timer =
+    Timer.Alarm timer =
         transport.threads.at(
             Clock.now() + timeoutMs,
             () -> {
@@ -222,6 +220,7 @@ final class Call implements AutoCloseable {
         used.connect(node.address, transport.settings.tls());
       }
       mayHaveApplied = !isRead;
+      sentAtMs = Clock.now();
       HttpResponse response = used.post(path, transport.settings.credentials().header(), body);
       isReusable = response.keepsAlive();
       return response;
@@ -239,7 +238,8 @@ final class Call implements AutoCloseable {
       throw temporary(node.toString(), e + advice, e);
     } finally {
       connection = null;
-      boolean isInTime = timer.cancel(false) && !hasTimedOut.get();
+      timer.cancel();
+      boolean isInTime = !hasTimedOut.get();
       transport.finished(node, used, isReusable && isInTime && !isCancelled());
     }
   }
@@ -278,9 +278,9 @@ final class Call implements AutoCloseable {
     return mayHaveApplied;
   }
 
-  /** The size of the last response. */
-  int responseBytes() {
-    return responseBytes;
+  /** When the last attempt was sent. The deadline in its response counts from that time. */
+  long sentAtMs() {
+    return sentAtMs;
   }
 
   /** Makes {@link #send} fail with CLOSED. The cluster may still process the request. */

@@ -30,14 +30,14 @@ abstract class ClaimingWorker extends BaseWorker {
   Claim claim(String operation, Fields params) throws InterruptedException {
     Lease used = lease();
     Fields request = params.with("lease", used.id).with("owner", core.settings.owner());
-    long sentAtMs = Clock.now();
     try (var call = new Call(core.transport, operation)) {
       try {
         setCancellation(call::cancel);
         if (!mayClaim()) {
           return null;
         }
-        return new Claim(used, awaitClaim(call, request.with("waitMs", WAIT_MS)), sentAtMs, false);
+        Fields response = awaitClaim(call, request.with("waitMs", WAIT_MS));
+        return new Claim(used, response, call.sentAtMs(), false);
       } catch (HoldfastException e) {
         setCancellation(() -> {});
         if (!e.is("CLOSED") || !call.mayHaveApplied()) {
@@ -47,7 +47,7 @@ abstract class ClaimingWorker extends BaseWorker {
         call.resume();
         Fields response =
             call.send(request.with("waitMs", 0), 0, Clock.now() + 2 * Call.PATIENCE_MS);
-        return new Claim(used, response, sentAtMs, true);
+        return new Claim(used, response, call.sentAtMs(), true);
       } finally {
         setCancellation(() -> {});
       }

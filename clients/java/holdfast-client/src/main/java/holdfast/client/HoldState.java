@@ -2,10 +2,11 @@ package holdfast.client;
 
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
+import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Deque;
 import java.util.List;
 import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.Future;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 
@@ -34,19 +35,20 @@ final class HoldState {
 
   private final Core core;
   private final Limits limits;
-  private final List<Consumer<Loss>> listeners = new ArrayList<>();
-  private final List<Future<?>> tasks = new ArrayList<>();
-  private Future<?> timer;
+  private final Deque<Consumer<Loss>> listeners = new ArrayDeque<>();
+  private final List<Timer.Alarm> tasks = new ArrayList<>();
+  private Timer.Alarm timer;
   private volatile Interrupter interrupter;
   private Loss order;
   private Runnable onLost = () -> {};
+  private boolean isInterruptSent;
   private boolean isStarted;
   private boolean isLost;
   private boolean isOverdue;
   private boolean isEnding;
   private boolean mayHaveNoticed;
 
-  /** {@code response} granted the hold to a request that was first sent at {@code sentAtMs}. */
+  /** {@code response} granted the hold to an attempt that was sent at {@code sentAtMs}. */
   HoldState(
       Core core,
       Lease lease,
@@ -60,7 +62,7 @@ final class HoldState {
     this.name = name;
     this.reference = reference;
     this.token = token;
-    this.limits = new Limits(lease.ttlMs, lease.marginMs);
+    this.limits = new Limits(lease.marginMs);
     synchronized (lease) {
       limits.granted(response, sentAtMs);
       lease.add(this);
@@ -87,21 +89,21 @@ final class HoldState {
     }
   }
 
-  void renewed(long sentAtMs, List<Fields> notices, boolean listsAllLimits) {
-    limits.renewed(sentAtMs, notices, listsAllLimits);
+  void renewed(long sentAtMs, List<Fields> notices) {
+    limits.renewed(sentAtMs, notices);
     if (!notices.isEmpty()) {
       watch();
     }
   }
 
   /**
-   * Waits for a keep-alive if the response took so long that the deadlines are in doubt. Returns
-   * false if {@code givesUp} says so first.
+   * Waits for a keep-alive if the response took so long that the lease is in doubt. Returns false
+   * if {@code givesUp} says so first.
    */
   boolean awaitProof(BooleanSupplier givesUp) throws InterruptedException {
     CountDownLatch proof;
     synchronized (lease) {
-      if (lease.isFresh() && !limits.isInDoubt()) {
+      if (lease.isFresh()) {
         return true;
       }
       proof = lease.prove();
@@ -116,10 +118,10 @@ final class HoldState {
 
   /** Starts to watch the deadlines. Returns the loss if the work must not begin, or else null. */
   Loss start() {
+    if (!core.register(this)) {
+      stop(Core.closing(name));
+    }
     synchronized (lease) {
-      if (!core.register(this)) {
-        stop(Core.closing(name));
-      }
       isStarted = true;
       watch();
       return order;
@@ -144,16 +146,18 @@ final class HoldState {
     }
   }
 
+  /** If this fails for lack of memory or threads, the previous alarm calls it again. */
   private void watch() {
     synchronized (lease) {
-      if (timer != null) {
-        timer.cancel(false);
-      }
       checkDeadlines();
+      tell();
+      Timer.Alarm previous = timer;
       if (isStarted && !isLost && !isEnding) {
         timer =
-            core.threads.at(
-                Math.min(deadlineMs(), Clock.now() + Renewer.MAX_SLEEP_MS), this::watch);
+            core.threads.at(Math.min(deadlineMs(), Clock.now() + Timer.MAX_SLEEP_MS), this::watch);
+      }
+      if (previous != null) {
+        previous.cancel();
       }
     }
   }
@@ -163,8 +167,8 @@ final class HoldState {
     synchronized (lease) {
       if (!isLost && !isEnding) {
         isLost = true;
-        lease.holdLost();
         stop(loss);
+        lease.holdLost();
         onLost.run();
       }
     }
@@ -179,8 +183,7 @@ final class HoldState {
         return;
       }
       order = loss;
-      interrupt();
-      listeners.forEach(listener -> core.threads.run(() -> listener.accept(loss)));
+      tell();
       if (isStarted && loss.reason() != Loss.Reason.CLOSED) {
         core.threads.warn(loss.message());
       }
@@ -199,16 +202,25 @@ final class HoldState {
   void attach() {
     synchronized (lease) {
       interrupter = new Interrupter();
-      if (order != null) {
-        interrupt();
-      }
+      tell();
     }
   }
 
-  private void interrupt() {
-    if (interrupter != null) {
+  /** Delivers the order to those who have not received it yet. */
+  private void tell() {
+    Loss loss = order;
+    if (loss == null) {
+      return;
+    }
+    if (interrupter != null && !isInterruptSent) {
       mayHaveNoticed = true;
-      core.threads.run(interrupter::interrupt);
+      interrupter.interruptSoon(core.threads);
+      isInterruptSent = true;
+    }
+    while (!listeners.isEmpty()) {
+      Consumer<Loss> listener = listeners.peek();
+      core.threads.run(() -> listener.accept(loss));
+      listeners.remove();
     }
   }
 
@@ -216,7 +228,7 @@ final class HoldState {
   Loss endWork() {
     synchronized (lease) {
       isEnding = true;
-      tasks.forEach(task -> task.cancel(false));
+      tasks.forEach(Timer.Alarm::cancel);
       watch();
     }
     if (interrupter != null) {
@@ -229,8 +241,8 @@ final class HoldState {
   void later(long delayMs, Runnable task) {
     synchronized (lease) {
       if (!isEnding) {
-        tasks.removeIf(Future::isDone);
-        tasks.add(core.threads.at(Clock.now() + delayMs, () -> core.threads.run(task)));
+        tasks.removeIf(Timer.Alarm::isOver);
+        tasks.add(core.threads.runAfter(delayMs, task));
       }
     }
   }
@@ -280,12 +292,8 @@ final class HoldState {
   void listen(Consumer<Loss> listener, boolean isForWork) {
     synchronized (lease) {
       mayHaveNoticed |= isForWork;
-      Loss loss = order;
-      if (loss == null) {
-        listeners.add(listener);
-      } else {
-        core.threads.run(() -> listener.accept(loss));
-      }
+      listeners.add(listener);
+      tell();
     }
   }
 

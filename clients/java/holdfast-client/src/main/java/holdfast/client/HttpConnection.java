@@ -11,6 +11,7 @@ import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.nio.channels.SocketChannel;
 import java.util.Arrays;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLParameters;
@@ -24,6 +25,11 @@ import javax.net.ssl.SSLSocket;
  * a frozen node behind a name with several addresses.
  */
 final class HttpConnection {
+  private static final AtomicLong LAST_ID = new AtomicLong();
+
+  /** Orders the connections, so that a set without locks can hold them. */
+  final long id = LAST_ID.incrementAndGet();
+
   private final Endpoint endpoint;
   private final SocketChannel channel;
   private InputStream in;

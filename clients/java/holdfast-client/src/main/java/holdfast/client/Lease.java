@@ -102,8 +102,7 @@ final class Lease {
     return proof;
   }
 
-  /** {@code listsAllLimits} says that no time limit within a TTL was omitted for lack of room. */
-  synchronized void renewed(long sentAtMs, List<Fields> deadlines, boolean listsAllLimits) {
+  synchronized void renewed(long sentAtMs, List<Fields> deadlines) {
     if (isLost) {
       return;
     }
@@ -116,7 +115,7 @@ final class Lease {
     notices = byHold;
     problem = "";
     for (HoldState hold : List.copyOf(holds)) {
-      hold.renewed(sentAtMs, byHold.getOrDefault(hold.reference, List.of()), listsAllLimits);
+      hold.renewed(sentAtMs, byHold.getOrDefault(hold.reference, List.of()));
     }
     if (sentAtMs >= proofAskedAtMs) {
       renewAtMs = sentAtMs + ttlMs / 3;
@@ -125,7 +124,7 @@ final class Lease {
   }
 
   synchronized void applyLastNotices(HoldState hold) {
-    hold.renewed(stampMs, notices.getOrDefault(hold.reference, List.of()), false);
+    hold.renewed(stampMs, notices.getOrDefault(hold.reference, List.of()));
   }
 
   void notRenewed(String why, long retryAtMs) {

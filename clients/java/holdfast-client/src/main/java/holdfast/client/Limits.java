@@ -22,25 +22,21 @@ final class Limits {
     }
   }
 
-  private final long ttlMs;
   private final long marginMs;
   private final Map<String, Limit> byReason = new HashMap<>();
   private long extendedAtMs = -1;
-  private long grantedForMs;
 
-  Limits(long ttlMs, long marginMs) {
-    this.ttlMs = ttlMs;
+  Limits(long marginMs) {
     this.marginMs = marginMs;
   }
 
-  /** Applies the response to a request that was first sent at {@code sentAtMs}. */
+  /** Applies the response to an attempt that was sent at {@code sentAtMs}. */
   void granted(Fields response, long sentAtMs) {
     if (response.has("deadline")) {
       Fields deadline = response.object("deadline");
       String reason = deadline.text("reason");
-      grantedForMs = deadline.number("inMs");
       long endMs = sentAtMs + Clock.atLeast(deadline.number("afterRequestMs"));
-      long margin = reason.equals(OVERDUE) ? marginWithin(grantedForMs) : marginMs;
+      long margin = reason.equals(OVERDUE) ? marginWithin(deadline.number("inMs")) : marginMs;
       byReason.put(reason, new Limit(endMs, margin, deadline));
     }
   }
@@ -66,22 +62,13 @@ final class Limits {
   }
 
   /** Applies a keep-alive. Each estimate of a deadline is early, so the latest one counts. */
-  void renewed(long sentAtMs, List<Fields> notices, boolean listsAllLimits) {
+  void renewed(long sentAtMs, List<Fields> notices) {
     byReason.remove("denied"); // The permission may have been given back.
-    boolean isCurrent = sentAtMs > extendedAtMs;
-    boolean isOverdueListed = false;
     for (Fields notice : notices) {
       String reason = notice.text("reason");
-      isOverdueListed |= reason.equals(OVERDUE);
-      if (isCurrent || !reason.equals(OVERDUE)) {
+      if (sentAtMs > extendedAtMs || !reason.equals(OVERDUE)) {
         raise(reason, sentAtMs + Clock.atLeast(notice.number("inMs")), notice);
       }
-    }
-    // After a long wait, the grant's own estimate is too early by 1 % of that wait. A short limit
-    // is not raised, because a leader that has not applied the grant yet omits it too.
-    boolean isFar = listsAllLimits && !isOverdueListed && grantedForMs >= 2 * ttlMs;
-    if (isCurrent && isFar && byReason.containsKey(OVERDUE)) {
-      raise(OVERDUE, sentAtMs + Clock.atLeast(ttlMs), byReason.get(OVERDUE).notice);
     }
   }
 
@@ -90,12 +77,6 @@ final class Limits {
         reason,
         new Limit(endMs, marginMs, notice),
         (known, stated) -> new Limit(Math.max(known.endMs, endMs), known.marginMs, notice));
-  }
-
-  /** Whether a keep-alive should first correct the estimate of the granted time limit. */
-  boolean isInDoubt() {
-    Limit limit = byReason.get(OVERDUE);
-    return limit != null && limit.endMs - Clock.now() <= grantedForMs * 3 / 4;
   }
 
   /** Whether the cluster's time limit may have been reached. */

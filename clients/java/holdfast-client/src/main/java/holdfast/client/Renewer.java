@@ -7,26 +7,23 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.locks.LockSupport;
 
 /** Renews all leases of a client, many in each request, on a thread that does nothing else. */
 final class Renewer {
-  /**
-   * A response for this many leases stays below {@link #COMPLETE_BYTES}, unless it has deadlines.
-   */
   private static final int MAX_BATCH = 500;
-
-  /** A smaller response has omitted no time limit for lack of room. */
-  private static final int COMPLETE_BYTES = 64 << 10;
-
-  /** Timers may stop during a suspension, so the clock is read at least this often. */
-  static final long MAX_SLEEP_MS = 1000;
+  private static final long RETRY_NANOS = 50_000_000;
 
   private record Due(Lease lease, long atMs) {}
 
   private final Transport transport;
-  private final Set<Lease> leases = ConcurrentHashMap.newKeySet();
+
+  /** The set takes no lock, for the same reason as the {@link Timer}. */
+  private final Set<Lease> leases =
+      new ConcurrentSkipListSet<>(Comparator.comparing(lease -> lease.id));
+
   private final Semaphore wakeUps = new Semaphore(0);
   private volatile long wakesAtMs = Clock.NEVER;
   private volatile boolean isStopped;
@@ -63,6 +60,17 @@ final class Renewer {
   }
 
   private void run() {
+    while (!isStopped) {
+      try {
+        renewUntilStopped();
+      } catch (Throwable e) {
+        // A JVM survives an OutOfMemoryError, and its locks should too.
+        LockSupport.parkNanos(RETRY_NANOS);
+      }
+    }
+  }
+
+  private void renewUntilStopped() {
     Call call = null;
     int failures = 0;
     while (!isStopped) {
@@ -94,7 +102,7 @@ final class Renewer {
     long now = Clock.now();
     long firstMs = all.stream().mapToLong(Due::atMs).min().orElse(Clock.NEVER);
     if (firstMs > now && !isStopped) {
-      wakesAtMs = Math.min(firstMs, now + MAX_SLEEP_MS);
+      wakesAtMs = Math.min(firstMs, now + Timer.MAX_SLEEP_MS);
       boolean unused = wakeUps.tryAcquire(wakesAtMs - now, MILLISECONDS);
       return List.of();
     }
@@ -116,7 +124,7 @@ final class Renewer {
     for (Lease lease : batch) {
       Fields result = results.getOrDefault(lease.id, Fields.NONE);
       if (result.has("remainingMs")) {
-        lease.renewed(sentAtMs, result.objects("deadlines"), call.responseBytes() < COMPLETE_BYTES);
+        lease.renewed(sentAtMs, result.objects("deadlines"));
       } else if (result.has("ended")) {
         lease.ended(result.object("ended"));
       } else {

@@ -5,12 +5,7 @@ import static java.lang.System.Logger.Level.WARNING;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
 import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.Future;
-import java.util.concurrent.ScheduledThreadPoolExecutor;
-import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.ThreadFactory;
-import java.util.concurrent.ThreadPoolExecutor;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /**
@@ -25,19 +20,11 @@ final class Threads {
     T get() throws InterruptedException;
   }
 
-  private final ScheduledThreadPoolExecutor timer =
-      new ScheduledThreadPoolExecutor(1, daemons("timer"), new ThreadPoolExecutor.DiscardPolicy());
-  private final ThreadPoolExecutor background =
-      new ThreadPoolExecutor(
-          0,
-          Integer.MAX_VALUE,
-          10,
-          TimeUnit.SECONDS,
-          new SynchronousQueue<>(),
-          daemons("background"));
+  private final Timer timer = new Timer();
+  private final ThreadFactory background = daemons("background");
 
   Threads() {
-    timer.setRemoveOnCancelPolicy(true);
+    timer.start();
   }
 
   static ThreadFactory daemons(String name) {
@@ -55,27 +42,23 @@ final class Threads {
     };
   }
 
-  /** Runs a task on the timer's thread. The task must not block, log, or call user code. */
-  Future<?> at(long timeMs, Runnable task) {
-    return timer.schedule(task, timeMs - Clock.now(), MILLISECONDS);
+  /** See {@link Timer#at}. */
+  Timer.Alarm at(long timeMs, Runnable task) {
+    return timer.at(timeMs, task);
   }
 
-  /** Runs a task that may block. */
+  /**
+   * Runs a task that may block. A pool would have a lock, which the {@link Timer} must not take.
+   */
   void run(Runnable task) {
-    background.execute(
-        () -> {
-          try {
-            task.run();
-          } catch (RuntimeException | Error e) {
-            LOG.log(ERROR, "a callback has failed", e);
-          }
-        });
+    Thread thread = background.newThread(task);
+    thread.setUncaughtExceptionHandler((unused, e) -> LOG.log(ERROR, "a callback has failed", e));
+    thread.start();
   }
 
   /** Runs a task that may block after a delay, unless the client is closed first. */
-  @SuppressWarnings("FutureReturnValueIgnored") // run logs the task's failure.
-  void runAfter(long delayMs, Runnable task) {
-    timer.schedule(() -> run(task), delayMs, MILLISECONDS);
+  Timer.Alarm runAfter(long delayMs, Runnable task) {
+    return at(Clock.now() + delayMs, () -> run(task));
   }
 
   /** Logs on another thread, because an appender may block. */
@@ -83,10 +66,9 @@ final class Threads {
     run(() -> LOG.log(WARNING, message));
   }
 
-  /** A late callback still gets a background thread, but no thread stays idle. */
+  /** A late callback still gets a background thread. */
   void close() {
-    timer.shutdownNow();
-    background.setKeepAliveTime(1, MILLISECONDS);
+    timer.stop();
   }
 
   /** Completes the work even if the thread is interrupted, and keeps the interrupt. */

@@ -2,12 +2,13 @@ package holdfast.client;
 
 import java.net.UnknownHostException;
 import java.security.SecureRandom;
+import java.util.Comparator;
 import java.util.Deque;
 import java.util.HexFormat;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedDeque;
+import java.util.concurrent.ConcurrentSkipListSet;
 
 /** What the calls of one client share: the nodes, the credentials and the request IDs. */
 final class Transport {
@@ -36,7 +37,8 @@ final class Transport {
   volatile boolean hasSucceeded;
 
   private final Deque<Lane> freeLanes = new ConcurrentLinkedDeque<>();
-  private final Set<HttpConnection> busy = ConcurrentHashMap.newKeySet();
+  private final Set<HttpConnection> busy =
+      new ConcurrentSkipListSet<>(Comparator.comparingLong(connection -> connection.id));
   private volatile boolean isClosed;
 
   Transport(Settings settings, Threads threads, Nodes.Resolver resolver) {

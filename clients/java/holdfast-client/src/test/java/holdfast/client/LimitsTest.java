@@ -7,7 +7,7 @@ import org.junit.jupiter.api.Test;
 
 /** The arithmetic of deadlines, which tests with real clocks are too coarse for. */
 class LimitsTest {
-  private final Limits limits = new Limits(10_000, 2000);
+  private final Limits limits = new Limits(2000);
 
   private void grant(long inMs, long afterRequestMs) {
     Fields deadline = notice("overdue", inMs).with("afterRequestMs", afterRequestMs);
@@ -33,38 +33,39 @@ class LimitsTest {
   @Test
   void theLatestEstimateOfALimitApplies() {
     grant(5000, 100_000);
-    limits.renewed(96_000, List.of(notice("overdue", 5000)), true);
-    limits.renewed(97_000, List.of(notice("overdue", 1000)), true);
+    limits.renewed(96_000, List.of(notice("overdue", 5000)));
+    limits.renewed(97_000, List.of(notice("overdue", 1000)));
     assertThat(deadlineMs()).isEqualTo(96_000 + 4950 - 1000);
   }
 
   @Test
   void theEarliestOfSeveralLimitsApplies() {
     grant(50_000, 50_000);
-    limits.renewed(2000, List.of(notice("broken", 10_000), notice("denied", 60_000)), true);
+    limits.renewed(2000, List.of(notice("broken", 10_000), notice("denied", 60_000)));
     assertThat(deadlineMs()).isEqualTo(2000 + 9900 - 2000);
   }
 
   @Test
   void aKeepAliveThatOmitsALimitRemovesOnlyARevokedPermission() {
-    limits.renewed(2000, List.of(notice("broken", 10_000), notice("denied", 5000)), true);
-    limits.renewed(3000, List.of(), true);
+    limits.renewed(2000, List.of(notice("broken", 10_000), notice("denied", 5000)));
+    limits.renewed(3000, List.of());
     assertThat(deadlineMs()).isEqualTo(2000 + 9900 - 2000);
   }
 
   @Test
-  void onlyACompleteKeepAliveShowsThatALongLimitIsStillFar() {
-    grant(20_000, 5_000_000);
-    limits.renewed(4_981_000, List.of(), false);
-    assertThat(deadlineMs()).isEqualTo(1000 + 4_950_000 - 2000);
-    limits.renewed(4_981_000, List.of(), true);
-    assertThat(deadlineMs()).isEqualTo(4_981_000 + 9900 - 2000);
+  void aKeepAliveFromBeforeAnExtensionDoesNotRaiseTheNewLimit() {
+    long sentAtMs = Clock.now();
+    Fields deadline = notice("overdue", 5000).with("afterRequestMs", 5000);
+    limits.extended(Fields.of("deadline", deadline.map()), sentAtMs);
+    limits.renewed(sentAtMs, List.of(notice("overdue", 15_000)));
+    assertThat(deadlineMs()).isEqualTo(sentAtMs + 4950 - 1000);
   }
 
+  /** A keep-alive also omits a limit that has passed, so the item may be with another worker. */
   @Test
-  void aShortLimitStaysIfAKeepAliveOmitsIt() {
-    grant(5000, 5000);
-    limits.renewed(1100, List.of(), true);
-    assertThat(deadlineMs()).isEqualTo(1000 + 4950 - 1000);
+  void aLimitStaysIfAKeepAliveOmitsIt() {
+    grant(50_000, 50_000);
+    limits.renewed(60_000, List.of());
+    assertThat(deadlineMs()).isEqualTo(1000 + 49_500 - 2000);
   }
 }

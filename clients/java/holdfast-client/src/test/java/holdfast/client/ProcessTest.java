@@ -2,6 +2,7 @@ package holdfast.client;
 
 import static java.time.Duration.ofMillis;
 import static java.time.Duration.ofSeconds;
+import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import holdfast.testing.Programs;
@@ -10,6 +11,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -28,6 +30,7 @@ class ProcessTest extends ClientFixture {
             "-XX:ActiveProcessorCount=4",
             "-XX:TieredStopAtLevel=1",
             "-XX:+UseSerialGC",
+            "-Xmx32m",
             "-cp",
             System.getProperty("java.class.path"),
             program.getName(),
@@ -46,6 +49,39 @@ class ProcessTest extends ClientFixture {
     assertThat(run(Programs.java21(), BusyPools.class)).isEqualTo("renewed true, lost BROKEN");
   }
 
+  @Test
+  void locksAreRenewedAndLossesReportedAfterAnOutOfMemoryError() {
+    Path java = Path.of(System.getProperty("java.home"), "bin", "java");
+    assertThat(run(java, FullHeap.class)).isEqualTo("renewed, lost EXPIRED");
+  }
+
+  static final class FullHeap {
+    private static Object[] ballast;
+
+    private FullHeap() {}
+
+    public static void main(String[] arguments) throws Exception {
+      Held held = Holdfast.builder().ttl(ofSeconds(60)).connect().lock(arguments[0]).acquire();
+      CompletableFuture<Loss> loss = lossOf(held);
+      renewNow(held);
+      // The timer and the renewer both wake up at least once a second.
+      long untilNanos = System.nanoTime() + 1_500_000_000;
+      for (int size = 4096; System.nanoTime() < untilNanos; ) {
+        try {
+          var next = new Object[size];
+          next[0] = ballast;
+          ballast = next;
+        } catch (OutOfMemoryError e) {
+          size = size / 8 + 1;
+        }
+      }
+      ballast = null;
+      renewNow(held);
+      held.holdAtMost(ofMillis(100));
+      System.out.println("renewed, lost " + loss.get(60, SECONDS).reason());
+    }
+  }
+
   static final class Leftovers {
     private Leftovers() {}
 
@@ -61,7 +97,6 @@ class ProcessTest extends ClientFixture {
         lock.acquire();
         lock.tryAcquire(ofMillis(10));
       }
-      // An idle thread of an open client lives for ten seconds.
       long untilMs = Clock.now() + 5000;
       for (Thread thread : threads()) {
         thread.join(Math.max(1, untilMs - Clock.now()));

@@ -26,7 +26,8 @@ class WorkerAccessTest extends WorkerFixture {
         assertDenied(start(app.election("other").worker("a", term -> {})));
         assertThatThrownBy(() -> app.job("other").cron(JobTest.RARELY).worker(run -> {}).start())
             .matches(error -> hasCode(error, "PERMISSION_DENIED"));
-        assertThat(errors).hasSize(2);
+        assertThat(errors).allMatch(error -> hasCode(error, "PERMISSION_DENIED")).isNotEmpty();
+        errors.clear();
 
         // The checks for a purge and a stop must be permitted too.
         var handled = new CountDownLatch(2);
@@ -61,7 +62,6 @@ class WorkerAccessTest extends WorkerFixture {
   }
 
   private static void assertDenied(Worker worker) {
-    assertThatThrownBy(() -> awaitStop(worker))
-        .matches(error -> hasCode(error, "PERMISSION_DENIED"));
+    assertThatThrownBy(worker::await).matches(error -> hasCode(error, "PERMISSION_DENIED"));
   }
 }
