@@ -188,5 +188,8 @@ if $PROGRAM_NAME == __FILE__
     abort "the lock is lost: #{error.message}"
   rescue Holdfast::Error => error
     abort error.message
+  rescue SignalException
+    # A signal is the normal way to stop a worker, but it leaves a lock's work unfinished.
+    raise unless ARGV.first == "work"
   end
 end

@@ -59,6 +59,7 @@ const SERVING: readonly (readonly [RegExp, RegExp])[] = [
   [/follower/, /continues at/],
   [/instance\.js/, /ready/],
   [/caller\.js/, /hello from/],
+  [/holdfast\.rb work/, /is done/],
 ];
 
 /** Compiles the program of a `go run` command, because `go run` does not forward SIGTERM. */
@@ -71,6 +72,8 @@ async function compiled(command: string, output: string): Promise<string> {
 
 test("the commands have the described results, in their order", async () => {
   const commands = blocksOf("examples/README.md", "sh")
+    // The `java` suite runs the Spring example without installing anything.
+    .filter(block => !block.includes("mvn "))
     .flatMap(block => block.trimEnd().split("\n"))
     .filter(command => !command.startsWith("pip install "))
     .map(command => command.replace(/^npx /, ""));
