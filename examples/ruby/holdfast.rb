@@ -81,7 +81,8 @@ module Holdfast
 
     def post(url, path, params, key, wait_ms)
       headers = { "Content-Type" => "application/json", "Idempotency-Key" => key }
-      headers["Authorization"] = "Bearer #{ENV["HOLDFAST_TOKEN"]}" if ENV["HOLDFAST_TOKEN"]
+      token = ENV.fetch("HOLDFAST_AUTH_TOKEN", "").strip
+      headers["Authorization"] = "Bearer #{token}" unless token.empty?
       timeout = TTL_MS / 10_000.0
       options = { use_ssl: url.scheme == "https", ca_file: ENV["HOLDFAST_CACERT"],
                   open_timeout: timeout, read_timeout: wait_ms / 1000.0 + timeout }
