@@ -1,11 +1,13 @@
 /** A listener whose descriptor has been copied, with the real child process from the build. */
 import { type ChildProcess, spawn } from "node:child_process";
+import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, Socket } from "node:net";
 import { fileURLToPath } from "node:url";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { Acceptors, COPIES } from "../../src/transport/acceptors.js";
 import { supportsReusePort, withOwnPort } from "../../src/transport/sockets/shared-port.js";
+import { startNode } from "./node-under-test.js";
 
 const PROGRAM = fileURLToPath(new URL("../../dist/cjs/copy-listener.cjs", import.meta.url));
 
@@ -62,6 +64,32 @@ test.runIf(process.platform === "linux")(
 
     await close();
     await expect(echo()).rejects.toThrow("ECONNREFUSED");
+  },
+);
+
+test.runIf(process.platform === "linux" && supportsReusePort(process.versions.node))(
+  "a node with few connections accepts many of a burst per iteration",
+  async () => {
+    const node = await startNode({ acceptors: "reusePort" });
+    onTestFinished(() => node.stop());
+    expect((await node.ask("GET", "/version")).status).toBe(200);
+    let [inIteration, most] = [0, 0];
+    const accepted = () => {
+      most = Math.max(most, ++inIteration);
+      setImmediate(() => {
+        inIteration = 0;
+      });
+    };
+    subscribe("net.server.socket", accepted);
+    onTestFinished(() => void unsubscribe("net.server.socket", accepted));
+    const burst = Array.from({ length: 200 }, async () => {
+      const socket = connect(node.port, "127.0.0.1");
+      socket.write("GET /version HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n");
+      await once(socket, "data");
+      socket.destroy();
+    });
+    await Promise.all(burst);
+    expect(most).toBeGreaterThan(COPIES / 2);
   },
 );
 

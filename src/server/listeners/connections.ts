@@ -20,7 +20,7 @@ import { remoteAddressOf } from "../../transport/remote-address.js";
 const WARN_EVERY_MS = 60_000;
 /** Node's default length of the queue of unaccepted connections. */
 const DEFAULT_BACKLOG = 511;
-/** From this number of open connections, a node prepares for a fleet that reconnects at once. */
+/** From this number of open connections, accepting faster is worth a process or descriptors. */
 const FLEET_CONNECTIONS = 500;
 
 /**
@@ -51,9 +51,12 @@ export function clientConnections(
     backlog: backlogFor(context.limits.maxConnections),
     onError: err => context.logger.warn({ err }, "connections may be accepted slowly under load"),
   });
+  // A socket that is added later cannot help with the connections that are already queued, so a
+  // node does not wait for a burst if more sockets cost nothing.
+  const threshold = method === "reusePort" && maxSockets === null ? 0 : FLEET_CONNECTIONS;
   for (const { server } of apps)
     server.on("connection", function prepare() {
-      if (open.size < FLEET_CONNECTIONS) return;
+      if (open.size < threshold) return;
       server.off("connection", prepare);
       // The copies take the place of connections only if the node is short of descriptors.
       if (maxSockets === null || shares.setAside(COPIES)) copies.add(server);
