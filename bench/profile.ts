@@ -16,7 +16,7 @@ const PROGRAM = fileURLToPath(new URL("../server/main.js", import.meta.url));
 
 /** By the function's file, or by its name if it has none. */
 const KINDS: readonly (readonly [string, RegExp])[] = [
-  ["waiting for the disk", /^writeBuffers?$|dist\/(storage|server\/disk)\/|^node:fs/],
+  ["waiting for the disk", /dist\/(storage|server\/disk)\/|^node:(internal\/)?fs/],
   ["requests and responses of clients", /dist\/(api|replica|protocol)\/|node_modules|plain-frames/],
   ["state machine", /dist\/state\//],
   ["replication: Raft, log, messages between nodes", /dist\/(raft|log|peer|server\/network)\//],
@@ -28,6 +28,7 @@ interface Profile {
   readonly nodes: readonly {
     readonly id: number;
     readonly callFrame: { readonly functionName: string; readonly url: string };
+    readonly children?: readonly number[];
   }[];
   /** In microseconds, by the clock of `nowUs`. */
   readonly startTime: number;
@@ -44,6 +45,11 @@ function shares(
   toUs: number,
 ): ReadonlyMap<string, number> {
   const frames = new Map(nodes.map(({ id, callFrame }) => [id, callFrame]));
+  // Files and sockets have native functions of the same name, which only their callers tell apart.
+  for (const { callFrame, children = [] } of nodes)
+    for (const child of children)
+      if (/^writeBuffers?$/.test(frames.get(child)?.functionName ?? ""))
+        frames.set(child, callFrame);
   const found = new Map<string, number>();
   let atUs = startTime;
   for (const [at, id] of samples.entries()) {
