@@ -22,6 +22,13 @@ export const PARTS = [
   },
   { name: "failover", options: ["--kills=25"], quick: ["--kills=1"], seconds: 50, peers: [] },
   {
+    name: "silent-faults",
+    options: ["--systems=holdfast", "--etcd-cases=leader-vanishes,loss-20", "--trials=3"],
+    quick: ["--systems=holdfast", "--cases=leader-vanishes", "--routes=list,haproxy"],
+    seconds: 2_000,
+    peers: ["go", "haproxy"],
+  },
+  {
     name: "mixed",
     options: ["--seconds=6"],
     quick: ["--seconds=1", "--only=small writes"],
@@ -49,6 +56,13 @@ export const PARTS = [
     seconds: 60,
     peers: ["bullmq", "redis"],
   },
+  {
+    name: "partitions",
+    options: ["--sizes=1024/100,4096/1000", "--trials=3", "--measure-ms=10000"],
+    quick: ["--sizes=16/4", "--settle-ms=500", "--ttl-ms=3000", "--measure-ms=500"],
+    seconds: 270,
+    peers: [],
+  },
   { name: "lock-queues", options: [], quick: ["--quick"], seconds: 45, peers: [] },
   {
     name: "security",
@@ -63,6 +77,13 @@ export const PARTS = [
     quick: ["--rounds=1", "--measure-ms=300", "--warm-up-ms=300"],
     seconds: 75,
     peers: ["python", "kazoo", "zookeeper", "redis-py", "redis"],
+  },
+  {
+    name: "java",
+    options: [],
+    quick: ["--rounds=1", "--measure-ms=300", "--warm-up-ms=300"],
+    seconds: 100,
+    peers: ["java", "jetcd", "etcd"],
   },
   {
     name: "idle",

@@ -7,9 +7,19 @@ import { headRow, type Load, peersOf, rate, row } from "../load/figures.js";
 import type { Lines } from "../micro/line.js";
 import type { Mixed } from "../mixed/main.js";
 import type { Latencies } from "../mixed/steady.js";
+import type { Partitions } from "../partitions/main.js";
+import type { Java } from "../peers/java/main.js";
 import type { Python } from "../peers/python/main.js";
 import type { Rates } from "../queues/rates.js";
 import type { Security } from "../security/main.js";
+import {
+  MEASURED_KINDS,
+  type Stall,
+  seconds,
+  type TrialFigures,
+  TTLS_S,
+} from "../silent-faults/figures.js";
+import type { SilentFaults } from "../silent-faults/main.js";
 import type { PartName } from "./parts.js";
 
 type Cells = readonly (string | number)[];
@@ -21,13 +31,31 @@ export const table = (head: Cells, rows: readonly Cells[]): string =>
     ...rows.map(cells => `| ${cells.join(" | ")} |`),
   ].join("\n");
 
+/** Returns the groups of trials that have the same key, in the order of their first trials. */
+function groups<Trial>(trials: readonly Trial[], keyOf: (trial: Trial) => string): Trial[][] {
+  const keys = [...new Set(trials.map(keyOf))];
+  return keys.map(key => trials.filter(trial => keyOf(trial) === key));
+}
+
+function range(values: readonly number[], show: (value: number) => string): string {
+  const [least, most] = [show(Math.min(...values)), show(Math.max(...values))];
+  return least === most ? least : `${least} to ${most}`;
+}
+
+const sum = (values: readonly number[]): number => values.reduce((all, one) => all + one, 0);
+
+export const longest = (stalls: readonly Stall[]): Stall => ({
+  ms: Math.max(...stalls.map(({ ms }) => ms)),
+  isOpen: stalls.some(({ isOpen }) => isOpen),
+});
+
 function load({ lines }: Load): string[] {
   const peers = peersOf(lines);
   return [
     [...headRow(peers), ...lines.map(line => row(line, peers))].join("\n"),
     "Each `ratio` is Holdfast's rate divided by the rate of the system to its left. The " +
       "TypeScript client drives Holdfast, except in `go-lock-cycle` (Holdfast's Go client), " +
-      "`http-put` (plain HTTP), and `etcd-put` and `etcd-mutex` (etcd's Go client).",
+      "the `http-` workloads (plain HTTP), and `etcd-put` and `etcd-mutex` (etcd's Go client).",
   ];
 }
 
@@ -46,6 +74,48 @@ function failover(result: Failover): string[] {
         `${Math.round(median)} ms`,
         `${least} to ${most} ms`,
       ]),
+    ),
+  ];
+}
+
+function silentFaultRow(trials: readonly TrialFigures[]): Cells {
+  const [{ name, route, system }] = trials as [TrialFigures];
+  const stalls = MEASURED_KINDS.map(kind => {
+    const sorted = trials
+      .map(({ clients }) => longest(clients.map(client => client[kind])))
+      .sort((a, b) => a.ms - b.ms);
+    const middle = sorted[sorted.length >> 1] as Stall;
+    return `${seconds(middle).replace(" s", "")} / ${seconds(longest(sorted))}`;
+  });
+  const clients = trials.flatMap(trial => trial.clients);
+  const lost = TTLS_S.map((_, at) => sum(clients.map(client => client.lost[at] ?? 0)));
+  return [
+    `\`${name}\`${system === "holdfast" ? "" : ` **on ${system}**`}`,
+    route,
+    ...stalls,
+    `${lost.join("/")} of ${sum(clients.map(({ holdersPerTtl }) => holdersPerTtl))}`,
+    `${range(
+      trials.map(({ noiseMs }) => noiseMs),
+      rate,
+    )} ms`,
+  ];
+}
+
+function silentFaults({ rounds, trials, discarded }: SilentFaults): string[] {
+  const rows = groups(trials, ({ name, route, system }) => `${name} ${route} ${system}`);
+  const repeated = `Attempts that failed to start or were void, and were repeated: ${discarded}.`;
+  return [
+    "These faults close no connection, and all 54 clients begin on the affected node. The table " +
+      `shows the longest stall of any client, as the median / worst of ${rounds} trials, and the ` +
+      "locks that were lost in all trials together. `>` marks a client that had not recovered. " +
+      "The [benchmark README](../bench/README.md#silent-faults) defines the cases and the noise." +
+      (discarded === 0 ? "" : ` ${repeated}`),
+    table(
+      [
+        ...["Case", "Route", "Write", "Free lock", "Waiter", "Watch"],
+        ...[`Lost at a TTL of ${TTLS_S.join("/")} s`, "Noise"],
+      ],
+      rows.map(silentFaultRow),
     ),
   ];
 }
@@ -130,6 +200,35 @@ function workQueues({ concurrency, rates: { holdfast, bullmq } }: Rates): string
   ];
 }
 
+function partitions({ rounds, trials }: Partitions): string[] {
+  const inSeconds = (values: number[]): string =>
+    `${range(values, ms => (ms / 1_000).toFixed(1))} s`;
+  const rows = groups(trials, ({ count, workers }) => `${count} ${workers}`).map(group => {
+    const [{ count, workers, ttlMs, balance }] = group as [Partitions["trials"][number]];
+    const [moves, revisions] = [
+      group.map(trial => trial.balance.moves),
+      group.map(({ rest }) => rest.revisions),
+    ];
+    return [
+      ...[rate(count), rate(workers), inSeconds(group.map(trial => trial.balance.afterSettlingMs))],
+      `${range(moves, rate)} (${rate(balance.minimumMoves)})`,
+      `${inSeconds(group.map(({ kill }) => kill.recoveryMs))} (${ttlMs / 1_000} s)`,
+      range(revisions, rate),
+    ];
+  });
+  return [
+    "One worker holds all partitions, and then the other workers join together. Later, the first " +
+      `worker is killed. The table shows the range of ${rounds} trials.`,
+    table(
+      [
+        ...["Partitions", "Workers", "Balanced after the settling time", "Moves (minimum)"],
+        ...["Recovery from the kill (TTL)", "Revisions at rest"],
+      ],
+      rows,
+    ),
+  ];
+}
+
 function lockQueues({ scale, rows, threadUs, bytesPerWaiter }: Lines): string[] {
   const us = (value = 0): string => `${value < 100 ? value.toFixed(1) : rate(value)} µs`;
   const searches = scale.threads.map((actors, at) => [
@@ -177,6 +276,19 @@ function python({ rows }: Python): string[] {
   ];
 }
 
+function java({ rows }: Java): string[] {
+  return [
+    "Each thread repeatedly acquires and releases its own lock.",
+    table(
+      ["Client and servers", "1 thread", "64 threads", "Client's CPU time per cycle, 64 threads"],
+      rows.map(({ client, oneThread, manyThreads, cpuUs }) => [
+        ...[client, `${rate(oneThread)}/s`, `${rate(manyThreads)}/s`],
+        `${rate(cpuUs)} µs`,
+      ]),
+    ),
+  ];
+}
+
 function idle({ settleMs, nodes }: Idle): string[] {
   return [
     `The clusters have no clients, and were started ${settleMs / 1_000} s before the ` +
@@ -202,12 +314,15 @@ interface Section {
 export const SECTIONS: Readonly<Record<PartName, Section>> = {
   load: { heading: "Compared with other systems", blocks: load },
   failover: { heading: "Failover", blocks: failover },
+  "silent-faults": { heading: "Silent faults", blocks: silentFaults },
   mixed: { heading: "Isolation from expensive clients", blocks: mixed },
   fleet: { heading: "Large fleets", blocks: fleet },
   jobs: { heading: "Scheduled jobs", blocks: jobs },
   "queue-rates": { heading: "Work queues", blocks: workQueues },
+  partitions: { heading: "Partitions", blocks: partitions },
   "lock-queues": { heading: "Long lock queues", blocks: lockQueues },
   security: { heading: "Cost of TLS and access control", blocks: security },
   python: { heading: "Python clients", blocks: python },
+  java: { heading: "Java clients", blocks: java },
   idle: { heading: "An idle node", blocks: idle },
 };

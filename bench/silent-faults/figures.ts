@@ -60,7 +60,7 @@ export function longestStall(tasks: readonly Timeline[], fromMs: number, toMs: n
 }
 
 const row = (cells: readonly (string | number)[]): string => `| ${cells.join(" | ")} |`;
-const seconds = ({ ms, isOpen }: Stall): string =>
+export const seconds = ({ ms, isOpen }: Stall): string =>
   `${isOpen ? ">" : ""}${(ms / 1_000).toFixed(1)} s`;
 
 const COLUMNS = [
