@@ -67,10 +67,13 @@ test.runIf(process.platform === "linux")(
   },
 );
 
-test.runIf(process.platform === "linux" && supportsReusePort(process.versions.node))(
-  "a node with few connections accepts many of a burst per iteration",
-  async () => {
-    const node = await startNode({ acceptors: "reusePort" });
+test.runIf(process.platform === "linux").each([null, 832])(
+  "a node with few connections accepts many of a burst per iteration, with a socket limit of %s",
+  async maxSockets => {
+    // Node 20 cannot share a port, and must keep working with its single socket.
+    const canShare = supportsReusePort(process.versions.node);
+    const acceptors = canShare ? "reusePort" : () => expect.unreachable();
+    const node = await startNode({ acceptors, maxSockets });
     onTestFinished(() => node.stop());
     expect((await node.ask("GET", "/version")).status).toBe(200);
     let [inIteration, most] = [0, 0];
@@ -89,7 +92,7 @@ test.runIf(process.platform === "linux" && supportsReusePort(process.versions.no
       socket.destroy();
     });
     await Promise.all(burst);
-    expect(most).toBeGreaterThan(COPIES / 2);
+    expect(most > COPIES / 2, `${most} in one iteration`).toBe(canShare);
   },
 );
 

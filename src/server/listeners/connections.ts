@@ -20,7 +20,7 @@ import { remoteAddressOf } from "../../transport/remote-address.js";
 const WARN_EVERY_MS = 60_000;
 /** Node's default length of the queue of unaccepted connections. */
 const DEFAULT_BACKLOG = 511;
-/** From this number of open connections, accepting faster is worth a process or descriptors. */
+/** From this number of open connections, accepting faster is worth a child process. */
 const FLEET_CONNECTIONS = 500;
 
 /**
@@ -52,8 +52,9 @@ export function clientConnections(
     onError: err => context.logger.warn({ err }, "connections may be accepted slowly under load"),
   });
   // A socket that is added later cannot help with the connections that are already queued, so a
-  // node does not wait for a burst if more sockets cost nothing.
-  const threshold = method === "reusePort" && maxSockets === null ? 0 : FLEET_CONNECTIONS;
+  // node does not wait for a burst if more sockets are cheap.
+  const hasRoom = maxSockets === null || maxSockets > FLEET_CONNECTIONS;
+  const threshold = method === "reusePort" && hasRoom ? 0 : FLEET_CONNECTIONS;
   for (const { server } of apps)
     server.on("connection", function prepare() {
       if (open.size < threshold) return;
