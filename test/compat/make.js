@@ -282,6 +282,10 @@ node = start();
 await ready();
 featureReads.push(...(await writeFeatures("in-log")));
 await done("recovery/update", { releaseSequences: true });
+// The standby is removed again, so that a node that opens the directory does not dial its address.
+const peerUrls = [`http://127.0.0.1:${await freePort()}`];
+await done("cluster/add", { name: "far", peerUrls, standby: true });
+await done("cluster/remove", { member: "far" });
 
 const claims = [];
 for (const [slot, outcome] of [
