@@ -9,8 +9,11 @@ import type { Failover } from "../failover.js";
 import { type Load, peersOf, rate, title } from "../load/figures.js";
 import type { Report } from "../load/report.js";
 import { type Measured, REPOSITORY } from "../result-file.js";
+import { isBalancer } from "../silent-faults/cases.js";
+import { MEASURED_KINDS, seconds } from "../silent-faults/figures.js";
+import type { SilentFaults } from "../silent-faults/main.js";
 import { PARTS, type PartName } from "./parts.js";
-import { SECTIONS, table } from "./sections.js";
+import { longest, SECTIONS, table } from "./sections.js";
 
 export const BEGIN = "<!-- figures: npm run bench -- docs writes them -->";
 export const END = "<!-- end of the figures -->";
@@ -82,10 +85,26 @@ const HEADLINES = {
   get: "read a key, linearizable",
 };
 
+/** Summarises the rows of Holdfast's clients that reach the nodes without a balancer. */
+function vanishedLeader(result: SilentFaults | null): string[] {
+  const trials = (result?.trials ?? []).filter(
+    ({ name, route, system }) =>
+      name === "leader-vanishes" && system === "holdfast" && !isBalancer(route),
+  );
+  if (trials.length === 0) return [];
+  const clients = trials.flatMap(trial => trial.clients);
+  const worst = longest(clients.flatMap(client => MEASURED_KINDS.map(kind => client[kind])));
+  return [
+    "When its host vanishes without closing connections, 54 directly connected clients can write, " +
+      `lock and watch again within ${seconds(worst)} (the worst of ${trials.length} trials).`,
+  ];
+}
+
 /** Returns the generated part of README.md, which shows 256 workers over 8 connections. */
 export function headline(results: string): string {
   const load = readResult(results, "load") as Load | null;
   const failover = readResult(results, "failover") as Failover | null;
+  const silent = readResult(results, "silent-faults") as SilentFaults | null;
   if (load === null || failover === null) return "Nothing has been measured yet.\n";
   const figure = (report: Report | undefined): string =>
     report === undefined ? "–" : `${rate(report.perSecond)}/s, p99 ${Math.round(report.p99Ms)} ms`;
@@ -98,11 +117,13 @@ export function headline(results: string): string {
     return [what, ...["holdfast", ...peers].map(name => figure(line?.reports[name]))];
   });
   const { median, most } = failover.everyClientMs;
+  const killed =
+    "When the leader is killed, eight busy clients can all write again after a median of " +
+    `${Math.round(median)} ms (${most} ms in the worst of ${failover.kills} kills).`;
   const blocks = [
     table(["Three nodes, 256 workers, 8 connections", "Holdfast", ...peers.map(title)], rows),
-    "When the leader is killed, eight busy clients can all write again after a median of " +
-      `${Math.round(median)} ms (${most} ms in the worst of ${failover.kills} kills).`,
-    `${origin([load, failover])} The nodes and the clients shared those cores.`,
+    [killed, ...vanishedLeader(silent)].join("\n"),
+    `${origin([load, failover, ...(silent === null ? [] : [silent])])} The nodes and the clients shared those cores.`,
   ];
   return `${blocks.join("\n\n")}\n`;
 }

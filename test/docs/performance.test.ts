@@ -106,6 +106,30 @@ describe("the generator", () => {
     expect(written).toMatch(/2026-01-01 at commit 0123abcd, on one machine: 2 cores \(abacus\)/);
   });
 
+  test("summarises the trials of silent faults, and quotes the worst direct one in the README", () => {
+    const trial = (route: string, ms: number, lost: number, system = "holdfast") => {
+      const [quick, slow] = [100, ms].map(one => ({ ms: one, isOpen: one > 9_000 }));
+      const client = { write: quick, lock: quick, wait: quick, watch: quick, holdersPerTtl: 3 };
+      const clients = [client, { ...client, lock: slow }].map(one => ({ ...one, lost: [lost] }));
+      return { name: "leader-vanishes", route, system, noiseMs: ms / 10, clients };
+    };
+    const trials = [
+      ...[trial("list", 1_700, 0), trial("list", 1_100, 1), trial("list", 1_300, 0)],
+      ...[trial("haproxy", 3_000, 0), trial("list", 9_900, 0, "etcd")],
+    ];
+    const folder = folderWith({
+      "load.json": load,
+      "failover.json": failover,
+      "silent-faults.json": { ...run, rounds: 3, discarded: 2, trials },
+    });
+    expect(figures(folder)).toContain(
+      "| list | 0.1 / 0.1 s | 1.3 / 1.7 s | 0.1 / 0.1 s | 0.1 / 0.1 s | 2/0/0/0 of 18 | 110 to 170 ms |",
+    );
+    expect(figures(folder)).toContain("**on etcd** | list | 0.1 / 0.1 s | >9.9 / >9.9 s |");
+    expect(figures(folder)).toContain("were repeated: 2.");
+    expect(headline(folder)).toContain("within 1.7 s (the worst of 3 trials)");
+  });
+
   test.each([
     ["commit", { commit: "4567abcd" }],
     ["machine", { machine: { ...run.machine, cores: 4 } }],
