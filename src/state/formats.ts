@@ -249,7 +249,7 @@ export const SINCE = {
    */
   sequenceKeys: 7,
 
-  // Format 8 (not released)
+  // Format 8 (0.7.0)
 
   /**
    * The state's size includes surcharges, declarations, and the space for the latest runs of
