@@ -22,7 +22,7 @@ const FOREIGN_FLAGS: ReadonlySet<string> = new Set([
 
 /** Matches `holdfast` where a shell, systemd or `npx` would run it, up to the end of the line. */
 const INVOCATION =
-  /(?<=(?:^|[$|;&(=]|--|\b(?:npx|uvx|exec|sudo|then|do|if|nohup)|\*|\b[A-Z_]+=\S+)\s*(?:[\w./-]*\/bin\/|\.\/)?)holdfast (?=(.*))/g;
+  /(?<=(?:^|[$|;&(=]|--|\b(?:npx|uvx|exec|sudo|then|do|if|nohup)|\*|\b[A-Z_]+=\S+)\s*(?:[\w./-]*\/bin\/|\.\/)?)(?<!--[a-z-]+=)holdfast (?=(.*))/g;
 
 /** Returns the arguments up to the first shell operator, comment or `--`. */
 function wordsOf(line: string): string[] {
