@@ -12,6 +12,7 @@ export interface Told extends Fields {
 }
 
 export class Driver {
+  readonly exited: Promise<unknown>;
   readonly #command: readonly string[];
   readonly #environment: NodeJS.ProcessEnv;
   readonly #child: ChildProcess;
@@ -24,6 +25,7 @@ export class Driver {
     this.#environment = environment;
     const [program = "", ...args] = command;
     this.#child = spawn(program, args, { env: environment });
+    this.exited = new Promise(resolve => this.#child.once("exit", resolve));
     this.#child.stdin?.on("error", () => {}); // A driver that has exited is reported below.
     const lines = createInterface({ input: this.#child.stdout as NodeJS.ReadableStream });
     lines.on("line", line => {
@@ -58,10 +60,9 @@ export class Driver {
   }
 
   async close(): Promise<void> {
-    const ended = new Promise(resolve => this.#child.once("exit", resolve));
     this.#child.stdin?.end();
     const timer = setTimeout(() => this.#child.kill("SIGKILL"), 10_000);
-    if (this.#child.exitCode === null && this.#child.signalCode === null) await ended;
+    await this.exited;
     clearTimeout(timer);
   }
 }

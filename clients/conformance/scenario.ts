@@ -157,7 +157,7 @@ export class Player {
       await player.#play(patience);
     } finally {
       driver.send({ do: "close", as: `${prefix}close`, client: prefix });
-      await cluster.close();
+      cluster.close(driver.exited);
       rmSync(player.#directory, { recursive: true, force: true });
     }
   }

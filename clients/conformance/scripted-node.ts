@@ -257,8 +257,12 @@ export class ScriptedCluster {
     return { ...ok, leases, paceMs: this.paceMs, crowded: this.isCrowded ? true : undefined };
   }
 
-  async close(): Promise<void> {
-    await Promise.all(this.nodes.map(node => node.close()));
+  /**
+   * Drops all connections, but keeps the ports until `isUnused` resolves. A client that is closing
+   * keeps reconnecting, and must not reach another scenario that has been given the same port.
+   */
+  close(isUnused: Promise<unknown>): void {
+    for (const node of this.nodes) node.close(isUnused);
   }
 }
 
@@ -346,10 +350,11 @@ export class ScriptedNode {
     for (const socket of leader.#sockets) socket.destroy();
   }
 
-  async close(): Promise<void> {
+  close(isUnused: Promise<unknown>): void {
     for (const connection of this.connections) connection.cut();
     for (const socket of this.#sockets) socket.destroy();
-    await new Promise(resolve => this.#server.close(resolve));
+    this.#server.on("connection", socket => socket.destroy());
+    void isUnused.then(() => this.#server.close());
   }
 }
 
