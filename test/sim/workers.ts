@@ -137,7 +137,10 @@ async function supervised(
   }
 }
 
-/** If the state remains full, no client gets a lease to claim with, so this gives up by `end`. */
+/** The clusters in which a worker has given up, and may have left items that no other claims. */
+const givenUp = new WeakSet<SimClient["cluster"]>();
+
+/** If the state remains full, a client gets no lease to claim with, so all give up by `end`. */
 export async function untilNoItemIsLeft(
   me: SimClient,
   end: AbortController,
@@ -146,7 +149,8 @@ export async function untilNoItemIsLeft(
   const { items } = me.cluster.truth;
   for (let refusals = 0; items.left > 0 && !end.signal.aborted; await me.sleep(1_000)) {
     refusals = (await isRefused(me)) ? refusals + 1 : 0;
-    if (refusals === MAX_REFUSALS) end.abort();
+    if (refusals === MAX_REFUSALS) givenUp.add(me.cluster);
+    if (givenUp.has(me.cluster)) end.abort();
     if (eachSecond !== undefined) await eachSecond();
   }
 }
