@@ -9,7 +9,7 @@ const UNLIMITED = 100_000_000;
 /** Slightly fewer jobs than the state that fits in the heap has room for. */
 const JOBS = 10_000;
 /** Slightly fewer items, or queues with one item, than fit in the work queues' share of the state. */
-const ITEMS = 180_000;
+const ITEMS = 130_000;
 const QUEUES = 60_000;
 const SEQUENCE_KEYS = 60_000;
 /** Locks need more heap than most objects, so the node lowers its limit shortly above this number. */
