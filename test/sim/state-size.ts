@@ -20,8 +20,9 @@ const LARGEST_REQUEST_BYTES = 5_000;
 const SMALL_TABLES_BYTES = 4_096;
 
 const isData = ({ kind }: Command): boolean => kind === "queue.push" || kind === "queue.nack";
+/** A put on a lease may write a lock request, which is allowed to use the reserve. */
 const isPlainPut = (command: Command): boolean =>
-  command.kind === "kv.put" && typeof command.lease !== "string";
+  command.kind === "kv.put" && typeof command.lease !== "string" && command.keepLease !== true;
 const isCoordination = ({ kind }: Command): boolean =>
   kind === "lock.acquire" || kind === "queue.claim";
 const alwaysSucceeds = (command: Command): boolean =>
