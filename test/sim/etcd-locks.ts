@@ -12,7 +12,7 @@ import { notDone, pick, resultOf, TAKING, type Work, type Workload } from "./wor
 type Params = Record<string, unknown>;
 type Result = Record<string, unknown>;
 
-/** Longer than most waits: no keep-alives are sent. */
+/** Longer than most waits: no keep-alives are sent during a wait. */
 const TTL_MS = 4_000;
 
 export const etcdLocks: Workload = async (me, work) => {
@@ -130,7 +130,7 @@ class Request {
       const older = await this.#ask("kv.range", { ...below, sortBy: "createRevision" });
       if (older?.count === 0) {
         const sentAt = this.#now();
-        const renewed = await this.#ask("lease.keepalive", { lease });
+        const renewed = await this.#keepAlive(lease);
         const own = await this.#ask("kv.range", { key });
         if (own?.count === 0) return null;
         if (renewed !== null && own !== null)
@@ -139,6 +139,16 @@ class Request {
       await this.#me.sleep(50 + this.#me.random.below(50));
     }
     return null;
+  }
+
+  /** Reports the renewal to the lease model, which would otherwise expect an earlier expiry. */
+  async #keepAlive(lease: string): Promise<Result | null> {
+    const { truth, nowMs: askedMs } = this.#me.cluster;
+    const grant = truth.leases.grantsOf(lease);
+    const renewed = await this.#ask("lease.keepalive", { lease });
+    if (renewed !== null)
+      truth.leases.provenUntil(lease, grant, askedMs + Number(renewed.remainingMs) * 0.99);
+    return renewed;
   }
 
   /** By both clocks, since the monotonic one stops while the machine is suspended. */
