@@ -119,7 +119,9 @@ export class Membership {
   /** A leader without other members sends no entries: but then it is the only voter. */
   #unseen(node: SimNode, term: number): void {
     const { lastIndex = 0, commitIndex = -1 } = node.log?.status() ?? {};
-    if (!node.leads || this.#current === null || lastIndex !== commitIndex) return;
+    // The log reports its newest members, which hold only once its last entry has been delivered.
+    const isCurrent = lastIndex === this.#index && commitIndex === this.#index;
+    if (!node.leads || this.#current === null || !isCurrent) return;
     this.#mayBeUnseen = false;
     const members = (node.log?.members() ?? []) as readonly Member[];
     const votes = members.filter(({ role }) => role !== MEMBER_ROLE.learner);
