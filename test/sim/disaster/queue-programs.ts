@@ -36,11 +36,16 @@ export class QueuePrograms {
       onError: error => me.tolerate(error, ["NOT_CLAIMED"]),
     });
     me.site.spawn(working);
-    while (this.#isProducing || this.#pushed.values.some(value => !this.#processed.has(value)))
-      await me.sleep(200);
+    while (this.#isProducing || this.#hasOpenItems(me.site.era.number)) await me.sleep(200);
     stop.abort();
     await working;
   };
+
+  /** If the last push began before a disaster, the list contains items that may have been lost. */
+  #hasOpenItems(currentEra: number): boolean {
+    const { era, values } = this.#pushed;
+    return era === currentEra && values.some(value => !this.#processed.has(value));
+  }
 
   async #process(me: Program, item: Item<string>): Promise<void> {
     const { site } = me;
