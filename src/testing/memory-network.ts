@@ -134,6 +134,16 @@ export class MemoryNetwork {
     return open;
   }
 
+  /** How long the fullest connection with limited bandwidth needs to send what it has buffered. */
+  get backlogMs(): number {
+    let mostMs = 0;
+    for (const { local, remote, bufferedBytes } of this.#connections) {
+      const bytesEachMs = this.bytesEachMs(local, remote.host);
+      if (bytesEachMs !== null) mostMs = Math.max(mostMs, bufferedBytes / bytesEachMs);
+    }
+    return mostMs;
+  }
+
   get delayMs(): number {
     return this.#delayMs;
   }

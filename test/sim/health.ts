@@ -15,6 +15,8 @@ const SETTLED_MS = 3_000;
 const ANSWER_MS = 1_500;
 /** The same where the cluster is slow for the whole run. */
 const SLOW_ANSWER_MS = 4_000;
+/** A write crosses two links, so it cannot succeed in time if each holds more data than this. */
+const MAX_BACKLOG_MS = SLOW_ANSWER_MS / 2;
 
 /** In entries; for a leader that is itself harmed, at most what it sends at once. */
 const MAX_LAG = 8;
@@ -178,9 +180,18 @@ export class Health {
     });
   }
 
+  /**
+   * After an outage, slow links must first carry the large values that have piled up, with their
+   * retries. A run without faults has no such excuse, so it detects a node that floods a link.
+   */
+  #areLinksBackedUp(): boolean {
+    const { drawn, network, truth } = this.#cluster;
+    return drawn.linkBytesEachMs > 0 && !truth.isCalm && network.backlogMs > MAX_BACKLOG_MS;
+  }
+
   #expectAnswers(settled: readonly Patient[]): void {
     const { nowMs } = this.#cluster;
-    if (this.#isBackedUp()) {
+    if (this.#isBackedUp() || this.#areLinksBackedUp()) {
       this.#serving = [];
       this.#answeredMs = nowMs;
       for (const patient of settled) patient.answeredMs = nowMs;
