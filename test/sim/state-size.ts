@@ -58,7 +58,8 @@ export class StateSize {
     const { limits, admittedBytes } = this.#machine.possiblyHalfApplied;
     const limit = limits.maxStateBytes;
     const start = Math.max(limit, admittedBytes);
-    const hasGrown = now.contentBytes > before.contentBytes;
+    // Growth around a rejected command comes from the deadlines that its entry processed first.
+    const hasGrown = now.contentBytes > before.contentBytes && result.kind !== "refused";
     if (hasGrown && now.contentBytes > limit && (isData(command) || isPlainPut(command)))
       this.#fail(`${command.kind} made the state ${now.contentBytes} bytes, above its limit`);
     if (hasGrown && now.totalBytes > limit && isCoordination(command))
