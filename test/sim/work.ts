@@ -90,7 +90,12 @@ const TRANSIENT: readonly ErrorCode[] = [
   "OUTCOME_UNKNOWN",
 ];
 /** Limits are small. */
-const FULL: readonly ErrorCode[] = ["STATE_FULL", "REQUESTS_FULL", "IDEMPOTENCY_FULL"];
+const FULL: readonly ErrorCode[] = [
+  "STATE_FULL",
+  "QUEUE_FULL",
+  "REQUESTS_FULL",
+  "IDEMPOTENCY_FULL",
+];
 
 /** Errors of calls that acquire or release a lock, or lead an election. */
 export const TAKING: readonly ErrorCode[] = [
