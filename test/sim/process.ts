@@ -55,6 +55,8 @@ export class Process implements Clock, EndOfTurn {
   /** Its monotonic clock at `#sinceMs` of true time; from there it runs at `#rate`. */
   #shownMs: number;
   #sinceMs = 0;
+  /** Its monotonic clock at the end of its last event. */
+  #lastSeenMs: number;
   #rate: number;
   #wallAheadMs: number;
   readonly #onRun: () => void;
@@ -84,6 +86,7 @@ export class Process implements Clock, EndOfTurn {
     this.name = options.name;
     this.endsSlice = options.endsSlice ?? (() => false);
     this.#shownMs = options.originMs;
+    this.#lastSeenMs = options.originMs;
     this.#rate = rateOf(options.driftPpm);
     this.#wallAheadMs = options.wallAheadMs ?? 0;
     this.#slowness = options.slowness ?? 0;
@@ -187,6 +190,7 @@ export class Process implements Clock, EndOfTurn {
       callback();
     } finally {
       running = before;
+      this.#lastSeenMs = this.monotonicMs();
     }
   }
 
@@ -246,7 +250,8 @@ export class Process implements Clock, EndOfTurn {
 
   /** As `pause`, but its monotonic clock does not count the time; call at the resume. */
   sleptFor(ms: number): void {
-    this.#shownMs -= ms * this.#rate;
+    // Suspensions can overlap, but a monotonic clock never goes backwards.
+    this.#shownMs -= Math.min(ms * this.#rate, this.monotonicMs() - this.#lastSeenMs);
     this.hasSlept = true;
     // A suspension that the wall clock hides as well cannot be detected at all.
     if (this.#setBack) this.clocksLie = true;
