@@ -32,7 +32,8 @@ export function leaksOf({ members: nodes, network }: SimCluster): string[] {
   // Each node dials each other one, and each connection has two sides.
   const links = nodes.length * (nodes.length - 1) * 2;
   if (network.openConnections > links) leaks.push(`${network.openConnections} connections`);
-  for (const { name, disk: own, limits } of nodes) {
+  for (const node of nodes) {
+    const { name, disk: own, limits } = node;
     const disk = own.present;
     const named = (form: RegExp): number => disk.paths().filter(path => form.test(path)).length;
     const snapshots = named(/snapshot-.*(?<!\.damaged)$/);
@@ -47,7 +48,11 @@ export function leaksOf({ members: nodes, network }: SimCluster): string[] {
     // Before the second snapshot the whole log is needed, and earlier processes may have taken
     // none.
     const isCut = snapshots - parts > 1;
-    if (isCut && segments > most) leaks.push(`${segments} segments of ${name}, not ${most}`);
+    // After a failed snapshot, the log grows until the retry. The next snapshot must keep that log
+    // for the fallback to the older snapshot.
+    const { snapshots_failed_total: failed = 0 } = node.counters();
+    if (isCut && failed === 0 && segments > most)
+      leaks.push(`${segments} segments of ${name}, not ${most}`);
   }
   return leaks;
 }
