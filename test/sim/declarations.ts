@@ -49,7 +49,7 @@ export const declarations: Workload = async (me, work) => {
       work.count("operator's request answered");
     } catch (error) {
       // These commands are rejected until all members have agreed on entry format 5.
-      tolerateLockErrors(error, me, work, ["INVALID_PARAMETER", "QUEUE_FULL"]);
+      tolerateLockErrors(error, me, work, ["INVALID_PARAMETER"]);
     }
   }
 };

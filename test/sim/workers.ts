@@ -18,13 +18,8 @@ const TTL_MS = 3_000;
 const NEXT = ":next";
 /** One per second, after all others have ended. */
 const MAX_REFUSALS = 20;
-/** Errors of pushes to a full queue, and of acknowledgements that come too late. */
-export const WORKING: readonly ErrorCode[] = [
-  "QUEUE_FULL",
-  "NOT_CLAIMED",
-  "NO_SUCH_LEASE",
-  "LEASE_FULL",
-];
+/** Errors of claims on a full lease, and of acknowledgements that come too late. */
+export const WORKING: readonly ErrorCode[] = ["NOT_CLAIMED", "NO_SUCH_LEASE", "LEASE_FULL"];
 
 export const workers: Workload = (me, work) => pushAndWork(me, work, false);
 
