@@ -31,13 +31,19 @@ final class Threads {
     return named(name, true);
   }
 
+  /**
+   * The threads get the context class loader of this method's caller. Since JDK 19, they would
+   * otherwise get the system's loader, which sees nothing inside a Spring Boot jar.
+   */
   static ThreadFactory named(String name, boolean isDaemon) {
     var count = new AtomicInteger();
+    ClassLoader loader = Thread.currentThread().getContextClassLoader();
     return task -> {
       // The creator's inheritable variables, such as a security context, belong to its request.
       var thread =
           new Thread(null, task, "holdfast-" + name + "-" + count.incrementAndGet(), 0, false);
       thread.setDaemon(isDaemon);
+      thread.setContextClassLoader(loader);
       return thread;
     };
   }

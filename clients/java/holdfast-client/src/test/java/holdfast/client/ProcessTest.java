@@ -55,6 +55,44 @@ class ProcessTest extends ClientFixture {
     assertThat(run(java, FullHeap.class)).isEqualTo("renewed, lost EXPIRED");
   }
 
+  @Test
+  void handlersAndListenersGetTheApplicationsClassLoader() {
+    assertThat(run(Programs.java21(), OwnLoader.class))
+        .isEqualTo("handler own, error listener own, loss listener own");
+  }
+
+  static final class OwnLoader {
+    private OwnLoader() {}
+
+    public static void main(String[] arguments) throws Exception {
+      Thread.currentThread().setContextClassLoader(new ClassLoader("own", null) {});
+      var handler = new CompletableFuture<String>();
+      var errorListener = new CompletableFuture<String>();
+      var lossListener = new CompletableFuture<String>();
+      try (Holdfast hf = Holdfast.connect()) {
+        hf.queue(arguments[0]).push("a");
+        hf.queue(arguments[0])
+            .worker(
+                item -> {
+                  handler.complete(loader());
+                  throw new IOException();
+                })
+            .onError(error -> errorListener.complete(loader()))
+            .start();
+        Held held = hf.lock(arguments[0]).acquire();
+        held.onLost(loss -> lossListener.complete(loader()));
+        held.holdAtMost(ofMillis(1));
+        System.out.printf(
+            "handler %s, error listener %s, loss listener %s%n",
+            handler.get(), errorListener.get(), lossListener.get());
+      }
+    }
+
+    private static String loader() {
+      return Thread.currentThread().getContextClassLoader().getName();
+    }
+  }
+
   static final class FullHeap {
     private static Object[] ballast;
 
