@@ -2,7 +2,8 @@
 import { execFileSync } from "node:child_process";
 import { existsSync, lstatSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { opened, released } from "./edits.js";
+import { opened, released, renumbered } from "./edits.js";
+import { releasesOf } from "./history.js";
 import { changedPaths, isDevelopment, releaseOf, versionOf } from "./versions.js";
 
 /** @typedef {import("./versions.js").Files} Files */
@@ -29,14 +30,16 @@ function committedFiles(root) {
 }
 
 /**
- * Returns the versions that may follow `version`.
- * @param {string} version
+ * Returns the versions to which the checkout may move.
+ * @param {Files} files
  */
-export function successorsOf(version) {
-  if (isDevelopment(version)) return [releaseOf(version)];
-  const [major = 0, minor = 0, patch = 0] = version.split(".").map(Number);
+function successorsOf(files) {
+  const version = versionOf(files);
+  const last = releasesOf(files)[isDevelopment(version) ? 1 : 0]?.version ?? "";
+  const [major = 0, minor = 0, patch = 0] = last.split(".").map(Number);
   const next = [`${major}.${minor + 1}.0`, `${major}.${minor}.${patch + 1}`, `${major + 1}.0.0`];
-  return next.map(release => `${release}-dev`);
+  const others = next.map(release => `${release}-dev`).filter(other => other !== version);
+  return isDevelopment(version) ? [releaseOf(version), ...others] : others;
 }
 
 /** @type {(root: string, release: string) => string} */
@@ -53,7 +56,7 @@ function commitOf(root, release) {
 export async function moveTo(root, version, record) {
   const before = committedFiles(root);
   const current = versionOf(before);
-  const allowed = successorsOf(current);
+  const allowed = successorsOf(before);
   if (!allowed.includes(version))
     throw new Error(`${version} cannot follow version ${current}; use ${allowed.join(" or ")}`);
   const isRelease = !isDevelopment(version);
@@ -63,7 +66,9 @@ export async function moveTo(root, version, record) {
     throw new Error(`${existing} already exists; remove it only if ${version} was never released`);
   const after = isRelease
     ? released(before, new Date().toISOString().slice(0, 10))
-    : opened(before, version, commitOf(root, current));
+    : isDevelopment(current)
+      ? renumbered(before, version)
+      : opened(before, version, commitOf(root, current));
 
   const paths = changedPaths(before, after);
   const write = (/** @type {Files} */ files) => {

@@ -1,13 +1,12 @@
 // The edits that turn a development version into a release, and a release into the next development
 // version. They work in memory, so that a missing passage is found before any file is written.
+import { CHANGELOG, FORMATS, formatsOf, UNRELEASED, withUpgradeTable } from "./history.js";
 import { releaseOf, versionOf, withVersion } from "./versions.js";
 
 /** @typedef {import("./versions.js").Files} Files */
 
-const CHANGELOG = "docs/CHANGELOG.md";
-const FORMATS = "src/state/formats.ts";
+const UPGRADES = "docs/operating/upgrades.md";
 const RELEASED_RULES = "test/tidy/released-rules.txt";
-const NUMBERS = "src/state/command/number.ts";
 const IN_DEVELOPMENT = "This release is in development.";
 
 /** @type {(files: Files, path: string, passage: string | RegExp, replacement: string) => void} */
@@ -21,14 +20,20 @@ function replace(files, path, passage, replacement) {
   files.set(path, after);
 }
 
-/** @param {Files} files */
-const formatOf = files => Number(/const ENTRY_FORMAT = (\d+)/.exec(files.get(NUMBERS) ?? "")?.[1]);
-
 /**
- * Records the rules of a released format, so that a test notices if their format changes.
- * @type {(files: Files, format: number) => void}
+ * Marks a format as released, and records its rules, so that a test notices if they change.
+ * @type {(files: Files, format: number, release: string) => void}
  */
-function pinRules(files, format) {
+function releaseFormat(files, format, release) {
+  // A fix must never cost an operator the way back.
+  if (!release.endsWith(".0")) {
+    const [major, minor] = release.split(".").map(Number);
+    throw new Error(
+      `a patch release cannot have the new log entry format ${format}; remove its rules from ` +
+        `${FORMATS}, or change the version to ${major}.${Number(minor) + 1}.0-dev`,
+    );
+  }
+  replace(files, FORMATS, `Format ${format} (${UNRELEASED})`, `Format ${format} (${release})`);
   const names = files.get(FORMATS)?.match(new RegExp(`(?<=^  )\\w+(?=: ${format},$)`, "gm")) ?? [];
   const lines = names.map(name => `${format} ${name}\n`);
   files.set(RELEASED_RULES, [files.get(RELEASED_RULES), ...lines].join(""));
@@ -40,33 +45,41 @@ export function released(before, date) {
   const files = withVersion(before, release);
   const heading = `## ${release}\n\n`;
   replace(files, CHANGELOG, heading + IN_DEVELOPMENT, `${heading}Released on ${date}.`);
-  const format = `// Format ${formatOf(files)}`;
-  replace(files, FORMATS, `${format} (not released)`, `${format} (${release})`);
-  return files;
+  const newest = formatsOf(files).at(-1);
+  if (newest?.release === UNRELEASED) releaseFormat(files, newest.format, release);
+  return withUpgradeTable(files);
+}
+
+/** @param {string} release */
+function changelogHead(release) {
+  const anchor = `upgrading-to-${release.replaceAll(".", "")}`;
+  const link = `[Upgrading to ${release}](operating/upgrades.md#${anchor})`;
+  return `## ${release}\n\n${IN_DEVELOPMENT} Read ${link} first.`;
 }
 
 /**
- * A commit cannot contain its own hash, so the release's commit is recorded only here.
+ * A commit cannot contain its own hash, so the release's commit is recorded only here. The log
+ * entry format stays the same, because only a new rule opens a format.
  * @type {(before: Files, version: string, commit: string) => Files}
  */
 export function opened(before, version, commit) {
   const [last, next] = [versionOf(before), releaseOf(version)];
   const files = withVersion(before, version);
-  replace(files, "scripts/test/programs.js", /(?<=const LAST_RELEASE = ")\w+/, commit);
-
-  const format = formatOf(files) + 1;
-  replace(files, NUMBERS, /(?<=const ENTRY_FORMAT = )\d+/, `${format}`);
-  replace(files, NUMBERS, /(?<=const BASE_ENTRY_FORMAT = )\d+/, `${format - 1}`);
-  replace(files, "src/state/snapshot/format.ts", /(?<=const STATE_FORMAT = )\d+/, `${format}`);
-  pinRules(files, format - 1);
-  replace(files, FORMATS, /^} as const;/m, `\n  // Format ${format} (not released)\n$&`);
-
-  const title = `Upgrading to ${next}`;
-  const link = `[${title}](operating/upgrades.md#upgrading-to-${next.replaceAll(".", "")})`;
-  const section = `## ${next}\n\n${IN_DEVELOPMENT} Read ${link} first.`;
   const dated = new RegExp(`^## ${last}\\n\\nReleased on [\\d-]+`, "m");
-  replace(files, CHANGELOG, dated, `${section}\n\n$& (commit ${commit})`);
-  const note = `Once every member runs ${next}, the log switches to entry format ${format}, which ${last} cannot read.`;
-  replace(files, "docs/operating/upgrades.md", /^## Upgrading to/m, `## ${title}\n\n${note}\n\n$&`);
-  return files;
+  replace(files, CHANGELOG, dated, `${changelogHead(next)}\n\n$& (commit ${commit})`);
+  const section = `## Upgrading to ${next}\n\nWorking programs need no change.`;
+  replace(files, UPGRADES, /^## Upgrading to/m, `${section}\n\n$&`);
+  return withUpgradeTable(files);
+}
+
+/**
+ * Gives the version in development another number, for example to release it as a patch.
+ * @type {(before: Files, version: string) => Files}
+ */
+export function renumbered(before, version) {
+  const [old, next] = [releaseOf(versionOf(before)), releaseOf(version)];
+  const files = withVersion(before, version);
+  replace(files, CHANGELOG, changelogHead(old), changelogHead(next));
+  replace(files, UPGRADES, `## Upgrading to ${old}\n`, `## Upgrading to ${next}\n`);
+  return withUpgradeTable(files);
 }

@@ -5,7 +5,7 @@ import { isDevelopment } from "./versions.js";
 
 const USAGE = `Usage:
   npm run release -- X.Y.Z       turn X.Y.Z-dev into a release, and record its data
-  npm run release -- X.Y.Z-dev   after a release, open the next development version
+  npm run release -- X.Y.Z-dev   open the next development version, or change its number
 
 Both forms only change files. They do not commit, tag, push or publish.`;
 

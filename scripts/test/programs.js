@@ -16,6 +16,7 @@ import {
   unpackWithApt,
   VENV,
 } from "./installers.js";
+import { PEER_RELEASES } from "./peer-releases.js";
 
 /**
  * @typedef {object} Program
@@ -23,9 +24,6 @@ import {
  * @property {() => Promise<void>} install Throws an error that says what to do if it cannot.
  * @property {() => boolean} [isStale] Whether an installed program must be installed again.
  */
-
-/** The last release, which the tests of rolling upgrades build from the git history. */
-export const LAST_RELEASE = "ff67a8da";
 
 const firstOf = (/** @type {string[]} */ ...paths) => paths.find(path => existsSync(path));
 
@@ -124,7 +122,7 @@ const PROGRAMS = /** @satisfies {Record<string, Program>} */ ({
   etcdctl: fromDebian("etcdctl", "etcd-client"),
   "git-history": {
     find: () => {
-      const args = ["cat-file", "-e", `${LAST_RELEASE}^{commit}`];
+      const args = ["rev-parse", "--quiet", ...PEER_RELEASES.map(one => `${one.commit}^{commit}`)];
       return spawnSync("git", args, { cwd: ROOT }).status === 0 ? ROOT : undefined;
     },
     install: byHand("use a full clone, or run git fetch --unshallow"),

@@ -136,7 +136,7 @@ export const SUITES = [
   },
   {
     name: "upgrade",
-    about: "the data of earlier releases, and rolling upgrades from the last release",
+    about: "the data of earlier releases, and rolling upgrades and rollbacks",
     files: ["test/compat/"],
     needs: ["git-history"],
     covers: [...REPLICATED, ...src("protocol", "api", "server", "cli/backup"), "test/compat/"],

@@ -3,8 +3,9 @@
  * whichever program reads it, so the code asks `format >= SINCE.limitedCascade`. Each rule's
  * comment describes the behaviour from its format on.
  *
- * Add a new command, field or effect as a rule of the last, unreleased format. The format of a
- * released rule never changes, because old logs are replayed (test/tidy/format-rules.test.ts).
+ * A new command, field or effect is a rule of an unreleased format, and the first such rule opens
+ * that format (README.md). The format of a released rule never changes, because old logs are
+ * replayed (test/tidy/format-rules.test.ts).
  */
 export const SINCE = {
   // Format 2 (0.1.0)

@@ -1,19 +1,19 @@
-/** During an upgrade, the last release may lead, and then evaluates the stored expressions. */
+/** During an upgrade, an earlier release may lead, and then evaluates the stored expressions. */
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, onTestFinished, test } from "vitest";
-import { LAST_RELEASE } from "../../scripts/test/programs.js";
+import { PEER_RELEASES } from "../../scripts/test/peer-releases.js";
 import { nextTimes } from "../../src/cli/job/times.js";
 import * as current from "../../src/cron/index.js";
 
-async function releasedCron(): Promise<typeof current> {
+async function releasedCron(commit = ""): Promise<typeof current> {
   const directory = mkdtempSync(join(tmpdir(), "holdfast-cron-"));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const cwd = fileURLToPath(new URL("../..", import.meta.url));
-  const input = execFileSync("git", ["archive", LAST_RELEASE, "src/cron/*.ts"], { cwd });
+  const input = execFileSync("git", ["archive", commit, "src/cron/*.ts"], { cwd });
   execFileSync("tar", ["-xf", "-"], { cwd: directory, input });
   return import(join(directory, "src/cron/index.ts"));
 }
@@ -28,8 +28,8 @@ const STARTS = [
   ["Australia/Lord_Howe", "2024-10-05T12:00Z"],
 ] as const;
 
-test("the last release finds the same times for the stored spelling of ? and 0/5", async () => {
-  const released = await releasedCron();
+test.each(PEER_RELEASES)("$version finds the same times for a stored ? and 0/5", async release => {
+  const released = await releasedCron(release.commit);
   for (const text of CLOCKS.flatMap(clock => DAYS.map(days => `0 ${clock} ${days}`)))
     for (const [zone, start] of STARTS) {
       const times = ({ cronTimetable }: typeof current, expression: string): number[] =>

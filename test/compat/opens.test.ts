@@ -1,100 +1,88 @@
-/** A data directory of each release opens completely, and its clients continue where they were. */
-import { execFileSync } from "node:child_process";
-import { readdirSync, readFileSync } from "node:fs";
+/**
+ * The data of each release opens completely, and its clients continue where they were. So does this
+ * version's data in the last release, if that release has the same log format.
+ */
+import { execFile, execFileSync } from "node:child_process";
+import { mkdirSync, readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
 import { gunzipSync } from "node:zlib";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { SAME_FORMAT } from "../../scripts/test/peer-releases.js";
 import { Holdfast } from "../e2e/cli/holdfast.js";
 import { Cluster } from "../e2e/harness/cluster.js";
+import { PROGRAMS } from "../e2e/harness/programs.js";
+import {
+  type Asked,
+  type Content,
+  expectSameResponses,
+  likeThen,
+  post as postTo,
+} from "./recorded.js";
+import { programsOf } from "./released.js";
 
-interface Asked {
+/** Recorded data, and the programs that must read it. */
+interface Recording {
+  /** The path of the files, without an extension. */
   readonly path: string;
-  readonly body: Readonly<Record<string, unknown>>;
-  readonly key?: string;
-  readonly status?: number;
-  readonly answer?: Readonly<Record<string, unknown>>;
-}
-interface Content {
-  readonly held: { readonly key: string; readonly token: number };
-  readonly waits: readonly (Asked & { readonly name: string })[];
-  readonly claims: readonly { readonly key: string; readonly token: number }[];
-  readonly writes: readonly Asked[];
-  readonly reads: readonly Asked[];
-  /** The changes below `data/`; since 0.2.0. */
-  readonly history?: readonly unknown[];
+  readonly server: string;
+  readonly backupCommand: readonly string[];
 }
 
-const RELEASES = new URL("releases/", import.meta.url);
-const releases = readdirSync(RELEASES)
-  .filter(file => file.endsWith(".json"))
-  .map(file => file.slice(0, -".json".length));
+const RELEASES = fileURLToPath(new URL("releases/", import.meta.url));
+const MAKE = fileURLToPath(new URL("make.js", import.meta.url));
 
-/** Fields that change with time, and the text of errors, which may be reworded between releases. */
-const PASSING = new Set([
-  "message",
-  "endsInMs",
-  "graceMs",
-  "remainingMs",
-  "heldMs",
-  "sinceMs",
-  "waitingMs",
-  "waitedMs",
-  "requestId",
-  "oldestMs",
-  "ageMs",
-  "dueInMs",
-  "progressMs",
-]);
+const UPGRADES = readdirSync(RELEASES)
+  .flatMap(file => file.match(/.+(?=\.json$)/) ?? [])
+  .map(release => ({
+    title: `this version reads ${release}`,
+    // The first release had no backups, and its recording contains no history.
+    isFirst: release === "0.1.0",
+    prepare: async (): Promise<Recording> => ({
+      path: join(RELEASES, release),
+      server: PROGRAMS.server,
+      backupCommand: [PROGRAMS.cli, "backup"],
+    }),
+  }));
 
-/** The time since the last keep-alive is known only to the running leader, and is not stored. */
-const NOT_STORED = "aliveMs";
+const ROLLBACKS = SAME_FORMAT.map(release => ({
+  title: `${release.version} reads this version`,
+  isFirst: false,
+  async prepare(directory: string): Promise<Recording> {
+    const folder = join(directory, "recording");
+    mkdirSync(folder);
+    await promisify(execFile)(process.execPath, [MAKE, PROGRAMS.server, "current", folder]);
+    const { server, offline } = await programsOf(release);
+    return { path: join(folder, "current"), server, backupCommand: [offline, "backup"] };
+  },
+}));
 
-/** Without those fields, and only with fields that the release had: later ones are additions. */
-function likeThen(now: unknown, then: unknown): unknown {
-  if (Array.isArray(now) && Array.isArray(then)) return now.map((one, i) => likeThen(one, then[i]));
-  if (typeof now !== "object" || now === null || typeof then !== "object" || then === null) {
-    return now;
-  }
-  const fields = then as Readonly<Record<string, unknown>>;
-  return Object.fromEntries(
-    Object.entries(now)
-      .filter(([name]) => name in fields && name !== NOT_STORED)
-      .map(([name, value]) => [name, PASSING.has(name) ? "…" : likeThen(value, fields[name])]),
-  );
-}
+const CASES = [...UPGRADES, ...ROLLBACKS];
 
-describe.each(releases)("the data directory of release %s", release => {
-  const content = JSON.parse(readFileSync(new URL(`${release}.json`, RELEASES), "utf8")) as Content;
+describe.each(CASES)("$title", ({ prepare, isFirst }) => {
+  let recording: Recording;
+  let content: Content;
   let cluster: Cluster;
-  const post = ({ path, body, key }: Asked) => {
-    const [node] = cluster.nodes;
-    return node!.post(`/v1/${path}`, body, key === undefined ? {} : { "idempotency-key": key });
-  };
+  const post = (asked: Asked) => postTo(cluster.nodes[0]!, asked);
 
   beforeAll(async () => {
     cluster = await Cluster.plan(1);
-    const archive = fileURLToPath(new URL(`${release}.tar.gz`, RELEASES));
-    execFileSync("tar", ["-xzf", archive, "-C", cluster.directory]);
-    cluster.nodes[0]!.start();
+    recording = await prepare(cluster.directory);
+    content = JSON.parse(readFileSync(`${recording.path}.json`, "utf8")) as Content;
+    execFileSync("tar", ["-xzf", `${recording.path}.tar.gz`, "-C", cluster.directory]);
+    cluster.nodes[0]!.start(recording.server);
     await cluster.ready();
   });
   afterAll(() => cluster.close());
 
   test("has every key, lease, holder, waiter, setting and scheduled run", async () => {
-    for (const read of content.reads) {
-      const { status, body } = await post(read);
-      const what = `${read.path} ${JSON.stringify(read.body)}`;
-      expect({ what, status, body: likeThen(body, read.answer) }).toEqual({
-        what,
-        status: read.status,
-        body: likeThen(read.answer, read.answer),
-      });
-    }
+    await expectSameResponses(cluster.nodes[0]!, content.reads);
   });
 
-  const { history } = content;
-  if (history !== undefined)
+  if (!isFirst)
     test("has the history of its keys", async () => {
+      const history = content.history!;
       const [node] = cluster.nodes;
       const from = content.writes[0]?.answer?.revision;
       const response = await fetch(`${node!.url}/v1/watch?prefix=data/&from=${from}`);
@@ -157,40 +145,31 @@ describe.each(releases)("the data directory of release %s", release => {
     const node = cluster.nodes[0]!;
     const { body } = await post({ path: "kv/put", body: { key: "data/new", value: "1" } });
     await node.kill();
-    node.start();
+    node.start(recording.server);
     await cluster.ready();
     expect((await post({ path: "kv/get", body: { key: "data/new" } })).body).toMatchObject({
       modRevision: body.revision,
     });
   });
-});
 
-const BACKUPS = readdirSync(RELEASES).filter(file => file.endsWith(".backup.gz"));
+  if (!isFirst)
+    test("restores the backup with everything in it", () => expectRestore(recording, content));
+});
 
 /** What a restore keeps as it was; revisions and leases go on from later numbers. */
 const KEPT = /^(kv.range (?!.*countOnly)|queue.items|sequence|job.get|user.list|role|token.list)/;
 
-test.each(BACKUPS)("the backup %s is restored with everything in it", async name => {
-  const content = JSON.parse(
-    readFileSync(new URL(name.replace(".backup.gz", ".json"), RELEASES), "utf8"),
-  ) as Content;
+async function expectRestore({ path: files, server, backupCommand }: Recording, content: Content) {
   const cluster = await Cluster.plan(1);
   try {
     const [node] = cluster.nodes;
-    const backup = gunzipSync(readFileSync(new URL(name, RELEASES)));
+    const backup = gunzipSync(readFileSync(`${files}.backup.gz`));
     const restored = new Holdfast(
-      [
-        "backup",
-        "restore",
-        "-",
-        "--name=n1",
-        `--data-dir=${node!.dataDirectory}`,
-        "--keep-sequences",
-      ],
-      { input: backup },
+      ["restore", "-", "--name=n1", `--data-dir=${node!.dataDirectory}`, "--keep-sequences"],
+      { input: backup, command: [process.execPath, ...backupCommand] },
     );
     expect(await restored.ended).toMatchObject({ code: 0 });
-    node!.start();
+    node!.start(server);
     await cluster.ready();
     const reads = content.reads.filter(({ path, body }) =>
       KEPT.test(`${path} ${JSON.stringify(body)}`),
@@ -208,7 +187,7 @@ test.each(BACKUPS)("the backup %s is restored with everything in it", async name
   } finally {
     await cluster.close();
   }
-});
+}
 
 const codeOf = (body: Record<string, unknown>) => (body.error as { code?: string })?.code;
 

@@ -1,34 +1,41 @@
 /**
- * The program of the last release, built from this repository's history, to run together with the
- * present one.
+ * The programs of an earlier release, built from this repository's history, to run together with
+ * the current version.
  */
 import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, symlinkSync } from "node:fs";
-import { basename, dirname, join } from "node:path";
+import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build } from "vite";
-import { LAST_RELEASE } from "../../scripts/test/programs.js";
+import type { Release } from "../../scripts/release/history.js";
 
-const PROGRAM = "dist/server/main.cjs";
+export interface ReleasedPrograms {
+  readonly server: string;
+  /** Runs `backup restore` and the other commands that need no node. */
+  readonly offline: string;
+}
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const run = (command: string, args: string[], cwd: string) =>
   execFileSync(command, args, { cwd, stdio: ["ignore", "pipe", "pipe"], maxBuffer: 2 ** 30 });
 
 /**
- * The path of its server program. Built once for a checkout, with the dependencies that are
- * installed now: it used the same major versions.
+ * Builds the release once for a checkout. It gets the dependencies that are installed now, because
+ * it used the same major versions.
  */
-export async function releasedServer(): Promise<string> {
-  const home = join(ROOT, `node_modules/.released-${LAST_RELEASE}-bundled`);
-  const program = join(home, PROGRAM);
-  if (existsSync(program)) return program;
+export async function programsOf({ commit = "" }: Release): Promise<ReleasedPrograms> {
+  const home = join(ROOT, `node_modules/.released-${commit}`);
+  const programs = {
+    server: join(home, "dist/server.cjs"),
+    offline: join(home, "dist/offline.cjs"),
+  };
+  if (existsSync(home)) return programs;
   // Atomic: another test file may build it at the same time.
   const making = `${home}-${process.pid}`;
   rmSync(making, { recursive: true, force: true });
   mkdirSync(join(making, "node_modules"), { recursive: true });
   const archive = join(making, "source.tar");
-  run("git", ["archive", "-o", archive, LAST_RELEASE, "package.json", "src", "clients"], ROOT);
+  run("git", ["archive", "-o", archive, commit, "package.json", "src", "clients"], ROOT);
   run("tar", ["-xf", archive], making);
   for (const name of readdirSync(join(ROOT, "node_modules"))) {
     if (name.startsWith("holdfast") || name.startsWith(".")) continue;
@@ -41,9 +48,9 @@ export async function releasedServer(): Promise<string> {
     renameSync(making, home);
   } catch (error) {
     rmSync(making, { recursive: true, force: true });
-    if (!existsSync(program)) throw error;
+    if (!existsSync(home)) throw error;
   }
-  return program;
+  return programs;
 }
 
 /** As the release's own packages were made: loading hundreds of modules takes far longer. */
@@ -61,11 +68,18 @@ async function bundle(root: string): Promise<void> {
     },
     build: {
       ssr: true,
-      outDir: join(root, dirname(PROGRAM)),
+      outDir: join(root, "dist"),
       minify: false,
       rolldownOptions: {
-        input: join(root, "src/server/main.ts"),
-        output: { format: "cjs", entryFileNames: basename(PROGRAM), chunkFileNames: "[name].cjs" },
+        input: {
+          server: join(root, "src/server/main.ts"),
+          offline: join(root, "src/server/offline/main.ts"),
+        },
+        output: {
+          format: "cjs",
+          entryFileNames: "[name].cjs",
+          chunkFileNames: "[name]-[hash].cjs",
+        },
       },
     },
   });

@@ -3,10 +3,11 @@
  */
 import { afterAll, expect, test } from "vitest";
 import { connect } from "../../clients/typescript/node/index.js";
+import { PEER_RELEASES } from "../../scripts/test/peer-releases.js";
 import { Cluster } from "../e2e/harness/cluster.js";
 import { until } from "../e2e/harness/until.js";
 import { Authority } from "../tls/authority.js";
-import { releasedServer } from "./released.js";
+import { programsOf } from "./released.js";
 
 const authority = new Authority();
 /** For each node's next start. */
@@ -18,7 +19,7 @@ afterAll(async () => {
 });
 
 test("members of the last release are members while TLS is preferred", async () => {
-  const released = await releasedServer();
+  const { server: released } = await programsOf(PEER_RELEASES[0]!);
   cluster = await Cluster.plan(3, [], { env: () => env });
   const { nodes } = cluster;
   for (const node of nodes) node.start(released);

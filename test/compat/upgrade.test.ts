@@ -1,25 +1,28 @@
-/** A running cluster of the last release becomes one of this version, node by node, under load. */
-import { connect } from "holdfast-client";
-import { afterAll, beforeAll, expect, test } from "vitest";
+/** A running cluster moves between a release and this version, node by node and under load. */
+import { readdirSync } from "node:fs";
+import { expect, onTestFinished, test } from "vitest";
+import type { Release } from "../../scripts/release/history.js";
+import { PREVIOUS_FORMAT, SAME_FORMAT } from "../../scripts/test/peer-releases.js";
 import { BackupDecoder } from "../../src/base/backup-format.js";
 import { nodeBytes, nodeChecksum } from "../../src/server/ports/index.js";
 import { BASE_ENTRY_FORMAT, ENTRY_FORMAT, SnapshotLoader } from "../../src/state/index.js";
 import { Cluster, type Node } from "../e2e/harness/cluster.js";
-import { PATIENT, Workers } from "../e2e/harness/workers.js";
-import { releasedServer } from "./released.js";
-import { TracedPushes } from "./traced-pushes.js";
+import { PROGRAMS } from "../e2e/harness/programs.js";
+import { SMALL_SNAPSHOTS, withResponses, writeEverything } from "./everything.js";
+import { type Asked, expectSameResponses } from "./recorded.js";
+import { recorderFor } from "./recorder.js";
+import { programsOf } from "./released.js";
+import { runClients } from "./running-clients.js";
 
-let cluster: Cluster;
-let released = "";
-
-beforeAll(async () => {
-  released = await releasedServer();
-  // So small that a restarted node may get a snapshot of another version.
-  cluster = await Cluster.plan(3, ["--snapshot-after-bytes=65536"]);
+async function startCluster(release: Release) {
+  const { server: released } = await programsOf(release);
+  // The snapshots are so frequent that a restarted node may receive one from another version.
+  const cluster = await Cluster.plan(3, [SMALL_SNAPSHOTS]);
+  onTestFinished(() => cluster.close());
   for (const node of cluster.nodes) node.start(released);
   await cluster.ready();
-});
-afterAll(() => cluster?.close());
+  return { cluster, released, ...(await runClients(cluster)) };
+}
 
 /** The format of the newest log entry that the node has applied, read from a backup. */
 async function entryFormat(node: Node): Promise<number> {
@@ -31,25 +34,11 @@ async function entryFormat(node: Node): Promise<number> {
   return loader.finish().entryFormat;
 }
 
-test("an upgrade node by node, the leader first, loses nothing", async () => {
-  const client = connect(cluster.endpoints, PATIENT);
-  const held = await client.lock("held/throughout").acquire();
-  const workers = new Workers({
-    endpoints: cluster.endpoints,
-    clients: 3,
-    workersPerClient: 2,
-    locks: 3,
-    run: "upgrade",
-  });
-  workers.start();
-  const pushes = new TracedPushes(cluster.endpoints);
-  const turns = (count: number) => {
-    const goal = workers.holds.count + count;
-    return cluster.until(`${count} more turns`, () => workers.holds.count >= goal);
-  };
+test.each(PREVIOUS_FORMAT)("a rolling upgrade from $version loses nothing", async release => {
+  const { cluster, released, turns, stopAndCheck } = await startCluster(release);
   await turns(20);
 
-  // It leads nodes of the last release, and follows one of them after its restart.
+  // It leads nodes of the release, and follows one of them after its restart.
   const first = await cluster.leader();
   const [second, third] = cluster.others(first);
   for (const node of [first, second!]) {
@@ -83,14 +72,49 @@ test("an upgrade node by node, the leader first, loses nothing", async () => {
   const isNew = async () => (await entryFormat(first)) === ENTRY_FORMAT;
   await cluster.until("all members are known to read the newest format", isNew);
 
-  await pushes.stopAndCheck();
-  expect(held.signal.aborted).toBe(false);
-  await held.release();
-  await workers.stop();
-  expect(workers.failures).toEqual([]);
-  expect(workers.lost).toEqual([]);
-  expect(workers.holds.contradictions()).toEqual([]);
-  expect(workers.acknowledged.missingFrom(await workers.stored())).toEqual([]);
+  await stopAndCheck();
+});
 
-  await client.close();
+/** Leaves out what the running clients change: the revision, and the lists of all objects. */
+function unaffectedByLoad(reads: readonly Asked[]): Asked[] {
+  return reads
+    .filter(({ path, body }) => !/^(lease|lock|queue)\/list$/.test(path) && body.prefix !== "")
+    .map(({ answer: { revision: _, ...answer } = {}, ...read }) => ({ ...read, answer }));
+}
+
+const snapshotsOf = (node: Node) =>
+  readdirSync(node.dataDirectory).filter(file => /^snapshot-.*(?<!\.tmp)$/.test(file));
+
+test.each(SAME_FORMAT)("a complete upgrade from $version can be rolled back", async release => {
+  const { cluster, released, client, turns, stopAndCheck } = await startCluster(release);
+
+  /** Starts with the leader, so that each version leads the other and follows it. */
+  async function rollTo(program: string, whileStopped: (node: Node) => Promise<void>) {
+    const leader = await cluster.leader();
+    for (const node of [leader, ...cluster.others(leader)]) {
+      expect(await node.stop()).toBe(0);
+      await whileStopped(node);
+      node.start(program);
+      await cluster.ready();
+      await turns(10);
+    }
+  }
+  /** Writes until each of the nodes has written a snapshot that it did not have before. */
+  async function takeSnapshots(nodes: readonly Node[]) {
+    const before = nodes.map(snapshotsOf);
+    await cluster.until("new snapshots", async () => {
+      await client.kv.put("padding", "x".repeat(20_000));
+      return nodes.every((node, i) => snapshotsOf(node).some(file => !before[i]!.includes(file)));
+    });
+  }
+
+  await turns(10);
+  await rollTo(PROGRAMS.server, () => turns(10));
+  const recorder = recorderFor(cluster.endpoints[0]);
+  const content = await writeEverything(recorder, () => takeSnapshots(cluster.nodes));
+  const reads = unaffectedByLoad(await withResponses(recorder, content.reads));
+  await rollTo(released, node => takeSnapshots(cluster.others(node)));
+
+  for (const node of cluster.nodes) await expectSameResponses(node, reads);
+  await stopAndCheck();
 });

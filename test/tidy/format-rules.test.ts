@@ -1,12 +1,15 @@
 /** Nodes diverge if the format of a rule changes, so one table states the format of each rule. */
 import { parseSync } from "vite";
 import { describe, expect, test } from "vitest";
+import { formatsOf, UNRELEASED } from "../../scripts/release/history.js";
+import { FIRST_ENTRY_FORMAT } from "../../src/state/command/number.js";
 import { BASE_ENTRY_FORMAT, ENTRY_FORMAT, SINCE } from "../../src/state/index.js";
 import { filesLike, read } from "./repository.js";
 import { type SyntaxNode, visit } from "./syntax.js";
 
 const TABLE = "src/state/formats.ts";
 const RULES = Object.entries(SINCE);
+const FORMATS = formatsOf(new Map([[TABLE, read(TABLE)]]));
 const SOURCES = filesLike(/^src\/.*\.tsx?$/).filter(
   ({ path, text }) => path !== TABLE && (path.startsWith("src/state/") || /entryFormat/.test(text)),
 );
@@ -24,7 +27,7 @@ const FORMAT_ARGUMENT = new Map([
   ["upgrade", 0],
 ]);
 /** These constants state which formats the program reads and writes. They are not rules. */
-const RANGE = /^(ENTRY|BASE_ENTRY|FIRST_ENTRY|STATE)_FORMAT$/;
+const RANGE = /^(ENTRY|BASE_ENTRY|FIRST_ENTRY)_FORMAT$/;
 
 const nodeAt = (node: SyntaxNode, field: string) => node[field] as SyntaxNode | null | undefined;
 
@@ -113,9 +116,24 @@ describe("the table of rules", () => {
     expect(parseInt(sections.at(-1) ?? "", 10)).toBe(ENTRY_FORMAT);
   });
 
-  // `npm run release` adds the rules of a release to the list when it opens the next format.
+  test("decides which formats the program writes, so only a rule opens a format", () => {
+    const newest = Math.max(...Object.values(SINCE));
+    expect([BASE_ENTRY_FORMAT, ENTRY_FORMAT], "see src/state/command/number.ts").toEqual([
+      newest - 1,
+      newest,
+    ]);
+  });
+
+  // A release that skipped a format could not share a cluster with the release before it.
+  test("has consecutive formats, of which at most the newest is unreleased", () => {
+    expect(FORMATS.map(({ format }) => format - FIRST_ENTRY_FORMAT)).toEqual([...FORMATS.keys()]);
+    expect(FORMATS.slice(0, -1).filter(({ release }) => release === UNRELEASED)).toEqual([]);
+  });
+
+  // `npm run release` adds the rules of a new format to the list.
   test("neither changes nor extends a released format", () => {
-    const released = RULES.filter(([, format]) => format <= BASE_ENTRY_FORMAT);
+    const open = FORMATS.find(({ release }) => release === UNRELEASED)?.format;
+    const released = RULES.filter(([, format]) => format !== open);
     expect(released.map(([name, format]) => `${format} ${name}`).sort()).toEqual(
       read("test/tidy/released-rules.txt").trimEnd().split("\n").sort(),
     );

@@ -4,8 +4,9 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "nod
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { moveTo, recordingsOf, successorsOf } from "../../scripts/release/checkout.js";
+import { moveTo, recordingsOf } from "../../scripts/release/checkout.js";
 import { opened, released } from "../../scripts/release/edits.js";
+import { FORMATS, releasesOf, withUpgradeTable } from "../../scripts/release/history.js";
 import {
   changedPaths,
   isDevelopment,
@@ -13,8 +14,8 @@ import {
   versionOf,
   withVersion,
 } from "../../scripts/release/versions.js";
-import { SINCE } from "../../src/state/index.js";
-import { filesLike, PATHS, read } from "./repository.js";
+import { ENTRY_FORMAT } from "../../src/state/index.js";
+import { filesLike, PATHS, ROOT, read } from "./repository.js";
 
 const FILES = new Map(filesLike(/(?<!\.gz|\.png)$/).map(({ path, text }) => [path, text]));
 const VERSION = versionOf(FILES);
@@ -47,15 +48,18 @@ describe("the version", () => {
   });
 });
 
-test("opening a new log format pins the rules of the released format", () => {
-  const last = isDevelopment(VERSION) ? released(FILES, DATE) : FILES;
-  const pinned = opened(last, "90.9.0-dev", "0123abcd").get("test/tidy/released-rules.txt");
-  const rules = Object.entries(SINCE).map(([name, format]) => `${format} ${name}`);
-  expect(pinned?.trimEnd().split("\n").sort()).toEqual(rules.sort());
+test("the tables of upgrades and rollbacks agree with the changelog and the log formats", () => {
+  const expected = withUpgradeTable(FILES);
+  for (const path of changedPaths(FILES, expected)) {
+    if (process.env.REWRITE === "1") writeFileSync(join(ROOT, path), expected.get(path) ?? "");
+    else expect(read(path), "run this test with REWRITE=1").toBe(expected.get(path));
+  }
+  expect(read("SECURITY.md")).toContain("| 0.7.0 | 8 | 0.6.0 | – | 0.6.0 |\n");
 });
 
 describe("the release script", () => {
-  const FORMATS = "src/state/formats.ts";
+  const RULES = "test/tidy/released-rules.txt";
+  const NEXT = ENTRY_FORMAT + 1;
   let root = "";
   const IDENTITY = ["-c", "user.name=Test", "-c", "user.email=test@example.com"];
   const git = (...args: string[]) =>
@@ -65,8 +69,8 @@ describe("the release script", () => {
       encoding: "utf8",
     }).trim();
   const text = (path: string) => readFileSync(join(root, path), "utf8");
-  const constant = (path: string, name: string) =>
-    JSON.parse(new RegExp(`const ${name} = (.+);`).exec(text(path))?.[1] ?? "");
+  const releases = () =>
+    releasesOf(new Map([FORMATS, "docs/CHANGELOG.md"].map(path => [path, text(path)])));
 
   function write(path: string, content: string): void {
     mkdirSync(dirname(join(root, path)), { recursive: true });
@@ -83,40 +87,87 @@ describe("the release script", () => {
     for (const path of recordingsOf(release)) write(path, "data");
   }
 
+  function addRule(): void {
+    const section = `\n  // Format ${NEXT} (not released)\n\n  /** A rule. */\n  novelty: ${NEXT},\n`;
+    write(FORMATS, text(FORMATS).replace(/^} as const;/m, `${section}$&`));
+    commit();
+  }
+
+  async function moveThrough(...versions: string[]): Promise<void> {
+    for (const version of versions) {
+      await moveTo(root, version, record);
+      commit();
+    }
+  }
+
   // The checkout contains the real files, so a rewording that would break the script fails here.
   beforeEach(() => {
     root = mkdtempSync(join(tmpdir(), "holdfast-checkout-"));
     const last = isDevelopment(VERSION) ? released(FILES, DATE) : FILES;
-    const files = opened(last, "90.9.0-dev", "0123abcd");
-    for (const path of changedPaths(FILES, files)) write(path, files.get(path) ?? "");
+    const before = released(opened(last, "90.8.0-dev", "0123abcd"), DATE);
+    const files = opened(before, "90.9.0-dev", "4567abcd");
+    for (const path of [FORMATS, RULES, ...changedPaths(FILES, files)])
+      write(path, files.get(path) ?? "");
     git("init", "--quiet");
     commit();
   });
   afterEach(() => rmSync(root, { recursive: true, force: true }));
 
-  test("makes a release, and then opens the next version with a new log format", async () => {
-    const numbers = "src/state/command/number.ts";
-    const format = constant(numbers, "ENTRY_FORMAT");
+  test("makes a release, and then opens the next version with the same log format", async () => {
+    const formats = text(FORMATS);
     await moveTo(root, "90.9.0", record);
     expect(text("package-lock.json")).not.toContain("90.9.0-dev");
     expect(text("clients/python/pyproject.toml")).toContain('version = "90.9.0"');
     for (const pom of ["clients/java/pom.xml", "clients/java/holdfast-client/pom.xml"])
       expect(text(pom)).toContain("<version>90.9.0</version>");
     expect(text("docs/CHANGELOG.md")).toMatch(/## 90\.9\.0\n\nReleased on \d{4}-\d\d-\d\d\. /);
-    expect(text(FORMATS)).toContain(`// Format ${format} (90.9.0)`);
-    expect(constant("scripts/test/programs.js", "LAST_RELEASE")).toBe("0123abcd");
     const hash = commit();
 
     await moveTo(root, "90.10.0-dev", record);
     expect(text("clients/python/pyproject.toml")).toContain('version = "90.10.0.dev0"');
     expect(text("deploy/kubernetes/statefulset.yaml")).toContain('"holdfast:90.10.0"');
-    expect(text("docs/CHANGELOG.md")).toContain(` (commit ${hash}). `);
-    expect(constant("scripts/test/programs.js", "LAST_RELEASE")).toBe(hash);
-    expect(constant(numbers, "BASE_ENTRY_FORMAT")).toBe(format);
-    expect(constant(numbers, "ENTRY_FORMAT")).toBe(format + 1);
-    expect(constant("src/state/snapshot/format.ts", "STATE_FORMAT")).toBe(format + 1);
-    expect(text(FORMATS)).toContain(`// Format ${format + 1} (not released)\n}`);
+    expect(releases().slice(0, 2)).toEqual([
+      { version: "90.10.0", format: ENTRY_FORMAT },
+      { version: "90.9.0", format: ENTRY_FORMAT, commit: hash },
+    ]);
+    expect(text(FORMATS)).toBe(formats);
+    expect(git("diff", "--name-only", "HEAD~", "--", "src/state")).toBe("");
     expect(git("ls-files", "--others")).toBe("");
+  });
+
+  test("releases the format that a new rule has opened, and pins the rule", async () => {
+    const pinned = text(RULES);
+    addRule();
+    await moveThrough("90.9.0", "90.10.0-dev");
+    expect(text(FORMATS)).toContain(`// Format ${NEXT} (90.9.0)`);
+    expect(text(RULES)).toBe(`${pinned}${NEXT} novelty\n`);
+    const rows = text("SECURITY.md").match(/^\| 90\.(9|10).*/gm);
+    expect(rows?.map(row => row.split(/ ?\| ?/).slice(1, -1))).toEqual([
+      ["90.10.0", `${NEXT}`, expect.stringMatching(/ 90.9.0$/), "90.9.0", expect.any(String)],
+      ["90.9.0", `${NEXT}`, expect.any(String), "–", expect.stringMatching(/ 90.8.0$/)],
+    ]);
+  });
+
+  test("makes a patch release, also from a version that was opened as a minor release", async () => {
+    await moveThrough("90.8.1-dev", "90.8.1", "90.8.2-dev", "90.8.2");
+    expect(releases().slice(0, 3)).toMatchObject(
+      ["90.8.2", "90.8.1", "90.8.0"].map(version => ({ version, format: ENTRY_FORMAT })),
+    );
+    expect(text("docs/operating/upgrades.md")).toContain("## Upgrading to 90.8.1\n");
+    expect(git("grep", "--count", "-E", "90\\.?9\\.?0\\b|^## 90.8.1", "--", "*.md")).toBe(
+      "docs/CHANGELOG.md:1",
+    );
+  });
+
+  test("rejects a patch release with a new format, and its advice works", async () => {
+    await moveThrough("90.8.1-dev");
+    addRule();
+    await expect(moveTo(root, "90.8.1", record)).rejects.toThrow(
+      /^a patch release cannot have the new log entry format .* to 90\.9\.0-dev$/,
+    );
+    expect(git("status", "--porcelain")).toBe("");
+    await moveThrough("90.9.0-dev", "90.9.0");
+    expect(releases()[0]).toEqual({ version: "90.9.0", format: NEXT });
   });
 
   test("takes the release's commit from its tag, if the clone has the tag", async () => {
@@ -125,14 +176,15 @@ describe("the release script", () => {
     git("tag", "--message=release", "v90.9.0");
     commit();
     await moveTo(root, "91.0.0-dev", record);
-    expect(constant("scripts/test/programs.js", "LAST_RELEASE")).toBe(hash);
+    expect(releases()[1]?.commit).toBe(hash);
   });
 
   test("rejects a wrong version", async () => {
     for (const version of ["90.8.0", "90.10.0", "v90.9.0", "90.9", "90.10.0-dev", ""])
-      await expect(moveTo(root, version, record)).rejects.toThrow(/; use 90\.9\.0$/);
+      await expect(moveTo(root, version, record)).rejects.toThrow(
+        "; use 90.9.0 or 90.8.1-dev or 91.0.0-dev",
+      );
     expect(git("status", "--porcelain")).toBe("");
-    expect(successorsOf("90.9.1")).toEqual(["90.10.0-dev", "90.9.2-dev", "91.0.0-dev"]);
   });
 
   test.each(["package-lock.json", "new.txt"])("rejects an uncommitted %s", async path => {
@@ -143,7 +195,7 @@ describe("the release script", () => {
   });
 
   test.each([
-    [FORMATS, "does not contain"],
+    ["SECURITY.md", "does not contain"],
     ["test/compat/releases/90.9.0.json", "already exists"],
   ])("changes nothing if %s is unexpected", async (path, problem) => {
     write(path, "unexpected");

@@ -4,13 +4,16 @@
  * change, and every node applies an entry in the same way, whichever program version the node runs.
  */
 
-/** The newest entry format that this program reads. */
+/**
+ * The newest entry format that this program reads, which is the format of the newest rule in
+ * `formats.ts`. The program's version has no influence on it.
+ */
 export const ENTRY_FORMAT = 8;
 
 /**
- * The format that every member can read. It is the format of the oldest release that may share a
- * cluster with this program. A node must stop when it encounters a format that it cannot read, so a
- * leader writes this format until all members have reported support for a newer format.
+ * The format before the newest, which every member must be able to read. A node must stop when it
+ * encounters a format that it cannot read, so a leader writes this format until all members have
+ * reported support for the newest format.
  */
 export const BASE_ENTRY_FORMAT = 7;
 

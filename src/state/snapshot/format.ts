@@ -5,6 +5,7 @@
  */
 import type { Reader, Writer } from "../../base/codec.js";
 import type { Labels } from "../command/command.js";
+import { ENTRY_FORMAT } from "../command/number.js";
 
 export const STATE_MAGIC = "HFSTATE";
 /**
@@ -12,7 +13,7 @@ export const STATE_MAGIC = "HFSTATE";
  * log entry that was applied to it (`ReplicatedState.entryFormat`), so a node that can read the log
  * can also read the snapshot.
  */
-export const STATE_FORMAT = 8;
+export const STATE_FORMAT = ENTRY_FORMAT;
 
 export const ITEM = {
   header: 0,

@@ -5,6 +5,7 @@
  * member that is still running, because that member may have applied the command.
  */
 import type { LogFailure } from "../../../log/port/index.js";
+import { BASE_ENTRY_FORMAT } from "../../../state/index.js";
 import type { Verdict } from "./verdicts.js";
 
 const REPLACE = "(holdfast member remove, then add it again with an empty data directory)";
@@ -67,8 +68,8 @@ export const memberTooOld = (name: string): LogFailure => ({
   code: "MEMBER_TOO_OLD",
   message:
     `the member ${name} runs a release that is too old to share a cluster with this version. ` +
-    "Upgrade every member one release at a time, or stop all members and then start this " +
-    "version on all of them",
+    `Upgrade every member to a release with log format ${BASE_ENTRY_FORMAT} first, or stop all ` +
+    "members and then start this version on all of them",
 });
 
 export const flagIgnored = (id: string): string =>

@@ -3,9 +3,9 @@
  * format that it cannot read, so the leader writes a new format only after every member has
  * reported support for that format.
  *
- * For example, n1 and n2 are upgraded while n3 still runs the previous release. n3 reports an older
- * format, so the leader keeps using that format and asks again until n3 is upgraded. Once an entry
- * in the new format is applied, the format is part of the state, and later leaders need not ask.
+ * For example, n1 and n2 are upgraded while n3 still runs a release with the previous format. n3
+ * reports that format, so the leader keeps using it and asks again until n3 is upgraded. Once an
+ * entry in the new format is applied, the format is in the state, and later leaders need not ask.
  * See docs/internals/adr/0011-versions-of-the-log-entry-format.md.
  */
 import type { NodeId, Term } from "../../../base/ids.js";

@@ -1,0 +1,76 @@
+// The releases, their log entry formats, and which of them can share a cluster. The changelog and
+// the table of rules are the only records of these facts.
+
+/** @typedef {import("./versions.js").Files} Files */
+
+/**
+ * @typedef {object} Release
+ * @property {string} version
+ * @property {number} format The newest log entry format that the release reads.
+ * @property {string | undefined} commit Known once the next version has been opened.
+ */
+
+export const CHANGELOG = "docs/CHANGELOG.md";
+export const FORMATS = "src/state/formats.ts";
+export const UNRELEASED = "not released";
+
+const PAGES_WITH_TABLE = ["SECURITY.md", "docs/operating/upgrades.md"];
+const TABLE_HEAD =
+  "| Release | Log format | Rolling upgrade from | Rollback at any time | " +
+  "Rollback until the last member is upgraded |\n|---|---|---|---|---|\n";
+
+/**
+ * Returns the formats in ascending order, each with its first release or with `UNRELEASED`.
+ * @param {Files} files
+ */
+export const formatsOf = files =>
+  [...(files.get(FORMATS) ?? "").matchAll(/\/\/ Format (\d+) \((.+)\)$/gm)].map(
+    ([, format, release = ""]) => ({ format: Number(format), release }),
+  );
+
+/**
+ * Returns the versions of the changelog, newest first, including a version in development.
+ * @type {(files: Files) => Release[]}
+ */
+export function releasesOf(files) {
+  const formats = formatsOf(files);
+  const sections = [...(files.get(CHANGELOG) ?? "").matchAll(/^## (\d\S+)\n\n(.*)/gm)];
+  const versions = sections.map(([, version]) => version);
+  return sections.map(([, version = "", firstLine = ""], at) => {
+    const known = formats.filter(({ release }) =>
+      release === UNRELEASED ? at === 0 : versions.indexOf(release) >= at,
+    );
+    const commit = /\bcommit ([0-9a-f]+)/.exec(firstLine)?.[1];
+    return { version, format: known.at(-1)?.format ?? 0, commit };
+  });
+}
+
+/** @param {readonly Release[]} releases Consecutive releases, newest first. */
+function listOf(releases) {
+  const versions = releases.map(({ version }) => version).reverse();
+  if (versions.length > 2) return `${versions[0]} to ${versions.at(-1)}`;
+  return versions.join(" or ") || "–";
+}
+
+/**
+ * Rewrites the table of upgrades and rollbacks. A release writes its own format and the one before,
+ * so it can share a cluster with every release that reads one of the two.
+ * @type {(files: Files) => Files}
+ */
+export function withUpgradeTable(files) {
+  const releases = releasesOf(files);
+  const rows = releases.slice(0, -1).map(({ version, format }, at) => {
+    const peers = releases.slice(at + 1).filter(older => older.format >= format - 1);
+    const same = peers.filter(older => older.format === format);
+    const previous = peers.filter(older => older.format < format);
+    return `| ${version} | ${format} | ${[peers, same, previous].map(listOf).join(" | ")} |\n`;
+  });
+  const result = new Map(files);
+  for (const path of PAGES_WITH_TABLE) {
+    const [before, after] = (files.get(path) ?? "").split(TABLE_HEAD);
+    if (after === undefined)
+      throw new Error(`${path} does not contain the table of upgrades; restore its heading row`);
+    result.set(path, before + TABLE_HEAD + rows.join("") + after.replace(/^(\|.*\n)*/, ""));
+  }
+  return result;
+}

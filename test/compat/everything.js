@@ -1,0 +1,311 @@
+/** Writes every kind of object that a cluster stores, through a recorder of `recorder.js`. */
+import { until } from "./recorder.js";
+
+export const LONG = { ttlMs: 3_600_000 };
+export const SMALL_SNAPSHOTS = "--snapshot-after-bytes=65536";
+
+/** Also ends the hold on the sequence, if the cluster has been restored. */
+export const setSequence = (done, name, nextNumber) =>
+  done("sequence/set", { name, nextNumber, afterRestore: true });
+
+/** Writes enough for a node with `SMALL_SNAPSHOTS` to take a snapshot. */
+async function fill({ call }, prefix) {
+  for (let i = 0; i < 60; i++) {
+    await call("kv/put", { key: `${prefix}/${i % 20}`, value: `${i}`.repeat(1_000) });
+  }
+}
+
+async function writeKeys({ write }) {
+  await write("kv/put", { key: "data/text", value: "Grüße, 世界" });
+  await write("kv/put", { key: "data/text", value: "second version" });
+  await write("kv/put", { key: "data/empty", value: "" });
+  await write("kv/put", { key: "data/binary", valueBase64: "AP+A/w==" });
+  await write("kv/put", { key: "data/gone", value: "x" });
+  await write("kv/delete", { key: "data/gone" });
+  for (const value of ["first", "second", "third"]) {
+    await write("kv/append", { prefix: "sequence", value });
+  }
+  await write("kv/txn", {
+    compare: [{ key: "data/text", target: "version", op: "=", to: 2 }],
+    success: [{ put: { key: "data/a", value: "1" } }, { put: { key: "data/b", value: "2" } }],
+    failure: [{ delete: { key: "data/text" } }],
+  });
+}
+
+async function writeLocks({ write, wait }) {
+  const session = await write("lease/grant", {
+    ...LONG,
+    owner: "worker@web1",
+    labels: { zone: "a" },
+  });
+  const other = await write("lease/grant", { ...LONG, owner: "worker@web2" });
+  const third = await write("lease/grant", { ...LONG, owner: "worker@web3" });
+  await write("kv/put", { key: "members/web1", value: "up", lease: session.lease });
+
+  const held = await write("lock/acquire", { name: "jobs/42", lease: session.lease, waitMs: 0 });
+  await wait("lock/acquire", { name: "jobs/42", lease: other.lease });
+  await wait("lock/acquire", { name: "jobs/42", lease: third.lease });
+  await write("lock/annotate", { key: held.key, progress: "half of it" });
+  await write("lock/acquire", {
+    name: "catalogue",
+    lease: session.lease,
+    mode: "shared",
+    waitMs: 0,
+  });
+  await write("lock/acquire", { name: "catalogue", lease: other.lease, mode: "shared", waitMs: 0 });
+  await write("lock/acquire", { name: "gpu", lease: session.lease, permits: 2, waitMs: 0 });
+  await write("lock/acquire", { names: ["acct/a", "acct/b"], lease: session.lease, waitMs: 0 });
+  await write("lock/configure", { name: "slow", lockDelayMs: 5_000, maxHoldMs: 3_600_000 });
+  await write("lock/acquire", { name: "slow", lease: session.lease, waitMs: 0 });
+  const over = await write("lock/acquire", { name: "over", lease: session.lease, waitMs: 0 });
+  await write("lock/release", { key: over.key });
+
+  const led = { name: "scheduler", lease: session.lease, value: "10.0.0.7", waitMs: 0 };
+  await write("election/campaign", led);
+  await wait("election/campaign", { name: "scheduler", lease: other.lease, value: "10.0.0.8" });
+
+  return { held, over, leases: [session, other, third] };
+}
+
+/**
+ * Writes job definitions with their runs, and settings of the diagnosis. The results must not
+ * depend on the date on which they are read, so runs are started by hand and the job is paused.
+ */
+async function defineJob({ write, done }, [session], job) {
+  const schedule = { cron: "0 3 29 2 *", tz: "Europe/Berlin", retries: 0, overlap: "allow" };
+  await write("job/define", { job, ...schedule, maxRunMs: 86_400_000, by: "worker@web1" });
+  await done("job/describe", { job, description: "sends the digest", source: "crontab:7" });
+  await done("job/report", { job, ...schedule, lease: session.lease, fingerprint: "f1" });
+  let slot = 0;
+  let failed = 0;
+  for (const outcome of ["done", "failed", null]) {
+    ({ slot } = await write("job/run", { job }));
+    const { key } = await write("job/claim", { job, lease: session.lease, waitMs: 5_000 });
+    await done("job/attach", { key, command: "send-digest", output: `Grüße: ${outcome}\n` });
+    if (outcome !== null) await write("slot/finish", { key, outcome, note: "a note" });
+    if (outcome === "failed") failed = slot;
+  }
+  await write("job/stop", { job, by: "ana", why: "it hangs", graceMs: 3_600_000 });
+  await write("job/request", { job, slot: failed, by: "ana" });
+  await write("job/pause", { job, by: "ana", why: "a migration" });
+  await write("diagnosis/expect", { kind: "lock", name: `${job}/lock`, holdMs: 7_200_000 });
+  await write("diagnosis/mute", { kind: "job", name: job, forMs: 3_600_000, why: "known" });
+  return [
+    ["job/get", { job, runs: 0 }, ["job", "definition", "changedBy", "changedAtMs", "paused"]],
+    ["job/get", { job, runs: 1 }, ["description", "source", "requests"]],
+    ["job/output", { job, slot: failed }],
+    ["job/runs", { job, before: slot + 1 }],
+    ["lock/inspect", { name: `${job}/lock` }],
+  ];
+}
+
+/** Writes a balanced partition set, so that the program that opens it has nothing to move. */
+async function dividePartitions({ write, done, wait }, [session, other, third], name) {
+  for (const { lease } of [session, other, third])
+    await write("partition/join", { name, count: 6, lease, settleMs: 0 });
+  // This worker leaves but keeps a partition, for which the next owner waits.
+  await write("lock/acquire", { name: `${name}/0`, lease: third.lease, waitMs: 0 });
+  await write("partition/leave", { name, lease: third.lease });
+  const workers = async () => (await done("partition/inspect", { name })).workers;
+  await until(async () => (await workers()).every(one => !one.joined || one.assigned.length === 3));
+  for (const { lease, assigned } of await workers())
+    for (const index of assigned.slice(0, 2)) {
+      const request = { name: `${name}/${index}`, lease };
+      if (index === 0) await wait("lock/acquire", request);
+      else await write("lock/acquire", { ...request, waitMs: 0 });
+    }
+  return [
+    ["partition/inspect", { name }],
+    ["partition/list", { prefix: name }],
+    ["lock/inspect", { name: `${name}/0` }],
+  ];
+}
+
+async function labelItems({ write }, name) {
+  const items = [{ value: "first", labels: { tenant: "Müller", zone: "a" } }, { value: "second" }];
+  await write("queue/push", { name, items });
+  return [["queue/items", { name }]];
+}
+
+/** Only a second request with the same key shows that the sequence remembers the key. */
+async function numberOrders({ write, done }, name) {
+  const requests = [
+    { name, key: "order-a7" },
+    { name, key: "Bestellung-ü", count: 3, keepMs: 86_400_000 },
+  ];
+  await setSequence(done, name, 1);
+  for (const request of requests) await write("sequence/next", request);
+  return requests.map(request => ["sequence/next", request]);
+}
+
+/** Each key is used twice, which has an effect only if the key was dropped in between. */
+async function dropKeys({ write, done }, name) {
+  await setSequence(done, name, 1);
+  await write("sequence/next", { name, key: "a7" });
+  await write("sequence/dropkeys", { name });
+  await write("sequence/next", { name, key: "a7" });
+  await write("queue/push", { name, value: "first", dedupeKey: "a7" });
+  await write("queue/dropkeys", { name });
+  await write("queue/push", { name, value: "again", dedupeKey: "a7" });
+  return [
+    ["sequence/get", { name }],
+    ["queue/items", { name }],
+  ];
+}
+
+/** Snapshots and log entries have separate encodings, so both must contain these features. */
+const writeFeatures = async (node, leases, place) => [
+  ...(await defineJob(node, leases, place)),
+  ...(await dividePartitions(node, leases, `feeds-${place}`)),
+  ...(await labelItems(node, `labelled-${place}`)),
+  ...(await numberOrders(node, `orders-${place}`)),
+  ...(await dropKeys(node, `dropped-${place}`)),
+];
+
+async function claimRuns({ write }, [session]) {
+  const claims = [];
+  for (const [slot, outcome] of [
+    [1_700_000_000_000, "done"],
+    [1_700_000_060_000, "failed"],
+    [1_700_000_120_000, null],
+  ]) {
+    const claim = await write("slot/claim", { job: "digest", slot, lease: session.lease });
+    claims.push(claim);
+    if (outcome !== null) await write("slot/finish", { key: claim.key, outcome, note: "a note" });
+  }
+
+  return claims;
+}
+
+async function writeQueues({ write, done }, [session]) {
+  // Work queues: waiting, delayed, claimed, dead and done items, one with a number.
+  await write("queue/configure", { name: "mails", maxAttempts: 1, rateLimit: 1_000 });
+  for (const [value, rest] of [
+    ["dead", {}],
+    ["done", { group: "g" }],
+    ["claimed", { group: "g" }],
+    ["behind it", { group: "g" }],
+    ["later", { delayMs: 86_400_000 }],
+    ["once", { dedupeKey: "a7" }],
+  ])
+    await write("queue/push", { name: "mails", value, ...rest });
+  const [dead, finished] = await Promise.all(
+    [0, 1].map(() => done("queue/claim", { name: "mails", lease: session.lease })),
+  );
+  const [deadItem, finishedItem] = [...dead.items, ...finished.items].sort((a, b) => a.id - b.id);
+  await done("queue/nack", { name: "mails", token: deadItem.token, error: "no such address" });
+  await done("queue/ack", { name: "mails", token: finishedItem.token });
+  const claimed = await done("queue/claim", { name: "mails", lease: session.lease });
+  const item = { queue: "mails", token: claimed.items[0].token };
+  await setSequence(done, "invoices", 1);
+  await write("sequence/next", { name: "invoices", count: 3 });
+  await write("sequence/next", { name: "invoices", item });
+
+  // Two items that are tried apart after three crashes of their worker, in a queue that is paused.
+  await write("queue/configure", { name: "crashes", maxAttempts: 6, retryMs: 0 });
+  await write("queue/push", { name: "crashes", items: [{ value: "first" }, { value: "second" }] });
+  for (let crashes = 0; crashes < 3; crashes++) {
+    const { lease } = await done("queue/claim", { name: "crashes", ...LONG, limit: 2 });
+    await done("lease/revoke", { lease });
+  }
+  await write("queue/configure", { name: "crashes", paused: true, by: "ana", why: "a deployment" });
+}
+
+/** Access control stays off, so the reads need no login. */
+async function writeUsers({ done }) {
+  await done("role/add", { role: "ops" });
+  await done("role/grant", { role: "ops", verbs: ["read", "lock"], prefix: "jobs/" });
+  await done("user/add", { user: "ana", password: "correct horse" });
+  await done("user/grant", { user: "ana", role: "ops" });
+  await done("token/create", { user: "ana", label: "ci", ttlMs: 3_600_000_000 });
+}
+
+/** The changes below `data/`, as a watch from the first revision brings them. */
+async function changes({ url, writes }) {
+  const events = [];
+  const response = await fetch(`${url}/v1/watch?prefix=data/&from=${writes[0].answer.revision}`);
+  let text = "";
+  for await (const piece of response.body.pipeThrough(new TextDecoderStream())) {
+    text += piece;
+    const blocks = text.split("\n\n");
+    text = blocks.pop();
+    for (const block of blocks) {
+      const data = /^data: (.*)$/m.exec(block)?.[1];
+      if (!/^event: /m.test(block) && data !== undefined) events.push(JSON.parse(data));
+    }
+    if (events.some(event => JSON.stringify(event).includes("data/b"))) return events;
+  }
+  throw new Error("the watch ended");
+}
+
+/** These reads must have the same results with another release, except for times. */
+const readsOf = ({ writes }, { held, over, leases: [session] }) => [
+  ["kv/range", { prefix: "data/" }],
+  ["kv/range", { prefix: "sequence" }],
+  ["kv/range", { prefix: "members/" }],
+  ["kv/range", { prefix: "", countOnly: true }],
+  ["kv/get", { key: "before/7" }],
+  ["kv/get", { key: "between/7" }],
+  ["kv/get", { key: "data/text" }],
+  ["kv/get", { key: "data/text", revision: writes[0].answer.revision }],
+  ["lease/list", {}],
+  ["lease/get", { lease: session.lease }],
+  ["lock/list", {}],
+  ["lock/check", { key: held.key }],
+  ["lock/check", { name: "jobs/42", token: held.token }],
+  ["lock/check", { key: over.key }],
+  ...["jobs/42", "catalogue", "gpu", "acct/a", "acct/b", "slow", "over", "scheduler"].map(lock => [
+    "lock/inspect",
+    { name: lock },
+  ]),
+  ["election/leader", { name: "scheduler" }],
+  ["kv/range", { prefix: "tree/" }],
+  ["queue/list", {}],
+  ["queue/inspect", { name: "mails" }],
+  ["queue/items", { name: "mails" }],
+  ["queue/items", { name: "mails", state: "dead" }],
+  ["queue/inspect", { name: "crashes" }],
+  ["queue/items", { name: "crashes" }],
+  ["sequence/list", {}],
+  ["user/list", {}],
+  ["role/list", {}],
+  ["role/get", { role: "ops" }],
+  ["token/list", { user: "ana" }],
+];
+
+/**
+ * Returns the writes with their responses, and the reads that show their effects. `afterSnapshot`
+ * runs between the writes that a snapshot must contain and the remaining writes.
+ */
+export async function writeEverything(node, afterSnapshot) {
+  await fill(node, "before");
+  await writeKeys(node);
+  const locks = await writeLocks(node);
+  const { held, leases } = locks;
+  const inSnapshot = await writeFeatures(node, leases, "in-snapshot");
+  await fill(node, "between");
+  await afterSnapshot();
+  const inLog = await writeFeatures(node, leases, "in-log");
+  const claims = await claimRuns(node, leases);
+  await writeQueues(node, leases);
+  await writeUsers(node);
+  // A directory that ends with its lease, as etcd's v2 API makes it.
+  const directoryPut = { key: "tree/", value: "", directory: true, lease: leases[1].lease };
+  await node.write("kv/txn", { success: [{ put: directoryPut }] });
+  await node.write("kv/put", { key: "tree/leaf", value: "green" });
+
+  const history = await changes(node);
+  const reads = [...readsOf(node, locks), ...inSnapshot, ...inLog];
+  return { held, waits: node.waits, claims, writes: node.writes, reads, history };
+}
+
+/** Adds the current response to each read. */
+export async function withResponses({ call }, reads) {
+  const result = [];
+  for (const [path, body, fields] of reads) {
+    const { status, body: all } = await call(path, body);
+    const answer = fields ? Object.fromEntries(fields.map(field => [field, all[field]])) : all;
+    result.push({ path, body, status, answer });
+  }
+  return result;
+}

@@ -1,0 +1,46 @@
+/** Clients that hold a lock, take turns at others and push items while the nodes are replaced. */
+import { connect } from "holdfast-client";
+import { expect } from "vitest";
+import type { Cluster } from "../e2e/harness/cluster.js";
+import { PATIENT, Workers } from "../e2e/harness/workers.js";
+import { TracedPushes } from "./traced-pushes.js";
+
+export async function runClients(cluster: Cluster) {
+  const { endpoints } = cluster;
+  const client = connect(endpoints, PATIENT);
+  const held = await client.lock("held/throughout").acquire();
+  const workers = new Workers({
+    endpoints,
+    clients: 3,
+    workersPerClient: 2,
+    locks: 3,
+    run: "upgrade",
+  });
+  workers.start();
+  const pushes = new TracedPushes(endpoints);
+  return {
+    client,
+
+    /** Waits until the workers have held their locks `count` more times. */
+    async turns(count: number): Promise<void> {
+      const goal = workers.holds.count + count;
+      await cluster.until(`${count} more turns`, () => workers.holds.count >= goal);
+    },
+
+    /** Expects that no call has failed, and that no lock and no acknowledged write was lost. */
+    async stopAndCheck(): Promise<void> {
+      await pushes.stopAndCheck();
+      expect(held.signal.aborted).toBe(false);
+      expect(await client.call("lock.check", { key: held.key })).toMatchObject({
+        token: held.token,
+      });
+      await held.release();
+      await workers.stop();
+      expect(workers.failures).toEqual([]);
+      expect(workers.lost).toEqual([]);
+      expect(workers.holds.contradictions()).toEqual([]);
+      expect(workers.acknowledged.missingFrom(await workers.stored())).toEqual([]);
+      await client.close();
+    },
+  };
+}
