@@ -10,4 +10,4 @@ images:
   # Set this to the location of the image that you built from deploy/Dockerfile.
   - name: holdfast
     newName: registry.example.com/holdfast
-    newTag: 0.7.0
+    newTag: 0.8.0

@@ -21,7 +21,7 @@
     <dependency>
       <groupId>holdfast</groupId>
       <artifactId>holdfast-spring-boot</artifactId>
-      <version>0.7.0</version>
+      <version>0.8.0-dev</version>
     </dependency>
     <dependency>
       <groupId>net.javacrumbs.shedlock</groupId>
