@@ -5,6 +5,7 @@ import static holdfast.client.WriteOption.heldBy;
 
 import holdfast.client.Held;
 import holdfast.client.Holdfast;
+import holdfast.client.HoldfastException;
 import holdfast.client.KeyValue;
 import java.time.Duration;
 import java.util.Map;
@@ -13,7 +14,8 @@ import java.util.Optional;
 /**
  * Implements {@code lockAtLeastFor} with an expiring key beside the lock. The key contains a time
  * on the cluster's monotonic clock, because the expiry alone is too late: a TTL is at least a
- * second, and every leader change restarts it.
+ * second, and every leader change restarts it. In a full state, a {@link MinimumLock} of the same
+ * name replaces the key.
  */
 final class MinimumHold {
   private static final long MIN_TTL_MS = 1000;
@@ -22,6 +24,7 @@ final class MinimumHold {
   private final Held held;
   private final String key;
   private boolean isWritten;
+  private Optional<MinimumLock> substitute = Optional.empty();
 
   MinimumHold(Holdfast client, Held held) {
     this.client = client;
@@ -31,6 +34,9 @@ final class MinimumHold {
 
   /** Starts the time, unless the time of an earlier run has not passed yet. */
   boolean tryStart(Duration time) {
+    if (MinimumLock.isHeld(client, key)) {
+      return false;
+    }
     Optional<KeyValue> earlier = client.kv().get(key);
     if (earlier.isEmpty() && time.toMillis() <= 0) {
       return true;
@@ -40,17 +46,37 @@ final class MinimumHold {
       return false;
     }
     if (time.toMillis() > 0) {
-      write(nowMs + time.toMillis(), time);
+      keep(time, () -> write(nowMs + time.toMillis(), time));
     }
     return true;
   }
 
   /** Replaces the time with one that starts now. */
   void restart(Duration time) {
+    substitute.ifPresent(MinimumLock::release);
     if (time.toMillis() > 0) {
       // The cluster time advances only with a write.
-      write(clusterTimeAfter(write(Long.MAX_VALUE, time)) + time.toMillis(), time);
-    } else if (isWritten) {
+      keep(
+          time, () -> write(clusterTimeAfter(write(Long.MAX_VALUE, time)) + time.toMillis(), time));
+    } else {
+      deleteOwnKey();
+    }
+  }
+
+  private void keep(Duration time, Runnable writeKey) {
+    try {
+      writeKey.run();
+    } catch (HoldfastException e) {
+      if (!e.code().equals("STATE_FULL")) {
+        throw e;
+      }
+      substitute = client.lock(key).tryAcquire().map(lock -> MinimumLock.keep(lock, time));
+      deleteOwnKey();
+    }
+  }
+
+  private void deleteOwnKey() {
+    if (isWritten) {
       client.kv().delete(key, heldBy(held));
     }
   }

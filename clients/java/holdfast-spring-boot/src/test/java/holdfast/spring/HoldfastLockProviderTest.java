@@ -23,6 +23,7 @@ import holdfast.testing.TestCluster;
 import java.time.Duration;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.FutureTask;
 import net.javacrumbs.shedlock.core.DefaultLockingTaskExecutor;
@@ -179,8 +180,45 @@ class HoldfastLockProviderTest {
   }
 
   @Test
-  void throwsAndReleasesTheLockIfTheKeyCannotBeWritten() {
+  void runsInAFullStateAndKeepsLockAtLeastForUntilTheClientCloses() {
     proxy.reject("kv.put", "STATE_FULL");
+    lock(HOUR, HOUR).orElseThrow().unlock();
+    assertThat(isHeld(name)).isFalse();
+    assertThat(runsElsewhere()).isFalse();
+    assertThat(lock(HOUR, HOUR)).isEmpty();
+
+    // A lock that the provider did not release would delay the closing, and then be revoked.
+    // The client waits only for the locks of other threads than the one that closes it.
+    int releases = proxy.requests("lock.release");
+    CompletableFuture.runAsync(client::close, task -> new Thread(task).start()).join();
+    assertThat(proxy.requests("lock.release")).isGreaterThan(releases);
+    assertThat(runsElsewhere()).isTrue();
+  }
+
+  @Test
+  void endsLockAtLeastForOnTimeInAFullState() {
+    proxy.reject("kv.put", "STATE_FULL");
+    long startNanos = System.nanoTime();
+    lock(HOUR, ofMillis(400)).orElseThrow().unlock();
+    eventually().until(this::runsElsewhere);
+    assertThat(Duration.ofNanos(System.nanoTime() - startNanos)).isGreaterThan(ofMillis(400));
+  }
+
+  @Test
+  void replacesLockAtLeastForInAnExtensionInAFullState() {
+    SimpleLock storedInAKey = lock(HOUR, HOUR).orElseThrow();
+    proxy.reject("kv.put", "STATE_FULL");
+    storedInAKey.extend(HOUR, ofMillis(1)).orElseThrow().unlock();
+    eventually().until(this::runsElsewhere);
+    lock(HOUR, HOUR).orElseThrow().extend(HOUR, ZERO).orElseThrow().unlock();
+    assertThat(runsElsewhere()).isTrue();
+    lock(HOUR, ofSeconds(1)).orElseThrow().extend(HOUR, HOUR).orElseThrow().unlock();
+    assertThat(runsElsewhere()).isFalse();
+  }
+
+  @Test
+  void throwsAndReleasesTheLockIfTheKeyCannotBeWritten() {
+    proxy.reject("kv.put", "PERMISSION_DENIED");
     assertThatThrownBy(() -> lock(HOUR, HOUR)).isInstanceOf(HoldfastException.class);
     assertThat(runsElsewhere()).isTrue();
   }
