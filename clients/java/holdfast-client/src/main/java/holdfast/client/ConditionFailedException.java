@@ -6,15 +6,26 @@ import java.util.Optional;
 public final class ConditionFailedException extends HoldfastException {
   private static final long serialVersionUID = 1;
 
+  private final transient KeyValue current;
+
+  /** Creates the exception for a key that does not exist, for example in a test double. */
+  public ConditionFailedException(String message) {
+    this(message, Fields.NONE);
+  }
+
+  /** Creates the exception for a key that exists, for example in a test double. */
+  public ConditionFailedException(String message, KeyValue current) {
+    super("CONDITION_FAILED", message);
+    this.current = current;
+  }
+
   ConditionFailedException(String message, Fields details) {
     super("CONDITION_FAILED", message, false, details.map(), null);
+    this.current = details.has("current") ? KeyValue.from(details.object("current")) : null;
   }
 
   /** Returns the key as it was when the condition was checked, if the key existed. */
   public Optional<KeyValue> current() {
-    Fields details = new Fields(details());
-    return details.has("current")
-        ? Optional.of(KeyValue.from(details.object("current")))
-        : Optional.empty();
+    return Optional.ofNullable(current);
   }
 }

@@ -3,6 +3,7 @@ package holdfast.client;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.Map;
+import java.util.Objects;
 
 /** A request has failed, either in the cluster or in the client. */
 public class HoldfastException extends RuntimeException {
@@ -20,6 +21,20 @@ public class HoldfastException extends RuntimeException {
   private final boolean isUnknown;
   private final transient Map<String, Object> details;
   private boolean isTemporary;
+
+  /** Creates a permanent failure of a request that had no effect, for example in a test double. */
+  public HoldfastException(String code, String message) {
+    this(code, message, Outcome.NOT_APPLIED, false);
+  }
+
+  /**
+   * Creates any failure, for example in a test double. In an outage, the client throws the code
+   * {@code UNAVAILABLE} as a temporary failure, with either outcome.
+   */
+  public HoldfastException(String code, String message, Outcome outcome, boolean isTemporary) {
+    this(Objects.requireNonNull(code), message, outcome.equals(Outcome.UNKNOWN), Map.of(), null);
+    this.isTemporary = isTemporary;
+  }
 
   HoldfastException(
       String code,
@@ -51,7 +66,7 @@ public class HoldfastException extends RuntimeException {
   }
 
   static HoldfastException local(String code, String message) {
-    return new HoldfastException(code, message, false, Map.of(), null);
+    return new HoldfastException(code, message);
   }
 
   /**
