@@ -1,20 +1,31 @@
 /** Writes every kind of object that a cluster stores, through a recorder of `recorder.js`. */
 import { until } from "./recorder.js";
 
+/** @typedef {import("./recorder.js").Recorder} Recorder */
+/** @typedef {{ held: any, over: any, leases: any[] }} Locks */
+/** @typedef {[path: string, body: object, fields?: string[]]} Read */
+
 export const LONG = { ttlMs: 3_600_000 };
 export const SMALL_SNAPSHOTS = "--snapshot-after-bytes=65536";
 
-/** Also ends the hold on the sequence, if the cluster has been restored. */
+/**
+ * Also ends the hold on the sequence, if the cluster has been restored.
+ * @type {(done: Recorder["done"], name: string, nextNumber: number) => Promise<unknown>}
+ */
 export const setSequence = (done, name, nextNumber) =>
   done("sequence/set", { name, nextNumber, afterRestore: true });
 
-/** Writes enough for a node with `SMALL_SNAPSHOTS` to take a snapshot. */
+/**
+ * Writes enough for a node with `SMALL_SNAPSHOTS` to take a snapshot.
+ * @type {(node: Recorder, prefix: string) => Promise<void>}
+ */
 async function fill({ call }, prefix) {
   for (let i = 0; i < 60; i++) {
     await call("kv/put", { key: `${prefix}/${i % 20}`, value: `${i}`.repeat(1_000) });
   }
 }
 
+/** @type {(node: Recorder) => Promise<void>} */
 async function writeKeys({ write }) {
   await write("kv/put", { key: "data/text", value: "Grüße, 世界" });
   await write("kv/put", { key: "data/text", value: "second version" });
@@ -32,6 +43,7 @@ async function writeKeys({ write }) {
   });
 }
 
+/** @type {(node: Recorder) => Promise<Locks>} */
 async function writeLocks({ write, wait }) {
   const session = await write("lease/grant", {
     ...LONG,
@@ -70,6 +82,7 @@ async function writeLocks({ write, wait }) {
 /**
  * Writes job definitions with their runs, and settings of the diagnosis. The results must not
  * depend on the date on which they are read, so runs are started by hand and the job is paused.
+ * @type {(node: Recorder, leases: any[], name: string) => Promise<Read[]>}
  */
 async function defineJob({ write, done }, [session], job) {
   const schedule = { cron: "0 3 29 2 *", tz: "Europe/Berlin", retries: 0, overlap: "allow" };
@@ -99,13 +112,17 @@ async function defineJob({ write, done }, [session], job) {
   ];
 }
 
-/** Writes a balanced partition set, so that the program that opens it has nothing to move. */
+/**
+ * Writes a balanced partition set, so that the program that opens it has nothing to move.
+ * @type {(node: Recorder, leases: any[], name: string) => Promise<Read[]>}
+ */
 async function dividePartitions({ write, done, wait }, [session, other, third], name) {
   for (const { lease } of [session, other, third])
     await write("partition/join", { name, count: 6, lease, settleMs: 0 });
   // This worker leaves but keeps a partition, for which the next owner waits.
   await write("lock/acquire", { name: `${name}/0`, lease: third.lease, waitMs: 0 });
   await write("partition/leave", { name, lease: third.lease });
+  /** @type {() => Promise<any[]>} */
   const workers = async () => (await done("partition/inspect", { name })).workers;
   await until(async () => (await workers()).every(one => !one.joined || one.assigned.length === 3));
   for (const { lease, assigned } of await workers())
@@ -121,13 +138,17 @@ async function dividePartitions({ write, done, wait }, [session, other, third], 
   ];
 }
 
+/** @type {(node: Recorder, name: string) => Promise<Read[]>} */
 async function labelItems({ write }, name) {
   const items = [{ value: "first", labels: { tenant: "Müller", zone: "a" } }, { value: "second" }];
   await write("queue/push", { name, items });
   return [["queue/items", { name }]];
 }
 
-/** Only a second request with the same key shows that the sequence remembers the key. */
+/**
+ * Only a second request with the same key shows that the sequence remembers the key.
+ * @type {(node: Recorder, name: string) => Promise<Read[]>}
+ */
 async function numberOrders({ write, done }, name) {
   const requests = [
     { name, key: "order-a7" },
@@ -138,7 +159,10 @@ async function numberOrders({ write, done }, name) {
   return requests.map(request => ["sequence/next", request]);
 }
 
-/** Each key is used twice, which has an effect only if the key was dropped in between. */
+/**
+ * Each key is used twice, which has an effect only if the key was dropped in between.
+ * @type {(node: Recorder, name: string) => Promise<Read[]>}
+ */
 async function dropKeys({ write, done }, name) {
   await setSequence(done, name, 1);
   await write("sequence/next", { name, key: "a7" });
@@ -153,7 +177,10 @@ async function dropKeys({ write, done }, name) {
   ];
 }
 
-/** Snapshots and log entries have separate encodings, so both must contain these features. */
+/**
+ * Snapshots and log entries have separate encodings, so both must contain these features.
+ * @type {(node: Recorder, leases: any[], name: string) => Promise<Read[]>}
+ */
 const writeFeatures = async (node, leases, place) => [
   ...(await defineJob(node, leases, place)),
   ...(await dividePartitions(node, leases, `feeds-${place}`)),
@@ -162,6 +189,7 @@ const writeFeatures = async (node, leases, place) => [
   ...(await dropKeys(node, `dropped-${place}`)),
 ];
 
+/** @type {(node: Recorder, leases: any[]) => Promise<unknown[]>} */
 async function claimRuns({ write }, [session]) {
   const claims = [];
   for (const [slot, outcome] of [
@@ -177,18 +205,19 @@ async function claimRuns({ write }, [session]) {
   return claims;
 }
 
+/** @type {(node: Recorder, leases: any[]) => Promise<void>} */
 async function writeQueues({ write, done }, [session]) {
   // Work queues: waiting, delayed, claimed, dead and done items, one with a number.
   await write("queue/configure", { name: "mails", maxAttempts: 1, rateLimit: 1_000 });
-  for (const [value, rest] of [
-    ["dead", {}],
-    ["done", { group: "g" }],
-    ["claimed", { group: "g" }],
-    ["behind it", { group: "g" }],
-    ["later", { delayMs: 86_400_000 }],
-    ["once", { dedupeKey: "a7" }],
+  for (const item of [
+    { value: "dead" },
+    { value: "done", group: "g" },
+    { value: "claimed", group: "g" },
+    { value: "behind it", group: "g" },
+    { value: "later", delayMs: 86_400_000 },
+    { value: "once", dedupeKey: "a7" },
   ])
-    await write("queue/push", { name: "mails", value, ...rest });
+    await write("queue/push", { name: "mails", ...item });
   const [dead, finished] = await Promise.all(
     [0, 1].map(() => done("queue/claim", { name: "mails", lease: session.lease })),
   );
@@ -211,7 +240,10 @@ async function writeQueues({ write, done }, [session]) {
   await write("queue/configure", { name: "crashes", paused: true, by: "ana", why: "a deployment" });
 }
 
-/** Access control stays off, so the reads need no login. */
+/**
+ * Access control stays off, so the reads need no login.
+ * @type {(node: Recorder) => Promise<void>}
+ */
 async function writeUsers({ done }) {
   await done("role/add", { role: "ops" });
   await done("role/grant", { role: "ops", verbs: ["read", "lock"], prefix: "jobs/" });
@@ -220,15 +252,18 @@ async function writeUsers({ done }) {
   await done("token/create", { user: "ana", label: "ci", ttlMs: 3_600_000_000 });
 }
 
-/** The changes below `data/`, as a watch from the first revision brings them. */
+/**
+ * The changes below `data/`, as a watch from the first revision brings them.
+ * @type {(node: Recorder) => Promise<unknown[]>}
+ */
 async function changes({ url, writes }) {
   const events = [];
   const response = await fetch(`${url}/v1/watch?prefix=data/&from=${writes[0].answer.revision}`);
   let text = "";
-  for await (const piece of response.body.pipeThrough(new TextDecoderStream())) {
+  for await (const piece of response.body?.pipeThrough(new TextDecoderStream()) ?? []) {
     text += piece;
     const blocks = text.split("\n\n");
-    text = blocks.pop();
+    text = blocks.pop() ?? "";
     for (const block of blocks) {
       const data = /^data: (.*)$/m.exec(block)?.[1];
       if (!/^event: /m.test(block) && data !== undefined) events.push(JSON.parse(data));
@@ -238,7 +273,10 @@ async function changes({ url, writes }) {
   throw new Error("the watch ended");
 }
 
-/** These reads must have the same results with another release, except for times. */
+/**
+ * These reads must have the same results with another release, except for times.
+ * @type {(node: Recorder, locks: Locks) => Read[]}
+ */
 const readsOf = ({ writes }, { held, over, leases: [session] }) => [
   ["kv/range", { prefix: "data/" }],
   ["kv/range", { prefix: "sequence" }],
@@ -254,10 +292,9 @@ const readsOf = ({ writes }, { held, over, leases: [session] }) => [
   ["lock/check", { key: held.key }],
   ["lock/check", { name: "jobs/42", token: held.token }],
   ["lock/check", { key: over.key }],
-  ...["jobs/42", "catalogue", "gpu", "acct/a", "acct/b", "slow", "over", "scheduler"].map(lock => [
-    "lock/inspect",
-    { name: lock },
-  ]),
+  ...["jobs/42", "catalogue", "gpu", "acct/a", "acct/b", "slow", "over", "scheduler"].map(
+    name => /** @type {Read} */ (["lock/inspect", { name }]),
+  ),
   ["election/leader", { name: "scheduler" }],
   ["kv/range", { prefix: "tree/" }],
   ["queue/list", {}],
@@ -276,6 +313,7 @@ const readsOf = ({ writes }, { held, over, leases: [session] }) => [
 /**
  * Returns the writes with their responses, and the reads that show their effects. `afterSnapshot`
  * runs between the writes that a snapshot must contain and the remaining writes.
+ * @type {(node: Recorder, afterSnapshot: () => Promise<void>) => Promise<any>}
  */
 export async function writeEverything(node, afterSnapshot) {
   await fill(node, "before");
@@ -299,7 +337,10 @@ export async function writeEverything(node, afterSnapshot) {
   return { held, waits: node.waits, claims, writes: node.writes, reads, history };
 }
 
-/** Adds the current response to each read. */
+/**
+ * Adds the current response to each read.
+ * @type {(node: Recorder, reads: Read[]) => Promise<any[]>}
+ */
 export async function withResponses({ call }, reads) {
   const result = [];
   for (const [path, body, fields] of reads) {

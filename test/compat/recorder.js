@@ -1,14 +1,20 @@
 /** Sends requests to a node over HTTP, and records them with their responses. */
 
+/** @typedef {ReturnType<typeof recorderFor>} Recorder */
+/** @typedef {(path: string, body: any) => Promise<any>} Send */
+
+/** @param {() => Promise<boolean>} condition */
 export async function until(condition) {
   for (let tries = 0; tries < 600; tries++) {
     if (await condition().catch(() => false)) return;
     await new Promise(resolve => setTimeout(resolve, 50));
   }
-  throw new Error("did not come about within 30 s");
+  throw new Error("the condition was not met within 30 s");
 }
 
+/** @param {string} url */
 export function recorderFor(url) {
+  /** @type {(path: string, body: any, key?: string) => Promise<{ status: number, body: any }>} */
   async function call(path, body, key) {
     const headers = key === undefined ? {} : { "idempotency-key": key };
     const response = await fetch(`${url}/v1/${path}`, {
@@ -19,8 +25,11 @@ export function recorderFor(url) {
     return { status: response.status, body: await response.json() };
   }
 
-  /** Writes under an idempotency key: repeated, each must get the same response. */
-  const writes = [];
+  const writes = /** @type {any[]} */ ([]);
+  /**
+   * Writes with an idempotency key, so that a retry must get the same response.
+   * @type {Send}
+   */
   async function write(path, body) {
     const key = `write-${writes.length}`;
     const answer = await call(path, body, key);
@@ -29,8 +38,11 @@ export function recorderFor(url) {
     return answer.body;
   }
 
-  /** A lock request that waits: it is polled, so its first response says that it does. */
-  const waits = [];
+  const waits = /** @type {any[]} */ ([]);
+  /**
+   * Sends a lock request that must wait. It is polled, so its first response says that it waits.
+   * @type {Send}
+   */
   async function wait(path, body) {
     const key = `wait-${waits.length}`;
     const request = { ...body, waitMs: 3_600_000, pollMs: 20 };
@@ -39,7 +51,10 @@ export function recorderFor(url) {
     waits.push({ path, body: request, key, name: body.name ?? body.names[0] });
   }
 
-  /** Without a key: the response has a secret, or is not kept. */
+  /**
+   * Sends no idempotency key, because the response contains a secret or is not stored.
+   * @type {Send}
+   */
   async function done(path, body) {
     const answer = await call(path, body);
     if (answer.status !== 200) throw new Error(`${path}: ${JSON.stringify(answer.body)}`);

@@ -110,7 +110,7 @@ test.each(SAME_FORMAT)("a complete upgrade from $version can be rolled back", as
 
   await turns(10);
   await rollTo(PROGRAMS.server, () => turns(10));
-  const recorder = recorderFor(cluster.endpoints[0]);
+  const recorder = recorderFor(cluster.endpoints[0]!);
   const content = await writeEverything(recorder, () => takeSnapshots(cluster.nodes));
   const reads = unaffectedByLoad(await withResponses(recorder, content.reads));
   await rollTo(released, node => takeSnapshots(cluster.others(node)));
