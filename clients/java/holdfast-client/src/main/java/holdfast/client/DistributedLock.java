@@ -112,6 +112,14 @@ public final class DistributedLock {
   }
 
   /**
+   * Like {@link #call}, for a function without checked exceptions. Use this method in Kotlin, which
+   * cannot infer the exception type of {@code call} and {@link #run}.
+   */
+  public <R> R withLock(LockFunction<R, RuntimeException> function) throws InterruptedException {
+    return call(function);
+  }
+
+  /**
    * Waits for the lock. The caller must close the result, and stop its work after a loss.
    *
    * @throws LockHeldException if the time of {@link #waitAtMost} has passed
