@@ -13,7 +13,7 @@ import java.util.concurrent.atomic.AtomicInteger;
  * application code cannot delay a renewal or a loss.
  */
 final class Threads {
-  static final System.Logger LOG = System.getLogger("holdfast");
+  static final System.Logger LOG = Logging.logger();
 
   /** Work that an interrupt ends early, and that can be started again. */
   interface Interruptible<T> {

@@ -6,6 +6,7 @@ import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import holdfast.client.Held;
 import holdfast.client.Holdfast;
 import holdfast.client.LockLostException;
+import holdfast.client.Logging;
 import java.time.Duration;
 import java.util.Deque;
 import java.util.Objects;
@@ -25,7 +26,7 @@ import net.javacrumbs.shedlock.core.SimpleLock;
  * includes the release at {@code lockAtMostFor}.
  */
 public final class HoldfastLockProvider extends Drainable implements ExtensibleLockProvider {
-  private static final System.Logger LOG = System.getLogger("holdfast");
+  private static final System.Logger LOG = Logging.logger();
 
   /** How long a shutdown waits for a method after the drain time. */
   private static final long STOP_MS = 3000;
