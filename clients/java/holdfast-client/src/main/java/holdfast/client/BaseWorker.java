@@ -5,6 +5,7 @@ import static java.lang.System.Logger.Level.WARNING;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
 import java.time.Duration;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
@@ -17,6 +18,9 @@ import java.util.function.Consumer;
 /** The life cycle that all workers share: claim, run handlers, drain, and stop. */
 abstract class BaseWorker implements Worker {
   private static final long WARNING_INTERVAL_MS = 60_000;
+
+  /** How long a failed item or run counts against the worker's health. */
+  static final long FAILED_WORK_MS = 60_000;
 
   final Core core;
   final String name;
@@ -31,6 +35,18 @@ abstract class BaseWorker implements Worker {
   /** The running holds whose handlers have ignored the order to stop. */
   final Set<HoldState> stuck = ConcurrentHashMap.newKeySet();
 
+  final FailureSeries failedClaims = new FailureSeries();
+  final FailureSeries failedWork = new FailureSeries();
+
+  /** The builder sets these two fields before the worker starts. */
+  boolean continuesOnError;
+
+  boolean isManaged;
+
+  /** The end of the pause after an error. */
+  volatile long resumesAtMs;
+
+  private final int concurrency;
   private final long drainMs;
   private final boolean interrupts;
   private final Consumer<Throwable> onError;
@@ -41,14 +57,17 @@ abstract class BaseWorker implements Worker {
   private final Semaphore changes = new Semaphore(0);
   private volatile long drainsUntilMs = Clock.NEVER;
   private volatile RuntimeException failure;
+  private volatile HoldfastException stuckError;
   private volatile boolean isAwaited;
   private Runnable cancelClaim = () -> {};
   private long warnsAtMs;
+  private String reportedError;
 
   BaseWorker(Core core, String name, WorkerBuilder settings) {
     this.core = core;
     this.name = name;
     this.ttlMs = settings.ttlMs;
+    this.concurrency = settings.concurrency;
     this.drainMs = settings.drainMs;
     this.interrupts = settings.interrupts;
     this.onError = settings.onError;
@@ -63,11 +82,12 @@ abstract class BaseWorker implements Worker {
     awaitChange(Clock.NEVER);
   }
 
-  /** Called once, after the last claim. */
-  void claimedLast() {}
+  /** Lets the cluster take back whatever the worker has claimed without starting a handler. */
+  void retireLease() {}
 
   void start() {
     core.register(this);
+    core.workerList.add(this);
     Threads.named("worker", false).newThread(this::run).start();
   }
 
@@ -75,7 +95,7 @@ abstract class BaseWorker implements Worker {
     ownThreads.add(Thread.currentThread());
     try {
       guarded(this::claimUntilStopped);
-      claimedLast();
+      retireLease();
       claimsEnded.countDown();
       guarded(
           () -> {
@@ -89,6 +109,9 @@ abstract class BaseWorker implements Worker {
     } finally {
       handlers.shutdown();
       core.unregister(this);
+      if (!hasFailed()) {
+        core.workerList.remove(this);
+      }
       claimsEnded.countDown();
       done.countDown();
     }
@@ -111,24 +134,53 @@ abstract class BaseWorker implements Worker {
   private Void claimUntilStopped() throws InterruptedException {
     while (!isStopping()) {
       try {
-        step();
-      } catch (HoldfastException e) {
-        if (e.is("CLOSED") || isStopping()) {
-          continue;
+        if (Clock.now() < resumesAtMs) {
+          pause(resumesAtMs - Clock.now());
+        } else {
+          step();
         }
-        // Without a caller to fail, the application would silently continue without its worker.
-        boolean waitsForAccess = e.is("PERMISSION_DENIED", "NOT_AUTHENTICATED") && !isAwaited;
-        if (!isWorthRetrying(e) && !waitsForAccess) {
+      } catch (HoldfastException e) {
+        if (!e.is("CLOSED") && !isStopping()) {
+          retryOrThrow(e);
+        }
+      } catch (RuntimeException | Error e) {
+        if (!continuesOnError) {
           throw e;
         }
-        if (waitsForAccess && isTimeToWarn()) {
-          report("the worker for " + name + " is retrying until it has access", e);
-        }
-        warnRarely("the worker for " + name + " is retrying: " + e.getMessage());
-        pause(1000);
+        retireLease();
+        continueAfter(e);
       }
     }
     return null;
+  }
+
+  private void retryOrThrow(HoldfastException e) {
+    if (continuesOnError && !isWorthRetrying(e)) {
+      continueAfter(e);
+      return;
+    }
+    // Without a caller to fail, the application would silently continue without its worker.
+    boolean waitsForAccess = e.is("PERMISSION_DENIED", "NOT_AUTHENTICATED") && !isAwaited;
+    if (!isWorthRetrying(e) && !waitsForAccess) {
+      throw e;
+    }
+    if (!e.isTemporary()) {
+      failedClaims.add(new Object(), e, 5000);
+    }
+    if (waitsForAccess && isTimeToWarn()) {
+      report("the worker for " + name + " is retrying until it has access", e);
+    }
+    warnRarely("the worker for " + name + " is retrying: " + e.getMessage());
+    resumesAtMs = Clock.now() + 1000;
+  }
+
+  /** Reports a repeated error only once a minute. */
+  private void continueAfter(Throwable error) {
+    resumesAtMs = Clock.now() + failedClaims.addBeforeRetry(error, 0);
+    if (isTimeToWarn() || !error.toString().equals(reportedError)) {
+      reportedError = error.toString();
+      report("the worker for " + name + " has failed, and continues after a pause", error);
+    }
   }
 
   static boolean isWorthRetrying(HoldfastException e) {
@@ -156,6 +208,22 @@ abstract class BaseWorker implements Worker {
     report("the worker for " + name + " has stopped", error);
   }
 
+  boolean hasFailed() {
+    return failure != null;
+  }
+
+  WorkerStatus status() {
+    if (hasFailed()) {
+      return new WorkerStatus(name, WorkerStatus.State.STOPPED, Optional.of(failure));
+    }
+    Optional<Throwable> error =
+        stuck.size() >= concurrency
+            ? Optional.of(stuckError)
+            : failedClaims.current().or(failedWork::current);
+    return new WorkerStatus(
+        name, error.isPresent() ? WorkerStatus.State.FAILING : WorkerStatus.State.RUNNING, error);
+  }
+
   void report(String message, Throwable error) {
     Threads.LOG.log(error == failure ? ERROR : WARNING, message, error);
     try {
@@ -177,6 +245,7 @@ abstract class BaseWorker implements Worker {
     }
     state.whenStuck(
         error -> {
+          stuckError = error;
           stuck.add(state);
           stuck.retainAll(running);
           changed();
@@ -194,7 +263,13 @@ abstract class BaseWorker implements Worker {
             }
           });
     } catch (RuntimeException | Error e) {
-      fail(new CompletionException("the handler's thread could not be started", e));
+      var error = new CompletionException("the handler's thread could not be started", e);
+      if (continuesOnError) {
+        resumesAtMs = Clock.now() + failedWork.addBeforeRetry(error, 0);
+        report("the worker for " + name + " has failed, and continues after a pause", error);
+      } else {
+        fail(error);
+      }
       state.endWork();
       settle.accept(new Result(Core.closing(state.name), null, 0));
       finished(state);
@@ -300,8 +375,14 @@ abstract class BaseWorker implements Worker {
 
   @Override
   public void close() {
-    stop();
+    close(Duration.ofMillis(drainMs));
+  }
+
+  @Override
+  public void close(Duration drain) {
+    stop(drain);
     awaitStop();
+    core.workerList.remove(this);
   }
 
   /** Waits for a stopping worker, unless the caller is its handler or error listener. */

@@ -37,6 +37,7 @@ abstract class ClaimingWorker extends BaseWorker {
           return null;
         }
         Fields response = awaitClaim(call, request.with("waitMs", WAIT_MS));
+        failedClaims.clear();
         return new Claim(used, response, call.sentAtMs(), false);
       } catch (HoldfastException e) {
         setCancellation(() -> {});
@@ -59,6 +60,7 @@ abstract class ClaimingWorker extends BaseWorker {
         used.retire(); // It may hold work that no handler knows about.
       }
       if (hasEnded || e.is("NO_RUN_DUE")) {
+        failedClaims.clear();
         return null;
       }
       throw e;
@@ -164,7 +166,7 @@ abstract class ClaimingWorker extends BaseWorker {
   }
 
   @Override
-  void claimedLast() {
+  void retireLease() {
     if (lease != null && lease.isUsable()) {
       lease.retire();
     }

@@ -2,6 +2,7 @@ package holdfast.client;
 
 import java.time.Duration;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.regex.Pattern;
@@ -105,6 +106,34 @@ public final class Holdfast implements AutoCloseable {
         waitMs < 0
             || (BLOCKING.contains(operation) && !fields.has("waitMs") && !fields.flag("force"));
     return core.transport.call(operation, fields, isUnlimited ? Clock.NEVER : waitMs).map();
+  }
+
+  /**
+   * Checks that the cluster has a quorum and accepts the client's credentials. The check needs no
+   * permission.
+   *
+   * @throws HoldfastException if the cluster rejects the client, or does not respond in time
+   */
+  public void ping(Duration timeout) {
+    long timeoutMs = Clock.millis("the timeout", timeout);
+    // A frozen node must leave time for the other nodes.
+    try (var call =
+        new Call(core.transport, "auth.status", Math.min(Call.PATIENCE_MS, timeoutMs / 3))) {
+      try {
+        call.send(Fields.NONE, 0, Clock.now() + timeoutMs);
+      } catch (InterruptedException e) {
+        Thread.currentThread().interrupt();
+        throw call.failure("CANCELLED", "the thread was interrupted", e);
+      }
+    }
+  }
+
+  /**
+   * Returns the health of the running workers, and of the workers that an error has stopped. A
+   * stopped worker is listed until it is closed, or another worker starts for the same work.
+   */
+  public List<WorkerStatus> workers() {
+    return core.workerList.statuses();
   }
 
   /**

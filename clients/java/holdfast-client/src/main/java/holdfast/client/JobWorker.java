@@ -35,12 +35,15 @@ final class JobWorker extends ClaimingWorker {
     this.handler = handler;
   }
 
-  /** A wrong definition fails the start. During an outage, the worker keeps trying instead. */
+  /**
+   * A wrong definition fails the start, unless the worker continues after errors or is managed.
+   * During an outage, the worker keeps trying instead.
+   */
   @Override
   void start() {
     try {
       // An application with many jobs waits for an outage only once.
-      if (Clock.now() >= core.outageUntilMs) {
+      if (!continuesOnError && !isManaged && Clock.now() >= core.outageUntilMs) {
         Threads.uninterruptibly(this::define);
       }
     } catch (HoldfastException e) {
@@ -169,9 +172,11 @@ final class JobWorker extends ClaimingWorker {
     boolean isStopped = order != null && order.reason() == Loss.Reason.STOPPED;
     boolean hasFailed = failure != null && order == null;
     if (hasFailed || (state.isOverdue() && !run.isSettled())) {
-      report(
-          "attempt " + run.attempt() + " at " + state.name + " has failed",
-          hasFailed ? failure : new LockLostException(order, failure));
+      Throwable error = hasFailed ? failure : new LockLostException(order, failure);
+      failedWork.add(run.scheduledAt(), error, FAILED_WORK_MS);
+      report("attempt " + run.attempt() + " at " + state.name + " has failed", error);
+    } else if (order == null) {
+      failedWork.clear();
     }
     if (run.isSettled()) {
       return;

@@ -11,7 +11,6 @@ final class LeaderWorker extends BaseWorker {
 
   private final Fields params;
   private final Handler<Leadership> handler;
-  private volatile long pausesUntilMs;
 
   LeaderWorker(Core core, Fields params, Handler<Leadership> handler, WorkerBuilder settings) {
     super(core, "election " + params.text("name"), settings);
@@ -23,12 +22,11 @@ final class LeaderWorker extends BaseWorker {
   void step() throws InterruptedException {
     if (!running.isEmpty()) {
       awaitHandlers(); // Campaigning now could run the function twice in this process.
-    } else if (Clock.now() < pausesUntilMs) {
-      pause(pausesUntilMs - Clock.now());
-    } else {
+    } else if (Clock.now() >= resumesAtMs) { // The function may have failed a moment ago.
       var campaign = new Acquisition(core, "election.campaign", params, ttlMs, Clock.NEVER, true);
       setCancellation(campaign::cancel);
       var grant = new Grant(core, campaign.run());
+      failedClaims.clear();
       if (isStopping()) {
         grant.end();
       } else {
@@ -41,13 +39,18 @@ final class LeaderWorker extends BaseWorker {
     boolean wasLost = grant.end() != null || result.order() != null;
     Throwable failure = result.failure();
     if (failure == null) {
-      if (!wasLost) {
+      if (!wasLost && isManaged) {
+        fail(
+            new CompletionException(
+                "the leader's function has returned; make it run until it is interrupted", null));
+      } else if (!wasLost) {
         stop();
       }
-    } else if (!wasLost && !isFromOutage(failure)) {
+    } else if (!wasLost && !isFromOutage(failure) && !continuesOnError) {
       fail(new CompletionException("the leader's function has failed", failure));
     } else if (!wasLost || !isFromOrder(failure)) {
-      pausesUntilMs = Clock.now() + 1000;
+      long pauseMs = failedWork.addBeforeRetry(failure, result.tookMs());
+      resumesAtMs = Clock.now() + (continuesOnError ? pauseMs : 1000);
       report("the leader of " + name + " has failed, and campaigns again", failure);
     }
   }

@@ -124,8 +124,12 @@ final class QueueWorker<T> extends ClaimingWorker {
     if (failure == null) {
       failures.set(0);
     } else if (!wasInterrupted) {
+      failedWork.add(item.id(), failure, FAILED_WORK_MS);
       countFailure(item, result);
       report("attempt " + item.attempt() + " at " + state.name + " has failed", failure);
+    }
+    if (failure == null && !wasInterrupted) {
+      failedWork.clear();
     }
     if (item.isSettled()) {
       return;
@@ -142,9 +146,9 @@ final class QueueWorker<T> extends ClaimingWorker {
       record(item, "queue.nack", item.failure(result.order().message()).with("delayMs", 0), true);
     } else {
       if (state.isOverdue()) {
-        report(
-            "attempt " + item.attempt() + " at " + state.name + " has failed",
-            new LockLostException(result.order(), failure));
+        var overdue = new LockLostException(result.order(), failure);
+        failedWork.add(item.id(), overdue, FAILED_WORK_MS);
+        report("attempt " + item.attempt() + " at " + state.name + " has failed", overdue);
       }
       giveBack(item);
     }

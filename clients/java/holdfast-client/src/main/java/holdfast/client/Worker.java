@@ -21,7 +21,8 @@ public interface Worker extends AutoCloseable {
 
   /**
    * Waits until the worker has stopped. From this call on, the worker fails if the cluster denies
-   * it access. A worker that is not awaited retries until it has access.
+   * it access. A worker that is not awaited retries until it has access, and so does a worker with
+   * {@link WorkerBuilder#continueOnError}.
    *
    * @throws HoldfastException if the cluster has rejected the worker, or its handlers are stuck
    * @throws java.util.concurrent.CompletionException if a leader's function has failed, or a
@@ -32,4 +33,10 @@ public interface Worker extends AutoCloseable {
   /** Stops the worker and waits for it, at most for the drain time and a margin. */
   @Override
   void close();
+
+  /** Like {@link #close()}, with another drain time. */
+  default void close(Duration drain) {
+    stop(drain);
+    close();
+  }
 }

@@ -2,11 +2,15 @@ package holdfast.client;
 
 import java.time.Duration;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.ThreadFactory;
 import java.util.function.Consumer;
 import java.util.function.Function;
 
-/** The settings of a {@link Worker} that has not started yet. */
+/**
+ * The settings of a {@link Worker} that has not started yet. With Spring Boot, return the builder
+ * from a {@code @Bean} method instead of calling {@link #start}.
+ */
 public final class WorkerBuilder {
   private final Function<WorkerBuilder, BaseWorker> factory;
   private final boolean isForQueue;
@@ -18,6 +22,12 @@ public final class WorkerBuilder {
   boolean interrupts = true;
   Consumer<Throwable> onError = error -> {};
   ThreadFactory threadFactory = Threads.daemons("handler");
+
+  /** Null unless the program has chosen, because the default depends on who starts the worker. */
+  private Boolean continuesOnError;
+
+  private boolean isStartedByProgram;
+  private BaseWorker managed;
 
   private WorkerBuilder(
       Function<WorkerBuilder, BaseWorker> factory, boolean isForQueue, long ttlMs, long drainMs) {
@@ -85,6 +95,16 @@ public final class WorkerBuilder {
     return this;
   }
 
+  /**
+   * With true, no error stops the worker. If the cluster rejects a claim or a job's definition, or
+   * a leader's function throws, the worker reports the error, pauses for up to 10 seconds, and
+   * continues. The default is false, except for {@link #startManaged}.
+   */
+  public WorkerBuilder continueOnError(boolean enabled) {
+    continuesOnError = enabled;
+    return this;
+  }
+
   /** Sets the factory of the handlers' threads, such as {@code Thread.ofVirtual().factory()}. */
   public WorkerBuilder threadFactory(ThreadFactory factory) {
     threadFactory = Objects.requireNonNull(factory);
@@ -94,12 +114,47 @@ public final class WorkerBuilder {
   /**
    * Starts a worker.
    *
-   * @throws HoldfastException if the cluster rejects a job's definition
+   * @throws HoldfastException if the cluster rejects a job's definition, unless {@link
+   *     #continueOnError} is set
    */
   public Worker start() {
+    BaseWorker replaced = takeOver();
+    if (replaced != null && isForQueue) {
+      replaced.close(); // Only the worker limits the concurrency of a queue's handlers.
+    } else if (replaced != null) {
+      replaced.stop();
+    }
     BaseWorker worker = factory.apply(this);
+    worker.continuesOnError = Boolean.TRUE.equals(continuesOnError);
     worker.start();
     return worker;
+  }
+
+  private synchronized BaseWorker takeOver() {
+    isStartedByProgram = true;
+    return managed;
+  }
+
+  /**
+   * Starts a worker on behalf of a framework, such as the Spring Boot module. Nobody awaits such a
+   * worker, so {@link #continueOnError} is its default, and a leader's function that returns counts
+   * as a failure that stops the worker.
+   *
+   * <p>The program takes precedence, so that the worker never runs twice: a later call of {@link
+   * #start} stops the managed worker.
+   *
+   * @return an empty value if the program has called {@code start}, or a managed worker is running
+   */
+  public synchronized Optional<Worker> startManaged() {
+    if (isStartedByProgram || (managed != null && !managed.isStopping())) {
+      return Optional.empty();
+    }
+    BaseWorker worker = factory.apply(this);
+    worker.continuesOnError = !Boolean.FALSE.equals(continuesOnError);
+    worker.isManaged = true;
+    worker.start();
+    managed = worker;
+    return Optional.of(worker);
   }
 
   private void requireQueue(String setting) {

@@ -1,0 +1,58 @@
+package holdfast.client;
+
+import java.util.HashSet;
+import java.util.Optional;
+import java.util.Set;
+
+/**
+ * Consecutive failures of a worker. Failures also expire, because an idle worker or a waiting
+ * candidate has no success that would end the series.
+ */
+final class FailureSeries {
+  private static final int FAILING_SUBJECTS = 3;
+  private static final long FORGET_MS = 120_000;
+  private static final long FIRST_PAUSE_MS = 1000;
+  private static final long MAX_PAUSE_MS = 10_000;
+
+  private final Set<Object> subjects = new HashSet<>();
+  private int count;
+  private Throwable latest;
+  private long expiresAtMs;
+
+  /**
+   * Adds a failure that is current for {@code currentMs}. The failures of one subject count once,
+   * so that the retries of a single bad item do not make its worker unhealthy.
+   */
+  synchronized void add(Object subject, Throwable error, long currentMs) {
+    if (Clock.now() >= expiresAtMs + FORGET_MS) {
+      clear();
+    }
+    if (subjects.size() < FAILING_SUBJECTS) {
+      subjects.add(subject);
+    }
+    count = Math.min(count + 1, 30);
+    latest = error;
+    expiresAtMs = Clock.now() + currentMs;
+  }
+
+  /** Adds a failure that a retry will follow, and returns the pause before that retry. */
+  synchronized long addBeforeRetry(Throwable error, long tookMs) {
+    // The failure stays current until the retry has had time to fail in the same way.
+    add(new Object(), error, Math.min(Math.max(2 * tookMs, 5000), FORGET_MS));
+    long pauseMs = Math.min(FIRST_PAUSE_MS << (count - 1), MAX_PAUSE_MS);
+    expiresAtMs += pauseMs;
+    return pauseMs;
+  }
+
+  synchronized void clear() {
+    subjects.clear();
+    count = 0;
+    latest = null;
+  }
+
+  /** Returns the latest error if the worker keeps failing. */
+  synchronized Optional<Throwable> current() {
+    boolean isFailing = subjects.size() >= FAILING_SUBJECTS && Clock.now() < expiresAtMs;
+    return isFailing ? Optional.of(latest) : Optional.empty();
+  }
+}

@@ -1,0 +1,148 @@
+package holdfast.client;
+
+import static holdfast.client.WorkerStatus.State.FAILING;
+import static holdfast.client.WorkerStatus.State.RUNNING;
+import static holdfast.client.WorkerStatus.State.STOPPED;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.sql.SQLException;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.junit.jupiter.api.Test;
+
+/** Workers that continue after errors, managed workers, and the health of workers. */
+class ContinuingWorkerTest extends QueueFixture {
+  private final Script<Leadership> terms = new Script<>();
+
+  private WorkerBuilder leader() {
+    return hf.election(name).worker("a", terms);
+  }
+
+  private List<WorkerStatus.State> states() {
+    return hf.workers().stream().map(WorkerStatus::state).toList();
+  }
+
+  @Test
+  void leaderReportsAnErrorPausesAndCampaignsAgain() throws Exception {
+    start(leader().continueOnError(true));
+    Invocation<Leadership> first = terms.next();
+    var failure = new SQLException("the database is restarting");
+    long failedAtMs = Clock.now();
+    first.fail(failure);
+    assertThat(take(errors)).isSameAs(failure);
+    assertThat(terms.next().hold.token()).isGreaterThan(first.hold.token());
+    assertThat(Clock.now() - failedAtMs).isGreaterThanOrEqualTo(1000);
+    assertThat(states()).containsExactly(RUNNING);
+  }
+
+  @Test
+  void queueWorkerOutlastsARejectedClaim() throws Exception {
+    proxy.reject("queue.claim", "INVALID_PARAMETER");
+    start(worker().continueOnError(true));
+    assertThat(take(errors)).matches(error -> hasCode(error, "INVALID_PARAMETER"));
+    until(() -> states().equals(List.of(FAILING)));
+    assertThat(errors).isEmpty();
+    proxy.allow("queue.claim");
+    begin();
+    assertThat(states()).containsExactly(RUNNING);
+  }
+
+  @Test
+  void queueWorkerOutlastsAThreadThatCannotStart() throws Exception {
+    var isFirst = new AtomicBoolean(true);
+    start(
+        worker()
+            .continueOnError(true)
+            .threadFactory(task -> isFirst.getAndSet(false) ? null : new Thread(task)));
+    assertThat(begin().hold.attempt()).isOne();
+    assertThat(take(errors)).hasMessageContaining("could not be started");
+  }
+
+  @Test
+  void managedJobWorkerReportsARejectedDefinition() throws Exception {
+    WorkerBuilder job = hf.job(name).cron("never").worker(run -> {}).onError(errors::add);
+    Worker worker = job.startManaged().orElseThrow();
+    assertThat(take(errors)).isInstanceOf(HoldfastException.class);
+    awaitRequests("job.define", 2);
+    assertThat(worker.isRunning()).isTrue();
+  }
+
+  @Test
+  void managedLeaderThatReturnsIsListedAsStopped() throws Exception {
+    Worker worker = leader().startManaged().orElseThrow();
+    terms.next().finish();
+    until(() -> !worker.isRunning());
+    assertThat(states()).containsExactly(STOPPED);
+    worker.close();
+    assertThat(states()).isEmpty();
+  }
+
+  @Test
+  void failedWorkerIsListedUntilAnotherReplacesIt() throws Exception {
+    Worker failed = leader().continueOnError(false).startManaged().orElseThrow();
+    terms.next().fail(new SQLException());
+    until(() -> !failed.isRunning());
+    assertThat(states()).containsExactly(STOPPED);
+    Worker second = start(leader());
+    assertThat(states()).containsExactly(RUNNING);
+    terms.next().finish();
+    awaitStop(second);
+    assertThat(states()).isEmpty();
+  }
+
+  @Test
+  void programTakesOverAManagedWorker() {
+    WorkerBuilder builder = worker();
+    Worker managed = builder.startManaged().orElseThrow();
+    assertThat(builder.startManaged()).isEmpty();
+    Worker own = builder.start();
+    assertThat(managed.isRunning()).isFalse();
+    assertThat(own.isRunning()).isTrue();
+    assertThat(builder.startManaged()).isEmpty();
+  }
+
+  @Test
+  void onlyDifferentItemsMakeAWorkerUnhealthy() throws Exception {
+    configure("'retryMs':1,'maxAttempts':3");
+    start(worker());
+    push();
+    for (int attempt = 1; attempt <= 3; attempt++) {
+      failAndSettle(script.next());
+    }
+    assertThat(states()).containsExactly(RUNNING);
+    configure("'maxAttempts':1");
+    failAndSettle(begin());
+    failAndSettle(begin());
+    assertThat(states()).containsExactly(FAILING);
+    begin().finish();
+    until(() -> states().equals(List.of(RUNNING)));
+  }
+
+  @Test
+  void stuckLeaderIsUnhealthy() throws Exception {
+    start(impatient().election(name).worker("a", terms));
+    Invocation<Leadership> term = terms.next();
+    WorkerList workers = ((BaseHold) term.hold).core.workerList;
+    term.missDeadline();
+    take(stuckReports);
+    assertThat(workers.statuses().get(0).state()).isEqualTo(FAILING);
+    term.finish();
+    until(() -> workers.statuses().get(0).state() == RUNNING);
+  }
+
+  @Test
+  void failuresExpire() {
+    var series = new FailureSeries();
+    var error = new SQLException();
+    assertThat(List.of(1, 2, 3, 4, 5).stream().map(n -> series.addBeforeRetry(error, 0)))
+        .containsExactly(1000L, 2000L, 4000L, 8000L, 10_000L);
+    assertThat(series.current()).contains(error);
+    series.add("last", error, 0);
+    assertThat(series.current()).isEmpty();
+  }
+
+  private static void failAndSettle(Invocation<?> invocation) {
+    invocation.fail(new SQLException());
+    invocation.awaitSettled();
+  }
+}
