@@ -62,6 +62,11 @@
       <version>${shedlock.version}</version>
       <scope>test</scope>
     </dependency>
+    <dependency>
+      <groupId>ch.qos.logback</groupId>
+      <artifactId>logback-classic</artifactId>
+      <scope>test</scope>
+    </dependency>
     <!-- The provider tests are not published with every release. -->
     <dependency>
       <groupId>net.javacrumbs.shedlock</groupId>

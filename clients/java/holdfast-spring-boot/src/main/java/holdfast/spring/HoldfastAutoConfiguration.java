@@ -5,6 +5,7 @@ import holdfast.client.HoldfastBuilder;
 import java.util.Optional;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnBooleanProperty;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
 import org.springframework.boot.context.properties.EnableConfigurationProperties;
 import org.springframework.boot.ssl.SslBundles;
@@ -12,10 +13,17 @@ import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.util.StringUtils;
 
-/** Provides a {@link Holdfast} client unless the application does, and drains it at shutdown. */
+/**
+ * Provides a {@link Holdfast} client unless the application does, runs the declared workers, and
+ * drains the client at shutdown.
+ */
 @AutoConfiguration
 @EnableConfigurationProperties(HoldfastProperties.class)
 public final class HoldfastAutoConfiguration {
+  static {
+    SpringLogger.install();
+  }
+
   @Bean
   @ConditionalOnMissingBean
   Holdfast holdfast(HoldfastProperties properties, ObjectProvider<SslBundles> bundles) {
@@ -29,6 +37,18 @@ public final class HoldfastAutoConfiguration {
       builder.sslContext(bundles.getObject().getBundle(properties.sslBundle()).createSslContext());
     }
     return builder.connect();
+  }
+
+  @Bean
+  DeclaredWorkers holdfastDeclaredWorkers(
+      ConfigurableApplicationContext context, HoldfastProperties properties) {
+    return new DeclaredWorkers(context, properties.workers().enabled(), properties.drainTime());
+  }
+
+  @Bean
+  @ConditionalOnBooleanProperty(name = "holdfast.workers.enabled", havingValue = false)
+  static DisabledWorkers holdfastDisabledWorkers() {
+    return new DisabledWorkers();
   }
 
   @Bean

@@ -28,6 +28,7 @@ import org.springframework.boot.context.properties.bind.DefaultValue;
  * @param owner Name that operators see for this client. The default is user@host:pid.
  * @param labels Labels that operators see beside the owner.
  * @param drainTime Time that handlers and ShedLock methods have to finish at shutdown.
+ * @param workers Settings of the declared workers.
  */
 @ConfigurationProperties("holdfast")
 record HoldfastProperties(
@@ -46,7 +47,15 @@ record HoldfastProperties(
     Duration timeout,
     String owner,
     Map<String, String> labels,
-    @DefaultValue("20s") Duration drainTime) {
+    @DefaultValue("20s") Duration drainTime,
+    @DefaultValue Workers workers) {
+
+  /**
+   * The properties under "holdfast.workers".
+   *
+   * @param enabled Whether to start the WorkerBuilder beans when the application is ready.
+   */
+  record Workers(@DefaultValue("true") boolean enabled) {}
 
   HoldfastProperties {
     if (drainTime.isNegative()) {

@@ -14,7 +14,7 @@ import org.springframework.context.SmartLifecycle;
  */
 final class HoldfastShutdown implements SmartLifecycle {
   /** The phase of the web server's graceful shutdown, so that the two waits do not add up. */
-  private static final int PHASE = DEFAULT_PHASE - 1024;
+  static final int PHASE = DEFAULT_PHASE - 1024;
 
   private final ConfigurableApplicationContext context;
   private final Duration drainTime;
@@ -50,25 +50,27 @@ final class HoldfastShutdown implements SmartLifecycle {
   }
 
   private CompletableFuture<Void> drain() {
-    // A context that is only paused or stopped can start again, but a drained worker cannot.
+    // A context that is only paused or stopped can start again, but only declared workers can.
     if (!context.isClosed()) {
       return CompletableFuture.completedFuture(null);
     }
     return CompletableFuture.allOf(
         Stream.concat(
-                existing(Holdfast.class).map(client -> inThread(() -> client.drain(drainTime))),
-                existing(Drainable.class).map(bean -> inThread(() -> bean.drain(drainTime))))
+                existing(context, Holdfast.class)
+                    .map(client -> inThread(() -> client.drain(drainTime))),
+                existing(context, Drainable.class)
+                    .map(bean -> inThread(() -> bean.drain(drainTime))))
             .toArray(CompletableFuture<?>[]::new));
   }
 
   /** Leaves out lazy beans that were never used, and the beans of a parent context. */
-  private <T> Stream<T> existing(Class<T> type) {
+  static <T> Stream<T> existing(ConfigurableApplicationContext context, Class<T> type) {
     return Arrays.stream(context.getBeanNamesForType(type, false, false))
         .filter(context.getBeanFactory()::containsSingleton)
         .map(name -> context.getBean(name, type));
   }
 
-  private static CompletableFuture<Void> inThread(Runnable task) {
+  static CompletableFuture<Void> inThread(Runnable task) {
     return CompletableFuture.runAsync(task, work -> new Thread(work, "holdfast-drain").start());
   }
 }

@@ -67,6 +67,10 @@ final class Fixtures {
   /** Starts an application with these variables, and with properties of the lowest precedence. */
   static ConfigurableApplicationContext start(
       Class<?> application, Map<String, String> variables, String... properties) {
+    return application(application, variables).properties(properties).run();
+  }
+
+  static SpringApplicationBuilder application(Class<?> application, Map<String, String> variables) {
     var environment = new StandardEnvironment();
     String source = StandardEnvironment.SYSTEM_ENVIRONMENT_PROPERTY_SOURCE_NAME;
     environment
@@ -74,11 +78,9 @@ final class Fixtures {
         .replace(source, new SystemEnvironmentPropertySource(source, new HashMap<>(variables)));
     return new SpringApplicationBuilder(application)
         .environment(environment)
-        .properties(properties)
         .web(WebApplicationType.NONE)
         .bannerMode(Banner.Mode.OFF)
         .logStartupInfo(false)
-        .registerShutdownHook(false)
-        .run();
+        .registerShutdownHook(false);
   }
 }

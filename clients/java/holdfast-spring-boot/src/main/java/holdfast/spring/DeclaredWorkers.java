@@ -1,0 +1,117 @@
+package holdfast.spring;
+
+import static java.lang.System.Logger.Level.WARNING;
+
+import holdfast.client.Holdfast;
+import holdfast.client.Logging;
+import holdfast.client.Worker;
+import holdfast.client.WorkerBuilder;
+import holdfast.client.WorkerStatus;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import org.springframework.beans.factory.DisposableBean;
+import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.context.SmartLifecycle;
+
+/** Runs the context's {@link WorkerBuilder} beans while the application is ready and running. */
+final class DeclaredWorkers implements SmartLifecycle, DisposableBean {
+  private static final System.Logger LOG = Logging.logger();
+
+  private final ConfigurableApplicationContext context;
+  private final boolean isEnabled;
+  private final Duration drainTime;
+  private final List<Worker> workers = new ArrayList<>();
+
+  /** Null until the context starts for the first time. */
+  private List<WorkerBuilder> builders;
+
+  private boolean isReady;
+  private boolean isRunning;
+
+  DeclaredWorkers(ConfigurableApplicationContext context, boolean isEnabled, Duration drainTime) {
+    this.context = context;
+    this.isEnabled = isEnabled;
+    this.drainTime = drainTime;
+  }
+
+  @Override
+  public int getPhase() {
+    return HoldfastShutdown.PHASE;
+  }
+
+  @Override
+  public synchronized void start() {
+    if (builders == null) {
+      // Lazy beans are created now, so that a failure prevents the start of every worker.
+      builders =
+          isEnabled
+              ? List.copyOf(context.getBeansOfType(WorkerBuilder.class, false, true).values())
+              : List.of();
+      warnAboutEarlyWorkers();
+      context.addApplicationListener(new ReadyListener(context, this::ready));
+    }
+    isRunning = true;
+    startWorkers();
+  }
+
+  private void warnAboutEarlyWorkers() {
+    HoldfastShutdown.existing(context, Holdfast.class)
+        .flatMap(client -> client.workers().stream())
+        .map(WorkerStatus::name)
+        .distinct()
+        .forEach(
+            name ->
+                LOG.log(
+                    WARNING,
+                    "the worker for "
+                        + name
+                        + " was started before the application was ready, so its handler can run"
+                        + " before event listeners exist and migrations have finished; remove"
+                        + " start(), and return the WorkerBuilder from a @Bean method"));
+  }
+
+  private synchronized void ready() {
+    isReady = true;
+    startWorkers();
+  }
+
+  /** A context that is closed during its runners still becomes ready afterwards. */
+  private void startWorkers() {
+    if (isReady && isRunning) {
+      builders.forEach(builder -> builder.startManaged().ifPresent(workers::add));
+    }
+  }
+
+  @Override
+  public synchronized boolean isRunning() {
+    return isRunning;
+  }
+
+  @Override
+  public void stop() {
+    stopClaiming().forEach(worker -> worker.close(drainTime));
+  }
+
+  @Override
+  @SuppressWarnings("FutureReturnValueIgnored") // A failure must not hold up the shutdown.
+  public void stop(Runnable callback) {
+    List<Worker> stopping = stopClaiming();
+    HoldfastShutdown.inThread(() -> stopping.forEach(worker -> worker.close(drainTime)))
+        .whenComplete((result, failure) -> callback.run());
+  }
+
+  private synchronized List<Worker> stopClaiming() {
+    isRunning = false;
+    List<Worker> stopping = List.copyOf(workers);
+    workers.clear();
+    stopping.forEach(worker -> worker.stop(drainTime));
+    return stopping;
+  }
+
+  /** A context whose refresh fails destroys its beans without stopping them. */
+  @Override
+  public void destroy() {
+    stop();
+  }
+}
