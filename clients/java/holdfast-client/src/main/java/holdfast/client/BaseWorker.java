@@ -5,6 +5,7 @@ import static java.lang.System.Logger.Level.WARNING;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
 import java.time.Duration;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletionException;
@@ -14,9 +15,11 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Semaphore;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 
 /** The life cycle that all workers share: claim, run handlers, drain, and stop. */
 abstract class BaseWorker implements Worker {
+  private static final int MAX_CAUSES = 20;
   private static final long WARNING_INTERVAL_MS = 60_000;
 
   /** How long a failed item or run counts against the worker's health. */
@@ -187,6 +190,10 @@ abstract class BaseWorker implements Worker {
     return e.isTemporary()
         || e.outcome() == HoldfastException.Outcome.UNKNOWN
         || e.is("STATE_FULL", "LEASE_FULL", "NOT_HELD");
+  }
+
+  static Stream<Throwable> causes(Throwable failure) {
+    return Stream.iterate(failure, Objects::nonNull, Throwable::getCause).limit(MAX_CAUSES);
   }
 
   void warnRarely(String message) {

@@ -71,6 +71,11 @@ final class ClaimedItem<T> extends ClaimedHold implements Item<T> {
   }
 
   @Override
+  public void failPermanently(String error) {
+    settle("queue.nack", permanentFailure(error));
+  }
+
+  @Override
   public void giveBack(Duration delay) {
     settle("queue.nack", returned().with("delayMs", Clock.millis("the delay", delay)));
   }
@@ -93,6 +98,10 @@ final class ClaimedItem<T> extends ClaimedHold implements Item<T> {
 
   Fields returned() {
     return reference().with("outcome", "return");
+  }
+
+  Fields permanentFailure(String error) {
+    return failure(error).with("outcome", "dead");
   }
 
   Fields failure(String error) {

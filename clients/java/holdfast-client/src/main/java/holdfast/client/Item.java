@@ -8,9 +8,9 @@ import java.util.Optional;
  * A claimed item of a {@link WorkQueue}. The worker acknowledges it when the handler returns, and
  * counts a failed attempt when the handler throws.
  *
- * <p>The handler can also settle the item itself, with {@link #ack}, {@link #fail} or {@link
- * #giveBack}. These methods wait through an outage and ignore interrupts. Afterwards, the worker
- * records nothing more, and no longer tells the handler to stop.
+ * <p>The handler can also settle the item itself, with {@link #ack}, {@link #fail}, {@link
+ * #failPermanently} or {@link #giveBack}. These methods wait through an outage and ignore
+ * interrupts. Afterwards, the worker records nothing more, and no longer tells the handler to stop.
  *
  * @param <T> the type of the value
  */
@@ -43,6 +43,15 @@ public interface Item<T> extends Hold {
 
   /** Counts a failed attempt. The item is retried, unless its attempts are used up. */
   void fail(String error);
+
+  /**
+   * Marks the item as dead, without further attempts. Throwing {@link PermanentFailureException}
+   * has the same effect. The default implementation, which serves test doubles, calls {@link
+   * #fail}.
+   */
+  default void failPermanently(String error) {
+    fail(error);
+  }
 
   /** Makes the item available again after a delay, without counting an attempt. */
   void giveBack(Duration delay);

@@ -1,14 +1,10 @@
 package holdfast.client;
 
 import java.time.Duration;
-import java.util.Objects;
 import java.util.concurrent.CompletionException;
-import java.util.stream.Stream;
 
 /** Follows "Elections" in docs/internals/client-rules.md. */
 final class LeaderWorker extends BaseWorker {
-  private static final int MAX_CAUSES = 20;
-
   private final Fields params;
   private final Handler<Leadership> handler;
 
@@ -67,10 +63,6 @@ final class LeaderWorker extends BaseWorker {
     return causes(failure)
         .anyMatch(
             cause -> cause instanceof InterruptedException || cause instanceof LockLostException);
-  }
-
-  private static Stream<Throwable> causes(Throwable failure) {
-    return Stream.iterate(failure, Objects::nonNull, Throwable::getCause).limit(MAX_CAUSES);
   }
 
   /** A leader's function runs until it is told to stop, so there is nothing to drain. */

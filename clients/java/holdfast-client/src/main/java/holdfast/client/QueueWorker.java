@@ -124,7 +124,9 @@ final class QueueWorker<T> extends ClaimingWorker {
     if (failure == null) {
       failures.set(0);
     } else if (!wasInterrupted) {
-      failedWork.add(item.id(), failure, FAILED_WORK_MS);
+      if (!isPermanent(failure)) { // The handler blames the item, so the worker is healthy.
+        failedWork.add(item.id(), failure, FAILED_WORK_MS);
+      }
       countFailure(item, result);
       report("attempt " + item.attempt() + " at " + state.name + " has failed", failure);
     }
@@ -134,12 +136,14 @@ final class QueueWorker<T> extends ClaimingWorker {
     if (item.isSettled()) {
       return;
     }
-    if (!wasInterrupted) {
-      String operation = failure == null ? "queue.ack" : "queue.nack";
+    if (!wasInterrupted && failure == null) {
+      record(item, "queue.ack", item.reference(), false);
+    } else if (!wasInterrupted) {
+      String error = failure.toString();
       record(
           item,
-          operation,
-          failure == null ? item.reference() : item.failure(failure.toString()),
+          "queue.nack",
+          isPermanent(failure) ? item.permanentFailure(error) : item.failure(error),
           false);
     } else if (result.order().reason() == Loss.Reason.UNPROVEN) {
       // A handler that stalls its own process must use up the item's attempts.
@@ -152,6 +156,10 @@ final class QueueWorker<T> extends ClaimingWorker {
       }
       giveBack(item);
     }
+  }
+
+  private static boolean isPermanent(Throwable failure) {
+    return causes(failure).anyMatch(PermanentFailureException.class::isInstance);
   }
 
   private void countFailure(ClaimedItem<T> item, Result result) {

@@ -119,6 +119,18 @@ class ContinuingWorkerTest extends QueueFixture {
   }
 
   @Test
+  void permanentFailuresAreNotRetriedAndKeepTheWorkerHealthy() throws Exception {
+    start(worker());
+    begin().finishWith(item -> item.failPermanently("invalid"));
+    for (int i = 0; i < 3; i++) {
+      begin().fail(new IllegalStateException(new PermanentFailureException("invalid")));
+    }
+    until(() -> post("queue.inspect", "{'name':'NAME'}").number("dead") == 4);
+    assertThat(items().text("items.0.error")).isEqualTo("invalid");
+    assertThat(states()).containsExactly(RUNNING);
+  }
+
+  @Test
   void stuckLeaderIsUnhealthy() throws Exception {
     start(impatient().election(name).worker("a", terms));
     Invocation<Leadership> term = terms.next();
