@@ -4,6 +4,8 @@ import static java.lang.System.Logger.Level.ERROR;
 import static java.lang.System.Logger.Level.WARNING;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
+import holdfast.client.WorkObserver.Ending;
+import holdfast.client.WorkObserver.Kind;
 import java.time.Duration;
 import java.util.Objects;
 import java.util.Optional;
@@ -14,6 +16,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Semaphore;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 
@@ -49,6 +52,8 @@ abstract class BaseWorker implements Worker {
   /** The end of the pause after an error. */
   volatile long resumesAtMs;
 
+  private final Kind kind;
+  private final String subject;
   private final int concurrency;
   private final long drainMs;
   private final boolean interrupts;
@@ -66,9 +71,16 @@ abstract class BaseWorker implements Worker {
   private long warnsAtMs;
   private String reportedError;
 
-  BaseWorker(Core core, String name, WorkerBuilder settings) {
+  BaseWorker(Core core, Kind kind, String subject, WorkerBuilder settings) {
     this.core = core;
-    this.name = name;
+    this.kind = kind;
+    this.subject = subject;
+    this.name =
+        switch (kind) {
+          case ITEM -> "queue " + subject;
+          case RUN -> "job " + subject;
+          default -> "election " + subject;
+        };
     this.ttlMs = settings.ttlMs;
     this.concurrency = settings.concurrency;
     this.drainMs = settings.drainMs;
@@ -243,9 +255,12 @@ abstract class BaseWorker implements Worker {
   /** What a handler did. The order and the failure are null if there was none. */
   record Result(Loss order, Throwable failure, long tookMs) {}
 
-  /** Runs the handler on another thread, and then {@code settle} on that thread. */
+  /**
+   * Runs the handler on another thread, and then {@code settle} on that thread. {@code settle} ends
+   * the observation.
+   */
   <T extends Hold> void spawn(
-      HoldState state, T hold, Handler<T> handler, Consumer<Result> settle) {
+      HoldState state, T hold, Handler<T> handler, BiConsumer<Result, Ending> settle) {
     running.add(state);
     if (isDrainOver()) {
       state.stop(Core.closing(state.name));
@@ -263,7 +278,8 @@ abstract class BaseWorker implements Worker {
           () -> {
             ownThreads.add(Thread.currentThread());
             try {
-              settle.accept(handle(state, hold, handler));
+              Ending ending = core.observers.begin(kind, subject, hold);
+              settle.accept(handle(state, hold, handler), ending);
             } finally {
               ownThreads.remove(Thread.currentThread());
               finished(state);
@@ -278,7 +294,7 @@ abstract class BaseWorker implements Worker {
         fail(error);
       }
       state.endWork();
-      settle.accept(new Result(Core.closing(state.name), null, 0));
+      settle.accept(new Result(Core.closing(state.name), null, 0), (outcome, cause) -> {});
       finished(state);
     }
   }

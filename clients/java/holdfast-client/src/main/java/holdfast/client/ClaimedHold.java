@@ -1,8 +1,12 @@
 package holdfast.client;
 
+import holdfast.client.WorkObserver.Outcome;
+
 /** An item or a run, whose result either the handler or the worker records. */
 abstract class ClaimedHold extends BaseHold {
   private volatile boolean isSettled;
+  private volatile Outcome outcome = Outcome.STOPPED;
+  private volatile HoldfastException unrecorded;
 
   ClaimedHold(Core core, HoldState state) {
     super(core, state);
@@ -17,12 +21,28 @@ abstract class ClaimedHold extends BaseHold {
     state.endWork();
     try {
       core.transport.settle(operation, params, Clock.NEVER);
+      outcome =
+          switch (params.text("outcome")) {
+            case "done" -> Outcome.SUCCESS;
+            case "retry", "dead", "failed" -> Outcome.FAILURE;
+            default -> operation.equals("queue.ack") ? Outcome.SUCCESS : Outcome.STOPPED;
+          };
     } catch (HoldfastException e) {
+      unrecorded = e;
       if (!(e instanceof LockLostException)) {
         state.lease.retire(); // The work would otherwise stay claimed.
       }
       throw e;
     }
+  }
+
+  /** Tells the observers what the cluster has recorded. */
+  void endObservation(WorkObserver.Ending ending, Throwable failure) {
+    boolean isRejected =
+        unrecorded != null
+            && !(unrecorded instanceof LockLostException)
+            && !unrecorded.is("CLOSED");
+    ending.end(isRejected ? Outcome.FAILURE : outcome, failure == null ? unrecorded : failure);
   }
 
   boolean isSettled() {

@@ -14,8 +14,8 @@ abstract class ClaimingWorker extends BaseWorker {
 
   private Lease lease;
 
-  ClaimingWorker(Core core, String name, WorkerBuilder settings) {
-    super(core, name, settings);
+  ClaimingWorker(Core core, WorkObserver.Kind kind, String subject, WorkerBuilder settings) {
+    super(core, kind, subject, settings);
   }
 
   /** Called on the worker's thread for each new lease. */

@@ -19,6 +19,7 @@ final class Core {
 
   final Settings settings;
   final Threads threads = new Threads();
+  final Observers observers = new Observers();
   final WorkerList workerList = new WorkerList();
   final Transport transport;
   final Renewer renewer;

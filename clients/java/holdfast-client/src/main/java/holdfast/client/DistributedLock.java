@@ -1,5 +1,8 @@
 package holdfast.client;
 
+import holdfast.client.WorkObserver.Ending;
+import holdfast.client.WorkObserver.Kind;
+import holdfast.client.WorkObserver.Outcome;
 import java.time.Duration;
 import java.util.Objects;
 import java.util.Optional;
@@ -98,7 +101,16 @@ public final class DistributedLock {
   public <R, E extends Exception> R call(LockFunction<R, E> function)
       throws E, InterruptedException {
     Objects.requireNonNull(function);
-    return grant(waitMs, true).apply(function, interrupts != Interrupts.NEVER);
+    Grant grant = grant(waitMs, true);
+    Ending ending = core.observers.begin(Kind.LOCK, grant.name(), grant);
+    try {
+      R result = grant.apply(function, interrupts != Interrupts.NEVER);
+      ending.end(Outcome.SUCCESS, null);
+      return result;
+    } catch (Throwable e) {
+      ending.end(e instanceof LockLostException ? Outcome.STOPPED : Outcome.FAILURE, e);
+      throw e;
+    }
   }
 
   /** Like {@link #call}, for work without a result. */
@@ -154,6 +166,7 @@ public final class DistributedLock {
   Held handle(long limitMs, boolean isInterruptible) throws InterruptedException {
     Grant grant = grant(limitMs, isInterruptible);
     grant.state.acquirer = Thread.currentThread();
+    core.observers.watch(Kind.LOCK, grant);
     if (interrupts == Interrupts.ALWAYS) {
       grant.state.attach();
     }

@@ -43,7 +43,9 @@ public final class Election {
         new Acquisition(core, "election.campaign", candidate(value), ttlMs, Clock.NEVER, true)
             .run();
     state.acquirer = Thread.currentThread();
-    return new Grant(core, state);
+    var grant = new Grant(core, state);
+    core.observers.watch(WorkObserver.Kind.LEADERSHIP, grant);
+    return grant;
   }
 
   /** Returns the current leader, if there is one. */

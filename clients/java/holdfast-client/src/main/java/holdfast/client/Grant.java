@@ -4,6 +4,7 @@ import static java.lang.System.Logger.Level.WARNING;
 
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
 
 /** A granted lock or leadership. */
 final class Grant extends BaseHold implements Leadership {
@@ -12,6 +13,9 @@ final class Grant extends BaseHold implements Leadership {
 
   /** The margin of the time limit, or -1 if there is no limit. The lease's monitor guards it. */
   private long limitMarginMs = -1;
+
+  /** Receives the loss, or null, after the first {@link #end}. */
+  volatile Consumer<Loss> onEnd = loss -> {};
 
   Grant(Core core, HoldState state) {
     super(core, state);
@@ -108,7 +112,9 @@ final class Grant extends BaseHold implements Leadership {
     state.order(); // A paused process may get here before its timer.
     Loss order = state.endWork();
     Loss found = release();
-    return order == null ? found : order;
+    Loss loss = order == null ? found : order;
+    onEnd.accept(loss);
+    return loss;
   }
 
   /** Returns the loss if the cluster had already ended the grant. */

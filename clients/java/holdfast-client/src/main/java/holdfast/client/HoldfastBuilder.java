@@ -7,6 +7,7 @@ import java.net.UnknownHostException;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -19,6 +20,7 @@ public final class HoldfastBuilder {
       "http://127.0.0.1:2379,http://127.0.0.1:22379,http://127.0.0.1:32379";
 
   private final Map<String, String> environment;
+  private final List<WorkObserver> observers = new ArrayList<>();
   private String endpoints;
   private String preferred;
   private long ttlMs = 15_000;
@@ -138,6 +140,12 @@ public final class HoldfastBuilder {
     return this;
   }
 
+  /** Adds a hook that observes holds, items and runs. */
+  public HoldfastBuilder observer(WorkObserver observer) {
+    observers.add(Objects.requireNonNull(observer));
+    return this;
+  }
+
   HoldfastBuilder resolver(Nodes.Resolver resolver) {
     this.resolver = resolver;
     return this;
@@ -149,7 +157,9 @@ public final class HoldfastBuilder {
    * @throws IllegalArgumentException if a setting or variable is invalid, or a file is unusable
    */
   public Holdfast connect() {
-    return new Holdfast(new Core(settings(), resolver));
+    var core = new Core(settings(), resolver);
+    core.observers.addAll(observers);
+    return new Holdfast(core);
   }
 
   Settings settings() {

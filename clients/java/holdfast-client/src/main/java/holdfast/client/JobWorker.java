@@ -28,7 +28,7 @@ final class JobWorker extends ClaimingWorker {
       Fields description,
       Handler<Run> handler,
       WorkerBuilder settings) {
-    super(core, "job " + definition.text("job"), settings);
+    super(core, WorkObserver.Kind.RUN, definition.text("job"), settings);
     this.job = definition.text("job");
     this.definition = definition;
     this.description = description;
@@ -154,7 +154,14 @@ final class JobWorker extends ClaimingWorker {
       state.later(grant.number("maxRunMs"), () -> state.stopAsOverdue(overdue));
     }
     poll(state, Math.min(CHECK_MS, ttlMs / 3), run::verify);
-    spawn(state, run, handler::handle, result -> settle(run, result));
+    spawn(
+        state,
+        run,
+        handler::handle,
+        (result, ending) -> {
+          settle(run, result);
+          run.endObservation(ending, result.failure());
+        });
   }
 
   /** The cluster has granted the run again, so the earlier claim has ended without notice. */

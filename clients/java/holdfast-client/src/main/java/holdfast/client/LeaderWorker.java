@@ -1,5 +1,8 @@
 package holdfast.client;
 
+import holdfast.client.WorkObserver.Ending;
+import holdfast.client.WorkObserver.Kind;
+import holdfast.client.WorkObserver.Outcome;
 import java.time.Duration;
 import java.util.concurrent.CompletionException;
 
@@ -9,7 +12,7 @@ final class LeaderWorker extends BaseWorker {
   private final Handler<Leadership> handler;
 
   LeaderWorker(Core core, Fields params, Handler<Leadership> handler, WorkerBuilder settings) {
-    super(core, "election " + params.text("name"), settings);
+    super(core, Kind.LEADERSHIP, params.text("name"), settings);
     this.params = params;
     this.handler = handler;
   }
@@ -26,14 +29,17 @@ final class LeaderWorker extends BaseWorker {
       if (isStopping()) {
         grant.end();
       } else {
-        spawn(grant.state, grant, handler::handle, result -> resign(grant, result));
+        spawn(
+            grant.state, grant, handler::handle, (result, ending) -> resign(grant, result, ending));
       }
     }
   }
 
-  private void resign(Grant grant, Result result) {
+  private void resign(Grant grant, Result result, Ending ending) {
     boolean wasLost = grant.end() != null || result.order() != null;
     Throwable failure = result.failure();
+    Outcome outcome = failure == null ? Outcome.SUCCESS : Outcome.FAILURE;
+    ending.end(wasLost ? Outcome.STOPPED : outcome, failure);
     if (failure == null) {
       if (!wasLost && isManaged) {
         fail(

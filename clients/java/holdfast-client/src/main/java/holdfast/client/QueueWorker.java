@@ -25,7 +25,7 @@ final class QueueWorker<T> extends ClaimingWorker {
 
   QueueWorker(
       Core core, String queue, Codec<T> codec, Handler<Item<T>> handler, WorkerBuilder settings) {
-    super(core, "queue " + queue, settings);
+    super(core, WorkObserver.Kind.ITEM, queue, settings);
     this.queue = queue;
     this.codec = codec;
     this.handler = handler;
@@ -98,7 +98,10 @@ final class QueueWorker<T> extends ClaimingWorker {
             claimed.decode(codec);
             handler.handle(claimed);
           },
-          result -> settle(item, result));
+          (result, ending) -> {
+            settle(item, result);
+            item.endObservation(ending, result.failure());
+          });
     }
   }
 
