@@ -2,6 +2,7 @@ package holdfast.spring;
 
 import holdfast.client.Holdfast;
 import holdfast.client.HoldfastBuilder;
+import holdfast.client.WorkObserver;
 import java.util.Optional;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
@@ -11,6 +12,8 @@ import org.springframework.boot.context.properties.EnableConfigurationProperties
 import org.springframework.boot.ssl.SslBundles;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Import;
+import org.springframework.core.env.Environment;
 import org.springframework.util.StringUtils;
 
 /**
@@ -19,6 +22,7 @@ import org.springframework.util.StringUtils;
  */
 @AutoConfiguration
 @EnableConfigurationProperties(HoldfastProperties.class)
+@Import({HealthConfiguration.class, ObservationConfiguration.class})
 public final class HoldfastAutoConfiguration {
   static {
     SpringLogger.install();
@@ -26,7 +30,10 @@ public final class HoldfastAutoConfiguration {
 
   @Bean
   @ConditionalOnMissingBean
-  Holdfast holdfast(HoldfastProperties properties, ObjectProvider<SslBundles> bundles) {
+  Holdfast holdfast(
+      HoldfastProperties properties,
+      ObjectProvider<SslBundles> bundles,
+      ObjectProvider<WorkObserver> observers) {
     HoldfastBuilder builder = Holdfast.builder(properties.variables(System.getenv()));
     Optional.ofNullable(properties.ttl()).ifPresent(builder::ttl);
     Optional.ofNullable(properties.margin()).ifPresent(builder::margin);
@@ -36,7 +43,13 @@ public final class HoldfastAutoConfiguration {
     if (StringUtils.hasText(properties.sslBundle())) {
       builder.sslContext(bundles.getObject().getBundle(properties.sslBundle()).createSslContext());
     }
+    observers.orderedStream().forEach(builder::observer);
     return builder.connect();
+  }
+
+  @Bean
+  static PropertyWarnings holdfastPropertyWarnings(Environment environment) {
+    return new PropertyWarnings(environment);
   }
 
   @Bean

@@ -1,0 +1,158 @@
+package holdfast.spring;
+
+import static java.lang.System.Logger.Level.WARNING;
+import static java.util.Map.entry;
+
+import holdfast.client.Logging;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import org.springframework.beans.factory.config.BeanFactoryPostProcessor;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
+import org.springframework.boot.context.properties.bind.Binder;
+import org.springframework.boot.context.properties.source.ConfigurationPropertyName;
+import org.springframework.boot.context.properties.source.ConfigurationPropertySource;
+import org.springframework.boot.context.properties.source.ConfigurationPropertySources;
+import org.springframework.boot.context.properties.source.IterableConfigurationPropertySource;
+import org.springframework.core.env.Environment;
+import org.springframework.core.env.SystemEnvironmentPropertySource;
+
+/**
+ * Warns about properties that Spring would silently ignore or misread. It runs before any bean can
+ * fail because of them. The value of an unknown property may be a secret, so it is never logged.
+ */
+final class PropertyWarnings implements BeanFactoryPostProcessor {
+  private static final ConfigurationPropertyName PREFIX = ConfigurationPropertyName.of("holdfast");
+
+  /** A test compares this list with the metadata of {@link HoldfastProperties}. */
+  static final List<String> KNOWN =
+      List.of(
+          "endpoints",
+          "preferred-endpoints",
+          "auth-token",
+          "auth-token-file",
+          "user",
+          "password",
+          "cacert",
+          "cert",
+          "key",
+          "ssl-bundle",
+          "ttl",
+          "margin",
+          "timeout",
+          "owner",
+          "labels",
+          "drain-time",
+          "workers.enabled");
+
+  private static final Set<String> COLLECTIONS =
+      Set.of("endpoints", "preferred-endpoints", "labels");
+  private static final List<String> DURATIONS = List.of("ttl", "margin", "timeout", "drain-time");
+
+  /** Names from the client's builder and from other libraries, without their separators. */
+  private static final Map<String, String> MISTAKES =
+      Map.ofEntries(
+          entry("endpoint", "endpoints"),
+          entry("url", "endpoints"),
+          entry("urls", "endpoints"),
+          entry("token", "auth-token"),
+          entry("tokenfile", "auth-token-file"),
+          entry("username", "user"),
+          entry("cafile", "cacert"),
+          entry("certificate", "cert"),
+          entry("drain", "drain-time"),
+          entry("workerenabled", "workers.enabled"));
+
+  private final Environment environment;
+
+  PropertyWarnings(Environment environment) {
+    this.environment = environment;
+  }
+
+  @Override
+  public void postProcessBeanFactory(ConfigurableListableBeanFactory beans) {
+    warnings().forEach(warning -> Logging.logger().log(WARNING, warning));
+  }
+
+  Set<String> warnings() {
+    Set<String> warnings = new LinkedHashSet<>();
+    for (ConfigurationPropertySource source : ConfigurationPropertySources.get(environment)) {
+      if (source instanceof IterableConfigurationPropertySource names) {
+        boolean areVariables =
+            source.getUnderlyingSource() instanceof SystemEnvironmentPropertySource;
+        names.stream()
+            .filter(PREFIX::isAncestorOf)
+            .map(name -> areVariables ? checkVariable(name) : checkProperty(name))
+            .forEach(warning -> warning.ifPresent(warnings::add));
+      }
+    }
+    DURATIONS.forEach(property -> checkUnit(property).ifPresent(warnings::add));
+    return warnings;
+  }
+
+  private static Optional<String> checkProperty(ConfigurationPropertyName name) {
+    if (KNOWN.stream().anyMatch(known -> covers(known, name))) {
+      return Optional.empty();
+    }
+    String letters = letters(name);
+    String remedy =
+        KNOWN.stream()
+            .filter(known -> letters(PREFIX.append(known)).equals(letters))
+            .findFirst()
+            .or(() -> Optional.ofNullable(MISTAKES.get(letters)))
+            .map(known -> "use holdfast." + known)
+            .orElse("use one of " + String.join(", ", KNOWN));
+    return Optional.of("Holdfast ignores the unknown property " + name + "; " + remedy);
+  }
+
+  private static boolean covers(String known, ConfigurationPropertyName name) {
+    ConfigurationPropertyName full = PREFIX.append(known);
+    return full.equals(name) || (COLLECTIONS.contains(known) && full.isAncestorOf(name));
+  }
+
+  /**
+   * Nodes, the command and Kubernetes have many variables with the same prefix, and a placeholder
+   * can refer to any other. Therefore, only a common mistake for an unset property is reported.
+   */
+  private Optional<String> checkVariable(ConfigurationPropertyName name) {
+    return Optional.ofNullable(MISTAKES.get(letters(name)))
+        .filter(known -> !isSet(PREFIX.append(known)))
+        .map(
+            known ->
+                "Holdfast ignores the variable "
+                    + variable(name)
+                    + "; use "
+                    + variable(PREFIX.append(known)));
+  }
+
+  private boolean isSet(ConfigurationPropertyName name) {
+    for (ConfigurationPropertySource source : ConfigurationPropertySources.get(environment)) {
+      if (source.getConfigurationProperty(name) != null
+          || source.getConfigurationProperty(name.append("[0]")) != null) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  private Optional<String> checkUnit(String property) {
+    String value = Binder.get(environment).bind("holdfast." + property, String.class).orElse("");
+    if (!value.matches("\\+?0*[1-9]\\d*")) {
+      return Optional.empty();
+    }
+    return Optional.of(
+        "holdfast.%1$s=%2$s has no unit, so it means %2$s milliseconds; write %2$ss for seconds, or %2$sms"
+            .formatted(property, value));
+  }
+
+  private static String letters(ConfigurationPropertyName name) {
+    return name.subName(1).toString().replaceAll("\\[\\d+]|[^a-z]", "");
+  }
+
+  private static String variable(ConfigurationPropertyName name) {
+    return name.toString().replaceAll("[.-]", "_").toUpperCase(Locale.ROOT);
+  }
+}
