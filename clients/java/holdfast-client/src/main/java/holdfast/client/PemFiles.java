@@ -14,11 +14,14 @@ import java.security.PublicKey;
 import java.security.Signature;
 import java.security.cert.Certificate;
 import java.security.cert.CertificateFactory;
+import java.security.cert.X509Certificate;
 import java.security.spec.PKCS8EncodedKeySpec;
 import java.util.ArrayList;
 import java.util.Base64;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.Supplier;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -27,6 +30,7 @@ import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.TrustManager;
 import javax.net.ssl.TrustManagerFactory;
+import javax.security.auth.x500.X500Principal;
 
 /** Builds an {@link SSLContext} from PEM files, and builds it again when the files are replaced. */
 final class PemFiles implements Supplier<SSLContext> {
@@ -94,12 +98,32 @@ final class PemFiles implements Supplier<SSLContext> {
 
   private KeyManager[] identity(String certPem, String keyPem)
       throws IOException, GeneralSecurityException {
-    Certificate[] chain = certificates(certPem, certFile);
+    Certificate[] chain = chainOf(certificates(certPem, certFile));
     KeyStore store = emptyStore();
     store.setKeyEntry("client", privateKey(keyPem, chain[0]), NO_PASSWORD, chain);
     var factory = KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
     factory.init(store, NO_PASSWORD);
     return factory.getKeyManagers();
+  }
+
+  /**
+   * Returns the first certificate, followed by its issuers. The JDK rejects a chain with duplicates
+   * or in another order, which OpenSSL accepts.
+   */
+  private static Certificate[] chainOf(List<X509Certificate> certificates) {
+    Set<X509Certificate> unused = new LinkedHashSet<>(certificates);
+    List<X509Certificate> chain = new ArrayList<>();
+    for (X509Certificate next = certificates.get(0); next != null; ) {
+      chain.add(next);
+      unused.remove(next);
+      X500Principal issuer = next.getIssuerX500Principal();
+      next =
+          unused.stream()
+              .filter(other -> other.getSubjectX500Principal().equals(issuer))
+              .findFirst()
+              .orElse(null);
+    }
+    return chain.toArray(Certificate[]::new);
   }
 
   private static KeyStore emptyStore() throws IOException, GeneralSecurityException {
@@ -108,12 +132,13 @@ final class PemFiles implements Supplier<SSLContext> {
     return store;
   }
 
-  private static Certificate[] certificates(String pem, Path file) throws IOException {
-    List<Certificate> found = new ArrayList<>();
+  private static List<X509Certificate> certificates(String pem, Path file) throws IOException {
+    List<X509Certificate> found = new ArrayList<>();
     for (Matcher block = CERTIFICATE.matcher(pem); block.find(); ) {
       try {
         var der = new ByteArrayInputStream(Base64.getMimeDecoder().decode(block.group(1)));
-        found.add(CertificateFactory.getInstance("X.509").generateCertificate(der));
+        found.add(
+            (X509Certificate) CertificateFactory.getInstance("X.509").generateCertificate(der));
       } catch (GeneralSecurityException | IllegalArgumentException e) {
         throw new IOException(file + " contains a damaged certificate", e);
       }
@@ -121,7 +146,7 @@ final class PemFiles implements Supplier<SSLContext> {
     if (found.isEmpty()) {
       throw new IOException(file + " contains no certificate in PEM format");
     }
-    return found.toArray(Certificate[]::new);
+    return found;
   }
 
   private PrivateKey privateKey(String pem, Certificate certificate) throws IOException {

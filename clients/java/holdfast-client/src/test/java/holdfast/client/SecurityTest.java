@@ -174,6 +174,17 @@ class SecurityTest extends ClientFixture {
   }
 
   @Test
+  void aChainCanContainDuplicatesAndUnrelatedCertificates() throws IOException {
+    Identity root = mutual.certificates().issue("root", KeyFormat.PKCS8_EC);
+    String joined =
+        Files.readString(root.cert()).repeat(2)
+            + Files.readString(mutual.certificates().issue("other", KeyFormat.PKCS8_EC).cert())
+            + Files.readString(mutual.certificates().ca());
+    Path file = Files.writeString(directory.resolve("chain"), joined);
+    assertThat(userOf(anonymous(mutual).certificate(file, root.key()))).isEqualTo("root");
+  }
+
+  @Test
   void anSslContextReplacesTheFiles() {
     Identity root = mutual.certificates().issue("root", KeyFormat.PKCS8_EC);
     HoldfastBuilder builder = anonymous(mutual, "HOLDFAST_CACERT", "no such file");
