@@ -49,6 +49,7 @@ final class Call implements AutoCloseable {
           "NOT_FOUND");
 
   private final Transport transport;
+  private final Route route;
   private final String operation;
   private final long patienceMs;
   private final boolean isRead;
@@ -67,6 +68,11 @@ final class Call implements AutoCloseable {
   }
 
   Call(Transport transport, String operation, long patienceMs) {
+    this(transport, transport, operation, patienceMs);
+  }
+
+  Call(Transport transport, Route route, String operation, long patienceMs) {
+    this.route = route;
     this.patienceMs = patienceMs;
     this.transport = transport;
     this.operation = operation;
@@ -123,17 +129,21 @@ final class Call implements AutoCloseable {
   Fields attempt(byte[] body, long timeoutMs) throws InterruptedException {
     Node node;
     try {
-      node = transport.nodes.current();
+      node = route.node();
     } catch (UnknownHostException e) {
       checkCancelled();
       throw temporary("DNS", e.getMessage(), e);
     }
     int timeoutsBefore = timeouts;
     try {
-      return attemptAt(node, body, timeoutMs);
+      Fields response = attemptAt(node, body, timeoutMs);
+      transport.responded(node);
+      return response;
     } catch (HoldfastException e) {
       if (e.isTemporary()) {
         transport.nodes.failed(node, timeouts > timeoutsBefore);
+      } else if (!e.is("CLOSED")) {
+        transport.responded(node);
       }
       throw e;
     }
@@ -156,13 +166,16 @@ final class Call implements AutoCloseable {
     }
     Fields error = fields.object("error");
     if (!error.has("code") || !error.has("outcome")) {
-      // Some proxies answer 404 while they have no route.
       String problem = "HTTP status " + response.status() + " from a proxy or another service";
       if (transport.hasSucceeded || response.status() >= 500 || response.asksToRetry()) {
         throw temporary(node.toString(), problem, null);
       }
       mayHaveApplied = couldHaveApplied;
-      throw failure("INVALID_REQUEST", node + ": " + problem + "; check the endpoints", null);
+      problem += "; check the endpoints";
+      // Some proxies answer 404 while they have no ready backend.
+      throw response.status() == 404
+          ? temporary(node.toString(), problem, null)
+          : failure("INVALID_REQUEST", node + ": " + problem, null);
     }
     mayHaveApplied = couldHaveApplied || (!isRead && error.text("outcome").equals("unknown"));
     throw rejection(node, error, response.asksToRetry());
@@ -180,7 +193,7 @@ final class Call implements AutoCloseable {
     Credentials credentials = transport.settings.credentials();
     if (code.equals("NOT_AUTHENTICATED") && credentials.canChange()) {
       // The new token of a rotation may become available a few seconds late.
-      transport.threads.run(credentials::refresh);
+      transport.threads.tryRun(credentials::refresh);
       isTemporary = true;
     }
     if (isTemporary) {
@@ -199,7 +212,7 @@ final class Call implements AutoCloseable {
     HttpConnection used;
     try {
       // If an idle connection has died, the outcome of a request on it is unknown.
-      used = isSentOnce ? new HttpConnection(node.endpoint) : node.take();
+      used = isSentOnce ? new HttpConnection(node.endpoint) : route.take(node);
     } catch (IOException e) {
       throw temporary(node.toString(), e.toString(), e);
     }
@@ -207,7 +220,7 @@ final class Call implements AutoCloseable {
     transport.began(used);
     var hasTimedOut = new AtomicBoolean();
     Timer.Alarm timer =
-        transport.threads.at(
+        route.atTimeout(
             Clock.now() + timeoutMs,
             () -> {
               hasTimedOut.set(true);
@@ -226,7 +239,7 @@ final class Call implements AutoCloseable {
       return response;
     } catch (IOException e) {
       checkCancelled();
-      node.closeIdle(0);
+      route.broke(node);
       if (hasTimedOut.get()) {
         timeouts++;
         throw temporary(node.toString(), "no response within " + timeoutMs + " ms", null);
@@ -240,7 +253,8 @@ final class Call implements AutoCloseable {
       connection = null;
       timer.cancel();
       boolean isInTime = !hasTimedOut.get();
-      transport.finished(node, used, isReusable && isInTime && !isCancelled());
+      transport.ended(used);
+      route.finished(node, used, isReusable && isInTime && !isCancelled());
     }
   }
 

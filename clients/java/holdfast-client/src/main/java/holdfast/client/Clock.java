@@ -23,8 +23,14 @@ final class Clock {
 
   /** {@code nanoTime} stops while the machine is suspended, but the wall clock continues. */
   static long now() {
-    long sleptMs = LAST.updateAndGet(Clock::next).sleptMs;
-    return awakeMs() + sleptMs;
+    while (true) {
+      Reading last = LAST.get();
+      Reading next = next(last);
+      // One write a millisecond is enough, so frequent callers cannot keep another one retrying.
+      if (next.wallMs == last.wallMs || LAST.compareAndSet(last, next)) {
+        return awakeMs() + next.sleptMs;
+      }
+    }
   }
 
   private static Reading next(Reading last) {

@@ -3,6 +3,7 @@ package holdfast.client;
 import static java.lang.System.Logger.Level.WARNING;
 
 import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 
@@ -10,9 +11,10 @@ import java.util.function.Consumer;
 final class Grant extends BaseHold implements Leadership {
   private final AtomicBoolean isReleased = new AtomicBoolean();
   private final AtomicBoolean isClosed = new AtomicBoolean();
+  private final AtomicBoolean hasLimit = new AtomicBoolean();
 
-  /** The margin of the time limit, or -1 if there is no limit. The lease's monitor guards it. */
-  private long limitMarginMs = -1;
+  /** Completes when the client starts to release the lock at its time limit. */
+  final CompletableFuture<Void> expiry = new CompletableFuture<>();
 
   /** Receives the loss, or null, after the first {@link #end}. */
   volatile Consumer<Loss> onEnd = loss -> {};
@@ -48,22 +50,22 @@ final class Grant extends BaseHold implements Leadership {
 
   /** Tells the work to stop a margin before this time has passed, and then releases the lock. */
   void holdAtMost(long durationMs) {
-    synchronized (state.lease) {
-      if (state.order() != null) {
-        return;
-      }
-      if (limitMarginMs < 0) {
+    if (state.order() == null) {
+      state.limitTo(durationMs);
+      if (hasLimit.compareAndSet(false, true)) {
         state.listen(loss -> releaseIfOverdue(), false);
       }
-      limitMarginMs = state.limitTo(durationMs);
     }
   }
 
   private void releaseIfOverdue() {
-    synchronized (state.lease) {
-      if (state.isOverdue()) {
-        core.threads.runAfter(limitMarginMs, this::release);
-      }
+    if (state.isOverdue()) {
+      core.threads.runAfter(
+          state.limits.ownMarginMs(),
+          () -> {
+            expiry.complete(null);
+            release();
+          });
     }
   }
 

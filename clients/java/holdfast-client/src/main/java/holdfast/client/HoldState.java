@@ -1,25 +1,61 @@
 package holdfast.client;
 
+import static java.lang.System.Logger.Level.WARNING;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
-import java.util.ArrayDeque;
-import java.util.ArrayList;
-import java.util.Deque;
 import java.util.List;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 
 /**
- * The deadlines of one grant or claimed item, and the order to stop its work. The lease's monitor
- * guards all state, so no method here may block or call user code.
+ * The deadlines of one grant or claimed item, and the order to stop its work.
+ *
+ * <p>It takes no lock; see {@link Threads}. Each decision is one atomic change of the {@link
+ * Status}. Everything that follows from a decision is safe to repeat, and {@link #watch} repeats it
+ * on the timer, so nothing depends on the thread that has decided.
  */
 final class HoldState {
   private static final long MIN_STOP_MS = 2000;
+  private static final AtomicLong LAST_ID = new AtomicLong();
+
+  /** The first order stays. Once the work is ending, the status is final. */
+  private record Status(Loss order, boolean isLost, boolean isOverdue, boolean isEnding) {
+    boolean isWatched() {
+      return !isLost && !isEnding;
+    }
+  }
+
+  /** A callback that runs once, even if several threads start it. */
+  private static final class Listener {
+    private final AtomicBoolean isCalled = new AtomicBoolean();
+    private final Consumer<Loss> callback;
+    private final boolean needsLoss;
+
+    Listener(Consumer<Loss> callback, boolean needsLoss) {
+      this.callback = callback;
+      this.needsLoss = needsLoss;
+    }
+
+    void call(Loss loss) {
+      if (isCalled.compareAndSet(false, true)) {
+        callback.accept(loss);
+      }
+    }
+  }
+
+  /** Orders the holds, so that a set without locks can contain them. */
+  final long id = LAST_ID.incrementAndGet();
 
   final Lease lease;
   final String name;
   final long token;
+  final Limits limits;
 
   /** What keep-alives call this hold: a grant's key, or an item's token. */
   final Object reference;
@@ -33,20 +69,19 @@ final class HoldState {
   /** The thread that acquired a handle, or null if the client runs the work. */
   volatile Thread acquirer;
 
+  /** The thread that requested a lock, or null if this is no lock. */
+  volatile Thread requester;
+
   private final Core core;
-  private final Limits limits;
-  private final Deque<Consumer<Loss>> listeners = new ArrayDeque<>();
-  private final List<Timer.Alarm> tasks = new ArrayList<>();
-  private Timer.Alarm timer;
+  private final AtomicReference<Status> status =
+      new AtomicReference<>(new Status(null, false, false, false));
+  private final Queue<Listener> listeners = new ConcurrentLinkedQueue<>();
+  private final Queue<Timer.Alarm> tasks = new ConcurrentLinkedQueue<>();
+  private volatile Timer.Alarm alarm;
   private volatile Interrupter interrupter;
-  private Loss order;
-  private Runnable onLost = () -> {};
-  private boolean isInterruptSent;
-  private boolean isStarted;
-  private boolean isLost;
-  private boolean isOverdue;
-  private boolean isEnding;
-  private boolean mayHaveNoticed;
+  private volatile boolean isInterruptSent;
+  private volatile boolean isStarted;
+  private volatile boolean hasLooked;
 
   /** {@code response} granted the hold to an attempt that was sent at {@code sentAtMs}. */
   HoldState(
@@ -63,36 +98,28 @@ final class HoldState {
     this.reference = reference;
     this.token = token;
     this.limits = new Limits(lease.marginMs);
-    synchronized (lease) {
-      limits.granted(response, sentAtMs);
-      lease.add(this);
-      lease.applyLastNotices(this);
-    }
+    limits.granted(response, sentAtMs);
+    lease.add(this);
   }
 
   /** Applies the response to {@code queue.extend}. */
   void extended(Fields response, long sentAtMs) {
-    synchronized (lease) {
-      if (!isLost) {
-        limits.extended(response, sentAtMs);
-        watch();
-      }
+    if (!status.get().isLost) {
+      limits.extended(response, sentAtMs);
+      watch();
     }
   }
 
-  /** Adds a time limit that only this client enforces, and returns that limit's margin. */
-  long limitTo(long durationMs) {
-    synchronized (lease) {
-      long marginMs = limits.limitTo(durationMs).marginMs();
-      watch();
-      return marginMs;
-    }
+  /** Sets a time limit that only this client enforces. */
+  void limitTo(long durationMs) {
+    limits.limitTo(durationMs);
+    watch();
   }
 
   void renewed(long sentAtMs, List<Fields> notices) {
     limits.renewed(sentAtMs, notices);
     if (!notices.isEmpty()) {
-      watch();
+      core.threads.at(nextLookMs(), this::watch);
     }
   }
 
@@ -101,13 +128,10 @@ final class HoldState {
    * if {@code givesUp} says so first.
    */
   boolean awaitProof(BooleanSupplier givesUp) throws InterruptedException {
-    CountDownLatch proof;
-    synchronized (lease) {
-      if (lease.isFresh()) {
-        return true;
-      }
-      proof = lease.prove();
+    if (lease.isFresh()) {
+      return true;
     }
+    CountDownLatch proof = lease.prove();
     while (!proof.await(100, MILLISECONDS)) {
       if (givesUp.getAsBoolean()) {
         return false;
@@ -121,10 +145,18 @@ final class HoldState {
     if (!core.register(this)) {
       stop(Core.closing(name));
     }
-    synchronized (lease) {
-      isStarted = true;
-      watch();
-      return order;
+    isStarted = true;
+    watch();
+    Loss order = status.get().order;
+    if (order == null) {
+      listen(HoldState::log, false);
+    }
+    return order;
+  }
+
+  private static void log(Loss loss) {
+    if (loss.reason() != Loss.Reason.CLOSED) {
+      Threads.LOG.log(WARNING, loss.message());
     }
   }
 
@@ -132,45 +164,56 @@ final class HoldState {
     return Math.min(lease.expiresAtMs() - lease.marginMs, limits.first().deadlineMs());
   }
 
-  private void checkDeadlines() {
-    if (!isStarted || isLost || isEnding) {
-      return;
-    }
-    long now = Clock.now();
-    Limits.Limit limit = limits.first();
-    if (now >= limit.deadlineMs() && limit.endMs() <= lease.expiresAtMs()) {
-      isOverdue |= limit.isTimeLimit();
-      lose(Loss.reported(name, limit.notice()));
-    } else if (now >= deadlineMs()) {
-      lease.unproven();
-    }
+  private long nextLookMs() {
+    return Math.min(deadlineMs(), Clock.now() + Timer.MAX_SLEEP_MS);
   }
 
-  /** If this fails for lack of memory or threads, the previous alarm calls it again. */
+  /** Returns the status after any deadline that has passed. */
+  private Status checkDeadlines() {
+    if (status.get().isWatched()) {
+      // In this order, a pause of this thread cannot make a renewed lease look expired, and a
+      // keep-alive cannot extend the lease without its limits.
+      long now = Clock.now();
+      long expiresAtMs = lease.expiresAtMs();
+      Limits.Limit limit = limits.first();
+      Loss ofLease = lease.lossOf(this);
+      if (ofLease != null) {
+        lose(ofLease);
+      } else if (isStarted && now >= limit.deadlineMs() && limit.endMs() <= expiresAtMs) {
+        lose(Loss.reported(name, limit.notice()), limit.isTimeLimit());
+      } else if (isStarted && now >= Math.min(expiresAtMs - lease.marginMs, limit.deadlineMs())) {
+        lease.unproven();
+      }
+    }
+    return status.get();
+  }
+
+  /**
+   * Any thread may call this. It cancels only an alarm that was set before it read the deadlines,
+   * and only after it has set a new alarm or delivered the loss. If it fails for lack of memory or
+   * threads, the previous alarm therefore calls it again.
+   */
   private void watch() {
-    synchronized (lease) {
-      checkDeadlines();
-      tell();
-      Timer.Alarm previous = timer;
-      if (isStarted && !isLost && !isEnding) {
-        timer =
-            core.threads.at(Math.min(deadlineMs(), Clock.now() + Timer.MAX_SLEEP_MS), this::watch);
-      }
-      if (previous != null) {
-        previous.cancel();
-      }
+    Timer.Alarm previous = alarm;
+    Status current = checkDeadlines();
+    tell(current);
+    if (isStarted && current.isWatched()) {
+      alarm = core.threads.at(nextLookMs(), this::watch);
+    }
+    if (previous != null) {
+      previous.cancel();
     }
   }
 
   /** The grant or claim has ended, or may end at any moment. */
   void lose(Loss loss) {
-    synchronized (lease) {
-      if (!isLost && !isEnding) {
-        isLost = true;
-        stop(loss);
-        lease.holdLost();
-        onLost.run();
-      }
+    lose(loss, false);
+  }
+
+  private void lose(Loss loss, boolean isOverdue) {
+    if (decide(loss, true, isOverdue)) {
+      // The timer delivers the loss, because the caller may be the renewer.
+      core.threads.at(Clock.now(), this::watch);
     }
   }
 
@@ -178,72 +221,84 @@ final class HoldState {
    * Tells the work to stop. Unless the hold is also lost, it is kept until the work has stopped.
    */
   void stop(Loss loss) {
-    synchronized (lease) {
-      if (order != null || isEnding) {
-        return;
-      }
-      order = loss;
-      tell();
-      if (isStarted && loss.reason() != Loss.Reason.CLOSED) {
-        core.threads.warn(loss.message());
-      }
-    }
+    decide(loss, false, false);
+    tell(status.get());
   }
 
   /** Tells the work to stop at a time limit, which makes the attempt count as failed. */
   void stopAsOverdue(Loss loss) {
-    synchronized (lease) {
-      isOverdue |= !isEnding;
-      stop(loss);
+    decide(loss, false, true);
+    tell(status.get());
+  }
+
+  /** Returns false if the work has ended, or if this is a second loss. */
+  private boolean decide(Loss loss, boolean isLost, boolean isOverdue) {
+    while (true) {
+      Status old = status.get();
+      if (old.isEnding || (isLost && old.isLost)) {
+        return false;
+      }
+      Loss order = old.order == null ? loss : old.order;
+      var next = new Status(order, old.isLost || isLost, old.isOverdue || isOverdue, false);
+      if (status.compareAndSet(old, next)) {
+        return true;
+      }
     }
   }
 
   /** Makes an order to stop interrupt the current thread. */
   void attach() {
-    synchronized (lease) {
-      interrupter = new Interrupter();
-      tell();
-    }
+    interrupter = new Interrupter();
+    tell(status.get());
   }
 
   /** Delivers the order to those who have not received it yet. */
-  private void tell() {
-    Loss loss = order;
-    if (loss == null) {
+  private void tell(Status current) {
+    Loss order = current.order;
+    if (order == null) {
       return;
     }
+    if (current.isLost) {
+      lease.holdLost();
+    }
     if (interrupter != null && !isInterruptSent) {
-      mayHaveNoticed = true;
       interrupter.interruptSoon(core.threads);
       isInterruptSent = true;
     }
-    while (!listeners.isEmpty()) {
-      Consumer<Loss> listener = listeners.peek();
-      core.threads.run(() -> listener.accept(loss));
-      listeners.remove();
+    for (var all = listeners.iterator(); all.hasNext(); ) {
+      Listener listener = all.next();
+      if (current.isLost || !listener.needsLoss) {
+        core.threads.run(() -> listener.call(order));
+        all.remove();
+      }
     }
   }
 
   /** Marks the end of the work. Returns the order to stop, if the work has received one. */
   Loss endWork() {
-    synchronized (lease) {
-      isEnding = true;
-      tasks.forEach(Timer.Alarm::cancel);
-      watch();
-    }
+    Status last =
+        status.updateAndGet(old -> new Status(old.order, old.isLost, old.isOverdue, true));
     if (interrupter != null) {
       interrupter.detach();
     }
-    return order();
+    tasks.forEach(Timer.Alarm::cancel);
+    watch();
+    return last.order;
   }
 
   /** Runs a task that may block after a delay, unless the work has ended. */
   void later(long delayMs, Runnable task) {
-    synchronized (lease) {
-      if (!isEnding) {
-        tasks.removeIf(Timer.Alarm::isOver);
-        tasks.add(core.threads.runAfter(delayMs, task));
-      }
+    tasks.removeIf(Timer.Alarm::isOver);
+    tasks.add(
+        core.threads.runAfter(
+            delayMs,
+            () -> {
+              if (!isEnding()) {
+                task.run();
+              }
+            }));
+    if (isEnding()) {
+      tasks.forEach(Timer.Alarm::cancel);
     }
   }
 
@@ -256,87 +311,66 @@ final class HoldState {
 
   /** Returns the order to stop, or null. */
   Loss order() {
-    synchronized (lease) {
-      checkDeadlines();
-      return order;
-    }
+    return checkDeadlines().order;
   }
 
   /** Like {@link #order}, on behalf of the work. A hold that was given up also counts as lost. */
   Loss look() {
-    Loss loss;
-    synchronized (lease) {
-      mayHaveNoticed = true;
-      loss = order();
-      if (loss == null) {
-        return isEnding ? Loss.reported(name, Fields.of("reason", "released")) : null;
-      }
+    if (!hasLooked) {
+      hasLooked = true;
+    }
+    Status current = checkDeadlines();
+    if (current.order == null) {
+      return current.isEnding ? Loss.reported(name, Fields.of("reason", "released")) : null;
     }
     // Work that has seen the loss must not be interrupted later, in the middle of its cleanup.
     if (interrupter != null) {
       interrupter.interrupt();
     }
-    return loss;
+    return current.order;
   }
 
   long remainingMs() {
-    if (look() != null) {
-      return 0;
-    }
-    synchronized (lease) {
-      return Math.max(0, deadlineMs() - Clock.now());
-    }
+    return look() == null ? Math.max(0, deadlineMs() - Clock.now()) : 0;
   }
 
   /** Calls the listener on a background thread when the work is told to stop. */
   void listen(Consumer<Loss> listener, boolean isForWork) {
-    synchronized (lease) {
-      mayHaveNoticed |= isForWork;
-      listeners.add(listener);
-      tell();
+    if (isForWork) {
+      hasLooked = true;
     }
+    listeners.add(new Listener(listener, false));
+    tell(status.get());
   }
 
-  /** Runs the action under the lease's monitor when the hold is lost, even after an order. */
+  /** Runs the action on a background thread when the hold is lost, even after an order. */
   void whenLost(Runnable action) {
-    synchronized (lease) {
-      onLost = action;
-    }
+    listeners.add(new Listener(loss -> action.run(), true));
+    tell(status.get());
   }
 
   boolean isLost() {
-    synchronized (lease) {
-      checkDeadlines();
-      return isLost;
-    }
+    return checkDeadlines().isLost;
   }
 
   boolean isOverdue() {
-    synchronized (lease) {
-      return isOverdue;
-    }
+    return status.get().isOverdue;
   }
 
   /**
    * Whether the time limit has been reached, even if the hold was lost earlier for another reason.
    */
   boolean isPastLimit() {
-    synchronized (lease) {
-      return isOverdue || limits.isOver();
-    }
+    return isOverdue() || limits.isOver();
   }
 
   boolean isEnding() {
-    synchronized (lease) {
-      return isEnding;
-    }
+    return status.get().isEnding;
   }
 
   /** Whether the work was interrupted or has looked at the hold, so that it may have quit early. */
   boolean mayHaveNoticed() {
-    synchronized (lease) {
-      return mayHaveNoticed;
-    }
+    return hasLooked || (interrupter != null && status.get().order != null);
   }
 
   /** How long the work may take to stop before it counts as stuck. */
@@ -351,15 +385,13 @@ final class HoldState {
             later(
                 stopMs(),
                 () -> {
-                  if (!isEnding()) {
-                    String message =
-                        "the function for "
-                            + name
-                            + " is still running "
-                            + stopMs()
-                            + " ms after it was told to stop; make it respond to interrupts";
-                    report.accept(HoldfastException.local("STUCK", message));
-                  }
+                  String message =
+                      "the function for "
+                          + name
+                          + " is still running "
+                          + stopMs()
+                          + " ms after it was told to stop; make it respond to interrupts";
+                  report.accept(HoldfastException.local("STUCK", message));
                 }),
         false);
   }

@@ -142,13 +142,11 @@ final class JobWorker extends ClaimingWorker {
       return;
     }
     state.whenLost(
-        () ->
-            core.threads.run(
-                () -> {
-                  if (!mayClaim()) {
-                    cancelClaim();
-                  }
-                }));
+        () -> {
+          if (!mayClaim()) {
+            cancelClaim();
+          }
+        });
     if (grant.has("maxRunMs")) {
       Loss overdue = Loss.reported(label, Fields.of("reason", "overdue"));
       state.later(grant.number("maxRunMs"), () -> state.stopAsOverdue(overdue));

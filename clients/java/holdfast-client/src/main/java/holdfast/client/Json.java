@@ -16,7 +16,9 @@ import java.util.Map;
 
 /** Converts between JSON and maps, lists, strings, numbers and booleans. */
 final class Json {
-  private static final JsonFactory FACTORY = new JsonFactory();
+  /** Jackson interns names in a map that the application shares, and whose writers take locks. */
+  private static final JsonFactory FACTORY =
+      JsonFactory.builder().disable(JsonFactory.Feature.INTERN_FIELD_NAMES).build();
 
   private Json() {}
 

@@ -1,40 +1,57 @@
 package holdfast.client;
 
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Queue;
 import java.util.Set;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.concurrent.CountDownLatch;
-import java.util.function.Function;
+import java.util.concurrent.atomic.AtomicReference;
 
-/** A lease, the time until which it is proven, and its holds. Its monitor also guards the holds. */
+/**
+ * A lease, the time until which it is proven, and its holds. It takes no lock; see {@link Threads}.
+ */
 final class Lease {
+  /** The deadlines of a keep-alive, which can name a claim whose response is still due. */
+  private record Notices(long sentAtMs, Map<Object, List<Fields>> byHold) {
+    List<Fields> of(HoldState hold) {
+      return byHold.getOrDefault(hold.reference, List.of());
+    }
+  }
+
+  /** The cluster's account of the end, or null and the reason why the lease is in doubt. */
+  private record End(Fields reported, String doubt) {}
+
+  /** Each waiter has its own latch, because the waiters of one latch wake each other in turn. */
+  private record Proof(long askedAtMs, CountDownLatch latch) {}
+
   final String id;
   final long ttlMs;
   final long marginMs;
-
-  /** When the next keep-alive is due. */
-  volatile long renewAtMs;
 
   private final Core core;
 
   /** Whether the node created the lease for one grant, and ends it with that grant. */
   private final boolean isPrivate;
 
-  private final Set<HoldState> holds = new HashSet<>();
+  private final Set<HoldState> holds =
+      new ConcurrentSkipListSet<>(Comparator.comparingLong(hold -> hold.id));
+  private final Queue<Proof> proofs = new ConcurrentLinkedQueue<>();
+  private final AtomicReference<End> end = new AtomicReference<>();
+  private volatile boolean isProofWanted;
+  private volatile boolean isRetired;
+
+  // Only the renewer changes the remaining fields.
 
   /** When the last successful keep-alive, or the request that created the lease, was sent. */
-  private long stampMs;
+  private volatile long stampMs;
 
-  /** The deadlines of the last keep-alive, which can name a claim whose response is still due. */
-  private Map<Object, List<Fields>> notices = Map.of();
-
-  private CountDownLatch proof = new CountDownLatch(0);
-  private long proofAskedAtMs;
-  private boolean isRetired;
-  private boolean isLost;
+  private volatile long renewAtMs;
+  private volatile Notices notices;
   private volatile String problem = "";
 
   Lease(Core core, String id, long ttlMs, long stampMs, boolean isPrivate) {
@@ -44,32 +61,36 @@ final class Lease {
     this.marginMs = core.settings.marginFor(ttlMs);
     this.stampMs = stampMs;
     this.renewAtMs = stampMs + ttlMs / 3;
+    this.notices = new Notices(stampMs, Map.of());
     this.isPrivate = isPrivate;
   }
 
   /** The earliest time at which the cluster can expire the lease. */
-  synchronized long expiresAtMs() {
+  long expiresAtMs() {
     return stampMs + Clock.atLeast(ttlMs);
   }
 
   /** Whether a new holder has enough time for a keep-alive before its deadline. */
-  synchronized boolean isFresh() {
+  boolean isFresh() {
     return Clock.now() - stampMs < (ttlMs - marginMs) * 5 / 8;
   }
 
-  /** Whether the lease can take new holds. */
-  synchronized boolean isUsable() {
-    return !isLost && !isRetired;
+  /** Whether the lease can take new holds. Ask after {@link #add}, because it can change. */
+  boolean isUsable() {
+    return end.get() == null && !isRetired;
   }
 
-  synchronized void add(HoldState hold) {
+  void add(HoldState hold) {
     holds.add(hold);
-    if (isLost) {
-      hold.lose(Loss.reported(hold.name, Fields.of("reason", "expired")));
-    }
+    // The renewer may apply newer notices meanwhile, and the newest must be applied last.
+    Notices applied;
+    do {
+      applied = notices;
+      hold.limits.renewed(applied.sentAtMs, applied.of(hold));
+    } while (!applied.equals(notices));
   }
 
-  synchronized void remove(HoldState hold) {
+  void remove(HoldState hold) {
     holds.remove(hold);
     if (holds.isEmpty() && (isPrivate || isRetired)) {
       drop();
@@ -77,7 +98,7 @@ final class Lease {
   }
 
   /** Renews the lease only for its known holds, and then revokes it with whatever else it holds. */
-  synchronized void retire() {
+  void retire() {
     isRetired = true;
     if (holds.isEmpty()) {
       drop();
@@ -92,18 +113,43 @@ final class Lease {
   }
 
   /** Asks for a keep-alive now. The latch opens when one has succeeded, or the lease has ended. */
-  synchronized CountDownLatch prove() {
-    if (!isLost) {
-      proofAskedAtMs = Clock.now();
-      proof = proof.getCount() == 0 ? new CountDownLatch(1) : proof;
-      renewAtMs = proofAskedAtMs;
-      core.renewer.wakeFor(this);
+  CountDownLatch prove() {
+    var proof = new Proof(Clock.now(), new CountDownLatch(1));
+    proofs.add(proof);
+    isProofWanted = true;
+    core.renewer.wake();
+    if (end.get() != null) {
+      openProofs(Clock.NEVER);
     }
-    return proof;
+    return proof.latch;
   }
 
-  synchronized void renewed(long sentAtMs, List<Fields> deadlines) {
-    if (isLost) {
+  private void openProofs(long askedByMs) {
+    for (var all = proofs.iterator(); all.hasNext(); ) {
+      Proof proof = all.next();
+      if (proof.askedAtMs <= askedByMs) {
+        proof.latch.countDown();
+        all.remove();
+      }
+    }
+  }
+
+  /** When the next keep-alive is due, unless a proof is wanted. */
+  long renewAtMs() {
+    return renewAtMs;
+  }
+
+  /** Makes the keep-alive due if a proof is wanted. Only the renewer may call this. */
+  void scheduleProof() {
+    if (isProofWanted) {
+      renewAtMs = Math.min(renewAtMs, Clock.now());
+      isProofWanted = false;
+    }
+  }
+
+  void renewed(long sentAtMs, List<Fields> deadlines) {
+    if (end.get() != null) {
+      core.renewer.remove(this);
       return;
     }
     Map<Object, List<Fields>> byHold = new HashMap<>();
@@ -111,20 +157,16 @@ final class Lease {
       Object hold = deadline.has("key") ? deadline.text("key") : deadline.map().get("token");
       byHold.computeIfAbsent(hold, unused -> new ArrayList<>()).add(deadline);
     }
+    var latest = new Notices(sentAtMs, byHold);
+    notices = latest;
+    for (HoldState hold : holds) {
+      hold.renewed(sentAtMs, latest.of(hold));
+    }
+    // A holder must never see the longer lease without the deadlines that came with it.
     stampMs = sentAtMs;
-    notices = byHold;
     problem = "";
-    for (HoldState hold : List.copyOf(holds)) {
-      hold.renewed(sentAtMs, byHold.getOrDefault(hold.reference, List.of()));
-    }
-    if (sentAtMs >= proofAskedAtMs) {
-      renewAtMs = sentAtMs + ttlMs / 3;
-      proof.countDown();
-    }
-  }
-
-  synchronized void applyLastNotices(HoldState hold) {
-    hold.renewed(stampMs, notices.getOrDefault(hold.reference, List.of()));
+    openProofs(sentAtMs);
+    renewAtMs = sentAtMs + ttlMs / 3;
   }
 
   void notRenewed(String why, long retryAtMs) {
@@ -134,21 +176,32 @@ final class Lease {
 
   /** The cluster has reported the end of the lease. */
   void ended(Fields ended) {
-    lose(hold -> Loss.reported(hold.name, ended));
+    lose(new End(ended, ""));
   }
 
   /** The deadline has passed. The lease must now expire, because its holders are told to stop. */
   void unproven() {
-    String explanation =
-        "its lease could not be renewed in time" + (problem.isEmpty() ? "" : " (" + problem + ")");
-    lose(hold -> Loss.of(Loss.Reason.UNPROVEN, hold.name, explanation, Fields.NONE));
+    String why = problem;
+    String suffix = why.isEmpty() ? "" : " (" + why + ")";
+    lose(new End(null, "its lease could not be renewed in time" + suffix));
   }
 
-  private synchronized void lose(Function<HoldState, Loss> loss) {
-    isLost = true;
+  private void lose(End cause) {
+    end.compareAndSet(null, cause);
     core.renewer.remove(this);
-    List.copyOf(holds).forEach(hold -> hold.lose(loss.apply(hold)));
-    proof.countDown();
+    holds.forEach(hold -> hold.lose(lossOf(hold)));
+    openProofs(Clock.NEVER);
+  }
+
+  /** Returns null unless the lease is lost. */
+  Loss lossOf(HoldState hold) {
+    End cause = end.get();
+    if (cause == null) {
+      return null;
+    }
+    return cause.reported == null
+        ? Loss.of(Loss.Reason.UNPROVEN, hold.name, cause.doubt, Fields.NONE)
+        : Loss.reported(hold.name, cause.reported);
   }
 
   /** A private lease has no other purpose, and its handle may never be closed. */

@@ -3,13 +3,15 @@ package holdfast.client;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.atomic.AtomicReference;
 
 /**
  * The times at which one hold can end although its lease is renewed. Follows "Deadlines of grants
- * and items" in docs/internals/client-rules.md. The lease's monitor guards an instance.
+ * and items" in docs/internals/client-rules.md. It takes no lock; see {@link Threads}.
  */
 final class Limits {
   private static final String OVERDUE = "overdue";
+  private static final String OWN = "own";
 
   /** {@code notice} is the deadline as the cluster has stated it. */
   record Limit(long endMs, long marginMs, Fields notice) {
@@ -22,9 +24,11 @@ final class Limits {
     }
   }
 
+  /** Each change replaces the whole state. */
+  private record State(Map<String, Limit> byReason, long extendedAtMs) {}
+
   private final long marginMs;
-  private final Map<String, Limit> byReason = new HashMap<>();
-  private long extendedAtMs = -1;
+  private final AtomicReference<State> state = new AtomicReference<>(new State(Map.of(), -1));
 
   Limits(long marginMs) {
     this.marginMs = marginMs;
@@ -32,6 +36,26 @@ final class Limits {
 
   /** Applies the response to an attempt that was sent at {@code sentAtMs}. */
   void granted(Fields response, long sentAtMs) {
+    state.updateAndGet(
+        old -> {
+          Map<String, Limit> byReason = new HashMap<>(old.byReason);
+          putStated(byReason, response, sentAtMs);
+          return new State(byReason, old.extendedAtMs);
+        });
+  }
+
+  /** Applies the response to {@code queue.extend}. */
+  void extended(Fields response, long sentAtMs) {
+    state.updateAndGet(
+        old -> {
+          Map<String, Limit> byReason = new HashMap<>(old.byReason);
+          byReason.remove(OVERDUE);
+          putStated(byReason, response, sentAtMs);
+          return new State(byReason, Clock.now());
+        });
+  }
+
+  private void putStated(Map<String, Limit> byReason, Fields response, long sentAtMs) {
     if (response.has("deadline")) {
       Fields deadline = response.object("deadline");
       String reason = deadline.text("reason");
@@ -41,19 +65,21 @@ final class Limits {
     }
   }
 
-  /** Applies the response to {@code queue.extend}. */
-  void extended(Fields response, long sentAtMs) {
-    byReason.remove(OVERDUE);
-    granted(response, sentAtMs);
-    extendedAtMs = Clock.now();
-  }
-
-  /** Adds a time limit that only this client enforces. */
-  Limit limitTo(long durationMs) {
+  /** Sets a time limit that only this client enforces. */
+  void limitTo(long durationMs) {
     var limit =
         new Limit(Clock.now() + durationMs, marginWithin(durationMs), Fields.of("reason", OVERDUE));
-    byReason.put("own", limit);
-    return limit;
+    state.updateAndGet(
+        old -> {
+          Map<String, Limit> byReason = new HashMap<>(old.byReason);
+          byReason.put(OWN, limit);
+          return new State(byReason, old.extendedAtMs);
+        });
+  }
+
+  /** Returns the margin of the limit that {@link #limitTo} has set. */
+  long ownMarginMs() {
+    return state.get().byReason.get(OWN).marginMs;
   }
 
   /** A short time limit must leave time for the work. */
@@ -63,32 +89,36 @@ final class Limits {
 
   /** Applies a keep-alive. Each estimate of a deadline is early, so the latest one counts. */
   void renewed(long sentAtMs, List<Fields> notices) {
-    byReason.remove("denied"); // The permission may have been given back.
-    for (Fields notice : notices) {
-      String reason = notice.text("reason");
-      if (sentAtMs > extendedAtMs || !reason.equals(OVERDUE)) {
-        raise(reason, sentAtMs + Clock.atLeast(notice.number("inMs")), notice);
-      }
-    }
+    state.updateAndGet(
+        old -> {
+          Map<String, Limit> byReason = new HashMap<>(old.byReason);
+          byReason.remove("denied"); // The permission may have been given back.
+          for (Fields notice : notices) {
+            if (sentAtMs > old.extendedAtMs || !notice.text("reason").equals(OVERDUE)) {
+              raise(byReason, sentAtMs + Clock.atLeast(notice.number("inMs")), notice);
+            }
+          }
+          return new State(byReason, old.extendedAtMs);
+        });
   }
 
-  private void raise(String reason, long endMs, Fields notice) {
+  private void raise(Map<String, Limit> byReason, long endMs, Fields notice) {
     byReason.merge(
-        reason,
+        notice.text("reason"),
         new Limit(endMs, marginMs, notice),
         (known, stated) -> new Limit(Math.max(known.endMs, endMs), known.marginMs, notice));
   }
 
   /** Whether the cluster's time limit may have been reached. */
   boolean isOver() {
-    Limit limit = byReason.get(OVERDUE);
+    Limit limit = state.get().byReason.get(OVERDUE);
     return limit != null && Clock.now() >= limit.endMs;
   }
 
   /** Returns the limit with the earliest deadline, which is {@link Clock#NEVER} without limits. */
   Limit first() {
     var first = new Limit(Clock.NEVER, 0, Fields.NONE);
-    for (Limit limit : byReason.values()) {
+    for (Limit limit : state.get().byReason.values()) {
       first = limit.deadlineMs() < first.deadlineMs() ? limit : first;
     }
     return first;

@@ -8,13 +8,19 @@ import java.util.concurrent.ConcurrentLinkedDeque;
 /** One address of an endpoint, and the idle connections to that address. */
 final class Node {
   /** Load balancers commonly close a connection after a minute without traffic. */
-  private static final long MAX_IDLE_MS = 25_000;
+  static final long MAX_IDLE_MS = 25_000;
 
   final Endpoint endpoint;
   final InetAddress address;
 
   /** The node has left a request unanswered, and is tried last until this time. */
   volatile long avoidUntilMs;
+
+  /** Whether the node was a standby when it was last inspected. */
+  volatile boolean isStandby;
+
+  /** The first response after this time causes another inspection. */
+  volatile long inspectAtMs;
 
   private final Deque<HttpConnection> idle = new ConcurrentLinkedDeque<>();
   private volatile boolean isClosed;
@@ -46,6 +52,10 @@ final class Node {
   void close() {
     isClosed = true;
     closeIdle(0);
+  }
+
+  boolean isClosed() {
+    return isClosed;
   }
 
   void closeUnused() {

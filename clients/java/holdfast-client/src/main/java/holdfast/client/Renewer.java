@@ -1,61 +1,63 @@
 package holdfast.client;
 
-import static java.util.concurrent.TimeUnit.MILLISECONDS;
-
+import java.net.UnknownHostException;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentSkipListSet;
-import java.util.concurrent.Semaphore;
 import java.util.concurrent.locks.LockSupport;
 
-/** Renews all leases of a client, many in each request, on a thread that does nothing else. */
+/**
+ * Renews all leases of a client, many in each request, on a thread and a connection that do nothing
+ * else. It must follow the rule in {@link Threads}.
+ */
 final class Renewer {
   private static final int MAX_BATCH = 500;
   private static final long RETRY_NANOS = 50_000_000;
 
-  private record Due(Lease lease, long atMs) {}
+  /** The connection is used at least this often while there are leases. */
+  private static final long WARM_MS = 20_000;
 
   private final Transport transport;
-
-  /** The set takes no lock, for the same reason as the {@link Timer}. */
+  private final OwnConnection connection;
   private final Set<Lease> leases =
       new ConcurrentSkipListSet<>(Comparator.comparing(lease -> lease.id));
 
-  private final Semaphore wakeUps = new Semaphore(0);
+  private final Thread thread = Threads.daemons("renewer").newThread(this::run);
   private volatile long wakesAtMs = Clock.NEVER;
   private volatile boolean isStopped;
+  private long warmsAtMs;
 
   Renewer(Transport transport) {
     this.transport = transport;
+    this.connection = new OwnConnection(transport);
   }
 
   void start() {
-    Threads.daemons("renewer").newThread(this::run).start();
+    thread.start();
   }
 
   void add(Lease lease) {
     leases.add(lease);
-    wakeFor(lease);
+    if (lease.renewAtMs() < wakesAtMs) {
+      wake();
+    }
   }
 
   void remove(Lease lease) {
     leases.remove(lease);
   }
 
-  /** Call this after moving a lease's keep-alive forward. */
-  void wakeFor(Lease lease) {
-    if (lease.renewAtMs < wakesAtMs) {
-      wakeUps.release();
-    }
+  void wake() {
+    LockSupport.unpark(thread);
   }
 
   /** Stops the thread, and returns the leases that were still being renewed. */
   List<Lease> stop() {
     isStopped = true;
-    wakeUps.release();
+    wake();
     return List.copyOf(leases);
   }
 
@@ -68,24 +70,26 @@ final class Renewer {
         LockSupport.parkNanos(RETRY_NANOS);
       }
     }
+    connection.close();
   }
 
   private void renewUntilStopped() {
     Call call = null;
     int failures = 0;
     while (!isStopped) {
-      List<Lease> batch = Threads.uninterruptibly(this::awaitDue);
       Thread.interrupted(); // Only closing the client stops this thread.
+      List<Lease> batch = awaitDue();
       if (batch.isEmpty()) {
         continue;
       }
-      call = failures == 0 ? new Call(transport, "lease.keepalive") : call;
-      long ttlMs = batch.stream().mapToLong(lease -> lease.ttlMs).min().orElseThrow();
+      call = failures == 0 ? newCall("lease.keepalive") : call;
+      long ttlMs = shortestTtlMs(batch);
       try {
-        renew(call, batch, call.patience(Math.max(250, Math.min(Call.PATIENCE_MS, ttlMs / 8))));
+        renew(call, batch, call.patience(patienceMs(ttlMs)));
         failures = 0;
       } catch (InterruptedException | RuntimeException e) {
         failures++;
+        connection.close(); // The next attempt must be free to choose another node.
         boolean isTemporary = e instanceof HoldfastException failure && failure.isTemporary();
         long maxMs = Math.min(ttlMs / 12, 1000);
         long retryAtMs = Clock.now() + (isTemporary ? call.backoff(failures, maxMs / 2) : maxMs);
@@ -94,24 +98,54 @@ final class Renewer {
     }
   }
 
+  private Call newCall(String operation) {
+    return new Call(transport, connection, operation, Call.PATIENCE_MS);
+  }
+
+  private static long shortestTtlMs(List<Lease> some) {
+    return some.stream().mapToLong(lease -> lease.ttlMs).min().orElseThrow();
+  }
+
+  private static long patienceMs(long ttlMs) {
+    return Math.max(250, Math.min(Call.PATIENCE_MS, ttlMs / 8));
+  }
+
   /** Returns no leases after a sleep. Leases that are nearly due join the batch. */
-  private List<Lease> awaitDue() throws InterruptedException {
+  private List<Lease> awaitDue() {
     wakesAtMs = Clock.NEVER;
-    wakeUps.drainPermits();
-    List<Due> all = leases.stream().map(lease -> new Due(lease, lease.renewAtMs)).toList();
+    List<Lease> all = List.copyOf(leases);
+    all.forEach(Lease::scheduleProof);
     long now = Clock.now();
-    long firstMs = all.stream().mapToLong(Due::atMs).min().orElse(Clock.NEVER);
-    if (firstMs > now && !isStopped) {
-      wakesAtMs = Math.min(firstMs, now + Timer.MAX_SLEEP_MS);
-      boolean unused = wakeUps.tryAcquire(wakesAtMs - now, MILLISECONDS);
-      return List.of();
+    long firstMs = all.stream().mapToLong(Lease::renewAtMs).min().orElse(Clock.NEVER);
+    if (firstMs <= now) {
+      return all.stream()
+          .filter(lease -> lease.renewAtMs() <= now + lease.ttlMs / 6)
+          .sorted(Comparator.comparingLong(Lease::renewAtMs))
+          .limit(MAX_BATCH)
+          .toList();
     }
-    return all.stream()
-        .filter(due -> due.atMs <= now + due.lease.ttlMs / 6)
-        .sorted(Comparator.comparingLong(Due::atMs))
-        .limit(MAX_BATCH)
-        .map(Due::lease)
-        .toList();
+    boolean isCold = !all.isEmpty() && now >= warmsAtMs && !connection.wasUsedWithin(WARM_MS);
+    if (isCold && firstMs - now > Call.PATIENCE_MS) {
+      warmsAtMs = now + WARM_MS;
+      warmUp(patienceMs(shortestTtlMs(all)));
+    } else {
+      connection.closeIfUnused();
+      wakesAtMs = Math.min(firstMs, now + Timer.MAX_SLEEP_MS);
+      LockSupport.parkNanos((wakesAtMs - now) * 1_000_000);
+    }
+    return List.of();
+  }
+
+  /**
+   * Opens the connection ahead of a keep-alive, or keeps it open. Connecting needs a file
+   * descriptor, and a TLS handshake takes locks inside the JDK.
+   */
+  private void warmUp(long timeoutMs) {
+    try {
+      newCall("cluster.status").attemptAt(connection.node(), Json.write(Map.of()), timeoutMs);
+    } catch (HoldfastException | InterruptedException | UnknownHostException e) {
+      connection.close(); // The keep-alive connects again.
+    }
   }
 
   private void renew(Call call, List<Lease> batch, long timeoutMs) throws InterruptedException {

@@ -44,15 +44,19 @@ final class Timer {
       new ConcurrentSkipListSet<>(
           Comparator.<Alarm>comparingLong(alarm -> alarm.atMs)
               .thenComparingLong(alarm -> alarm.id));
-  private final Thread thread = Threads.daemons("timer").newThread(this::run);
+  private final Thread thread;
   private volatile long wakesAtMs = Clock.NEVER;
   private volatile boolean isStopped;
+
+  Timer(String name) {
+    thread = Threads.daemons(name).newThread(this::run);
+  }
 
   void start() {
     thread.start();
   }
 
-  /** The task must not block, log, or call user code. It must be safe to repeat after a failure. */
+  /** The task delays all others while it runs. It must be safe to repeat after a failure. */
   Alarm at(long timeMs, Runnable task) {
     var alarm = new Alarm(timeMs, task);
     alarms.add(alarm);

@@ -1,17 +1,17 @@
 package holdfast.client;
 
+import java.io.IOException;
 import java.net.UnknownHostException;
 import java.security.SecureRandom;
 import java.util.Comparator;
 import java.util.Deque;
 import java.util.HexFormat;
-import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentLinkedDeque;
 import java.util.concurrent.ConcurrentSkipListSet;
 
-/** What the calls of one client share: the nodes, the credentials and the request IDs. */
-final class Transport {
+/** What the calls of one client share: the nodes, the pooled connections and the request IDs. */
+final class Transport implements Route {
   /**
    * A series of request IDs. A lane carries one call at a time, so the cluster stores only one
    * response for it, and a slow call cannot be pushed out of the cluster's memory by other calls.
@@ -36,6 +36,7 @@ final class Transport {
   /** Whether a node has ever accepted a request. Until then, a rejection is a wrong setting. */
   volatile boolean hasSucceeded;
 
+  private final Homing homing;
   private final Deque<Lane> freeLanes = new ConcurrentLinkedDeque<>();
   private final Set<HttpConnection> busy =
       new ConcurrentSkipListSet<>(Comparator.comparingLong(connection -> connection.id));
@@ -45,6 +46,7 @@ final class Transport {
     this.settings = settings;
     this.threads = threads;
     this.nodes = new Nodes(settings, threads, resolver);
+    this.homing = new Homing(this, nodes);
     threads.runAfter(MAINTENANCE_MS, this::maintain);
   }
 
@@ -93,8 +95,39 @@ final class Transport {
     busy.add(connection);
   }
 
-  void finished(Node node, HttpConnection connection, boolean isReusable) {
+  void ended(HttpConnection connection) {
     busy.remove(connection);
+  }
+
+  /** The node has given a final response, which may be an error. */
+  void responded(Node node) {
+    nodes.responded();
+    homing.responded(node);
+  }
+
+  @Override
+  public Node node() throws UnknownHostException {
+    return nodes.current();
+  }
+
+  @Override
+  public HttpConnection take(Node node) throws IOException {
+    return node.take();
+  }
+
+  /** Closing a connection takes locks that the calling thread takes too. */
+  @Override
+  public Timer.Alarm atTimeout(long timeMs, Runnable task) {
+    return threads.onHelperAt(timeMs, task);
+  }
+
+  @Override
+  public void broke(Node node) {
+    node.closeIdle(0);
+  }
+
+  @Override
+  public void finished(Node node, HttpConnection connection, boolean isReusable) {
     if (isReusable) {
       node.giveBack(connection);
     } else {
@@ -110,33 +143,7 @@ final class Transport {
     }
     nodes.resolveSoon();
     nodes.all().forEach(Node::closeUnused);
-    returnToPreferred();
-  }
-
-  private void returnToPreferred() {
-    try {
-      if (nodes.isPreferred(nodes.current())) {
-        return;
-      }
-    } catch (UnknownHostException e) {
-      return;
-    }
-    nodes.all().stream()
-        .filter(nodes::isPreferred)
-        .filter(this::isReady)
-        .findFirst()
-        .ifPresent(nodes::moveTo);
-  }
-
-  private boolean isReady(Node node) {
-    try (var call = new Call(this, "cluster.status")) {
-      Fields status =
-          Threads.uninterruptibly(
-              () -> call.attemptAt(node, Json.write(Map.of()), Call.PATIENCE_MS));
-      return status.text("state").equals("ready");
-    } catch (HoldfastException e) {
-      return false;
-    }
+    homing.moveHome();
   }
 
   boolean isClosed() {

@@ -12,6 +12,7 @@ import holdfast.testing.TcpProxy;
 import java.nio.channels.spi.AbstractInterruptibleChannel;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.Executors;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -158,6 +159,49 @@ class InterruptTest extends ClientFixture {
     await(channel.isClosing);
     other.holdAtMost(ofMillis(100));
     assertThat(loss).succeedsWithin(ofSeconds(20));
+  }
+
+  @Test
+  void anInterruptThatIsOnItsWayDoesNotOutliveTheWork() throws Exception {
+    var isSending = new CountDownLatch(1);
+    var arrives = new CountDownLatch(1);
+    closedLater(arrives::countDown);
+    var attached = new CompletableFuture<Interrupter>();
+    var isLeftInterrupted = new CompletableFuture<Boolean>();
+    var target =
+        new Thread() {
+          volatile boolean isDetaching;
+
+          @Override
+          public void run() {
+            var interrupter = new Interrupter();
+            attached.complete(interrupter);
+            Threads.await(isSending, Clock.NEVER);
+            isDetaching = true;
+            interrupter.detach();
+            isLeftInterrupted.complete(arrives.getCount() > 0 || isInterrupted());
+          }
+
+          @Override
+          public void interrupt() {
+            isSending.countDown();
+            Threads.await(arrives, Clock.NEVER);
+            super.interrupt();
+          }
+        };
+    target.start();
+    inBackground(Executors.callable(attached.get()::interrupt));
+    eventually().until(() -> target.isDetaching && target.getState() != Thread.State.RUNNABLE);
+    arrives.countDown();
+    assertThat(isLeftInterrupted).succeedsWithin(PATIENCE).isEqualTo(false);
+  }
+
+  @Test
+  void noInterruptIsSentAfterTheWork() {
+    var interrupter = new Interrupter();
+    interrupter.detach();
+    interrupter.interrupt();
+    assertThat(Thread.interrupted()).isFalse();
   }
 
   @Test

@@ -13,11 +13,15 @@ import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.URI;
 import java.net.UnknownHostException;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Function;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -148,6 +152,87 @@ class NodesTest extends ClientFixture {
             });
     core.transport.finished(former, busy, true);
     assertThat(busy.isOpen()).isFalse();
+  }
+
+  /** Like the JVM, returns the first answer for each spelling again. */
+  private static Nodes.Resolver cached(Function<String, Integer> lastByte) {
+    Map<String, Integer> cache = new ConcurrentHashMap<>();
+    return host -> new InetAddress[] {loopback(cache.computeIfAbsent(host, lastByte))};
+  }
+
+  private static List<InetAddress> thirdLookup(
+      String host, Nodes.Resolver resolver, Runnable change) throws UnknownHostException {
+    var lookup = new Lookup(new Endpoint(false, host, 2379), resolver);
+    List<InetAddress> found = new ArrayList<>();
+    lookup.run(unused -> {});
+    lookup.run(unused -> {});
+    change.run();
+    lookup.run(found::addAll);
+    return found;
+  }
+
+  @Test
+  void aLookupFindsANewAddressDespiteTheCache() throws Exception {
+    var last = new AtomicInteger(1);
+    assertThat(thirdLookup("holdfast-0.nodes", cached(host -> last.get()), () -> last.set(2)))
+        .containsExactly(loopback(2));
+  }
+
+  @Test
+  void theJvmCachesEachSpellingOfANameSeparately() throws Exception {
+    InetAddress.getAllByName("localhost");
+    // A cached address contains the spelling with which it was first requested.
+    assertThat(InetAddress.getAllByName("LocalHost")[0].getHostName()).isEqualTo("LocalHost");
+  }
+
+  @Test
+  void anotherSpellingDoesNotBypassAHostsFileThatMatchesByCase() throws Exception {
+    Nodes.Resolver resolver = cached(host -> host.equals("cluster.test") ? 1 : 2);
+    assertThat(thirdLookup("cluster.test", resolver, () -> {})).containsExactly(loopback(1));
+  }
+
+  @Test
+  void theRenewerKeepsItsConnectionWhileOtherCallsFailAndMoveOn() throws Exception {
+    List<TcpProxy> proxies = List.of(proxy(), proxy());
+    Holdfast hf = connect(builder().endpoints(proxies.stream().map(TcpProxy::endpoint).toList()));
+    var held = (Grant) hf.lock(name).ttl(ofMinutes(10)).acquire();
+    Nodes nodes = held.core.transport.nodes;
+    // On a busy machine, a keep-alive can time out, and the renewer then moves too.
+    eventually()
+        .untilAsserted(
+            () -> {
+              renewNow(held);
+              List<Integer> before = keepAlives(proxies);
+              renewNow(held);
+              int used = keepAlives(proxies).get(0) > before.get(0) ? 0 : 1;
+              int atOther = keepAlives(proxies).get(1 - used);
+              for (Node node : nodes.all()) {
+                node.closeIdle(0);
+                if (!node.endpoint.toString().equals(proxies.get(used).endpoint())) {
+                  nodes.moveTo(node);
+                }
+              }
+              renewNow(held);
+              assertThat(keepAlives(proxies).get(1 - used)).isEqualTo(atOther);
+              assertThat(keepAlives(proxies).get(used)).isGreaterThan(before.get(used) + 1);
+            });
+  }
+
+  private static List<Integer> keepAlives(List<TcpProxy> proxies) {
+    return proxies.stream().map(proxy -> proxy.requests("lease.keepalive")).toList();
+  }
+
+  @Test
+  void theRenewerConnectsBeforeTheFirstKeepAliveAndOutsideThePool() throws Exception {
+    TcpProxy proxy = proxy();
+    var held = (Grant) clientBehind(proxy).lock(name).ttl(ofMinutes(10)).acquire();
+    Node node = held.core.transport.nodes.current();
+    node.closeIdle(0);
+    eventually().until(() -> proxy.requests("cluster.status") > 0);
+    renewNow(held);
+    HttpConnection pooled = node.take();
+    closedLater(pooled::close);
+    assertThat(pooled.isConnected()).isFalse();
   }
 
   @Test

@@ -1,20 +1,24 @@
 package holdfast.client;
 
 import static holdfast.client.WriteOption.ifAbsent;
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.time.Duration.ofMillis;
 import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.sun.net.httpserver.HttpServer;
 import holdfast.client.HoldfastException.Outcome;
 import holdfast.testing.Ports;
 import holdfast.testing.TcpProxy;
 import java.io.IOException;
 import java.net.InetAddress;
+import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
@@ -117,6 +121,43 @@ class RetryTest extends ClientFixture {
     Holdfast misconfigured = impatientClient("http://127.0.0.1:" + Ports.reserve());
     assertFails(
         "UNAVAILABLE", Outcome.NOT_APPLIED, misconfigured.lock(name).ttl(ofSeconds(1))::acquire);
+  }
+
+  /** Starts a proxy that answers 404 until it has a route, and then answers every request. */
+  private String ingress(int untilRoute) throws IOException {
+    var requests = new AtomicInteger();
+    HttpServer server = HttpServer.create(new InetSocketAddress("127.0.0.1", Ports.reserve()), 0);
+    server.createContext(
+        "/",
+        exchange -> {
+          try (exchange) {
+            boolean hasRoute = requests.incrementAndGet() > untilRoute;
+            byte[] body = (hasRoute ? "{\"first\":1}" : "no route").getBytes(UTF_8);
+            exchange.sendResponseHeaders(hasRoute ? 200 : 404, body.length);
+            exchange.getResponseBody().write(body);
+          }
+        });
+    server.start();
+    closedLater(() -> server.stop(0));
+    return "http://127.0.0.1:" + server.getAddress().getPort();
+  }
+
+  @Test
+  void a404BeforeTheFirstSuccessIsRetried() throws IOException {
+    String endpoint = ingress(2);
+    assertThat(connect(builder().endpoints(endpoint)).sequence(name).next()).isOne();
+  }
+
+  @Test
+  void aLasting404NamesTheEndpointAsTheCause() throws IOException {
+    String endpoint = ingress(Integer.MAX_VALUE);
+    Sequence sequence = impatientClient(endpoint).sequence(name);
+    // On a busy machine, an attempt can time out instead.
+    eventually()
+        .untilAsserted(
+            () ->
+                assertThat(assertFails("UNAVAILABLE", Outcome.NOT_APPLIED, sequence::next))
+                    .hasMessageContainingAll(endpoint, "404", "check the endpoints"));
   }
 
   @Test
