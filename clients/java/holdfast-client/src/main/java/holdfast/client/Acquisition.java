@@ -1,11 +1,14 @@
 package holdfast.client;
 
+import static java.lang.System.Logger.Level.WARNING;
+
 import java.util.concurrent.CountDownLatch;
 
 /** One wait for a lock or a leadership. The node creates a lease for the grant. */
 final class Acquisition {
   private static final long MAX_POLL_MS = 5000;
   private static final long MIN_POLL_MS = 10;
+  private static final long WARNING_INTERVAL_MS = 60_000;
 
   /** How long after the end of a wait the node may still report the timeout itself. */
   private static final long LAST_POLL_MS = 250;
@@ -15,12 +18,14 @@ final class Acquisition {
 
   private final Core core;
   private final String operation;
+  private final Fields lock;
   private final Fields params;
   private final long ttlMs;
   private final long waitUntilMs;
   private final boolean isInterruptible;
   private Call current;
   private volatile boolean isCancelled;
+  private boolean hasWaited;
 
   /** The lease of the current request, once a response has named it. */
   private String leaseId;
@@ -34,6 +39,7 @@ final class Acquisition {
       boolean isInterruptible) {
     this.core = core;
     this.operation = operation;
+    this.lock = params;
     this.params = params.plus(core.settings.lease(ttlMs));
     this.ttlMs = ttlMs;
     this.waitUntilMs = waitMs > Integer.MAX_VALUE ? Clock.NEVER : Clock.now() + waitMs;
@@ -44,6 +50,9 @@ final class Acquisition {
   HoldState run() throws InterruptedException {
     try {
       core.register(this);
+      if (isLock() && waitUntilMs == Clock.NEVER) {
+        core.threadHolds.checkUnlimitedWait(lock);
+      }
       while (true) {
         HoldState hold = request();
         if (hold != null) {
@@ -53,6 +62,27 @@ final class Acquisition {
     } finally {
       core.unregister(this);
       done.countDown();
+    }
+  }
+
+  private boolean isLock() {
+    return operation.equals("lock.acquire");
+  }
+
+  /** Another thread may still release the grant, so this is no error. */
+  private void warnIfBehindOwnGrant() {
+    String name = lock.text("name");
+    if (isLock()
+        && Clock.now() >= core.selfWaitQuietUntilMs
+        && core.countOwnGrants(name) >= Math.max(1, lock.number("permits"))) {
+      core.selfWaitQuietUntilMs = Clock.now() + WARNING_INTERVAL_MS;
+      Threads.LOG.log(
+          WARNING,
+          "this thread waits for "
+              + name
+              + " behind its own grant; unless another thread releases that grant, release it"
+              + " first, or use asJdkLock() in the same mode for both calls",
+          new Throwable("the waiting thread"));
     }
   }
 
@@ -93,6 +123,10 @@ final class Acquisition {
         Fields poll = request.with("pollMs", waitMs == 0 ? null : heldMs);
         response = blocking(() -> call.send(poll, heldMs, limitMs));
         leaseId = response.text("lease");
+        if (response.flag("waiting") && !hasWaited) {
+          hasWaited = true;
+          warnIfBehindOwnGrant();
+        }
       } while (response.flag("waiting") && Clock.now() < waitUntilMs);
       if (response.flag("waiting")) {
         // The cluster's wait began late, because the first attempt did not reach it.
@@ -138,6 +172,7 @@ final class Acquisition {
             grant.number("token"),
             grant,
             sentAtMs);
+    hold.requester = isLock() ? Thread.currentThread() : null;
     core.renewer.add(lease);
     boolean isAccepted = false;
     try {

@@ -6,7 +6,6 @@ import java.time.Duration;
 import java.util.Deque;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedDeque;
@@ -23,10 +22,13 @@ final class Core {
   final WorkerList workerList = new WorkerList();
   final Transport transport;
   final Renewer renewer;
-  final Map<ReentrantView.Owner, ReentrantView.Entry> reentered = new ConcurrentHashMap<>();
+  final ThreadHolds threadHolds = new ThreadHolds();
 
   /** Until this time, starting a job's worker assumes that the cluster is unavailable. */
   volatile long outageUntilMs;
+
+  /** Until this time, no thread is warned that it waits behind its own grant. */
+  volatile long selfWaitQuietUntilMs;
 
   private final Set<HoldState> holds = new HashSet<>();
   private final Set<Acquisition> acquisitions = new HashSet<>();
@@ -71,6 +73,14 @@ final class Core {
 
   synchronized void unregister(BaseWorker worker) {
     workers.remove(worker);
+  }
+
+  /** Counts the grants of a lock that the current thread has requested, and that are held. */
+  synchronized long countOwnGrants(String name) {
+    return holds.stream()
+        .filter(hold -> hold.requester == Thread.currentThread() && hold.name.equals(name))
+        .filter(hold -> !hold.isEnding() && !hold.isLost())
+        .count();
   }
 
   private void checkOpen() {

@@ -1,31 +1,18 @@
 package holdfast.client;
 
 import java.time.Duration;
-import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Condition;
 
 /** Counts holds by client, lock and thread, because registries create a new view for each call. */
 final class ReentrantView implements FencedLock {
-  record Owner(Fields lock, Thread thread) {}
-
-  /** Only the owner's thread uses an entry. */
-  static final class Entry {
-    private final Held held;
-    private int count = 1;
-
-    private Entry(Held held) {
-      this.held = held;
-    }
-  }
-
   private final DistributedLock lock;
-  private final Map<Owner, Entry> entries;
+  private final ThreadHolds holds;
   private final Fields identity;
 
   ReentrantView(DistributedLock lock, Core core, Fields identity) {
     this.lock = lock;
-    this.entries = core.reentered;
+    this.holds = core.threadHolds;
     this.identity = identity;
   }
 
@@ -58,20 +45,22 @@ final class ReentrantView implements FencedLock {
 
   @Override
   public void unlock() {
-    Entry entry = entry();
-    entry.count--;
-    if (entry.count == 0) {
-      entries.remove(owner());
+    Grant grant = held();
+    if (holds.leave(identity)) {
       // Spring Integration's leader unlocks before it stops its work. A release would take the
       // margin from that work, and would block for the whole margin in an outage.
-      ((Grant) entry.held).leaveIfLost();
-      entry.held.close();
+      grant.leaveIfLost();
+      grant.close();
     }
   }
 
   @Override
-  public Held held() {
-    return entry().held;
+  public Grant held() {
+    Grant grant = holds.grantOf(identity);
+    if (grant == null) {
+      throw new IllegalMonitorStateException("this thread has not locked " + lock);
+    }
+    return grant;
   }
 
   @Override
@@ -85,34 +74,13 @@ final class ReentrantView implements FencedLock {
     }
   }
 
-  /**
-   * Throws after a loss, because callers re-enter a lock to find out whether they still hold it.
-   */
   private boolean reenter() {
-    Entry entry = entries.get(owner());
-    if (entry == null) {
-      return false;
-    }
-    entry.held.checkHeld();
-    entry.count++;
-    return true;
+    return holds.reenter(identity);
   }
 
   private Held enter(Held held) {
-    entries.put(owner(), new Entry(held));
+    holds.enter(identity, (Grant) held);
     return held;
-  }
-
-  private Entry entry() {
-    Entry entry = entries.get(owner());
-    if (entry == null) {
-      throw new IllegalMonitorStateException("this thread has not locked " + lock);
-    }
-    return entry;
-  }
-
-  private Owner owner() {
-    return new Owner(identity, Thread.currentThread());
   }
 
   @Override

@@ -202,6 +202,7 @@ class LockTest extends ClientFixture {
     lose(lock.held());
     assertLost(Reason.BROKEN, lock::lock);
     assertLost(Reason.BROKEN, lock::tryLock);
+    assertThatThrownBy(lock::tryLock).hasMessageContaining("call unlock()");
     assertLost(Reason.BROKEN, lock::unlock);
     assertThat(lock.tryLock()).isTrue();
     assertThat(lock.held().token()).isGreaterThan(token);
