@@ -15,6 +15,9 @@ export interface ReleasedPrograms {
   readonly offline: string;
 }
 
+/** The programs read their version from the package.json two levels above this folder. */
+const BUNDLES = "dist/cjs";
+
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const run = (command: string, args: string[], cwd: string) =>
   execFileSync(command, args, { cwd, stdio: ["ignore", "pipe", "pipe"], maxBuffer: 2 ** 30 });
@@ -26,8 +29,8 @@ const run = (command: string, args: string[], cwd: string) =>
 export async function programsOf({ commit = "" }: Release): Promise<ReleasedPrograms> {
   const home = join(ROOT, `node_modules/.released-${commit}`);
   const programs = {
-    server: join(home, "dist/server.cjs"),
-    offline: join(home, "dist/offline.cjs"),
+    server: join(home, BUNDLES, "server.cjs"),
+    offline: join(home, BUNDLES, "offline.cjs"),
   };
   if (existsSync(home)) return programs;
   // Atomic: another test file may build it at the same time.
@@ -68,7 +71,7 @@ async function bundle(root: string): Promise<void> {
     },
     build: {
       ssr: true,
-      outDir: join(root, "dist"),
+      outDir: join(root, BUNDLES),
       minify: false,
       rolldownOptions: {
         input: {
