@@ -81,7 +81,10 @@ test("no lease is renewed, and invoice numbers continue without a duplicate", as
     code: 1,
     err: expect.stringContaining("1 sequence must still be set"),
   });
-  await run("seq", "credits", "--set", "2");
+  await run("seq", "credits", "--set", "20");
+  // The sequence is no longer held, so a start script cannot override the operator.
+  expect(await run("seq", "credits", "--set", "1")).toMatchObject({ code: 4 });
+  await run("seq", "credits", "--set", "2", "--after-restore");
   expect((await run(...onPage("release-sequences"))).err).toContain("workers have not run");
 
   const shortened = await run(...onPage("quiet-time"));
@@ -93,6 +96,23 @@ test("no lease is renewed, and invoice numbers continue without a duplicate", as
   expect(await run(...onPage("release-sequences"))).toMatchObject({ code: 0 });
   expect(await run("recovery", "hold-sequences")).toMatchObject({ code: 1 });
   expect((await run("seq", "next-year")).out).toBe("1\n");
+});
+
+test("seq --set undoes the jump after a restore only with --after-restore", async () => {
+  const startScript = ["seq", "orders", "--set", "1000"];
+  await run(...startScript);
+  const file = join(cluster.directory, "seeded.backup");
+  await run("backup", "save", file);
+  expect((await run("seq", "orders")).out).toBe("1000\n");
+  await restore(file, ["--quiet-time", "0"]);
+
+  expect(await run(...startScript)).toMatchObject({
+    code: 4,
+    err: expect.stringMatching(/orders"? is \d{16}.*--after-restore/s),
+  });
+  expect(await run("seq", "orders", "--after-restore")).toMatchObject({ code: 2 });
+  expect(await run("seq", "orders", "--set", "1001", "--after-restore")).toMatchObject({ code: 0 });
+  expect((await run("seq", "orders")).out).toBe("1001\n");
 });
 
 test("a local backup is as old as its last entry, and the node's variable holds sequences", async () => {

@@ -16,6 +16,7 @@ interface SeqOptions extends CommonOptions {
   readonly keep?: number;
   readonly peek?: boolean;
   readonly set?: number;
+  readonly afterRestore?: boolean;
   readonly drop?: number;
   readonly list?: boolean;
 }
@@ -48,21 +49,37 @@ async function listSequences({ client, json, print, printJson, say }: Context): 
   return EXIT.done;
 }
 
-/** Passes `afterRestore` only to a restored cluster, because older nodes reject the parameter. */
+async function isHeld(client: Client, name: string): Promise<boolean> {
+  try {
+    return (await client.call("sequence.get", { name })).isHeld === true;
+  } catch (error) {
+    // Setting a sequence needs no permission to read it.
+    if (error instanceof HoldfastError && error.code === "PERMISSION_DENIED") return false;
+    throw error;
+  }
+}
+
+/**
+ * Start scripts set their sequence to a fixed number and ignore the error. After a restore, such a
+ * script must not undo the jump, because the sequence would then repeat numbers.
+ */
 async function setSequence(
   { client, say }: Context,
   name: string,
   nextNumber: number,
+  afterRestore: boolean,
 ): Promise<void> {
-  const { restore } = await client.call("recovery.get", {}).catch((error: unknown) => {
-    if (error instanceof HoldfastError && error.code === "UNKNOWN_OPERATION")
-      return { restore: undefined };
+  if (afterRestore || (await isHeld(client, name))) {
+    await client.call("sequence.set", { name, nextNumber, afterRestore: true });
+    say(`the next number of ${printable(name)} is ${nextNumber}`);
+    return;
+  }
+  await client.call("sequence.set", { name, nextNumber }).catch((error: unknown) => {
+    if (error instanceof HoldfastError && error.code === "SEQUENCE_MISMATCH")
+      error.message +=
+        "; to move back a sequence that is unused since a restore, add --after-restore";
     throw error;
   });
-  const recovering = restore === undefined ? {} : { afterRestore: true };
-  await client.call("sequence.set", { name, nextNumber, ...recovering });
-  if (restore?.holdsSequences === true || (restore?.quietForMs ?? 0) > 0)
-    say(`the next number of ${printable(name)} is ${nextNumber}`);
 }
 
 function isPrivateKeyFile(path: string): boolean {
@@ -91,13 +108,14 @@ function takeKeyOption(command: Command): string | undefined {
 function problemOf(
   name: string | undefined,
   key: string | undefined,
-  { count, peek, set, drop, list, keep }: SeqOptions,
+  { count, peek, set, afterRestore, drop, list, keep }: SeqOptions,
 ): string | null {
   // Listing requires --list, so that a script that accidentally omits the name fails instead of
   // receiving a table as its result.
   if ((name === undefined) !== (list === true)) return "specify either a sequence name or --list";
   if ([count, peek, set, drop, list].filter(one => one !== undefined).length > 1)
     return "only one of --count, --peek, --set, --drop and --list can be used";
+  if (afterRestore === true && set === undefined) return "--after-restore needs --set NUMBER";
   if (key === undefined) return keep === undefined ? null : "--keep needs --for-key KEY";
   if (key === "") return "the key must not be empty";
   // Node replaces invalid bytes in arguments, so different keys would share a number.
@@ -122,11 +140,16 @@ export function seq(): Command {
       durationWithin("1s", "366d"),
     )
     .option("--peek", "print the next number without allocating it")
-    .option("--set <n>", "set the next number; it can be lowered only after a restore", wholeNumber)
+    .option(
+      "--set <n>",
+      "set the next number; it can be lowered only while the sequence is held",
+      wholeNumber,
+    )
+    .option("--after-restore", "let --set lower a sequence that is unused since a restore")
     .option("--drop <n>", "delete the sequence if this is its next number", wholeNumber)
     .option("--list", "list all sequences");
   return action<SeqOptions>(command, async ([name], options) => {
-    const { count, peek, set, drop, keep } = options;
+    const { count, peek, set, afterRestore = false, drop, keep } = options;
     const key = options.forKey ?? takeKeyOption(command);
     const problem = problemOf(name, key, options);
     if (problem !== null) return complain(problem, options);
@@ -135,7 +158,7 @@ export function seq(): Command {
       const { client, json, print, printJson } = context;
       const sequence = client.sequence(name);
       if (set !== undefined || drop !== undefined) {
-        if (set !== undefined) await setSequence(context, name, set);
+        if (set !== undefined) await setSequence(context, name, set, afterRestore);
         else if (drop !== undefined) await sequence.drop(drop);
         if (json) printJson({});
         return EXIT.done;
