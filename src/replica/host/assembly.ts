@@ -122,7 +122,8 @@ export function assemble(options: ReplicaOptions): Assembly {
 function assembleCore(options: ReplicaOptions, life: Life, scheduler: FlushScheduler) {
   const { log: ungatedLog, random, bytes, machine = new StateMachine(bytes) } = options;
   const limits = { ...limitsFor(options.electionTimeoutMs), ...options.limits };
-  const { time, gate, log, clock, self, rpc } = gatedPorts(options, limits, scheduler);
+  const { time, gate, log: gated, clock, self, rpc } = gatedPorts(options, limits, scheduler);
+  const log = announcingHandOvers(gated, () => leader.beforeHandOver());
   const clusterTime = new ClusterTime(time);
   const warn = options.onWarning ?? (() => {});
   const compared = (): void => leader.jobs.wake();
@@ -213,6 +214,19 @@ function gatedPorts(options: ReplicaOptions, limits: ReplicaLimits, scheduler: F
   const rpc = new PeerRpc({ log: options.log, bytes: options.bytes, self, gate, room });
   return { time, gate, log, clock: gatedClock(options.clock, gate), self, rpc };
 }
+
+/** A leader also transfers its leadership when its log stops. */
+const announcingHandOvers = (log: ReplicatedLog, announce: () => void): ReplicatedLog => ({
+  ...log,
+  transferLeadership(to, done) {
+    announce();
+    log.transferLeadership(to, done);
+  },
+  stop(done) {
+    announce();
+    log.stop(done);
+  },
+});
 
 function heldCopies(
   options: ReplicaOptions,

@@ -5,6 +5,13 @@ import type { Lease } from "./lease.js";
 /** Builds an index key that sorts leases by user and then by lease id. */
 const ownerKey = (user: number, id: string): string => `${user} ${id}`;
 
+/**
+ * The lease of a key with a TTL is private and has no owner. So is that of an anonymous lock request
+ * over HTTP, which is harmless to count.
+ */
+const isOfKey = (lease: Lease | undefined): boolean =>
+  lease !== undefined && lease.belongsTo !== "" && lease.owner === "";
+
 export class LiveLeases {
   readonly #byId = new Map<string, Lease>();
   readonly #inOrder = new KeyMap<Lease>();
@@ -12,9 +19,14 @@ export class LiveLeases {
   readonly #ofUsers = new KeyMap<string>();
   /** Caches the result of the last lookup, because a command looks up its lease several times. */
   #last: Lease | null = null;
+  #ofKeys = 0;
 
   get size(): number {
     return this.#byId.size;
+  }
+
+  get hasKeysWithTtl(): boolean {
+    return this.#ofKeys > 0;
   }
 
   get(id: string): Lease | undefined {
@@ -31,15 +43,19 @@ export class LiveLeases {
 
   set(id: string, lease: Lease): void {
     this.#last = null;
+    const before = this.#byId.get(id);
     // The user of a lease never changes.
-    if (lease.user > 0 && !this.#byId.has(id)) this.#ofUsers.set(ownerKey(lease.user, id), id);
+    if (lease.user > 0 && before === undefined) this.#ofUsers.set(ownerKey(lease.user, id), id);
+    this.#ofKeys += Number(isOfKey(lease)) - Number(isOfKey(before));
     this.#byId.set(id, lease);
     this.#inOrder.set(id, lease);
   }
 
   delete(id: string): void {
     this.#last = null;
-    const user = this.#byId.get(id)?.user ?? 0;
+    const lease = this.#byId.get(id);
+    const user = lease?.user ?? 0;
+    if (isOfKey(lease)) this.#ofKeys--;
     if (user > 0) this.#ofUsers.delete(ownerKey(user, id));
     this.#byId.delete(id);
     this.#inOrder.delete(id);

@@ -49,6 +49,13 @@ const MAX_AGES_EVERY_MS = 60_000;
 const hasAges = ({ lockQueues, workQueues, expectations }: ReadonlyState): boolean =>
   lockQueues.occupied + expectations.lock.size > 0 || workQueues.items.size > workQueues.dead.size;
 
+/**
+ * A key with a TTL counts because programs store a cluster time in such a key to measure a minimum
+ * duration. ShedLock's `lockAtLeastFor` would skip a run if that time passed much too late.
+ */
+const needsExactTime = (state: ReadonlyState, deadlineMs: number): boolean =>
+  deadlineMs !== Number.POSITIVE_INFINITY || state.leases.hasKeysWithTtl;
+
 export interface LeaderDutiesParts {
   readonly log: ReplicatedLog;
   /** The log without the gate, for keep-alives. */
@@ -160,7 +167,7 @@ export class LeaderDuties {
       this.planner.nextDueMs,
       time.nowMs() + wallInMs,
     );
-    if (deadlineMs === Number.POSITIVE_INFINITY) return dueMs;
+    if (!needsExactTime(machine.state, deadlineMs)) return dueMs;
     const entryAtMs = Math.min(deadlineMs, machine.clusterTimeMs + TIME_EVERY_MS);
     return Math.min(dueMs, time.nowMs() + entryAtMs - clusterTime.stampMs());
   }
@@ -217,11 +224,21 @@ export class LeaderDuties {
     if (term === null) return;
     const { machine } = core();
     const nextMs = nextDeadlineMs(machine.state, wall.nowMs());
-    const hasDeadline = nextMs !== Number.POSITIVE_INFINITY;
-    if (!hasDeadline && !hasAges(machine.state)) return;
+    const isExact = needsExactTime(machine.state, nextMs);
+    if (!isExact && !hasAges(machine.state)) return;
     const nowMs = clusterTime.stampMs();
-    const everyMs = hasDeadline ? TIME_EVERY_MS : this.#agesEveryMs(nowMs);
+    const everyMs = isExact ? TIME_EVERY_MS : this.#agesEveryMs(nowMs);
     if (nextMs <= nowMs || machine.clusterTimeMs + everyMs <= nowMs) batcher.appendTime(term);
+  }
+
+  /** Writes the cluster time before a planned hand-over, so that the successor loses none of it. */
+  beforeHandOver(): void {
+    const term = this.#servingTerm;
+    const { batcher, core, wall } = this.#parts;
+    if (term === null || core().gate.isClosed) return;
+    const { awaitsJump, state } = core().machine;
+    if (!awaitsJump && needsExactTime(state, nextDeadlineMs(state, wall.nowMs())))
+      batcher.appendTime(term);
   }
 
   #agesEveryMs(nowMs: number): number {
