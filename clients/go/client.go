@@ -157,7 +157,8 @@ func (c *Client) timeout(ctx context.Context) time.Duration {
 // margin is shorter. Close cannot wait for work under a holder from Acquire, Campaign or Claim, so
 // stop such work first. A function that calls Close itself waits for its whole margin, unless it
 // makes the call in a new goroutine. Unfinished items are given back without counting an attempt.
-// A handler that returns nil without having consulted its context has finished its item or run.
+// With [Options.FinishOnClose], a handler that returns nil without having consulted its context has
+// finished its item or run.
 //
 // Close finally revokes the client's leases. It returns an error if a function was still running
 // at that point. It also returns an error if the cluster does not confirm the revocation within two

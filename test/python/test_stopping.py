@@ -22,19 +22,27 @@ def short_stop_time(monkeypatch):
     monkeypatch.setattr(tenancy.Tenancy, "stop_within", 0.05)
 
 
-def test_a_failed_block_is_told_to_stop_but_has_not_lost_its_lock(holdfast):
-    losses = []
-    with holdfast.lock("x") as returned:
-        pass
-    with pytest.raises(KeyError), holdfast.lock("x", on_lost=losses.append) as failed:
-        failed.on_lost(losses.append)
-        raise KeyError
-    assert (returned.lost, failed.lost, failed.loss, losses) == (False, False, None, [])
+def in_another_thread(read):
     with ThreadPoolExecutor() as helper:
-        assert helper.submit(lambda: failed.lost).result()
-        with pytest.raises(LockLost, match="has failed"):
-            helper.submit(failed.check).result()
-    assert not holdfast.lock("x").locked()
+        return helper.submit(read).result()
+
+
+def test_a_failed_block_has_released_its_lock_and_has_not_lost_it(holdfast):
+    losses = []
+    with pytest.raises(KeyError), holdfast.lock("x", on_lost=losses.append) as held:
+        held.on_lost(losses.append)
+        raise KeyError
+    assert in_another_thread(lambda: (held.lost, held.is_held, held.loss)) == (False, False, None)
+    with pytest.raises(LockLost, match="released"):
+        in_another_thread(held.check)
+    assert (losses, holdfast.lock("x").locked()) == ([], False)
+
+
+def test_a_failed_leader_tells_only_its_helpers_to_stop(holdfast):
+    terms = []
+    with pytest.raises(ZeroDivisionError):
+        holdfast.election("e").run_while_leading("v", lambda term: terms.append(term) or 1 / 0)
+    assert (terms[0].lost, in_another_thread(lambda: terms[0].lost)) == (False, True)
 
 
 def test_a_failed_handler_is_told_to_stop_but_has_not_lost_its_item(holdfast):

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import itertools
 import json
+import logging
 import os
 import sys
 import threading
@@ -75,12 +76,19 @@ class Driver:
         }
         if "hook" in command:
             how["intercept"] = partial(self.hook, command["as"], command["hook"])
+        if "logs" in command:
+            logging.getLogger("holdfast").addFilter(partial(self.note_warning, command))
         if "marginMs" in command:
             how["margin"] = command["marginMs"] / 1000
         self.endpoints[command["as"]] = command["endpoints"]
         finishes = command.get("finishOnClose", False)
         self.for_threads[command["as"]] = {"ttl": how["ttl"], "finish_on_close": finishes}
         self.clients[command["as"]] = aio.connect(command["endpoints"], **how)
+
+    def note_warning(self, command: dict[str, Any], record: logging.LogRecord) -> bool:
+        if record.levelno == logging.WARNING and command["logs"] in record.getMessage():
+            self.tell(command["as"] + "log", event="logged")
+        return True
 
     @contextmanager
     def hook(self, client: str, how: dict[str, Any], operation: aio.Operation) -> Iterator[None]:
@@ -209,9 +217,12 @@ class Driver:
                 await wait(held, finished)
 
         async def linger(held: Any) -> None:
-            while not held.lost:
+            # The helpers of a `with` block watch `is_held`, and `lost` means only a loss there.
+            is_block = command["do"] == "guard"
+            while held.is_held if is_block else not held.lost:
                 await asyncio.sleep(0.01)
-            self.tell(name, event="interrupted", token=held.token)
+            as_loss = held.lost if is_block else held.loss is not None
+            self.tell(name, event="interrupted", token=held.token, asLoss=as_loss)
 
         async def perform(held: Any) -> None:
             described = {field: getattr(held, field) for field in fields}

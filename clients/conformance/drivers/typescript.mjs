@@ -1,6 +1,12 @@
 // The driver for the TypeScript client. It reads commands and reports results as JSON lines.
 import { createInterface } from "node:readline";
-import { connect, HandOverAsked, RunStoppedError, StuckError } from "holdfast-client";
+import {
+  connect,
+  HandOverAsked,
+  LockLostError,
+  RunStoppedError,
+  StuckError,
+} from "holdfast-client";
 
 /** @type {Map<string, import("holdfast-client").Client>} */
 const clients = new Map();
@@ -34,7 +40,8 @@ function functionOf({ as, client, ...kind }, describe = () => ({})) {
     const interrupted = () => {
       const { by, why } = signal.reason instanceof RunStoppedError ? signal.reason : {};
       const handOver = signal.reason instanceof HandOverAsked;
-      tell(as, { event: "interrupted", token, by, why, handOver });
+      const asLoss = signal.reason instanceof LockLostError;
+      tell(as, { event: "interrupted", token, by, why, handOver, asLoss });
     };
     tell(as, { event: "run", token, ...describe(held) });
     if (signal.aborted) interrupted();
@@ -96,7 +103,9 @@ const ACTIONS = {
     tls,
     labels,
     hook,
+    logs,
   }) {
+    const warn = message => message.includes(logs) && tell(`${as}log`, { event: "logged" });
     const margin = marginMs === undefined ? {} : { marginMs };
     const security = { token: fixedToken, user, password, tls: tls ? {} : undefined };
     const intercept = hook && hookOf(as, hook);
@@ -113,6 +122,7 @@ const ACTIONS = {
         ...security,
         labels,
         intercept,
+        logger: logs && { warn },
       }),
     );
   },

@@ -7,7 +7,7 @@
     - { call: holder, do: guard, lock: a, lingers: true }
     - { told: holder, event: run }
     - { call: fails, do: finish, of: holder, error: boom }
-    - { told: holder, event: interrupted }
+    - { told: holder, event: interrupted, asLoss: false }
     - { request: release, op: lock.release }
     - { answer: release }
     - { result: holder, error: WORK_FAILED }
@@ -18,7 +18,7 @@
     - { call: leader, do: lead, election: e, value: v, lingers: true }
     - { told: leader, event: run }
     - { call: fails, do: finish, of: leader, error: boom }
-    - { told: leader, event: interrupted }
+    - { told: leader, event: interrupted, asLoss: false }
     - { result: leader, error: WORK_FAILED }
 
 - name: a queue handler that fails is told to stop, and its attempt counts
@@ -30,7 +30,7 @@
     - { answer: first, items: [{ token: 7 }] }
     - { told: worker, event: run }
     - { call: fails, do: finish, of: worker, error: boom }
-    - { told: worker, event: interrupted, token: 7 }
+    - { told: worker, event: interrupted, token: 7, asLoss: false }
     - { request: nack, op: queue.nack, contains: { error: boom }, not: { outcome: [return, dead] } }
     - { answer: nack }
     - { answer: nack }
@@ -46,7 +46,7 @@
     - { told: worker, event: run }
     - { request: second, op: job.claim }
     - { call: fails, do: finish, of: worker, error: boom }
-    - { told: worker, event: interrupted }
+    - { told: worker, event: interrupted, asLoss: false }
     - { request: failed, op: slot.finish, params: { outcome: failed } }
     - { answer: failed }
     - { answer: second, token: 9 }
@@ -63,7 +63,7 @@
     - { event: share, stream: shares, revision: 1, joined: true, partitions: [3] }
     - { told: worker, event: run, call: 1 }
     - { call: fails, do: finish, of: worker, error: boom }
-    - { told: worker, event: interrupted }
+    - { told: worker, event: interrupted, asLoss: false }
     - { told: worker, event: run, call: 2 }
     - { untold: worker, event: interrupted, beyond: 1 }
     - { untold: lock.annotate }

@@ -19,6 +19,17 @@
     - { call: throws, do: finish, of: worker, error: the disk is full }
     - { request: failed, op: slot.finish, params: { outcome: failed }, anew: done, differs: key }
 
+- name: a worker logs the node's warnings about its schedule
+  why: Quartz's Monday to Friday would silently run from Tuesday to Saturday
+  client: { logs: counts from Sunday }
+  hold: [job.define, job.claim]
+  steps:
+    - { call: worker, do: work, job: j, cron: "0 0 9 ? * 2-6" }
+    - { request: define, op: job.define, params: { cron: "0 0 9 ? * 2-6" } }
+    - { answer: define, adding: { warnings: [Quartz counts from Sunday] } }
+    - { told: log, event: logged }
+    - { request: first, op: job.claim }
+
 - name: a worker whose definition is rejected fails at once
   why: a wrong expression must not look like a job that is not due yet
   hold: [job.define, job.claim]

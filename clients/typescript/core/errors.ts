@@ -176,6 +176,21 @@ export class HandOverAsked extends Error {
 }
 
 /**
+ * The abort reason of a signal whose function has thrown `cause`. The tasks that the function has
+ * started must stop, but the lock or item is not lost.
+ */
+export class FunctionFailed extends Error {
+  override readonly name: string = "FunctionFailed";
+  readonly details: { readonly cause: string; readonly failed: true };
+
+  constructor(work: string, error: unknown) {
+    const cause = "its function has failed";
+    super(`the work on ${work} must stop: ${cause}`, { cause: error });
+    this.details = { cause, failed: true };
+  }
+}
+
+/**
  * A function is still running although its claim has ended. A worker passes this error to
  * `onError`, and `work` rejects with it if all handlers of a queue, or any function of a partition,
  * stay stuck. Only a restart of the process can stop such a function.

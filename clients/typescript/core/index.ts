@@ -5,6 +5,7 @@ export { connectOver } from "./client.js";
 export type * from "./cluster/cluster-types.js";
 export { judgeAddress } from "./connection/address-rules.js";
 export {
+  FunctionFailed,
   HandOverAsked,
   HoldfastError,
   LockLostError,

@@ -65,6 +65,12 @@ export class ClientLog {
     queueMicrotask(() => this.incident(`lost ${what}: ${String(details.cause ?? message)}`));
   }
 
+  /** Reports the warnings in a response to `job.define`. */
+  scheduleWarnings(job: string, { warnings }: Readonly<Record<string, unknown>>): void {
+    if (!Array.isArray(warnings)) return;
+    for (const warning of warnings) this.incident(`the schedule of job ${job}: ${warning}`);
+  }
+
   /** Warns of an unknown option in a method whose released versions accept any option. */
   ignoredOptions(method: string, options: unknown, known: Options): void {
     const error = unknownOption(options ?? undefined, known);

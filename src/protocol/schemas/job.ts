@@ -238,7 +238,12 @@ export const JOB_OPERATIONS = {
       by: Type.Optional(text("Who declares the definition. Workers pass their `owner`.")),
     }),
     rule: scheduleRule,
-    result: record({ changed: flag("Whether the definition was created or changed.") }),
+    result: record({
+      changed: flag("Whether the definition was created or changed."),
+      warnings: Type.Optional(
+        Type.Array(text("A way in which `cron` probably differs from what its author meant.")),
+      ),
+    }),
     errors: ["STATE_FULL", "KEY_TOO_LARGE"],
   },
   "job.report": {

@@ -22,7 +22,10 @@ test("nothing is written while nothing waits for a deadline", async () => {
   const t = await begin();
   const client = t.connect();
   await client.kv.put("k", "v");
-  await t.advance(1_000);
+  await client.kv.put("expired", "v", { ttlMs: 1_000 });
+  await client.kv.put("overwritten", "v", { ttlMs: 600_000 });
+  await client.kv.put("overwritten", "v");
+  await t.advance(3_000);
   const { commitIndex } = await client.cluster.status();
   await t.advance(60_000);
   expect((await client.cluster.status()).commitIndex).toBe(commitIndex);
@@ -36,4 +39,26 @@ test("a new leader of a quiet cluster keeps the age of a recently acquired lock"
   await t.dropLeader();
   const { holders } = await t.until(client.call("lock.inspect", { name: "nightly" }), 10_000);
   expect(holders[0]?.sinceMs).toBeGreaterThanOrEqual(10_000);
+});
+
+/** Returns the cluster time that `change` loses, 14 minutes after a key with a TTL was written. */
+async function timeLostIn(change: (t: Awaited<ReturnType<typeof begin>>) => Promise<unknown>) {
+  const t = await begin();
+  const client = t.connect();
+  async function offsetMs(): Promise<number> {
+    await client.kv.put("until", "v", { ttlMs: 900_000 });
+    return t.nowMs - (await client.call("cluster.status", {})).clusterTimeMs;
+  }
+  const before = await offsetMs();
+  await t.advance(844_000);
+  await change(t);
+  return (await t.until(offsetMs(), 10_000)) - before;
+}
+
+test("while a key has a TTL, a leader's crash costs only seconds of cluster time", async () => {
+  expect(await timeLostIn(t => t.dropLeader())).toBeLessThan(8_000);
+});
+
+test("while a key has a TTL, a transfer of leadership costs no cluster time", async () => {
+  expect(await timeLostIn(t => t.until(t.connect().cluster.transfer(), 5_000))).toBeLessThan(500);
 });

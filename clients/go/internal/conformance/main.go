@@ -9,6 +9,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"strings"
 	"sync"
@@ -39,7 +40,7 @@ type command struct {
 	FinishOnClose                               bool
 	TZ, OnAbandon                               string
 	EveryMs, AtMs, FromMs, ToMs, ForMs, GraceMs *int64
-	Description, Reason                         string
+	Description, Reason, Logs                   string
 	Private, DryRun, Quits                      bool
 	Params                                      fields
 	Length, Concurrency                         int
@@ -202,6 +203,7 @@ func (t *task) perform(ctx context.Context, token int64, event fields) error {
 	interrupted := func() {
 		event := fields{"event": "interrupted", "token": token}
 		event["handOver"] = errors.Is(context.Cause(ctx), holdfast.ErrHandOver)
+		event["asLoss"] = errors.Is(context.Cause(ctx), holdfast.ErrLost)
 		if stop := new(holdfast.StoppedError); errors.As(context.Cause(ctx), &stop) {
 			event["by"], event["why"] = stop.By, stop.Why
 		}
@@ -500,14 +502,28 @@ func (t *task) start(hf *holdfast.Client, c *command, of *task) {
 	<-starting.Done()
 }
 
+// warnings reports each record that contains the text in the command's field logs.
+type warnings struct{ c *command }
+
+func (w warnings) Write(record []byte) (int, error) {
+	if strings.Contains(string(record), w.c.Logs) {
+		(&task{name: w.c.As + "log"}).tell(fields{"event": "logged"})
+	}
+	return len(record), nil
+}
+
 func connect(c *command) (*holdfast.Client, error) {
+	var logger *slog.Logger
+	if c.Logs != "" {
+		logger = slog.New(slog.NewTextHandler(warnings{c}, &slog.HandlerOptions{Level: slog.LevelWarn}))
+	}
 	var config *tls.Config
 	if c.TLS {
 		config = new(tls.Config)
 	}
 	return holdfast.Connect(holdfast.Options{
 		Token: c.FixedToken, TLS: config, Labels: c.Labels, Intercept: c.Hook.interceptor(c.As),
-		User: c.User, Password: c.Password, FinishOnClose: c.FinishOnClose,
+		User: c.User, Password: c.Password, FinishOnClose: c.FinishOnClose, Logger: logger,
 		Endpoints: c.Endpoints, PreferredEndpoints: c.PreferredEndpoints,
 		TokenFile: c.TokenFile, Timeout: duration(c.TimeoutMs),
 		TTL: cmp.Or(duration(c.TTLMs), 6*time.Second), Margin: duration(c.MarginMs),

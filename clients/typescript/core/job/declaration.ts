@@ -1,5 +1,5 @@
 /** What one worker tells the cluster about its job: the definition, a description and a report. */
-import { asIs, type ClientContext } from "../context.js";
+import type { ClientContext } from "../context.js";
 import type { Fields } from "../request/call.js";
 import { Announcement } from "./announcement.js";
 import { present, type ScheduleSettings } from "./settings.js";
@@ -30,7 +30,9 @@ export class Declaration {
   /** Stores the definition. The description follows in the background. */
   async declare(ifAbsent: boolean, signal: AbortSignal): Promise<void> {
     const how = present({ by: this.#context.shown.owner, ifAbsent: ifAbsent || undefined });
-    await this.#context.request("job.define", { ...this.#definition, ...how }, { signal }, asIs);
+    const params = { ...this.#definition, ...how };
+    const defined = await this.#context.request("job.define", params, { signal }, ok => ok);
+    this.#context.log.scheduleWarnings(this.job, defined);
     // If the job was forgotten, so were its reports.
     this.#lease = "";
     if (this.#described !== null) this.#description.send({ job: this.job, ...this.#described });

@@ -44,11 +44,12 @@ export class JobControl {
 
   async define(options?: CallOptions): Promise<boolean> {
     const params = { ...this.settings.forDefinition(), by: this.#by };
-    const { changed } = await this.#call("job.define", params, options);
+    const defined = await this.#call("job.define", params, options);
+    this.context.log.scheduleWarnings(this.job, defined);
     const described = this.settings.forDescription();
     // An older node does not know the operation.
     if (described !== null) await this.#call("job.describe", described, options).catch(() => {});
-    return changed === true;
+    return defined.changed === true;
   }
 
   async inspect(options?: CallOptions & { readonly runs?: number }): Promise<JobInfo | null> {

@@ -3,12 +3,18 @@
 import { LIMITS } from "holdfast-protocol";
 import { afterAny } from "../base/sleep.js";
 import { asIs, type ClientContext } from "../context.js";
-import { HoldfastError, type LockLostError, RunStoppedError, StuckError } from "../errors.js";
+import {
+  FunctionFailed,
+  HoldfastError,
+  type LockLostError,
+  RunStoppedError,
+  StuckError,
+} from "../errors.js";
 import { isLossOf } from "../lock/held.js";
 import { textWithin } from "../protocol/text.js";
 import type { Fields } from "../request/call.js";
 import type { Lease } from "../session/lease.js";
-import { functionFailure, type RunningFunction } from "../session/running-functions.js";
+import type { RunningFunction } from "../session/running-functions.js";
 import { endingOf, type Failure, INTERRUPTION, type Stop } from "../session/work-ending.js";
 import { HeldClaim } from "./held-claim.js";
 import type { JobRun } from "./job-types.js";
@@ -159,7 +165,7 @@ export class HeldRun extends HeldClaim implements JobRun {
     else if (kind === "interrupted" && this.isLost) report(this.loss);
     // An error callback may read the signal to tell a failure from an interruption.
     if (thrown !== null && this.context.abortsOnFailure)
-      this.scope(() => this.#abort.abort(functionFailure(this.description, thrown.error)));
+      this.scope(() => this.#abort.abort(new FunctionFailed(this.description, thrown.error)));
     if (kind === "settled") return;
     if (
       kind === "interrupted" ||

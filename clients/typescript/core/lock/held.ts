@@ -9,6 +9,7 @@ import { emptyScope } from "../base/scope.js";
 import { isCausedBy } from "../base/thrown.js";
 import { asIs, type ClientContext } from "../context.js";
 import {
+  FunctionFailed,
   HoldfastError,
   LockLostError,
   type LossReason,
@@ -21,7 +22,7 @@ import { textOf, textsOf, textWithin } from "../protocol/text.js";
 import { Call, type Fields, RELEASE } from "../request/call.js";
 import { lateOutcome } from "../request/late-outcome.js";
 import type { Lease, LeasedGrant } from "../session/lease.js";
-import { functionFailure, RunningFunction, type WorkedHold } from "../session/running-functions.js";
+import { RunningFunction, type WorkedHold } from "../session/running-functions.js";
 import type { CallOptions } from "../types.js";
 import type { Held } from "./lock-types.js";
 import { YieldRequests } from "./yield-requests.js";
@@ -57,7 +58,7 @@ export class HeldGrant implements Held, LeasedGrant, WorkedHold {
   #isSendingProgress = false;
   #lost: LockLostError | null = null;
   /** Set once the function that ran under this grant has failed. */
-  #failed: LockLostError | null = null;
+  #failed: FunctionFailed | null = null;
   #release: Promise<Released> | null = null;
   #function: RunningFunction | null = null;
   #releaseCall: Call | null = null;
@@ -127,7 +128,7 @@ export class HeldGrant implements Held, LeasedGrant, WorkedHold {
   /** Tells the tasks of a function that has thrown `error` to stop. The lock is still held. */
   functionFailed(error: unknown): void {
     if (!this.context.abortsOnFailure) return;
-    const reason = functionFailure(this.description, error);
+    const reason = new FunctionFailed(this.description, error);
     this.#failed = reason;
     this.scope(() => this.#controller?.abort(reason));
   }

@@ -1,9 +1,9 @@
 /** One grant of a partition's lock: the calls of the worker's function, and the hand-over. */
 import { afterAny, sleep } from "../base/sleep.js";
-import { HandOverAsked, LockLostError, StuckError } from "../errors.js";
+import { FunctionFailed, HandOverAsked, LockLostError, StuckError } from "../errors.js";
 import { HeldGrant, isLossOf } from "../lock/held.js";
 import type { Cancel } from "../platform.js";
-import { functionFailure, type RunningFunction } from "../session/running-functions.js";
+import type { RunningFunction } from "../session/running-functions.js";
 import type { Failure } from "../session/work-ending.js";
 import { FailureSeries } from "./failure-series.js";
 import { PartitionCall } from "./partition-call.js";
@@ -96,7 +96,7 @@ export class HeldPartition extends HeldGrant implements Partition {
       }
       // A function may subscribe to something and return, so only a failure stops its tasks.
       kept = thrown === null ? call : null;
-      if (thrown !== null) call.end(functionFailure(this.description, thrown.error));
+      if (thrown !== null) call.end(new FunctionFailed(this.description, thrown.error));
       this.#running.end();
       this.#cancelGrace?.();
       if (platform.monotonicMs() - sinceMs >= LONGEST_BACKOFF_MS) backoffMs = FIRST_BACKOFF_MS;

@@ -54,8 +54,9 @@ export interface Partition extends Held {
   readonly count: number;
   /**
    * Fires when the function must stop. The reason is a `HandOverAsked` if the partition is still
-   * held, so that the function can save its progress. Otherwise it is a `LockLostError`. It also
-   * fires when the function throws, and the next call then has a new signal.
+   * held, so that the function can save its progress, and a `LockLostError` if it is lost. The
+   * signal also fires with a `FunctionFailed` when the function throws, and the next call then has
+   * a new signal.
    */
   readonly signal: AbortSignal;
   /** Fires with a `LockLostError` if the lock is lost, even during a hand-over. */

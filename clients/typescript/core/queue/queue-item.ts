@@ -8,7 +8,7 @@ import { callOptions, checkOptions, checkText } from "../arguments.js";
 import { onAbort } from "../base/callbacks.js";
 import { currentScope } from "../base/scope.js";
 import type { ClientContext } from "../context.js";
-import { HoldfastError, LockLostError } from "../errors.js";
+import { FunctionFailed, HoldfastError, LockLostError } from "../errors.js";
 import type { Scope } from "../platform.js";
 import { encodeFrame, packable } from "../protocol/codec.js";
 import { isFields } from "../protocol/parse.js";
@@ -17,7 +17,7 @@ import { Call, type Fields, SETTLE } from "../request/call.js";
 import { lateOutcome } from "../request/late-outcome.js";
 import type { Sending } from "../session/clock.js";
 import type { Lease, LeasedItem } from "../session/lease.js";
-import { functionFailure, RunningFunction, type WorkedHold } from "../session/running-functions.js";
+import { RunningFunction, type WorkedHold } from "../session/running-functions.js";
 import type { CallOptions } from "../types.js";
 import type { AckOptions, Item, NackOptions } from "./queue-types.js";
 
@@ -145,7 +145,7 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
   /** Tells the tasks of a handler that has thrown `error` to stop. */
   functionFailed(error: unknown): void {
     if (!this.#context.abortsOnFailure) return;
-    this.#scope(() => this.#controller.abort(functionFailure(this.description, error)));
+    this.#scope(() => this.#controller.abort(new FunctionFailed(this.description, error)));
   }
 
   surrender(): Promise<void> {

@@ -2,7 +2,7 @@
  * Tracks the user's functions that run under a lock, a leadership, a run or an item, so that
  * `close()` can wait for them, and so that a function that does not stop is reported.
  */
-import { LockLostError } from "../errors.js";
+import type { LockLostError } from "../errors.js";
 import type { Cancel, Platform } from "../platform.js";
 import type { Lease } from "./lease.js";
 
@@ -120,13 +120,6 @@ export class RunningFunctions {
   stop(): void {
     for (const one of this.running) one.silence();
   }
-}
-
-/** The reason with which the tasks of a function that has thrown `error` are told to stop. */
-export function functionFailure(description: string, error: unknown): LockLostError {
-  const cause = "its function has failed";
-  const message = `the work on ${description} must stop: ${cause}`;
-  return new LockLostError("revoked", { message, details: { cause, failed: true }, cause: error });
 }
 
 const nothing = (): void => {};

@@ -1,5 +1,7 @@
 /** Operations on jobs whose schedule is stored in the cluster. */
+
 import type { ParamsOf, ResultOf } from "holdfast-protocol";
+import { cronWarnings } from "../../../cron/index.js";
 import {
   ByteBudget,
   type Command,
@@ -33,6 +35,12 @@ function defineCommand(params: ParamsOf<"job.define">): Command | Failure {
 
 const changed = (result: CommandResult): { changed: boolean } | null =>
   result.kind === "jobChanged" ? { changed: result.changed } : null;
+
+const define = writing<"job.define">(defineCommand, (result, _call, { cron }) => {
+  const response = changed(result);
+  const warnings = cron === undefined ? [] : cronWarnings(cron);
+  return response === null || warnings.length === 0 ? response : { ...response, warnings };
+});
 
 const get = reading<"job.get">(({ core }, { job, runs = DEFAULT_RUNS }) => {
   const { jobs, slots } = core.machine.state;
@@ -74,7 +82,7 @@ const seeing = ({ job }: { readonly job: string }, permissions: Permissions) =>
 export const JOB_OPERATIONS: Operations<"job"> = {
   ...JOB_OUTPUT_OPERATIONS,
   ...JOB_REQUEST_OPERATIONS,
-  "job.define": inLog(writing<"job.define">(defineCommand, changed)),
+  "job.define": inLog(define),
   "job.report": inLog(reportDeclaration),
   "job.claim": inLog(claimRun),
   "job.get": needing(seeing, get),

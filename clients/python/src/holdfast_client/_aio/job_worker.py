@@ -25,6 +25,12 @@ from .session import Session
 _WARN_EVERY_MS = 60_000
 
 
+def warn_of_schedule(definition: Mapping[str, Any], defined: Mapping[str, Any]) -> None:
+    """Logs the warnings in a response to `job.define`."""
+    for warning in defined.get("warnings", ()):
+        log.warning("the schedule of job %s: %s", definition["job"], warning)
+
+
 class SharedSession:
     """A session that is closed when the last worker or run has stopped using it."""
 
@@ -212,7 +218,7 @@ class JobWorker(BaseWorker[JobRun]):
         self._is_declared = True
 
     async def _define(self, definition: Mapping[str, Any]) -> None:
-        await self._context.request("job.define", definition)
+        warn_of_schedule(definition, await self._context.request("job.define", definition))
         self._reported_lease = ""  # If the job was forgotten, so were its reports.
         self._is_described = False
 

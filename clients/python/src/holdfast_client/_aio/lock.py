@@ -272,9 +272,6 @@ class Lock(HidesInternals):
 async def end_of(held: Held, scope: Scope | None, error: BaseException | None) -> None:
     """Releases the grant of a `with` block. Raises :class:`LockLost` if the lock was lost."""
     is_own = scope is not None and scope.leave(error)
-    if error is not None:
-        held._note_failed_block()
-        held._abort()
     if scope is not None and scope.is_outlived:
         held.was_let_go = True
         if held.loss is not None and (error is None or is_own):
@@ -302,6 +299,8 @@ async def run_holding(held: Held, work: Callable[[Any], Awaitable[T]]) -> T:
     try:
         result = await work(held)
     except BaseException as error:
+        held._note_failed_leader()
+        held._abort()
         await end_of(held, scope, error)
         raise
     await end_of(held, scope, None)

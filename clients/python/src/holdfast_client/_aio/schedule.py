@@ -28,7 +28,7 @@ from .context import log
 from .held import Run
 from .job_control import JobControl
 from .job_run import JobRun
-from .job_worker import JobWorker, Workers
+from .job_worker import JobWorker, Workers, warn_of_schedule
 from .platform import clock
 from .scope import Scope
 from .session import Session
@@ -64,6 +64,7 @@ class Schedule(HidesInternals, JobControl):
         """Stores the definition without starting a worker. Returns False if it was unchanged."""
         definition = {**self.settings.definition(), "by": self._owner}
         ok = await self._call("job.define", definition, timeout)
+        warn_of_schedule(definition, ok)
         if self.settings.described is not None:
             with suppress(HoldfastError):  # An older node does not know the operation.
                 await self._call("job.describe", self.settings.described, timeout)

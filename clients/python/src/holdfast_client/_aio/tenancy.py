@@ -44,8 +44,8 @@ class Tenancy(HidesInternals):
     _is_reported = False
     #: Set when the function has failed, so that its helpers stop. The hold itself is not lost.
     _aborted: LockLost | None = None
-    #: The task or thread whose `with` block has failed. It needs no order to stop, and may use
-    #: `lost` to tell its own error from a loss.
+    #: The task or thread in which a leader's function has failed. It needs no order to stop, and
+    #: may use `lost` to tell its own error from a loss.
     _failed_in: object = None
     #: True once the client or the session is waiting for the function in `close`.
     _is_closing = False
@@ -108,7 +108,7 @@ class Tenancy(HidesInternals):
 
     @property
     def lost(self) -> bool:
-        """True if the work must stop, because the lock or item is lost or its function has failed.
+        """True if the lock or item is lost, or if the leader or worker function for it has failed.
 
         The value becomes true before another client can take over. Reading this property is cheap,
         because it only checks the clock.
@@ -171,8 +171,8 @@ class Tenancy(HidesInternals):
         for callback in listeners:
             self._context.notify(callback, error)
 
-    def _note_failed_block(self) -> None:
-        """Must be called in the task or thread that has run the block, before `_abort`."""
+    def _note_failed_leader(self) -> None:
+        """Must be called in the task or thread that has run the function, before `_abort`."""
         self._failed_in = _caller()
 
     def _abort(self, cause: str = "has failed") -> None:

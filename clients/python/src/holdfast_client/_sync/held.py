@@ -68,7 +68,7 @@ class Holding(HidesInternals, Generic[A]):
 
     @property
     def lost(self) -> bool:
-        """True if the work must stop, because the lock or item is lost or its function has failed.
+        """True if the lock or item is lost, or if the leader or worker function for it has failed.
 
         The value becomes true before another client can take over. Reading this property is cheap,
         because it only checks the clock.
@@ -200,14 +200,14 @@ class Held(Holding[AioHeld]):
         if self.is_own:
             self._inner.release_soon()
 
-    def finish(self, error: BaseException | None = None) -> None:
+    def finish(self, error: BaseException | None = None, *, is_leader: bool = False) -> None:
         """Releases the lock after a `with` block. Raises :class:`LockLost` if the lock was lost."""
         if not self.is_own:
             return  # The parent process is still using the lock.
         self._inner.runs_in = None
         try:
-            if error is not None:
-                self._inner._note_failed_block()
+            if error is not None and is_leader:
+                self._inner._note_failed_leader()
                 self._abort()
             self._runner.call(self._inner.start_finish)
         except LockLost:

@@ -234,12 +234,12 @@ class Election(Bridge[AioElection]):
                 leadership.finish()
                 return result
             except Exception as error:
-                leadership.finish(error)
+                leadership.finish(error, is_leader=True)
                 if not ends_only_term(term, error):
                     raise
                 failure = error
             except BaseException as error:
-                leadership.finish(error)
+                leadership.finish(error, is_leader=True)
                 raise
         return None
 
