@@ -1,9 +1,13 @@
 package holdfast.client;
 
+import static java.lang.System.Logger.Level.WARNING;
+
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.time.Instant;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.BooleanSupplier;
 
@@ -18,6 +22,7 @@ final class JobWorker extends ClaimingWorker {
   private final Fields definition;
   private final Fields description;
   private final Handler<Run> handler;
+  private final Set<Object> loggedWarnings = new HashSet<>();
   private boolean isDefined;
   private boolean wasForgotten;
   private Lease current;
@@ -57,10 +62,18 @@ final class JobWorker extends ClaimingWorker {
 
   /** A forgotten job must not replace a definition that a newer worker has stored meanwhile. */
   private Void define() throws InterruptedException {
-    send(
-        "job.define",
-        definition.with("by", core.settings.owner()).with("ifAbsent", wasForgotten ? true : null));
+    Fields response =
+        send(
+            "job.define",
+            definition
+                .with("by", core.settings.owner())
+                .with("ifAbsent", wasForgotten ? true : null));
     isDefined = true;
+    if (response.map().get("warnings") instanceof List<?> warnings) {
+      warnings.stream()
+          .filter(loggedWarnings::add)
+          .forEach(warning -> Threads.LOG.log(WARNING, name + ": " + warning));
+    }
     if (!description.map().isEmpty()) {
       announce("job.describe", description.with("job", job), () -> true, 0);
     }
