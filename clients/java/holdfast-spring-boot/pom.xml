@@ -96,6 +96,11 @@
       <artifactId>logback-classic</artifactId>
       <scope>test</scope>
     </dependency>
+    <dependency>
+      <groupId>org.mockito</groupId>
+      <artifactId>mockito-core</artifactId>
+      <scope>test</scope>
+    </dependency>
     <!-- The provider tests are not published with every release. -->
     <dependency>
       <groupId>net.javacrumbs.shedlock</groupId>

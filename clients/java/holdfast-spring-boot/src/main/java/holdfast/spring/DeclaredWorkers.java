@@ -48,27 +48,24 @@ final class DeclaredWorkers implements SmartLifecycle, DisposableBean {
           isEnabled
               ? List.copyOf(context.getBeansOfType(WorkerBuilder.class, false, true).values())
               : List.of();
-      warnAboutEarlyWorkers();
+      HoldfastShutdown.existing(context, Holdfast.class)
+          .forEach(DeclaredWorkers::warnAboutEarlyWorkers);
       context.addApplicationListener(new ReadyListener(context, this::ready));
     }
     isRunning = true;
     startWorkers();
   }
 
-  private void warnAboutEarlyWorkers() {
-    HoldfastShutdown.existing(context, Holdfast.class)
-        .flatMap(client -> client.workers().stream())
-        .map(WorkerStatus::name)
-        .distinct()
-        .forEach(
-            name ->
-                LOG.log(
-                    WARNING,
-                    "the worker for "
-                        + name
-                        + " was started before the application was ready, so its handler can run"
-                        + " before event listeners exist and migrations have finished; remove"
-                        + " start(), and return the WorkerBuilder from a @Bean method"));
+  private static void warnAboutEarlyWorkers(Holdfast client) {
+    for (WorkerStatus worker : client.workers()) {
+      LOG.log(
+          WARNING,
+          "the worker for "
+              + worker.name()
+              + " was started before the application was ready, so its handler can run"
+              + " before event listeners exist and migrations have finished; remove"
+              + " start(), and return the WorkerBuilder from a @Bean method");
+    }
   }
 
   private synchronized void ready() {

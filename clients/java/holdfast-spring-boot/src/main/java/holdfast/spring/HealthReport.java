@@ -4,6 +4,7 @@ import holdfast.client.Holdfast;
 import holdfast.client.HoldfastException;
 import holdfast.client.WorkerStatus;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
@@ -39,11 +40,14 @@ record HealthReport(boolean isUp, Map<String, Object> details) {
       details.put("cluster", isDenied ? "access denied" : "unavailable");
       details.put("error", e.getMessage());
     }
-    List<WorkerStatus> workers = client.workers();
-    details.put("workers", workers.stream().map(HealthReport::describe).toList());
-    boolean areRunning =
-        workers.stream().allMatch(worker -> worker.state() == WorkerStatus.State.RUNNING);
-    return new HealthReport(areRunning && !details.containsKey("error"), details);
+    boolean isUp = !details.containsKey("error");
+    List<Map<String, String>> workers = new ArrayList<>();
+    for (WorkerStatus worker : client.workers()) {
+      workers.add(describe(worker));
+      isUp &= worker.state() == WorkerStatus.State.RUNNING;
+    }
+    details.put("workers", workers);
+    return new HealthReport(isUp, details);
   }
 
   private static Map<String, String> describe(WorkerStatus worker) {

@@ -21,6 +21,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import org.junit.jupiter.api.Test;
+import org.mockito.Mockito;
 import org.springframework.boot.ApplicationRunner;
 import org.springframework.boot.autoconfigure.ImportAutoConfiguration;
 import org.springframework.boot.availability.AvailabilityChangeEvent;
@@ -264,6 +265,20 @@ class DeclaredWorkersTest {
       assertThat(workers(started)).isOne();
       assertThat(logs.containing(name + " was started before the application was ready"))
           .hasSize(1);
+    }
+  }
+
+  @Test
+  void acceptsAClientWithDeepStubs() {
+    Holdfast client = Mockito.mock(Holdfast.class, Mockito.RETURNS_DEEP_STUBS);
+    try (var started =
+        application(
+                context -> {
+                  context.registerBean(Holdfast.class, () -> client);
+                  declare(context, this::leader);
+                })
+            .run()) {
+      assertThat(HealthReport.of(started).isUp()).isTrue();
     }
   }
 
