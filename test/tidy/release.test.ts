@@ -104,8 +104,8 @@ describe("the release script", () => {
   beforeEach(() => {
     root = mkdtempSync(join(tmpdir(), "holdfast-checkout-"));
     const last = isDevelopment(VERSION) ? released(FILES, DATE) : FILES;
-    const before = released(opened(last, "90.8.0-dev", "0123abcd"), DATE);
-    const files = opened(before, "90.9.0-dev", "4567abcd");
+    const before = released(opened(last, "90.98.0-dev", "0123abcd"), DATE);
+    const files = opened(before, "90.99.0-dev", "4567abcd");
     for (const path of [FORMATS, RULES, ...changedPaths(FILES, files)])
       write(path, files.get(path) ?? "");
     git("init", "--quiet");
@@ -115,20 +115,20 @@ describe("the release script", () => {
 
   test("makes a release, and then opens the next version with the same log format", async () => {
     const formats = text(FORMATS);
-    await moveTo(root, "90.9.0", record);
-    expect(text("package-lock.json")).not.toContain("90.9.0-dev");
-    expect(text("clients/python/pyproject.toml")).toContain('version = "90.9.0"');
+    await moveTo(root, "90.99.0", record);
+    expect(text("package-lock.json")).not.toContain("90.99.0-dev");
+    expect(text("clients/python/pyproject.toml")).toContain('version = "90.99.0"');
     for (const pom of ["clients/java/pom.xml", "clients/java/holdfast-client/pom.xml"])
-      expect(text(pom)).toContain("<version>90.9.0</version>");
-    expect(text("docs/CHANGELOG.md")).toMatch(/## 90\.9\.0\n\nReleased on \d{4}-\d\d-\d\d\. /);
+      expect(text(pom)).toContain("<version>90.99.0</version>");
+    expect(text("docs/CHANGELOG.md")).toMatch(/## 90\.99\.0\n\nReleased on \d{4}-\d\d-\d\d\. /);
     const hash = commit();
 
-    await moveTo(root, "90.10.0-dev", record);
-    expect(text("clients/python/pyproject.toml")).toContain('version = "90.10.0.dev0"');
-    expect(text("deploy/kubernetes/statefulset.yaml")).toContain('"holdfast:90.10.0"');
+    await moveTo(root, "90.100.0-dev", record);
+    expect(text("clients/python/pyproject.toml")).toContain('version = "90.100.0.dev0"');
+    expect(text("deploy/kubernetes/statefulset.yaml")).toContain('"holdfast:90.100.0"');
     expect(releases().slice(0, 2)).toEqual([
-      { version: "90.10.0", format: ENTRY_FORMAT },
-      { version: "90.9.0", format: ENTRY_FORMAT, commit: hash },
+      { version: "90.100.0", format: ENTRY_FORMAT },
+      { version: "90.99.0", format: ENTRY_FORMAT, commit: hash },
     ]);
     expect(text(FORMATS)).toBe(formats);
     expect(git("diff", "--name-only", "HEAD~", "--", "src/state")).toBe("");
@@ -138,51 +138,51 @@ describe("the release script", () => {
   test("releases the format that a new rule has opened, and pins the rule", async () => {
     const pinned = text(RULES);
     addRule();
-    await moveThrough("90.9.0", "90.10.0-dev");
-    expect(text(FORMATS)).toContain(`// Format ${NEXT} (90.9.0)`);
+    await moveThrough("90.99.0", "90.100.0-dev");
+    expect(text(FORMATS)).toContain(`// Format ${NEXT} (90.99.0)`);
     expect(text(RULES)).toBe(`${pinned}${NEXT} novelty\n`);
-    const rows = text("SECURITY.md").match(/^\| 90\.(9|10).*/gm);
+    const rows = text("SECURITY.md").match(/^\| 90\.(99|100).*/gm);
     expect(rows?.map(row => row.split(/ ?\| ?/).slice(1, -1))).toEqual([
-      ["90.10.0", `${NEXT}`, expect.stringMatching(/ 90.9.0$/), "90.9.0", expect.any(String)],
-      ["90.9.0", `${NEXT}`, expect.any(String), "–", expect.stringMatching(/ 90.8.0$/)],
+      ["90.100.0", `${NEXT}`, expect.stringMatching(/ 90.99.0$/), "90.99.0", expect.any(String)],
+      ["90.99.0", `${NEXT}`, expect.any(String), "–", expect.stringMatching(/ 90.98.0$/)],
     ]);
   });
 
   test("makes a patch release, also from a version that was opened as a minor release", async () => {
-    await moveThrough("90.8.1-dev", "90.8.1", "90.8.2-dev", "90.8.2");
+    await moveThrough("90.98.1-dev", "90.98.1", "90.98.2-dev", "90.98.2");
     expect(releases().slice(0, 3)).toMatchObject(
-      ["90.8.2", "90.8.1", "90.8.0"].map(version => ({ version, format: ENTRY_FORMAT })),
+      ["90.98.2", "90.98.1", "90.98.0"].map(version => ({ version, format: ENTRY_FORMAT })),
     );
-    expect(text("docs/operating/upgrades.md")).toContain("## Upgrading to 90.8.1\n");
-    expect(git("grep", "--count", "-E", "90\\.?9\\.?0\\b|^## 90.8.1", "--", "*.md")).toBe(
+    expect(text("docs/operating/upgrades.md")).toContain("## Upgrading to 90.98.1\n");
+    expect(git("grep", "--count", "-E", "90\\.?99\\.?0\\b|^## 90.98.1", "--", "*.md")).toBe(
       "docs/CHANGELOG.md:1",
     );
   });
 
   test("rejects a patch release with a new format, and its advice works", async () => {
-    await moveThrough("90.8.1-dev");
+    await moveThrough("90.98.1-dev");
     addRule();
-    await expect(moveTo(root, "90.8.1", record)).rejects.toThrow(
-      /^a patch release cannot have the new log entry format .* to 90\.9\.0-dev$/,
+    await expect(moveTo(root, "90.98.1", record)).rejects.toThrow(
+      /^a patch release cannot have the new log entry format .* to 90\.99\.0-dev$/,
     );
     expect(git("status", "--porcelain")).toBe("");
-    await moveThrough("90.9.0-dev", "90.9.0");
-    expect(releases()[0]).toEqual({ version: "90.9.0", format: NEXT });
+    await moveThrough("90.99.0-dev", "90.99.0");
+    expect(releases()[0]).toEqual({ version: "90.99.0", format: NEXT });
   });
 
   test("takes the release's commit from its tag, if the clone has the tag", async () => {
-    await moveTo(root, "90.9.0", record);
+    await moveTo(root, "90.99.0", record);
     const hash = commit();
-    git("tag", "--message=release", "v90.9.0");
+    git("tag", "--message=release", "v90.99.0");
     commit();
     await moveTo(root, "91.0.0-dev", record);
     expect(releases()[1]?.commit).toBe(hash);
   });
 
   test("rejects a wrong version", async () => {
-    for (const version of ["90.8.0", "90.10.0", "v90.9.0", "90.9", "90.10.0-dev", ""])
+    for (const version of ["90.98.0", "90.100.0", "v90.99.0", "90.99", "90.100.0-dev", ""])
       await expect(moveTo(root, version, record)).rejects.toThrow(
-        "; use 90.9.0 or 90.8.1-dev or 91.0.0-dev",
+        "; use 90.99.0 or 90.98.1-dev or 91.0.0-dev",
       );
     expect(git("status", "--porcelain")).toBe("");
   });
@@ -190,23 +190,23 @@ describe("the release script", () => {
   test.each(["package-lock.json", "new.txt"])("rejects an uncommitted %s", async path => {
     write(path, "changed");
     const before = git("status", "--porcelain");
-    await expect(moveTo(root, "90.9.0", record)).rejects.toThrow("uncommitted changes");
+    await expect(moveTo(root, "90.99.0", record)).rejects.toThrow("uncommitted changes");
     expect(git("status", "--porcelain")).toBe(before);
   });
 
   test.each([
     ["SECURITY.md", "does not contain"],
-    ["test/compat/releases/90.9.0.json", "already exists"],
+    ["test/compat/releases/90.99.0.json", "already exists"],
   ])("changes nothing if %s is unexpected", async (path, problem) => {
     write(path, "unexpected");
     commit();
-    await expect(moveTo(root, "90.9.0", record)).rejects.toThrow(`${path} ${problem}`);
+    await expect(moveTo(root, "90.99.0", record)).rejects.toThrow(`${path} ${problem}`);
     expect(git("status", "--porcelain")).toBe("");
   });
 
   test("restores the checkout if the recording fails", async () => {
     const failing = (release: string) => record(release).then(() => Promise.reject(Error("full")));
-    await expect(moveTo(root, "90.9.0", failing)).rejects.toThrow("full");
+    await expect(moveTo(root, "90.99.0", failing)).rejects.toThrow("full");
     expect(git("status", "--porcelain")).toBe("");
   });
 });

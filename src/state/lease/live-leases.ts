@@ -6,8 +6,8 @@ import type { Lease } from "./lease.js";
 const ownerKey = (user: number, id: string): string => `${user} ${id}`;
 
 /**
- * The lease of a key with a TTL is private and has no owner. So is that of an anonymous lock request
- * over HTTP, which is harmless to count.
+ * The lease of a key with a TTL is private and has no owner. So is that of an anonymous lock
+ * request over HTTP, which is harmless to count.
  */
 const isOfKey = (lease: Lease | undefined): boolean =>
   lease !== undefined && lease.belongsTo !== "" && lease.owner === "";
