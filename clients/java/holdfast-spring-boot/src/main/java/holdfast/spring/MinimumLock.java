@@ -6,6 +6,7 @@ import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import holdfast.client.Held;
 import holdfast.client.Holdfast;
 import holdfast.client.LockLostException;
+import holdfast.client.Logging;
 import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.CountDownLatch;
@@ -16,7 +17,7 @@ import java.util.concurrent.CountDownLatch;
  * which by then runs other tasks.
  */
 final class MinimumLock {
-  private static final System.Logger LOG = System.getLogger("holdfast");
+  private static final System.Logger LOG = Logging.logger();
 
   private final Held held;
   private final CountDownLatch ended = new CountDownLatch(1);
