@@ -23,11 +23,13 @@
     <module>test-cluster</module>
     <module>holdfast-client</module>
     <module>holdfast-spring-boot</module>
+    <module>holdfast-junit</module>
   </modules>
 
   <properties>
     <maven.compiler.release>17</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
+    <junit.version>6.1.3</junit.version>
     <!-- The tests are short and mostly wait, so the optimizing compiler would waste CPU time. -->
     <argLine>-XX:TieredStopAtLevel=1</argLine>
   </properties>
@@ -53,7 +55,7 @@
       <dependency>
         <groupId>org.junit</groupId>
         <artifactId>junit-bom</artifactId>
-        <version>6.1.3</version>
+        <version>${junit.version}</version>
         <type>pom</type>
         <scope>import</scope>
       </dependency>
@@ -187,6 +189,33 @@
   </build>
 
   <profiles>
+    <!-- Adds Javadoc jars. They would double the time of an installation, and IDEs read the sources. -->
+    <profile>
+      <id>javadoc</id>
+      <build>
+        <plugins>
+          <plugin>
+            <artifactId>maven-javadoc-plugin</artifactId>
+            <version>3.12.0</version>
+            <configuration>
+              <!-- The profile "checks" has the compiler check the comments. -->
+              <doclint>none</doclint>
+              <quiet>true</quiet>
+              <detectOfflineLinks>false</detectOfflineLinks>
+              <additionalJOption>-J-XX:TieredStopAtLevel=1</additionalJOption>
+            </configuration>
+            <executions>
+              <execution>
+                <goals>
+                  <goal>jar</goal>
+                </goals>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+
     <!-- Builds examples/spring with its own pom against these modules, and runs it. -->
     <profile>
       <id>example</id>

@@ -1,0 +1,2 @@
+/** Runs a real Holdfast cluster for JUnit tests. Start with {@link holdfast.junit.HoldfastTest}. */
+package holdfast.junit;
