@@ -71,25 +71,27 @@ function jdkVersion(/** @type {string} */ home) {
   return Number(/^JAVA_VERSION="(\d+)/m.exec(readFileSync(release, "utf8"))?.[1] ?? 0);
 }
 
-/** @type {Promise<void> | undefined} */
-let jdkInstallation;
+/** @type {Map<number, Promise<void>>} */
+const jdkInstallations = new Map();
 
-/** @type {(oldest: number) => Program} */
-const jdk = oldest => ({
+/** @type {(oldest: number, newest?: number) => Program} */
+const jdk = (oldest, newest = Infinity) => ({
   find() {
     const homes = [
       ...(process.env.JAVA_HOME ? [process.env.JAVA_HOME] : []),
       ...onPath("javac").filter(existsSync).map(javaHomeOf),
       ...belowEach("/usr/lib/jvm", ""),
       ...belowEach("/Library/Java/JavaVirtualMachines", "Contents/Home"),
-      join(CACHE, "jdk-21/lib/jvm"),
+      join(CACHE, `jdk-${oldest}/lib/jvm`),
     ];
-    const home = homes.find(candidate => jdkVersion(candidate) >= oldest);
+    const home = homes.find(one => jdkVersion(one) >= oldest && jdkVersion(one) <= newest);
     return home && join(home, "bin/java");
   },
   install() {
-    jdkInstallation ??= installWithConda("jdk-21", "openjdk=21");
-    return jdkInstallation;
+    const installation =
+      jdkInstallations.get(oldest) ?? installWithConda(`jdk-${oldest}`, `openjdk=${oldest}`);
+    jdkInstallations.set(oldest, installation);
+    return installation;
   },
 });
 
@@ -139,8 +141,9 @@ const PROGRAMS = /** @satisfies {Record<string, Program>} */ ({
   },
   helm: fromConda("helm", "kubernetes-helm"),
   java: jdk(17),
-  // Virtual threads need JDK 21.
-  java21: jdk(21),
+  // The oldest JDK that the Java client supports, and the newest with long-term support.
+  java17: jdk(17, 17),
+  java25: jdk(25, 25),
   "kube-apiserver": fromConda("kube-apiserver", "kubernetes-server", "kubernetes"),
   kubectl: fromConda("kubectl", "kubernetes-client"),
   libfaketime: {

@@ -183,19 +183,20 @@ const filesIn = (/** @type {string} */ folder) =>
 /** @param {Tally} tally */
 export async function java(tally) {
   const cwd = join(ROOT, "clients/java");
-  const targets = filesIn(cwd).map(module => join(module, "target"));
+  const modules = [...filesIn(cwd), join(ROOT, "examples/spring")];
+  const targets = modules.map(module => join(module, "target"));
   // Old reports must not be counted, and the linter sees only the files that are compiled.
   for (const target of targets.filter(existsSync)) rmSync(target, { recursive: true });
   const env = {
     ...TEST_ENVIRONMENT,
     PATH: [dirname(process.execPath), process.env.PATH].join(delimiter),
-    JAVA_HOME: javaHomeOf(pathOf("java")),
-    HOLDFAST_JAVA_21: pathOf("java21"),
+    JAVA_HOME: javaHomeOf(pathOf("java17")),
+    HOLDFAST_JAVA_25: pathOf("java25"),
   };
   // The reports count failed tests, so Maven continues with the next module. Its exit code then
   // covers only the compiler, the linter, the formatter and a crash of the tests' JVM.
   const flags = ["--batch-mode", "--no-transfer-progress", "-Dmaven.test.failure.ignore"];
-  const words = [pathOf("maven"), ...flags, "-Pchecks,example", "verify"];
+  const words = [pathOf("maven"), ...flags, "-Pchecks,example,javadoc", "verify"];
   const options = { cwd, env, timeoutMs: MAVEN_TIMEOUT_MS };
   const { ok, output } = await timed("java: build and tests", words, options, () => "");
   // Maven's own stack frames and its closing advice would displace the cause from the summary.

@@ -194,9 +194,9 @@ export const SUITES = [
   },
   {
     name: "java",
-    about: "the Java client and its Spring Boot module, against real clusters",
+    about: "the Java libraries and the packaged Spring Boot example, against real clusters",
     step: "java",
-    needs: ["java", "java21", "maven", "openssl"],
+    needs: ["java17", "java25", "maven", "openssl"],
     covers: ["clients/java/", "examples/spring/", ...LOCKS, ...src("protocol", "api")],
   },
   {

@@ -13,12 +13,14 @@
   <artifactId>test-example</artifactId>
 
   <name>Test of the Spring Boot example</name>
-  <description>Runs examples/spring, and so covers Spring Boot 4. This module is not published.</description>
+  <description>Runs the jar of examples/spring on Spring Boot 4, and compiles a Kotlin caller. This module is not published.</description>
 
   <properties>
     <module.name>holdfast.example</module.name>
+    <kotlin.version>2.2.21</kotlin.version>
     <maven.install.skip>true</maven.install.skip>
     <maven.deploy.skip>true</maven.deploy.skip>
+    <maven.javadoc.skip>true</maven.javadoc.skip>
     <maven.source.skip>true</maven.source.skip>
   </properties>
 
@@ -36,10 +38,12 @@
   </dependencyManagement>
 
   <dependencies>
+    <!-- Has the example packaged first, and provides its libraries. -->
     <dependency>
       <groupId>example</groupId>
       <artifactId>spring-example</artifactId>
       <version>1</version>
+      <type>pom</type>
       <scope>test</scope>
     </dependency>
     <dependency>
@@ -52,5 +56,34 @@
       <artifactId>test-cluster</artifactId>
       <scope>test</scope>
     </dependency>
+    <dependency>
+      <groupId>org.jetbrains.kotlin</groupId>
+      <artifactId>kotlin-stdlib</artifactId>
+      <version>${kotlin.version}</version>
+      <scope>test</scope>
+    </dependency>
   </dependencies>
+
+  <build>
+    <plugins>
+      <plugin>
+        <groupId>org.jetbrains.kotlin</groupId>
+        <artifactId>kotlin-maven-plugin</artifactId>
+        <version>${kotlin.version}</version>
+        <executions>
+          <execution>
+            <goals>
+              <goal>test-compile</goal>
+            </goals>
+            <configuration>
+              <sourceDirs>
+                <sourceDir>src/test/kotlin</sourceDir>
+              </sourceDirs>
+              <jvmTarget>17</jvmTarget>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+    </plugins>
+  </build>
 </project>

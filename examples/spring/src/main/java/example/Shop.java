@@ -3,7 +3,7 @@ package example;
 import holdfast.client.Codec;
 import holdfast.client.Holdfast;
 import holdfast.client.WorkQueue;
-import holdfast.client.Worker;
+import holdfast.client.WorkerBuilder;
 import holdfast.spring.HoldfastLockProvider;
 import java.time.Duration;
 import java.util.concurrent.CountDownLatch;
@@ -13,15 +13,21 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.boot.SpringApplication;
 import org.springframework.boot.autoconfigure.SpringBootApplication;
+import org.springframework.context.ApplicationEventPublisher;
 import org.springframework.context.annotation.Bean;
 import org.springframework.scheduling.annotation.EnableScheduling;
 
-/** A service whose instances share a scheduled method, a leader, a queue and a job. */
+/**
+ * A service whose instances share a scheduled method, a leader, a queue and a job. Each {@link
+ * WorkerBuilder} bean is started when the application is ready, and is drained at shutdown.
+ */
 @SpringBootApplication
 @EnableScheduling
 @EnableSchedulerLock(defaultLockAtMostFor = "10m")
 public class Shop {
   private static final Logger log = LoggerFactory.getLogger(Shop.class);
+
+  record Shipped(String order) {}
 
   public static void main(String[] args) {
     SpringApplication.run(Shop.class, args);
@@ -39,13 +45,13 @@ public class Shop {
 
   /** Ships the orders of different customers concurrently, and each customer's in order. */
   @Bean
-  Worker shipping(WorkQueue<String> orders) {
-    return orders.worker(item -> log.info("shipped {}", item.value())).concurrency(4).start();
+  WorkerBuilder shipping(WorkQueue<String> orders, ApplicationEventPublisher events) {
+    return orders.worker(item -> events.publishEvent(new Shipped(item.value()))).concurrency(4);
   }
 
   /** Leads until a loss or a shutdown interrupts the handler. */
   @Bean
-  Worker leader(Holdfast holdfast) {
+  WorkerBuilder leader(Holdfast holdfast) {
     return holdfast
         .election("shop/leader")
         .worker(
@@ -57,17 +63,15 @@ public class Shop {
               } finally {
                 log.info("no longer leading");
               }
-            })
-        .start();
+            });
   }
 
   /** Unlike a scheduled method, a job records its runs, and is taken over after a crash. */
   @Bean
-  Worker report(Holdfast holdfast) {
+  WorkerBuilder report(Holdfast holdfast) {
     return holdfast
         .job("shop/report")
         .every(Duration.ofSeconds(10))
-        .worker(run -> log.info("reported for {}", run.scheduledAt()))
-        .start();
+        .worker(run -> log.info("reported for {}", run.scheduledAt()));
   }
 }

@@ -46,7 +46,7 @@ class ProcessTest extends ClientFixture {
 
   @Test
   void locksAreRenewedAndLossesReportedWhileTheCommonPoolAndAllCarriersAreBusy() {
-    assertThat(run(Programs.java21(), BusyPools.class)).isEqualTo("renewed true, lost BROKEN");
+    assertThat(run(Programs.java25(), BusyPools.class)).isEqualTo("renewed true, lost BROKEN");
   }
 
   @Test
@@ -57,7 +57,7 @@ class ProcessTest extends ClientFixture {
 
   @Test
   void handlersAndListenersGetTheApplicationsClassLoader() {
-    assertThat(run(Programs.java21(), OwnLoader.class))
+    assertThat(run(Programs.java25(), OwnLoader.class))
         .isEqualTo("handler own, error listener own, loss listener own");
   }
 

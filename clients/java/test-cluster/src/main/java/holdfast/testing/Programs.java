@@ -7,12 +7,9 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.regex.Pattern;
 
 /** Finds and runs the programs that tests need. */
 public final class Programs {
-  private static final Pattern WORD = Pattern.compile("(?:\"[^\"]*\"|'[^']*'|\\S)+");
-  private static final Pattern QUOTED = Pattern.compile("\"([^\"]*)\"|'([^']*)'");
   private static final int TIMEOUT_SECONDS = 60;
 
   /** The exit code and the output of a program that has finished. */
@@ -27,37 +24,24 @@ public final class Programs {
 
   private Programs() {}
 
-  /**
-   * Returns the command in {@code HOLDFAST_COMMAND}, in which words with spaces must be quoted. The
-   * default is the command that {@code npm run build} has built in this checkout.
-   */
+  /** Returns the command that {@code npm run build} has built in this checkout. */
   public static List<String> holdfast() {
-    String command = System.getenv().getOrDefault("HOLDFAST_COMMAND", "");
-    if (!command.isBlank()) {
-      return WORD.matcher(command)
-          .results()
-          .map(word -> QUOTED.matcher(word.group()).replaceAll("$1$2"))
-          .toList();
-    }
     for (Path folder = Path.of("").toAbsolutePath(); folder != null; folder = folder.getParent()) {
       Path built = folder.resolve("dist/cjs/holdfast.cjs");
       if (Files.exists(built)) return List.of("node", built.toString());
     }
-    throw new IllegalStateException(
-        "the holdfast command was not found; run `npm run build`, or set HOLDFAST_COMMAND");
+    throw new IllegalStateException("the holdfast command was not found; run `npm run build`");
   }
 
-  /** Returns the {@code java} command of a JDK that has virtual threads. */
-  public static Path java21() {
-    String name = "HOLDFAST_JAVA_21";
+  /** Returns the {@code java} command of JDK 25, which has virtual threads. */
+  public static Path java25() {
+    String name = "HOLDFAST_JAVA_25";
     String chosen = System.getProperty(name, System.getenv(name));
     if (chosen != null) return Path.of(chosen);
-    if (Runtime.version().feature() >= 21)
+    if (Runtime.version().feature() >= 25)
       return Path.of(System.getProperty("java.home"), "bin", "java");
     throw new IllegalStateException(
-        "this test needs JDK 21 or later; run `npm test -- java`, or set "
-            + name
-            + " to its bin/java");
+        "this test needs JDK 25; run `npm test -- java`, or set " + name + " to its bin/java");
   }
 
   /** Prepares a process that inherits none of this process's {@code HOLDFAST_*} variables. */
