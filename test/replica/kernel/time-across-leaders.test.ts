@@ -4,6 +4,7 @@
  */
 import { expect, test } from "vitest";
 import { begin } from "../../testing/begin.js";
+import { Cluster } from "../cluster.js";
 
 test("a delayed item comes in time although the leader changes and nobody writes", async () => {
   const t = await begin();
@@ -61,4 +62,14 @@ test("while a key has a TTL, a leader's crash costs only seconds of cluster time
 
 test("while a key has a TTL, a transfer of leadership costs no cluster time", async () => {
   expect(await timeLostIn(t => t.until(t.connect().cluster.transfer(), 5_000))).toBeLessThan(500);
+});
+
+test("while a key has a TTL, a leader writes the time before it stops", () => {
+  const s = new Cluster(3);
+  s.result(s.client(1).call("kv.put", { key: "until", value: "v", ttlMs: 900_000 }));
+  s.loop.advance(3_000);
+  const entries = s.logs.committed.length;
+  s.replicas[0]!.stop(() => {});
+  s.loop.advance(100);
+  expect(s.logs.committed.length).toBe(entries + 1);
 });
