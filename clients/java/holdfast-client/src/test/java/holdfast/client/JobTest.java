@@ -10,7 +10,11 @@ import holdfast.testing.Response;
 import java.time.Instant;
 import java.time.ZoneId;
 import java.util.Map;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.logging.LogRecord;
+import java.util.logging.Logger;
+import java.util.logging.StreamHandler;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -261,6 +265,31 @@ class JobTest extends WorkerFixture {
     assertThat(script.started).isEmpty();
     assertThat(post("job.claim", "{'job':'NAME','ttlMs':60000,'waitMs':30000}").number("attempt"))
         .isOne();
+  }
+
+  @Test
+  void warnsOnceAboutAScheduleThatQuartzReadsDifferently() {
+    var warnings = new CopyOnWriteArrayList<String>();
+    Logger log = Logger.getLogger("holdfast");
+    var handler =
+        new StreamHandler() {
+          @Override
+          public synchronized void publish(LogRecord entry) {
+            if (entry.getMessage().startsWith("job " + name + ": ")) {
+              warnings.add(entry.getMessage());
+            }
+          }
+        };
+    log.addHandler(handler);
+    try {
+      start(hf.job(name).cron("0 0 9 ? 2 2-6").worker(run -> {}));
+      post("job.forget", "{'job':'NAME'}");
+      awaitRequests("job.define", 2);
+      awaitRequests("job.claim", proxy.requests("job.claim") + 1);
+      assertThat(warnings).singleElement().asString().contains("Quartz");
+    } finally {
+      log.removeHandler(handler);
+    }
   }
 
   @ParameterizedTest

@@ -73,7 +73,7 @@ final class DeclaredWorkers implements SmartLifecycle, DisposableBean {
     startWorkers();
   }
 
-  /** A context that is closed during its runners still becomes ready afterwards. */
+  /** A context that is stopped or closed late in its start can still become ready. */
   private void startWorkers() {
     if (isReady && isRunning) {
       builders.forEach(builder -> builder.startManaged().ifPresent(workers::add));

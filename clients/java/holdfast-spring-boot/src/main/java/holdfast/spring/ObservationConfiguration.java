@@ -8,14 +8,12 @@ import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
-import org.springframework.context.annotation.Lazy;
 
 /** Connects the module's client to the application's {@link ObservationRegistry}, if it has one. */
 @Configuration(proxyBeanMethods = false)
 @ConditionalOnClass(name = "io.micrometer.observation.ObservationRegistry")
 final class ObservationConfiguration {
   @Bean
-  @Lazy(false) // A lazy bean would not be told when all beans exist.
   @ConditionalOnMissingBean(HoldfastObservations.class)
   LateObserver holdfastObserver(ObjectProvider<ObservationRegistry> registries) {
     return new LateObserver(registries);

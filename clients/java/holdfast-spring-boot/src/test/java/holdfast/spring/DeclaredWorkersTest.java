@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -89,6 +90,13 @@ class DeclaredWorkersTest {
     context.registerBean(ApplicationRunner.class, () -> arguments -> action.run());
   }
 
+  private static void runChild(ApplicationContext parent) {
+    Fixtures.application(Empty.class, Map.of())
+        .initializers(child -> child.setParent(parent))
+        .run()
+        .close();
+  }
+
   private static int workers(ApplicationContext context) {
     return context.getBean(Holdfast.class).workers().size();
   }
@@ -104,10 +112,7 @@ class DeclaredWorkersTest {
                           context,
                           () -> {
                             // Neither a child nor the application itself can start the workers.
-                            Fixtures.application(Empty.class, Map.of())
-                                .initializers(child -> child.setParent(context))
-                                .run()
-                                .close();
+                            runChild(context);
                             AvailabilityChangeEvent.publish(
                                 context, ReadinessState.ACCEPTING_TRAFFIC);
                             events.add("runner " + workers(context));
@@ -128,12 +133,30 @@ class DeclaredWorkersTest {
   }
 
   @Test
-  void startsNoWorkerInAContextThatARunnerHasStopped() {
+  void ignoresTheRefreshOfAChild() {
+    try (var context = plainContext()) {
+      declare(context, this::leader);
+      var isFirst = new AtomicBoolean(true);
+      Runnable listener =
+          () -> {
+            if (isFirst.getAndSet(false)) {
+              runChild(context);
+              assertThat(workers(context)).isZero();
+            }
+          };
+      context.registerBean(OnRefresh.class, () -> new OnRefresh(listener));
+      context.refresh();
+      assertThat(workers(context)).isOne();
+    }
+  }
+
+  @Test
+  void startsNoWorkerInAContextThatHasStoppedMeanwhile() {
     try (var started =
         application(
                 context -> {
                   declare(context, this::leader);
-                  onRun(context, context::stop);
+                  context.registerBean(OnReady.class, () -> new OnReady(context::stop));
                 })
             .run()) {
       assertThat(workers(started)).isZero();
