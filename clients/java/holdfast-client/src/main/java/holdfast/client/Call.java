@@ -239,7 +239,9 @@ final class Call implements AutoCloseable {
       return response;
     } catch (IOException e) {
       checkCancelled();
-      route.broke(node);
+      // A node that has responded on other connections meanwhile is only busy, and new handshakes
+      // would add to its load.
+      route.broke(node, hasTimedOut.get() ? timeoutMs : 0);
       if (hasTimedOut.get()) {
         timeouts++;
         throw temporary(node.toString(), "no response within " + timeoutMs + " ms", null);

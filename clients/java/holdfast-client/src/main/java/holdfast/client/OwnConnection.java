@@ -60,7 +60,7 @@ final class OwnConnection implements Route {
   }
 
   @Override
-  public void broke(Node failed) {}
+  public void broke(Node failed, long idleMs) {}
 
   @Override
   public void finished(Node used, HttpConnection finished, boolean isReusable) {

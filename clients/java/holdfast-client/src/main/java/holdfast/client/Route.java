@@ -14,8 +14,8 @@ interface Route {
   /** Runs the task that closes the connection if its request takes too long. */
   Timer.Alarm atTimeout(long timeMs, Runnable task);
 
-  /** A connection to the node has failed, so idle connections may be dead as well. */
-  void broke(Node node);
+  /** A connection has failed, so connections that have been idle for this long may be dead too. */
+  void broke(Node node, long idleMs);
 
   /** Takes the connection back after its request. */
   void finished(Node node, HttpConnection connection, boolean isReusable);

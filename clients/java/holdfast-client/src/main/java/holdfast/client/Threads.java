@@ -64,9 +64,14 @@ final class Threads {
   /** Runs short tasks that take locks of application threads, which the timer must not do. */
   private final Timer helper = new Timer("helper");
 
-  private final ThreadFactory background = daemons("background");
+  private final ThreadFactory background;
 
   Threads() {
+    this(daemons("background"));
+  }
+
+  Threads(ThreadFactory background) {
+    this.background = background;
     for (Class<?> type : PRELOADED) {
       var unused = type.getNestMembers(); // This loads the nested classes too.
     }

@@ -122,8 +122,8 @@ final class Transport implements Route {
   }
 
   @Override
-  public void broke(Node node) {
-    node.closeIdle(0);
+  public void broke(Node node, long idleMs) {
+    node.closeIdle(idleMs);
   }
 
   @Override

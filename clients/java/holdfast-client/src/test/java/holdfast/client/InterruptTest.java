@@ -197,6 +197,20 @@ class InterruptTest extends ClientFixture {
   }
 
   @Test
+  void anInterruptArrivesEvenIfNoThreadCanBeStarted() {
+    var threads =
+        new Threads(
+            task -> {
+              throw new OutOfMemoryError("unable to create native thread");
+            });
+    closedLater(threads::close);
+    var interrupter = new Interrupter();
+    interrupter.interruptSoon(threads);
+    assertThrows(InterruptedException.class, ClientFixture::awaitInterrupt);
+    interrupter.detach();
+  }
+
+  @Test
   void noInterruptIsSentAfterTheWork() {
     var interrupter = new Interrupter();
     interrupter.detach();

@@ -66,6 +66,30 @@ class RetryTest extends ClientFixture {
   }
 
   @Test
+  void aTimeoutKeepsTheConnectionsOnWhichTheNodeHasRespondedMeanwhile() throws Exception {
+    closedLater(hf.lock(name).acquire());
+    Core core =
+        new Core(builder().endpoints(proxy.endpoint()).settings(), InetAddress::getAllByName);
+    closedLater(core::close);
+    byte[] body = Json.write(Map.of("name", name, "ttlMs", 600_000, "waitMs", 60_000));
+    // On a busy machine, the timeout can come before the other response.
+    eventually()
+        .untilAsserted(
+            () -> {
+              int before = proxy.requests("lock.acquire");
+              Task<Fields> slow =
+                  inBackground(() -> new Call(core.transport, "lock.acquire").attempt(body, 500));
+              eventually().until(() -> proxy.requests("lock.acquire") > before || slow.isDone());
+              core.transport.call("lock.inspect", Fields.of("name", name));
+              assertThat(slow.isDone()).isFalse();
+              assertThat(slow.failure()).hasMessageContaining("no response");
+              HttpConnection idle = core.transport.nodes.current().take();
+              closedLater(idle::close);
+              assertThat(idle.isConnected()).isTrue();
+            });
+  }
+
+  @Test
   void aWriteThatIsNotDeduplicatedIsNotResent() {
     proxy.dropNextResponse("role.add");
     assertFails("UNAVAILABLE", Outcome.UNKNOWN, () -> hf.call("role.add", Map.of("role", name)));
