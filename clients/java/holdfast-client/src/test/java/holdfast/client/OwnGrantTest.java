@@ -16,6 +16,7 @@ import java.util.logging.Logger;
 import org.junit.jupiter.api.Test;
 
 /** A thread requests a lock that it holds, or that it has left to expire. */
+@SuppressWarnings("LockNotBeforeTry") // The tests are about missing and misplaced unlocks.
 class OwnGrantTest extends ClientFixture {
   private final Holdfast hf = client();
 

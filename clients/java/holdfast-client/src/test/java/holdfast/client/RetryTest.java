@@ -150,7 +150,9 @@ class RetryTest extends ClientFixture {
   /** Starts a proxy that answers 404 until it has a route, and then answers every request. */
   private String ingress(int untilRoute) throws IOException {
     var requests = new AtomicInteger();
-    HttpServer server = HttpServer.create(new InetSocketAddress("127.0.0.1", Ports.reserve()), 0);
+    HttpServer server =
+        HttpServer.create(
+            new InetSocketAddress(InetAddress.getLoopbackAddress(), Ports.reserve()), 0);
     server.createContext(
         "/",
         exchange -> {

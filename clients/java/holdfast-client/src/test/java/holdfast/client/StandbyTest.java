@@ -25,7 +25,9 @@ class StandbyTest extends ClientFixture {
     Member(String id, boolean isStandby) throws IOException {
       this.id = id;
       this.isStandby = isStandby;
-      var server = HttpServer.create(new InetSocketAddress("127.0.0.1", Ports.reserve()), 0);
+      var server =
+          HttpServer.create(
+              new InetSocketAddress(InetAddress.getLoopbackAddress(), Ports.reserve()), 0);
       server.createContext("/", this::respond);
       server.start();
       closedLater(() -> server.stop(0));
