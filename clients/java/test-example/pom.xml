@@ -53,6 +53,12 @@
     </dependency>
     <dependency>
       <groupId>holdfast</groupId>
+      <artifactId>holdfast-junit</artifactId>
+      <version>${project.version}</version>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>holdfast</groupId>
       <artifactId>test-cluster</artifactId>
       <scope>test</scope>
     </dependency>
