@@ -208,7 +208,12 @@ async function claimRuns({ write }, [session]) {
 /** @type {(node: Recorder, leases: any[]) => Promise<void>} */
 async function writeQueues({ write, done }, [session]) {
   // Work queues: waiting, delayed, claimed, dead and done items, one with a number.
-  await write("queue/configure", { name: "mails", maxAttempts: 1, rateLimit: 1_000 });
+  await write("queue/configure", {
+    name: "mails",
+    maxAttempts: 1,
+    rateLimit: 1_000,
+    rateWindowMs: 86_400_000,
+  });
   for (const item of [
     { value: "dead" },
     { value: "done", group: "g" },
