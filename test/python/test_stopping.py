@@ -43,6 +43,9 @@ def test_a_failed_leader_tells_only_its_helpers_to_stop(holdfast):
     with pytest.raises(ZeroDivisionError):
         holdfast.election("e").run_while_leading("v", lambda term: terms.append(term) or 1 / 0)
     assert (terms[0].lost, in_another_thread(lambda: terms[0].lost)) == (False, True)
+    with pytest.raises(LockLost) as order:
+        in_another_thread(terms[0].check)
+    assert (order.value.details, terms[0].loss) == ({"failed": True}, None)
 
 
 def test_a_failed_handler_is_told_to_stop_but_has_not_lost_its_item(holdfast):

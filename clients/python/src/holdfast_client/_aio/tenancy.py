@@ -182,7 +182,9 @@ class Tenancy(HidesInternals):
         """
         if self._aborted is None:
             message = f"the function for {self!r} {cause}; stop the work"
-            self._aborted = LockLost(message, reason="revoked", code=self._lost_code)
+            self._aborted = LockLost(
+                message, reason="revoked", code=self._lost_code, details={"failed": True}
+            )
 
     def _expect_stop(self, check: Callable[[], None] | None = None) -> asyncio.TimerHandle | None:
         """Reports the function if it is still running after its stop time."""
