@@ -49,15 +49,9 @@ async function listSequences({ client, json, print, printJson, say }: Context): 
   return EXIT.done;
 }
 
-async function isHeld(client: Client, name: string): Promise<boolean> {
-  try {
-    return (await client.call("sequence.get", { name })).isHeld === true;
-  } catch (error) {
-    // Setting a sequence needs no permission to read it.
-    if (error instanceof HoldfastError && error.code === "PERMISSION_DENIED") return false;
-    throw error;
-  }
-}
+const MOVING_BACK =
+  "; after a restore, --after-restore can move it back to one more than the highest number that " +
+  "you have stored, but in a start script that flag would repeat numbers";
 
 /**
  * Start scripts set their sequence to a fixed number and ignore the error. After a restore, such a
@@ -69,15 +63,14 @@ async function setSequence(
   nextNumber: number,
   afterRestore: boolean,
 ): Promise<void> {
-  if (afterRestore || (await isHeld(client, name))) {
+  if (afterRestore || (await client.call("sequence.get", { name })).isHeld === true) {
     await client.call("sequence.set", { name, nextNumber, afterRestore: true });
     say(`the next number of ${printable(name)} is ${nextNumber}`);
     return;
   }
   await client.call("sequence.set", { name, nextNumber }).catch((error: unknown) => {
     if (error instanceof HoldfastError && error.code === "SEQUENCE_MISMATCH")
-      error.message +=
-        "; to move back a sequence that is unused since a restore, add --after-restore";
+      error.message += MOVING_BACK;
     throw error;
   });
 }
