@@ -1,13 +1,14 @@
 package holdfast.spring;
 
+import holdfast.client.WorkerBuilder;
 import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
 import org.springframework.context.annotation.Bean;
-import org.springframework.context.annotation.Condition;
 import org.springframework.context.annotation.ConditionContext;
 import org.springframework.context.annotation.Conditional;
 import org.springframework.context.annotation.Configuration;
+import org.springframework.context.annotation.ConfigurationCondition;
 import org.springframework.core.env.Environment;
 import org.springframework.core.type.AnnotatedTypeMetadata;
 
@@ -21,15 +22,28 @@ final class HealthConfiguration {
   private static final String INDICATOR = "holdfastHealthIndicator";
   private static final String CONTRIBUTOR = "holdfastHealthContributor";
 
-  /** The rule of {@code @ConditionalOnEnabledHealthIndicator}, which has also moved. */
-  static final class IsEnabled implements Condition {
+  /**
+   * Follows {@code @ConditionalOnEnabledHealthIndicator}, except that the default needs a declared
+   * worker. An application of 0.7.0 may use its health endpoint as a liveness probe, and must not
+   * suddenly be restarted in every outage of the cluster.
+   */
+  static final class IsEnabled implements ConfigurationCondition {
+    @Override
+    public ConfigurationPhase getConfigurationPhase() {
+      return ConfigurationPhase.REGISTER_BEAN;
+    }
+
     @Override
     public boolean matches(ConditionContext context, AnnotatedTypeMetadata metadata) {
       Environment properties = context.getEnvironment();
-      return properties.getProperty(
-          "management.health.holdfast.enabled",
-          Boolean.class,
-          properties.getProperty("management.health.defaults.enabled", Boolean.class, true));
+      boolean isDefault =
+          properties.getProperty("management.health.defaults.enabled", Boolean.class, true)
+              && context
+                      .getBeanFactory()
+                      .getBeanNamesForType(WorkerBuilder.class, false, false)
+                      .length
+                  > 0;
+      return properties.getProperty("management.health.holdfast.enabled", Boolean.class, isDefault);
     }
   }
 

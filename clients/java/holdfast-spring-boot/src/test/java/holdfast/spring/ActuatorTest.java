@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import holdfast.client.Held;
 import holdfast.client.Holdfast;
 import holdfast.client.Worker;
+import holdfast.client.WorkerBuilder;
 import holdfast.testing.TcpProxy;
 import holdfast.testing.TestCluster;
 import io.micrometer.observation.Observation;
@@ -39,6 +40,14 @@ class ActuatorTest {
     }
   }
 
+  @ImportAutoConfiguration(HoldfastAutoConfiguration.class)
+  static class WithWorker {
+    @Bean
+    WorkerBuilder worker(Holdfast client) {
+      return client.queue(uniqueName()).worker(item -> {});
+    }
+  }
+
   static class Recorder implements ObservationHandler<Observation.Context> {
     final List<String> stopped = new CopyOnWriteArrayList<>();
 
@@ -62,6 +71,8 @@ class ActuatorTest {
     }
   }
 
+  private static final String ENABLED = "management.health.holdfast.enabled=true";
+
   private final String name = uniqueName();
 
   private static Health health(ApplicationContext context) {
@@ -82,7 +93,8 @@ class ActuatorTest {
                 Application.class,
                 Map.of(),
                 "holdfast.endpoints=" + proxy.endpoint(),
-                "holdfast.timeout=1h")) {
+                "holdfast.timeout=1h",
+                ENABLED)) {
       assertThat(awaitCluster(context, "available").getStatus()).isEqualTo(Status.UP);
       proxy.reject("auth.status", "NOT_AUTHENTICATED");
       assertThat(awaitCluster(context, "access denied").getStatus()).isEqualTo(Status.DOWN);
@@ -98,7 +110,8 @@ class ActuatorTest {
 
   @Test
   void reportsAWorkerThatHasStopped() {
-    try (var context = start(Application.class, Map.of(), "holdfast.endpoints=" + endpoint())) {
+    try (var context =
+        start(Application.class, Map.of(), "holdfast.endpoints=" + endpoint(), ENABLED)) {
       Worker leader =
           context
               .getBean(Holdfast.class)
@@ -118,14 +131,25 @@ class ActuatorTest {
   }
 
   @Test
+  void providesTheIndicatorByDefaultOnlyWithADeclaredWorker() {
+    try (var context = start(Application.class, Map.of())) {
+      assertThat(context.getBeanNamesForType(HealthIndicator.class)).isEmpty();
+    }
+    try (var context = start(WithWorker.class, Map.of(), "holdfast.endpoints=" + endpoint())) {
+      assertThat(context.getBeanNamesForType(HealthIndicator.class)).hasSize(1);
+    }
+  }
+
+  @Test
   void providesNoIndicatorIfItIsDisabledOrReplaced() {
     for (String indicator : List.of("holdfast", "defaults")) {
       String disabled = "management.health." + indicator + ".enabled=false";
-      try (var context = start(Application.class, Map.of(), disabled)) {
+      try (var context =
+          start(WithWorker.class, Map.of(), "holdfast.endpoints=" + endpoint(), disabled)) {
         assertThat(context.getBeanNamesForType(HealthIndicator.class)).isEmpty();
       }
     }
-    try (var context = start(WithOwnIndicator.class, Map.of())) {
+    try (var context = start(WithOwnIndicator.class, Map.of(), ENABLED)) {
       assertThat(health(context).getStatus()).isEqualTo(Status.UNKNOWN);
     }
   }
