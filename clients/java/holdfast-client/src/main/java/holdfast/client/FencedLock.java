@@ -7,9 +7,8 @@ import java.util.concurrent.locks.Lock;
  *
  * <p>After a loss, locking it again on the same thread throws {@link LockLostException}, and so
  * does the last {@link #unlock}, which still frees the thread to acquire the lock again. Except at
- * a time limit, a lost lock is not released, but passes on when its margin is over. Once the client
- * has released a lock at the limit of {@link DistributedLock#holdAtMost}, the thread can acquire it
- * again without an {@code unlock}.
+ * a time limit, a lost lock is not released, but passes on when its margin is over. To leave a lock
+ * to expire, use {@link DistributedLock#tryAcquire()} instead.
  *
  * <p>A thread cannot hold both sides of a shared lock. An unlimited wait for the other side throws
  * {@link IllegalStateException}, unless the held side has a time limit.

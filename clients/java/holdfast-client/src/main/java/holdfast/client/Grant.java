@@ -3,7 +3,6 @@ package holdfast.client;
 import static java.lang.System.Logger.Level.WARNING;
 
 import java.time.Duration;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 
@@ -12,9 +11,6 @@ final class Grant extends BaseHold implements Leadership {
   private final AtomicBoolean isReleased = new AtomicBoolean();
   private final AtomicBoolean isClosed = new AtomicBoolean();
   private final AtomicBoolean hasLimit = new AtomicBoolean();
-
-  /** Completes when the client starts to release the lock at its time limit. */
-  final CompletableFuture<Void> expiry = new CompletableFuture<>();
 
   /** Receives the loss, or null, after the first {@link #end}. */
   volatile Consumer<Loss> onEnd = loss -> {};
@@ -60,12 +56,7 @@ final class Grant extends BaseHold implements Leadership {
 
   private void releaseIfOverdue() {
     if (state.isOverdue()) {
-      core.threads.runAfter(
-          state.limits.ownMarginMs(),
-          () -> {
-            expiry.complete(null);
-            release();
-          });
+      core.threads.runAfter(state.limits.ownMarginMs(), this::release);
     }
   }
 

@@ -1,30 +1,32 @@
 package holdfast.client;
 
-import java.util.Map;
-import java.util.Queue;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.concurrent.atomic.AtomicInteger;
+import static java.lang.System.Logger.Level.WARNING;
 
-/** The JDK locks that the threads of one client hold, and how often each thread has locked them. */
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
+
+/**
+ * The JDK locks that the threads of one client hold, and how often each thread has locked them.
+ *
+ * <p>Only {@code unlock} removes an entry. A thread that has left its lock to expire looks exactly
+ * like a thread that has overrun the time limit, and a nested call of the second kind must not get
+ * a new token, with which its stale write would pass the fence.
+ */
 final class ThreadHolds {
-  /**
-   * A thread may still unlock after a time limit, and should then learn of the loss. However, some
-   * programs leave every lock to expire, so the client remembers only this many expired locks.
-   */
-  static final int MAX_EXPIRED = 1000;
+  /** This many entries suggest a program that does not unlock. */
+  static final int MANY_ENTRIES = 10_000;
+
+  private static final String REMEDY =
+      "always call unlock(), even after a loss; to leave a lock to expire, use tryAcquire()"
+          + " instead of asJdkLock()";
 
   private record Owner(Fields lock, Thread thread) {}
-
-  private record Expired(Owner owner, Entry entry) {}
 
   /** Only the owner's thread changes an entry. */
   private static final class Entry {
     final Grant grant;
     long count = 1;
-
-    /** An expired entry of the same owner, whose unlocks may follow those of this entry. */
-    Entry outer;
 
     Entry(Grant grant) {
       this.grant = grant;
@@ -32,8 +34,7 @@ final class ThreadHolds {
   }
 
   private final Map<Owner, Entry> entries = new ConcurrentHashMap<>();
-  private final Queue<Expired> expired = new ConcurrentLinkedQueue<>();
-  private final AtomicInteger expiredCount = new AtomicInteger();
+  private final AtomicBoolean hasWarned = new AtomicBoolean();
 
   private static Owner owner(Fields lock) {
     return new Owner(lock, Thread.currentThread());
@@ -51,13 +52,12 @@ final class ThreadHolds {
    */
   boolean reenter(Fields lock) {
     Entry entry = entries.get(owner(lock));
-    if (entry == null || entry.grant.expiry.isDone()) {
+    if (entry == null) {
       return false;
     }
     Loss loss = entry.grant.state.look();
     if (loss != null) {
-      String message =
-          loss.message() + ", and call unlock() before this thread locks again, even after a loss";
+      String message = loss.message() + ". This thread has not unlocked that grant; " + REMEDY;
       throw new LockLostException(new Loss(loss.reason(), message, loss.by(), loss.why()), null);
     }
     entry.count++;
@@ -65,48 +65,23 @@ final class ThreadHolds {
   }
 
   void enter(Fields lock, Grant grant) {
-    Owner owner = owner(lock);
-    var entry = new Entry(grant);
-    Entry outer = entries.get(owner);
-    if (outer != null && outer.outer != null) {
-      // A thread that never unlocks must not build a chain.
-      outer.count += outer.outer.count;
-      outer.outer.grant.state.endWork();
-      outer.outer = null;
+    entries.put(owner(lock), new Entry(grant));
+    if (entries.size() >= MANY_ENTRIES && hasWarned.compareAndSet(false, true)) {
+      Threads.LOG.log(
+          WARNING,
+          MANY_ENTRIES
+              + " JDK locks, such as "
+              + grant.name()
+              + ", have not been unlocked, and each of them occupies memory; "
+              + REMEDY);
     }
-    entry.outer = outer;
-    put(owner, entry);
   }
 
   /** Counts an unlock, and returns whether it was the last unlock of its grant. */
   boolean leave(Fields lock) {
     Owner owner = owner(lock);
     Entry entry = entries.get(owner);
-    if (entry == null || --entry.count > 0) {
-      return false;
-    }
-    if (entry.outer == null) {
-      entries.remove(owner);
-    } else {
-      put(owner, entry.outer);
-    }
-    return true;
-  }
-
-  private void put(Owner owner, Entry entry) {
-    entries.put(owner, entry);
-    var unused = entry.grant.expiry.thenRun(() -> remember(new Expired(owner, entry)));
-  }
-
-  private void remember(Expired latest) {
-    expired.add(latest);
-    if (expiredCount.incrementAndGet() > MAX_EXPIRED) {
-      expiredCount.decrementAndGet();
-      Expired oldest = expired.remove();
-      if (entries.remove(oldest.owner, oldest.entry)) {
-        oldest.entry.grant.state.endWork();
-      }
-    }
+    return entry != null && --entry.count == 0 && entries.remove(owner, entry);
   }
 
   /**

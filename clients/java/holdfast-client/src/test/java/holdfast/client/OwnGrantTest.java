@@ -25,41 +25,40 @@ class OwnGrantTest extends ClientFixture {
     eventually().until(() -> inspect().number("holderCount") == 0);
   }
 
+  /** With a new token, the write of a section that has overrun would pass the fence. */
   @Test
-  void aThreadThatLeavesALockToExpireGetsItAgain() {
-    FencedLock lock = hf.lock(name).asJdkLock();
-    for (int round = 0; round < 3; round++) {
-      assertThat(lock.tryLock()).isTrue();
-      assertThat(lock.held().isHeld()).isTrue();
-      leaveToExpire(lock);
-    }
-    lock.lock();
-    lock.unlock();
-    assertThat(inspect().number("holderCount")).isZero();
-  }
-
-  @Test
-  void theUnlockOfAnExpiredLockReportsTheLossEvenAfterAnInnerCallHasLockedAgain() {
+  void aThreadCannotLockAnExpiredLockAgainUntilItUnlocks() {
     FencedLock lock = hf.lock(name).asJdkLock();
     lock.lock();
     leaveToExpire(lock);
-    lock.lock();
-    lock.unlock();
+    assertThrows(LockLostException.class, lock::lock);
+    assertThat(assertThrows(LockLostException.class, lock::tryLock))
+        .hasMessageContainingAll("unlock()", "tryAcquire()");
     assertLost(Reason.EXPIRED, lock::unlock);
-    assertThrows(IllegalMonitorStateException.class, lock::unlock);
+    assertThat(lock.tryLock()).isTrue();
+    lock.unlock();
   }
 
   @Test
-  void onlyTheLatestExpiredLocksAreRemembered() throws Exception {
+  void aLockFromTryAcquireCanBeLeftToExpire() {
+    for (int round = 0; round < 3; round++) {
+      hf.lock(name).tryAcquire().orElseThrow().holdAtMost(ofMillis(1));
+      eventually().until(() -> inspect().number("holderCount") == 0);
+    }
+  }
+
+  @Test
+  void manyLocksThatAreNotUnlockedCauseOneWarning() throws Exception {
+    List<String> warnings = warnings();
     var held = closedLater((Grant) hf.lock(name).acquire());
     var holds = new ThreadHolds();
-    for (int i = 0; i <= ThreadHolds.MAX_EXPIRED; i++) {
-      var grant = new Grant(held.core, held.state);
-      holds.enter(Fields.of("name", "lock " + i), grant);
-      grant.expiry.complete(null);
+    for (int i = 1; i < ThreadHolds.MANY_ENTRIES; i++) {
+      holds.enter(Fields.of("name", "lock " + i), held);
     }
-    assertThat(holds.grantOf(Fields.of("name", "lock 0"))).isNull();
-    assertThat(holds.grantOf(Fields.of("name", "lock 1"))).isNotNull();
+    assertThat(warnings).isEmpty();
+    holds.enter(Fields.of("name", "last"), held);
+    holds.enter(Fields.of("name", "beyond"), held);
+    assertThat(warnings).singleElement().asString().contains("tryAcquire()");
   }
 
   @Test
