@@ -25,7 +25,7 @@ abstract class BaseWorker implements Worker {
   private static final int MAX_CAUSES = 20;
   private static final long WARNING_INTERVAL_MS = 60_000;
 
-  /** How long a failed item or run counts against the worker's health. */
+  /** How long a failed item, run or term counts against the worker's health. */
   static final long FAILED_WORK_MS = 60_000;
 
   final Core core;
@@ -398,11 +398,11 @@ abstract class BaseWorker implements Worker {
 
   @Override
   public void close() {
-    close(Duration.ofMillis(drainMs));
+    closeAfter(Duration.ofMillis(drainMs));
   }
 
   @Override
-  public void close(Duration drain) {
+  public void closeAfter(Duration drain) {
     stop(drain);
     awaitStop();
     core.workerList.remove(this);

@@ -34,8 +34,9 @@ public interface Worker extends AutoCloseable {
   @Override
   void close();
 
+  // An overload would make worker::close ambiguous as the argument of ExecutorService.submit.
   /** Like {@link #close()}, with another drain time. */
-  default void close(Duration drain) {
+  default void closeAfter(Duration drain) {
     stop(drain);
     close();
   }

@@ -87,14 +87,14 @@ final class DeclaredWorkers implements SmartLifecycle, DisposableBean {
 
   @Override
   public void stop() {
-    stopClaiming().forEach(worker -> worker.close(drainTime));
+    stopClaiming().forEach(worker -> worker.closeAfter(drainTime));
   }
 
   @Override
   @SuppressWarnings("FutureReturnValueIgnored") // A failure must not hold up the shutdown.
   public void stop(Runnable callback) {
     List<Worker> stopping = stopClaiming();
-    HoldfastShutdown.inThread(() -> stopping.forEach(worker -> worker.close(drainTime)))
+    HoldfastShutdown.inThread(() -> stopping.forEach(worker -> worker.closeAfter(drainTime)))
         .whenComplete((result, failure) -> callback.run());
   }
 

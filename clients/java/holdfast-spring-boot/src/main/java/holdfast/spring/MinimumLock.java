@@ -5,6 +5,7 @@ import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
 import holdfast.client.Held;
 import holdfast.client.Holdfast;
+import holdfast.client.HoldfastException;
 import holdfast.client.LockLostException;
 import holdfast.client.Logging;
 import java.time.Duration;
@@ -27,7 +28,15 @@ final class MinimumLock {
   }
 
   static boolean isHeld(Holdfast client, String name) {
-    return (Long) client.call("lock.inspect", Map.of("name", name)).get("holderCount") > 0;
+    try {
+      return (Long) client.call("lock.inspect", Map.of("name", name)).get("holderCount") > 0;
+    } catch (HoldfastException e) {
+      // A role that covers only the method's lock and its key cannot acquire this lock either.
+      if (e.code().equals("PERMISSION_DENIED")) {
+        return false;
+      }
+      throw e;
+    }
   }
 
   /** Holds the lock in the background until the time has passed, or the client closes. */

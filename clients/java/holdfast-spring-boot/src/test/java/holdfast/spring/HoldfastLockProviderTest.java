@@ -217,6 +217,13 @@ class HoldfastLockProviderTest {
   }
 
   @Test
+  void needsNoPermissionForTheLockThatReplacesTheKey() {
+    proxy.reject("lock.inspect", "PERMISSION_DENIED");
+    lock(HOUR, HOUR).orElseThrow().unlock();
+    assertThat(runsElsewhere()).isFalse();
+  }
+
+  @Test
   void throwsAndReleasesTheLockIfTheKeyCannotBeWritten() {
     proxy.reject("kv.put", "PERMISSION_DENIED");
     assertThatThrownBy(() -> lock(HOUR, HOUR)).isInstanceOf(HoldfastException.class);
