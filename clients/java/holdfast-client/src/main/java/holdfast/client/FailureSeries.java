@@ -11,6 +11,10 @@ import java.util.Set;
 final class FailureSeries {
   private static final int FAILING_SUBJECTS = 3;
   private static final long FORGET_MS = 120_000;
+
+  /** How long an immediate failure may take to recur. */
+  private static final long RETRY_MS = 5000;
+
   private static final long FIRST_PAUSE_MS = 1000;
   private static final long MAX_PAUSE_MS = 10_000;
 
@@ -35,13 +39,23 @@ final class FailureSeries {
     expiresAtMs = Clock.now() + currentMs;
   }
 
-  /** Adds a failure that a retry will follow, and returns the pause before that retry. */
-  synchronized long addBeforeRetry(Throwable error, long tookMs) {
-    // The failure stays current until the retry has had time to fail in the same way.
-    add(new Object(), error, Math.min(Math.max(2 * tookMs, 5000), FORGET_MS));
+  /**
+   * Adds a failure that a retry will follow, and returns the pause before that retry. The failure
+   * stays current while the retry waits for up to {@code waitMs} to start.
+   */
+  synchronized long addBeforeRetry(Throwable error, long waitMs) {
+    add(new Object(), error, waitMs + RETRY_MS);
     long pauseMs = Math.min(FIRST_PAUSE_MS << (count - 1), MAX_PAUSE_MS);
     expiresAtMs += pauseMs;
     return pauseMs;
+  }
+
+  /** A retry counts as a success once it has clearly outlasted the attempt that failed. */
+  synchronized void retryStarted(long failedAfterMs) {
+    long now = Clock.now();
+    if (now < expiresAtMs) {
+      expiresAtMs = now + failedAfterMs * 5 / 4 + RETRY_MS;
+    }
   }
 
   synchronized void clear() {

@@ -10,6 +10,7 @@ import java.util.concurrent.CompletionException;
 final class LeaderWorker extends BaseWorker {
   private final Fields params;
   private final Handler<Leadership> handler;
+  private volatile long failedAfterMs;
 
   LeaderWorker(Core core, Fields params, Handler<Leadership> handler, WorkerBuilder settings) {
     super(core, Kind.LEADERSHIP, params.text("name"), settings);
@@ -29,6 +30,7 @@ final class LeaderWorker extends BaseWorker {
       if (isStopping()) {
         grant.end();
       } else {
+        failedWork.retryStarted(failedAfterMs);
         spawn(
             grant.state, grant, handler::handle, (result, ending) -> resign(grant, result, ending));
       }
@@ -51,7 +53,9 @@ final class LeaderWorker extends BaseWorker {
     } else if (!wasLost && !isFromOutage(failure) && !continuesOnError) {
       fail(new CompletionException("the leader's function has failed", failure));
     } else if (!wasLost || !isFromOrder(failure)) {
-      long pauseMs = failedWork.addBeforeRetry(failure, result.tookMs());
+      failedAfterMs = Math.min(result.tookMs(), FAILED_WORK_MS);
+      // The other candidates lead first, and their terms may take long to fail.
+      long pauseMs = failedWork.addBeforeRetry(failure, FAILED_WORK_MS);
       resumesAtMs = Clock.now() + (continuesOnError ? pauseMs : 1000);
       report("the leader of " + name + " has failed, and campaigns again", failure);
     }

@@ -131,7 +131,8 @@ final class QueueWorker<T> extends ClaimingWorker {
         failedWork.add(item.id(), failure, FAILED_WORK_MS);
       }
       countFailure(item, result);
-      report("attempt " + item.attempt() + " at " + state.name + " has failed", failure);
+      String effect = isPermanent(failure) ? " permanently, so the item is dead" : "";
+      report("attempt " + item.attempt() + " at " + state.name + " has failed" + effect, failure);
     }
     if (failure == null && !wasInterrupted) {
       failedWork.clear();

@@ -3,7 +3,9 @@ package holdfast.client;
 import static holdfast.client.WorkerStatus.State.FAILING;
 import static holdfast.client.WorkerStatus.State.RUNNING;
 import static holdfast.client.WorkerStatus.State.STOPPED;
+import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import java.sql.SQLException;
 import java.util.List;
@@ -140,6 +142,24 @@ class ContinuingWorkerTest extends QueueFixture {
     assertThat(workers.statuses().get(0).state()).isEqualTo(FAILING);
     term.finish();
     until(() -> workers.statuses().get(0).state() == RUNNING);
+  }
+
+  @Test
+  void failedLeaderIsUnhealthyAsACandidateAndHealthyOnceATermLasts() throws Exception {
+    start(leader().continueOnError(true));
+    terms.next().fail(new SQLException());
+    terms.next().fail(new SQLException());
+    Invocation<Leadership> third = terms.next();
+    proxy.reject("election.campaign", "UNAVAILABLE"); // As if another candidate were leading.
+    third.fail(new SQLException());
+    until(() -> errors.size() == 3);
+    // This covers the pause of 4 s, and the 5 s in which an immediate failure would recur.
+    await().during(ofSeconds(10)).atMost(ofSeconds(40)).until(() -> states().contains(FAILING));
+    proxy.allow("election.campaign");
+    terms.next();
+    long startedAtMs = Clock.now();
+    until(() -> states().equals(List.of(RUNNING)));
+    assertThat(Clock.now() - startedAtMs).isLessThan(BaseWorker.FAILED_WORK_MS / 2);
   }
 
   @Test
