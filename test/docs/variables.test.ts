@@ -29,7 +29,7 @@ const LIBRARIES = {
   TypeScript: TYPESCRIPT,
   Python: usedIn(/^clients\/python\/src\/.*\.py$/),
   Go: withoutDiscovery(usedIn(/^clients\/go\/(holdfasttest\/)?\w+(?<!_test)\.go$/)),
-  Java: withoutDiscovery(usedIn(/^clients\/java\/holdfast-client\/src\/main\/.*\.java$/)),
+  Java: withoutDiscovery(usedIn(/^clients\/java\/holdfast-(client|junit)\/src\/main\/.*\.java$/)),
 };
 
 const reference = read("docs/reference/cli.md");
