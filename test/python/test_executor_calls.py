@@ -6,6 +6,7 @@ import asyncio
 import socket
 import threading
 
+import anyio
 import pytest
 import uvloop
 from fastapi import Depends, FastAPI
@@ -52,6 +53,14 @@ def gathered(function):
     return asyncio.gather(asyncio.sleep(PATIENCE), in_executor(function))
 
 
+def gathered_in_threadpool(function):
+    return asyncio.gather(asyncio.sleep(PATIENCE), run_in_threadpool(function))
+
+
+def abandoned_in_anyio(function):
+    return anyio.to_thread.run_sync(function, abandon_on_cancel=True)
+
+
 def limited(call):
     return lambda function: asyncio.wait_for(call(function), PATIENCE)
 
@@ -67,6 +76,17 @@ async def cancel(task):
     assert task.cancelled()
 
 
+async def expect_lock_until_thread_has_finished(hf, blocking, task):
+    """Since AnyIO 4.17, a cancelled task waits for its thread, so this cannot await the task."""
+    task.cancel()
+    assert await is_locked(hf)
+    assert await is_locked(hf)  # The first round trip has let the cancellation reach the block.
+    blocking.finish.set()
+    await asyncio.wait([task])
+    assert task.cancelled()
+    await hf.lock("x").acquire(timeout=PATIENCE)
+
+
 async def is_locked(hf):
     await hf.kv.put("after-any-release", "")
     return await hf.lock("x").locked()
@@ -79,8 +99,8 @@ async def is_locked(hf):
         in_executor,
         gathered,
         limited(asyncio.to_thread),
-        run_in_threadpool,
-        limited(run_in_threadpool),
+        gathered_in_threadpool,
+        abandoned_in_anyio,
     ],
 )
 def test_a_cancelled_block_keeps_its_lock_until_the_thread_has_finished(run, call):
@@ -89,6 +109,15 @@ def test_a_cancelled_block_keeps_its_lock_until_the_thread_has_finished(run, cal
         assert await is_locked(hf)
         blocking.finish.set()
         await hf.lock("x").acquire(timeout=PATIENCE)
+
+    run(main)
+
+
+@pytest.mark.parametrize("call", [run_in_threadpool, limited(run_in_threadpool)])
+def test_a_cancelled_block_keeps_its_lock_for_the_thread_of_anyio(run, call):
+    async def main(hf, blocking):
+        task = await blocking.started_by(hold(hf, lambda: call(blocking)))
+        await expect_lock_until_thread_has_finished(hf, blocking, task)
 
     run(main)
 
@@ -126,10 +155,8 @@ def test_a_fastapi_dependency_keeps_its_lock_for_a_cancelled_synchronous_endpoin
             blocking()
 
         request = {"type": "http", "method": "GET", "path": "/", "query_string": b"", "headers": []}
-        await cancel(await blocking.started_by(app(request, None, None)))
-        assert await is_locked(hf)
-        blocking.finish.set()
-        await hf.lock("x").acquire(timeout=PATIENCE)
+        task = await blocking.started_by(app(request, None, None))
+        await expect_lock_until_thread_has_finished(hf, blocking, task)
 
     run(main)
 
@@ -145,7 +172,7 @@ def test_the_thread_of_another_task_and_a_name_lookup_keep_no_lock(run, monkeypa
         others = [asyncio.ensure_future(call(blocking))]
         task = asyncio.ensure_future(hold(hf, work))
         await soon(lambda: blocking.calls == 3)
-        await cancel(others[0])
+        others[0].cancel()
         await cancel(task)
         monkeypatch.undo()
         assert not await is_locked(hf)

@@ -1,7 +1,8 @@
 """Finds the calls that AnyIO's threads are running, such as FastAPI's synchronous endpoints.
 
-AnyIO shields these calls only from its own cancel scopes, and not from `Task.cancel`. This module
-reads the variables of AnyIO's worker threads, and finds nothing if they are missing.
+Before 4.17, AnyIO shields these calls only from its own cancel scopes, and not from `Task.cancel`.
+Later versions make the calling task wait, but a block can still end before that task, as with
+`gather`. This module reads the variables of AnyIO's threads, and finds nothing if they are missing.
 """
 
 from __future__ import annotations
@@ -12,7 +13,7 @@ from collections.abc import Iterator
 from concurrent.futures import Future
 from contextvars import Context
 from types import FrameType
-from typing import Any, NamedTuple
+from typing import Any, Callable, NamedTuple
 
 _BACKEND = "anyio._backends._asyncio"
 _POLL_EVERY = 0.02
@@ -39,19 +40,34 @@ class AnyioCall(NamedTuple):
         return finished
 
 
-def anyio_calls() -> Iterator[AnyioCall]:
-    if _BACKEND not in sys.modules:
+def cancelled_anyio_calls(
+    is_own: Callable[[Context], bool],
+) -> Iterator[tuple[Future[None], asyncio.Future[Any]]]:
+    """Yields a future for the end of each cancelled call, and a future that is cancelled."""
+    if (backend := sys.modules.get(_BACKEND)) is None:
         return
+    if (pool := getattr(backend, "_threadpool", None)) is not None:
+        yield from _cancelled_in_pool(pool, is_own)
+        return
+    for call in filter(None, map(_call_in, _frames())):
+        if call.awaited.cancelled() and is_own(call.context):
+            yield call.watch(), call.awaited
+
+
+def _frames() -> Iterator[FrameType]:
     for innermost in sys._current_frames().values():
         frame: FrameType | None = innermost
         while frame is not None:
-            if (call := _call_in(frame)) is not None:
-                yield call
+            yield frame
             frame = frame.f_back
 
 
+def _is_in(frame: FrameType, function: str) -> bool:
+    return frame.f_code.co_name == function and frame.f_globals.get("__name__") == _BACKEND
+
+
 def _call_in(frame: FrameType) -> AnyioCall | None:
-    if frame.f_code.co_name != "run" or frame.f_globals.get("__name__") != _BACKEND:
+    if not _is_in(frame, "run"):
         return None
     variables = frame.f_locals
     awaited, context = variables.get("future"), variables.get("context")
@@ -61,3 +77,49 @@ def _call_in(frame: FrameType) -> AnyioCall | None:
     queue = getattr(variables.get("self"), "queue", None)
     is_busy = variables.get("item") is not None and getattr(queue, "unfinished_tasks", 0) > 0
     return AnyioCall(frame, awaited, context) if is_busy else None
+
+
+def _cancelled_in_pool(
+    pool: Any, is_own: Callable[[Context], bool]
+) -> Iterator[tuple[Future[None], asyncio.Future[Any]]]:
+    """Since 4.17, a call's future is never cancelled, so only its task shows a cancellation."""
+    loop = asyncio.get_running_loop()
+    # The queues come first, because a job moves from a queue to its thread's frame.
+    queues = [getattr(worker, "queue", None) for worker in tuple(getattr(pool, "workers", ()))]
+    jobs = [job for queue in queues for job in tuple(getattr(queue, "queue", ()))]
+    jobs += [frame.f_locals.get("item") for frame in _frames() if _is_in(frame, "run")]
+    futures = {
+        part
+        for job in jobs
+        if isinstance(job, tuple) and is_own(job[0])
+        for part in job
+        if isinstance(part, asyncio.Future) and part.get_loop() is loop and not part.done()
+    }
+    if not futures:
+        return
+    futures -= {_awaited_call(task) for task in asyncio.all_tasks() if not _is_cancelled(task)}
+    cancelled = loop.create_future()
+    cancelled.cancel()
+    for future in futures:
+        yield _end_of(future), cancelled
+
+
+def _end_of(future: asyncio.Future[Any]) -> Future[None]:
+    finished: Future[None] = Future()
+    future.add_done_callback(lambda _done: finished.set_result(None))
+    return finished
+
+
+def _is_cancelled(task: Any) -> bool:
+    """AnyIO 4.17 needs Python 3.11, whose tasks count their cancellations."""
+    return bool(task.cancelling())
+
+
+def _awaited_call(task: asyncio.Task[Any]) -> object:
+    """Returns the future of the call for which the task is waiting, or None."""
+    coroutine: Any = task.get_coro()
+    while (frame := getattr(coroutine, "cr_frame", None)) is not None:
+        if _is_in(frame, "run_sync_in_worker_thread"):
+            return frame.f_locals.get("future")
+        coroutine = coroutine.cr_await
+    return None

@@ -23,7 +23,7 @@ from types import FrameType
 from typing import Any, Callable
 from weakref import WeakSet
 
-from .anyio_calls import anyio_calls
+from .anyio_calls import cancelled_anyio_calls
 from .tenancy import Tenancy
 
 _owners: ContextVar[tuple[ExecutorCalls, ...]] = ContextVar("holdfast_executor_calls", default=())
@@ -111,9 +111,8 @@ class ExecutorCalls:
             self._calls.clear()
             return False
         self.search_threads()
-        for call in anyio_calls():
-            if call.awaited.cancelled() and self._owns(call.context):
-                self._add(call.watch(), call.awaited)
+        for call, wrapper in cancelled_anyio_calls(self._owns):
+            self._add(call, wrapper)
         return self._next_abandoned() is not None
 
     def _next_abandoned(self) -> Future[Any] | None:
