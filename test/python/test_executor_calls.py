@@ -10,7 +10,7 @@ import anyio
 import pytest
 import uvloop
 from fastapi import Depends, FastAPI
-from fastapi.concurrency import run_in_threadpool
+from fastapi.concurrency import iterate_in_threadpool, run_in_threadpool
 from until import PATIENCE, soon
 
 from holdfast_client import LockLost, Stuck, aio
@@ -57,6 +57,19 @@ def gathered_in_threadpool(function):
     return asyncio.gather(asyncio.sleep(PATIENCE), run_in_threadpool(function))
 
 
+def gathered_in_task_group(function):
+    async def in_group():
+        async with anyio.create_task_group() as group:
+            group.start_soon(run_in_threadpool, function)
+
+    return asyncio.gather(asyncio.sleep(PATIENCE), in_group())
+
+
+async def in_generator(function):
+    async for _ in iterate_in_threadpool(iter(function, None)):
+        pass
+
+
 def abandoned_in_anyio(function):
     return anyio.to_thread.run_sync(function, abandon_on_cancel=True)
 
@@ -100,6 +113,7 @@ async def is_locked(hf):
         gathered,
         limited(asyncio.to_thread),
         gathered_in_threadpool,
+        gathered_in_task_group,
         abandoned_in_anyio,
     ],
 )
@@ -161,7 +175,7 @@ def test_a_fastapi_dependency_keeps_its_lock_for_a_cancelled_synchronous_endpoin
     run(main)
 
 
-@pytest.mark.parametrize("call", [asyncio.to_thread, run_in_threadpool])
+@pytest.mark.parametrize("call", [asyncio.to_thread, run_in_threadpool, in_generator])
 def test_the_thread_of_another_task_and_a_name_lookup_keep_no_lock(run, monkeypatch, call):
     async def main(hf, blocking):
         async def work():

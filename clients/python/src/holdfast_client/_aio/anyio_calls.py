@@ -8,6 +8,8 @@ Later versions make the calling task wait, but a block can still end before that
 from __future__ import annotations
 
 import asyncio
+import gc
+import inspect
 import sys
 from collections.abc import Iterator
 from concurrent.futures import Future
@@ -24,6 +26,7 @@ class AnyioCall(NamedTuple):
     frame: FrameType
     awaited: asyncio.Future[Any]
     context: Context
+    scope: object
 
     def watch(self) -> Future[None]:
         """Polls for the end of the call, because AnyIO does not report it after a cancellation."""
@@ -50,8 +53,19 @@ def cancelled_anyio_calls(
         yield from _cancelled_in_pool(pool, is_own)
         return
     for call in filter(None, map(_call_in, _frames())):
-        if call.awaited.cancelled() and is_own(call.context):
-            yield call.watch(), call.awaited
+        if (call.awaited.cancelled() or _is_scope_cancelled(call.scope)) and is_own(call.context):
+            yield call.watch(), _cancelled_future()
+
+
+def _cancelled_future() -> asyncio.Future[Any]:
+    future = asyncio.get_running_loop().create_future()
+    future.cancel()
+    return future
+
+
+def _is_scope_cancelled(scope: object) -> bool:
+    """AnyIO's task groups cancel only their scope, which does not reach a task in a thread call."""
+    return bool(getattr(scope, "_effectively_cancelled", False))
 
 
 def _frames() -> Iterator[FrameType]:
@@ -76,7 +90,7 @@ def _call_in(frame: FrameType) -> AnyioCall | None:
     # Older versions keep these variables while the thread is idle, and after it has exited.
     queue = getattr(variables.get("self"), "queue", None)
     is_busy = variables.get("item") is not None and getattr(queue, "unfinished_tasks", 0) > 0
-    return AnyioCall(frame, awaited, context) if is_busy else None
+    return AnyioCall(frame, awaited, context, variables.get("cancel_scope")) if is_busy else None
 
 
 def _cancelled_in_pool(
@@ -98,10 +112,8 @@ def _cancelled_in_pool(
     if not futures:
         return
     futures -= {_awaited_call(task) for task in asyncio.all_tasks() if not _is_cancelled(task)}
-    cancelled = loop.create_future()
-    cancelled.cancel()
     for future in futures:
-        yield _end_of(future), cancelled
+        yield _end_of(future), _cancelled_future()
 
 
 def _end_of(future: asyncio.Future[Any]) -> Future[None]:
@@ -116,10 +128,17 @@ def _is_cancelled(task: Any) -> bool:
 
 
 def _awaited_call(task: asyncio.Task[Any]) -> object:
-    """Returns the future of the call for which the task is waiting, or None."""
-    coroutine: Any = task.get_coro()
-    while (frame := getattr(coroutine, "cr_frame", None)) is not None:
-        if _is_in(frame, "run_sync_in_worker_thread"):
-            return frame.f_locals.get("future")
-        coroutine = coroutine.cr_await
+    """Returns the future of the task's call, unless the call's scope is cancelled."""
+    step: Any = task.get_coro()
+    while step is not None:
+        if inspect.isasyncgen(step):
+            step = step.ag_await
+        elif (frame := getattr(step, "cr_frame", None)) is None:
+            # The awaitable of an asynchronous generator has no attribute for its generator.
+            step = next(filter(inspect.isasyncgen, gc.get_referents(step)), None)
+        elif _is_in(frame, "run_sync_in_worker_thread"):
+            call = frame.f_locals
+            return None if _is_scope_cancelled(call.get("worker_scope")) else call.get("future")
+        else:
+            step = step.cr_await
     return None
