@@ -9,6 +9,7 @@ import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import { type Client, connect, HoldfastError } from "holdfast-client";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { DEFAULT_STORAGE_LIMITS } from "../../src/storage/contract.js";
 import { Cluster, type Node } from "./harness/cluster.js";
 import { PATIENT } from "./harness/workers.js";
 import { Writer } from "./harness/writer.js";
@@ -115,10 +116,20 @@ function isLastInSnapshot(): boolean {
   return Number(index) > indexBeforeLast;
 }
 
+/** A node prepares the next segment only once it has filled a part of the current segment. */
+function needsNextSegment(): boolean {
+  const bytes = readFileSync(newest());
+  return bytes.lastIndexOf(LAST) >= bytes.length * DEFAULT_STORAGE_LIMITS.nextAtShare;
+}
+
 /** Stops it while idle, with `LAST` only in its log and the next segment prepared. */
 async function stopIdle(): Promise<void> {
   for (;;) {
     await acknowledgesLast();
+    if (!needsNextSegment()) {
+      await ballast();
+      continue;
+    }
     await cluster.until("the next segment to be prepared", () => {
       return segments().length > used().length && named(/\.part$/).length === 0;
     });
