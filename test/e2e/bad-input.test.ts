@@ -305,6 +305,11 @@ describe("over WebSocket", () => {
   });
 });
 
+async function openSockets(): Promise<number> {
+  const metrics = await (await fetch(`${node.url}/metrics`)).text();
+  return Number(/^holdfast_open_connections\{kind="socket"\} (\d+)$/m.exec(metrics)?.[1]);
+}
+
 test("a thousand half-open connections: the node still serves, and closes them in time", async () => {
   const { port } = new URL(node.url);
   const began = machineMs();
@@ -331,6 +336,11 @@ test("a thousand half-open connections: the node still serves, and closes them i
   await Promise.all(openings);
   expect((await node.post("/v1/kv/get", { key: "safe" })).body.value).toBe("untouched");
   expect(await node.ready()).toBe(true);
+  // The kernel completes a connection before the node accepts it, which starts the node's timeout.
+  await until("all to be accepted", async () => {
+    const closedBefore = closed;
+    return closedBefore + (await openSockets()) >= 1000;
+  });
   await until("all to be closed", () => closed === 1000, HALF_OPEN_LIMIT_MS);
   console.log(
     `1,000 half-open connections: the last was closed after ${Math.round(machineMs() - began)} ms`,
