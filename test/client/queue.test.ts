@@ -155,10 +155,11 @@ test("a suspended worker learns that its item is lost, and cannot acknowledge it
   t.pause(a);
   const next = b.claim();
   await t.advance(10_000);
-  t.resume(a);
-  await t.advance(0);
+  // Another worker has the item, and none of this worker's timers has fired yet.
   const lost = item as Item<Job> | null;
   expect(lost?.signal.reason).toBeInstanceOf(LockLostError);
+  t.resume(a);
+  await t.advance(0);
   const [again] = await next;
   expect(again).toMatchObject({ attempt: 2, value: { n: 1 } });
   expect(again?.token).toBeGreaterThan(lost?.token ?? 0);

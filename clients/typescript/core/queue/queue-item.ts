@@ -92,11 +92,13 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
 
   get signal(): AbortSignal {
     this.#isWatched = true;
+    // After a freeze or a suspension, the handler continues before any timer has fired.
+    this.#lease.check();
     this.#lease.deadlines.check(this);
     return this.#controller.signal;
   }
 
-  /** The item's signal. Unlike `signal`, this getter does not check the deadlines first. */
+  /** The item's signal. Unlike `signal`, this getter does not read the clocks first. */
   get told(): AbortSignal {
     return this.#controller.signal;
   }
