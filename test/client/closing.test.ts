@@ -5,6 +5,7 @@
 import { afterEach, describe, expect, test } from "vitest";
 import type { Client } from "../../clients/typescript/core/index.js";
 import { Cluster, watchFate } from "./cluster.js";
+import { type FunctionKind, MARGIN_MS, RunningWork, rowsOf } from "./running-work.js";
 
 let cluster = new Cluster();
 afterEach(() => cluster.close());
@@ -121,6 +122,98 @@ describe("closing a client", () => {
     await expect(
       client.election("leader").runWhileLeading("me", async () => {}),
     ).rejects.toMatchObject(closed);
+  });
+});
+
+describe("closing a client with work in progress", () => {
+  test.for(
+    rowsOf({
+      hold: "lease.revoke, told revoked | heldToTheEnd false",
+      "lock function": "told revoked | lock.release, lease.revoke, rejected revoked",
+      leader: "told revoked | election.resign, lease.revoke, resolved",
+      partition: "told HandOverAsked, partition.leave | lock.release, lease.revoke, resolved",
+      item: "told revoked | queue.nack return, onError revoked, lease.revoke, resolved",
+      run: "told revoked | lock.release, lease.revoke, resolved",
+      tick: "told revoked | rejected revoked, lease.revoke",
+    }),
+  )("%s: close() waits for a function, whose return is no success", async ([kind, trace]) => {
+    // The option does not apply, because the function watches its signal.
+    const work = await RunningWork.start(kind, { finishOnClose: true });
+    const closed = watchFate(work.client.close());
+    const before = await work.after(MARGIN_MS - 1);
+    expect("value" in closed).toBe(kind === "hold");
+    work.finish();
+    expect(`${before} | ${await work.after(0)}`).toBe(trace);
+    expect(closed).toHaveProperty("value");
+  });
+
+  test.for(
+    rowsOf<FunctionKind>({
+      "lock function": "lock.release, lease.revoke, rejected revoked",
+      leader: "election.resign, lease.revoke, resolved",
+      partition: "lock.release, lease.revoke, resolved",
+      item: "onError revoked, queue.nack return, lease.revoke, resolved",
+      run: "lock.release, lease.revoke, resolved",
+      tick: "rejected revoked, lease.revoke",
+    }),
+  )("%s: a function that obeys close() by throwing has not failed", async ([kind, trace]) => {
+    const work = await RunningWork.start(kind);
+    void work.client.close();
+    await work.after(0);
+    work.abort();
+    expect(await work.after(0)).toBe(trace);
+  });
+
+  test.for(
+    rowsOf<FunctionKind>({
+      "lock function": "stuck, lease.revoke",
+      leader: "stuck, lease.revoke",
+      partition: "stuck, onError StuckError, lease.revoke, resolved",
+      item: "stuck, onError StuckError, queue.nack return, lease.revoke",
+      run: "stuck, onError StuckError, lease.revoke",
+      tick: "stuck, lease.revoke",
+    }),
+  )("%s: close() gives up on a function after the margin", async ([kind, trace]) => {
+    const work = await RunningWork.start(kind);
+    const closed = watchFate(work.client.close());
+    await work.after(MARGIN_MS - 1);
+    expect(await work.after(1)).toBe(trace);
+    expect(closed).toHaveProperty("value");
+    expect(work.hold.remainingMs).toBe(0);
+  });
+
+  // A revocation that took effect first would repeat finished work, or cost the item an attempt.
+  test.for([
+    ["item", true, "queue.ack"],
+    ["item", false, "queue.nack return"],
+    ["run", true, "slot.finish done"],
+  ] as const)("%s, finishOnClose %s: the revocation waits for the outcome", async row => {
+    const [kind, finishOnClose, outcome] = row;
+    const work = await RunningWork.start(kind, { finishOnClose, isUnaware: true });
+    const respond = work.withholdResponses();
+    void work.client.close();
+    await work.after(100);
+    work.finish();
+    expect(await work.after(999)).toBe(outcome);
+    respond();
+    expect(await work.after(0)).toMatch(/lease.revoke, resolved$/);
+  });
+
+  test("the revocation waits until the item of a hanging handler has been given back", async () => {
+    const work = await RunningWork.start("item");
+    const respond = work.withholdResponses();
+    void work.client.close();
+    expect(await work.after(MARGIN_MS + 999)).toMatch(/queue.nack return$/);
+    respond();
+    expect(await work.after(0)).toMatch(/^lease.revoke/);
+  });
+
+  test("by default, an unaware run that returns during close() is abandoned", async () => {
+    const work = await RunningWork.start("run", { isUnaware: true });
+    void work.client.close();
+    await work.after(100);
+    work.finish();
+    expect(await work.after(0)).toBe("lock.release, lease.revoke, resolved");
   });
 });
 

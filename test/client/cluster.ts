@@ -148,6 +148,8 @@ export class FakeNode {
   readonly hellos: Fields[] = [];
   readonly requests: FakeRequest[] = [];
   readonly cancels: number[] = [];
+  /** Responds to a request that the client has cancelled. */
+  onCancel: Script = () => {};
 
   constructor(cluster: Cluster, url: string) {
     this.cluster = cluster;
@@ -175,13 +177,19 @@ export class FakeNode {
     for (const message of frame) {
       if (message.hello !== undefined) this.#greet(connection, message.hello as Fields);
       else if (message.probe !== undefined) this.#probed(connection, message.probe);
-      else if (message.cancel !== undefined) this.cancels.push(message.cancel as number);
+      else if (message.cancel !== undefined) this.#cancelled(message.cancel as number);
       else {
         const request = new FakeRequest(message, connection);
         this.requests.push(request);
         this.cluster.scripts[request.op]?.(request);
       }
     }
+  }
+
+  #cancelled(id: number): void {
+    this.cancels.push(id);
+    const request = this.requests.findLast(one => one.id === id);
+    if (request !== undefined) this.onCancel(request);
   }
 
   get #pace(): Fields {

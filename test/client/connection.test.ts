@@ -337,16 +337,17 @@ describe("a write whose connection is lost", () => {
     expect(read.error).toBeInstanceOf(UnavailableError);
   });
 
-  test("has an unknown outcome when the next node belongs to another cluster", async () => {
+  test("has an unknown outcome in another cluster, also if it waits without a lease", async () => {
     const client = await connected(2);
     cluster.scripts["kv.put"] = () => {};
-    const fate = watchFate(client.kv.put("a", "b"));
+    const put = watchFate(client.kv.put("a", "b"));
+    const broken = watchFate(client.lock("l").break({ token: 1, reason: "r", timeoutMs: 5000 }));
     await cluster.settle();
     (cluster.nodes[1] as FakeNode).welcome = { clusterId: "c2" };
     cluster.node.connection.cut();
     await cluster.settle();
-    expect(fate.error).toBeInstanceOf(OutcomeUnknownError);
-    expect(cluster.nodes[1]?.of("kv.put")).toEqual([]);
+    for (const { error } of [put, broken]) expect(error).toBeInstanceOf(OutcomeUnknownError);
+    expect(cluster.nodes[1]?.requests).toEqual([]);
   });
 });
 

@@ -1,35 +1,54 @@
 /** Programs must be able to tell a function's failure from a loss, and from a normal return. */
-import { FunctionFailed, LockLostError } from "holdfast-client";
+import { FunctionFailed, type Held, LockLostError } from "holdfast-client";
 import { expect, test } from "vitest";
 import { begin, fateOf } from "../testing/begin.js";
+import { type FunctionKind, RunningWork, rowsOf, TTL_MS } from "./running-work.js";
 
-test("onError sees the signal of a failed handler before it fires", async () => {
-  const t = await begin({ nodes: 1 });
-  const queue = t.connect({ abortOnFailure: true }).queue("q");
-  await queue.push(1);
-  const seen: [AbortSignal, boolean][] = [];
-  await queue.work(() => Promise.reject(new Error("boom")), {
-    untilEmpty: true,
-    onError: (_error, { signal }) => seen.push([signal, signal.aborted]),
-  });
-  expect(seen.map(([signal, was]) => [was, signal.reason.details.failed])).toEqual([[false, true]]);
+// An abort that the program does not expect could end the process.
+test.for(
+  rowsOf<FunctionKind>({
+    "lock function": "lock.release, rejected RangeError",
+    leader: "election.resign, rejected RangeError",
+    partition: "onError RangeError, told FunctionFailed, called",
+    item: "onError RangeError, queue.nack, queue.claim",
+    run: "onError RangeError, slot.finish failed",
+    tick: "slot.finish failed, rejected RangeError",
+  }),
+)("%s: a failure is recorded, and by default fires only a partition's signal", async row => {
+  const [kind, trace] = row;
+  const work = await RunningWork.start(kind);
+  work.fail();
+  expect(await work.after(TTL_MS)).toBe(trace);
+  expect(work.hold.remainingMs).toBe(0);
 });
 
-test("without the option, a failure fires no signal, whose abort could end the process", async () => {
-  const t = await begin({ nodes: 1 });
-  const hf = t.connect();
-  const signals: AbortSignal[] = [];
-  const fail = async ({ signal }: { signal: AbortSignal }): Promise<void> => {
-    signals.push(signal);
-    throw new Error("boom");
+test.for(
+  rowsOf<FunctionKind>({
+    "lock function": "told FunctionFailed, lock.release | rejected RangeError",
+    leader: "told FunctionFailed, election.resign | rejected RangeError",
+    partition: "onError RangeError, told FunctionFailed | ",
+    item: "onError RangeError, told FunctionFailed, queue.nack, queue.claim | ",
+    run: "onError RangeError, told FunctionFailed, slot.finish failed | ",
+    tick: "told FunctionFailed, slot.finish failed | rejected RangeError",
+  }),
+)("%s: with abortOnFailure, the signal fires before the work passes on", async ([kind, trace]) => {
+  const work = await RunningWork.start(kind, { abortOnFailure: true });
+  const respond = work.withholdResponses();
+  work.fail();
+  const before = await work.after(100);
+  respond();
+  expect(`${before} | ${await work.after(0)}`).toBe(trace);
+  expect(work.hold.lossSignal?.aborted).not.toBe(true);
+});
+
+test("a handle is released when its block throws, and its signal does not fire", async () => {
+  const work = await RunningWork.start("hold", { abortOnFailure: true });
+  const block = async (): Promise<void> => {
+    await using _held = work.hold as Held;
+    throw new RangeError("boom");
   };
-  const onError = (): void => {};
-  await expect(hf.lock("l").run(fail)).rejects.toThrow("boom");
-  await hf.queue("q").push(1);
-  await hf.queue("q").work(fail, { untilEmpty: true, onError });
-  fateOf(hf.schedule("j", { every: "1m" }).work(fail, { onError }));
-  await t.advance(61_000);
-  expect(signals.slice(0, 3).map(({ aborted }) => aborted)).toEqual([false, false, false]);
+  await expect(work.cluster.outcome(block())).rejects.toThrow("boom");
+  expect(await work.after(TTL_MS)).toBe("lock.release");
 });
 
 test("the tasks of a partition's function outlast its return, but not its failure", async () => {

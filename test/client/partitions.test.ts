@@ -17,7 +17,7 @@ test("keys map to the partitions of the published vectors", () => {
 });
 
 test("the pause before a restart doubles up to 30 s, and each failure is reported", async () => {
-  const t = await begin();
+  const t = await begin({ nodes: 1 });
   const errors: unknown[] = [];
   const set = t.connect().partitions("s", { count: 1 });
   void set.work(() => Promise.reject(new Error("boom")), { onError: error => errors.push(error) });
@@ -29,7 +29,7 @@ test("the pause before a restart doubles up to 30 s, and each failure is reporte
 });
 
 test("a function can write during a hand-over, and loses its lock after the grace period", async () => {
-  const t = await begin();
+  const t = await begin({ nodes: 1 });
   const hf = t.connect({ quiet: true });
   const stop = new AbortController();
   const owners: Partition[] = [];
@@ -53,7 +53,7 @@ test("a function can write during a hand-over, and loses its lock after the grac
 });
 
 test("a lost lease is logged once, and the worker gets its partitions back", async () => {
-  const t = await begin();
+  const t = await begin({ nodes: 1 });
   const warnings: string[] = [];
   const hf = t.connect({ ttlMs: 5000, logger: { warn: line => warnings.push(line) } });
   const set = hf.partitions("s", { count: 8 });
@@ -69,7 +69,7 @@ test("a lost lease is logged once, and the worker gets its partitions back", asy
 });
 
 test("a failure is logged if an async onError rejects", async () => {
-  const t = await begin();
+  const t = await begin({ nodes: 1 });
   const warnings: string[] = [];
   const hf = t.connect({ logger: { warn: line => warnings.push(line) } });
   const fail = (): Promise<void> => Promise.reject(new Error("boom"));
@@ -79,4 +79,17 @@ test("a failure is logged if an async onError rejects", async () => {
     expect.stringContaining("an onError callback has failed: boom"),
     expect.stringMatching(/s\/0 .* failed.*boom/s),
   ]);
+});
+
+test("a frozen owner sees on its signal that it is deposed, before any timer", async () => {
+  const t = await begin({ nodes: 1 });
+  const owners: Partition[] = [];
+  const own = (partition: Partition) => owners.push(partition) && untilTold(partition);
+  const frozen = t.connect({ quiet: true });
+  void frozen.partitions("s", { count: 1 }).work(own);
+  await t.advance(500);
+  void t.connect().partitions("s", { count: 1 }).work(own);
+  t.pause(frozen);
+  await t.advance(25_000);
+  expect(owners.map(({ signal }) => signal.aborted)).toEqual([true, false]);
 });

@@ -23,7 +23,7 @@ test.for<[string, string, (run: JobRun) => unknown]>([
   ["yieldSignal", "abandoned", run => run.yieldSignal],
   ["onYieldAsked", "abandoned", run => run.onYieldAsked(() => {})],
 ])("a run that uses %s and returns after a missed deadline is %s", async ([, state, use]) => {
-  const t = await begin();
+  const t = await begin({ nodes: 1 });
   const worker = t.connect({ ttlMs: 5_000, quiet: true });
   const other = witness();
   const definition = { cron: "0 0 1 1 *", onAbandon: "close" } as const;
@@ -50,7 +50,7 @@ test.for<[string, string, (item: Item<string>) => unknown]>([
   ["nothing", "done", () => {}],
   ["remainingMs", "repeated", item => item.remainingMs],
 ])("a handler that uses %s and returns after a missed deadline is %s", async ([, fate, use]) => {
-  const t = await begin();
+  const t = await begin({ nodes: 1 });
   const worker = t.connect({ quiet: true });
   const other = witness();
   let calls = 0;

@@ -1,0 +1,129 @@
+/** When each kind of work is told of a loss, and what it sends once its function has stopped. */
+import { describe, expect, test } from "vitest";
+import { KINDS, type Kind } from "../endings/table.js";
+import {
+  FUNCTIONS,
+  type FunctionKind,
+  MARGIN_MS,
+  RunningWork,
+  rowsOf,
+  stuck,
+  TRUSTED_MS,
+} from "./running-work.js";
+
+/** A partition's worker leaves its set as soon as its lease is lost. */
+const told = (kind: Kind, reason: string): string =>
+  kind === "partition" ? `told ${reason}, partition.leave` : `told ${reason}`;
+
+describe("after the cluster has taken the work away", () => {
+  test.for(
+    rowsOf({
+      hold: "lock.release, heldToTheEnd false",
+      "lock function": "rejected broken, lock.release",
+      leader: "election.resign, election.campaign",
+      partition: "lock.release, lock.acquire",
+      item: "queue.nack return, queue.claim, onError broken",
+      run: "onError broken, lock.release, job.claim",
+      tick: "rejected broken",
+    }),
+  )("%s: the holder is told at once, and its return is no success", async ([kind, trace]) => {
+    const work = await RunningWork.start(kind);
+    work.takeAway();
+    expect(await work.after(0)).toBe("told broken");
+    expect(work.hold.remainingMs).toBe(0);
+    expect(await work.after(MARGIN_MS - 1)).toBe("");
+    work.finish();
+    expect(await work.after(0)).toBe(trace);
+  });
+
+  test.for(
+    rowsOf<FunctionKind>({
+      "lock function": "rejected RangeError, lock.release",
+      leader: "election.resign, election.campaign",
+      partition: "onError RangeError, lock.release, lock.acquire",
+      item: "onError RangeError, queue.claim",
+      run: "onError broken, lock.release, job.claim",
+      tick: "rejected RangeError",
+    }),
+  )("%s: an unrelated error records no failure, and stops no worker", async ([kind, trace]) => {
+    const work = await RunningWork.start(kind);
+    work.takeAway();
+    await work.after(0);
+    work.fail();
+    expect(await work.after(1000)).toBe(trace);
+  });
+
+  test.for(FUNCTIONS)("%s: a function that continues is reported, and not repeated", async kind => {
+    const work = await RunningWork.start(kind);
+    work.takeAway();
+    await work.after(MARGIN_MS - 1);
+    const isPartition = kind === "partition";
+    expect(await work.after(1)).toBe(stuck(kind) + (isPartition ? ", lock.release" : ""));
+    expect(await work.after(29_999)).toBe("");
+    const gaveUp = "partition.leave, lease.revoke, rejected StuckError";
+    expect(await work.after(1)).toBe(isPartition ? gaveUp : "");
+  });
+
+  test.for(KINDS)("%s: a holder that missed the event is told after it reconnects", async kind => {
+    const work = await RunningWork.start(kind);
+    const { scripts, node } = work.cluster;
+    scripts["lock.check"] = request => request.fail("NOT_HELD", { reason: "expired" });
+    scripts["kv.txn"] = request => request.fail("NOT_CLAIMED");
+    node.connection.cut();
+    expect(await work.after(100)).toContain("told expired");
+    expect(work.hold.remainingMs).toBe(0);
+  });
+});
+
+test.for(KINDS)("%s: the holder is told at once that its lease has ended", async kind => {
+  const work = await RunningWork.start(kind);
+  work.cluster.node.connection.send({ event: "leaseEnded", lease: work.lease, reason: "revoked" });
+  expect(await work.after(0)).toBe(told(kind, "revoked"));
+  expect(work.hold.remainingMs).toBe(0);
+});
+
+describe("without answers to keep-alives", () => {
+  test.for(KINDS)("%s: the holder is told a margin before its lease is given up", async kind => {
+    const work = await RunningWork.start(kind);
+    work.ignoreKeepAlives();
+    expect(await work.after(TRUSTED_MS - 1)).toBe("");
+    expect(work.hold.remainingMs).toBe(1);
+    expect(await work.after(1)).toBe(told(kind, "unproven"));
+    expect(await work.after(MARGIN_MS - 1)).toBe("");
+    expect(await work.after(1)).toMatch(/lease.revoke$/);
+  });
+
+  test.for(
+    rowsOf<FunctionKind>({
+      "lock function": "rejected unproven, lock.release",
+      leader: "election.resign, election.campaign",
+      partition: "lock.release, lease.revoke",
+      item: "onError unproven, queue.nack retry, queue.claim",
+      run: "onError unproven, lock.release, job.claim",
+      tick: "rejected unproven",
+    }),
+  )("%s: a function that obeys its signal gives the work up", async ([kind, trace]) => {
+    const work = await RunningWork.start(kind);
+    work.ignoreKeepAlives();
+    await work.after(TRUSTED_MS);
+    work.abort();
+    expect(await work.after(0)).toBe(trace);
+  });
+
+  test.for(
+    rowsOf<FunctionKind>({
+      "lock function": "rejected unproven, lock.release",
+      leader: "election.resign, election.campaign",
+      partition: "lock.release, lease.revoke",
+      item: "queue.ack, queue.claim",
+      run: "slot.finish done, job.claim",
+      tick: "rejected unproven",
+    }),
+  )("%s: only a worker records the return of an unaware function", async ([kind, trace]) => {
+    const work = await RunningWork.start(kind, { isUnaware: true });
+    work.ignoreKeepAlives();
+    await work.after(TRUSTED_MS);
+    work.finish();
+    expect(await work.after(0)).toBe(trace);
+  });
+});
