@@ -25,7 +25,7 @@ abstract class BaseWorker implements Worker {
   private static final int MAX_CAUSES = 20;
   private static final long WARNING_INTERVAL_MS = 60_000;
 
-  /** How long a failed item, run or term counts against the worker's health. */
+  /** How long a failed item or run counts against the worker's health. */
   static final long FAILED_WORK_MS = 60_000;
 
   final Core core;
@@ -191,7 +191,7 @@ abstract class BaseWorker implements Worker {
 
   /** Reports a repeated error only once a minute. */
   private void continueAfter(Throwable error) {
-    resumesAtMs = Clock.now() + failedClaims.addBeforeRetry(error, 0);
+    resumesAtMs = Clock.now() + failedClaims.addBeforeRetry(error);
     if (isTimeToWarn() || !error.toString().equals(reportedError)) {
       reportedError = error.toString();
       report("the worker for " + name + " has failed, and continues after a pause", error);
@@ -238,9 +238,14 @@ abstract class BaseWorker implements Worker {
     Optional<Throwable> error =
         stuck.size() >= concurrency
             ? Optional.of(stuckError)
-            : failedClaims.current().or(failedWork::current);
+            : failedClaims.current().or(this::failingWork);
     return new WorkerStatus(
         name, error.isPresent() ? WorkerStatus.State.FAILING : WorkerStatus.State.RUNNING, error);
+  }
+
+  /** Returns the latest error if the handler keeps failing. */
+  Optional<Throwable> failingWork() {
+    return failedWork.current();
   }
 
   void report(String message, Throwable error) {
@@ -288,7 +293,7 @@ abstract class BaseWorker implements Worker {
     } catch (RuntimeException | Error e) {
       var error = new CompletionException("the handler's thread could not be started", e);
       if (continuesOnError) {
-        resumesAtMs = Clock.now() + failedWork.addBeforeRetry(error, 0);
+        resumesAtMs = Clock.now() + failedWork.addBeforeRetry(error);
         report("the worker for " + name + " has failed, and continues after a pause", error);
       } else {
         fail(error);
@@ -335,6 +340,10 @@ abstract class BaseWorker implements Worker {
 
   void pause(long ms) throws InterruptedException {
     stopping.await(ms, MILLISECONDS);
+  }
+
+  boolean stopsWithin(long ms) {
+    return Threads.await(stopping, Clock.now() + ms);
   }
 
   boolean isStopping() {

@@ -5,8 +5,8 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * Consecutive failures of a worker. Failures also expire, because an idle worker or a waiting
- * candidate has no success that would end the series.
+ * Consecutive failures of a worker. Failures also expire, because an idle worker has no success
+ * that would end the series.
  */
 final class FailureSeries {
   private static final int FAILING_SUBJECTS = 3;
@@ -39,23 +39,17 @@ final class FailureSeries {
     expiresAtMs = Clock.now() + currentMs;
   }
 
-  /**
-   * Adds a failure that a retry will follow, and returns the pause before that retry. The failure
-   * stays current while the retry waits for up to {@code waitMs} to start.
-   */
-  synchronized long addBeforeRetry(Throwable error, long waitMs) {
-    add(new Object(), error, waitMs + RETRY_MS);
-    long pauseMs = Math.min(FIRST_PAUSE_MS << (count - 1), MAX_PAUSE_MS);
+  /** Adds a failure that a retry will follow, and returns the pause before that retry. */
+  synchronized long addBeforeRetry(Throwable error) {
+    add(new Object(), error, RETRY_MS);
+    long pauseMs = pauseAfter(count);
     expiresAtMs += pauseMs;
     return pauseMs;
   }
 
-  /** A retry counts as a success once it has clearly outlasted the attempt that failed. */
-  synchronized void retryStarted(long failedAfterMs) {
-    long now = Clock.now();
-    if (now < expiresAtMs) {
-      expiresAtMs = now + failedAfterMs * 5 / 4 + RETRY_MS;
-    }
+  /** Returns the pause after 1 to 30 consecutive failures. */
+  static long pauseAfter(int failures) {
+    return Math.min(FIRST_PAUSE_MS << (failures - 1), MAX_PAUSE_MS);
   }
 
   synchronized void clear() {

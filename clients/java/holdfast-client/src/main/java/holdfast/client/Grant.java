@@ -15,6 +15,9 @@ final class Grant extends BaseHold implements Leadership {
   /** Receives the loss, or null, after the first {@link #end}. */
   volatile Consumer<Loss> onEnd = loss -> {};
 
+  /** Runs whenever the holder has reported progress. */
+  volatile Runnable onProgress = () -> {};
+
   Grant(Core core, HoldState state) {
     super(core, state);
   }
@@ -32,6 +35,7 @@ final class Grant extends BaseHold implements Leadership {
   @Override
   public void progress(String note) {
     call("lock.annotate", Fields.of("key", key()).with("progress", Texts.remark(note)));
+    onProgress.run();
   }
 
   @Override

@@ -4,13 +4,19 @@ import holdfast.client.WorkObserver.Ending;
 import holdfast.client.WorkObserver.Kind;
 import holdfast.client.WorkObserver.Outcome;
 import java.time.Duration;
+import java.util.Optional;
 import java.util.concurrent.CompletionException;
 
 /** Follows "Elections" in docs/internals/client-rules.md. */
 final class LeaderWorker extends BaseWorker {
+  private static final long LOOK_MS = 1000;
+
   private final Fields params;
   private final Handler<Leadership> handler;
-  private volatile long failedAfterMs;
+  private final TermSeries terms = new TermSeries();
+
+  /** The failed term whose successors are being followed. */
+  private volatile long followedToken;
 
   LeaderWorker(Core core, Fields params, Handler<Leadership> handler, WorkerBuilder settings) {
     super(core, Kind.LEADERSHIP, params.text("name"), settings);
@@ -30,7 +36,8 @@ final class LeaderWorker extends BaseWorker {
       if (isStopping()) {
         grant.end();
       } else {
-        failedWork.retryStarted(failedAfterMs);
+        terms.began(grant.token(), Clock.now());
+        grant.onProgress = () -> terms.observe(grant.token(), true, Clock.now());
         spawn(
             grant.state, grant, handler::handle, (result, ending) -> resign(grant, result, ending));
       }
@@ -53,12 +60,33 @@ final class LeaderWorker extends BaseWorker {
     } else if (!wasLost && !isFromOutage(failure) && !continuesOnError) {
       fail(new CompletionException("the leader's function has failed", failure));
     } else if (!wasLost || !isFromOrder(failure)) {
-      failedAfterMs = Math.min(result.tookMs(), FAILED_WORK_MS);
-      // The other candidates lead first, and their terms may take long to fail.
-      long pauseMs = failedWork.addBeforeRetry(failure, FAILED_WORK_MS);
+      long pauseMs = terms.failed(failure, result.tookMs(), Clock.now());
       resumesAtMs = Clock.now() + (continuesOnError ? pauseMs : 1000);
       report("the leader of " + name + " has failed, and campaigns again", failure);
+      followedToken = grant.token();
+      core.threads.tryRun(() -> followSuccessors(grant.token()));
     }
+  }
+
+  /** The other candidates lead first, so their terms show whether the failure persists. */
+  private void followSuccessors(long failedToken) {
+    Fields question = Fields.of("name", params.text("name")).with("limit", 1);
+    do {
+      try {
+        for (Fields leader : core.transport.call("lock.inspect", question).objects("holders")) {
+          terms.observe(leader.number("token"), leader.has("progress"), Clock.now());
+        }
+      } catch (HoldfastException e) {
+        if (!e.isTemporary()) {
+          return; // Without the permission to read, only this candidate's own terms count.
+        }
+      }
+    } while (!stopsWithin(LOOK_MS) && followedToken == failedToken && terms.isOpen(Clock.now()));
+  }
+
+  @Override
+  Optional<Throwable> failingWork() {
+    return terms.current(Clock.now()).or(super::failingWork);
   }
 
   private static boolean isFromOutage(Throwable failure) {

@@ -3,9 +3,7 @@ package holdfast.client;
 import static holdfast.client.WorkerStatus.State.FAILING;
 import static holdfast.client.WorkerStatus.State.RUNNING;
 import static holdfast.client.WorkerStatus.State.STOPPED;
-import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
 
 import java.sql.SQLException;
 import java.util.List;
@@ -145,28 +143,42 @@ class ContinuingWorkerTest extends QueueFixture {
   }
 
   @Test
-  void failedLeaderIsUnhealthyAsACandidateAndHealthyOnceATermLasts() throws Exception {
+  void leaderIsUnhealthyAfterTwoFailedTermsUntilItReportsProgress() throws Exception {
+    proxy.reject("lock.inspect", "PERMISSION_DENIED");
     start(leader().continueOnError(true));
     terms.next().fail(new SQLException());
     terms.next().fail(new SQLException());
-    Invocation<Leadership> third = terms.next();
-    proxy.reject("election.campaign", "UNAVAILABLE"); // As if another candidate were leading.
-    third.fail(new SQLException());
-    until(() -> errors.size() == 3);
-    // This covers the pause of 4 s, and the 5 s in which an immediate failure would recur.
-    await().during(ofSeconds(10)).atMost(ofSeconds(40)).until(() -> states().contains(FAILING));
-    proxy.allow("election.campaign");
-    terms.next();
-    long startedAtMs = Clock.now();
-    until(() -> states().equals(List.of(RUNNING)));
-    assertThat(Clock.now() - startedAtMs).isLessThan(BaseWorker.FAILED_WORK_MS / 2);
+    Leadership third = terms.next().hold;
+    assertThat(states()).containsExactly(FAILING);
+    third.progress("relayed one event");
+    assertThat(states()).containsExactly(RUNNING);
+  }
+
+  @Test
+  void failedCandidateFollowsTheTermsOfOtherCandidates() throws Exception {
+    start(leader().continueOnError(true));
+    Invocation<Leadership> own = terms.next();
+    proxy.reject("election.campaign", "UNAVAILABLE"); // The other candidates come first.
+    own.fail(new SQLException());
+    Election rivals = rival().election(name);
+    Leadership brief = rivals.campaign("b");
+    awaitRequests("lock.inspect", proxy.requests("lock.inspect") + 2);
+    assertThat(states()).containsExactly(RUNNING);
+    brief.close();
+    try (Leadership next = rivals.campaign("c")) {
+      until(() -> states().equals(List.of(FAILING)));
+      next.progress("relayed one event");
+      long reportedAtMs = Clock.now();
+      until(() -> states().equals(List.of(RUNNING)));
+      assertThat(Clock.now() - reportedAtMs).isLessThan(TermSeries.MIN_TRIAL_MS / 2);
+    }
   }
 
   @Test
   void failuresExpire() {
     var series = new FailureSeries();
     var error = new SQLException();
-    assertThat(List.of(1, 2, 3, 4, 5).stream().map(n -> series.addBeforeRetry(error, 0)))
+    assertThat(List.of(1, 2, 3, 4, 5).stream().map(n -> series.addBeforeRetry(error)))
         .containsExactly(1000L, 2000L, 4000L, 8000L, 10_000L);
     assertThat(series.current()).contains(error);
     series.add("last", error, 0);
