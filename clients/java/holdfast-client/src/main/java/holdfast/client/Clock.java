@@ -13,10 +13,13 @@ final class Clock {
 
   private static final long ORIGIN_NANOS = System.nanoTime();
 
-  private record Reading(long wallMs, long awakeMs, long sleptMs) {}
+  record Reading(long wallMs, long awakeMs, long sleptMs) {}
 
-  /** Every thread reads this clock, so a lock would let a starved thread hold up the timer. */
-  private static final AtomicReference<Reading> LAST =
+  /**
+   * Every thread reads this clock, so a lock would let a starved thread hold up the timer. Tests
+   * change the reading to let time pass.
+   */
+  static final AtomicReference<Reading> LAST =
       new AtomicReference<>(new Reading(System.currentTimeMillis(), 0, 0));
 
   private Clock() {}

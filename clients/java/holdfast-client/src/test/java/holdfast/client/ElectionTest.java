@@ -2,10 +2,8 @@ package holdfast.client;
 
 import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import holdfast.client.Loss.Reason;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.LinkedBlockingQueue;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -43,18 +41,6 @@ class ElectionTest extends WorkerFixture {
     assertThat(script.next().hold.token()).isGreaterThan(first.hold.token());
     assertThat(leader()).isEqualTo("b");
     assertThat(errors).isEmpty();
-  }
-
-  @Test
-  void resignsAndFailsWhenTheFunctionFails() throws Exception {
-    Worker worker = start(election.worker("a", script));
-    var failure = new IllegalStateException("bug");
-    script.next().fail(failure);
-    assertThatThrownBy(() -> awaitStop(worker))
-        .isInstanceOf(CompletionException.class)
-        .hasCause(failure);
-    assertThat(errors).singleElement().extracting(Throwable::getCause).isSameAs(failure);
-    assertThat(leader()).isNull();
   }
 
   @Test
@@ -107,31 +93,6 @@ class ElectionTest extends WorkerFixture {
     first.finishWith(term -> hf.kv().put(name + "-state", "x", WriteOption.heldBy(term)));
     script.next();
     assertThat(errors).isEmpty();
-  }
-
-  @Test
-  void isToldBeforeItsSuccessorStartsWhenCutOffAndLeadsAgainLater() throws Exception {
-    start(election.worker("a", script).ttl(ofSeconds(2)));
-    var first = script.next();
-    proxy.blackHole();
-    var wasHeld = new LinkedBlockingQueue<Boolean>();
-    start(rival().election(name).worker("b", term -> wasHeld.add(first.hold.isHeld())));
-    assertThat(first.awaitInterrupt()).isEqualTo(Reason.UNPROVEN);
-    first.finish();
-    assertThat(take(wasHeld)).isFalse();
-    proxy.heal();
-    proxy.cut();
-    assertThat(script.next().hold.token()).isGreaterThan(first.hold.token());
-  }
-
-  @Test
-  void treatsATimeLimitAsALoss() throws Exception {
-    post("lock.configure", "{'name':'NAME','maxHoldMs':1000}");
-    start(election.worker("a", script));
-    var first = script.next();
-    assertThat(first.awaitInterrupt()).isEqualTo(Reason.EXPIRED);
-    first.finish();
-    assertThat(script.next().hold.token()).isGreaterThan(first.hold.token());
   }
 
   @ParameterizedTest

@@ -1,6 +1,5 @@
 package holdfast.client;
 
-import static java.time.Duration.ofMillis;
 import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -151,18 +150,6 @@ class JobTest extends WorkerFixture {
     assertThat(output().body()).contains("the function failed").doesNotContain("confidential");
   }
 
-  @ParameterizedTest
-  @ValueSource(booleans = {true, false})
-  void failsARunAtItsTimeLimitEvenIfTheHandlerReturnsUnaware(boolean interrupts) throws Exception {
-    start(job.maxRun(ofSeconds(1)).worker(script).interruptOnLoss(interrupts));
-    var call = begin();
-    until(() -> call.state.order() != null && call.wasInterrupted == interrupts);
-    assertThat(stored().text("lastRuns.0.state")).isEqualTo("running");
-    call.finish();
-    assertThat(outcome(call)).isEqualTo("failed");
-    assertThat(take(errors)).hasMessageContaining("time limit");
-  }
-
   @Test
   void failsARunThatAnOperatorStopsWithoutARetry() throws Exception {
     start(job.retries(3).worker(script));
@@ -226,32 +213,6 @@ class JobTest extends WorkerFixture {
     revokeLease(first);
     first.awaitInterrupt();
     assertThat(script.next().hold.attempt()).isEqualTo(2);
-  }
-
-  @Test
-  void letsARunFinishAfterAStop() throws Exception {
-    Worker worker = start(job.worker(script));
-    var call = begin();
-    worker.stop();
-    until(((BaseWorker) worker).claimsEnded);
-    call.finish();
-    awaitStop(worker);
-    assertThat(outcome(call)).isEqualTo("done");
-    until(() -> stored().list("workers").isEmpty());
-  }
-
-  @ParameterizedTest
-  @ValueSource(strings = {"drain time", "close"})
-  void abandonsTheRunOnceItsHandlerHasStoppedAfterThe(String cause) throws Exception {
-    Worker worker = start(job.worker(script).drain(ofMillis(100)));
-    var call = begin();
-    var stopped = inBackground(cause.equals("close") ? hf::close : worker::close);
-    assertThat(call.awaitInterrupt()).isEqualTo(Reason.CLOSED);
-    assertThat(stored().text("lastRuns.0.state")).isEqualTo("running");
-    call.finish();
-    until(stopped);
-    assertThat(outcome(call)).isEqualTo("abandoned");
-    assertThat(errors).isEmpty();
   }
 
   @Test

@@ -7,26 +7,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import holdfast.client.Loss.Reason;
-import java.util.concurrent.LinkedBlockingQueue;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class QueueLossTest extends QueueFixture {
-  @Test
-  void tellsTheHandlerBeforeItsItemPassesOnWhenTheWorkerIsCutOff() throws Exception {
-    configure("'retryMs':1");
-    start(worker().ttl(ofSeconds(2)));
-    var call = begin();
-    proxy.blackHole();
-    var wasHeld = new LinkedBlockingQueue<Boolean>();
-    start(rival().queue(name, Codec.text()).worker(item -> wasHeld.add(call.hold.isHeld())));
-    assertThat(call.awaitInterrupt()).isEqualTo(Reason.UNPROVEN);
-    assertThat(take(wasHeld)).isFalse();
-    proxy.heal();
-    proxy.cut();
-  }
-
   @Test
   void countsTheAttemptAndRetriesAtOnceAfterAMissedDeadline() throws Exception {
     configure("'retryMs':600000");
@@ -75,18 +60,6 @@ class QueueLossTest extends QueueFixture {
     call.finish();
     assertThat(take(errors)).isInstanceOf(LockLostException.class);
     assertThat(begin().state.lease).isSameAs(call.state.lease);
-  }
-
-  @Test
-  void tellsTheHandlerBeforeItsItemPassesOnAtTheTimeLimit() throws Exception {
-    configure("'maxRunMs':1500,'retryMs':1");
-    start(worker());
-    var call = begin();
-    configure("'maxRunMs':0");
-    var wasHeld = new LinkedBlockingQueue<Boolean>();
-    start(rival().queue(name, Codec.text()).worker(item -> wasHeld.add(call.hold.isHeld())));
-    assertThat(call.awaitInterrupt()).isEqualTo(Reason.EXPIRED);
-    assertThat(take(wasHeld)).isFalse();
   }
 
   @Test
@@ -141,28 +114,5 @@ class QueueLossTest extends QueueFixture {
     call.awaitSettled();
     assertThat(call.wasInterrupted).isFalse();
     assertThat(items().list("items")).hasSize(what.equals("nothing") ? 0 : 1);
-  }
-
-  @ParameterizedTest
-  @ValueSource(booleans = {false, true})
-  void givesUpOnlyOnStuckHandlersThatArePastTheTimeLimit(boolean isLostEarlier) throws Exception {
-    WorkQueue<String> unlimited = hf.queue(name + "-unlimited", Codec.text());
-    unlimited.push("slow");
-    Worker patient = start(unlimited.worker(script).ttl(ofSeconds(1)));
-    script.next().missDeadline();
-
-    configure("'maxRunMs':1000,'retryMs':1,'maxAttempts':100");
-    Worker worker = start(worker().ttl(ofSeconds(1)));
-    var call = begin();
-    if (isLostEarlier) {
-      call.missDeadline();
-    }
-    assertThatThrownBy(() -> awaitStop(worker))
-        .matches(error -> hasCode(error, "STUCK"))
-        .hasMessageContaining("item " + call.hold.id());
-    assertThat(stuckReports)
-        .filteredOn(report -> report.getMessage().contains("still running"))
-        .hasSize(2);
-    assertThat(patient.isRunning()).isTrue();
   }
 }

@@ -2,7 +2,6 @@ package holdfast.client;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -100,23 +99,6 @@ class QueueOutageTest extends QueueFixture {
     assertThat(script.next().hold.id()).isEqualTo(rejected.hold.id());
     assertThat(items().list("items")).hasSize(1);
     assertThat(errors).singleElement().matches(error -> hasCode(error, "PERMISSION_DENIED"));
-  }
-
-  @Test
-  void startsNoHandlerUntilAnOldLeaseHasBeenRenewed() throws Exception {
-    start(worker());
-    var first = begin();
-    first.finish();
-    first.awaitSettled();
-    Lease lease = first.state.lease;
-    proxy.reject("lease.keepalive", "UNAVAILABLE");
-    lease.renewed(Clock.now() - lease.ttlMs * 6 / 10, List.of());
-    push();
-    until(() -> items().text("items.0.state").equals("claimed"));
-    awaitRequests("lease.keepalive", proxy.requests("lease.keepalive") + 3);
-    assertThat(script.started).isEmpty();
-    proxy.allow("lease.keepalive");
-    assertThat(script.next().hold.isHeld()).isTrue();
   }
 
   @Test

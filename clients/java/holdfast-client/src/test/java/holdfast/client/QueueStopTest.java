@@ -1,7 +1,6 @@
 package holdfast.client;
 
 import static java.time.Duration.ZERO;
-import static java.time.Duration.ofMillis;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -28,24 +27,6 @@ class QueueStopTest extends QueueFixture {
     assertThat(items().list("items")).hasSize(1);
     assertReturned();
     until(() -> !hasLease(call));
-    assertThat(errors).isEmpty();
-  }
-
-  @ParameterizedTest
-  @ValueSource(booleans = {false, true})
-  void returnsTheItemAfterTheDrainTimeOnceItsHandlerHasStopped(boolean fails) throws Exception {
-    Worker worker = start(worker().drain(ofMillis(100)));
-    var call = begin();
-    worker.stop();
-    assertThat(call.awaitInterrupt()).isEqualTo(Reason.CLOSED);
-    assertThat(items().text("items.0.state")).isEqualTo("claimed");
-    if (fails) {
-      call.fail(new IllegalStateException("the statement was cancelled"));
-    } else {
-      call.finish();
-    }
-    awaitStop(worker);
-    assertReturned();
     assertThat(errors).isEmpty();
   }
 

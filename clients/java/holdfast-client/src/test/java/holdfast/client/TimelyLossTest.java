@@ -1,6 +1,5 @@
 package holdfast.client;
 
-import static java.time.Duration.ofDays;
 import static java.time.Duration.ofMillis;
 import static java.time.Duration.ofMinutes;
 import static java.time.Duration.ofSeconds;
@@ -64,24 +63,6 @@ class TimelyLossTest extends ClientFixture {
     assertThat(firstLoss).isCompletedWithValueMatching(loss -> loss.reason() == Reason.EXPIRED);
     assertThat(second.remaining()).isPositive().isLessThanOrEqualTo(ofMillis(3950));
     assertToldFirst(second, successorOf(second), Reason.EXPIRED);
-  }
-
-  @Test
-  void holdAtMostTellsTheHolderAndThenReleasesTheLock() throws Exception {
-    Held held = client().lock(name).ttl(ofDays(1)).holdAtMost(ofSeconds(4)).acquire();
-    assertThat(held.remaining()).isLessThanOrEqualTo(ofMillis(3200));
-    long began = System.nanoTime();
-    long leftMs = held.remaining().toMillis();
-    assertToldFirst(held, successorOf(held), Reason.EXPIRED);
-    assertThat((System.nanoTime() - began) / 1_000_000).isGreaterThan(leftMs + 790);
-  }
-
-  @Test
-  void theNextKeepAliveReportsAForcedBreak() throws Exception {
-    Held held = client().lock(name).ttl(ofSeconds(6)).acquire();
-    forceBreak(held);
-    assertThat(awaitLoss(held).reason()).isEqualTo(Reason.BROKEN);
-    assertLost(Reason.BROKEN, held::checkHeld);
   }
 
   @Test

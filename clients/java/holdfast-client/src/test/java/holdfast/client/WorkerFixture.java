@@ -32,7 +32,7 @@ abstract class WorkerFixture {
   static final Duration LONG = ofMinutes(5);
 
   final String name = "w" + UUID.randomUUID();
-  final TestCluster cluster = TestCluster.shared();
+  final TestCluster cluster = cluster();
   final TcpProxy proxy = TcpProxy.to(cluster.nodes().get(0));
   final BlockingQueue<Throwable> errors = new LinkedBlockingQueue<>();
 
@@ -41,6 +41,7 @@ abstract class WorkerFixture {
 
   private final List<Holdfast> clients = new ArrayList<>();
   private final List<Invocation<?>> invocations = new CopyOnWriteArrayList<>();
+  private volatile boolean isOver;
 
   final Holdfast hf = connect(builder(proxy.endpoint()));
 
@@ -53,6 +54,9 @@ abstract class WorkerFixture {
       var invocation = new Invocation<>(hold);
       invocations.add(invocation);
       started.add(invocation);
+      if (isOver) {
+        return; // Closing the client would otherwise wait a margin for this call.
+      }
       while (true) {
         Handler<T> last;
         try {
@@ -116,8 +120,14 @@ abstract class WorkerFixture {
     }
   }
 
+  /** Called before the constructor of a subclass. */
+  TestCluster cluster() {
+    return TestCluster.shared();
+  }
+
   @AfterEach
   void cleanUp() {
+    isOver = true;
     invocations.forEach(Invocation::finish);
     clients.forEach(Holdfast::close);
     proxy.close();
@@ -215,7 +225,7 @@ abstract class WorkerFixture {
         .pollInSameThread()
         .dontCatchUncaughtExceptions()
         .pollDelay(ZERO)
-        .pollInterval(ofMillis(20))
+        .pollInterval(ofMillis(10))
         .atMost(ofSeconds(PATIENCE_SECONDS))
         .until(condition);
   }

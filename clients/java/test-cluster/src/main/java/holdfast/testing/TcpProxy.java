@@ -9,11 +9,13 @@ import java.net.Proxy;
 import java.net.ServerSocket;
 import java.net.Socket;
 import java.net.URI;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.stream.Stream;
 
 /** A loopback proxy in front of one node, which injects network faults. */
 public final class TcpProxy implements AutoCloseable {
@@ -22,6 +24,7 @@ public final class TcpProxy implements AutoCloseable {
   private final Set<Connection> connections = ConcurrentHashMap.newKeySet();
   private final AtomicReference<String> requestToDrop = new AtomicReference<>();
   private final Map<String, String> rejections = new ConcurrentHashMap<>();
+  private final Map<String, Runnable> actions = new ConcurrentHashMap<>();
   private final AtomicInteger droppedResponses = new AtomicInteger();
   private final StringBuilder requests = new StringBuilder();
   private volatile boolean isBlackHole;
@@ -50,6 +53,11 @@ public final class TcpProxy implements AutoCloseable {
     requestToDrop.set(requestLine(operation));
   }
 
+  /** Runs an action while the response to the next request for an operation is on its way. */
+  public void beforeNextResponse(String operation, Runnable action) {
+    actions.put(requestLine(operation), action);
+  }
+
   /** Returns the number of responses that {@link #dropNextResponse} has dropped. */
   public int droppedResponses() {
     return droppedResponses.get();
@@ -59,6 +67,16 @@ public final class TcpProxy implements AutoCloseable {
   public int requests(String operation) {
     synchronized (requests) {
       return requests.toString().split(requestLine(operation), -1).length - 1;
+    }
+  }
+
+  /** Returns the counted requests in order, each as its operation, a space and its body. */
+  public List<String> requests() {
+    synchronized (requests) {
+      return Stream.of(requests.toString().split("POST /v1/", -1))
+          .skip(1)
+          .map(request -> request.replaceFirst("(?s)^(\\w+)/(\\w+).*?\r\n\r\n", "$1.$2 "))
+          .toList();
     }
   }
 
@@ -145,6 +163,7 @@ public final class TcpProxy implements AutoCloseable {
     private final Socket node = new Socket(Proxy.NO_PROXY);
     private volatile boolean isSilent;
     private volatile boolean dropsResponse;
+    private volatile Runnable beforeResponse;
 
     Connection(Socket client) {
       this.client = client;
@@ -184,6 +203,9 @@ public final class TcpProxy implements AutoCloseable {
           } else if (dropsResponse) {
             droppedResponses.incrementAndGet();
             break;
+          } else if (beforeResponse != null) {
+            beforeResponse.run();
+            beforeResponse = null;
           }
           to.getOutputStream().write(buffer, 0, length);
         }
@@ -199,6 +221,9 @@ public final class TcpProxy implements AutoCloseable {
       if (line != null && data.contains(line) && requestToDrop.compareAndSet(line, null)) {
         dropsResponse = true;
       }
+      actions.keySet().stream()
+          .filter(data::contains)
+          .forEach(found -> beforeResponse = actions.remove(found));
       synchronized (requests) {
         requests.append(data);
       }

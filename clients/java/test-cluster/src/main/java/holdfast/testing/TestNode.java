@@ -52,6 +52,19 @@ public final class TestNode {
     process = ChildProcess.start(command, Map.of(), log);
   }
 
+  /** Kills the node, and restarts it with the data of a backup. It must be the only member. */
+  public synchronized void restore(Path backup) {
+    kill();
+    Path data = cluster.directory().resolve(name);
+    Unchecked.run(() -> Files.move(data, data.resolveSibling(name + "-lost-" + System.nanoTime())));
+    List<String> arguments = Programs.concat(List.of("backup", "restore"), backup.toString());
+    command.stream()
+        .filter(flag -> flag.matches("--(name|data-dir|initial-cluster)=.*"))
+        .forEach(arguments::add);
+    cluster.cli(arguments.toArray(String[]::new)).orThrow();
+    restart();
+  }
+
   /** Stops the process with SIGSTOP. Its connections stay open, but it does not respond. */
   public synchronized void freeze() {
     isFrozen = true;
