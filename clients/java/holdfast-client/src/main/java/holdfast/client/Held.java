@@ -10,7 +10,10 @@ public interface Held extends Hold, AutoCloseable {
   /** Returns the key that identifies this grant in the cluster. */
   String key();
 
-  /** Publishes a note for operators, which {@code holdfast who} shows. */
+  /**
+   * Publishes a note for operators, which {@code holdfast who} shows. A leader's worker takes a
+   * note after the term's first 2 s as evidence that it is {@linkplain WorkerStatus healthy}.
+   */
   void progress(String note);
 
   /**

@@ -36,8 +36,9 @@ final class LeaderWorker extends BaseWorker {
       if (isStopping()) {
         grant.end();
       } else {
-        terms.began(grant.token(), Clock.now());
-        grant.onProgress = () -> terms.observe(grant.token(), true, Clock.now());
+        long beganMs = Clock.now();
+        terms.began(grant.token(), beganMs);
+        grant.onProgress = () -> terms.observe(grant.token(), Clock.now() - beganMs, Clock.now());
         spawn(
             grant.state, grant, handler::handle, (result, ending) -> resign(grant, result, ending));
       }
@@ -49,7 +50,8 @@ final class LeaderWorker extends BaseWorker {
     Throwable failure = result.failure();
     Outcome outcome = failure == null ? Outcome.SUCCESS : Outcome.FAILURE;
     ending.end(wasLost ? Outcome.STOPPED : outcome, failure);
-    if (failure == null) {
+    if (failure == null || (wasLost && isFromOrder(failure))) {
+      terms.clear();
       if (!wasLost && isManaged) {
         fail(
             new CompletionException(
@@ -59,7 +61,7 @@ final class LeaderWorker extends BaseWorker {
       }
     } else if (!wasLost && !isFromOutage(failure) && !continuesOnError) {
       fail(new CompletionException("the leader's function has failed", failure));
-    } else if (!wasLost || !isFromOrder(failure)) {
+    } else {
       long pauseMs = terms.failed(failure, result.tookMs(), Clock.now());
       resumesAtMs = Clock.now() + (continuesOnError ? pauseMs : 1000);
       report("the leader of " + name + " has failed, and campaigns again", failure);
@@ -70,18 +72,21 @@ final class LeaderWorker extends BaseWorker {
 
   /** The other candidates lead first, so their terms show whether the failure persists. */
   private void followSuccessors(long failedToken) {
+    Thread.currentThread().setName("holdfast-successors of " + name);
     Fields question = Fields.of("name", params.text("name")).with("limit", 1);
-    do {
+    while (!stopsWithin(LOOK_MS) && followedToken == failedToken && terms.isOpen(Clock.now())) {
       try {
-        for (Fields leader : core.transport.call("lock.inspect", question).objects("holders")) {
-          terms.observe(leader.number("token"), leader.has("progress"), Clock.now());
-        }
+        core.transport.call("lock.inspect", question).objects("holders").forEach(this::observe);
       } catch (HoldfastException e) {
-        if (!e.isTemporary()) {
-          return; // Without the permission to read, only this candidate's own terms count.
-        }
+        // The campaign meets the same outage or missing permission, and reports it.
       }
-    } while (!stopsWithin(LOOK_MS) && followedToken == failedToken && terms.isOpen(Clock.now()));
+    }
+  }
+
+  private void observe(Fields leader) {
+    long progressAfterMs =
+        leader.has("progressMs") ? leader.number("sinceMs") - leader.number("progressMs") : 0;
+    terms.observe(leader.number("token"), progressAfterMs, Clock.now());
   }
 
   @Override

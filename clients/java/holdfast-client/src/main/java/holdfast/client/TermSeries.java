@@ -8,7 +8,8 @@ import java.util.Optional;
  * both an outage and its end only after minutes.
  *
  * <p>A series begins with a failure of this candidate's function. Every later term that ends early
- * extends the series, whoever led. Progress or a lasting term of any candidate ends it.
+ * extends the series, whoever led. Progress or a lasting term of any candidate ends it, and so does
+ * an own term without a failure.
  */
 final class TermSeries {
   /** A single failure is no outage, because the next term may work. */
@@ -17,8 +18,11 @@ final class TermSeries {
   /** A term that waits for a connection pool's usual timeout of 30 s looks like a working term. */
   static final long MIN_TRIAL_MS = 40_000;
 
-  /** A term that has lasted this long has worked, even if it fails later. */
-  private static final long MAX_TRIAL_MS = 80_000;
+  /** A term that has outlasted even Linux's connect timeout of 127 s has worked. */
+  private static final long MAX_TRIAL_MS = 160_000;
+
+  /** An earlier note, such as "connecting", announces work that may still fail. */
+  private static final long MIN_PROGRESS_MS = 2000;
 
   private long token;
   private boolean isRivalLeading;
@@ -33,23 +37,28 @@ final class TermSeries {
 
   /** Records the start of this candidate's term. */
   synchronized void began(long ownToken, long nowMs) {
-    observe(ownToken, false, nowMs);
+    observe(ownToken, 0, nowMs);
     isRivalLeading = false;
   }
 
-  /** Records the election's current term, which may be this candidate's. */
-  synchronized void observe(long leadersToken, boolean hasProgress, long nowMs) {
+  /**
+   * Records the election's current term, which may be this candidate's.
+   *
+   * @param progressAfterMs the term's age at its latest progress, or 0 if there was none
+   */
+  synchronized void observe(long leadersToken, long progressAfterMs, long nowMs) {
     if (leadersToken > token) {
       if (!isOpen(nowMs)) {
         clear();
-      } else if (isRivalLeading) {
+      } else if (isRivalLeading && nowMs - changedAtMs < MIN_TRIAL_MS) {
+        // The cause is unknown here, and a longer term may well have been handed over.
         extend(nowMs - changedAtMs);
       }
       token = leadersToken;
       isRivalLeading = true;
       changedAtMs = nowMs;
     }
-    if (hasProgress && leadersToken == token) {
+    if (progressAfterMs >= MIN_PROGRESS_MS && leadersToken == token) {
       clear();
     }
   }
@@ -73,7 +82,8 @@ final class TermSeries {
     longestMs = Math.max(longestMs, termMs);
   }
 
-  private void clear() {
+  /** Ends the series. */
+  synchronized void clear() {
     failedTerms = 0;
     ownFailures = 0;
     longestMs = 0;

@@ -144,34 +144,74 @@ class ContinuingWorkerTest extends QueueFixture {
 
   @Test
   void leaderIsUnhealthyAfterTwoFailedTermsUntilItReportsProgress() throws Exception {
-    proxy.reject("lock.inspect", "PERMISSION_DENIED");
+    proxy.reject("lock.inspect", "UNAVAILABLE");
     start(leader().continueOnError(true));
     terms.next().fail(new SQLException());
     terms.next().fail(new SQLException());
     Leadership third = terms.next().hold;
     assertThat(states()).containsExactly(FAILING);
-    third.progress("relayed one event");
+    progressUntilHealthy(third);
+  }
+
+  @Test
+  void termThatEndsWithoutAFailureMakesALeaderHealthy() throws Exception {
+    start(leader().continueOnError(true));
+    terms.next().fail(new SQLException());
+    terms.next().fail(new SQLException());
+    Invocation<Leadership> third = terms.next();
+    revokeLease(third);
+    third.fail(new InterruptedException());
+    terms.next();
     assertThat(states()).containsExactly(RUNNING);
+    until(() -> !isFollowing());
   }
 
   @Test
   void failedCandidateFollowsTheTermsOfOtherCandidates() throws Exception {
-    start(leader().continueOnError(true));
-    Invocation<Leadership> own = terms.next();
-    proxy.reject("election.campaign", "UNAVAILABLE"); // The other candidates come first.
-    own.fail(new SQLException());
+    failAndStayACandidate();
     Election rivals = rival().election(name);
     Leadership brief = rivals.campaign("b");
+    proxy.allow("lock.inspect");
     awaitRequests("lock.inspect", proxy.requests("lock.inspect") + 2);
     assertThat(states()).containsExactly(RUNNING);
     brief.close();
     try (Leadership next = rivals.campaign("c")) {
       until(() -> states().equals(List.of(FAILING)));
-      next.progress("relayed one event");
-      long reportedAtMs = Clock.now();
-      until(() -> states().equals(List.of(RUNNING)));
-      assertThat(Clock.now() - reportedAtMs).isLessThan(TermSeries.MIN_TRIAL_MS / 2);
+      progressUntilHealthy(next);
     }
+  }
+
+  @Test
+  void stoppedCandidateFollowsNoTerms() throws Exception {
+    failAndStayACandidate().close();
+    until(() -> !isFollowing());
+  }
+
+  /** Also makes the candidate's first look at the election fail. */
+  private Worker failAndStayACandidate() throws InterruptedException {
+    Worker worker = start(leader().continueOnError(true));
+    Invocation<Leadership> own = terms.next();
+    proxy.reject("election.campaign", "UNAVAILABLE");
+    proxy.reject("lock.inspect", "PERMISSION_DENIED");
+    own.fail(new SQLException());
+    awaitRequests("lock.inspect", 2);
+    assertThat(isFollowing()).isTrue();
+    return worker;
+  }
+
+  private boolean isFollowing() {
+    return Thread.getAllStackTraces().keySet().stream()
+        .anyMatch(thread -> thread.getName().endsWith("successors of election " + name));
+  }
+
+  private void progressUntilHealthy(Leadership term) {
+    long beganMs = Clock.now();
+    until(
+        () -> {
+          term.progress("relayed until " + Clock.now());
+          return states().equals(List.of(RUNNING));
+        });
+    assertThat(Clock.now() - beganMs).isLessThan(TermSeries.MIN_TRIAL_MS / 2);
   }
 
   @Test

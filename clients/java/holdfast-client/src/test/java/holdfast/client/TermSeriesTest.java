@@ -25,9 +25,9 @@ class TermSeriesTest {
   }
 
   private void rivalLeadsFor(long ms) {
-    series.observe(++token, false, nowMs);
+    series.observe(++token, 0, nowMs);
     nowMs += ms;
-    series.observe(token, false, nowMs);
+    series.observe(token, 0, nowMs);
   }
 
   private boolean isFailingIn(long ms) {
@@ -39,15 +39,15 @@ class TermSeriesTest {
     assertThat(isFailingIn(0)).isFalse();
     rivalLeadsFor(30_000);
     assertThat(isFailingIn(0)).isFalse();
-    assertThat(series.isOpen(nowMs + 49_999)).isTrue();
-    assertThat(series.isOpen(nowMs + 50_000)).isFalse();
+    assertThat(series.isOpen(nowMs + 129_999)).isTrue();
+    assertThat(series.isOpen(nowMs + 130_000)).isFalse();
   }
 
   @Test
   void failuresOfLastingTermsDoNotAddUp() {
-    assertThat(ownTermFailsAfter(80_000)).isEqualTo(1000);
+    assertThat(ownTermFailsAfter(160_000)).isEqualTo(1000);
     assertThat(isFailingIn(0)).isFalse();
-    rivalLeadsFor(80_000);
+    rivalLeadsFor(160_000);
     ownTermFailsAfter(0);
     assertThat(isFailingIn(0)).isFalse();
   }
@@ -80,26 +80,36 @@ class TermSeriesTest {
     ownTermFailsAfter(0);
     assertThat(isFailingIn(74_999)).isTrue();
     assertThat(isFailingIn(75_000)).isFalse();
-    rivalLeadsFor(79_000);
-    rivalLeadsFor(79_999);
+    ownTermFailsAfter(159_000);
+    rivalLeadsFor(159_999);
     assertThat(isFailingIn(0)).isTrue();
     assertThat(isFailingIn(1)).isFalse();
   }
 
   @Test
+  void aLongerTermOfARivalNeitherExtendsNorEndsTheSeries() {
+    rivalLeadsFor(40_000);
+    rivalLeadsFor(127_000);
+    assertThat(isFailingIn(0)).isFalse();
+    ownTermFailsAfter(127_000);
+    assertThat(isFailingIn(0)).isTrue();
+  }
+
+  @Test
   void anOwnTermThatEndsWithoutAFailureDoesNotCount() {
-    series.observe(token + 1, false, nowMs);
+    series.observe(token + 1, 0, nowMs);
     series.began(++token, nowMs);
     rivalLeadsFor(1000);
     assertThat(isFailingIn(0)).isFalse();
   }
 
   @Test
-  void onlyProgressOfTheCurrentTermEndsTheSeries() {
+  void progressEndsTheSeriesUnlessItIsStaleOrAnAnnouncement() {
     ownTermFailsAfter(0);
-    series.observe(token - 1, true, nowMs);
+    series.observe(token - 1, 2000, nowMs);
+    series.observe(token, 1999, nowMs);
     assertThat(isFailingIn(0)).isTrue();
-    series.observe(++token, true, nowMs);
+    series.observe(++token, 2000, nowMs);
     assertThat(isFailingIn(0)).isFalse();
     assertThat(ownTermFailsAfter(0)).isEqualTo(1000);
     assertThat(isFailingIn(0)).isFalse();
