@@ -16,6 +16,7 @@ import {
 import type { Caller, Failure } from "../../coordinator/index.js";
 import {
   type Handler,
+  linearizable,
   type PendingCall,
   reading,
   unexpectedResult,
@@ -121,7 +122,16 @@ class Claim implements Proposer {
   }
 }
 
-export const claim: Handler<"slot.claim"> = (call, params) => new Claim(call, params).start();
+/**
+ * The state machine grants this claim even in the quiet time, so the node must know of a restore
+ * before it proposes the claim. A restore precedes the start of every node of its cluster, but a
+ * forced or new member serves calls before it has applied that entry.
+ */
+export const claim: Handler<"slot.claim"> = (call, params) => {
+  const request = new Claim(call, params);
+  if (call.core.reads.hasCaughtUp) request.start();
+  else linearizable(call, () => request.start());
+};
 
 export const finish = writing<"slot.finish">(
   ({ outcome, note: sent, ...grant }, { core }) => {

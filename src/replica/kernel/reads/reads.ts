@@ -94,6 +94,8 @@ export class Reads {
   #pending = 0;
   #retryAtMs = 0;
   #stopping = false;
+  /** Whether this node has passed a read barrier since it started. */
+  hasCaughtUp = false;
   barriers = 0;
   served = 0;
 
@@ -141,7 +143,9 @@ export class Reads {
     this.barriers++;
     this.#log.barrier(confirmed => {
       // Before the jump, a watch from a revision of the lost cluster would look like a future one.
-      if (confirmed && !this.#awaitsJump()) this.#confirm(waiting);
+      const isCurrent = confirmed && !this.#awaitsJump();
+      this.hasCaughtUp ||= isCurrent;
+      if (isCurrent) this.#confirm(waiting);
       else this.#again(waiting);
     });
   }
