@@ -113,6 +113,26 @@ describe("after a restore", () => {
     expect("next" in history && history.next(10)).toMatchObject([{ revision: next, key: "k" }]);
   });
 
+  // No operation has this comparison, but the command is part of the log entry format.
+  test.each(["=", "!="] as const)("heldBy %s compares an earlier grant as not held", op => {
+    const driver = withLeases("1");
+    const outcomes = (result: CommandResult): boolean[] => {
+      if (result.kind !== "granted") throw new Error("the lock is free");
+      const { key, name, token } = result.grant;
+      return [{ key }, { name, token }].map(grant => {
+        const compare = [{ target: "heldBy", grant, op }] as const;
+        const txn = driver.do({ kind: "kv.txn", compare, success: [], failure: [] });
+        return txn.kind === "txn" && txn.succeeded;
+      });
+    };
+    const [held, notHeld] = [op === "=", op === "!="];
+    const earlier = driver.do(acquire("a", "1"));
+    expect(outcomes(earlier)).toEqual([held, held]);
+    driver.do(restore());
+    expect(outcomes(earlier)).toEqual([notHeld, notHeld]);
+    expect(outcomes(grant(driver, "2").do(acquire("b", "2")))).toEqual([held, held]);
+  });
+
   test("a token that only the old cluster knows is forgotten, and not one that never was", () => {
     const driver = withLeases("1");
     driver.do(acquire("a", "1"));
@@ -168,6 +188,28 @@ describe("in the quiet time", () => {
     driver.apply();
     expect(claimableItems(driver.machine.state, "q")).toBe(1);
     expect(driver.do(claim)).toMatchObject({ count: 1 });
+  });
+
+  test("waiters are granted if the operator ends it before the cluster time has advanced", () => {
+    const driver = new Driver();
+    driver.do(restore(QUIET_MS));
+    grant(driver, "1").do(acquire("a", "1"));
+    driver.do({ kind: "system.recover", quietMs: 0 });
+    driver.nowMs = 1;
+    expect(driver.apply()).toMatchObject([{ event: "granted" }]);
+  });
+
+  test("a further restore checks all queues again, even if the first has checked some", () => {
+    const driver = new Driver();
+    driver.do(restore(QUIET_MS));
+    grant(driver, "1");
+    for (let i = 0; i < 2_001; i++) driver.do(acquire(`l${i}`, "1"));
+    driver.nowMs = QUIET_MS;
+    driver.do(restore(QUIET_MS));
+    grant(driver, "2").do(acquire("a", "2"));
+    driver.nowMs = 2 * QUIET_MS;
+    driver.apply();
+    expect(firstHolder(driver.machine.state, "a")).toBeDefined();
   });
 
   test("many queues are settled over several entries, also by a member that joins meanwhile", () => {

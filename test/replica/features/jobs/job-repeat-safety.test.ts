@@ -6,6 +6,8 @@ import { JobWorld } from "../../job-world.js";
 const job = "report";
 
 function restore(s: JobWorld, quietMs = 0): void {
+  // The quiet time is counted from the cluster time of the last entry.
+  s.result(s.client().call("kv.put", { key: "last", value: "" }));
   s.log(1).append(restoreEntry({ quietMs, wallMs: s.loop.wallMs() }), null);
   s.loop.advance(100);
 }
@@ -30,7 +32,9 @@ describe("after a restore", () => {
     restore(s, 5_000);
     const waiting = s.worker("a").wait();
     s.do("job.request", { slot: s.zeroMs + 10_000 });
-    s.loop.advance(6_000);
+    s.loop.advance(4_000);
+    expect(waiting.outcome).toBeNull();
+    s.loop.advance(2_000);
     expect(waiting.outcome).toMatchObject({ ok: true });
   });
 
@@ -58,6 +62,45 @@ describe("after a restore", () => {
     s.do("job.request", { fromMs: s.zeroMs + 20_000, toMs: s.zeroMs + 30_000 });
     restore(s);
     expect(range(s)).toEqual([[10, 40], true]);
+  });
+
+  test.each(["before", "after"])("a range leaves out a request that is given back %s", when => {
+    const s = new JobWorld({}, 1);
+    s.at(21);
+    const a = s.worker("a");
+    a.finish(a.claim());
+    expect(range(s)).toEqual([[10], false]);
+    s.do("job.request", { slot: s.zeroMs + 10_000 });
+    const run = a.claim();
+    if (when === "before") a.finish(run, "unused");
+    restore(s);
+    if (when === "after") a.finish(run, "unused");
+    expect(range(s)).toEqual([[], true]);
+    restore(s);
+    expect(range(s)).toEqual([[], true]);
+  });
+
+  test("a run that is stopped may still have been done by the lost cluster", () => {
+    const s = new JobWorld({}, 1);
+    const a = s.worker("a");
+    const run = a.claim();
+    restore(s);
+    s.do("job.stop");
+    a.finish(run, "failed");
+    expect(range(s)).toEqual([[], true]);
+  });
+
+  test("the times before a change that the leader had not reported yet are missed", () => {
+    const s = new JobWorld({}, 1);
+    s.logs.autoCommit = false;
+    s.at(21);
+    s.client().call("job.define", { job, everyMs: 3_600_000 });
+    s.loop.settle();
+    s.log(1).append(restoreEntry({ quietMs: 0, wallMs: s.loop.wallMs() }), null);
+    s.logs.autoCommit = true;
+    s.logs.commit();
+    s.at(22);
+    expect(s.records()).toEqual(["10-20 missed"]);
   });
 
   test("the times after the end of a timed pause are missed", () => {

@@ -1,103 +1,168 @@
-/** A restored cluster confirms nothing to the holder of a lease from before the restore. */
+/**
+ * A restored cluster confirms nothing to the holder of a lease from before the restore. The control
+ * for each call is an exact copy of the same backup, in which the leases stay valid.
+ */
+import { OPERATION_KINDS } from "holdfast-protocol";
 import { describe, expect, test } from "vitest";
-import type { RestoreEntryOptions } from "../../../../src/server/offline/restore-entry.js";
-import { Client, Cluster } from "../../cluster.js";
-import { RestoredCluster, restoredFrom, saved } from "./restored-cluster.js";
+import { restoreEntry } from "../../../../src/server/offline/restore-entry.js";
+import { Cluster } from "../../cluster.js";
+import { fieldsOf, operationOf, pathsTo } from "./fields.js";
+import { BACKUP, type Call, RestoredHoldings, TTL_MS } from "./holdings.js";
+import { OTHERS, REJECTED, RELEASING, rowsOf } from "./old-calls.js";
 
-const TTL_MS = 20_000;
-const FOLLOWER = 1;
+const { lease, locks, runs, contested, waiter, claim, storedCalls } = BACKUP;
+const exactCopy = () => new RestoredHoldings({ keepsLeases: true });
 
-/** The backup contains a holder, a waiter, a key with an expiry, a claim and a partition worker. */
-function restored(options: Partial<RestoreEntryOptions> = {}) {
-  const old = new Cluster();
-  const client = old.client();
-  const { lease } = old.result(client.call("lease.grant", { ttlMs: TTL_MS }));
-  const held = old.result(client.call("lock.acquire", { name: "a", lease }));
-  client.call("lock.acquire", { name: "a", ttlMs: TTL_MS, waitMs: -1 });
-  old.result(client.call("kv.put", { key: "cached", value: "v", ttlMs: 2 * TTL_MS }));
-  old.result(client.call("queue.push", { name: "q", value: "v" }));
-  const [item] = old.result(client.call("queue.claim", { name: "q", lease })).items;
-  old.result(client.call("partition.join", { name: "p", count: 8, lease }));
-  old.result(client.call("lock.acquire", { name: "p/3", lease }));
-  const [waiter] = old.result(client.call("lock.inspect", { name: "a" })).waiters;
-  const file = saved(old.machines[0]!.snapshot(), old.loop.wallMs());
-  const state = restoredFrom(file, { quietMs: 5_000, ...options });
-  const s = new RestoredCluster(state, file.wallMs + 1_000, [0, 0, 0]).elect();
-  s.result(s.call("kv.get", { key: "cached" }));
-  return { s, lease, held: held as { key: string; token: number }, waiter: waiter!, item: item! };
-}
+const rejected = REJECTED.flatMap(([response, calls]) =>
+  rowsOf(calls).map(call => [...call, response] as const),
+);
+const unaffected = [...rowsOf(RELEASING), ...rowsOf(OTHERS)];
 
-describe.each([0, FOLLOWER])("on node %i, a lease from the backup", at => {
-  test("is not renewed, alone or beside a new lease", () => {
-    const { s, lease } = restored();
-    const alone = s.call("lease.keepalive", { lease }, at);
-    expect(s.code(alone)).toBe("LEASE_ENDED");
-    expect(alone.outcome).toMatchObject({
-      failure: { message: expect.stringContaining("restored"), details: { isRestored: true } },
+/** These calls succeed, and their responses say that the lease or its membership has ended. */
+const REPORTING = [
+  ["lease.get", { lease }, { isRestored: true }],
+  ["lease.keepalive", { leases: [lease] }, { leases: [{ ended: { reason: "expired" } }] }],
+  ["partition.leave", { name: "set", lease }, { left: false }],
+] as const;
+const OBSERVE: Call = ["partition.observe", { name: "set", lease }];
+
+test("every parameter that can name a lease, a grant or a claim has a case", () => {
+  const grants = [...Object.values(locks), ...Object.values(runs), contested];
+  const held = [lease, waiter, claim.token, ...grants.flatMap(({ key, token }) => [key, token])];
+  const tried = [...rejected, ...unaffected, ...REPORTING, OBSERVE].flatMap(([operation, params]) =>
+    pathsTo(params, value => held.includes(value as string)).map(path => `${operation} ${path}`),
+  );
+  // These keys belong to deduplication, sequences and permissions, and are never looked up.
+  const namesNoKey = /dedupeKey$|(sequence.next |draw\.|role\.\w+ )key$/;
+  const fields = fieldsOf("params", /(lease|token|key)s?$/i).filter(one => !namesNoKey.test(one));
+  expect(fields).toContain("kv.txn failure.draw.item.token");
+  expect(fields.filter(field => !tried.includes(field))).toEqual([]);
+});
+
+describe("with a lease from the backup", () => {
+  test.each(rejected)("%s %j is rejected", (operation, params, response) => {
+    const s = new RestoredHoldings();
+    const { revision } = s.machines[0]!;
+    expect(s.answer(operation, params)).toMatchObject(response);
+    expect(s.machines[0]!.revision).toBe(revision);
+    expect(exactCopy().answer(operation, params)).toMatchObject({ code: "ok" });
+  });
+
+  test.each(unaffected)("%s %j is answered as usual", (operation, params) => {
+    const usual = exactCopy().answer(operation, params);
+    expect(usual).toMatchObject({ code: operation === "lease.grant" ? "LEASE_EXISTS" : "ok" });
+    expect(new RestoredHoldings().answer(operation, params)).toEqual(usual);
+  });
+
+  test.each(REPORTING)("%s %j reports the end", (operation, params, response) => {
+    expect(new RestoredHoldings().do(operation, params)).toMatchObject(response);
+    expect(exactCopy().do(operation, params)).not.toMatchObject(response);
+  });
+
+  test("a worker is told that it has left its partition set", () => {
+    const joined = (s: RestoredHoldings) => {
+      s.do(...OBSERVE);
+      s.loop.advance(100);
+      return s.client.of("share")[0]?.joined;
+    };
+    expect([joined(new RestoredHoldings()), joined(exactCopy())]).toEqual([false, true]);
+  });
+
+  test("a waiting request is not confirmed, even after it has been granted", () => {
+    const codes = (s: RestoredHoldings) => {
+      const wait = () => s.send("lock.wait", { key: waiter, waitMs: 1_000 });
+      const early = wait();
+      s.loop.advance(100);
+      s.do("lock.release", { key: contested.key });
+      expect(s.do("lock.inspect", { name: "contested" }).holders).toMatchObject([{ key: waiter }]);
+      return [early, wait(), s.send("lock.check", { key: waiter })].map(one => s.code(one));
+    };
+    expect(codes(new RestoredHoldings())).toEqual(["LEASE_ENDED", "NOT_HELD", "NOT_HELD"]);
+    expect(codes(exactCopy())).toEqual(["ok", "ok", "ok"]);
+  });
+
+  test("a waiter's private lease stays ended when a hand-over requeues the waiter", () => {
+    const codes = [new RestoredHoldings(), exactCopy()].map(s => {
+      s.do("lease.grant", { lease: "e", ttlMs: TTL_MS });
+      s.do("kv.put", { key: "contested/e", value: "", lease: "e" });
+      s.do("lock.release", { key: contested.key, toKey: "contested/e" });
+      const [moved] = s.do("lock.inspect", { name: "contested" }).waiters;
+      expect(moved.key).not.toBe(waiter);
+      return s.code(s.send("lease.keepalive", { lease: moved.lease }));
     });
-    const { lease: fresh } = s.result(s.call("lease.grant", { ttlMs: TTL_MS }, at));
-    expect(s.result(s.call("lease.keepalive", { leases: [lease, fresh] }, at))).toMatchObject({
+    expect(codes).toEqual(["LEASE_ENDED", "ok"]);
+  });
+
+  test("a keep-alive that waits for the leader's confirmation does not delay the expiry", () => {
+    const exists = [new RestoredHoldings(), exactCopy()].map(s => {
+      s.loop.advance(TTL_MS - 200);
+      s.logs.logs[0]!.heldConfirmations = [];
+      s.send("lease.keepalive", { lease });
+      s.loop.advance(600);
+      return s.machines[0]!.state.leases.has(lease);
+    });
+    expect(exists).toEqual([false, true]);
+  });
+
+  test("a client that connects is told that the lease has expired", () => {
+    const ends = [new RestoredHoldings(), exactCopy()].map(s => {
+      let ended: unknown = "no answer";
+      s.client.connection.leaseStatuses([lease], statuses => {
+        ended = statuses?.[0]?.ended;
+      });
+      s.loop.advance(100);
+      return ended;
+    });
+    expect(ends).toEqual([{ reason: "expired" }, undefined]);
+  });
+
+  test.each([1, 3])("a new lease is renewed in the same call, with %i nodes", nodes => {
+    const s = new RestoredHoldings({}, nodes);
+    const leases = [lease, s.do("lease.grant", { ttlMs: TTL_MS }).lease];
+    expect(s.do("lease.keepalive", { leases })).toMatchObject({
       leases: [{ ended: { reason: "expired" } }, { ttlMs: TTL_MS }],
     });
+    const alone = s.send("lease.keepalive", { lease });
+    expect(s.code(alone)).toBe("LEASE_ENDED");
+    expect(alone.outcome).toMatchObject({
+      failure: { message: expect.stringContaining("restored") },
+    });
   });
 
-  test("confirms none of its lock requests and claims", () => {
-    const { s, held, waiter, item } = restored();
-    const heldBy = { key: held.key };
-    const calls = [
-      s.call("lock.check", heldBy, at),
-      s.call("kv.put", { key: "k", value: "v", heldBy }, at),
-      s.call("lock.wait", { key: held.key, waitMs: 1_000 }, at),
-      s.call("lock.wait", { key: waiter.key, waitMs: 1_000 }, at),
-      s.call("queue.extend", { name: "q", token: item.token }, at),
-    ];
-    expect(calls.map(call => s.code(call))).toEqual([
-      "NOT_HELD",
-      "NOT_HELD",
-      "NOT_HELD",
-      "LEASE_ENDED",
-      "LEASE_ENDED",
-    ]);
-    const claim = { queue: "q", token: item.token };
-    const writes = [
-      s.call("kv.txn", { heldBy }, at),
-      s.call("kv.put", { key: "k", value: "v", heldBy: claim }, at),
-      s.call("election.proclaim", { ...heldBy, value: "me" }, at),
-      s.call("lock.annotate", { ...heldBy, progress: "busy" }, at),
-    ];
-    expect(writes.map(call => s.code(call))).toEqual([
-      "NOT_HELD",
-      "NOT_CLAIMED",
-      "NOT_HELD",
-      "NOT_HELD",
-    ]);
+  test("the lease's ID can be used again after a revocation", () => {
+    const s = new RestoredHoldings();
+    s.do("lease.revoke", { lease });
+    s.do("lease.grant", { lease, ttlMs: TTL_MS });
+    expect(s.do("lease.keepalive", { lease })).toMatchObject({ ttlMs: TTL_MS });
   });
 });
 
-test("such a lease acquires nothing", () => {
-  const { s, lease } = restored({ quietMs: 0 });
-  s.result(s.call("job.define", { job: "j", everyMs: 3_600_000 }));
-  const calls = [
-    s.call("lock.acquire", { name: "a", lease }),
-    s.call("election.campaign", { name: "e", lease, value: "me" }),
-    s.call("queue.claim", { name: "q", lease }),
-    s.call("slot.claim", { job: "k", slot: 1, lease }),
-    s.call("job.claim", { job: "j", lease }),
-    s.call("partition.join", { name: "p", count: 8, lease }),
-    s.call("job.report", { job: "j", lease, everyMs: 3_600_000 }),
-  ];
-  expect(calls.map(call => s.code(call))).toEqual(calls.map(() => "LEASE_ENDED"));
+describe("a response that is stored in the backup", () => {
+  test("has a case for every write that promises a remaining time", () => {
+    const promising = fieldsOf("result", /^remainingMs$/)
+      .map(operationOf)
+      .filter(operation => OPERATION_KINDS[operation] === "write");
+    const stored = ["lease.keepalive", ...storedCalls.map(([operation]) => operation)];
+    expect(new Set(promising)).toEqual(new Set(stored));
+  });
+
+  const RESPONSES: Record<string, object> = {
+    "lease.grant": { code: "ok", remainingMs: 0 },
+    "queue.claim": { code: "ok", items: [] },
+    "queue.extend": { code: "LEASE_ENDED" },
+  };
+
+  test.each(storedCalls.map(call => [call] as const))("is not repeated for %j", call => {
+    const response = RESPONSES[call[0]] ?? { code: "NOT_HELD" };
+    expect(new RestoredHoldings().answer(...call)).toMatchObject(response);
+    const repeated = exactCopy().do(...call);
+    expect(repeated.remainingMs).toBeGreaterThan(0);
+    expect(repeated.token ?? repeated.items?.[0].token ?? 0).toBeLessThan(1_000);
+  });
 });
 
-test("such a lease cannot request a lock with a put, as etcd's clients do", () => {
-  const { s, lease } = restored({ quietMs: 0 });
-  expect(s.code(s.call("kv.put", { key: `b/${lease}`, value: "", lease }))).toBe("LEASE_ENDED");
-  expect(s.code(s.call("kv.append", { prefix: "b/", value: "", lease }))).toBe("LEASE_ENDED");
-  expect(s.code(s.call("kv.put", { key: "plain", value: "", lease }))).toBe("ok");
-});
-
-test("its lock and keys last for its TTL, however often its client tries to renew it", () => {
-  const { s, lease } = restored({ quietMs: 0 });
+test("locks and keys last for the TTL, however often the client tries to renew it", () => {
+  const s = new RestoredHoldings();
   const exists = (key: string) => s.code(s.call("kv.get", { key })) === "ok";
   const tryFor = (forMs: number) => {
     for (let ms = 0; ms < forMs; ms += 1_000) {
@@ -106,78 +171,68 @@ test("its lock and keys last for its TTL, however often its client tries to rene
     }
   };
   tryFor(TTL_MS - 2_000);
-  expect(s.code(s.call("lock.acquire", { name: "a", ttlMs: 5_000 }))).toBe("LOCK_HELD");
+  expect(s.code(s.call("lock.acquire", { name: "contested", ttlMs: 5_000 }))).toBe("LOCK_HELD");
   tryFor(4_000);
   expect(s.result(s.call("lease.get", { lease }))).toMatchObject({ ended: { reason: "expired" } });
   expect(exists("cached")).toBe(true);
   tryFor(TTL_MS);
   expect(exists("cached")).toBe(false);
-  expect(s.code(s.call("lock.acquire", { name: "a", ttlMs: 5_000 }))).toBe("ok");
-});
-
-test("its holder can still finish its work and release what it holds", () => {
-  const { s, lease, held, item } = restored();
-  expect(s.code(s.call("queue.ack", { name: "q", token: item.token }))).toBe("ok");
-  expect(s.result(s.call("lock.release", { key: held.key }))).toMatchObject({ released: true });
-  expect(s.result(s.call("lease.revoke", { lease })).revoked).toBe(true);
-  s.result(s.call("lease.grant", { lease, ttlMs: TTL_MS }));
-  expect(s.code(s.call("lease.keepalive", { lease }))).toBe("ok");
+  expect(s.code(s.call("lock.acquire", { name: "contested", ttlMs: 5_000 }))).toBe("ok");
 });
 
 test("workers in the backup do not reject another partition count, but live workers do", () => {
-  const { s } = restored();
+  const s = new RestoredHoldings({ quietMs: 5_000 });
   const join = (count: number) => {
     const { lease } = s.result(s.call("lease.grant", { ttlMs: TTL_MS }));
-    return s.code(s.call("partition.join", { name: "p", count, lease }));
+    return s.code(s.call("partition.join", { name: "set", count, lease }));
   };
   expect([join(12), join(12), join(8)]).toEqual(["ok", "ok", "COUNT_MISMATCH"]);
 });
 
 test("a partition that was requested after the restore still rejects another count", () => {
-  const { s } = restored();
+  const s = new RestoredHoldings({ quietMs: 5_000 });
   const { lease } = s.result(s.call("lease.grant", { ttlMs: TTL_MS }));
-  s.call("lock.acquire", { name: "p/3", lease, waitMs: -1 });
+  s.call("lock.acquire", { name: "set/3", lease, waitMs: -1 });
   s.loop.advance(100);
-  expect(s.code(s.call("partition.join", { name: "p", count: 12, lease }))).toBe("COUNT_MISMATCH");
+  expect(s.code(s.call("partition.join", { name: "set", count: 12, lease }))).toBe(
+    "COUNT_MISMATCH",
+  );
 });
 
 test.each([1_000, 0.75 * TTL_MS])("after %i ms, the diagnosis explains who blocks the lock", ms => {
-  const { s } = restored({ quietMs: 0 });
+  const s = new RestoredHoldings();
   s.loop.advance(ms);
-  const listed = s.result(s.call("diagnosis.list", {})).findings.find(({ name }) => name === "a");
-  const { answer } = s.result(s.call("diagnosis.explain", { name: "a" }));
+  const listed = s
+    .result(s.call("diagnosis.list", {}))
+    .findings.find(({ name }) => name === "contested");
+  const { answer } = s.result(s.call("diagnosis.explain", { name: "contested" }));
   for (const text of [listed?.cause, answer]) expect(text).toContain("from before the restore");
 });
 
-test("responses from before the restore are not repeated as if they still held", () => {
-  const old = new Cluster();
-  old.result(old.client().call("queue.push", { name: "q", value: "v" }));
-  const retry = (client: Client) =>
-    [
-      client.call("lock.acquire", { name: "a", ttlMs: TTL_MS }, { idempotencyKey: "a" }),
-      client.call("queue.claim", { name: "q", ttlMs: TTL_MS }, { idempotencyKey: "b" }),
-      client.call("lease.grant", { ttlMs: TTL_MS }, { idempotencyKey: "c" }),
-    ] as const;
-  for (const call of retry(old.client())) expect(old.code(call)).toBe("ok");
-  const file = saved(old.machines[0]!.snapshot(), old.loop.wallMs());
-  const s = new RestoredCluster(restoredFrom(file), file.wallMs + 1_000, [0]).elect();
-  const [lock, claim, grant] = retry(new Client(s.replicas[0]!));
-  expect([s.code(lock), s.result(claim).items]).toEqual(["NOT_HELD", []]);
-  const { lease, remainingMs } = s.result(grant);
-  expect(remainingMs).toBe(0);
-  expect(s.result(s.call("lease.get", { lease }))).toMatchObject({ isRestored: true });
-  let statuses: unknown;
-  new Client(s.replicas[0]!).connection.leaseStatuses([lease], found => {
-    statuses = found;
+test("an old holder that blocks a waiter needs attention only after the quiet time", () => {
+  const s = new Cluster();
+  const acquire = () => s.client().call("lock.acquire", { name: "a", ttlMs: 70_000, waitMs: -1 });
+  s.result(acquire());
+  s.log(1).append(restoreEntry({ quietMs: 50_000, wallMs: s.loop.wallMs() }), null);
+  acquire();
+  const severities = [5_000, 40_000, 10_000].map(ms => {
+    s.loop.advance(ms);
+    const { findings } = s.result(s.client().call("diagnosis.list", {}));
+    return findings.find(({ name }) => name === "a")?.severity;
   });
-  s.loop.advance(100);
-  expect(statuses).toEqual([
-    { lease, ended: { reason: "expired" }, remainingMs: expect.any(Number) },
-  ]);
+  expect(severities).toEqual([undefined, "notice", "warning"]);
 });
 
-test("an exact copy keeps its leases", () => {
-  const { s, lease, held } = restored({ quietMs: 0, keepsLeases: true });
-  expect(s.code(s.call("lease.keepalive", { lease }))).toBe("ok");
-  expect(s.code(s.call("lock.check", { key: held.key }))).toBe("ok");
+test("a node that learns of a grant and the restore together does not confirm the grant", () => {
+  const s = new Cluster(2);
+  s.loop.advance(1_000);
+  s.log(2).lagging = true;
+  const held = s.result(s.client().call("lock.acquire", { name: "a", ttlMs: TTL_MS }));
+  s.log(1).append(restoreEntry({ quietMs: 0, wallMs: s.loop.wallMs() }), null);
+  s.loop.advance(100);
+  const wait = s.client(2).call("lock.wait", { key: (held as { key: string }).key });
+  s.loop.advance(100);
+  s.log(2).lagging = false;
+  s.log(2).catchUp();
+  expect(s.code(wait)).toBe("NOT_HELD");
 });

@@ -143,10 +143,18 @@ describe("held sequences", () => {
     expect([s.set(50, "later"), s.set(40, "later")]).toEqual(["ok", "SEQUENCE_MISMATCH"]);
   });
 
+  test("stay set if a program moves them forward", () => {
+    const s = held();
+    s.set(601);
+    s.result(s.call("sequence.set", { name: "invoices", nextNumber: 700 }));
+    expect(s.next()).toBe(700);
+  });
+
   test("are a finding until the hold ends", () => {
     const s = held();
     const finding = () => s.findings().find(({ code }) => code === "sequences-held");
-    expect(finding()).toMatchObject({ severity: "warning", cause: /^1 sequence is held/ });
+    expect(finding()?.severity).toBe("warning");
+    expect(finding()?.cause).toMatch(/^1 sequence is held/);
     s.next("newer");
     expect(finding()?.cause).toMatch(/^2 sequences are held/);
     s.set(601);
@@ -204,10 +212,12 @@ describe("the operator", () => {
     ]);
   });
 
-  test("cannot start a quiet time again", () => {
+  test("cannot start a quiet time or a hold after the quiet time", () => {
     const s = new Restored({ quietMs: 0 });
     expect(s.result(s.call("recovery.update", { quietMs: QUIET_MS })).restore?.quietForMs).toBe(0);
     expect(s.code(waiter(s))).toBe("ok");
+    s.result(s.call("recovery.update", { holdSequences: true }));
+    expect(s.next("newer")).toBe(1);
   });
 
   test("is warned of a long quiet time, and told of the restore for a day", () => {
@@ -234,6 +244,17 @@ describe("the operator", () => {
     expect(restore).toMatchObject({ dataAtMs: file.wallMs, holdsSequences: false });
     expect(restore!.atMs - file.wallMs - 3_600_000).toBeLessThan(1_000);
   });
+
+  test.each([{ quietMs: 2 * DAY_MS }, { quietMs: 0, holdsSequences: true }])(
+    "is still told of the restore after a day with %o",
+    options => {
+      const s = new Restored(options);
+      const file = saved(s.machines[0]!.snapshot(), s.loop.wallMs());
+      const later = new RestoredCluster(file, file.wallMs + DAY_MS + 1_000, [0]).elect();
+      const { findings } = later.result(later.call("diagnosis.list", {}));
+      expect(findings.map(({ code }) => code)).toContain("cluster-restored");
+    },
+  );
 
   test("learns the time of the last entry after a forced new cluster", () => {
     const s = new Cluster();
