@@ -199,6 +199,28 @@ describe("closing a client with work in progress", () => {
     expect(await work.after(0)).toMatch(/lease.revoke, resolved$/);
   });
 
+  test.for(["item", "run"] as const)("%s: finishOnClose records no early end", async kind => {
+    for (const cause of ["it throws", "a lock is held"]) {
+      const work = await RunningWork.start(kind, { finishOnClose: true, isUnaware: true });
+      work.cluster.scripts["lock.acquire"] = request => work.cluster.grant(request);
+      // The function may watch that lock's signal instead of its own.
+      if (cause !== "it throws") await work.cluster.outcome(work.client.lock("other").acquire());
+      void work.client.close();
+      await work.after(100);
+      if (cause === "it throws") work.fail();
+      else work.finish();
+      expect(await work.after(0), cause).toMatch(/queue.nack return|lock.release/);
+    }
+  });
+
+  test("a leader that fails during close() is not repeated, and its error is kept", async () => {
+    const work = await RunningWork.start("leader");
+    void work.client.close();
+    await work.after(0);
+    work.fail();
+    expect(await work.after(0)).toBe("election.resign, lease.revoke, rejected RangeError");
+  });
+
   test("the revocation waits until the item of a hanging handler has been given back", async () => {
     const work = await RunningWork.start("item");
     const respond = work.withholdResponses();

@@ -56,6 +56,30 @@ test.for(
   expect(`${before} | ${await work.after(0)}`).toBe(trace);
 });
 
+test.for(
+  rowsOf<Worker>({
+    partition: "partition.leave, lease.revoke, resolved",
+    item: "queue.nack return, lease.revoke, resolved",
+    run: "slot.finish unused, lease.revoke, resolved",
+  }),
+)("%s: work that arrives as its worker stops is given back unused", async ([kind, trace]) => {
+  const work = await RunningWork.request(kind);
+  work.grant();
+  work.stop.abort();
+  expect((await work.after(0)).split(", ").sort()).toEqual(trace.split(", ").sort());
+});
+
+test.for(rowsOf<Exclude<Worker, "partition">>({ item: "queue.nack return", run: "lock.release" }))(
+  "%s: without a drain time, a return at the worker's signal is no success",
+  async row => {
+    const [kind, outcome] = row;
+    const work = await RunningWork.start(kind, { drainMs: 0, isUnaware: true });
+    work.finish();
+    work.stop.abort();
+    expect(await work.after(0)).toContain(outcome);
+  },
+);
+
 describe("after the drain time", () => {
   test.for(
     rowsOf<Worker>({

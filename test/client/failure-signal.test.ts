@@ -2,7 +2,7 @@
 import { FunctionFailed, type Held, LockLostError } from "holdfast-client";
 import { expect, test } from "vitest";
 import { begin, fateOf } from "../testing/begin.js";
-import { type FunctionKind, RunningWork, rowsOf, TTL_MS } from "./running-work.js";
+import { FUNCTIONS, type FunctionKind, RunningWork, rowsOf, TTL_MS } from "./running-work.js";
 
 // An abort that the program does not expect could end the process.
 test.for(
@@ -39,6 +39,32 @@ test.for(
   respond();
   expect(`${before} | ${await work.after(0)}`).toBe(trace);
   expect(work.hold.lossSignal?.aborted).not.toBe(true);
+});
+
+test.for(FUNCTIONS)("%s: a task that looks only after the failure sees it too", async kind => {
+  const work = await RunningWork.start(kind, { abortOnFailure: true, isUnaware: true });
+  work.fail();
+  await work.after(0);
+  expect(work.hold.signal.reason).toMatchObject({ name: "FunctionFailed" });
+  if (kind !== "item") expect(() => work.hold.assertHeld?.()).toThrow();
+});
+
+test.for(
+  rowsOf<"item" | "run" | "tick">({
+    item: "queue.nack",
+    run: "slot.finish failed",
+    tick: "slot.finish failed",
+  }),
+)("%s: a failure during an outage is recorded afterwards", async ([kind, outcome]) => {
+  const work = await RunningWork.start(kind, { timeoutMs: 1000 });
+  const { node } = work.cluster;
+  node.isDown = true;
+  node.connection.cut();
+  await work.after(0);
+  work.fail();
+  expect(await work.after(5000)).toBe(kind === "tick" ? "" : "onError RangeError");
+  node.isDown = false;
+  expect(await work.after(4000)).toContain(outcome);
 });
 
 test("a handle is released when its block throws, and its signal does not fire", async () => {

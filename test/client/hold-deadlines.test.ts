@@ -1,8 +1,16 @@
 /** The deadlines that keep-alives do not postpone: time limits and breaks. */
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import type { Item } from "../../clients/typescript/core/index.js";
 import { startTestCluster, type TestCluster } from "../../src/testing/index.js";
 import { KINDS } from "../endings/table.js";
-import { type FunctionKind, MARGIN_MS, RunningWork, rowsOf } from "./running-work.js";
+import {
+  type FunctionKind,
+  MARGIN_MS,
+  RunningWork,
+  rowsOf,
+  TTL_MS,
+  type WorkOptions,
+} from "./running-work.js";
 
 const LIMIT_MS = 100_000;
 
@@ -47,11 +55,30 @@ describe("on a scripted node", () => {
     expect(await work.after(0)).toBe(trace);
   });
 
+  test("a run that is lost past its limit is abandoned, not failed", async () => {
+    const work = await RunningWork.start("run", { limitMs });
+    await work.after(limitMs);
+    work.takeAway();
+    await work.after(0);
+    work.finish();
+    expect(await work.after(0)).toBe("onError TimeoutError, lock.release, job.claim");
+  });
+
+  test.for(ENFORCED)("%s: the margin takes only a fifth of a short limit", async kind => {
+    const work = await RunningWork.start(kind, { limitMs: 1000 });
+    expect(work.hold.remainingMs).toBe(990 - 200);
+  });
+
   // Neither interruption is long enough to cost the lease.
-  describe.for(["stall", "sleep"] as const)("after a %s", interruption => {
+  describe.for<[string, "stall" | "sleep", WorkOptions]>([
+    ["a freeze", "stall", {}],
+    ["a suspension", "sleep", {}],
+    ["a suspension, with a limit that counts from a stamp", "sleep", { isStamped: true }],
+    ["a suspension that only the wall clock shows", "sleep", { hasOnlyWallClock: true }],
+  ])("after %s", ([, interruption, options]) => {
     test.for(ENFORCED)("%s: the time limit counts the time without timers", async kind => {
       for (const check of ["signal", "remainingMs"] as const) {
-        const work = await RunningWork.start(kind, { limitMs });
+        const work = await RunningWork.start(kind, { limitMs, ...options });
         await work.after(toldAtMs - 1000);
         work.cluster[interruption](999);
         expect(work.hold.remainingMs).toBe(1);
@@ -60,6 +87,35 @@ describe("on a scripted node", () => {
         expect(await work.after(0)).toBe("told expired");
       }
     });
+  });
+
+  test.for(ENFORCED)("%s: no work starts if a suspension has used up its limit", async kind => {
+    const work = await RunningWork.request(kind, { limitMs: 2000, isStamped: true });
+    work.grant();
+    work.cluster.sleep(2000);
+    const trace = await work.after(0);
+    expect(trace).not.toContain("called");
+    expect(trace).toMatch(kind === "item" ? /^onError expired/ : /release|resign|finish unused/);
+  });
+
+  test("an item that is given back past its limit loses an attempt, before any timer", async () => {
+    const work = await RunningWork.start("item", { limitMs: 1000 });
+    work.cluster.stall(1000);
+    void (work.hold as unknown as Item<unknown>).nack({ outcome: "return" });
+    expect(await work.after(0)).toBe("told expired, queue.nack retry");
+  });
+
+  test.for(KINDS)("%s: the holder is told a margin before a revoked permission", async kind => {
+    const work = await RunningWork.start(kind);
+    const endMs = work.cluster.now() + 15_000;
+    work.answerKeepAlives(stamp => ({
+      remainingMs: TTL_MS,
+      deadlines: stamp < endMs - 5000 ? [] : [{ ...work.id, reason: "denied", inMs: 5000 }],
+    }));
+    expect(await work.after(10_000 + 0.99 * 5000 - MARGIN_MS - 1)).toBe("");
+    expect(await work.after(1)).toBe("told broken");
+    // The cluster would keep the grant if the permission were given back.
+    expect(await work.after(MARGIN_MS + TTL_MS)).toMatch(/release|resign|nack return/);
   });
 });
 

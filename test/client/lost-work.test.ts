@@ -1,6 +1,8 @@
 /** When each kind of work is told of a loss, and what it sends once its function has stopped. */
 import { describe, expect, test } from "vitest";
+import { HoldfastError } from "../../clients/typescript/core/index.js";
 import { KINDS, type Kind } from "../endings/table.js";
+import { keepAll } from "./cluster.js";
 import {
   FUNCTIONS,
   type FunctionKind,
@@ -28,8 +30,10 @@ describe("after the cluster has taken the work away", () => {
     }),
   )("%s: the holder is told at once, and its return is no success", async ([kind, trace]) => {
     const work = await RunningWork.start(kind);
+    const { lossSignal = work.hold.signal } = work.hold;
     work.takeAway();
     expect(await work.after(0)).toBe("told broken");
+    expect(lossSignal.aborted).toBe(true);
     expect(work.hold.remainingMs).toBe(0);
     expect(await work.after(MARGIN_MS - 1)).toBe("");
     work.finish();
@@ -51,6 +55,35 @@ describe("after the cluster has taken the work away", () => {
     await work.after(0);
     work.fail();
     expect(await work.after(1000)).toBe(trace);
+  });
+
+  test.for(
+    rowsOf<FunctionKind>({
+      "lock function": "rejected broken, lock.release",
+      leader: "election.resign, election.campaign",
+      partition: "lock.release, lock.acquire",
+      item: "onError AbortError, queue.claim",
+      run: "onError broken, lock.release, job.claim",
+      tick: "rejected broken",
+    }),
+  )("%s: the AbortError of an aborted operation counts as the loss", async ([kind, trace]) => {
+    const work = await RunningWork.start(kind);
+    work.takeAway();
+    await work.after(0);
+    work.fail(new DOMException("the operation was aborted", "AbortError"));
+    expect(await work.after(0)).toBe(trace);
+  });
+
+  test.for(
+    rowsOf<"leader" | "run" | "tick">({
+      leader: "election.resign, election.campaign",
+      run: "onError HoldfastError, lock.release",
+      tick: "lock.release, rejected HoldfastError",
+    }),
+  )("%s: a fenced write that is rejected before the event is no failure", async ([kind, trace]) => {
+    const work = await RunningWork.start(kind);
+    work.fail(new HoldfastError({ code: "NOT_HELD", message: "", details: { grant: work.id } }));
+    expect(await work.after(0)).toBe(trace);
   });
 
   test.for(FUNCTIONS)("%s: a function that continues is reported, and not repeated", async kind => {
@@ -82,7 +115,40 @@ test.for(KINDS)("%s: the holder is told at once that its lease has ended", async
   expect(work.hold.remainingMs).toBe(0);
 });
 
+test("a partition's worker gives up a lease that may hold an unknown grant", async () => {
+  const work = await RunningWork.request("partition");
+  const { node } = work.cluster;
+  node.connection.cut();
+  await work.after(100);
+  node.last("lock.acquire").fail("REQUEST_EXPIRED");
+  expect(await work.after(1000)).toBe("partition.leave, lease.revoke, lock.acquire");
+});
+
+test.for(FUNCTIONS)("%s: a function has at least 2 s to stop, whatever its margin", async kind => {
+  const work = await RunningWork.start(kind, { ttlMs: 5000 });
+  work.takeAway();
+  expect(await work.after(1999)).toBe("told broken");
+  expect(await work.after(1)).toMatch(/^stuck/);
+});
+
 describe("without answers to keep-alives", () => {
+  test.for(KINDS)("%s: a late answer does not bring the work back", async kind => {
+    const work = await RunningWork.start(kind);
+    work.ignoreKeepAlives();
+    await work.after(TRUSTED_MS);
+    keepAll(work.cluster.node.last("lease.keepalive"));
+    await work.after(0);
+    expect([work.hold.remainingMs, work.hold.signal.aborted]).toEqual([0, true]);
+  });
+
+  test("an item that arrives after the loss is given back, and the loss is reported", async () => {
+    const work = await RunningWork.request("item");
+    work.ignoreKeepAlives();
+    await work.after(TRUSTED_MS);
+    work.grant();
+    expect(await work.after(0)).toMatch(/^onError unproven, queue.nack return/);
+  });
+
   test.for(KINDS)("%s: the holder is told a margin before its lease is given up", async kind => {
     const work = await RunningWork.start(kind);
     work.ignoreKeepAlives();

@@ -4,7 +4,7 @@
  */
 import type { OperationName } from "holdfast-protocol";
 import { describe, expect, onTestFinished, test } from "vitest";
-import type { Client } from "../../clients/typescript/core/index.js";
+import type { Client, LiveMap } from "../../clients/typescript/core/index.js";
 import { KINDS } from "../endings/table.js";
 import { Cluster, type FakeRequest, watchFate } from "./cluster.js";
 import { RunningWork, rowsOf, TRUSTED_MS } from "./running-work.js";
@@ -138,12 +138,17 @@ describe("work in progress", () => {
     expect(await work.after(1000)).toBe(trace);
   });
 
+  test.for(KINDS)("%s: the holder is told if its lease's renewal is rejected", async kind => {
+    const work = await RunningWork.start(kind);
+    work.answerKeepAlives(() => ({ ended: { reason: "expired" } }));
+    await reconnect(work.cluster, "c2");
+    expect(await work.after(0)).toContain("told expired");
+  });
+
   test.for(KINDS)("%s: a lease that is listed but not renewed is not trusted", async kind => {
     const work = await RunningWork.start(kind);
-    const leases = [{ lease: work.lease, ttlMs: 15_000 }];
-    work.cluster.node.welcome = { leases: [{ ...leases[0], remainingMs: 60_000 }] };
-    work.cluster.scripts["lease.keepalive"] = request =>
-      request.ok({ leases, stamp: request.params.stamp });
+    work.cluster.node.welcome = { leases: [{ lease: work.lease, remainingMs: 60_000 }] };
+    work.answerKeepAlives(() => ({}));
     await reconnect(work.cluster, "c2");
     expect(await work.after(TRUSTED_MS - 1000)).toContain("told unproven");
   });
@@ -187,5 +192,11 @@ describe("a stream", () => {
     await reconnect(cluster, "c2");
     expect(sent().map(({ params }) => params.from)).toEqual([11, 5]);
     expect(fate.value).toMatchObject({ size: 1, revision: 4 });
+    // The next cluster has another value at the same revision.
+    const changes: unknown[] = [];
+    (fate.value as LiveMap).onChange(names => changes.push(names));
+    record.value = "other";
+    await reconnect(cluster, "c3");
+    expect(changes).toEqual([["1"]]);
   });
 });

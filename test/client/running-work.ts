@@ -28,9 +28,14 @@ export type FunctionKind = Exclude<Kind, "hold">;
 /** An item has only `signal` and `remainingMs`. */
 export type Hold = Pick<Held, "signal" | "remainingMs"> & Partial<Partition>;
 
-interface WorkOptions extends ConnectOptions {
+export interface WorkOptions extends ConnectOptions {
   /** The `maxHoldMs`, `maxRunMs` or `maxRun` that the node states with the grant. */
   readonly limitMs?: number;
+  /** The node states that limit relative to a keep-alive's stamp, as it does after a wait. */
+  readonly isStamped?: boolean;
+  /** The platform cannot measure a suspension, like a browser. */
+  readonly hasOnlyWallClock?: boolean;
+  readonly drainMs?: number;
   /** The function never looks at its signal. */
   readonly isUnaware?: boolean;
 }
@@ -59,19 +64,29 @@ export class RunningWork {
   readonly #kind: Kind;
   readonly #options: WorkOptions;
   #trace: string[] = [];
-  #granted: FakeRequest | null = null;
+  #first: FakeRequest | null = null;
   #withheld: (() => void)[] | null = null;
 
+  /** Starts the work, and returns once its function has been called. */
   static async start(kind: Kind, options: WorkOptions = {}): Promise<RunningWork> {
-    const work = new RunningWork(kind, options);
-    onTestFinished(() => work.cluster.close());
+    const work = await RunningWork.request(kind, options);
+    work.grant();
     await work.after(0);
     if (work.hold === undefined) throw new Error(`the ${kind} has not started`);
     return work;
   }
 
+  /** Returns once the request for the work is waiting at the node. */
+  static async request(kind: Kind, options: WorkOptions = {}): Promise<RunningWork> {
+    const work = new RunningWork(kind, options);
+    onTestFinished(() => work.cluster.close());
+    await work.after(0);
+    return work;
+  }
+
   private constructor(kind: Kind, options: WorkOptions) {
-    const { limitMs: _limitMs, isUnaware: _isUnaware, ...connectOptions } = options;
+    const { limitMs, isStamped, hasOnlyWallClock, isUnaware, drainMs, ...connectOptions } = options;
+    if (hasOnlyWallClock) Reflect.deleteProperty(this.cluster.platform, "sleptMs");
     this.#kind = kind;
     this.#options = options;
     this.#script();
@@ -91,6 +106,19 @@ export class RunningWork {
     return this.#trace.splice(0).join(", ");
   }
 
+  /** Answers the first request for work. */
+  grant(): void {
+    const { limitMs: inMs, isStamped } = this.#options;
+    const from = isStamped
+      ? { afterRequestMs: 0, stamp: this.cluster.now(), afterStampMs: inMs }
+      : { afterRequestMs: inMs };
+    const deadline = { reason: "overdue", inMs, ...from };
+    const limit = this.#kind === "run" ? { maxRunMs: inMs } : { deadline };
+    const grant = { name: NAME, key: KEY, token: TOKEN, lease: this.lease, slot: 0, attempt: 1 };
+    const items = [{ id: 1, token: TOKEN, attempt: 1, value: "1", ageMs: 0 }];
+    this.#first?.ok({ ...(this.#kind === "item" ? { items } : grant), ...(inMs ? limit : {}) });
+  }
+
   /** Delays the responses to releases and outcomes until the returned function is called. */
   withholdResponses(): () => void {
     const withheld: (() => void)[] = [];
@@ -103,9 +131,16 @@ export class RunningWork {
 
   /** The cluster takes the grant or the item away, and the lease stays valid. */
   takeAway(): void {
-    const what =
-      this.#kind === "item" ? { event: "itemLost", token: TOKEN } : { event: "lost", key: KEY };
-    this.cluster.node.connection.send({ ...what, lease: this.lease, reason: "deleted" });
+    const event = this.#kind === "item" ? "itemLost" : "lost";
+    this.cluster.node.connection.send({ event, ...this.id, lease: this.lease, reason: "deleted" });
+  }
+
+  /** The node answers all further keep-alives with the status that `status` returns. */
+  answerKeepAlives(status: (stamp: number) => object): void {
+    this.cluster.scripts["lease.keepalive"] = request => {
+      const { leases, stamp } = request.params as { leases: string[]; stamp: number };
+      request.ok({ leases: leases.map(lease => ({ lease, ...status(stamp) })), stamp });
+    };
   }
 
   /** The node stops answering keep-alives, and answers everything else. */
@@ -118,8 +153,13 @@ export class RunningWork {
     this.fail(this.hold.signal.reason);
   }
 
+  /** The field by which the node names the grant or the item. */
+  get id(): object {
+    return this.#kind === "item" ? { token: TOKEN } : { key: KEY };
+  }
+
   get lease(): unknown {
-    return this.#granted?.params.lease;
+    return this.#first?.params.lease;
   }
 
   #begin(): Promise<unknown> {
@@ -128,6 +168,7 @@ export class RunningWork {
     const fn = (hold: Hold): Promise<void> => this.#called(hold);
     const onError = (error: unknown): void => void this.#trace.push(`onError ${nameOf(error)}`);
     const worker = { signal, onError };
+    const { ttlMs = TTL_MS, drainMs = DRAIN_MS } = this.#options;
     const starts: Record<Kind, () => Promise<unknown>> = {
       hold: async () => {
         const held = await client.lock(NAME).acquire({ signal });
@@ -138,9 +179,9 @@ export class RunningWork {
       "lock function": () => client.lock(NAME).run(fn, { signal }),
       leader: () => client.election(NAME).runWhileLeading("me", fn, { signal }),
       partition: () =>
-        client.partitions("work", { count: 1 }).work(fn, { ...worker, graceMs: DRAIN_MS }),
-      item: () => client.queue("work").work(fn, { ...worker, ttlMs: TTL_MS, drainMs: DRAIN_MS }),
-      run: () => client.schedule("work", { every: "1m" }).work(fn, { ...worker, drain: DRAIN_MS }),
+        client.partitions("work", { count: 1 }).work(fn, { ...worker, graceMs: drainMs }),
+      item: () => client.queue("work").work(fn, { ...worker, ttlMs, drainMs }),
+      run: () => client.schedule("work", { every: "1m" }).work(fn, { ...worker, drain: drainMs }),
       tick: () => client.schedule("work").run(0, fn, { signal }),
     };
     return starts[this.#kind]();
@@ -159,13 +200,13 @@ export class RunningWork {
     });
   }
 
-  /** The node grants the first request for work, and lets all later requests wait. */
+  /** All requests for work wait, and the node answers all other requests. */
   #script(): void {
     const { scripts } = this.cluster;
     for (const op of ACQUIRING as OperationName[])
       scripts[op] = request => {
         this.#trace.push(op);
-        if (this.#granted === null) this.#grant(request);
+        this.#first ??= request;
       };
     for (const op of ENDING as OperationName[])
       scripts[op] = request => {
@@ -185,16 +226,6 @@ export class RunningWork {
       request.event("share", { joined: true, partitions: [0] });
     };
     this.cluster.node.onCancel = request => request.fail("CANCELLED");
-  }
-
-  #grant(request: FakeRequest): void {
-    this.#granted = request;
-    const { limitMs } = this.#options;
-    const deadline = { reason: "overdue", inMs: limitMs, afterRequestMs: limitMs };
-    const limit = this.#kind === "run" ? { maxRunMs: limitMs } : { deadline };
-    const grant = { name: NAME, key: KEY, token: TOKEN, lease: this.lease, slot: 0, attempt: 1 };
-    const items = [{ id: 1, token: TOKEN, attempt: 1, value: "1", ageMs: 0 }];
-    request.ok({ ...(this.#kind === "item" ? { items } : grant), ...(limitMs ? limit : {}) });
   }
 }
 

@@ -55,6 +55,23 @@ describe.for([
     },
   );
 
+  test.for(KINDS)("%s: a grant that has waited in the socket starts no work", async kind => {
+    const work = await RunningWork.request(kind);
+    work.ignoreKeepAlives();
+    work.grant();
+    work.cluster[pass](TTL_MS);
+    const trace = await work.after(1000);
+    expect(trace).not.toContain("called");
+    if (kind === "item") expect(trace).toContain("queue.nack return");
+  });
+
+  test("the client's own signal reports the loss before any timer has fired", async () => {
+    const { client, cluster } = await RunningWork.start("hold");
+    expect(client.signal.aborted).toBe(false);
+    cluster[pass](TTL_MS);
+    expect(client.signal.aborted).toBe(true);
+  });
+
   test.for(
     rowsOf<FunctionKind>({
       "lock function": "told unproven, rejected unproven, lock.release",
