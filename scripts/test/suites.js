@@ -77,6 +77,7 @@ export const SUITES = [
       ...tests("replica/diagnosis", "situations", "survey-size", "diagnosis", "schedule-findings"),
       ...tests("replica/features/jobs", "job-catch-up", "job-clocks"),
       ...tests("replica/features/access", "lasting-permissions"),
+      ...tests("replica/features/recovery", "restored-leases", "quiet-time"),
     ],
     runsWithUnit: true,
     covers: [...IN_ONE_PROCESS, ...src("server", "testing"), "test/fuzz/"],
