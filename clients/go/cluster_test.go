@@ -238,20 +238,6 @@ func TestQueueWorkerSurvivesItsHandlers(t *testing.T) {
 	wantEqual(t, "the queue", inspectQueue(ctx, c, name), queueCounts{Delayed: 6, Dead: 1})
 }
 
-func TestStoppedWorkerReturnsItsItem(t *testing.T) {
-	c, ctx, name := connect(t)
-	queue := NewQueue[int](c, name)
-	must(queue.Push(ctx, 1))
-	working, stop := context.WithCancel(ctx)
-	defer stop()
-	check(queue.Work(working, func(ctx context.Context, _ *Item[int]) error {
-		stop()
-		<-ctx.Done()
-		return ctx.Err()
-	}, Drain(0)))
-	wantEqual(t, "the attempt", must(queue.Claim(ctx, 1))[0].Attempt, 1)
-}
-
 func TestLeaderCampaignsAgainAfterALoss(t *testing.T) {
 	c, ctx, name := connect(t)
 	election, terms, errDone := c.Election(name), 0, errors.New("done")

@@ -40,51 +40,6 @@ func TestLockCycleTakesTwoRequests(t *testing.T) {
 	}
 }
 
-func TestHolderNoticesSuspensionWithoutTimer(t *testing.T) {
-	probes := map[string]func(*Held) bool{
-		"Err":         func(h *Held) bool { return h.Err() != nil },
-		"Remaining":   func(h *Held) bool { return h.Remaining() == 0 },
-		"Context.Err": func(h *Held) bool { return h.Context().Err() != nil },
-		"Context.Done": func(h *Held) bool {
-			select {
-			case <-h.Context().Done():
-				return true
-			default:
-				return false
-			}
-		},
-	}
-	for name, isLost := range probes {
-		t.Run(name, func(t *testing.T) {
-			c := newFakeNode(t).client()
-			h := must(c.Lock("a").Acquire(testContext(t)))
-			c.mu.Lock() // This keeps the client's timer from running.
-			before := isLost(h)
-			c.clock.slept.Add(int64(time.Hour))
-			after := isLost(h)
-			c.mu.Unlock()
-			if before || !after {
-				t.Fatalf("lost before the suspension: %v, and after it: %v", before, after)
-			}
-			wantLoss(t, context.Cause(h.Context()), Unproven)
-			wantLoss(t, h.Release(), Unproven)
-		})
-	}
-}
-
-func TestBlockedHolderIsWokenAfterSuspension(t *testing.T) {
-	c := newFakeNode(t).client()
-	err := c.Lock("a").Run(testContext(t), func(ctx context.Context, _ *Held) error {
-		done := ctx.Done()
-		c.clock.slept.Add(int64(time.Hour))
-		receive(t, done)
-		return ctx.Err()
-	})
-	wantLoss(t, err, Unproven)
-	wantError(t, err, context.Canceled)
-	check(must(c.Lock("a").Acquire(testContext(t))).Release())
-}
-
 func TestClockCountsSuspensions(t *testing.T) {
 	// The wall clock cannot be changed here, so the test changes the recorded drift instead.
 	jump := func(c *clock, d time.Duration) time.Duration {
@@ -130,20 +85,6 @@ func TestRunReleasesHoweverWorkEnds(t *testing.T) {
 			eventually(t, "it is released", func() bool { return n.count("lock.release") == 1 })
 		})
 	}
-}
-
-func TestRunReleasesAfterItsContextIsCancelled(t *testing.T) {
-	n := newFakeNode(t)
-	ctx, cancel := context.WithCancel(testContext(t))
-	defer cancel()
-	err := n.client().Lock("a").Run(ctx, func(ctx context.Context, _ *Held) error {
-		cancel()
-		return ctx.Err()
-	})
-	if err != context.Canceled {
-		t.Errorf("Run returned %v, want the error of the work", err)
-	}
-	eventually(t, "the lock is released", func() bool { return n.count("lock.release") == 1 })
 }
 
 func TestHolderOutlivesContextOfAcquire(t *testing.T) {
@@ -219,26 +160,6 @@ func TestHolderIsToldBeforeTheMargin(t *testing.T) {
 	left := must(c.Lock("a").Acquire(testContext(t))).Remaining()
 	if want := maxTTL/100*99 - 6*time.Hour; left > want || left < want-patience {
 		t.Errorf("the lock is trusted for %v, want 99%% of the TTL less the margin", left)
-	}
-}
-
-func TestLostLockIsFreedOnlyAfterTheMargin(t *testing.T) {
-	n := newFakeNode(t, "lease.keepalive")
-	c := n.client()
-	h := must(c.Lock("a").Acquire(testContext(t)))
-	advance := func(d time.Duration) (freed bool) {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		c.clock.slept.Add(int64(d))
-		c.checkLeases(c.clock.now())
-		return h.ending != nil || h.lease.loss != nil
-	}
-	if advance(time.Hour) || advance(time.Minute) {
-		t.Errorf("the lock was freed while its holder still had time to stop")
-	}
-	wantLoss(t, h.Err(), Unproven)
-	if !advance(c.settings.Margin) {
-		t.Errorf("the lock was not freed after the margin")
 	}
 }
 

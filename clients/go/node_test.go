@@ -31,13 +31,16 @@ type fakeNode struct {
 	mu      sync.Mutex
 	holding map[string]bool
 	ignored string // an operation that is neither answered nor passed to the test
-	counts  map[string]int
-	number  int
+	// script, if set, sees each message first, and reports whether it has dealt with the message.
+	script func(*request) bool
+	counts map[string]int
+	number int
 }
 
 type request struct {
 	ID     int64
 	Probe  int64
+	Cancel int64
 	Op     string
 	Params fields
 	Hello  fields
@@ -89,9 +92,10 @@ func (n *fakeNode) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (n *fakeNode) receive(r *request) {
 	n.mu.Lock()
 	n.counts[r.Op]++
-	holding, ignored := n.holding[r.Op], n.ignored
+	holding, ignored, script := n.holding[r.Op], n.ignored, n.script
 	n.mu.Unlock()
 	switch {
+	case script != nil && script(r):
 	case r.Hello != nil:
 		n.hellos <- r.Hello
 		r.send(fields{"welcome": fields{"clusterId": "c1", "nodeId": "1", "leader": "1", "paceMs": 60_000}})

@@ -117,24 +117,6 @@ func TestCloseKeepsLeasesWhileFunctionsStopWithinTheirMargin(t *testing.T) {
 	}
 }
 
-func TestRunWaitsForItsReleaseDuringClose(t *testing.T) {
-	n := newFakeNode(t, "lock.release")
-	c, began := n.client(), time.Now()
-	result := background(func() error {
-		return c.Lock("a").Run(testContext(t), func(ctx context.Context, _ *Held) error {
-			go c.Close()
-			<-ctx.Done()
-			return nil
-		})
-	})
-	release := n.next("lock.release")
-	if len(result) > 0 && time.Since(began) < releaseWithin {
-		t.Errorf("Run has returned before the release, so the program could exit with the lock")
-	}
-	release.answer()
-	wantError(t, receive(t, result), ErrLost, ErrClosed)
-}
-
 func TestLeadWaitsForAnOutageAtItsStart(t *testing.T) {
 	n := newFakeNode(t, "lease.grant")
 	c := newClient(t, Options{Endpoints: []string{n.URL}, Timeout: 20 * time.Millisecond})

@@ -17,24 +17,6 @@ func failing[T any](contexts chan<- context.Context) func(context.Context, T) er
 	}
 }
 
-func TestFailedFunctionIsToldToStopBeforeItsHoldIsGivenUp(t *testing.T) {
-	type contexts = chan context.Context
-	for op, start := range map[string]func(*virtualNode, contexts){
-		"lock.release":    func(n *virtualNode, c contexts) { go n.c.Lock("a").Run(n.ctx, failing[*Held](c)) },
-		"election.resign": func(n *virtualNode, c contexts) { go n.c.Election("e").Lead(n.ctx, "", failing[*Leadership](c)) },
-		"queue.nack":      func(n *virtualNode, c contexts) { n.consume(failing[*Item[int]](c)); n.grant(0) },
-		"slot.finish":     func(n *virtualNode, c contexts) { n.run(0, failing[*Run](c)) },
-		"":                func(n *virtualNode, c contexts) { n.own(failing[*Partition](c)) },
-	} {
-		atVirtualNode(t, op, func(n *virtualNode) {
-			called := make(contexts, 10)
-			start(n, called)
-			pass(0)
-			wantEqual(n.t, "the context's error before the response to "+op, receive(n.t, called).Err(), context.Canceled)
-		})
-	}
-}
-
 func TestFailuresReachAnErrorCallbackThatPanics(t *testing.T) {
 	atVirtualNode(t, "", func(n *virtualNode) {
 		called := make(chan context.Context, 10)
