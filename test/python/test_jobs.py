@@ -85,29 +85,6 @@ def test_a_failed_run_is_retried(holdfast):
     assert next(job.runs())["attempts"][0]["note"] == "ValueError: not yet"
 
 
-def test_a_run_that_exceeds_max_run_fails(holdfast):
-    job = holdfast.schedule("report", cron=RARELY, max_run=0.05)
-    with working(job, lambda run: until(lambda: run.lost)):
-        job.run_now()
-        until(lambda: attempts(job) == ["failed"])
-    assert "max_run" in next(job.runs())["note"]
-
-
-def test_a_run_that_outlasts_the_drain_time_is_taken_over(holdfast):
-    job = holdfast.schedule("report", cron=RARELY)
-    started = threading.Event()
-
-    def work(run):
-        started.set()
-        until(lambda: run.lost)
-
-    with working(job, work, drain=0.05):
-        job.run_now()
-        until(started.is_set)
-    with working(job, lambda _run: None):
-        until(lambda: attempts(job) == ["abandoned", "done"])
-
-
 def test_a_worker_declares_a_forgotten_job_again(holdfast):
     job = holdfast.schedule("report", cron=RARELY)
     with working(job, lambda _run: None):

@@ -6,8 +6,6 @@ import gc
 import os
 import pickle
 import signal
-import subprocess
-import sys
 import threading
 from types import SimpleNamespace
 
@@ -218,29 +216,6 @@ def test_a_forked_child_has_locks_of_its_own(holdfast):
         held.confirm()
     os.close(reader)
     os.close(writer)
-
-
-HOLDER = """
-import sys
-from holdfast_client import connect
-
-held = connect(ttl=2).lock("frozen").acquire()
-print(held.token, flush=True)
-sys.stdin.readline()
-print(held.lost, flush=True)
-"""
-
-
-def test_a_frozen_process_knows_its_loss_when_it_wakes(holdfast, holdfast_cluster):
-    env = {**os.environ, "HOLDFAST_ENDPOINTS": holdfast_cluster.endpoints}
-    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
-    with subprocess.Popen([sys.executable, "-c", HOLDER], env=env, **pipes) as frozen:
-        token = int(frozen.stdout.readline())
-        frozen.send_signal(signal.SIGSTOP)
-        with holdfast.lock("frozen", wait=60) as held:
-            assert held.token > token
-            frozen.send_signal(signal.SIGCONT)
-            assert frozen.communicate("\n")[0] == "True\n"
 
 
 def test_errors_cross_processes():

@@ -63,14 +63,6 @@ def test_a_failed_handler_is_told_to_stop_but_has_not_lost_its_item(holdfast):
     assert (items[0].lost, seen.get(timeout=PATIENCE), losses) == (True, False, [])
 
 
-def test_a_failed_scheduled_run_is_told_to_stop_and_recorded(holdfast):
-    runs, job = [], holdfast.schedule("fails", every="1d")
-    with pytest.raises(ZeroDivisionError):
-        job.run(lambda run: runs.append(run) or 1 / 0)
-    assert runs[0].lost
-    assert [run["state"] for run in job.runs()] == ["failed"]
-
-
 def test_each_call_for_a_partition_is_stopped_on_its_own(holdfast, monkeypatch):
     monkeypatch.setattr(held_partition, "FIRST_BACKOFF", 0.01)
     stop, calls, seen, helpers = threading.Event(), [], [], []

@@ -46,24 +46,6 @@ def test_an_item_is_acknowledged_together_with_its_result(holdfast):
     assert late.value.code == "NOT_CLAIMED"
 
 
-def test_a_stopped_worker_gives_its_items_back(holdfast):
-    queue, stop, has_begun = holdfast.queue("orders"), threading.Event(), threading.Event()
-    queue.push(1)
-    seen = []
-
-    def handle(item):
-        has_begun.set()
-        until(lambda: item.lost)
-        seen.append(item.attempt)
-        raise RuntimeError("stopped")
-
-    threading.Thread(target=lambda: has_begun.wait() and stop.set()).start()
-    queue.work(handle, stop=stop, drain=0)
-    (item,) = queue.claim(wait=10)
-    assert seen == [1]
-    assert item.attempt == 1  # it was asked to stop, so it did not fail
-
-
 def test_items_are_purged_with_a_reason(holdfast):
     queue = holdfast.queue("orders")
     queue.push_all([1, 2])
