@@ -11,6 +11,12 @@ function proofsOf({ cells }: ClientEndings): Proof[] {
   return rows.flatMap(row => Object.values(row).flatMap(cell => ("absent" in cell ? [] : cell)));
 }
 
+test("every client library has a table", () => {
+  const folders = new Set(PATHS.flatMap(path => /^clients\/([^/]+)\//.exec(path)?.[1] ?? []));
+  folders.delete("conformance");
+  expect([...TABLES].sort()).toEqual([...folders].sort());
+});
+
 describe.each(TABLES)("how work ends in the %s client", async name => {
   const { ENDINGS }: { ENDINGS: ClientEndings } = await import(`./clients/${name}.ts`);
 
