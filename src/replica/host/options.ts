@@ -55,6 +55,8 @@ export interface ReplicaOptions {
 
 export interface Replica {
   readonly coordinator: Coordinator;
+  /** The current state machine and limits, for tests. A snapshot replaces the machine. */
+  readonly internals: { readonly machine: StateMachine; readonly limits: ReplicaLimits };
   /** Starts the log. Calls `done` with null when this node is an active member. */
   start(done: (failure: LogFailure | null) => void): void;
   /**

@@ -20,6 +20,10 @@ class Running implements Replica, LogHost {
     return this.#parts.coordinator;
   }
 
+  get internals(): Replica["internals"] {
+    return this.#parts.core;
+  }
+
   start(done: (failure: LogFailure | null) => void): void {
     const { core, skipped, shutdown, forwardingServer, turns } = this.#parts;
     core.log.start(this, failure => {
