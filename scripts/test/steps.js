@@ -1,5 +1,4 @@
 // The steps of a test run. Each step adds its results to the tally, and prints how long it took.
-import { randomInt } from "node:crypto";
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, delimiter, dirname, join, relative } from "node:path";
@@ -14,8 +13,8 @@ import { countGo, countJunit, countVitest } from "./reports.js";
 /** @typedef {import("./commands.js").RunOptions} RunOptions */
 /** @typedef {Awaited<ReturnType<typeof run>>} Result */
 
-/** The simulator checks its rare paths from this number of seeds on. */
-const FRESH_SEEDS = 300;
+const FIXED_SEEDS = 200;
+const FRESH_MINUTES = 5;
 /** A benchmark may retry forever if the cluster stops accepting writes. */
 const BENCHMARK_TIMEOUT_MS = 2 * 3_600_000;
 /** The Java tests have their own timeouts, but a thread can ignore an interrupt. */
@@ -86,10 +85,14 @@ export const simulator = tally =>
 const longCheck = (tally, title, ...args) =>
   check(tally, title, [process.execPath, ...args], { isShown: true });
 
-/** @param {Tally} tally */
-export function seeds(tally) {
-  const flags = [`--seeds=${FRESH_SEEDS}`, `--from=${randomInt(1_000, 1_000_000_000)}`];
-  return longCheck(tally, `npm run sim -- ${flags.join(" ")}`, "dist/sim/main.js", ...flags);
+/**
+ * The fixed seeds decide. A fresh seed fails the check only if it violates safety.
+ * @param {Tally} tally
+ */
+export async function seeds(tally) {
+  const fresh = ["fresh", `--minutes=${FRESH_MINUTES}`, "--safety-only"];
+  for (const flags of [[`--seeds=${FIXED_SEEDS}`], fresh])
+    await longCheck(tally, `npm run sim -- ${flags.join(" ")}`, "dist/sim/main.js", ...flags);
 }
 
 /** @param {Tally} tally */

@@ -280,7 +280,7 @@ export const SUITES = [
   },
   {
     name: "seeds",
-    about: "300 fresh seeds of the simulator (release check)",
+    about: "fixed and fresh seeds of the simulator (release check)",
     isForRelease: true,
     step: "seeds",
     covers: [],

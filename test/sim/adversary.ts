@@ -76,7 +76,7 @@ export class Adversary {
     else if (this.plan !== null) this.#again();
   }
 
-  /** Must be called before nodes that are down are restarted for good. */
+  /** Must be called before the nodes that are down are restarted. */
   heal(): void {
     this.#over = true;
     this.#cluster.network.heal();

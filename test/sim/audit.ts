@@ -23,9 +23,6 @@ export interface AuditEvents {
 interface Answered {
   readonly command: Command | null;
   readonly again: boolean;
-  /** The request's ID. `client` is "" if the request has no number. */
-  readonly client: string;
-  readonly number: number;
 }
 
 export class Audit {
@@ -82,7 +79,7 @@ export class Audit {
     const again = same.has(id);
     if (id !== "/0") same.add(id);
     this.#hasCommand = this.#reader.next();
-    return { command, again, client, number };
+    return { command, again };
   }
 
   #once(id: string, result: CommandResult): void {

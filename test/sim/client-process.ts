@@ -12,7 +12,7 @@ import { FrameWire, networkOf } from "./framing.js";
 import { drawDrift, type Process } from "./process.js";
 import type { World } from "./world.js";
 
-/** Observes the frames of one connection. */
+/** Observes the frames of a client. */
 export interface FrameTap {
   sent(frame: Uint8Array): void;
   received(frame: Uint8Array): void;
@@ -36,17 +36,13 @@ export class ClientProcess {
     this.#network = networkOf(world.network.host(name), this.process);
   }
 
-  /** Creates the product's client in this process. `tapOf` is called for each connection. */
-  connect(
-    nodes: readonly string[],
-    options: ConnectOptions,
-    tapOf?: (node: string) => FrameTap,
-  ): Client {
+  /** Creates the product's client in this process. */
+  connect(nodes: readonly string[], options: ConnectOptions, tap?: FrameTap): Client {
     const urls = nodes.map(node => `http://${node}:${WEBSOCKET_PORT}`);
-    return connectOver(this.#platform(tapOf), urls, options);
+    return connectOver(this.#platform(tap), urls, options);
   }
 
-  #platform(tapOf?: (node: string) => FrameTap): Platform {
+  #platform(tap?: FrameTap): Platform {
     const { process, random } = this;
     return {
       monotonicMs: () => process.monotonicMs(),
@@ -57,7 +53,6 @@ export class ClientProcess {
       dial: (url, events) => {
         const { hostname } = new URL(url);
         let wire: FrameWire | null = null;
-        const tap = tapOf?.(hostname);
         let closed = false;
         const forget = (): void => {
           if (wire !== null) this.#wires.delete(wire);

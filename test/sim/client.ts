@@ -10,7 +10,6 @@ import { grantDeadline } from "../../src/state/index.js";
 import { ADMIN_TOKEN } from "./client-endpoints.js";
 import { ClientProcess, type FrameTap } from "./client-process.js";
 import type { SimCluster } from "./cluster.js";
-import type { Recipient } from "./deliveries.js";
 import { type Believer, Violation } from "./truth.js";
 
 /** The minimum: clock drift over a lease's time must not look like a suspended machine. */
@@ -38,6 +37,8 @@ export class SimClient extends ClientProcess {
   readonly cluster: SimCluster;
   readonly client: Client;
   framesSent = 0;
+  /** What keeps its workload from finishing, if the workload knows. */
+  waitsFor = "";
   /** Receives the frames, if set. */
   onFrame: ((frame: Uint8Array, cameIn: boolean) => void) | null = null;
   /** The margin of its sessions: the time a holder has to stop after it lost a grant. */
@@ -55,22 +56,16 @@ export class SimClient extends ClientProcess {
       isShort || ttlMs === undefined ? SHORT_MARGIN_MS : Math.min(ttlMs / 5, LONG_MARGIN_MS);
     const token = cluster.hasUsers ? { token: ADMIN_TOKEN } : {};
     const own = { owner: name, marginMs: this.marginMs, ...token };
-    this.client = this.connect(cluster.namesTried, { ...own, ...options }, node => this.#tap(node));
+    this.client = this.connect(cluster.namesTried, { ...own, ...options }, this.#tap());
   }
 
-  #tap(node: string): FrameTap {
-    const { cluster } = this;
-    let recipient: Recipient | null = null;
+  #tap(): FrameTap {
     return {
       sent: frame => {
         this.framesSent += 1;
-        recipient ??= cluster.truth.deliveries.greeted(this.name, frame);
         this.onFrame?.(frame, false);
       },
-      received: frame => {
-        recipient?.received(frame, cluster.nowMs, cluster.health.isServing(node));
-        this.onFrame?.(frame, true);
-      },
+      received: frame => this.onFrame?.(frame, true),
     };
   }
 

@@ -4,10 +4,10 @@ import type { Leadership } from "../../src/log/port/index.js";
 import { Consensus } from "./consensus.js";
 import { sometimes } from "./coverage.js";
 import type { Drawn } from "./defaults.js";
-import { Health } from "./health.js";
 import { Membership } from "./membership.js";
 import type { MessageFaults, MessageFaultsHost } from "./message-faults.js";
 import { SimNode } from "./node.js";
+import { raiseStateLimits } from "./ordinary-limits.js";
 import { Truth } from "./truth.js";
 import { World } from "./world.js";
 
@@ -19,7 +19,6 @@ export class SimCluster extends World {
   readonly truth: Truth;
   readonly consensus: Consensus;
   readonly membership: Membership;
-  readonly health: Health;
   /** Faults of messages between peers, by direction. */
   readonly messageFaults = new Map<string, MessageFaults>();
   readonly messageFaultsHost: MessageFaultsHost;
@@ -29,6 +28,10 @@ export class SimCluster extends World {
   readonly skipCommands = new Set<string>();
   /** Rights may be enforced: each client shows who it is. */
   hasUsers = false;
+  /** The log entry from which the state has ordinary limits. */
+  ordinaryFromIndex = Number.POSITIVE_INFINITY;
+  /** The number of writes that probes.ts has made. */
+  probes = 0;
   #servesInTerm: number | null = null;
   /** How many leaders served, and when the last one's process ended; for coverage. */
   readonly leaders = { won: 0, endedMs: Number.NEGATIVE_INFINITY, proposedEnds: 0 };
@@ -52,11 +55,9 @@ export class SimCluster extends World {
       random: randomStream(seed, "disorder"),
       disorder: (from, to) => this.messageFaults.get(`${from}>${to}`) ?? null,
       sent: payload => this.consensus.sent(payload),
-      snapshotSent: to => this.health.snapshotSent(to),
       count: what => this.truth.count(`message ${what}`),
     };
     this.nodes = names.map(name => this.#made(new SimNode(this, name, names)));
-    this.health = new Health(this);
     this.truth.onNote = what => this.note(what);
   }
 
@@ -83,6 +84,13 @@ export class SimCluster extends World {
         isUp && this.membership.wasRemoved(memberId) && known.some(({ id }) => running.includes(id))
       );
     });
+  }
+
+  /** Raises the limits of all nodes, without the restart that would also free a stuck node. */
+  raiseLimits(): void {
+    this.ordinaryFromIndex = this.truth.index + 1;
+    raiseStateLimits(this.truth.machine);
+    this.equip(node => node.raiseLimits());
   }
 
   /** Adds a node that is empty and down. */
@@ -118,7 +126,10 @@ export class SimCluster extends World {
     this.note(`${name} sees term ${term} leader ${String(leader)}${serving ? " and serves" : ""}`);
     const served = this.#servesInTerm;
     if (this.isStill && served !== null && term > served)
-      this.truth.fail(`term ${term} began without a fault while the leader of ${served} served`);
+      this.truth.fail(
+        `term ${term} began without a fault while the leader of ${served} served`,
+        "bound",
+      );
     if (serving) this.#servesInTerm = term;
   }
 

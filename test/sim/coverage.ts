@@ -1,8 +1,8 @@
 /**
- * Rare paths that every campaign must reach. Each is an entry of this table, marked as reached by
- * code that observes it from outside (truth, workloads, faults, sightings), never by a switch in
- * the product. A path that is never reached is a gap of the simulator. Runs of one thread follow
- * one another, so the marks of the present one are kept here.
+ * Rare paths, which the summary of many seeds counts. Each is an entry of this table, marked as
+ * reached by code that observes it from outside (truth, workloads, faults, sightings), never by a
+ * switch in the product. A path that is never reached is a gap of the simulator. Runs of one thread
+ * follow one another, so the marks of the current run are kept here.
  */
 export const RARE = {
   "snapshot installed by a lagging follower":
@@ -24,6 +24,7 @@ export const RARE = {
   "empty disk refused": "a member that has lost its data is not admitted",
   "all nodes down at once": "no process of the cluster runs",
   "a cluster of one": "the only voter serves, crashes and restarts without any peer",
+  "a voter stayed faulty": "all work must finish without that voter",
   "minority alone": "a single node runs, without a quorum",
   "lease expired": "a lease was not kept alive",
   "waiter granted by an expiry": "a dead holder's lease ends and the next request is granted",
@@ -122,11 +123,6 @@ export const RARE_IN_DISASTERS = {
 
 export type Rare = keyof typeof RARE | keyof typeof RARE_IN_DISASTERS;
 
-/** A campaign of at least this many seeds must have reached every path. */
-export const SEEDS_FOR_ALL = 300;
-/** The same for the paths of disasters. */
-export const DISASTERS_FOR_ALL = 200;
-
 let hits = new Map<Rare, number>();
 
 export function sometimes(what: Rare): void {
@@ -138,17 +134,4 @@ export function takeHits(): Readonly<Partial<Record<Rare, number>>> {
   const taken = hits;
   hits = new Map();
   return Object.fromEntries(taken);
-}
-
-/** The paths that a campaign of `seeds` and `disasters` should have reached and did not. */
-export function neverHit(
-  seeds: number,
-  all: Readonly<Record<string, number>>,
-  disasters = 0,
-): readonly Rare[] {
-  const required = {
-    ...(seeds < SEEDS_FOR_ALL ? {} : RARE),
-    ...(disasters < DISASTERS_FOR_ALL ? {} : RARE_IN_DISASTERS),
-  };
-  return (Object.keys(required) as Rare[]).filter(what => (all[what] ?? 0) === 0);
 }

@@ -11,7 +11,7 @@ import { sometimes } from "./coverage.js";
 import { tolerateLockErrors } from "./lock-kinds.js";
 import { waysBetween } from "./network.js";
 import { abortAfter, type Work, type Workload } from "./work.js";
-import { isConfigured, untilNoItemIsLeft, WORKING } from "./workers.js";
+import { isConfigured, WORKING } from "./workers.js";
 
 const LOCKS = ["deadline-a", "deadline-b", "deadline-c"];
 const TTL_MS = 1_500;
@@ -76,8 +76,7 @@ export const deadlineWorkers: Workload = async (me, work) => {
       await me.sleep(100);
     }
   };
-  while (!work.isOver()) await takeOne();
-  await untilNoItemIsLeft(me, new AbortController(), takeOne);
+  while (!work.isOver() || me.cluster.truth.items.leftIn(QUEUE) > 0) await takeOne();
 };
 
 /** Works on the item until its time is up, perhaps after some extensions. */

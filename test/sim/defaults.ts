@@ -120,6 +120,16 @@ export const PLANS = [
 ] as const;
 export type Plan = (typeof PLANS)[number];
 
+/** The scenarios with tight bounds: see fixed/. */
+export const FIXED_SCENARIOS = [
+  "fullState",
+  "failedSnapshot",
+  "outage",
+  "resentItemClaim",
+  "resentRunClaim",
+] as const;
+export type FixedScenario = (typeof FIXED_SCENARIOS)[number];
+
 /** What can be slow for a whole run: see slow.ts. */
 export const SLOW_PARTS = ["computing", "links", "disks", "distance"] as const;
 export type SlowPart = (typeof SLOW_PARTS)[number];

@@ -1,10 +1,10 @@
 /**
  * Random faults: each seed draws which kinds occur, how often and how severe, and they strike at
- * random times until the safety phase is over. `heal` ends all of them. The kinds are in faults/,
- * one file per concern; each strike has a random stream of its own, so that a new kind changes no
- * other.
+ * random times until the safety phase is over. The kinds are in faults/, one file per concern; each
+ * strike has a random stream of its own, so that a new kind changes no other.
  */
 import { randomStream, type SeededRandom } from "../../src/base/random.js";
+import { ENTRY_FORMAT } from "../../src/state/index.js";
 import type { SimCluster } from "./cluster.js";
 import { CLIENT_FAULTS } from "./faults/clients.js";
 import { CLOCK_FAULTS } from "./faults/clocks.js";
@@ -30,6 +30,8 @@ const RARE: Readonly<Record<string, number>> = { clockRace: 4, crashLoop: 2, cra
 /** Not the number of kinds, so that a new kind changes no draw of the others. */
 const SPREAD = 38;
 
+const MAJORITY_EVERY_MS = 100;
+
 /** Changes to the drawn faults; see `Overrides`. */
 export interface FaultLimits {
   readonly faults?: readonly string[];
@@ -47,7 +49,12 @@ export class Faults {
   /** The kinds that occur, and their severity. */
   readonly #hardness: ReadonlyMap<string, number>;
   readonly #everyMs: number;
-  readonly #state: FaultState = { isOver: false, undos: new Set(), damaged: null };
+  readonly #state: FaultState = {
+    isOver: false,
+    undos: new Map(),
+    unhealed: new Set(),
+    damaged: null,
+  };
   /** The number of strikes, for every kind. */
   readonly struck = new Map(Object.keys(FAULT_KINDS).map(kind => [kind, 0]));
   #strikes = 0;
@@ -74,7 +81,7 @@ export class Faults {
       node.onFailed = () => {
         const afterMs = this.#state.isOver ? 1 : 1 + pauses.below(2_000);
         cluster.loop.after(afterMs, () => {
-          if (!node.isUp) node.start();
+          if (!node.isUp && !this.#state.unhealed.has(node.name)) node.start();
         });
       };
     });
@@ -111,13 +118,53 @@ export class Faults {
     return this.#strikes;
   }
 
-  /** Ends all faults and restarts all nodes. */
-  heal(): void {
-    const { undos } = this.#state;
+  /** The nodes whose faults are still in place. */
+  get unhealed(): ReadonlySet<string> {
+    return this.#state.unhealed;
+  }
+
+  /** Stops the strikes and heals a majority. As many faulty nodes as possible keep their faults. */
+  healMajority(): void {
+    const { undos, unhealed } = this.#state;
     this.#state.isOver = true;
-    this.#cluster.note("healed");
-    for (const undo of [...undos]) undo();
+    const harmed = [...undos.values()].flat();
+    for (const { name, isUp } of this.#cluster.nodes) {
+      if (isUp && !harmed.includes(name)) continue;
+      unhealed.add(name);
+      if (!this.#isMajorityHealed()) unhealed.delete(name);
+    }
+    // A new cluster rejects the newer operations until every member has reported its version.
+    if (this.#cluster.truth.machine.entryFormat < ENTRY_FORMAT) unhealed.clear();
+    this.#heal();
+    this.#keepMajority();
+  }
+
+  healAll(): void {
+    this.#state.unhealed.clear();
+    this.#heal();
+  }
+
+  /** A membership change that is still in progress can remove a node of the majority. */
+  #keepMajority(): void {
+    if (this.#state.unhealed.size === 0) return;
+    if (!this.#isMajorityHealed()) this.healAll();
+    this.#cluster.loop.after(MAJORITY_EVERY_MS, () => this.#keepMajority());
+  }
+
+  #isMajorityHealed(): boolean {
+    const isHealed = (name: string): boolean => !this.#state.unhealed.has(name);
+    const electorates = this.#cluster.membership.electorates();
+    return electorates.every(voters => 2 * voters.filter(isHealed).length > voters.length);
+  }
+
+  #heal(): void {
+    const { undos, unhealed } = this.#state;
+    this.#cluster.note(unhealed.size === 0 ? "healed" : `healed, except for ${[...unhealed]}`);
+    for (const [undo, hosts] of [...undos]) if (!hosts.some(host => unhealed.has(host))) undo();
     for (const node of this.#cluster.nodes) {
+      if (unhealed.has(node.name)) continue;
+      if (node.isUp) node.process.shiftWall(-node.wallAheadMs);
+      node.wallAheadMs = 0;
       if (node.asksInVain) {
         if (node.isUp) node.kill();
         node.askMembers();

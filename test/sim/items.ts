@@ -25,6 +25,7 @@ export const MAX_ATTEMPTS = 6;
 
 interface Known {
   readonly id: number;
+  readonly queue: string;
   readonly group: string;
   /** The labels as JSON. */
   readonly labels: string;
@@ -67,11 +68,11 @@ export class Items {
     this.#fail = fail;
   }
 
-  /** Items that are not done yet. */
-  get left(): number {
+  /** Returns the number of items in the queue that are not done yet. */
+  leftIn(name: string): number {
     let left = 0;
-    for (const { state } of this.#items.values())
-      if (state === "waiting" || state === "claimed") left++;
+    for (const { queue, state } of this.#items.values())
+      if (queue === name && (state === "waiting" || state === "claimed")) left++;
     return left;
   }
 
@@ -176,7 +177,7 @@ export class Items {
       const [id, isDuplicate] = [ids[at] ?? 0, duplicates.includes(at)];
       const { dedupeKey, dedupeMs = 0 } = item;
       if (dedupeKey !== undefined) this.#deduped(`${name}/${dedupeKey}`, dedupeMs, id, isDuplicate);
-      if (!isDuplicate) this.#pushed(id, item);
+      if (!isDuplicate) this.#pushed(name, id, item);
     });
   }
 
@@ -191,7 +192,7 @@ export class Items {
     this.#dedupeKeys.set(key, { id, untilMs: this.#nowMs + dedupeMs });
   }
 
-  #pushed(id: number, item: PushedItem): void {
+  #pushed(queue: string, id: number, item: PushedItem): void {
     const known = this.#ids.get(item.value);
     if (known === id) return;
     if (known !== undefined) this.#fail(`${item.value} was pushed twice, as ${known} and ${id}`);
@@ -200,7 +201,7 @@ export class Items {
     const isDelayed = delayMs > 0;
     const rest = { attempts: 0, state: "waiting", token: 0, lease: "" } as const;
     const labels = JSON.stringify(item.labels ?? null);
-    this.#items.set(id, { id, group, labels, isDelayed, ...rest, numbers: new Map() });
+    this.#items.set(id, { id, queue, group, labels, isDelayed, ...rest, numbers: new Map() });
   }
 
   #claimed({ id, token, lease, labels }: QueueItem): void {

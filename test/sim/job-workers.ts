@@ -80,7 +80,8 @@ function expectDueRunsToStart(
   const { truth } = cluster;
   if (!cluster.isStill || truth.isSlow) return;
   const slot = truth.jobs.unstarted(job, readyMs, process.wallMs() - STARTS_WITHIN_MS);
-  if (slot !== null) truth.fail(`${job} ${slot} has not started, although ${name} is waiting`);
+  if (slot !== null)
+    truth.fail(`${job} ${slot} has not started, although ${name} is waiting`, "bound");
 }
 
 async function perform(run: JobRun, me: SimClient, work: Work): Promise<void> {

@@ -10,7 +10,6 @@ import type { SimNode } from "./node.js";
 import type { Overrides } from "./script.js";
 
 const ONE_IN = 10;
-/** The liveness checks assume the default timeout, so no timeout is longer. */
 const TIMINGS = [
   DEFAULT_ELECTION_TIMING,
   { heartbeatIntervalMs: 100, electionTimeoutMs: 500 },
@@ -41,12 +40,10 @@ export function varyLeaderSettings(cluster: SimCluster): void {
 }
 
 function checkTransfer(cluster: SimCluster, from: SimNode, to: SimNode): void {
-  const { health, names, nowMs, truth } = cluster;
+  const { nowMs, truth } = cluster;
   sometimes("leadership transferred to a preferred leader");
   if (from.preference.isPreferred || !to.preference.isPreferred)
     truth.fail(`${from.name} transfers leadership to ${to.name} against the preference`);
   if (nowMs - from.electedMs < MIN_STEADY_MS)
     truth.fail(`${from.name} transfers leadership to ${to.name} without a probation`);
-  // A fault may hit the successor at any moment, which then interrupts the healthy nodes too.
-  health.shake(...names);
 }

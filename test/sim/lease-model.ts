@@ -5,6 +5,7 @@
 import type { EndReason, LeaseView } from "../../src/state/index.js";
 import { sometimes } from "./coverage.js";
 import { MAX_DRIFT_PPM } from "./process.js";
+import type { Fail } from "./truth.js";
 
 /** Lower bound of the ratio of two clock rates. */
 const CLOCK_RATE = 0.99;
@@ -53,7 +54,7 @@ interface LiveLease {
 export class LeaseModel {
   readonly #conditions: Conditions;
   readonly #nowMs: () => number;
-  readonly #fail: (what: string) => never;
+  readonly #fail: Fail;
   readonly #live = new Map<string, LiveLease>();
   /** When the newest lease of each id expired, if it did. */
   readonly #expiredMs = new Map<string, number>();
@@ -70,7 +71,7 @@ export class LeaseModel {
   #term = 0;
   #termBeganMs = 0;
 
-  constructor(conditions: Conditions, nowMs: () => number, fail: (what: string) => never) {
+  constructor(conditions: Conditions, nowMs: () => number, fail: Fail) {
     this.#conditions = conditions;
     this.#nowMs = nowMs;
     this.#fail = fail;
@@ -174,7 +175,8 @@ export class LeaseModel {
     const { clocksLie, isSlow, hasSlowLinks, someWereRemoved } = this.#conditions;
     const isKept = (this.#kept.get(owner) ?? Number.POSITIVE_INFINITY) <= grantedMs;
     const isSafe = !(someWereRemoved || isSlow) || ttlMs >= LONG_TTL_MS;
-    if (isSafe && isKept) this.#fail(`the lease ${id} of ${owner} ran out while all was calm`);
+    if (isSafe && isKept)
+      this.#fail(`the lease ${id} of ${owner} ran out while all was calm`, "bound");
     const diedMs = isKept ? undefined : this.#died.get(owner);
     if (clocksLie || (owner !== "" && diedMs === undefined)) return;
     // A lease without an owner is kept alive only by a client that knows of its end, and, until a
@@ -185,6 +187,9 @@ export class LeaseModel {
     const lateMs = LATE * ttlMs + (hasSlowLinks ? SLOW_LINKS_LATE_MS : mostMs);
     const lastMs = Math.max(fullMs, provenMs, keptMs, deadMs) + lateMs;
     if (this.#nowMs() > lastMs)
-      this.#fail(`the lease ${id} ran out at ${this.#nowMs()}, and not by ${lastMs}: too late`);
+      this.#fail(
+        `the lease ${id} ran out at ${this.#nowMs()}, and not by ${lastMs}: too late`,
+        "bound",
+      );
   }
 }

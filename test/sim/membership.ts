@@ -111,9 +111,11 @@ export class Membership {
     this.#mayBeUnseen = placed === null && (isEmpty || this.#mayBeUnseen);
     if (this.#mayBeUnseen) this.#unseen(node, term);
     if (this.#undecided.length === 0) return;
-    const cut = this.#undecided.filter(one => one.index === index && one.term !== term);
-    if (cut.length > 0) sometimes("a change lost with its leader's tail");
-    this.#undecided = this.#undecided.filter(one => one.index > index);
+    // An entry of an older term cannot follow this entry, even if the log never reaches its index.
+    const isCut = (one: Placed): boolean =>
+      one.term < term || (one.index === index && one.term > term);
+    if (this.#undecided.some(isCut)) sometimes("a change lost with its leader's tail");
+    this.#undecided = this.#undecided.filter(one => one.index > index && !isCut(one));
   }
 
   /** A leader without other members sends no entries: but then it is the only voter. */

@@ -30,8 +30,6 @@ export interface MessageFaultsHost {
   disorder(from: string, to: string): MessageFaults | null;
   /** Called with the payload of each message, before any fault. */
   sent(payload: Uint8Array): void;
-  /** A chunk of a snapshot is sent to this host. */
-  snapshotSent(to: string): void;
   count(what: keyof MessageFaults): void;
 }
 
@@ -98,8 +96,6 @@ export class FaultyConnection implements Connection {
 
   #frame(frame: Uint8Array, disorder: MessageFaults | null, out: Uint8Array[]): void {
     const type = frame[FRAME_HEAD_BYTES] as number;
-    if (type === FRAME.bulkBegin || type === FRAME.bulkChunk)
-      this.#host.snapshotSent(this.remote.host);
     if (type !== FRAME.message) {
       out.push(this.#isLater ? asLater(frame) : frame);
       return;

@@ -18,7 +18,7 @@ import {
   recordsInMemory,
 } from "../../src/replica/index.js";
 import { nodeBytes, nodeChecksum } from "../../src/server/ports/index.js";
-import { CommandFailure, entryOfSkipped, StateMachine } from "../../src/state/index.js";
+import { CommandFailure, StateMachine } from "../../src/state/index.js";
 import { quickSecrets } from "../../src/testing/secrets.js";
 import {
   ADMIN_TOKEN,
@@ -36,6 +36,7 @@ import { FaultyConnection } from "./message-faults.js";
 import { NodeCoverage } from "./node-coverage.js";
 import { NodeDisk } from "./node-disk.js";
 import { observed } from "./observed-log.js";
+import { raiseNodeLimits, raiseStateLimits } from "./ordinary-limits.js";
 import { drawDrift, Process } from "./process.js";
 import { Replay, type ReplayOptions } from "./replay.js";
 import type { NodeLimits } from "./settings.js";
@@ -95,6 +96,7 @@ export class SimNode {
   trap: Trap | null = null;
   /** The limits of the next process, if not the cluster's own. */
   limits: NodeLimits;
+  #limitsInUse: NodeLimits | null = null;
   timing: ElectionTiming = DEFAULT_ELECTION_TIMING;
   preference: { isPreferred: boolean; limits?: Partial<ReplicaLimits> } = { isPreferred: false };
   /** When this node last began to serve as the leader. */
@@ -180,12 +182,6 @@ export class SimNode {
     return this.#process !== null;
   }
 
-  /** A command has crashed a member, and this node has not passed that command yet. */
-  get awaitsSkip(): boolean {
-    const appliedIndex = this.#log?.status().appliedIndex ?? 0;
-    return [...this.#cluster.skipCommands].some(id => (entryOfSkipped(id) ?? 0) > appliedIndex);
-  }
-
   /** How long it is still busy: what it does takes effect after that time. */
   get aheadMs(): number {
     return this.#process?.aheadMs ?? 0;
@@ -236,11 +232,15 @@ export class SimNode {
       wallAheadMs: this.wallAheadMs,
       slowness: cluster.drawn.slowness,
       endsSlice: () => slices.below(100) < earlyPercent,
-      onLongEvent: () => cluster.truth.fail(`${this.name} computes for too long in one event`),
+      onLongEvent: () => {
+        if (cluster.truth.isCalm)
+          cluster.truth.fail(`${this.name} computes for too long in one event`, "bound");
+      },
       onRun: () => {},
     });
     this.#process = process;
     const network = networkOf(cluster.network.host(this.name), process, this.#taps(process));
+    const logLimits = withTiming(this.limits.logLimits, this.timing);
     const log = createEmbeddedLog({
       disk: this.disk.present.mount(),
       directory: "/data",
@@ -259,7 +259,7 @@ export class SimNode {
         peerUrls: [`http://${name}:${PEER_PORT}`],
       })),
       token: "token",
-      limits: withTiming(this.limits.logLimits, this.timing),
+      limits: logLimits,
       note: (level, message) => cluster.note(`${this.name} ${level}: ${message}`),
     });
     this.#log = log;
@@ -285,12 +285,18 @@ export class SimNode {
       skipRecords: this.isForgetful ? recordsInMemory() : this.#skipRecords,
     });
     this.#replica = replica;
+    this.#limitsInUse = { logLimits, replicaLimits: replica.internals.limits };
     replica.start(failure => {
       replay.end();
       if (failure !== null) this.#failed(process, failure);
       else if (process.isAlive) this.#began(log);
     });
     if (process.isAlive) this.#listen(process, replica);
+  }
+
+  raiseLimits(): void {
+    raiseNodeLimits(this.limits);
+    if (this.#limitsInUse !== null) raiseNodeLimits(this.#limitsInUse);
   }
 
   #replicaSettings(): Partial<ReplicaOptions> {
@@ -421,6 +427,8 @@ export class SimNode {
         truth.committed(this.name, index, term, payload, seenTerm);
         membership.committed(this, index, term, payload.length === 0);
         coverage.committed(index, term);
+        if (index === this.#cluster.ordinaryFromIndex && this.#replica !== null)
+          raiseStateLimits(this.#replica.internals.machine);
         if (!this.#applies(() => host.committed(index, term, payload))) return;
         process.spend(applyMs(truth.workAt(index), payload.length));
         replay.applied();

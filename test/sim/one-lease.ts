@@ -139,7 +139,7 @@ async function drain(me: SimClient, work: Work): Promise<void> {
     const { ready, delayed, claimed, blocked } = viewWorkQueue(machine.state, QUEUE).counts;
     return ready + delayed + claimed + blocked > 0;
   };
-  for (let tries = 0; left() && tries < 100; tries++) {
+  while (left()) {
     try {
       const { lease } = await me.client.leases.grant({ ttlMs: TTL_MS });
       const { items } = await me.client.call("queue.claim", { name: QUEUE, lease, limit: 100 });

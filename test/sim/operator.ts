@@ -30,20 +30,13 @@ const ANSWER_MS = 6_000;
 /** How often a change is retried while the refusal is temporary. */
 const TRIES = 12;
 const RETRY_MS = 150;
-const LAST_TRIES = 200;
-/** In entries: limits so small that a follower hardly counts as caught up. */
-const NARROW = 2;
-const NARROW_LAG = 12;
-/**
- * A node that was blocked when all faults ended may cost one response, but not several in a row.
- */
+/** A sync that began during a fault may outlast `CALM_MS` and one response, but not two. */
 const MAX_UNKNOWN = 1;
+const CALM_MS = 3_000;
 
 /** Temporary refusals. */
 const PASSES = ["CHANGE_PENDING", "LEARNER_BEHIND", "UNAVAILABLE", "NO_QUORUM", "OVERLOADED"];
 const LAST_PASSES = [...PASSES, "WOULD_LOSE_QUORUM", "OUTCOME_UNKNOWN", "unknown"];
-/** After this time all nodes are healthy again, and a leader knows the outcome. */
-const CALM_MS = 3_000;
 
 /** The log's refusals by the error codes of the API. */
 const CODES: Readonly<Record<string, string>> = {
@@ -85,10 +78,24 @@ export class Operator {
 
   start(): void {
     if (!this.isOn) return;
-    this.#isDone = false;
     this.#me = new SimClient(this.#cluster, "operator1", 1, {});
     this.#cluster.note(`operator1 changes members every ${this.#intervalMs} ms or so`);
-    this.#work(this.#me).then(
+    this.#await(this.#work(this.#me));
+  }
+
+  /** Lets the current change finish, and starts no other. */
+  finish(): void {
+    this.#isOver = true;
+  }
+
+  /** Makes one more change, which must succeed. All members must be healthy. */
+  changeOnceMore(): void {
+    if (this.#me !== null) this.#await(this.#last(this.#me));
+  }
+
+  #await(task: Promise<void>): void {
+    this.#isDone = false;
+    task.then(
       () => {
         this.#isDone = true;
       },
@@ -96,11 +103,6 @@ export class Operator {
         this.#cluster.failure ??= error;
       },
     );
-  }
-
-  /** All faults have ended: one last change, and no more. */
-  finish(): void {
-    this.#isOver = true;
   }
 
   get isDone(): boolean {
@@ -119,7 +121,6 @@ export class Operator {
       await me.sleep(1 + this.#random.below(2 * this.#intervalMs));
       if (!this.#isOver) await this.#act(me);
     }
-    await this.#last(me);
   }
 
   async #act(me: SimClient): Promise<void> {
@@ -240,15 +241,13 @@ export class Operator {
     return isDone;
   }
 
-  /** All nodes are healthy now: this change must succeed. */
   async #last(me: SimClient): Promise<void> {
     const what = this.#random.below(3);
     const voters = this.#voters();
     if (what === 0 || voters.length < 2) return;
     await me.sleep(CALM_MS);
     let unknown = 0;
-    let last = "";
-    for (let tries = 0; tries < LAST_TRIES; tries += 1) {
+    for (;;) {
       const leader = this.#leader();
       const member = this.#voters().find(({ name }) => name === leader?.name);
       if (what === 1 && (await this.#transfer(me))) return;
@@ -256,17 +255,17 @@ export class Operator {
       if (what === 2 && leader !== null && member !== undefined) {
         const outcome = await this.#ask(me, { kind: "remove", id: member.id }, leader);
         if (outcome === "done") return;
-        last = outcome;
         if (isUnknown(outcome)) unknown += 1;
         if (unknown > MAX_UNKNOWN)
-          this.#cluster.truth.fail("the outcome of the operator's last change is unknown");
+          this.#cluster.truth.fail(
+            "the outcome of the operator's last change is unknown",
+            "liveness",
+          );
         if (!LAST_PASSES.includes(outcome) && outcome !== "NO_SUCH_MEMBER")
-          this.#cluster.truth.fail(`the operator's last change is refused: ${outcome}`);
+          this.#cluster.truth.fail(`the operator's last change is refused: ${outcome}`, "liveness");
       }
       await me.sleep(RETRY_MS);
     }
-    if (last === "WOULD_LOSE_QUORUM" && this.#isJustOutrun()) return;
-    this.#cluster.truth.fail("never came: an end of the operator's last change");
   }
 
   // Requests.
@@ -335,18 +334,6 @@ export class Operator {
 
   #voters(): readonly Member[] {
     return this.#of(MEMBER_ROLE.voter);
-  }
-
-  /**
-   * All voters lag a little because clients write faster than their small window allows: then none
-   * counts.
-   */
-  #isJustOutrun(): boolean {
-    const lasts = this.#voters().map(
-      ({ name }) => this.#nodeOf(name)?.log?.status().lastIndex ?? 0,
-    );
-    const lag = Math.max(...lasts) - Math.min(...lasts);
-    return this.#cluster.drawn.windowEntries <= NARROW && lag <= NARROW_LAG;
   }
 
   #leader(): SimNode | null {

@@ -2,21 +2,18 @@
  * A workload: the client's partition workers share one set, and are stopped and replaced at random.
  *
  * Exclusion: a function's grant is held until the function returns or is told of a loss, and a
- * worker never runs two functions for one partition. Balance: once the faults have stopped, the
+ * worker never runs two functions for one partition. Balance: in the liveness phase, the
  * shares become even, and every partition runs on the worker to which it is assigned.
  */
 import type { Partition } from "../../clients/typescript/core/index.js";
 import { inspectPartitions } from "../../src/state/index.js";
 import type { SimClient } from "./client.js";
 import { sometimes } from "./coverage.js";
-import { PLAIN } from "./defaults.js";
 import { Violation } from "./truth.js";
 import { TAKING, tolerate, type Work, type Workload } from "./work.js";
 
 const NAME = "shards";
 const SET = { count: 7, settleMs: 400 };
-/** A sync that began during a fault takes up to 13 s. Then dead workers' leases must expire. */
-const BALANCED_WITHIN_MS = 30_000;
 
 export const partitionWorkers: Workload = async (me, work) => {
   const running = new Set<number>();
@@ -40,7 +37,10 @@ export const partitionWorkers: Workload = async (me, work) => {
       if (me.random.below(25) === 0) stop.abort();
       await me.sleep(200);
     }
-    await expectBalance(me, running);
+    for (let problem = imbalance(me, running); problem !== null; problem = imbalance(me, running)) {
+      me.waitsFor = `unbalanced partitions: ${problem}`;
+      await me.sleep(100);
+    }
     work.count("partitions balanced");
     isFinished = true;
     stop.abort();
@@ -70,15 +70,6 @@ async function follow(
   running.delete(index);
 }
 
-async function expectBalance(me: SimClient, running: ReadonlySet<number>): Promise<void> {
-  const { cluster } = me;
-  const untilMs = cluster.nowMs + BALANCED_WITHIN_MS;
-  for (let problem = imbalance(me, running); problem !== null; problem = imbalance(me, running)) {
-    if (cluster.nowMs > untilMs) cluster.truth.fail(`the partitions stay unbalanced: ${problem}`);
-    await me.sleep(100);
-  }
-}
-
 /** Describes what is not balanced yet, or returns null. */
 function imbalance({ cluster, name }: SimClient, running: ReadonlySet<number>): string | null {
   const { state } = cluster.truth.machine;
@@ -89,9 +80,6 @@ function imbalance({ cluster, name }: SimClient, running: ReadonlySet<number>): 
   const total = sizes.reduce((sum, size) => sum + size, 0);
   if (workers.length > 0 && (total !== SET.count || Math.max(...sizes) - Math.min(...sizes) > 1))
     return `the shares are uneven or incomplete (${sizes})`;
-  // Other workloads can fill a small state or table for good, so that no worker can acquire a lock.
-  const limits = ["maxStateBytes", "maxRequestClients", "maxLeases"] as const;
-  if (limits.some(limit => cluster.drawn[limit] < PLAIN[limit])) return null;
   const behind = all.find(({ assigned, held }) => `${assigned}` !== `${held}`);
   if (behind !== undefined) return `a worker does not hold its share (${JSON.stringify(behind)})`;
   const indexes = `${[...running].sort((a, b) => a - b)}`;

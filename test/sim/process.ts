@@ -103,11 +103,6 @@ export class Process implements Clock, EndOfTurn {
     return this.#alive && this.#pauses === 0;
   }
 
-  /** A fault has paused it; computing or waiting for its own disk does not count. */
-  get isHalted(): boolean {
-    return this.#pauses > (this.#waits ? 1 : 0);
-  }
-
   /** How long it has computed in this event: its further effects happen later by this. */
   get aheadMs(): number {
     return Math.max(0, this.#waitsUntilMs - this.#loop.monotonicMs());

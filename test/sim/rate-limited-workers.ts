@@ -6,7 +6,7 @@
 import { tolerateLockErrors } from "./lock-kinds.js";
 import { AHEAD_MS, NAME, RATE } from "./rate-limited-items.js";
 import type { Workload } from "./work.js";
-import { isConfigured, untilNoItemIsLeft, WORKING } from "./workers.js";
+import { isConfigured, WORKING } from "./workers.js";
 
 /** Limits the backlog, so that the rate limit lets the run end soon. */
 const MAX_LEFT = 20;
@@ -26,7 +26,7 @@ export const rateLimitedWorkers: Workload = async (me, work) => {
   const options = { concurrency: 3, ttlMs: 3_000, drainMs: 1_000, onError: tolerate };
   const working = queue.work(handle, { ...options, signal: end.signal });
   for (; !work.isOver(); await me.sleep(me.random.below(150))) {
-    if (truth.items.left >= MAX_LEFT) continue;
+    if (truth.items.leftIn(NAME) >= MAX_LEFT) continue;
     // The times follow the log, so that a client's wrong clock cannot put them out of reach.
     // A producer on the machine of a single node shares that node's clock.
     const [node, other] = me.cluster.nodes.values();
@@ -35,10 +35,10 @@ export const rateLimitedWorkers: Workload = async (me, work) => {
     const at = nowMs + me.random.below(AHEAD_MS) - 300;
     await queue.push(`paced:${me.name}:${work.nextNumber()}`, { at }).catch(tolerate);
   }
-  await untilNoItemIsLeft(me, end, async () => {
+  for (; truth.items.leftIn(NAME) > 0; await me.sleep(1_000)) {
     const stranded = truth.claimTimes.stranded(truth.machine);
     if (stranded.length > 0) await queue.requeue(stranded).catch(tolerate);
-  });
+  }
   end.abort();
   await working;
 };

@@ -1,7 +1,7 @@
 /**
- * One seed from its draw to its verdict: creates a cluster, lets clients work while faults strike,
- * then ends all faults and checks that everything completes: no wait, no lease and no proposal may
- * remain.
+ * One seed from its draw to its verdict. In the safety phase, clients work while faults strike. In
+ * the liveness phase, a majority is healed and all work must finish. Finally all faults are
+ * repaired, and no wait, lease or proposal may remain.
  */
 
 import { randomStream, type SeededRandom } from "../../src/base/random.js";
@@ -12,15 +12,17 @@ import { SimCluster } from "./cluster.js";
 import { sometimes, takeHits } from "./coverage.js";
 import { FILLED_STATE_BYTES, PLAIN, type SlowPart } from "./defaults.js";
 import { runDisaster } from "./disaster/run.js";
-import { expectEveryMemberToServe } from "./every-member-serves.js";
 import { Faults } from "./faults.js";
+import { runFixedScenario } from "./fixed/run.js";
 import { runFleet } from "./fleet/run.js";
-import { forgetJobs } from "./forget-jobs.js";
 import { contradictionOf, Recorder } from "./history.js";
 import { variesLeaderSettings, varyLeaderSettings } from "./leader-settings.js";
 import { leaksOf } from "./leaks.js";
+import type { SimNode } from "./node.js";
 import { Operator } from "./operator.js";
+import { ORDINARY } from "./ordinary-limits.js";
 import { pausedHolders, suspendedHolders } from "./paused-holders.js";
+import { expectPromptWrites, forgetJobs, writeThrough } from "./probes.js";
 import { Resources } from "./resource.js";
 import type { Overrides } from "./script.js";
 import { SLOW_TTL_MS, slowPartsOf, slowSettings } from "./slow.js";
@@ -39,19 +41,10 @@ function beginsAlone(seed: number, { single, plan }: Overrides, isSlow: boolean)
   return !isSlow && plan === undefined && randomStream(seed, "size").below(SINGLE_ONE_IN) === 0;
 }
 
-/** One seed in this many has no faults: there the limits for liveness are strict. */
+/** One seed in this many has no faults: there tight bounds apply. */
 const CALM_ONE_IN = 12;
 /** The same for slow runs, which must work without faults too. */
 const SLOW_CALM_ONE_IN = 2;
-/**
- * Settings of all nodes in calm runs. With small limits, writes of clients delay keep-alives. With
- * a short log tail, a node that lags for a moment needs a snapshot, and then another one.
- */
-const ROOMY = {
-  maxAsksPerPeer: PLAIN.maxAsksPerPeer,
-  maxPendingProposals: PLAIN.maxPendingProposals,
-  tailBytes: PLAIN.tailBytes,
-};
 /** The average time between two crashes of holders. */
 const HOLDER_DIES_MS = 1_500;
 /** The delay before a crashed client is replaced: in a slow run its calls may arrive late. */
@@ -59,12 +52,16 @@ const SLOW_REBIRTH_MS = 4_000;
 const BELIEFS_EVERY_MS = 7;
 /** After so many looks at beliefs there is one at the nodes' views of the members. */
 const BELIEFS_FOR_MEMBERS = 4;
-const STOPPED_MS = 20_000;
+/** A cluster without faults has its first leader by this time. */
+const STARTED_MS = 3_000;
 /**
- * The longest lease lasts three seconds, and one leader may be lost meanwhile. Before that a
- * majority may wait for disks: a sync that was pending when the fault ended takes up to 13 s.
+ * The deadline of the liveness phase. It is twice the longest legitimate wait, in which a
+ * client avoids a host for a minute after that host has vanished during a handshake.
  */
-const LEASES_END_MS = 18_000;
+const DEADLINE_MS = 120_000;
+/** The deadline of each final check. A lease lasts up to 10 s, and a pending sync up to 13 s. */
+const CLEAN_MS = 45_000;
+const LOOK_MS = 10;
 
 /** A client's position, taken by one process after the other. */
 interface Slot {
@@ -89,6 +86,8 @@ export async function runSeed(seed: number, options: RunOptions = {}): Promise<V
   takeHits();
   if (options.overrides?.fleet !== undefined) return runFleet(seed, options);
   if (options.overrides?.disaster !== undefined) return runDisaster(seed, options);
+  if (options.overrides?.scenario !== undefined)
+    return runFixedScenario(seed, options.overrides.scenario, options);
   const run = new Run(seed, options);
   const started = process.cpuUsage();
   let violation: Broken | null = null;
@@ -97,6 +96,9 @@ export async function runSeed(seed: number, options: RunOptions = {}): Promise<V
     violation = run.judged();
   } catch (error) {
     if (error !== ENOUGH) violation = brokenBy(error, run.context());
+    // A stalled run must not hide a violation of safety.
+    if (violation !== null && violation.category !== "safety")
+      violation = run.judged() ?? violation;
   }
   if (options.onHistory !== undefined) options.onHistory(run.report());
   return run.verdict(violation, cpuMsSince(started));
@@ -124,7 +126,7 @@ class Run {
     const isSlow = this.#slow.length > 0;
     const calmOneIn = isSlow ? SLOW_CALM_ONE_IN : CALM_ONE_IN;
     const isCalm = overrides.calm ?? randomStream(seed, "calm").below(calmOneIn) === 0;
-    const drawn = { ...(isCalm ? ROOMY : {}), ...slowSettings(seed, this.#slow) };
+    const drawn = { ...(isCalm ? ORDINARY : {}), ...slowSettings(seed, this.#slow) };
     const small = fillsHistory(seed, overrides) ? { maxStateBytes: 24_000 } : {};
     const filled = fillsState(seed, overrides) ? { maxStateBytes: FILLED_STATE_BYTES } : {};
     const settings = { ...drawn, ...filled, ...small, ...overrides.settings };
@@ -164,6 +166,19 @@ class Run {
   }
 
   async whole(): Promise<void> {
+    await this.#safetyPhase();
+    await this.#livenessPhase();
+    await this.#repairAll();
+    await this.#nothingLeft();
+    const { nodes, truth } = this.cluster;
+    if (nodes.length === 1) sometimes("a cluster of one");
+    const isLost = this.#work.resources.lostUpdates("unfenced") > 0;
+    if (isLost) sometimes("update lost without a token");
+    if (isLost && truth.isCalm && !truth.isSlow)
+      truth.fail("an update was lost while all was calm", "bound");
+  }
+
+  async #safetyPhase(): Promise<void> {
     const { cluster } = this;
     for (const node of cluster.nodes) node.start();
     const { clients, workMs, faultsAfterMs } = this.#overrides;
@@ -174,12 +189,12 @@ class Run {
     });
     for (const slot of this.#slots) this.#begin(slot);
     this.#watchBeliefs();
-    // An adversary does not report which nodes it harms.
-    if (this.#isHealthKnown) cluster.health.start();
     const drawnAfterMs = this.#random.below(2_000);
     // This draw is not used any more; without it, all later draws would change.
     this.#random.below(CALM_ONE_IN);
     cluster.isStill = cluster.truth.isCalm && !this.#operator.isOn;
+    if (cluster.isStill)
+      cluster.loop.after(STARTED_MS, () => expectPromptWrites(cluster, () => this.#over));
     if (!cluster.truth.isCalm)
       cluster.loop.after(faultsAfterMs ?? drawnAfterMs, () => {
         this.#faults.start();
@@ -189,51 +204,65 @@ class Run {
     this.#operator.start();
     const drawnWorkMs = 3_000 + this.#random.below(8_000);
     await cluster.run(workMs ?? drawnWorkMs);
-    this.#adversary.heal();
-    this.#faults.heal();
-    if (!this.#isHealthKnown) cluster.health.start();
+  }
+
+  async #livenessPhase(): Promise<void> {
+    const { cluster } = this;
+    const { unhealed } = this.#faults;
     this.#over = true;
-    this.#expectStops();
     this.#operator.finish();
-    await this.#mustCome("all clients finish", 90_000, () =>
-      this.#slots.every(({ current }) => current === null || current.done),
+    cluster.raiseLimits();
+    this.#adversary.heal();
+    this.#faults.healMajority();
+    if (cluster.membership.voters.some(name => unhealed.has(name)))
+      sometimes("a voter stayed faulty");
+    // A leader that is not healed may be cut off from some of the majority, and still keep leading.
+    const unserved = writeThrough(cluster, () => {
+      const isLedByFaulty = cluster.nodes.some(({ name, serves }) => serves && unhealed.has(name));
+      const { voters } = cluster.membership;
+      const healed = cluster.members.filter(({ name }) => !unhealed.has(name));
+      return isLedByFaulty ? [] : healed.filter(({ name }) => voters.includes(name));
+    });
+    await this.#mustCome("all work finishes", DEADLINE_MS, () => {
+      const working = this.#working();
+      return working.length > 0 ? working : unserved();
+    });
+  }
+
+  #working(): readonly string[] {
+    const clients = this.#slots.flatMap(({ current }) =>
+      current?.done === false ? current.me : [],
     );
-    await this.#mustCome("the operator's last change", 60_000, () => this.#operator.isDone);
-    cluster.health.end();
+    const names = clients.map(({ name, waitsFor }) => `${name} ${waitsFor}`.trim());
+    return this.#operator.isDone ? names : [...names, "the operator"];
+  }
+
+  async #repairAll(): Promise<void> {
+    const { cluster } = this;
+    const namesOf = (nodes: readonly SimNode[]): string[] => nodes.map(({ name }) => name);
+    const stopping = () => namesOf(cluster.nodes.filter(node => node.isUp && node.stopping));
+    const allServe = () =>
+      this.#mustCome(
+        "every member serves",
+        DEADLINE_MS,
+        writeThrough(cluster, () => cluster.members),
+      );
+    this.#faults.healAll();
+    await this.#mustCome("graceful shutdowns finish", CLEAN_MS, stopping);
+    await allServe();
+    if (this.#operator.isOn) {
+      this.#operator.changeOnceMore();
+      await this.#mustCome("the operator's last change", DEADLINE_MS, () => this.#working());
+    }
     await this.#closeAll();
-    await this.#mustCome("changes of members end", 10_000, () => cluster.membership.isSettled);
-    const untold = (): string => cluster.untold.map(({ name }) => name).join(" ");
-    await this.#mustCome("removed members are notified", 10_000, () => untold() === "", untold);
+    const changing = () => (cluster.membership.isSettled ? [] : ["a configuration"]);
+    await this.#mustCome("changes of members end", CLEAN_MS, changing);
+    await this.#mustCome("removed members are notified", CLEAN_MS, () => namesOf(cluster.untold));
     this.#operator.retire();
     cluster.membership.finish();
-    await expectEveryMemberToServe(cluster);
-    await forgetJobs(cluster);
-    await this.#nothingLeft();
-    if (cluster.nodes.length === 1) sometimes("a cluster of one");
-    const { resources } = this.#work;
-    const isLost = resources.lostUpdates("unfenced") > 0;
-    if (isLost) sometimes("update lost without a token");
-    if (isLost && cluster.truth.isCalm && !cluster.truth.isSlow)
-      cluster.truth.fail("an update was lost while all was calm");
-    if (resources.lostUpdates("fenced") > 0)
-      cluster.truth.fail("the resource that checks tokens lost an update");
-  }
-
-  /** A node that is stopping must end once no fault delays it any more. */
-  #expectStops(): void {
-    const { nodes, loop, truth } = this.cluster;
-    for (const node of nodes) {
-      if (!node.isUp || !node.stopping) continue;
-      const { process } = node;
-      loop.after(STOPPED_MS, () => {
-        if (process.isAlive)
-          truth.fail(`${node.name} is stopping, ${STOPPED_MS} ms after all is well`);
-      });
-    }
-  }
-
-  get #isHealthKnown(): boolean {
-    return this.#adversary.plan === null || this.cluster.truth.isCalm;
+    if (this.#operator.isOn) await allServe();
+    forgetJobs(cluster);
+    await this.#mustCome("all jobs are forgotten", CLEAN_MS, () => cluster.truth.jobs.names);
   }
 
   #watchBeliefs(look = 1): void {
@@ -302,64 +331,45 @@ class Run {
   }
 
   async #closeAll(): Promise<void> {
-    let open = 0;
-    for (const { current } of this.#slots) {
-      if (current === null) continue;
-      open += 1;
-      this.cluster.truth.leases.letsGo(current.me.name);
-      void current.me.client.close().then(() => {
-        open -= 1;
-      });
+    const open = new Set(this.#slots.flatMap(({ current }) => current?.me ?? []));
+    for (const me of open) {
+      this.cluster.truth.leases.letsGo(me.name);
+      void me.client.close().then(() => open.delete(me));
     }
-    await this.#mustCome("all clients close", 10_000, () => open === 0);
+    await this.#mustCome("all clients close", CLEAN_MS, () => [...open].map(({ name }) => name));
   }
 
   /** All leases end, all queues become empty, no node has pending work, and all nodes agree. */
   async #nothingLeft(): Promise<void> {
     const { cluster } = this;
     const { truth } = cluster;
-    await this.#mustCome("all leases end", LEASES_END_MS, () => truth.leases.size === 0);
-    const left = (): string[] =>
-      cluster.members.flatMap(node => {
-        const counters = node.counters();
-        const names = ["proposals_pending", "waits", "watches", "lease_timers", "leases_attached"];
-        return names
-          .filter(name => counters[name] !== 0)
-          .map(name => `${node.name} ${name} ${String(counters[name])}`);
-      });
-    const isQuiet = (): boolean => left().length === 0;
-    await this.#mustCome("nothing is left", 30_000, isQuiet, () => left().join(", "));
-    const caughtUp = (): boolean =>
-      cluster.members.every(node => node.log?.status().appliedIndex === truth.index);
-    await this.#mustCome("all nodes catch up", 20_000, caughtUp, () => cluster.describe());
-    // The last client that reconnected may have repeated calls whose responses no client awaits.
-    const isOver = (): boolean => truth.leases.size === 0 && isQuiet() && caughtUp();
-    await this.#mustCome("late requests end", LEASES_END_MS, isOver, () => left().join(", "));
+    const leftAt = (node: SimNode): string[] => {
+      if (node.log?.status().appliedIndex !== truth.index) return [`${node.name} lags`];
+      const counters = node.counters();
+      return ["proposals_pending", "waits", "watches", "lease_timers", "leases_attached"]
+        .filter(name => counters[name] !== 0)
+        .map(name => `${node.name} ${name} ${String(counters[name])}`);
+    };
+    await this.#mustCome("nothing is left", CLEAN_MS, () => {
+      const { entries, leases } = truth.machine.counters();
+      if (entries + leases > 0) return [`${entries} entries and ${leases} leases`];
+      return cluster.members.flatMap(leftAt);
+    });
     for (const node of cluster.members) node.compare();
-    const leaks = (): string => leaksOf(cluster).join(", ");
-    // A snapshot may wait for a sync that began while the disk was blocked.
-    await this.#mustCome("nothing leaks", 30_000, () => leaks() === "", leaks);
-    // A lock delay may last for a while after the last holder.
-    const empty = (): boolean => truth.machine.counters().entries === 0;
-    const standing = (): string => truth.locks.describe();
-    await this.#mustCome("all queues are empty", LEASES_END_MS, empty, standing);
-    const { entries, leases } = truth.machine.counters();
-    if (entries + leases > 0) truth.fail(`${entries} entries and ${leases} leases are left`);
+    await this.#mustCome("nothing leaks", CLEAN_MS, () => leaksOf(cluster));
   }
 
-  async #mustCome(
-    what: string,
-    withinMs: number,
-    condition: () => boolean,
-    more: () => string = () => this.#unfinished(),
-  ): Promise<void> {
-    const came = await this.cluster.run(withinMs, condition);
-    if (!came) this.cluster.truth.fail(`never came: ${what} (${more()})`);
-  }
-
-  #unfinished(): string {
-    const names = this.#slots.flatMap(s => (s.current?.done === false ? [s.name] : []));
-    return `${names.join(" ")}; queued: ${this.cluster.truth.locks.describe()}`;
+  /** Runs until `missing` returns an empty list. */
+  async #mustCome(what: string, withinMs: number, missing: () => readonly string[]): Promise<void> {
+    const { cluster } = this;
+    const endMs = cluster.nowMs + withinMs;
+    while (missing().length > 0) {
+      if (cluster.nowMs >= endMs) {
+        const why = `${missing().join(", ")}; queued: ${cluster.truth.locks.describe()}`;
+        cluster.truth.fail(`never came: ${what} (${why})`, "liveness");
+      }
+      await cluster.run(LOOK_MS);
+    }
   }
 
   /** Checks whether the clients' history is linearizable. */
@@ -369,7 +379,13 @@ class Run {
     return this.#report;
   }
 
+  /** The checks of safety that need the whole run. */
   judged(): Broken | null {
+    if (this.#work.resources.lostUpdates("fenced") > 0)
+      return brokenBy(
+        new Violation("the resource that checks tokens lost an update"),
+        this.context(),
+      );
     const { keys } = this.report();
     this.#counts["calls in histories"] = this.#work.history.length;
     this.#counts["histories judged"] = keys.length;

@@ -2,7 +2,7 @@
  * Restrictions that reduce a seed's draw without changing the rest of it: the smaller a failing
  * run, the sooner it is understood. A script is a seed with such restrictions.
  */
-import type { Drawn, Plan, SlowPart } from "./defaults.js";
+import type { Drawn, FixedScenario, Plan, SlowPart } from "./defaults.js";
 import type { DisasterPlan } from "./disaster/plan.js";
 import type { FleetPlan } from "./fleet/plan.js";
 
@@ -43,6 +43,8 @@ export interface Overrides {
   readonly fleet?: Partial<FleetPlan>;
   /** Runs a disaster with these parameters. All other overrides are then ignored. */
   readonly disaster?: Partial<DisasterPlan>;
+  /** Runs this fixed scenario. All other overrides are then ignored. */
+  readonly scenario?: FixedScenario;
 }
 
 export interface Script {
@@ -57,6 +59,7 @@ const KNOWN = [
   ...["single", "slow", "workMs", "faultsAfterMs", "settings", "comparesStates", "faults"],
   "fleet",
   "disaster",
+  "scenario",
   "leaderSettings",
 ];
 

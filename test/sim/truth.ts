@@ -22,7 +22,6 @@ import {
 } from "../../src/state/index.js";
 import { Audit } from "./audit.js";
 import { sometimes } from "./coverage.js";
-import { Deliveries } from "./deliveries.js";
 import { DiagnosisModel } from "./diagnosis-model.js";
 import { Items } from "./items.js";
 import { JobModel } from "./job-model.js";
@@ -37,8 +36,22 @@ import { RunHistory } from "./run-history.js";
 import { RunsOfJobs } from "./runs-of-jobs.js";
 import { StateSize } from "./state-size.js";
 
+/**
+ * What a violation breaks: a guarantee that must hold at every moment ("safety"), the completion of
+ * work ("liveness"), or a tight limit on time or size ("bound").
+ */
+export type Category = "safety" | "liveness" | "bound";
+
+export type Fail = (what: string, category?: Category) => never;
+
 export class Violation extends Error {
   override readonly name = "Violation";
+  readonly category: Category;
+
+  constructor(what: string, category: Category = "safety") {
+    super(what);
+    this.category = category;
+  }
 }
 
 interface Committed {
@@ -64,7 +77,6 @@ export class Truth implements MachineOutput, Conditions {
   readonly believers = new Set<Believer>();
   /** The workers that hold items with a time limit, by claim token. */
   readonly claimBelievers = new Map<number, Believer>();
-  readonly deliveries: Deliveries = new Deliveries(this);
   readonly #entries: Committed[] = [];
   readonly #hashes = new Map<number, string>();
   readonly keys: KeyHistory;
@@ -85,8 +97,9 @@ export class Truth implements MachineOutput, Conditions {
   someWereRemoved = false;
   /** The history before this revision was compacted. */
   compacted = 0;
+  /** The run has no faults, so tight bounds apply. */
   isCalm = false;
-  /** There are no faults, but the environment makes the cluster slow (slow.ts). */
+  /** The environment makes the cluster slow (slow.ts). */
   isSlow = false;
   hasSlowLinks = false;
   /** False: bugs of the state are to be found through the responses to clients. */
@@ -111,13 +124,13 @@ export class Truth implements MachineOutput, Conditions {
       fail: what => this.fail(what),
       presentKey: key => this.locks.presentKey(key),
     });
-    const fail = (what: string): never => this.fail(what);
+    const fail: Fail = (what, category) => this.fail(what, category);
     this.keys = new KeyHistory(fail);
     this.leases = new LeaseModel(this, nowMs, fail);
     this.locks = new LockModel(() => this.#audit, fail);
     this.#runs = new RunsOfJobs(fail);
     this.#runHistory = new RunHistory(this.machine, fail);
-    this.#size = new StateSize(this.machine, fail);
+    this.#size = new StateSize(this);
     this.#reports = new ReportModel(this.machine, fail);
     this.#output = new OutputModel(this.machine, fail);
     this.jobs = new JobModel(this.machine, fail);
@@ -152,8 +165,8 @@ export class Truth implements MachineOutput, Conditions {
     return this.machine.revision;
   }
 
-  fail(what: string): never {
-    throw new Violation(what);
+  fail(what: string, category?: Category): never {
+    throw new Violation(what, category);
   }
 
   /**
@@ -224,12 +237,11 @@ export class Truth implements MachineOutput, Conditions {
   // Events of the machine.
 
   answer(_boot: number, _number: number, result: CommandResult): void {
-    const { command, again, client, number } = this.#audit.answered(result);
-    this.deliveries.answered(client, number, result);
+    const { command, again } = this.#audit.answered(result);
     this.locks.answered(command, result, again);
     this.#runs.answered(command, result, again);
     this.#runHistory.answered(command);
-    this.#size.answered(command, result, again);
+    this.#size.answered(command, result);
     this.#output.answered(command, result, again);
     this.#reports.answered(command, result, again);
     this.jobs.answered(command, result, again);
@@ -251,6 +263,7 @@ export class Truth implements MachineOutput, Conditions {
     this.locks.wrote(change);
     this.#runs.wrote(change);
     this.#output.wrote(change);
+    this.#size.wrote(change);
   }
 
   /** A candidate's value may be queued again only if its earlier entry ended with its lease. */

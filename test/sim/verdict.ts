@@ -1,7 +1,8 @@
 /** The result of one run: figures, and the violation as text and as a kind that can be compared. */
-import { Violation } from "./truth.js";
+import { type Category, Violation } from "./truth.js";
 
 export interface Broken {
+  readonly category: Category;
   /** The same for every seed with the same violation: names and numbers are left out. */
   readonly kind: string;
   readonly what: string;
@@ -30,7 +31,13 @@ export function brokenBy(error: unknown, context: string): Broken {
   const { name, message, stack } = error as Error;
   const what = error instanceof Violation ? message : `${name}: ${message}`;
   const shown = error instanceof Violation ? message : String(stack);
-  return { kind: kindOf(what), what, details: `${shown}\n${context}` };
+  return { category: categoryOf(error), kind: kindOf(what), what, details: `${shown}\n${context}` };
+}
+
+/** The product may wrap a violation. Any other exception counts as a violation of safety. */
+function categoryOf(error: unknown): Category {
+  if (error instanceof Violation) return error.category;
+  return error instanceof Error ? categoryOf(error.cause) : "safety";
 }
 
 /** Replaces everything that differs between seeds by a dot. */

@@ -53,7 +53,8 @@ export function tolerate(
     sometimes("client's proof expired");
   if (error.code === "OUTCOME_UNKNOWN") sometimes("outcome unknown");
   if (error.code === "HISTORY_GONE") sometimes("history gone for a watcher");
-  if (!isExpected(error.code, also, work) && !isForgotten(error.code, me)) throw error;
+  if (!isExpected(error.code, also, work) && !isForgotten(error.code, me))
+    throw new Violation(`${me.name} fails with ${error.code} (${error.message})`, "liveness");
   if (value !== null) doubt(error, value, me);
 }
 
@@ -137,7 +138,7 @@ export function resultOf(
   const { code, message } = outcome.failure;
   work.count(`plain: ${code}`);
   if (!isExpected(code, also, work))
-    throw new Violation(`${code} came, and is no answer: ${message}`);
+    throw new Violation(`${code} came, and is no answer: ${message}`, "liveness");
   return null;
 }
 

@@ -16,8 +16,6 @@ const GROUPS = ["", "a", "a", "b"] as const;
 const TTL_MS = 3_000;
 /** What follows an item has this behind its value, and is followed by nothing. */
 const NEXT = ":next";
-/** One per second, after all others have ended. */
-const MAX_REFUSALS = 20;
 /** Errors of claims on a full lease, and of acknowledgements that come too late. */
 export const WORKING: readonly ErrorCode[] = ["NOT_CLAIMED", "NO_SUCH_LEASE", "LEASE_FULL"];
 
@@ -50,7 +48,7 @@ export async function pushAndWork(
   const stop = endWhen(
     me,
     work,
-    () => !isProducing && truth.items.left === 0,
+    () => !isProducing && truth.items.leftIn(NAME) === 0,
     () => end.abort(),
   );
   const working = supervised(
@@ -107,10 +105,9 @@ export async function pushAndWork(
       tolerateLockErrors(error, me, work, WORKING);
     }
     do await me.sleep(me.random.below(isIdle ? 1_000 : 150));
-    while (isIdle && truth.items.left > 0 && !work.isOver());
+    while (isIdle && truth.items.leftIn(NAME) > 0 && !work.isOver());
   }
   isProducing = false;
-  await untilNoItemIsLeft(me, end);
   try {
     await working;
   } finally {
@@ -132,25 +129,7 @@ async function supervised(
   }
 }
 
-/** The clusters in which a worker has given up, and may have left items that no other claims. */
-const givenUp = new WeakSet<SimClient["cluster"]>();
-
-/** If the state remains full, a client gets no lease to claim with, so all give up by `end`. */
-export async function untilNoItemIsLeft(
-  me: SimClient,
-  end: AbortController,
-  eachSecond?: () => Promise<void>,
-): Promise<void> {
-  const { items } = me.cluster.truth;
-  for (let refusals = 0; items.left > 0 && !end.signal.aborted; await me.sleep(1_000)) {
-    refusals = (await isRefused(me)) ? refusals + 1 : 0;
-    if (refusals === MAX_REFUSALS) givenUp.add(me.cluster);
-    if (givenUp.has(me.cluster)) end.abort();
-    if (eachSecond !== undefined) await eachSecond();
-  }
-}
-
-/** With the settings that the model expects. False: a state that remains full accepts nothing. */
+/** Applies the settings that the model expects. Returns false if the work is over before that. */
 export async function isConfigured(
   me: SimClient,
   work: Work,
@@ -170,15 +149,4 @@ export async function isConfigured(
     }
   }
   return false;
-}
-
-/** Whether the state has no room for one more lease. */
-async function isRefused(me: SimClient): Promise<boolean> {
-  try {
-    const { lease } = await me.client.leases.grant({ ttlMs: TTL_MS });
-    await me.client.leases.revoke(lease);
-    return false;
-  } catch (error) {
-    return isCode(error, "STATE_FULL");
-  }
 }

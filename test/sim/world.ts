@@ -127,7 +127,7 @@ export class World {
       }
       this.events += 1;
       if (this.nowMs > this.endsAtMs) throw ENOUGH;
-      if (this.events > MAX_EVENTS) throw new Violation("never came: an end of events");
+      if (this.events > MAX_EVENTS) throw new Violation("never came: an end of events", "liveness");
       if (this.#dirty) await this.#settle();
     }
     return true;

@@ -33,7 +33,7 @@ export async function takeBackup(site: Site): Promise<Backup> {
     site.note(`${name} has saved a ${isLocal ? "local " : ""}backup`);
     return taken[0];
   }
-  return site.fail("never came: a backup");
+  return site.fail("never came: a backup", "liveness");
 }
 
 export function load(state: Uint8Array): StateMachine {

@@ -113,7 +113,10 @@ export class Operator extends ClientProcess {
       const { details } = outcome.failure;
       nextNumber = Number(details?.lowestNumber ?? details?.nextNumber);
       if (!used.has(name) && nextNumber > (copied.get(name) ?? 1))
-        site.fail(`an unused sequence cannot be set back (${name} stays at ${nextNumber})`);
+        site.fail(
+          `an unused sequence cannot be set back (${name} stays at ${nextNumber})`,
+          "liveness",
+        );
     }
   }
 
@@ -142,7 +145,7 @@ export class Operator extends ClientProcess {
       this.#site.note(`${this.name} ${call.op} ${JSON.stringify(call.params)}: ${code}`);
       if (outcome !== null && (outcome.ok || code === allowed)) return outcome;
       if (!TEMPORARY.includes(code))
-        this.#site.fail(`the operator's ${call.op} fails with ${code}`);
+        this.#site.fail(`the operator's ${call.op} fails with ${code}`, "liveness");
       await this.sleep(RETRY_MS);
     }
   }

@@ -56,7 +56,8 @@ export class PartitionWorkers {
       // to a join may also arrive after the first new worker was accepted.
       const isEarly = mayMismatch && (this.#acceptedIn ?? era) === me.site.era.number;
       const isExcused = isCode(error, "COUNT_MISMATCH") && (this.#acceptedIn === null || isEarly);
-      if (!isExcused) me.site.fail(`a partition worker has stopped (${me.name}: ${error})`);
+      if (!isExcused)
+        me.site.fail(`a partition worker has stopped (${me.name}: ${error})`, "liveness");
     } finally {
       stop.abort();
       if (count === OLD_COUNT) this.#oldWorkers -= 1;

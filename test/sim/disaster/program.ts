@@ -78,7 +78,7 @@ export class Program extends ClientProcess {
     this.site.note(`${this.name} ${code}: ${message}`);
     this.site.count(code);
     if (!EXPECTED.includes(code) && !also.includes(code))
-      this.site.fail(`${this.name} fails with ${code} (${message})`);
+      this.site.fail(`${this.name} fails with ${code} (${message})`, "liveness");
   }
 
   /**

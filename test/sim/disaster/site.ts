@@ -1,6 +1,6 @@
 /** The machines of a disaster run, and the cluster that currently runs on them. */
 import { PLAIN } from "../defaults.js";
-import { Violation } from "../truth.js";
+import { type Category, Violation } from "../truth.js";
 import { World } from "../world.js";
 import { Beliefs } from "./beliefs.js";
 import { Era } from "./era.js";
@@ -60,8 +60,8 @@ export class Site extends World {
   }
 
   /** Ends the run, even if the client library catches the exception. */
-  fail(what: string): never {
-    const violation = new Violation(what);
+  fail(what: string, category?: Category): never {
+    const violation = new Violation(what, category);
     this.failure ??= violation;
     throw violation;
   }
@@ -79,6 +79,7 @@ export class Site extends World {
     condition: () => boolean,
     more: () => string = () => "",
   ): Promise<void> {
-    if (!(await this.run(withinMs, condition))) this.fail(`never came: ${what} (${more()})`);
+    if (!(await this.run(withinMs, condition)))
+      this.fail(`never came: ${what} (${more()})`, "liveness");
   }
 }

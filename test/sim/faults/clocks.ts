@@ -13,9 +13,7 @@ const suspend: Fault = context => {
   const ms = context.timeMs();
   context.note(`suspend ${node.name} for ${ms}`);
   process.pause();
-  const end = context.cluster.health.harm(node.name);
   context.cluster.loop.after(ms, () => {
-    end();
     process.sleptFor(ms);
     process.resume();
   });
@@ -59,7 +57,7 @@ const clockRace: Fault = context => {
   truth.clocksLieFromMs = Math.min(truth.clocksLieFromMs, nowMs);
   process.setDrift(ppm);
   context.note(`clock of ${node.name} off by ${ppm} ppm`);
-  context.harmFor(ms, [node.name], () => process.setDrift(0));
+  context.standFor(ms, () => process.setDrift(0));
   return true;
 };
 

@@ -22,8 +22,10 @@ export interface Sufferers {
 export interface FaultState {
   /** No further fault may strike. */
   isOver: boolean;
-  /** Undoes each effect that still lasts. */
-  readonly undos: Set<() => void>;
+  /** The function that undoes each lasting effect, and the hosts that may keep the effect. */
+  readonly undos: Map<() => void, readonly string[]>;
+  /** The nodes that keep their faults, and stay down if they are down. */
+  readonly unhealed: Set<string>;
   /** The one node, if any, whose data are damaged: never more than a minority. */
   damaged: SimNode | null;
 }
@@ -100,22 +102,19 @@ export class FaultContext {
     return 1 + this.random.below(this.pick([30, 300, 1_500, 6_000]) as number);
   }
 
-  /** Calls `undo` once, after `ms` or when all faults end. */
-  standFor(ms: number, undo: () => void): void {
+  /**
+   * Calls `undo` once, after `ms` or when the safety phase ends. If one of `hosts` is not healed
+   * then, the effect lasts through the liveness phase. An effect that only slows a node names no
+   * host, because a slow leader may slow the whole cluster.
+   */
+  standFor(ms: number, undo: () => void, hosts: readonly string[] = []): void {
     const { undos } = this.state;
     const once = (): void => {
       if (undos.delete(once)) undo();
     };
-    undos.add(once);
-    this.cluster.loop.after(ms, once);
-  }
-
-  /** As `standFor`; meanwhile the health checks do not count these nodes. */
-  harmFor(ms: number, names: readonly string[], undo: () => void): void {
-    const ends = names.map(name => this.cluster.health.harm(name));
-    this.standFor(ms, () => {
-      for (const end of ends) end();
-      undo();
+    undos.set(once, hosts);
+    this.cluster.loop.after(ms, () => {
+      if (!this.isOver) once();
     });
   }
 
@@ -144,7 +143,7 @@ export class FaultContext {
   }
 
   start(node: SimNode): void {
-    if (node.isUp) return;
+    if (node.isUp || this.state.unhealed.has(node.name)) return;
     this.note(`start ${node.name}`);
     node.start();
   }

@@ -20,7 +20,8 @@ const slowDisk: Fault = context => {
   const node = context.node();
   const most = 20 + context.random.below(context.byHardness(50, 500, 1_500));
   context.note(`slow disk ${node.name} up to ${most}`);
-  slow(context, node, context.timeMs(), most, () => context.random.below(most));
+  const quick = node.disk.slowDown(() => context.random.below(most));
+  context.standFor(context.timeMs(), quick);
   return true;
 };
 
@@ -30,25 +31,10 @@ const stuckDisk: Fault = context => {
     context.random.below(2) === 0 ? (context.leader() ?? context.node()) : context.node();
   const each = 1_000 + context.random.below(context.byHardness(2_000, 5_000, 12_000));
   context.note(`stuck disk ${node.name}, ${each} each`);
-  slow(context, node, each + context.timeMs(), each, () => each);
+  const quick = node.disk.slowDown(() => each);
+  context.standFor(each + context.timeMs(), quick);
   return true;
 };
-
-/** A sync that is pending when this ends may still take `mostMs`. */
-function slow(
-  context: FaultContext,
-  node: SimNode,
-  ms: number,
-  mostMs: number,
-  syncMs: () => number,
-): void {
-  const quick = node.disk.slowDown(syncMs);
-  const well = context.cluster.health.harm(node.name);
-  context.standFor(ms, () => {
-    quick();
-    context.cluster.loop.after(mostMs, well);
-  });
-}
 
 /** The next operation that `fits`, in this process or a later one, fails: the node must stop. */
 function failNext(
@@ -134,10 +120,11 @@ const diskFull: Fault = context => {
   node.excuse(FULL);
   node.damages.add(FULL);
   context.note(`disk of ${node.name} has ${left} bytes left for ${ms}`);
-  context.harmFor(ms, [node.name], () => {
+  const repair = (): void => {
     disk.capacityBytes = Number.MAX_SAFE_INTEGER;
     node.damages.delete(FULL);
-  });
+  };
+  context.standFor(ms, repair, [node.name]);
   return true;
 };
 
@@ -156,11 +143,12 @@ const rot: Fault = context => {
   state.damaged = node;
   node.damages.add(DAMAGED);
   node.excuse(DAMAGED);
-  context.harmFor(ms, [node.name], () => {
+  const repair = (): void => {
     flip();
     node.damages.delete(DAMAGED);
     state.damaged = null;
-  });
+  };
+  context.standFor(ms, repair, [node.name]);
   context.later(random.below(300), () => {
     if (!node.isUp) return;
     context.note(`kill ${node.name}, which has a rotten bit`);

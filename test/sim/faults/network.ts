@@ -9,7 +9,6 @@ import type { Fault, FaultContext } from "./context.js";
 const reset: Fault = context => {
   const [a, b] = [context.host(), context.node().name];
   context.note(`reset ${a} ${b}`);
-  context.cluster.health.shake(a, b);
   context.cluster.network.reset(a, b);
   return a !== b;
 };
@@ -19,7 +18,6 @@ const cut: Fault = context => {
   const [a, b] = [context.node().name, context.host()];
   const bytes = context.random.below(300);
   context.note(`cut ${a} ${b} after ${bytes}`);
-  context.cluster.health.shake(a, b);
   context.cluster.network.cutAfter(a, b, bytes);
   return a !== b;
 };
@@ -30,7 +28,7 @@ const silence: Fault = context => {
   if (a === b) return false;
   const ms = context.timeMs();
   context.note(`silence ${a} to ${b} for ${ms}`);
-  context.harmFor(ms, [a, b], context.cluster.network.cutOff([[a, b]]));
+  context.standFor(ms, context.cluster.network.cutOff([[a, b]]), [a, b]);
   return true;
 };
 
@@ -45,7 +43,7 @@ const partition: Fault = context => {
     ([from]) => how === "both ways" || (from === name) === (how === "out"),
   );
   context.note(`isolate ${name} ${how} from ${others.length} for ${ms}`);
-  context.harmFor(ms, [name], context.cluster.network.cutOff(ways));
+  context.standFor(ms, context.cluster.network.cutOff(ways), [name]);
   return true;
 };
 
@@ -54,7 +52,7 @@ const shifting: Fault = context => {
   const ms = 1_000 + context.random.below(5_000);
   context.note(`shifting splits for ${ms}`);
   let undo = (): void => {};
-  context.harmFor(ms, context.cluster.names, () => undo());
+  context.standFor(ms, () => undo());
   context.repeatFor(ms, () => {
     undo();
     const hosts = [...context.cluster.names, ...context.sufferers.hosts()];
@@ -73,7 +71,7 @@ const crawl: Fault = context => {
   const ms = context.timeMs();
   const bytes = 1 + context.random.below(context.byHardness(200, 40, 8));
   context.note(`crawl ${a} to ${b} at ${bytes} for ${ms}`);
-  context.harmFor(ms, [a, b], context.cluster.network.letCrawl([a, b], bytes));
+  context.standFor(ms, context.cluster.network.letCrawl([a, b], bytes));
   return true;
 };
 
@@ -85,7 +83,7 @@ const lateBurst: Fault = context => {
   const most = 1 + context.random.below(context.byHardness(50, 400, 2_000));
   const draw = (): number => context.random.below(most);
   context.note(`late ${a} to ${b} by up to ${most} for ${ms}`);
-  context.harmFor(ms, [a, b], context.cluster.network.makeLate([a, b], draw));
+  context.standFor(ms, context.cluster.network.makeLate([a, b], draw));
   return true;
 };
 
@@ -100,7 +98,7 @@ function disorder(context: FaultContext, what: string, how: Partial<MessageFault
   context.note(`messages ${what} on ${chosen.join(" ")} for ${ms}`);
   for (const way of chosen)
     cluster.messageFaults.set(way, { ...none, ...cluster.messageFaults.get(way), ...how });
-  context.harmFor(ms, cluster.names, () => {
+  context.standFor(ms, () => {
     for (const way of chosen) cluster.messageFaults.delete(way);
   });
   return chosen.length > 0;
@@ -141,7 +139,7 @@ const depose: Fault = context => {
   const ms = 2_000 + context.random.below(4_000);
   context.note(`depose ${name} for ${ms}`);
   const ways = waysBetween(name, context.othersThan(name));
-  context.harmFor(ms, [name], context.cluster.network.cutOff(ways));
+  context.standFor(ms, context.cluster.network.cutOff(ways), [name]);
   context.repeatFor(ms, () => {
     if (!process.isAlive) return ms;
     const stallMs = 100 + context.random.below(900);

@@ -45,11 +45,7 @@ const pause: Fault = context => {
   const ms = context.timeMs();
   context.note(`pause ${node.name} for ${ms}`);
   process.pause();
-  const done = context.cluster.health.harm(node.name);
-  context.cluster.loop.after(ms, () => {
-    done();
-    process.resume();
-  });
+  context.standFor(ms, () => process.resume(), [node.name]);
   return true;
 };
 
@@ -59,11 +55,6 @@ const starve: Fault = context => {
   const nodes = context.random.below(2) === 0 ? context.cluster.nodes : [context.node()];
   const most = context.byHardness(30, 150, 600);
   context.note(`starve ${nodes.map(({ name }) => name).join(" ")} for ${ms}, up to ${most} each`);
-  context.harmFor(
-    ms,
-    nodes.map(({ name }) => name),
-    () => {},
-  );
   for (const node of nodes)
     context.repeatFor(ms, () => {
       const stallMs = 1 + context.random.below(most);
@@ -200,14 +191,15 @@ const laterVersion: Fault = context => {
   if (!node.isUp || node.stopping || node.isLater) return false;
   const ms = 500 + context.timeMs();
   let isBack = false;
-  context.harmFor(ms, [node.name], () => {
+  const goBack = (): void => {
     isBack = true;
     node.isLater = false;
     if (!node.isUp || node.stopping) return;
     context.note(`${node.name} goes back to this version`);
     node.kill();
     context.cluster.loop.after(1, () => context.start(node));
-  });
+  };
+  context.standFor(ms, goBack, [node.name]);
   stopThen(context, node, () => {
     if (!isBack) context.note(`${node.name} is upgraded`);
     node.isLater = !isBack;

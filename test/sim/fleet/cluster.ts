@@ -108,7 +108,7 @@ export class FleetCluster implements ListenerHost {
 
   async until(what: string, condition: () => boolean): Promise<void> {
     for (let ranMs = 0; !condition(); ranMs += CHECK_EVERY_MS) {
-      if (ranMs > START_WITHIN_MS) this.truth.fail(`never came: ${what}`);
+      if (ranMs > START_WITHIN_MS) this.truth.fail(`never came: ${what}`, "liveness");
       await this.run(CHECK_EVERY_MS);
     }
   }

@@ -143,6 +143,6 @@ export class Promises {
   }
 
   #fail(what: string): void {
-    this.#cluster.truth.fail(what);
+    this.#cluster.truth.fail(what, "bound");
   }
 }

@@ -46,7 +46,7 @@ export class SilentRun {
       cluster.truth.checkBeliefs();
       for (const [name, kind] of this.#unfinished)
         if (cluster.nowMs - this.#faultAtMs > WITHIN_MS[kind])
-          cluster.truth.fail(`${name} does not work again within ${WITHIN_MS[kind]} ms`);
+          cluster.truth.fail(`${name} does not work again within ${WITHIN_MS[kind]} ms`, "bound");
     }
   }
 
@@ -80,7 +80,7 @@ export class SilentRun {
     add("lock", async own => {
       const held = await own.acquire(own.name);
       held?.signal.addEventListener("abort", () =>
-        own.start(0, async () => this.#cluster.truth.fail(`${own.name} lost its lock`)),
+        own.start(0, async () => this.#cluster.truth.fail(`${own.name} lost its lock`, "bound")),
       );
       await fault;
       await own.client.lock(`free${n}`).acquire();

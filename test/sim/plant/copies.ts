@@ -3,14 +3,6 @@
  */
 import type { Bug } from "./bug.js";
 
-const HALF_OPEN = {
-  faults: ["halfOpen"],
-  plan: "none",
-  calm: false,
-  operator: false,
-  workMs: 12_000,
-} as const;
-
 const RETRIERS = { calm: true, workloads: ["retrier", "retrier", "retrier"] } as const;
 
 export const COPIES: readonly Bug[] = [
@@ -69,19 +61,19 @@ export const COPIES: readonly Bug[] = [
     file: "dist/replica/host/apply/applier.js",
     find: "this.#core.runWaits.executed(claim);",
     replace: ";",
-    withinSeeds: 30,
+    withinSeeds: 1,
     why: "the run stays claimed by a worker that never received it, and later runs are skipped",
-    by: /never received/,
-    overrides: { ...HALF_OPEN, workloads: ["job", "job"] },
+    by: /a resent claim is answered/,
+    overrides: { scenario: "resentRunClaim" },
   },
   {
     name: "a dead copy of a resent claim takes the item",
     file: "dist/replica/host/apply/applier.js",
     find: "this.#core.itemWaits.executed(claim);",
     replace: ";",
-    withinSeeds: 15,
+    withinSeeds: 1,
     why: "the item stays claimed by a worker that never received it",
-    by: /never received/,
-    overrides: { ...HALF_OPEN, workloads: ["idle", "idle"] },
+    by: /a resent claim is answered/,
+    overrides: { scenario: "resentItemClaim" },
   },
 ];

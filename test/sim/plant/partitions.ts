@@ -1,13 +1,7 @@
 /** Bugs in the division of partitions among workers. */
-
-import { PLAIN } from "../defaults.js";
 import type { Bug } from "./bug.js";
 
-const FLEET = {
-  workloads: ["shard", "shard", "shard"],
-  operator: false,
-  settings: { maxStateBytes: PLAIN.maxStateBytes, maxRequestClients: PLAIN.maxRequestClients },
-} as const;
+const FLEET = { workloads: ["shard", "shard", "shard"], operator: false } as const;
 const CALM = { ...FLEET, calm: true } as const;
 
 export const PARTITION_BUGS: readonly Bug[] = [
@@ -18,7 +12,7 @@ export const PARTITION_BUGS: readonly Bug[] = [
     replace: "",
     withinSeeds: 8,
     why: "the partitions of a crashed worker never run again",
-    by: /stay unbalanced/,
+    by: /unbalanced partitions/,
     overrides: { ...FLEET, calm: false },
   },
   {
@@ -28,7 +22,7 @@ export const PARTITION_BUGS: readonly Bug[] = [
     replace: "this.#unsettled.delete(name)",
     withinSeeds: 3,
     why: "a new worker gets nothing until another worker leaves",
-    by: /stay unbalanced/,
+    by: /unbalanced partitions/,
     overrides: CALM,
   },
   {

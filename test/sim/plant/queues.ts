@@ -157,9 +157,8 @@ export const QUEUES: readonly Bug[] = [
     file: "dist/replica/host/apply/applier.js",
     find: "this.#core.itemWaits.changed(queue);",
     replace: "",
-    withinSeeds: 30,
+    withinSeeds: 1,
     why: "items remain queued while workers wait",
-    // With faults the workers would retry.
-    overrides: { ...WORKERS, calm: true },
+    overrides: { scenario: "resentItemClaim" },
   },
 ];

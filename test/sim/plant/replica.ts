@@ -10,7 +10,7 @@ export const REPLICA: readonly Bug[] = [
       'this.#channel = taken === TAKEN.notLeader ? "closed" : "broken"; this.#retryAtMs = 0;',
     withinSeeds: 10,
     why: "after a restart of all nodes, a follower fails every write until the next election",
-    by: /no write through/,
+    by: /a write through/,
     overrides: {
       ...scenario("slowReplay"),
       operator: false,
@@ -54,6 +54,8 @@ export const REPLICA: readonly Bug[] = [
     replace: "new LeaseTimer(ttlMs, 20_000 + deadlineMs",
     withinSeeds: 10,
     why: "requests behind a dead holder wait far too long",
+    by: /too late/,
+    overrides: { calm: true },
   },
   {
     name: "a new leader forgets the leases' deadlines",

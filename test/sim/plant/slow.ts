@@ -31,4 +31,16 @@ export const SLOW: readonly Bug[] = [
     why: "a node serves no other request meanwhile",
     overrides: CROWDED,
   },
+  {
+    name: "a call that has timed out is still forwarded after the outage",
+    file: "dist/replica/kernel/proposals/proposals.js",
+    find: "proposal.deadlineMs > nowMs)\n                break;",
+    replace: `proposal.deadlineMs > nowMs) break;
+      if (proposal.stage === STAGE.waiting && proposal.onlyInTerm === null)
+        this.propose(proposal.bytes, { applied() {}, failed() {} }, true, null, nowMs);`,
+    withinSeeds: 1,
+    why: "every retry leaves a copy, and the copies block the links when the outage is over",
+    by: /writes recover from the outage/,
+    overrides: { scenario: "outage" },
+  },
 ];

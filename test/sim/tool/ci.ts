@@ -1,12 +1,10 @@
-/** The run of continuous integration: fixed seeds, fleets and disasters, and some injected bugs. */
-import { PLANS, type Plan } from "../defaults.js";
+/** The run of continuous integration: fixed seeds of every kind of run, and some injected bugs. */
+import { FIXED_SCENARIOS, PLANS, type Plan } from "../defaults.js";
 import { parseDisaster } from "../disaster/plan.js";
 import { type FleetPlan, SILENT_FAULTS } from "../fleet/plan.js";
-import { BUGS } from "../plant/index.js";
-import { flagsOf, type Options } from "./options.js";
+import type { Options } from "./options.js";
 import { huntAll, lineOf, poolWith } from "./plant.js";
-import { currentCommit, MIN_FOUND, sampleOf } from "./sample.js";
-import { range } from "./seeds.js";
+import { SAMPLE } from "./sample.js";
 import { Summary } from "./summary.js";
 import type { Task } from "./worker.js";
 
@@ -45,37 +43,30 @@ type Counts = ReadonlyMap<string, number>;
 export async function ci({ jobs }: Options): Promise<boolean> {
   const startedMs = Date.now();
   const summary = new Summary();
-  const sample = sampleOf(BUGS, currentCommit());
-  const pool = poolWith(sample, jobs);
-  const run = async (task: Task): Promise<void> => {
-    const verdict = await pool.runOne(task);
-    summary.add(verdict, task.overrides?.disaster !== undefined);
-    if (verdict.violation !== null)
-      console.log(`seed ${task.seed}${flagsOf(task.overrides)}: ${verdict.violation.what}`);
-  };
-  const first = [...range(1, FIRST)].map(({ seed }) => ({ seed, twice: TWICE.includes(seed) }));
-  const tasks = [...FLEETS, ...DISASTERS, ...first].values();
-  const runTasks = async (): Promise<void> => {
-    for (const task of tasks) await run(task);
-  };
-  await Promise.all(Array.from({ length: jobs }, runTasks));
+  const pool = poolWith(SAMPLE, jobs);
+  const first = Array.from({ length: FIRST }, (_, at) => at + 1);
+  const tasks = [
+    ...FLEETS,
+    ...DISASTERS,
+    ...FIXED_SCENARIOS.map(scenario => ({ seed: 1, overrides: { scenario } })),
+    ...first.map(seed => ({ seed, twice: TWICE.includes(seed) })),
+  ];
+  await pool.run(tasks, (task, verdict) => summary.add(task, verdict));
   // One at a time, because each result determines the next seed.
-  for (const task of furtherSeeds(summary.counts)) await run(task);
+  for (const task of furtherSeeds(summary.counts)) summary.add(task, await pool.runOne(task));
   summary.print();
   const idle = idleOf(summary.counts);
   for (const what of idle) console.log(`IDLE: ${what}`);
-  const hunts = await huntAll(sample, jobs, hunt => console.log(lineOf(hunt)), pool);
+  const hunts = await huntAll(SAMPLE, jobs, hunt => console.log(lineOf(hunt)), pool);
   const found = hunts.filter(hunt => hunt.found !== null).length;
   pool.close();
-  summary.printBroken();
   const hunted = hunts.reduce((sum, one) => sum + one.events, 0);
   const seconds = Math.round((Date.now() - startedMs) / 1000);
   console.log(
-    `${summary.seeds} seeds, ${found} of ${hunts.length} injected bugs found (${MIN_FOUND} required), ` +
+    `${summary.totals}, ${found} of ${hunts.length} injected bugs found, ` +
       `${(summary.events / 1e6).toFixed(1)} + ${(hunted / 1e6).toFixed(1)} million events, ${seconds} s`,
   );
-  const flaws = [summary.violations, summary.neverHit.length, idle.length];
-  return found >= MIN_FOUND && flaws.every(count => count === 0);
+  return found === hunts.length && summary.violations === 0 && idle.length === 0;
 }
 
 const idlePlans = (counts: Counts): readonly Plan[] =>

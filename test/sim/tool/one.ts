@@ -5,7 +5,7 @@ import { drawPage, type Report } from "../../checker/index.js";
 import { parseScript, type Script } from "../script.js";
 import type { HookData } from "./hooks.js";
 import { drawOf, type Options } from "./options.js";
-import { shrinkTo } from "./shrink.js";
+import { isShrinkable, shrinkTo } from "./shrink.js";
 
 export async function one(options: Options): Promise<boolean> {
   const { script: path, seed, log, picture, out } = options;
@@ -27,8 +27,10 @@ export async function one(options: Options): Promise<boolean> {
   const figures = `${events} events, ${(simulatedMs / 1000).toFixed(1)} s simulated`;
   console.log(`seed ${script.seed}: ${figures}, digest ${digest}`);
   if (violation === null) return true;
-  console.log(`BROKEN: ${violation.details.split("\n").slice(0, 12).join("\n")}`);
-  if (out !== null && overrides.fleet === undefined && overrides.disaster === undefined)
+  console.log(
+    `BROKEN (${violation.category}): ${violation.details.split("\n").slice(0, 12).join("\n")}`,
+  );
+  if (out !== null && isShrinkable(overrides))
     await shrinkTo(out, script, violation.kind, options.jobs);
   return false;
 }

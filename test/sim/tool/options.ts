@@ -1,7 +1,14 @@
 /** The command line of the simulator, and its help. */
 import { availableParallelism } from "node:os";
 import { parseArgs } from "node:util";
-import { PLANS, type Plan, SLOW_PARTS, type SlowPart } from "../defaults.js";
+import {
+  FIXED_SCENARIOS,
+  type FixedScenario,
+  PLANS,
+  type Plan,
+  SLOW_PARTS,
+  type SlowPart,
+} from "../defaults.js";
 import {
   DISASTER_HELP,
   type DisasterPlan,
@@ -20,6 +27,7 @@ import type { Overrides } from "../script.js";
 export const HELP = `The simulator: a whole cluster in one thread, under faults drawn from a seed.
 
   npm run sim -- --seeds N [--from S]   runs N seeds and N/5 disasters
+  npm run sim -- fresh [--minutes M]    the same from a random seed, for a given time
   npm run sim -- --seed S               replays one, and prints its events
   npm run sim -- --script FILE          replays a reduced one
   npm run sim:plant [-- NAME ...]       injects bugs; each must be found
@@ -27,7 +35,9 @@ export const HELP = `The simulator: a whole cluster in one thread, under faults 
 
   --seeds N      how many seeds                                   (100)
                  plant: the maximum for each bug                  (at least 40)
-  --from S       the first of them                                (1)
+  --from S       the first of them                                (1; fresh: random)
+  --minutes M    start no further seed after this time            (fresh: 10, or N seeds)
+  --safety-only  print all violations, but fail only for safety
   --jobs J       worker processes                                 (one a core)
   --plan P       the adversary's plan: none or one of these       (as drawn)
                  ${PLANS.join(" ")}
@@ -40,12 +50,14 @@ export const HELP = `The simulator: a whole cluster in one thread, under faults 
                  load=N,slowness=N,tls=true|false,writes=burst|steady|none
   --disaster LIST  lose and recover the cluster instead: any, or some of
                  ${DISASTER_HELP.join(`,\n${" ".repeat(17)}`)}
+  --scenario S   run a fixed scenario instead, one of
+                 ${FIXED_SCENARIOS.join(" ")}
   --twice        run each seed twice, and compare the digests
   --out DIR      reduce failing seeds and write them there as scripts
   --log FILE     with --seed or --script: write its events there
   --picture FILE with the same: draw the clients' history with the checker's verdict
 
-Ends with status 1 if a check failed, a bug was not found or a rare path was never reached.`;
+Exits with status 1 if a check failed or a bug was not found.`;
 
 export interface Options {
   readonly command: string;
@@ -53,7 +65,10 @@ export interface Options {
   readonly seed: number | null;
   readonly script: string | null;
   readonly seeds: number | null;
-  readonly from: number;
+  readonly from: number | null;
+  readonly minutes: number | null;
+  readonly safetyOnly: boolean;
+  readonly scenario: FixedScenario | null;
   readonly jobs: number;
   readonly plan: Plan | "none" | null;
   readonly slow: readonly SlowPart[] | null;
@@ -67,7 +82,7 @@ export interface Options {
   readonly help: boolean;
 }
 
-const COMMANDS = ["run", "plant", "ci"];
+const COMMANDS = ["run", "fresh", "plant", "ci"];
 
 /** Throws with a description of what is wrong with the command line. */
 export function parseOptions(args: readonly string[]): Options {
@@ -81,6 +96,9 @@ export function parseOptions(args: readonly string[]): Options {
       script: text,
       seeds: text,
       from: text,
+      minutes: text,
+      "safety-only": flag,
+      scenario: text,
       jobs: text,
       plan: text,
       slow: text,
@@ -103,9 +121,13 @@ export function parseOptions(args: readonly string[]): Options {
     seed: values.seed === undefined ? null : count("seed", values.seed),
     script: values.script ?? null,
     seeds: values.seeds === undefined ? null : count("seeds", values.seeds),
-    from: count("from", values.from ?? "1"),
+    from: values.from === undefined ? null : count("from", values.from),
+    minutes: values.minutes === undefined ? null : count("minutes", values.minutes),
+    safetyOnly: values["safety-only"] === true,
+    scenario:
+      values.scenario === undefined ? null : oneOf("scenario", FIXED_SCENARIOS, values.scenario),
     jobs: Math.max(1, count("jobs", values.jobs ?? String(availableParallelism()))),
-    plan: values.plan === undefined ? null : planOf(values.plan),
+    plan: values.plan === undefined ? null : oneOf("plan", [...PLANS, "none"], values.plan),
     slow: values.slow === undefined ? null : slowOf(values.slow),
     operator: values.operator === true,
     fleet: values.fleet === undefined ? null : parsePlan(values.fleet),
@@ -119,19 +141,39 @@ export function parseOptions(args: readonly string[]): Options {
 }
 
 /** The options that restrict the draw of every seed. */
-export const drawOf = ({ plan, slow, operator, fleet, disaster }: Options): Overrides => ({
+export const drawOf = ({
+  plan,
+  slow,
+  operator,
+  fleet,
+  disaster,
+  scenario,
+}: Options): Overrides => ({
   ...(plan === null ? {} : { plan }),
   ...(slow === null ? {} : { slow }),
   ...(operator ? { operator } : {}),
   ...(fleet === null ? {} : { fleet }),
   ...(disaster === null ? {} : { disaster }),
+  ...(scenario === null ? {} : { scenario }),
 });
 
 /** Returns the flags that select the kind of a run, for replaying it. */
-export function flagsOf({ plan, fleet, disaster }: Overrides = {}): string {
+export function flagsOf({
+  plan,
+  slow,
+  operator,
+  fleet,
+  disaster,
+  scenario,
+}: Overrides = {}): string {
   if (fleet !== undefined) return ` --fleet ${formatPlan(fleet) || "any"}`;
-  if (disaster !== undefined) return ` --disaster ${formatDisaster(disaster)}`;
-  return plan === undefined ? "" : ` --plan ${plan}`;
+  if (disaster !== undefined) return ` --disaster ${formatDisaster(disaster) || "any"}`;
+  if (scenario !== undefined) return ` --scenario ${scenario}`;
+  return [
+    plan === undefined ? "" : ` --plan ${plan}`,
+    slow === undefined ? "" : ` --slow ${slow.join(",") || "none"}`,
+    operator === true ? " --operator" : "",
+  ].join("");
 }
 
 function count(name: string, text: string): number {
@@ -149,8 +191,12 @@ function slowOf(text: string): readonly SlowPart[] {
   return parts;
 }
 
-function planOf(text: string): Plan | "none" {
-  const plan = [...PLANS, "none" as const].find(one => one === text);
-  if (plan === undefined) throw new Error(`--plan takes ${PLANS.join(", ")} or none`);
-  return plan;
+function oneOf<const Value extends string>(
+  name: string,
+  values: readonly Value[],
+  text: string,
+): Value {
+  const value = values.find(one => one === text);
+  if (value === undefined) throw new Error(`--${name} takes one of ${values.join(", ")}`);
+  return value;
 }

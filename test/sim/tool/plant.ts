@@ -84,7 +84,8 @@ export async function huntAll(
  * Allows a bug more seeds than it usually needs. A change to the product's timing reshuffles the
  * runs, and among a hundred bugs one is then likely to exceed its usual number by chance.
  */
-const allowedSeeds = (bug: Bug): number => Math.max(MIN_SEEDS, SPARE_FACTOR * bug.withinSeeds);
+export const allowedSeeds = (bug: Bug): number =>
+  Math.max(MIN_SEEDS, SPARE_FACTOR * bug.withinSeeds);
 
 /**
  * Whether this violation shows only that the injected text no longer fits its file, for example
@@ -127,9 +128,8 @@ export function controlsOf(hunts: readonly Pick<Hunt, "bug" | "found">[]): reado
 async function controlled(hunts: readonly Hunt[], pool: Pool): Promise<boolean> {
   const tasks = controlsOf(hunts);
   const broken: string[] = [];
-  await pool.run(tasks, ({ seed, violation }) => {
-    if (violation !== null) broken.push(`${seed} (${violation.kind})`);
-    return true;
+  await pool.run(tasks, ({ seed, overrides }, { violation }) => {
+    if (violation !== null) broken.push(`${seed} ${JSON.stringify(overrides)} (${violation.what})`);
   });
   const what = broken.length === 0 ? "nothing is found" : `broken: seeds ${broken.join(", ")}`;
   console.log(`control, the same ${tasks.length} runs without any bug: ${what}`);

@@ -5,6 +5,7 @@
 import { type ChildProcess, fork } from "node:child_process";
 import { availableParallelism } from "node:os";
 import { fileURLToPath } from "node:url";
+import type { Category } from "../truth.js";
 import type { Verdict } from "../verdict.js";
 import { afterBusy } from "./busy-time.js";
 import type { Change } from "./injection.js";
@@ -38,20 +39,12 @@ export class Pool {
     this.#hangMs = hangMs;
   }
 
-  /**
-   * Runs all of `tasks`, or until `told` returns false; results that are pending then are dropped.
-   */
-  async run(tasks: Iterable<Task>, told: (verdict: Verdict) => boolean): Promise<void> {
+  /** Runs all of `tasks`. Each worker takes the next task when it becomes free. */
+  async run(tasks: Iterable<Task>, told: (task: Task, verdict: Verdict) => void): Promise<void> {
     const iterator = tasks[Symbol.iterator]();
-    let over = false;
     const one = async (): Promise<void> => {
-      for (;;) {
-        if (over) return;
-        const next = iterator.next();
-        if (next.done === true) return;
-        const verdict = await this.runOne(next.value);
-        if (!over && !told(verdict)) over = true;
-      }
+      for (let next = iterator.next(); next.done !== true; next = iterator.next())
+        told(next.value, await this.runOne(next.value));
     };
     await Promise.all(Array.from({ length: this.#jobs }, one));
   }
@@ -106,11 +99,11 @@ class Worker {
       };
       const died = (): void => {
         const error = /^\[?\w*Error\b.*$/m.exec(this.#said)?.[0];
-        finish(lost(task, "the process ended", this.#said, error));
+        finish(lost(task, "safety", "the process ended", this.#said, error));
       };
       const stopWatching = afterBusy(child.pid ?? 0, hangMs, () => {
         this.end();
-        finish(lost(task, "stood still in real time", `no end within ${hangMs} ms`));
+        finish(lost(task, "liveness", "stood still in real time", `no end within ${hangMs} ms`));
       });
       child.on("message", finish);
       // Later than "exit": all that it wrote has been read.
@@ -125,7 +118,13 @@ class Worker {
   }
 }
 
-function lost({ seed }: Task, kind: string, details: string, error?: string): Verdict {
+function lost(
+  { seed }: Task,
+  category: Category,
+  kind: string,
+  details: string,
+  error?: string,
+): Verdict {
   const what = error === undefined ? kind : `${kind}: ${error}`;
   return {
     seed,
@@ -135,6 +134,6 @@ function lost({ seed }: Task, kind: string, details: string, error?: string): Ve
     cpuMs: 0,
     counts: {},
     sometimes: {},
-    violation: { kind, what, details },
+    violation: { category, kind, what, details },
   };
 }

@@ -1,27 +1,31 @@
 /**
- * The injected bugs that CI hunts. A short hunt misses some bugs by chance, so the sample is judged
- * as a whole. It shows that the simulator still finds bugs; the release check must find each bug.
+ * The injected bugs that CI hunts, to notice a check or a workload that has stopped working. Each
+ * of them shows a different check, and most seeds find it. Every bug must be found, with as many
+ * seeds as in the full hunt, so the sample costs little and does not fail by chance.
  */
-import { spawnSync } from "node:child_process";
-import { createHash } from "node:crypto";
 import type { Bug } from "../plant/bug.js";
+import { BUGS } from "../plant/index.js";
+import { allowedSeeds } from "./plant.js";
 
-const BUGS_PER_COMMIT = 12;
-/** About four bugs in five are found within this many seeds. */
-const SEEDS_PER_BUG = 4;
-/** Even if only 70 % of the bugs were found that soon, one sample in 5,000 would fall short. */
-export const MIN_FOUND = 3;
+const NAMES = [
+  "two votes in one term",
+  "snapshots lack the request table",
+  "two requests are granted at once",
+  "a new leader gives leases less than their TTL",
+  "a retry has a new request id",
+  "a watch from now begins late",
+  "the client ignores that its machine was suspended",
+  "acknowledgements are accepted with any token",
+  "a run that a worker has claimed stays claimable",
+  "commands are judged where they come in",
+  "a lease counts as data",
+  "partitions are not planned after the settling time",
+  "restore: locks ignore the quiet time",
+  "silence: a client stops probing after one response",
+];
 
-/** Returns the checked-out commit, or an empty string outside a git repository. */
-export const currentCommit = (): string =>
-  spawnSync("git", ["rev-parse", "HEAD"], { encoding: "utf8" }).stdout?.trim() ?? "";
-
-export function sampleOf(bugs: readonly Bug[], commit: string): readonly Bug[] {
-  const rankOf = ({ name }: Bug): number =>
-    createHash("sha256").update(`${commit} ${name}`).digest().readUInt32BE();
-  return bugs
-    .map(bug => ({ bug, rank: rankOf(bug) }))
-    .sort((a, b) => a.rank - b.rank)
-    .slice(0, BUGS_PER_COMMIT)
-    .map(({ bug }) => ({ ...bug, withinSeeds: SEEDS_PER_BUG }));
-}
+export const SAMPLE: readonly Bug[] = NAMES.map(name => {
+  const bug = BUGS.find(one => one.name === name);
+  if (bug === undefined) throw new Error(`no injected bug is called "${name}"`);
+  return { ...bug, withinSeeds: allowedSeeds(bug) };
+});

@@ -13,6 +13,9 @@ const MAX_CLIENTS = 24;
 const MAX_STRIKES = 128;
 const TIMES_MS = [400, 800, 1_500, 3_000, 5_000, 8_000];
 
+export const isShrinkable = ({ fleet, disaster, scenario }: Overrides = {}): boolean =>
+  (fleet ?? disaster ?? scenario) === undefined;
+
 export async function shrinkTo(
   folder: string,
   script: Script,

@@ -1,15 +1,13 @@
 import { describe, expect, test, vi } from "vitest";
-import { neverHit, RARE, SEEDS_FOR_ALL } from "../coverage.js";
 import { PLANS } from "../defaults.js";
-import { BUGS } from "../plant/index.js";
 import { formatScript, type Overrides, parseScript } from "../script.js";
-import { kindOf } from "../verdict.js";
+import { Violation } from "../truth.js";
+import { brokenBy, kindOf } from "../verdict.js";
 import { furtherSeeds } from "./ci.js";
 import { injected } from "./injection.js";
 import { lineOf } from "./one.js";
-import { parseOptions } from "./options.js";
+import { drawOf, flagsOf, parseOptions } from "./options.js";
 import { controlsOf, isCodeError } from "./plant.js";
-import { sampleOf } from "./sample.js";
 import { shrink } from "./shrink.js";
 
 describe("a reduced failure", () => {
@@ -102,14 +100,6 @@ test("a control lasts longer than each of its bugs, and as a whole where that ti
   expect(more).toEqual([]);
 });
 
-test("the commit determines a small sample of the bugs, and every bug gets its turn", () => {
-  const sample = sampleOf(BUGS, "a");
-  expect(sampleOf(BUGS, "a")).toEqual(sample);
-  expect(sample.reduce((seeds, bug) => seeds + bug.withinSeeds, 0)).toBeLessThan(50);
-  const drawn = Array.from({ length: 300 }, (_, commit) => sampleOf(BUGS, `${commit}`)).flat();
-  expect(new Set(drawn.map(({ name }) => name)).size).toBe(BUGS.length);
-});
-
 test("CI runs further seeds until every plan and fault has struck, and gives up eventually", () => {
   const counts = new Map<string, number>(PLANS.map(plan => [`plan ${plan}`, 1]));
   counts.set("plan figureEight", 0).set("fault crash", 0);
@@ -130,11 +120,22 @@ test("two seeds with the same failure are of one kind", () => {
   expect(kindOf("never came: all leases end (a1 b2)")).toBe("never came: all leases end");
 });
 
-test("names the rare paths that a campaign never took", () => {
-  const all = Object.fromEntries(Object.keys(RARE).map(what => [what, 1]));
-  expect(neverHit(SEEDS_FOR_ALL, all)).toEqual([]);
-  expect(neverHit(SEEDS_FOR_ALL, { ...all, "long queue": 0 })).toEqual(["long queue"]);
-  expect(neverHit(SEEDS_FOR_ALL - 1, {})).toEqual([]);
+test("a violation keeps its category if it is wrapped, and any other error is one of safety", () => {
+  const wrapped = new Error("entry 9", { cause: new Violation("too late", "bound") });
+  expect(brokenBy(wrapped, "").category).toBe("bound");
+  expect(brokenBy(new Violation("two holders"), "").category).toBe("safety");
+  expect(brokenBy(new TypeError("x"), "").category).toBe("safety");
+});
+
+test.each<Overrides>([
+  { plan: "none", slow: ["links", "disks"], operator: true },
+  { slow: [] },
+  { fleet: {} },
+  { disaster: {} },
+  { disaster: { first: "force" } },
+  { scenario: "outage" },
+])("the printed flags replay a run with %j", overrides => {
+  expect(drawOf(parseOptions(flagsOf(overrides).trim().split(" ")))).toEqual(overrides);
 });
 
 test("a line of the log has its time, node and message", () => {

@@ -5,6 +5,7 @@
  */
 import { register } from "node:module";
 import type { Overrides } from "../script.js";
+import type { Verdict } from "../verdict.js";
 import type { HookData } from "./hooks.js";
 import type { Change, Injected } from "./injection.js";
 
@@ -51,7 +52,13 @@ process.on("message", (task: Task) => {
 process.on("disconnect", () => process.exit(0));
 process.send?.("ready");
 
-async function run({ seed, overrides = {}, untilMs, twice = false, change }: Task) {
+async function run({
+  seed,
+  overrides = {},
+  untilMs,
+  twice = false,
+  change,
+}: Task): Promise<Verdict> {
   injected.active = change ?? null;
   const verdict = await runSeed(seed, { overrides, untilMs });
   if (!twice || verdict.violation !== null) return verdict;
@@ -59,5 +66,8 @@ async function run({ seed, overrides = {}, untilMs, twice = false, change }: Tas
   if (again.digest === verdict.digest)
     return { ...verdict, events: 2 * verdict.events, cpuMs: verdict.cpuMs + again.cpuMs };
   const what = `run twice, seed ${seed} went two ways`;
-  return { ...verdict, violation: { kind: "run twice, went two ways", what, details: what } };
+  return {
+    ...verdict,
+    violation: { category: "safety", kind: "run twice, went two ways", what, details: what },
+  };
 }
