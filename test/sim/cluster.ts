@@ -7,7 +7,6 @@ import type { Drawn } from "./defaults.js";
 import { Membership } from "./membership.js";
 import type { MessageFaults, MessageFaultsHost } from "./message-faults.js";
 import { SimNode } from "./node.js";
-import { raiseStateLimits } from "./ordinary-limits.js";
 import { Truth } from "./truth.js";
 import { World } from "./world.js";
 
@@ -28,8 +27,6 @@ export class SimCluster extends World {
   readonly skipCommands = new Set<string>();
   /** Rights may be enforced: each client shows who it is. */
   hasUsers = false;
-  /** The log entry from which the state has ordinary limits. */
-  ordinaryFromIndex = Number.POSITIVE_INFINITY;
   /** The number of writes that probes.ts has made. */
   probes = 0;
   #servesInTerm: number | null = null;
@@ -88,8 +85,7 @@ export class SimCluster extends World {
 
   /** Raises the limits of all nodes, without the restart that would also free a stuck node. */
   raiseLimits(): void {
-    this.ordinaryFromIndex = this.truth.index + 1;
-    raiseStateLimits(this.truth.machine);
+    this.truth.ordinaryFromIndex = this.truth.index + 1;
     this.equip(node => node.raiseLimits());
   }
 

@@ -427,7 +427,7 @@ export class SimNode {
         truth.committed(this.name, index, term, payload, seenTerm);
         membership.committed(this, index, term, payload.length === 0);
         coverage.committed(index, term);
-        if (index === this.#cluster.ordinaryFromIndex && this.#replica !== null)
+        if (index === truth.ordinaryFromIndex && this.#replica !== null)
           raiseStateLimits(this.#replica.internals.machine);
         if (!this.#applies(() => host.committed(index, term, payload))) return;
         process.spend(applyMs(truth.workAt(index), payload.length));

@@ -29,6 +29,7 @@ import { ReportModel } from "./job-reports.js";
 import { KeyHistory } from "./key-history.js";
 import { type Conditions, LeaseModel } from "./lease-model.js";
 import { LockModel } from "./lock-model.js";
+import { raiseStateLimits } from "./ordinary-limits.js";
 import { OutputModel } from "./output-model.js";
 import { toSkip } from "./poison.js";
 import { ClaimTimes } from "./rate-limited-items.js";
@@ -97,6 +98,8 @@ export class Truth implements MachineOutput, Conditions {
   someWereRemoved = false;
   /** The history before this revision was compacted. */
   compacted = 0;
+  /** The log entry from which the state has ordinary limits. */
+  ordinaryFromIndex = Number.POSITIVE_INFINITY;
   /** The run has no faults, so tight bounds apply. */
   isCalm = false;
   /** The environment makes the cluster slow (slow.ts). */
@@ -198,6 +201,7 @@ export class Truth implements MachineOutput, Conditions {
     this.#entries.push(entry);
     this.#audit.entry(index, payload);
     this.#expiredFrom = "";
+    if (index === this.ordinaryFromIndex) raiseStateLimits(this.machine);
     this.machine.skip(toSkip(this.machine, index, payload));
     this.machine.apply(index, entry.payload, this);
     if (payload.length > 0) {
