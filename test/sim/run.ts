@@ -11,10 +11,10 @@ import { SimClient } from "./client.js";
 import { SimCluster } from "./cluster.js";
 import { sometimes, takeHits } from "./coverage.js";
 import { FILLED_STATE_BYTES, PLAIN, type SlowPart } from "./defaults.js";
-import { runDisaster } from "./disaster/run.js";
+import { disasterOf } from "./disaster/run.js";
 import { Faults } from "./faults.js";
-import { runFixedScenario } from "./fixed/run.js";
-import { runFleet } from "./fleet/run.js";
+import { scenarioOf } from "./fixed/run.js";
+import { fleetOf } from "./fleet/run.js";
 import { contradictionOf, Recorder } from "./history.js";
 import { variesLeaderSettings, varyLeaderSettings } from "./leader-settings.js";
 import { leaksOf } from "./leaks.js";
@@ -27,11 +27,17 @@ import { Resources } from "./resource.js";
 import type { Overrides } from "./script.js";
 import { SLOW_TTL_MS, slowPartsOf, slowSettings } from "./slow.js";
 import { Violation } from "./truth.js";
-import { type Broken, brokenBy, cpuMsSince, type Verdict } from "./verdict.js";
+import {
+  type Broken,
+  brokenBy,
+  contextOf,
+  type Simulation,
+  type Verdict,
+  verdictOf,
+} from "./verdict.js";
 import { WallClocks } from "./wall-clocks.js";
 import type { Work, Workload } from "./work.js";
 import { clientsOf, fillsHistory, fillsState, hasUsers } from "./workloads.js";
-import { ENOUGH } from "./world.js";
 
 /** One cluster in this many begins with a single node, unless a plan is set, which needs three. */
 const SINGLE_ONE_IN = 16;
@@ -84,27 +90,17 @@ export interface RunOptions {
 /** Runs a seed and returns its verdict. */
 export async function runSeed(seed: number, options: RunOptions = {}): Promise<Verdict> {
   takeHits();
-  if (options.overrides?.fleet !== undefined) return runFleet(seed, options);
-  if (options.overrides?.disaster !== undefined) return runDisaster(seed, options);
-  if (options.overrides?.scenario !== undefined)
-    return runFixedScenario(seed, options.overrides.scenario, options);
+  const { fleet, disaster, scenario } = options.overrides ?? {};
+  if (fleet !== undefined) return verdictOf(fleetOf(seed, fleet), options);
+  if (disaster !== undefined) return verdictOf(disasterOf(seed, disaster), options);
+  if (scenario !== undefined) return verdictOf(scenarioOf(seed, scenario), options);
   const run = new Run(seed, options);
-  const started = process.cpuUsage();
-  let violation: Broken | null = null;
-  try {
-    await run.whole();
-    violation = run.judged();
-  } catch (error) {
-    if (error !== ENOUGH) violation = brokenBy(error, run.context());
-    // A stalled run must not hide a violation of safety.
-    if (violation !== null && violation.category !== "safety")
-      violation = run.judged() ?? violation;
-  }
-  if (options.onHistory !== undefined) options.onHistory(run.report());
-  return run.verdict(violation, cpuMsSince(started));
+  const verdict = await verdictOf(run, options);
+  options.onHistory?.(run.report());
+  return verdict;
 }
 
-class Run {
+class Run implements Simulation {
   readonly cluster: SimCluster;
   readonly #random: SeededRandom;
   readonly #slots: Slot[] = [];
@@ -120,7 +116,7 @@ class Run {
   #over = false;
   #number = 0;
 
-  constructor(seed: number, { overrides = {}, untilMs, onNote }: RunOptions) {
+  constructor(seed: number, { overrides = {}, onNote }: RunOptions) {
     this.#overrides = overrides;
     this.#slow = slowPartsOf(seed, overrides);
     const isSlow = this.#slow.length > 0;
@@ -132,7 +128,6 @@ class Run {
     const settings = { ...drawn, ...filled, ...small, ...overrides.settings };
     const isSingle = beginsAlone(seed, overrides, isSlow);
     this.cluster = new SimCluster(seed, settings, isSingle ? 1 : undefined);
-    if (untilMs !== undefined) this.cluster.endsAtMs = untilMs;
     this.cluster.hasUsers = hasUsers(seed, overrides);
     this.cluster.truth.isCalm = isCalm;
     this.cluster.truth.isSlow = isSlow;
@@ -165,7 +160,11 @@ class Run {
     this.#operator = new Operator(this.cluster, this.#adversary.plan, harms, operates);
   }
 
-  async whole(): Promise<void> {
+  get world(): SimCluster {
+    return this.cluster;
+  }
+
+  async play(): Promise<void> {
     await this.#safetyPhase();
     await this.#livenessPhase();
     await this.#repairAll();
@@ -380,11 +379,11 @@ class Run {
   }
 
   /** The checks of safety that need the whole run. */
-  judged(): Broken | null {
+  #judged(): Broken | null {
     if (this.#work.resources.lostUpdates("fenced") > 0)
       return brokenBy(
         new Violation("the resource that checks tokens lost an update"),
-        this.context(),
+        contextOf(this.cluster),
       );
     const { keys } = this.report();
     this.#counts["calls in histories"] = this.#work.history.length;
@@ -392,31 +391,21 @@ class Run {
     this.#counts["histories unknown"] = keys.filter(one => one.verdict === "unknown").length;
     const found = contradictionOf(this.report());
     if (found === null) return null;
-    return brokenBy(new Violation(found.what), `${found.details}\n${this.context()}`);
+    return brokenBy(new Violation(found.what), `${found.details}\n${contextOf(this.cluster)}`);
   }
 
-  context(): string {
-    const { nowMs, notes } = this.cluster;
-    return `at ${nowMs} ms\n${this.cluster.describe()}\n${notes.slice(-60).join("\n")}`;
-  }
-
-  verdict(violation: Broken | null, cpuMs: number): Verdict {
+  finish(stopped: Broken | null): Pick<Verdict, "digest" | "counts" | "violation"> {
     const { cluster } = this;
+    // A stalled run must not hide a violation of safety.
+    const isJudged = stopped?.category !== "safety" && cluster.nowMs <= cluster.endsAtMs;
+    const violation = (isJudged ? this.#judged() : null) ?? stopped;
     const { plan, strikes } = this.#adversary;
     if (plan !== null) this.#counts[`plan ${plan}`] = strikes;
     for (const [what, times] of this.#operator.counts) this.#counts[`operator ${what}`] = times;
     if (cluster.truth.machine.oldestRevision > 2) sometimes("history compacted");
     for (const [kind, times] of this.#faults.struck) this.#counts[`fault ${kind}`] = times;
     this.#counts["unfenced updates lost"] = this.#work.resources.lostUpdates("unfenced");
-    return {
-      seed: cluster.seed,
-      digest: cluster.digest(),
-      events: cluster.events,
-      simulatedMs: cluster.nowMs,
-      cpuMs,
-      counts: { ...this.#counts, ...cluster.truth.counts },
-      sometimes: takeHits(),
-      violation,
-    };
+    const counts = { ...this.#counts, ...cluster.truth.counts };
+    return { digest: cluster.digest(), counts, violation };
   }
 }

@@ -1,5 +1,8 @@
 /** The result of one run: figures, and the violation as text and as a kind that can be compared. */
+import { takeHits } from "./coverage.js";
+import type { RunOptions } from "./run.js";
 import { type Category, Violation } from "./truth.js";
+import { ENOUGH, type World } from "./world.js";
 
 export interface Broken {
   readonly category: Category;
@@ -21,11 +24,45 @@ export interface Verdict {
   readonly violation: Broken | null;
 }
 
-/** Returns the CPU time of this process, so that a busy machine makes no run look slow. */
-export function cpuMsSince(started: NodeJS.CpuUsage): number {
-  const { user, system } = process.cpuUsage(started);
-  return (user + system) / 1000;
+/** One run of any kind. */
+export interface Simulation {
+  readonly world: Pick<
+    World,
+    "seed" | "events" | "nowMs" | "notes" | "failure" | "endsAtMs" | "onNote"
+  > & { describe?(): string };
+  play(): Promise<void>;
+  /** Called once at the end, also after a violation, which the result may replace. */
+  finish(violation: Broken | null): Pick<Verdict, "digest" | "counts" | "violation">;
 }
+
+export async function verdictOf(run: Simulation, options: RunOptions): Promise<Verdict> {
+  const { world } = run;
+  // CPU time is measured, so that a busy machine makes no run look slow.
+  const started = process.cpuUsage();
+  world.endsAtMs = options.untilMs ?? Number.POSITIVE_INFINITY;
+  if (options.onNote !== undefined) world.onNote = options.onNote;
+  let violation: Broken | null = null;
+  try {
+    await run.play();
+  } catch (error) {
+    // The product may have caught the first failure, and thrown another error.
+    if (error !== ENOUGH) violation = brokenBy(world.failure ?? error, contextOf(world));
+  }
+  const result = run.finish(violation);
+  const { user, system } = process.cpuUsage(started);
+  const { seed, events, nowMs: simulatedMs } = world;
+  return {
+    ...result,
+    seed,
+    events,
+    simulatedMs,
+    cpuMs: (user + system) / 1000,
+    sometimes: takeHits(),
+  };
+}
+
+export const contextOf = (world: Simulation["world"]): string =>
+  [`at ${world.nowMs} ms`, world.describe?.() ?? [], world.notes.slice(-60)].flat().join("\n");
 
 export function brokenBy(error: unknown, context: string): Broken {
   const { name, message, stack } = error as Error;

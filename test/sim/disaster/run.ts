@@ -2,16 +2,13 @@
 import { LONGEST_WAIT_MS } from "../../../clients/typescript/core/connection/policy.js";
 import { randomStream } from "../../../src/base/random.js";
 import { listLocks } from "../../../src/state/index.js";
-import { takeHits } from "../coverage.js";
-import type { RunOptions } from "../run.js";
-import { type Broken, brokenBy, cpuMsSince, type Verdict } from "../verdict.js";
-import { ENOUGH } from "../world.js";
+import type { Simulation } from "../verdict.js";
 import { Disasters } from "./disasters.js";
 import { invoicer } from "./invoice-program.js";
 import { candidate, locker, observer } from "./lock-programs.js";
 import { Mishaps } from "./mishaps.js";
 import { PartitionWorkers } from "./partition-programs.js";
-import { drawDisaster, formatDisaster, MAX_TTL_MS } from "./plan.js";
+import { type DisasterPlan, drawDisaster, formatDisaster, MAX_TTL_MS } from "./plan.js";
 import { Program } from "./program.js";
 import { QueuePrograms } from "./queue-programs.js";
 import { Site } from "./site.js";
@@ -26,30 +23,18 @@ const WITHIN_MS = 30_000;
 /** If a host accepts a handshake and vanishes, the client dials it again only after a minute. */
 const PROGRAMS_WITHIN_MS = WITHIN_MS + LONGEST_WAIT_MS;
 
-export async function runDisaster(seed: number, options: RunOptions): Promise<Verdict> {
-  const started = process.cpuUsage();
-  const plan = drawDisaster(randomStream(seed, "disaster"), options.overrides?.disaster ?? {});
-  const site = new Site(seed, plan);
-  if (options.untilMs !== undefined) site.endsAtMs = options.untilMs;
-  site.onNote = options.onNote ?? null;
-  site.note(`disaster: ${formatDisaster(plan)}`);
-  let violation: Broken | null = null;
-  try {
-    await new DisasterRun(site).whole();
-  } catch (error) {
-    const context = `at ${site.nowMs} ms\n${site.notes.slice(-60).join("\n")}`;
-    // The state machine wraps an exception from one of its listeners.
-    if (error !== ENOUGH) violation = brokenBy(site.failure ?? error, context);
-  }
+export function disasterOf(seed: number, wanted: Partial<DisasterPlan>): Simulation {
+  const site = new Site(seed, drawDisaster(randomStream(seed, "disaster"), wanted));
   return {
-    seed,
-    digest: site.digestWith(violation?.what ?? site.era.machine.hash()),
-    events: site.events,
-    simulatedMs: site.nowMs,
-    cpuMs: cpuMsSince(started),
-    counts: site.counts,
-    sometimes: takeHits(),
-    violation,
+    world: site,
+    play() {
+      site.note(`disaster: ${formatDisaster(site.plan)}`);
+      return new DisasterRun(site).whole();
+    },
+    finish(violation) {
+      const digest = site.digestWith(violation?.what ?? site.era.machine.hash());
+      return { digest, counts: site.counts, violation };
+    },
   };
 }
 

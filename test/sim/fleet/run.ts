@@ -1,12 +1,10 @@
 /** One fleet run: all clients acquire their locks, a fault strikes, and the fleet must recover. */
 import { randomStream, type SeededRandom } from "../../../src/base/random.js";
-import type { RunOptions } from "../run.js";
-import { type Broken, brokenBy, cpuMsSince, type Verdict } from "../verdict.js";
-import { ENOUGH } from "../world.js";
+import type { Simulation } from "../verdict.js";
 import { CHECK_EVERY_MS, FleetCluster } from "./cluster.js";
 import { Holder } from "./holder.js";
 import type { FleetNode } from "./node.js";
-import { costsOf, drawPlan, formatPlan, TTL_MS } from "./plan.js";
+import { costsOf, drawPlan, type FleetPlan, formatPlan, TTL_MS } from "./plan.js";
 import { Promises } from "./promises.js";
 import { SilentRun } from "./silent.js";
 
@@ -21,31 +19,18 @@ const DOWN_MS = 5_000;
 /** The time after the recovery in which a fleet must spread over all nodes again. */
 const EVEN_WITHIN_MS = 2 * TTL_MS;
 
-export async function runFleet(seed: number, options: RunOptions): Promise<Verdict> {
-  const started = process.cpuUsage();
-  const plan = drawPlan(randomStream(seed, "fleet plan"), options.overrides?.fleet ?? {});
+export function fleetOf(seed: number, wanted: Partial<FleetPlan>): Simulation {
+  const plan = drawPlan(randomStream(seed, "fleet plan"), wanted);
   const cluster = new FleetCluster(seed, plan);
-  if (options.untilMs !== undefined) cluster.endsAtMs = options.untilMs;
-  if (options.onNote !== undefined) cluster.onNote = options.onNote;
   const run = plan.silent === undefined ? new FleetRun(cluster) : new SilentRun(cluster);
-  let violation: Broken | null = null;
-  try {
-    await run.whole();
-  } catch (error) {
-    const context = `at ${cluster.nowMs} ms\n${cluster.notes.slice(-60).join("\n")}`;
-    if (error !== ENOUGH) violation = brokenBy(error, context);
-  }
-  const { figures } = run instanceof FleetRun ? run.promises : run;
-  cluster.note(`figures: ${JSON.stringify(figures)}`);
   return {
-    seed,
-    digest: cluster.digest(),
-    events: cluster.events,
-    simulatedMs: cluster.nowMs,
-    cpuMs: cpuMsSince(started),
-    counts: { fleets: 1 },
-    sometimes: {},
-    violation,
+    world: cluster,
+    play: () => run.whole(),
+    finish(violation) {
+      const { figures } = run instanceof FleetRun ? run.promises : run;
+      cluster.note(`figures: ${JSON.stringify(figures)}`);
+      return { digest: cluster.digest(), counts: { fleets: 1 }, violation };
+    },
   };
 }
 
