@@ -133,6 +133,34 @@ test("a handler that does not stop in time keeps its item until close(), which c
   expect(item).toMatchObject({ value: { n: 1 }, attempt: 1 });
 });
 
+test("a handler that has blocked into its margin may still finish its item", async () => {
+  const t = await begin();
+  const a = t.connect();
+  const b = t.connect().queue<Job>("jobs");
+  const stop = new AbortController();
+  let unblock = (): void => {};
+  const checked: boolean[] = [];
+  const work = a.queue<Job>("jobs").work(
+    async item => {
+      await new Promise<void>(resolve => {
+        unblock = resolve;
+      });
+      checked.push(item.signal.aborted);
+    },
+    { signal: stop.signal, ttlMs: 30_000 },
+  );
+  await b.push({ n: 1 });
+  await t.advance(100);
+  t.pause(a);
+  await t.advance(27_000);
+  unblock();
+  await expect.poll(() => checked).toEqual([false]);
+  stop.abort();
+  t.resume(a);
+  await t.until(work);
+  expect(await b.inspect()).toMatchObject({ ready: 0, claimed: 0, delayed: 0, dead: 0 });
+});
+
 test("a suspended worker learns that its item is lost, and cannot acknowledge it", async () => {
   const t = await begin();
   const a = t.connect();

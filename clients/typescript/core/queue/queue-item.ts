@@ -92,8 +92,9 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
 
   get signal(): AbortSignal {
     this.#isWatched = true;
-    // After a freeze or a suspension, the handler continues before any timer has fired.
-    this.#lease.check();
+    // After a freeze or a suspension, the handler continues before any timer has fired. Within
+    // the margin, no other worker can have the item, and a handler that has blocked may finish.
+    this.#lease.checkExpiry();
     this.#lease.deadlines.check(this);
     return this.#controller.signal;
   }

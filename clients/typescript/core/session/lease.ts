@@ -197,6 +197,12 @@ export class Lease {
       );
   }
 
+  /** Like `check`, but ignores a deadline until the margin has passed too. */
+  checkExpiry(): void {
+    const mayHaveExpired = this.#platform.monotonicMs() >= this.deadlineMs + this.marginMs;
+    if (mayHaveExpired || this.#hasSlept()) this.check();
+  }
+
   get #silence(): string {
     const ms = Math.round(this.deadlineMs - this.#stamp);
     return `no keep-alive was answered for ${ms} ms, so the lease may have expired`;
