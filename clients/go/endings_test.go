@@ -212,6 +212,42 @@ func TestWelcomeReportsALeaseThatHasEnded(t *testing.T) {
 	})
 }
 
+func TestLeaseHandleReportsEachLoss(t *testing.T) {
+	for name, test := range map[string]struct {
+		lose   func(n *grantingNode, id string)
+		reason LossReason
+	}{
+		"an event": {func(n *grantingNode, id string) {
+			n.last("hello").send(fields{"event": "leaseEnded", "lease": id, "reason": "expired"})
+		}, Expired},
+		"a keep-alive": {func(n *grantingNode, id string) {
+			n.change(func(s *script) { s.endedLease = id })
+			pass(workTTL / 3)
+		}, Expired},
+		"unanswered keep-alives": {func(n *grantingNode, _ string) {
+			n.change(func(s *script) { s.unanswered = "lease.keepalive" })
+			pass(trustedFor)
+		}, Unproven},
+		"a suspension": {func(n *grantingNode, _ string) {
+			n.suspend(trustedFor)
+			pass(time.Second)
+		}, Unproven},
+		"a restore": {func(n *grantingNode, _ string) { n.restore() }, Revoked},
+		"Close":     {func(n *grantingNode, _ string) { n.c.Close() }, Revoked},
+	} {
+		t.Run(name, func(t *testing.T) {
+			atGrantingNode(t, script{}, func(n *grantingNode) {
+				lease := must(n.c.Lease(n.ctx))
+				done := lease.Context().Done() // A later call would read the clock itself.
+				test.lose(n, lease.ID())
+				pass(0)
+				wantEqual(n.t, "whether the context is done", isClosed(done), true)
+				wantLoss(n.t, context.Cause(lease.Context()), test.reason)
+			})
+		})
+	}
+}
+
 func TestStuckPartitionIsReleasedAndFailsItsWorker(t *testing.T) {
 	withWork(t, "partition", script{}, func(w *work) {
 		w.breakGrant()
@@ -281,6 +317,21 @@ func TestRunThatReachesMaxRunStaysClaimedAndFails(t *testing.T) {
 	})
 }
 
+func TestRunThatPassesMaxRunInASuspensionStaysClaimed(t *testing.T) {
+	// Only the worker enforces MaxRun, so a late order to stop cannot cause an overlap.
+	withWork(t, "run", script{limit: timeLimit}, func(w *work) {
+		done := w.given.Done()
+		pass(timeLimit - time.Second)
+		w.suspend(2 * time.Second)
+		pass(time.Second)
+		w.wantTold(done)
+		wantEqual(w.t, "the run's error", w.held.Err(), nil)
+		w.wantSent("while the function is stopping", "")
+		w.finish(nil)
+		w.want(outcome{"slot.finish failed", errContinues})
+	})
+}
+
 func TestGrantThatArrivesAfterItsTimeLimitStartsNoWork(t *testing.T) {
 	whileWaiting(t, func(w *work, claim *request) {
 		w.change(func(s *script) { s.limit = timeLimit })
@@ -344,6 +395,36 @@ func TestGrantThatArrivesAfterAFreezeStartsNoWork(t *testing.T) {
 		pass(time.Second)
 		wantEqual(w.t, "the number of calls", len(w.calls), 0)
 	})
+}
+
+// A hookedCodec calls a function between the arrival of an item and the start of its handler.
+type hookedCodec struct {
+	TextCodec
+	hook func()
+}
+
+func (c hookedCodec) Decode(data []byte) (string, error) {
+	c.hook()
+	return c.TextCodec.Decode(data)
+}
+
+func TestItemThatMustNotStartAfterItsArrivalIsGivenBack(t *testing.T) {
+	for name, event := range map[string]func(*grantingNode){
+		"the worker stops":   func(n *grantingNode) { n.stop() },
+		"the limit has come": func(n *grantingNode) { n.freeze(toldAt) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			atGrantingNode(t, script{limit: timeLimit}, func(n *grantingNode) {
+				q := NewQueue[string](n.c, "q").WithCodec(hookedCodec{hook: func() { event(n) }})
+				go q.Work(n.ctx, func(context.Context, *Item[string]) error {
+					n.t.Error("the handler was called")
+					return nil
+				}, WorkerTTL(workTTL))
+				pass(moment)
+				wantEqual(n.t, "the number of items given back", n.count("queue.nack"), 1)
+			})
+		})
+	}
 }
 
 func TestHandOverDoesNotHideThatAFrozenPartitionIsLost(t *testing.T) {

@@ -53,7 +53,7 @@ const HANDLER = {
 
 export const ENDINGS: ClientEndings = {
   cells: {
-    hold: HANDLE,
+    hold: { ...HANDLE, loss: [...HANDLE.loss, ending("LeaseHandleReportsEachLoss")] },
     "lock function": FUNCTION,
     leader: FUNCTION,
     partition: {
