@@ -61,6 +61,9 @@ class GrantingNode:
     def answer(self, request):
         self.tell(*self._responses(request))
 
+    def reject(self, request, code):
+        self.tell(_error(request, code))
+
     def disconnect(self):
         self._loop.call_soon_threadsafe(self._events.on_close, "reset", None)
 

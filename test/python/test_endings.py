@@ -242,6 +242,20 @@ def test_the_welcome_of_a_restored_cluster_ends_a_lease_without_a_keepalive(work
 
 
 @all_forms
+def test_a_restored_cluster_that_reports_no_loss_does_not_extend_a_hold(work, form):
+    work.node.unanswered = {"lease.keepalive"}
+    work.start(form)
+    work.time.advance(TTL / 2)
+    connections, work.node.cluster = work.node.connections, "restored"
+    work.node.disconnect()
+    work.time.advance(TRUSTED_FOR - TTL / 2 - MOMENT)
+    assert work.node.connections > connections
+    assert_held(work)
+    work.time.advance(2 * MOMENT)
+    assert_told(work, "unproven")
+
+
+@all_forms
 def test_work_whose_keepalives_are_not_answered(work, form):
     work.node.unanswered = {"lease.keepalive"}
     work.start(form)
@@ -319,6 +333,19 @@ def test_a_run_that_reaches_max_run_stays_claimed_and_fails(work, looks):
     assert outcome(work) == ("slot.finish failed", CONTINUES)
     assert [type(error) for error in work.errors] == [Stuck, LockLost]
     assert "max_run" in work.node.of("slot.finish")[0]["params"]["note"]
+
+
+def test_a_run_that_passes_max_run_in_a_suspension_stays_claimed(work):
+    """Only the worker enforces `max_run`, so a late order to stop cannot cause an overlap."""
+    work.node.limit = LIMIT
+    work.start("run")
+    work.time.advance(LIMIT - 1)
+    work.time.suspend(2)
+    work.time.advance(1 + MOMENT)
+    assert_told(work, "revoked")
+    assert work.node.sent() == ""
+    work.finish()
+    assert outcome(work) == ("slot.finish failed", CONTINUES)
 
 
 def grant_late(work, form, let_time_pass):
@@ -552,8 +579,7 @@ def test_close_keeps_the_hold_until_the_function_has_returned(work, form, expect
         "lock, block": ("lock.release, lease.revoke", ""),
         "leadership, leader": ("election.resign, lease.revoke", ""),
         "claimed item, item": ("queue.ack", "lease.revoke"),
-        "run": ("slot.finish done", "lease.revoke"),
-        "claimed run, tick, decorated tick": ("slot.finish done, lease.revoke", ""),
+        "claimed run, run, tick, decorated tick": ("slot.finish done", "lease.revoke"),
         "partition": NOT_OFFERED,
     }
 )
@@ -568,6 +594,26 @@ def test_close_revokes_the_lease_after_the_result_of_finished_work(work, form, e
     if not closed.done():
         answer_last_request(work)
     assert (before, work.node.sent(), result_of(closed)) == (*expected, None)
+
+
+@each_form(
+    {
+        "lock, leadership, block, leader, partition": NOT_OFFERED,
+        "claimed item, item": "queue.ack",
+        "claimed run, run, tick, decorated tick": "slot.finish",
+    }
+)
+def test_close_does_not_overtake_the_retry_of_a_result(work, form, expected):
+    work.node.unanswered = LAST_REQUESTS
+    work.start(form)
+    work.finish()
+    closed = work.close()
+    work.time.advance(MOMENT)
+    work.node.reject(work.node.of(expected)[0], "UNAVAILABLE")
+    work.time.advance(0.5)
+    assert (len(work.node.of(expected)), work.node.of("lease.revoke")) == (2, [])
+    work.time.advance(3)  # A cluster that stays silent must not keep the client open.
+    assert (len(work.node.of("lease.revoke")), result_of(closed)) == (1, None)
 
 
 @each_form(

@@ -348,11 +348,13 @@ class Run(Held):
         # The work is done, so wait at least a whole TTL for the result to be recorded.
         patience = timeout if timeout is not None else max(self._lease.ttl / 1000, 30)
         self._finishing += 1
+        self._lease.finishes += 1
         try:
             await self._context.request("slot.finish", params, patience, nothing)
             self.outcome = outcome
             self._ended_well()
         finally:
             self._finishing -= 1
+            self._lease.finished()
             if self._unexplained is not None:
                 self.lose(self._unexplained)  # This has no effect on a run that has finished.

@@ -196,8 +196,9 @@ class Session(HidesInternals):
 
     async def _end(self, lease: Lease) -> None:
         # A cancelled claim may still have received items. Return those items to the queue first,
-        # because revoking the lease would count a failed attempt for each item.
-        if lease.waits > 0:
+        # because revoking the lease would count a failed attempt for each item. Finished work would
+        # be repeated if the revocation overtook the retry of its result.
+        if not lease.is_idle:
             idle = asyncio.Event()
             lease.on_idle = idle.set
             await wait_for(idle, CLOSE_WITHIN / 2)

@@ -56,6 +56,9 @@ class Lease:
         #: The number of pending requests that need the lease: waiting requests, and `ack` or `nack`
         #: requests.
         self.waits = 0
+        #: The number of pending `slot.finish` requests. Unlike `waits`, they do not keep a lease
+        #: alive after a missed deadline.
+        self.finishes = 0
         self.on_idle: Callable[[], None] = lambda: None
         #: True if the session no longer uses the lease. The lease is then revoked after its last
         #: grant, item or waiting request has finished.
@@ -99,10 +102,21 @@ class Lease:
     def is_vacant(self) -> bool:
         return self.waits == 0 and all(one.is_over and not one.is_stopped for one in self.tenants())
 
+    @property
+    def is_idle(self) -> bool:
+        """True if a revocation cannot overtake a request that needs the lease."""
+        return self.waits == 0 and self.finishes == 0
+
     def leave(self) -> None:
         """Records that one of the requests counted in `waits` has finished."""
         self.waits -= 1
-        if self.waits == 0:
+        if self.is_idle:
+            self.on_idle()
+
+    def finished(self) -> None:
+        """Records that one of the requests counted in `finishes` has finished."""
+        self.finishes -= 1
+        if self.is_idle:
             self.on_idle()
 
     def check(self) -> None:
