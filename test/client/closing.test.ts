@@ -2,6 +2,7 @@
  * What is released, and what callers and callbacks still get, when a client is closed. A rejection
  * that nobody catches ends the process, so each release must have been sent before.
  */
+import { once } from "node:events";
 import { afterEach, describe, expect, test } from "vitest";
 import type { Client } from "../../clients/typescript/core/index.js";
 import { Cluster, watchFate } from "./cluster.js";
@@ -197,6 +198,34 @@ describe("closing a client with work in progress", () => {
     expect(await work.after(999)).toBe(outcome);
     respond();
     expect(await work.after(0)).toMatch(/lease.revoke, resolved$/);
+  });
+
+  test.for([
+    ["item", "queue.ack"],
+    ["run", "slot.finish"],
+    ["tick", "slot.finish"],
+  ] as const)("%s: the revocation does not overtake the retry of an earlier outcome", async row => {
+    const [kind, op] = row;
+    for (const hasOtherFunction of [false, true]) {
+      const work = await RunningWork.start(kind);
+      const { cluster, client } = work;
+      cluster.scripts["lock.acquire"] = request => cluster.grant(request);
+      if (hasOtherFunction)
+        watchFate(client.lock("other").run(({ signal }) => once(signal, "abort")));
+      const respond = work.withholdResponses();
+      work.finish();
+      await work.after(0);
+      const closed = watchFate(client.close());
+      expect(await work.after(100)).not.toMatch("lease.revoke");
+      cluster.node.last(op).fail("UNAVAILABLE");
+      const trace = await work.after(500);
+      expect(trace).toMatch(op);
+      expect(trace).not.toMatch("lease.revoke");
+      respond();
+      expect(await work.after(0)).toMatch("lease.revoke");
+      await work.after(2000);
+      expect(closed).toHaveProperty("value");
+    }
   });
 
   test.for(["item", "run"] as const)("%s: finishOnClose records no early end", async kind => {

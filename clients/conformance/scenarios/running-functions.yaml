@@ -84,6 +84,41 @@
     - { answer: done }
     - { request: revoke, op: lease.revoke }
 
+- name: closing a client waits for the acknowledgement of a finished item
+  why: the revocation could overtake a retry of the acknowledgement, and the item would be repeated
+  client: { ttlMs: 300000 }
+  hold: [queue.claim, queue.ack, lease.revoke]
+  steps:
+    - { call: item, do: claim, queue: q }
+    - { request: claim, op: queue.claim }
+    - { answer: claim, items: [{ token: 7 }] }
+    - { result: item }
+    - { call: finished, do: ack, of: item }
+    - { request: ack, op: queue.ack }
+    - { call: closing, do: close }
+    - { untold: lease.revoke }
+    - { answer: ack }
+    - { request: revoke, op: lease.revoke }
+
+- name: closing a client waits for the outcome of a finished run
+  why: the revocation could overtake a retry of the outcome, and the run would be repeated
+  client: { ttlMs: 300000 }
+  hold: [job.claim, slot.finish, lease.revoke]
+  steps:
+    - { call: worker, do: work, job: j, cron: "0 3 * * *" }
+    - { request: first, op: job.claim }
+    - { answer: first }
+    - { told: worker, event: run }
+    - { request: second, op: job.claim }
+    - { call: returns, do: finish, of: worker }
+    - { request: done, op: slot.finish, params: { outcome: done } }
+    - { call: closing, do: close }
+    - { cancelled: second }
+    - { answer: second, error: CANCELLED }
+    - { untold: lease.revoke, forMs: 200 }
+    - { answer: done }
+    - { request: revoke, op: lease.revoke }
+
 - name: closing a client works from inside a handler
   why: the call must not wait forever for its own caller
   hold: [queue.claim, queue.nack, lease.revoke]

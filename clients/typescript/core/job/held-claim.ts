@@ -1,9 +1,27 @@
 /** The grant of a job's run, which its holder finishes with an outcome. */
+import type { LockLostError } from "../errors.js";
 import { HeldGrant, nothing } from "../lock/held.js";
+import { Call } from "../request/call.js";
 import type { CallOptions } from "../types.js";
 import type { Claim } from "./job-types.js";
 
 export class HeldClaim extends HeldGrant implements Claim {
+  #isRecording = false;
+
+  /**
+   * Returns the options for recording the outcome of a function that has ended. They retry the call
+   * for as long as the claim is held, because another client would otherwise run the job again.
+   */
+  startRecording(): CallOptions {
+    this.#isRecording = true;
+    return { signal: this.lossSignal, timeoutMs: Number.POSITIVE_INFINITY };
+  }
+
+  /** `close()` must not abort the recording of an outcome. */
+  override interrupt(reason: LockLostError): void {
+    if (!this.#isRecording) super.interrupt(reason);
+  }
+
   done(note?: string, options?: CallOptions): Promise<void> {
     return this.#finish("done", note, options);
   }
@@ -26,7 +44,9 @@ export class HeldClaim extends HeldGrant implements Claim {
     options: CallOptions | undefined,
   ): Promise<void> {
     const params = { key: this.key, outcome, ...(note === undefined ? {} : { note }) };
-    await this.context.request("slot.finish", params, options, nothing);
+    const call = new Call("slot.finish", params, nothing);
+    call.lease = this.leaseId;
+    await this.context.run(call, options);
     this.endedWell();
   }
 }

@@ -89,7 +89,7 @@ export class ScheduleImpl extends JobControl implements Schedule {
     running.end();
     if (claim.loss !== null) throw claim.loss;
     // `fn` may have recorded the outcome itself, with a note.
-    if (!claim.isOver) await claim.done(undefined, whileClaimed(claim));
+    if (!claim.isOver) await claim.done(undefined, claim.startRecording());
     return result;
   }
 
@@ -150,14 +150,5 @@ async function giveUp(
     await claim[Symbol.asyncDispose]();
     return;
   }
-  await claim.fail(noteOf(error), whileClaimed(claim)).catch(() => claim.abandon());
+  await claim.fail(noteOf(error), claim.startRecording()).catch(() => claim.abandon());
 }
-
-/**
- * Returns options that retry a call for as long as the claim is held. The retries matter because
- * another client runs the job again if the outcome is not recorded.
- */
-const whileClaimed = ({ lossSignal }: HeldClaim): CallOptions => ({
-  signal: lossSignal,
-  timeoutMs: Number.POSITIVE_INFINITY,
-});

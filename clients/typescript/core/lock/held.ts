@@ -104,6 +104,10 @@ export class HeldGrant implements Held, LeasedGrant, WorkedHold {
     return this.#release !== null;
   }
 
+  protected get leaseId(): string {
+    return this.#lease.id;
+  }
+
   /** Whether `close()` is waiting for the holder. The cluster still considers the lock held. */
   get isClosing(): boolean {
     return this.#lease.closing !== null;

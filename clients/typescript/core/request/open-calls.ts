@@ -56,11 +56,6 @@ export class OpenCalls {
     return [...this.#numbered, ...this.#calls, ...this.#waits];
   }
 
-  /** Returns the calls that have no id yet. */
-  heldBack(): readonly Call[] {
-    return [...this.#calls, ...this.#waits];
-  }
-
   /**
    * Gives `call` an id and returns true. If the limit has been reached, holds the call back and
    * returns false.

@@ -7,7 +7,7 @@ import type { Link } from "../connection/link.js";
 import type { HoldfastError } from "../errors.js";
 import type { Platform } from "../platform.js";
 import { packable } from "../protocol/codec.js";
-import type { Call, Fields } from "./call.js";
+import { type Call, type Fields, SETTLE } from "./call.js";
 import { Dispatcher } from "./dispatcher.js";
 import {
   historyGone,
@@ -227,13 +227,15 @@ export class Requests {
   }
 
   /**
-   * Returns a promise that resolves when all held-back acknowledgements on `lease` have been
+   * Returns a promise that resolves when the pending results of items and runs on `lease` have been
    * answered, or null if there are none.
    */
-  heldBackSettled(lease: string): Promise<void> | null {
+  resultsAnswered(lease: string): Promise<void> | null {
     const calls = this.#dispatcher.calls
-      .heldBack()
-      .filter(call => call.lease === lease && call.policy.untilAnswered === true);
+      .all()
+      .filter(
+        call => call.lease === lease && (call.policy === SETTLE || call.op === "slot.finish"),
+      );
     if (calls.length === 0) return null;
     return new Promise(resolve => {
       let left = calls.length;

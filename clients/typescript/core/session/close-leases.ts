@@ -49,9 +49,9 @@ async function closeOwn(
   // A cancelled claim may still have taken items. Return those items to the queue first. Otherwise
   // the revocation would count a failed attempt for each item, although no worker received it.
   const claiming = leases.filter(lease => lease.claims.size > 0).map(claimsEnded);
-  // Held-back acknowledgements must be sent before the revocation. Otherwise other workers would
-  // get items that are already done.
-  const acknowledging = leases.flatMap(lease => requests.heldBackSettled(lease.id) ?? []);
+  // A result may be held back or need a retry. If the revocation took effect first, other workers
+  // would repeat work that is already done.
+  const acknowledging = leases.flatMap(lease => requests.resultsAnswered(lease.id) ?? []);
   acknowledging.push(...functions.flatMap(({ recording }) => recording ?? []));
   let withinMs = CLOSE_WITHIN_MS;
   if (claiming.length + acknowledging.length > 0) {
