@@ -87,7 +87,7 @@ export const ENDINGS: ClientEndings = {
       ...CLAIM,
       close: [
         ...CLAIM.close,
-        ending("aCloseWaitsBeyondTheStopTimeForAnAcknowledgement"),
+        ending("aCloseRevokesTheLeaseOnlyAfterRetrying"),
         inTime("aCloseFailsAStuckItemThatIsPastItsTimeLimit"),
       ],
     },

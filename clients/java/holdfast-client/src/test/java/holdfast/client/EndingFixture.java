@@ -149,7 +149,7 @@ abstract class EndingFixture extends WorkerFixture {
           default -> lock.run(script::handle);
         }
         thrown.complete(Optional.empty());
-      } catch (Exception e) {
+      } catch (Throwable e) {
         thrown.complete(Optional.of(e));
       }
     }

@@ -11,6 +11,7 @@ import holdfast.client.Loss.Reason;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -128,13 +129,16 @@ class EndingInTimeTest extends EndingFixture {
       case "remaining" -> assertThat(hold.remaining()).isZero();
       case "extend" -> ClientFixture.assertLost(Reason.UNPROVEN, ((Item<?>) hold)::extend);
       default -> {
+        FencedLock view = client.lock(work.subject).asJdkLock();
         work.call.finishWith(
             unused -> {
               try {
-                client.lock(work.subject).asJdkLock().lock();
+                view.lock();
               } catch (LockLostException e) {
                 errors.add(e);
+                return;
               }
+              view.unlock();
             });
         assertThat(work.thrown()).isInstanceOf(LockLostException.class);
         assertThat(errors).hasSize(1);
@@ -334,6 +338,30 @@ class EndingInTimeTest extends EndingFixture {
     assertThat(work.call.hold.remaining()).isCloseTo(left, MOMENT);
   }
 
+  /** The response took longer than the time limit, so the work could have passed on. */
+  @ParameterizedTest
+  @CsvSource({
+    "FUNCTION, lock.acquire,      lease.revoke",
+    "LEADER,   election.campaign, lease.revoke",
+    "ITEM,     queue.claim,       queue.nack retry"
+  })
+  void workThatArrivesAfterItsDeadlineDoesNotStart(Kind kind, String operation, String requests)
+      throws Exception {
+    stopTimers(begin(Kind.JDK_LOCK));
+    proxy.beforeNextResponse(operation, () -> Pause.FREEZE.last(LIMIT_DEADLINE.plus(MOMENT)));
+    Work work = new Work(kind).limitedTo(LIMIT);
+    work.offer();
+    work.request();
+    until(() -> sent().equals(requests));
+
+    if (kind.isWorker()) {
+      work.next().assertNotTold();
+    } else {
+      assertThat(work.thrown()).isInstanceOf(LockLostException.class);
+      assertThat(work.script.started).isEmpty();
+    }
+  }
+
   @ParameterizedTest
   @EnumSource
   void aDeadlineInAKeepAliveIsToldAMarginEarly(Kind kind) throws Exception {
@@ -349,6 +377,17 @@ class EndingInTimeTest extends EndingFixture {
     work.assertNotTold();
     pass(work, MOMENT);
     work.assertTold(Reason.BROKEN);
+  }
+
+  @Test
+  void aKeepAliveThatOvertakesAClaimStillSetsItsDeadline() throws Exception {
+    Work work = begin(Kind.ITEM);
+    Lease lease = work.call.state.lease;
+    long token = work.call.hold.token() + 1;
+    Fields notice = Fields.of("token", token).with("reason", "denied").with("inMs", 100_000);
+    lease.renewed(1000, List.of(notice));
+    var later = new HoldState(work.core(), lease, name, token, token, Fields.NONE, 0);
+    assertThat(later.limits.first().endMs()).isEqualTo(1000 + 99_000);
   }
 
   @ParameterizedTest
@@ -388,12 +427,13 @@ class EndingInTimeTest extends EndingFixture {
   void theEndOfTheDrainTimeIsToldAndGivesTheWorkBack(Kind kind, boolean fails, String requests)
       throws Exception {
     Work work = begin(kind);
-    work.worker.stop(ofHours(1));
+    Stream.of(TTL, ofHours(1), TTL).forEach(work.worker::stop); // The shortest time applies.
     until(((BaseWorker) work.worker).claimsEnded);
     pass(work, ofHours(1).minus(MOMENT));
     work.assertNotTold();
     pass(work, MOMENT);
     work.assertTold(Reason.CLOSED);
+    assertThat(((BaseWorker) work.worker).isDrainOver()).isTrue();
     assertThat(sent()).isEmpty();
     if (fails) {
       work.call.fail(new IllegalStateException("the statement was cancelled"));
@@ -431,18 +471,19 @@ class EndingInTimeTest extends EndingFixture {
       work.call.missDeadline();
     }
     // Each step begins on a background thread, so the test cannot know when to let time pass.
-    int hours = 0;
-    int stuckHours = 0;
-    while (work.worker.isRunning() && (hasLimit || stuckHours < 4 * TTL.toHours())) {
-      pass(work, ofHours(2));
-      hours += 2;
-      stuckHours += stuckReports.isEmpty() ? 0 : 2;
-      ((BaseWorker) work.worker).changed();
-    }
+    long beganMs = Clock.now();
+    var stuckHours = new AtomicInteger();
+    until(
+        () -> {
+          pass(work, ofHours(2));
+          ((BaseWorker) work.worker).changed();
+          stuckHours.addAndGet(stuckReports.isEmpty() ? 0 : 2);
+          return !work.worker.isRunning() || (!hasLimit && stuckHours.get() > 4 * TTL.toHours());
+        });
 
     assertThat(take(stuckReports)).hasMessageContaining("still running");
     if (hasLimit) {
-      assertThat(ofHours(hours)).isGreaterThan(TTL.multipliedBy(2));
+      assertThat(Clock.now() - beganMs).isGreaterThan(2 * TTL.toMillis());
       assertThatThrownBy(work.worker::await)
           .matches(error -> hasCode(error, "STUCK"))
           .hasMessageContaining("item " + ((Item<?>) work.call.hold).id());

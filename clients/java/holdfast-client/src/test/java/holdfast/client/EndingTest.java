@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import holdfast.client.Loss.Reason;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import org.junit.jupiter.api.Test;
@@ -46,18 +47,26 @@ class EndingTest extends EndingFixture {
 
   @ParameterizedTest
   @CsvSource({
-    "HANDLE,   lock.release",
-    "TERM,     lock.release",
-    "JDK_LOCK, lock.release",
-    "FUNCTION, lock.release",
-    "LEADER,   lock.release",
-    "ITEM,     queue.nack retry",
-    "RUN,      job.attach + slot.finish failed"
+    "HANDLE,   false, lock.release",
+    "TERM,     false, lock.release",
+    "JDK_LOCK, false, lock.release",
+    "FUNCTION, false, lock.release",
+    "FUNCTION, true,  lock.release",
+    "LEADER,   false, lock.release",
+    "LEADER,   true,  lock.release",
+    "ITEM,     false, queue.nack retry",
+    "RUN,      false, job.attach + slot.finish failed"
   })
-  void aFailureIsReportedAndIsNoLoss(Kind kind, String requests) throws Exception {
+  void aFailureIsReportedAndIsNoLoss(Kind kind, boolean isError, String requests) throws Exception {
     Work work = begin(kind);
-    var failure = new IllegalStateException("bug");
-    work.call.fail(failure);
+    Throwable failure = isError ? new LinkageError("bug") : new IllegalStateException("bug");
+    work.call.finishWith(
+        unused -> {
+          if (failure instanceof Error error) {
+            throw error;
+          }
+          throw (Exception) failure;
+        });
     work.call.awaitSettled();
 
     assertThat(sent()).isEqualTo(requests);
@@ -243,20 +252,73 @@ class EndingTest extends EndingFixture {
     }
   }
 
-  /** A revocation would make the cluster repeat the finished item. */
-  @Test
-  void aCloseWaitsBeyondTheStopTimeForAnAcknowledgement() throws Exception {
+  /** A revocation would cost the item an attempt, even if the item is finished or not started. */
+  @ParameterizedTest
+  @CsvSource({"queue.ack, 5000", "queue.nack, 5000", "queue.claim, 2000"})
+  void aCloseRevokesTheLeaseOnlyAfterRetrying(String operation, long atLeastMs) throws Exception {
     client = connect(builder(proxy.endpoint()).ttl(TTL).margin(ZERO));
-    Work work = begin(Kind.ITEM);
-    proxy.reject("queue.ack", "UNAVAILABLE");
-    work.call.finish();
-    awaitRequests("queue.ack", 1);
+    if (operation.equals("queue.claim")) {
+      var work = new Work(Kind.ITEM);
+      claimUnknowingly(
+          operation, client.queue(work.subject).worker(item -> {}), work::offer, "UNAVAILABLE");
+    } else {
+      Work work = begin(Kind.ITEM);
+      proxy.reject(operation, "UNAVAILABLE");
+      if (operation.equals("queue.ack")) {
+        work.call.finish();
+        awaitRequests(operation, 1);
+      }
+    }
     long closedAtMs = Clock.now();
     CountDownLatch closed = inBackground(client::close);
     awaitRequests("lease.revoke", 1);
-    assertThat(Clock.now() - closedAtMs).isGreaterThanOrEqualTo(2000 + Core.CLEANUP_MS);
-
+    assertThat(Clock.now() - closedAtMs).isGreaterThanOrEqualTo(atLeastMs);
     until(closed);
-    assertThat(sent()).isEqualTo("queue.ack + lease.revoke");
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "HANDLE, lock.acquire",
+    "LEADER, election.campaign",
+    "ITEM, queue.claim",
+    "RUN, job.claim"
+  })
+  void aWaitContinuesIfTheClusterHasForgottenItsLease(Kind kind, String operation)
+      throws Exception {
+    proxy.reject(operation, "NO_SUCH_LEASE");
+    var work = new Work(kind);
+    work.request();
+    awaitRequests(operation, 2);
+    proxy.allow(operation);
+    work.offer();
+    work.next().writeFenced();
+    assertThat(errors).isEmpty();
+  }
+
+  @Test
+  void aLockIsRequestedAgainIfItsGrantHasExpiredBeforeTheResponse() throws Exception {
+    client = connect(builder(proxy.endpoint()).ttl(Duration.ofSeconds(1)));
+    proxy.beforeNextResponse(
+        "lock.acquire",
+        () -> {
+          proxy.reject("lock.acquire", "UNAVAILABLE");
+          proxy.cut();
+        });
+    var work = new Work(Kind.HANDLE);
+    work.request();
+    until(() -> !work.ask("lock.inspect", "").list("recent").isEmpty());
+    assertThat(work.script.started).isEmpty();
+    proxy.allow("lock.acquire");
+    work.next();
+  }
+
+  /** A response can arrive just before the close, which then does not know of the hold. */
+  @Test
+  void noWorkStartsAfterAClose() throws Exception {
+    Work work = begin(Kind.HANDLE);
+    work.finish();
+    client.close();
+    var late = new HoldState(work.core(), work.call.state.lease, name, name, 1, Fields.NONE, 0);
+    assertThat(late.start()).extracting(Loss::reason).isEqualTo(Reason.CLOSED);
   }
 }

@@ -19,6 +19,7 @@ import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -129,6 +130,9 @@ abstract class WorkerFixture {
   void cleanUp() {
     isOver = true;
     invocations.forEach(Invocation::finish);
+    // After a fault, a hold that is never released would delay the close by its whole margin.
+    CompletableFuture.delayedExecutor(PATIENCE_SECONDS, SECONDS, Runnable::run)
+        .execute(() -> invocations.forEach(call -> call.state.finished.countDown()));
     clients.forEach(Holdfast::close);
     proxy.close();
   }
