@@ -13,7 +13,7 @@ import { drawDrift, type Process } from "./process.js";
 import type { World } from "./world.js";
 
 /** Observes the frames of a client. */
-export interface FrameTap {
+interface FrameTap {
   sent(frame: Uint8Array): void;
   received(frame: Uint8Array): void;
 }

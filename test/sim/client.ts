@@ -8,7 +8,7 @@ import {
 import { randomStream } from "../../src/base/random.js";
 import { grantDeadline } from "../../src/state/index.js";
 import { ADMIN_TOKEN } from "./client-endpoints.js";
-import { ClientProcess, type FrameTap } from "./client-process.js";
+import { ClientProcess } from "./client-process.js";
 import type { SimCluster } from "./cluster.js";
 import { type Believer, Violation } from "./truth.js";
 
@@ -56,17 +56,12 @@ export class SimClient extends ClientProcess {
       isShort || ttlMs === undefined ? SHORT_MARGIN_MS : Math.min(ttlMs / 5, LONG_MARGIN_MS);
     const token = cluster.hasUsers ? { token: ADMIN_TOKEN } : {};
     const own = { owner: name, marginMs: this.marginMs, ...token };
-    this.client = this.connect(cluster.namesTried, { ...own, ...options }, this.#tap());
-  }
-
-  #tap(): FrameTap {
-    return {
-      sent: frame => {
-        this.framesSent += 1;
-        this.onFrame?.(frame, false);
-      },
-      received: frame => this.onFrame?.(frame, true),
+    const sent = (frame: Uint8Array): void => {
+      this.framesSent += 1;
+      this.onFrame?.(frame, false);
     };
+    const received = (frame: Uint8Array): void => this.onFrame?.(frame, true);
+    this.client = this.connect(cluster.namesTried, { ...own, ...options }, { sent, received });
   }
 
   /** From now on the checks may ask at any time whether the client considers the grant held. */

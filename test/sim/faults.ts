@@ -113,11 +113,6 @@ export class Faults {
       this.struck.set(kind, (this.struck.get(kind) ?? 0) + 1);
   }
 
-  /** The number of strikes, including those that were left out. */
-  get strikes(): number {
-    return this.#strikes;
-  }
-
   /** The nodes whose faults are still in place. */
   get unhealed(): ReadonlySet<string> {
     return this.#state.unhealed;
