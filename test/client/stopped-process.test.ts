@@ -38,7 +38,9 @@ describe.for([
     for (const [name, isLost] of Object.entries(CHECKS)) {
       const work = await RunningWork.start(kind);
       if (kind === "item" && isLost(work.hold) === undefined) continue;
-      work.cluster[pass](harmlessMs);
+      // A handler that has blocked may use up its margin, and still finish its item.
+      const isItemSignal = kind === "item" && name === "signal" && pass === "stall";
+      work.cluster[pass](harmlessMs + (isItemSignal ? MARGIN_MS : 0));
       expect(isLost(work.hold), name).toBe(false);
       work.cluster[pass](1);
       expect(isLost(work.hold), name).toBe(true);
