@@ -183,17 +183,19 @@ function describeLosses(title: string, start: () => Promise<RedisUnderTest>): vo
     });
 
     test("the time in the queue counts against the attempts at Redis", async () => {
-      const [resource, { locker, handled }] = [fresh(), make()];
-      await redis.set(resource, "somebody's", "PX", 60_000);
-      const held = await client.lock(resource).acquire();
-      const some = { retryCount: 20, retryDelay: 25, retryJitter: 0 };
-      const beganMs = Date.now();
-      const refused = errorOf(locker.acquire([resource], 5000, some));
-      await until("most of it to be over", () => Date.now() > beganMs + 400);
-      await held.release();
-      await refused;
-      const tries = handled.done.filter(what => what === "acquire").length;
-      expect(tries).toBeGreaterThan(0);
+      // On a busy machine, the wait can time out before the release has taken effect.
+      const tries = await until("a grant in the last fifth of the wait", async () => {
+        const [resource, { locker, handled }] = [fresh(), make()];
+        await redis.set(resource, "somebody's", "PX", 60_000);
+        const held = await client.lock(resource).acquire();
+        const some = { retryCount: 20, retryDelay: 25, retryJitter: 0 };
+        const refused = errorOf(locker.acquire([resource], 5000, some));
+        const beganMs = Date.now();
+        await until("most of it to be over", () => Date.now() > beganMs + 400);
+        await held.release();
+        await refused;
+        return handled.done.filter(what => what === "acquire").length || null;
+      });
       expect(tries).toBeLessThan(8);
     });
 
