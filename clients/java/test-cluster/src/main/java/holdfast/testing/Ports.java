@@ -3,7 +3,9 @@ package holdfast.testing;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.Proxy;
 import java.net.ServerSocket;
+import java.net.Socket;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -34,11 +36,21 @@ public final class Ports {
     while (true) {
       if (next == end) reserveBlock();
       int port = next++;
-      Optional<ServerSocket> probe = listen(port);
-      if (probe.isPresent()) {
-        Unchecked.run(probe.get()::close);
-        return port;
-      }
+      if (isFree(port)) return port;
+    }
+  }
+
+  /**
+   * The probe must not listen. A process that another thread is starting shares the probe for a
+   * moment, and would keep the port in use after the probe is closed.
+   */
+  private static boolean isFree(int port) {
+    try (var probe = new Socket(Proxy.NO_PROXY)) {
+      probe.setReuseAddress(true);
+      probe.bind(address(port));
+      return true;
+    } catch (IOException inUse) {
+      return false;
     }
   }
 
