@@ -7,9 +7,9 @@ import java.util.Optional;
  * never returns a success, and the candidates take turns, so a {@link FailureSeries} would notice
  * both an outage and its end only after minutes.
  *
- * <p>A series begins with a failure of this candidate's function. Every later term that ends early
- * extends the series, whoever led. Progress or a lasting term of any candidate ends it, and so does
- * an own term without a failure.
+ * <p>A series begins with a failure of this candidate's function. A further failure or another
+ * candidate's short term extends the series. Progress or a lasting term of any candidate ends the
+ * series, and so does a term of this candidate without a failure.
  */
 final class TermSeries {
   /** A single failure is no outage, because the next term may work. */

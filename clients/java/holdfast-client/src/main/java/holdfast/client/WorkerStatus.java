@@ -16,8 +16,8 @@ public record WorkerStatus(String name, State state, Optional<Throwable> error) 
     /** The worker is working, or waiting for work or for the leadership. */
     RUNNING,
     /**
-     * The worker's last three claims, items or runs have failed recently, its election's last two
-     * terms have failed, or all of its handlers ignore the order to stop. The worker can recover.
+     * The worker's last three claims, items or runs have failed recently, its term and a later term
+     * have failed, or all of its handlers ignore the order to stop. The worker can recover.
      */
     FAILING,
     /** An error has stopped the worker. */
