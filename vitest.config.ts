@@ -123,7 +123,8 @@ export default defineConfig({
           name: "restored",
           env: { ...TEST_ENVIRONMENT, TEST_RESTORED: "1" },
           setupFiles: [CPU_TIME, "test/seed.ts"],
-          include: WITH_REVISIONS,
+          // The size of a revision does not depend on the runtime.
+          include: process.env.TEST_SECOND_RUNTIME === "1" ? [] : WITH_REVISIONS,
           testTimeout: 180_000,
           hookTimeout: 180_000,
           maxWorkers: availableParallelism(),

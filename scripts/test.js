@@ -63,6 +63,7 @@ async function runSuites() {
     steps.vitest(tally, "smoke", files.smoke, { env }),
   ]);
   const ready = await settingUp;
+  if (ready.some(suite => suite.needs?.includes("python"))) await steps.compilePython();
   const { withProcesses } = filesBySteps(ready);
   await steps.vitest(tally, "tests with processes", withProcesses, { env, isShown: true });
   const onNode20 = testFiles().filter(file => ON_NODE_20.some(start => file.startsWith(start)));
@@ -73,7 +74,7 @@ async function runSuites() {
     hasStep(ready, "java") && steps.java(tally),
     hasStep(ready, "node20") &&
       steps.vitest(tally, "Node 20", onNode20, {
-        env: { TEST_EFFORT: FAST_EFFORT },
+        env: { TEST_EFFORT: FAST_EFFORT, TEST_SECOND_RUNTIME: "1" },
         node: pathOf("node20"),
       }),
     simulating,

@@ -136,6 +136,17 @@ export async function vitest(
   );
 }
 
+/**
+ * Compiles the Python client and the libraries that it imports. If the environment sets
+ * PYTHONDONTWRITEBYTECODE, every Python process of the tests would otherwise compile them again.
+ * The result is ignored, because the tests report a client that cannot be loaded.
+ */
+export async function compilePython() {
+  const options = { env: { PYTHONDONTWRITEBYTECODE: "" } };
+  await run([pathOf("python"), "-m", "compileall", "-q", "clients/python/src"], options);
+  await run([pathOf("python"), "-c", "import holdfast_client"], options);
+}
+
 /** @param {Tally} tally */
 export async function pytest(tally) {
   const tool = (/** @type {string} */ name) => join(dirname(pathOf("python")), name);

@@ -33,18 +33,24 @@ interface Recording {
 const RELEASES = fileURLToPath(new URL("releases/", import.meta.url));
 const MAKE = fileURLToPath(new URL("make.js", import.meta.url));
 
-const UPGRADES = readdirSync(RELEASES)
+const RECORDED = readdirSync(RELEASES)
   .flatMap(file => file.match(/.+(?=\.json$)/) ?? [])
-  .map(release => ({
-    title: `this version reads ${release}`,
-    // The first release had no backups, and its recording contains no history.
-    isFirst: release === "0.1.0",
-    prepare: async (): Promise<Recording> => ({
-      path: join(RELEASES, release),
-      server: PROGRAMS.server,
-      backupCommand: [PROGRAMS.cli, "backup"],
-    }),
-  }));
+  .sort((a, b) => a.localeCompare(b, "en", { numeric: true }));
+
+/** The suite `node20` tests the runtime's file access, which is the same for every release. */
+const isWanted = (release: string): boolean =>
+  process.env.TEST_SECOND_RUNTIME !== "1" || release === RECORDED[0] || release === RECORDED.at(-1);
+
+const UPGRADES = RECORDED.filter(isWanted).map(release => ({
+  title: `this version reads ${release}`,
+  // The first release had no backups, and its recording contains no history.
+  isFirst: release === "0.1.0",
+  prepare: async (): Promise<Recording> => ({
+    path: join(RELEASES, release),
+    server: PROGRAMS.server,
+    backupCommand: [PROGRAMS.cli, "backup"],
+  }),
+}));
 
 const ROLLBACKS = SAME_FORMAT.map(release => ({
   title: `${release.version} reads this version`,
