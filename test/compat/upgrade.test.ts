@@ -14,6 +14,9 @@ import { recorderFor } from "./recorder.js";
 import { programsOf } from "./released.js";
 import { runClients } from "./running-clients.js";
 
+const snapshotsOf = (node: Node) =>
+  readdirSync(node.dataDirectory).filter(file => /^snapshot-.*(?<!\.tmp)$/.test(file));
+
 async function startCluster(release: Release) {
   const { server: released } = await programsOf(release);
   // The snapshots are so frequent that a restarted node may receive one from another version.
@@ -21,7 +24,16 @@ async function startCluster(release: Release) {
   onTestFinished(() => cluster.close());
   for (const node of cluster.nodes) node.start(released);
   await cluster.ready();
-  return { cluster, released, ...(await runClients(cluster)) };
+  const { client, ...load } = await runClients(cluster);
+  /** Writes until each of the nodes has written a snapshot that it did not have before. */
+  async function takeSnapshots(nodes: readonly Node[]) {
+    const before = nodes.map(snapshotsOf);
+    await cluster.until("new snapshots", async () => {
+      await client.kv.put("padding", "x".repeat(20_000));
+      return nodes.every((node, i) => snapshotsOf(node).some(file => !before[i]!.includes(file)));
+    });
+  }
+  return { cluster, released, takeSnapshots, ...load };
 }
 
 /** The format of the newest log entry that the node has applied, read from a backup. */
@@ -35,37 +47,40 @@ async function entryFormat(node: Node): Promise<number> {
 }
 
 test.each(PREVIOUS_FORMAT)("a rolling upgrade from $version loses nothing", async release => {
-  const { cluster, released, turns, stopAndCheck } = await startCluster(release);
+  const { cluster, released, turns, takeSnapshots, stopUnderLoad, stopAndCheck } =
+    await startCluster(release);
   await turns(20);
 
   // It leads nodes of the release, and follows one of them after its restart.
   const first = await cluster.leader();
   const [second, third] = cluster.others(first);
   for (const node of [first, second!]) {
-    expect(await node.stop()).toBe(0);
+    expect(await stopUnderLoad(node)).toBe(0);
     await turns(10);
+    await takeSnapshots(cluster.others(node));
     node.start();
     await cluster.ready();
     await turns(20);
     if (node !== first) continue;
     // Nodes can go back to the release as long as one member still runs it.
-    expect(await node.stop()).toBe(0);
+    expect(await stopUnderLoad(node)).toBe(0);
     node.start(released);
     await cluster.ready();
     await turns(10);
-    expect(await node.stop()).toBe(0);
+    expect(await stopUnderLoad(node)).toBe(0);
     node.start();
     await cluster.ready();
   }
   // The last one restarts once more with the old version, together with two upgraded ones.
-  expect(await third!.stop()).toBe(0);
+  expect(await stopUnderLoad(third!)).toBe(0);
   await turns(20);
+  await takeSnapshots(cluster.others(third!));
   third!.start(released);
   await cluster.ready();
   await turns(20);
   // Nothing was written that this one could not read.
   expect(await entryFormat(first)).toBe(BASE_ENTRY_FORMAT);
-  expect(await third!.stop()).toBe(0);
+  expect(await stopUnderLoad(third!)).toBe(0);
   third!.start();
   await cluster.ready();
   await turns(20);
@@ -82,34 +97,26 @@ function unaffectedByLoad(reads: readonly Asked[]): Asked[] {
     .map(({ answer: { revision: _, ...answer } = {}, ...read }) => ({ ...read, answer }));
 }
 
-const snapshotsOf = (node: Node) =>
-  readdirSync(node.dataDirectory).filter(file => /^snapshot-.*(?<!\.tmp)$/.test(file));
-
 test.each(SAME_FORMAT)("a complete upgrade from $version can be rolled back", async release => {
-  const { cluster, released, client, turns, stopAndCheck } = await startCluster(release);
+  const { cluster, released, turns, takeSnapshots, stopUnderLoad, stopAndCheck } =
+    await startCluster(release);
 
   /** Starts with the leader, so that each version leads the other and follows it. */
-  async function rollTo(program: string, whileStopped: (node: Node) => Promise<void>) {
+  async function rollTo(program: string, whileStopped: (node: Node) => Promise<unknown>) {
     const leader = await cluster.leader();
     for (const node of [leader, ...cluster.others(leader)]) {
-      expect(await node.stop()).toBe(0);
+      expect(await stopUnderLoad(node)).toBe(0);
       await whileStopped(node);
       node.start(program);
       await cluster.ready();
       await turns(10);
     }
   }
-  /** Writes until each of the nodes has written a snapshot that it did not have before. */
-  async function takeSnapshots(nodes: readonly Node[]) {
-    const before = nodes.map(snapshotsOf);
-    await cluster.until("new snapshots", async () => {
-      await client.kv.put("padding", "x".repeat(20_000));
-      return nodes.every((node, i) => snapshotsOf(node).some(file => !before[i]!.includes(file)));
-    });
-  }
 
   await turns(10);
-  await rollTo(PROGRAMS.server, () => turns(10));
+  await rollTo(PROGRAMS.server, node =>
+    Promise.all([turns(10), takeSnapshots(cluster.others(node))]),
+  );
   const recorder = recorderFor(cluster.endpoints[0]!);
   const content = await writeEverything(recorder, () => takeSnapshots(cluster.nodes));
   const reads = unaffectedByLoad(await withResponses(recorder, content.reads));

@@ -18,6 +18,8 @@ import { Writer } from "./harness/writer.js";
 const SNAPSHOT_AFTER_BYTES = 7 * 1024 * 1024;
 /** Written to the log but, since its condition fails, not to the state. */
 const BALLAST = "x".repeat(256 * 1024);
+/** The writes only show that the other members continue, so a few per case are enough. */
+const WRITE_EVERY_MS = 250;
 const SECTOR = 512;
 const LAST = "the very last one";
 
@@ -331,6 +333,7 @@ describe("it stops with a reason, has served nothing, and changes nothing", () =
     writer = new Writer(
       cluster.others(node).map(({ url }) => url),
       "damage/others/",
+      WRITE_EVERY_MS,
     );
   });
 

@@ -17,10 +17,10 @@ export class Writer {
   readonly #running: Promise<void>;
   #stopping = false;
 
-  constructor(endpoints: readonly string[], prefix: string) {
+  constructor(endpoints: readonly string[], prefix: string, restMs = PAUSE_MS) {
     this.#client = connect(endpoints, PATIENT);
     this.#prefix = prefix;
-    this.#running = this.#run();
+    this.#running = this.#run(restMs);
   }
 
   get count(): number {
@@ -45,7 +45,7 @@ export class Writer {
     return [...this.failures, ...this.acknowledged.missingFrom(stored)];
   }
 
-  async #run(): Promise<void> {
+  async #run(restMs: number): Promise<void> {
     for (let i = 0; !this.#stopping; i++) {
       const key = `${this.#prefix}${i}`;
       try {
@@ -54,7 +54,7 @@ export class Writer {
       } catch (error) {
         this.failures.push(`${key}: ${String(error)}`);
       }
-      await pauseMs(PAUSE_MS);
+      await pauseMs(restMs);
     }
   }
 }
