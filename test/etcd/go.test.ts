@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { Cluster } from "../e2e/harness/cluster.js";
 import { TcpProxy } from "../e2e/harness/proxy.js";
 import { until } from "../e2e/harness/until.js";
-import { buildGoProgram, output } from "./programs.js";
+import { buildGoProgram, output, RARE_GO_COLLECTIONS } from "./programs.js";
 
 const program = await buildGoProgram();
 const PATIENCE_MS = 60_000;
@@ -17,7 +17,8 @@ class Work {
   #said = "";
 
   constructor(name: string, endpoints: string) {
-    this.#child = spawn(program, [name, endpoints]);
+    const env = { ...process.env, ...RARE_GO_COLLECTIONS };
+    this.#child = spawn(program, [name, endpoints], { env });
     const hear = (text: string): void => {
       this.#said += text;
     };

@@ -8,6 +8,9 @@ import { ROOT } from "../tidy/repository.js";
 
 const run = promisify(execFile);
 
+/** Lets a Go program use more memory, so that it spends less CPU time on garbage collection. */
+export const RARE_GO_COLLECTIONS = { GOGC: "400" };
+
 /** Returns the path of the program that uses etcd's Go client. Go links it only once. */
 export async function buildGoProgram(): Promise<string> {
   const path = join(ROOT, "node_modules/.cache/holdfast-go/etcd-program");
@@ -22,7 +25,7 @@ export async function output(
   args: readonly string[],
   more: NodeJS.ProcessEnv = {},
 ): Promise<string> {
-  const env = { ...process.env, ETCDCTL_API: "3", ...more };
+  const env = { ...process.env, ...RARE_GO_COLLECTIONS, ETCDCTL_API: "3", ...more };
   const { stdout, stderr } = await run(program, args, { env, timeout: 60_000 });
   return stdout + stderr;
 }

@@ -2,6 +2,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { rmSync } from "node:fs";
 import { until } from "../e2e/harness/until.js";
+import { RARE_GO_COLLECTIONS } from "./programs.js";
 
 export class ServerProcess {
   readonly #directory: string;
@@ -11,7 +12,8 @@ export class ServerProcess {
 
   constructor(program: string, flags: readonly string[], directory: string) {
     this.#directory = directory;
-    this.#process = spawn(program, flags, { stdio: ["ignore", "ignore", "pipe"] });
+    const env = { ...process.env, ...RARE_GO_COLLECTIONS };
+    this.#process = spawn(program, flags, { env, stdio: ["ignore", "ignore", "pipe"] });
     this.#process.stderr?.on("data", (text: Buffer) => {
       this.#said = (this.#said + text.toString()).slice(-4_000);
     });
