@@ -58,6 +58,8 @@ export class EntryBuilder {
   readonly #head: Reader;
   #commands = 0;
   #work = 0;
+  #format: number = ENTRY_FORMAT;
+  #headerBytes = 0;
 
   constructor(bytes: Bytes) {
     this.#head = new Reader(bytes, bytes.allocate(0));
@@ -87,12 +89,27 @@ export class EntryBuilder {
    * `format`.
    */
   begin(clusterTimeMs: number, wallTimeMs: number, format: number = ENTRY_FORMAT): void {
-    this.#into.reset();
     this.#commands = 0;
     this.#work = 0;
-    this.#into.count(format);
+    this.#format = format;
+    this.#startWithHeader(clusterTimeMs, wallTimeMs);
+  }
+
+  /** Replaces the times of the current entry, and keeps its commands. */
+  restamp(clusterTimeMs: number, wallTimeMs: number): void {
+    const written = this.#into.view();
+    this.#scratch.reset();
+    this.#scratch.raw(written.subarray(this.#headerBytes));
+    this.#startWithHeader(clusterTimeMs, wallTimeMs);
+    this.#into.raw(this.#scratch.view());
+  }
+
+  #startWithHeader(clusterTimeMs: number, wallTimeMs: number): void {
+    this.#into.reset();
+    this.#into.count(this.#format);
     this.#into.count(clusterTimeMs);
     this.#into.count(wallTimeMs);
+    this.#headerBytes = this.#into.length;
   }
 
   /** Adds a command as returned by `encodeCommand`. */

@@ -73,7 +73,7 @@ export class EntryBatcher {
   #held = false;
   readonly #underWay = new Ring<UnderWay>();
   #commandsUnderWay = 0;
-  /** The cluster time in the header of the current entry. */
+  /** The cluster time at which the current entry was started. */
   #stampMs = 0;
   /** Null unless the current entry contains a break. */
   #breakEntry: BreakEntry | null = null;
@@ -101,14 +101,10 @@ export class EntryBatcher {
    * this event-loop iteration. The caller must schedule that flush.
    */
   add(term: Term, command: Uint8Array, contributor: BatchSource): boolean {
-    // The deadline of a break counts from the time in its entry's header. That time must not
-    // precede a keep-alive that was answered without knowledge of the break.
     const head = this.#builder.headOf(command);
-    const isBreak = head.imposesDeadline;
-    if (this.#term !== term) this.#open(term);
-    else if (this.#full(command, head) || (isBreak && this.#isStampOld())) this.#reopen(term);
+    if (this.#term !== term || this.#full(command, head)) this.#open(term);
     if (this.#refusal !== null) return false;
-    if (isBreak) this.#breakEntry ??= this.#breaks.add(this.#stampMs);
+    if (head.imposesDeadline) this.#breakEntry ??= this.#breaks.add(this.#clock.clusterTimeMs());
     this.#builder.add(command, head);
     this.#commands++;
     const last = this.#contributors.length - 1;
@@ -195,13 +191,14 @@ export class EntryBatcher {
     this.#builder.begin(this.#stampMs, wallMs ?? this.#clock.wallMs(), this.#clock.format(term));
   }
 
-  #reopen(term: Term): void {
-    this.#append();
-    this.#open(term);
-  }
-
-  #isStampOld(): boolean {
-    return this.#clock.clusterTimeMs() > this.#stampMs;
+  /**
+   * Delays and deadlines count from the time in the entry's header, so that time must not precede
+   * the arrival of any command in the entry. Otherwise a delay would elapse early, and a holder
+   * would be told that it has more time than it does.
+   */
+  #updateStamp(): void {
+    const nowMs = this.#clock.clusterTimeMs();
+    if (nowMs > this.#stampMs) this.#builder.restamp(nowMs, this.#clock.wallMs());
   }
 
   #full(more: Uint8Array, head: CommandHead): boolean {
@@ -217,6 +214,7 @@ export class EntryBatcher {
   #append(): void {
     const term = this.#term;
     assert(term !== null, "an entry must have been begun");
+    if (this.#commands > 0) this.#updateStamp();
     const isSmall = this.#builder.length <= this.#commands * SMALL_COMMAND_BYTES;
     const outcome = this.#log.append(this.#builder.finish(), term);
     const refusal = outcome.ok ? null : outcome.refusal;
