@@ -154,6 +154,16 @@ const CODEC = {
 
 /** Renews each lease. Members use this method until `knowsDeadlines` is true. */
 export const KEEP_ALIVE: LeaseMethod = { code: RPC.keepAlive, ...CODEC };
+/**
+ * Adapts the leader's replies to `KEEP_ALIVE`, which cannot report a break. A member that has not
+ * caught up uses that method even in an upgraded cluster, so a lease with a pending break must not
+ * count as renewed. The member verifies the reported expiry, catches up, and asks again.
+ */
+export function withoutUnreportedBreaks(replies: LeaseReplies): LeaseReplies {
+  const hasBreak = (reply: LeaseReply): boolean =>
+    typeof reply === "object" && reply.deadlines.some(({ reason }) => reason !== "overdue");
+  return replies?.map(reply => (hasBreak(reply) ? "expired" : reply)) ?? null;
+}
 /** Renews each lease, and reports the deadlines of its holds. */
 export const KEEP_ALIVE_WITH_DEADLINES: LeaseMethod = {
   ...CODEC,

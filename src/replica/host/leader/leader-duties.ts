@@ -22,7 +22,9 @@ import {
   CLUSTER_TIME,
   KEEP_ALIVE,
   KEEP_ALIVE_WITH_DEADLINES,
+  knowsDeadlines,
   REMAINING,
+  withoutUnreportedBreaks,
 } from "../../features/leases/methods.js";
 import type { UnappliedBreaks } from "../../features/leases/unapplied-breaks.js";
 import { PartitionPlanner } from "../../features/partitions/planner.js";
@@ -114,8 +116,12 @@ export class LeaderDuties {
     this.keepAlives = service;
     this.jobs = new JobScheduler({ ...parts, schedule: () => scheduler.schedule() });
     this.planner = new PartitionPlanner(core, this.leaseClock);
-    for (const method of [KEEP_ALIVE, KEEP_ALIVE_WITH_DEADLINES])
-      rpc.serve(method, (leases, respond) => service.keepAlive(leases, respond));
+    rpc.serve(KEEP_ALIVE_WITH_DEADLINES, (leases, respond) => service.keepAlive(leases, respond));
+    rpc.serve(KEEP_ALIVE, (leases, respond) =>
+      service.keepAlive(leases, replies =>
+        respond(knowsDeadlines(core().machine) ? withoutUnreportedBreaks(replies) : replies),
+      ),
+    );
     rpc.serve(CLUSTER_TIME, (_request, respond) =>
       respond(this.#servingTerm === null ? null : clusterTime.stampMs()),
     );

@@ -1,5 +1,6 @@
 /** Grants, claims and keep-alives state the deadlines at which the cluster will end a hold. */
 import { describe, expect, it } from "vitest";
+import { SINCE } from "../../../../src/state/index.js";
 import { type Asked, type Client, Cluster } from "../../cluster.js";
 
 const NAME = "jobs/42";
@@ -28,6 +29,21 @@ function granted(s: Cluster, asked: Asked<"lock.acquire">) {
 function deadlinesOf(s: Cluster, client: Client, lease: string) {
   const result = s.result(client.call("lease.keepalive", { leases: [lease] }));
   return "leases" in result ? result.leases[0]?.deadlines : undefined;
+}
+
+/** Stalls the log, and leaves the leader with an entry that has been open for a second. */
+function holdBackAnEntry(s: Cluster): void {
+  s.logs.autoCommit = false;
+  for (const count of [5, 1]) {
+    for (let i = 0; i < count; i++) s.client(1).call("kv.put", { key: "a", value: "" });
+    s.loop.advance(1_000);
+  }
+}
+
+function commitAgain(s: Cluster): void {
+  s.loop.advance(10);
+  s.logs.autoCommit = true;
+  s.logs.commit();
 }
 
 describe("The response to a lock request", () => {
@@ -61,6 +77,19 @@ describe("The response to a lock request", () => {
     expect(granted(s, waiting).deadline).toMatchObject({ stamp: 77, afterStampMs: about(1_300) });
   });
 
+  it("does not overstate maxHoldMs if the request joins an entry that was held back", () => {
+    const s = upgraded();
+    const [holder, waiter] = [s.client(1), s.client(2)];
+    const { key } = granted(s, holder.call("lock.acquire", { name: NAME, ttlMs: HOUR }));
+    s.result(holder.call("lock.configure", { name: NAME, maxHoldMs: 4_000 }));
+    const lease = leaseOf(s, waiter);
+    holdBackAnEntry(s);
+    const waiting = waiter.call("lock.acquire", { name: NAME, lease, waitMs: -1 });
+    commitAgain(s);
+    s.result(holder.call("lock.release", { key }));
+    expect(granted(s, waiting).deadline?.afterRequestMs).toEqual(about(4_010));
+  });
+
   it("states the remaining time if it is a stored response", () => {
     const s = upgraded();
     s.result(s.client(1).call("lock.configure", { name: NAME, maxHoldMs: 4_000 }));
@@ -91,6 +120,29 @@ describe("A keep-alive", () => {
     expect(deadlinesOf(s, holder, lease)).toEqual([broken]);
   });
 
+  it("renews no lease with a break through a node that has not learned the entry format", () => {
+    const s = new Cluster(3);
+    s.log(2).lagging = true;
+    s.loop.advance(1_000);
+    expect(s.machines.map(one => one.entryFormat >= SINCE.holdDeadlines)).toEqual([
+      true,
+      false,
+      true,
+    ]);
+    const [lease, other] = [leaseOf(s, s.client(1)), leaseOf(s, s.client(1))];
+    const { key } = granted(s, s.client(1).call("lock.acquire", { name: NAME, lease }));
+    s.client(3).call("lock.break", { key });
+    s.loop.advance(1_000);
+    expect(deadlinesOf(s, s.client(2), other)).toBeUndefined();
+    const renewal = s.client(2).call("lease.keepalive", { lease });
+    s.loop.advance(100);
+    expect(renewal.outcome).toBeNull();
+    s.log(2).lagging = false;
+    s.log(2).catchUp();
+    s.loop.advance(500);
+    expect(s.result(renewal)).toMatchObject({ deadlines: [{ key, reason: "broken" }] });
+  });
+
   it("waits briefly for a break that is in the log but not committed", () => {
     const { s, holder, lease, key } = holding();
     s.logs.autoCommit = false;
@@ -113,16 +165,10 @@ describe("A keep-alive", () => {
 
   it("is not undercut by a break that joins an entry that was held back", () => {
     const { s, holder, lease, key } = holding();
-    s.logs.autoCommit = false;
-    for (const count of [5, 1]) {
-      for (let i = 0; i < count; i++) s.client(1).call("kv.put", { key: "a", value: "" });
-      s.loop.advance(1_000);
-    }
+    holdBackAnEntry(s);
     expect(deadlinesOf(s, holder, lease)).toBeUndefined();
     s.client(3).call("lock.break", { key });
-    s.loop.advance(10);
-    s.logs.autoCommit = true;
-    s.logs.commit();
+    commitAgain(s);
     expect(deadlinesOf(s, holder, lease)).toMatchObject([{ key, inMs: about(TTL) }]);
   });
 
@@ -169,6 +215,20 @@ describe("A keep-alive", () => {
     s.result(admin.call("role.grant", permission));
     expect(deadlinesOf(s, holder, lease)).toBeUndefined();
   });
+});
+
+it("delayMs does not elapse early if the push joins an entry that was held back", () => {
+  const s = upgraded();
+  const lease = leaseOf(s, s.client(2));
+  const claim = s.client(2).call("queue.claim", { name: "mails", lease, waitMs: -1 });
+  s.loop.advance(10);
+  holdBackAnEntry(s);
+  s.client(1).call("queue.push", { name: "mails", value: "1", delayMs: 2_000 });
+  commitAgain(s);
+  s.loop.advance(1_980);
+  expect(claim.outcome).toBeNull();
+  s.loop.advance(100);
+  expect(s.result(claim).items).toHaveLength(1);
 });
 
 describe("The response to a claim", () => {
