@@ -101,6 +101,11 @@ class EmbeddedLog implements ReplicatedLog {
     return this.#phase === "running" ? this.#running : null;
   }
 
+  get #activeOrReplaying(): RunningLog | null {
+    const isReplaying = this.#phase === "starting" && this.#running?.isReplaying === true;
+    return isReplaying ? this.#running : this.#active;
+  }
+
   append(payload: Uint8Array, onlyInTerm: Term | null): AppendOutcome {
     return this.#active?.append(payload, onlyInTerm) ?? NOT_LEADER;
   }
@@ -125,8 +130,7 @@ class EmbeddedLog implements ReplicatedLog {
     done: (answer: Uint8Array | null) => void,
     isUrgent = false,
   ): void {
-    const isReplaying = this.#phase === "starting" && this.#running?.isReplaying === true;
-    const running = isReplaying ? this.#running : this.#active;
+    const running = this.#activeOrReplaying;
     if (running === null) this.#later(() => done(null));
     else running.request(node, request, done, isUrgent);
   }
@@ -136,7 +140,7 @@ class EmbeddedLog implements ReplicatedLog {
   }
 
   beginSnapshot(index: LogIndex): SnapshotSink | null {
-    return this.#active?.beginSnapshot(index) ?? null;
+    return this.#activeOrReplaying?.beginSnapshot(index) ?? null;
   }
 
   changeMembers(change: MemberChange, done: (outcome: ChangeOutcome) => void): void {

@@ -62,6 +62,18 @@ describe("own snapshots", () => {
     expect(a.running.status().bytesSinceSnapshot).toBeLessThan(5 * 512);
   });
 
+  test("a host that holds back its replay can write one", () => {
+    const cluster = three();
+    fill(cluster, 0, 10);
+    const a = cluster.node("a");
+    a.crash();
+    a.start();
+    Object.assign(a.host, { mayApply: (index: number) => index <= 2 });
+    cluster.until(() => a.host.last === 2, "the replay is held");
+    cluster.until(a.snapshot(), "a snapshot");
+    expect([a.started, a.running.status().snapshotIndex]).toEqual([null, 2]);
+  });
+
   test("the members are known after a start from a snapshot", () => {
     const cluster = three();
     snapshotAll(cluster.nodes, cluster);

@@ -294,7 +294,8 @@ export interface ReplicatedLog {
   ): void;
   /**
    * Begins a snapshot of the state at `index`, which must be the last index passed to the host.
-   * Returns null if a snapshot is already being written or the log is stopping.
+   * Also works during the replay. Returns null if a snapshot is already being written or the log is
+   * stopping.
    */
   beginSnapshot(index: LogIndex): SnapshotSink | null;
   members(): readonly LogMember[];

@@ -4,6 +4,7 @@
  */
 import { expect, it } from "vitest";
 import { Writer } from "../../../src/base/codec.js";
+import { logIndex, term } from "../../../src/base/ids.js";
 import { SeededRandom } from "../../../src/base/random.js";
 import type { LogHost } from "../../../src/log/port/index.js";
 import { createReplica } from "../../../src/replica/index.js";
@@ -21,8 +22,10 @@ function starting() {
   const log = cluster.logs[0]!;
   const start = log.start.bind(log);
   let go = () => {};
+  let replay = () => {};
   let onRequest: LogHost["onRequest"] = () => {};
   log.start = (host, started) => {
+    replay = () => start(host, () => {});
     onRequest = host.onRequest.bind(host);
     go = () => start(host, started);
   };
@@ -44,7 +47,16 @@ function starting() {
     cluster.elect(log);
     loop.settle();
   };
-  return { loop, cluster, log, replica, start: () => go(), serve, onRequest };
+  return {
+    loop,
+    cluster,
+    log,
+    replica,
+    start: () => go(),
+    replay: () => replay(),
+    serve,
+    onRequest,
+  };
 }
 
 const codeOf = ({ outcome }: Asked<never>) =>
@@ -122,4 +134,17 @@ it("are held if a follower forwards them to a node that has won an election whil
   cluster.elect(log);
   loop.settle();
   expect(replies).toEqual([TAKEN.all]);
+});
+
+it("a leader whose replay is waiting writes the snapshot that a follower needs", () => {
+  const { loop, log, replay } = starting();
+  replay();
+  log.host.committed(logIndex(1), term(1), new Uint8Array(0));
+  log.bytesSinceSnapshot = Number.MAX_SAFE_INTEGER;
+  log.host.turnEnded();
+  expect(log.snapshots).toEqual([]);
+  log.host.snapshotWanted();
+  log.host.turnEnded();
+  loop.advance(100);
+  expect(log.snapshots).toMatchObject([{ index: 1, done: true }]);
 });

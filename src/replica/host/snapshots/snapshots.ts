@@ -58,6 +58,10 @@ export class Snapshots {
     this.#wanted = true;
   }
 
+  get isWanted(): boolean {
+    return this.#wanted;
+  }
+
   /** Called between entries. Starts a snapshot if a snapshot is due. */
   look(nowMs: number): void {
     if (this.#copy?.view === null) {

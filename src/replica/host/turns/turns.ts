@@ -66,6 +66,7 @@ export class Turns {
 
   turnEnded(): void {
     const { core, health, entries, clock, shutdown, grants, batcher, leader } = this.#parts;
+    const { snapshots } = this.#parts;
     const { gate } = core;
     if (gate.isClosed) {
       health.betweenSlices();
@@ -78,6 +79,10 @@ export class Turns {
     const sinceMs = clock.monotonicMs() - this.#tickedMs;
     const isDue = sinceMs >= core.limits.tickMs * EARLIEST_TICK;
     if (isDue && !shutdown.isOver) this.#tick();
+    // A leader's replay can wait for the verdict on a skipped command. The verdict may depend on a
+    // lagging follower, which needs a snapshot before it can reach that command.
+    const isStarting = this.#tickedMs === Number.POSITIVE_INFINITY && !shutdown.isOver;
+    if (isStarting && snapshots.isWanted) snapshots.look(core.time.nowMs());
     entries.turnEnded();
     grants.turnEnded();
     // Before answering the callers, append any batch that was held back until earlier entries were
