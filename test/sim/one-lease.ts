@@ -42,8 +42,15 @@ class Use {
     const key = this.path + name;
     const on = lease === undefined ? {} : { lease };
     const { revision } = await this.me.client.call("kv.put", { key, value: name, ...on });
-    const isEnding = lease !== undefined || name.startsWith("dir/");
+    const isEnding =
+      lease !== undefined || (name.startsWith("dir/") && this.#hadDirectory(revision));
     (isEnding ? this.ending : this.staying).set(key, revision);
+  }
+
+  /** A key that is written after the directory's lease has expired is an ordinary key. */
+  #hadDirectory(atRevision: number): boolean {
+    const changes = this.me.cluster.truth.keys.of(`${this.path}dir/`);
+    return !changes.some(({ kind, revision }) => kind === "delete" && revision < atRevision);
   }
 
   async acquire(names: readonly string[], waitMs: number): Promise<string> {

@@ -19,6 +19,19 @@ const MIN_OUTAGE_MS = 100;
 const MAX_COPY_AGE_MS = 4_000;
 const STEP_WITHIN_MS = 30_000;
 
+/**
+ * A survivor must have a state, and must know of members that it can remove even after its crash.
+ * The only voter may lose an uncommitted addition, and `--force-new-cluster` then has no effect.
+ */
+function canBeForced({ log, replica }: Machine): boolean {
+  if (replica === null || log === null) return false;
+  const { appliedIndex, commitIndex, lastIndex, nodeId } = log.status();
+  const members = log.members();
+  const isDurable =
+    commitIndex === lastIndex || members.some(({ role, id }) => role === "voter" && id !== nodeId);
+  return appliedIndex > 0 && members.length > 1 && isDurable;
+}
+
 export class Disasters {
   readonly #site: Site;
   readonly #mishaps: Mishaps;
@@ -54,14 +67,7 @@ export class Disasters {
   async strike(recovery: Recovery): Promise<void> {
     const site = this.#site;
     const mayForce = recovery === "force" || recovery === "standby";
-    // A survivor must have a state, and must know of members that it can remove.
-    const survivors = site.running.filter(
-      ({ log, replica }) =>
-        replica !== null &&
-        log !== null &&
-        log.members().length > 1 &&
-        log.status().appliedIndex > 0,
-    );
+    const survivors = site.running.filter(canBeForced);
     if (mayForce && survivors.length > 0) {
       const standby = survivors.find(one => recovery === "standby" && one === this.#standby);
       if (standby !== undefined) sometimes("a learner was forced into a new cluster");
