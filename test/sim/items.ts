@@ -120,6 +120,10 @@ export class Items {
     return item?.token === token && item.state === "claimed";
   }
 
+  get claimed(): number {
+    return [...this.#claims.keys()].filter(token => this.isClaimed(token)).length;
+  }
+
   #transacted(command: TxnCommand, result: CommandResult, again: boolean): void {
     if (result.kind === "refused") {
       const { code, details } = result;

@@ -114,6 +114,7 @@ class Run implements Simulation {
   readonly #slow: readonly SlowPart[];
   #report: Report | null = null;
   #over = false;
+  #isClosing = false;
   #number = 0;
 
   constructor(seed: number, { overrides = {}, onNote }: RunOptions) {
@@ -169,12 +170,7 @@ class Run implements Simulation {
     await this.#livenessPhase();
     await this.#repairAll();
     await this.#nothingLeft();
-    const { nodes, truth } = this.cluster;
-    if (nodes.length === 1) sometimes("a cluster of one");
-    const isLost = this.#work.resources.lostUpdates("unfenced") > 0;
-    if (isLost) sometimes("update lost without a token");
-    if (isLost && truth.isCalm && !truth.isSlow)
-      truth.fail("an update was lost while all was calm", "bound");
+    if (this.cluster.nodes.length === 1) sometimes("a cluster of one");
   }
 
   async #safetyPhase(): Promise<void> {
@@ -215,16 +211,18 @@ class Run implements Simulation {
     this.#faults.healMajority();
     if (cluster.membership.voters.some(name => unhealed.has(name)))
       sometimes("a voter stayed faulty");
-    // A leader that is not healed may be cut off from some of the majority, and still keep leading.
-    const unserved = writeThrough(cluster, () => {
-      const isLedByFaulty = cluster.nodes.some(({ name, serves }) => serves && unhealed.has(name));
-      const { voters } = cluster.membership;
-      const healed = cluster.members.filter(({ name }) => !unhealed.has(name));
-      return isLedByFaulty ? [] : healed.filter(({ name }) => voters.includes(name));
-    });
+    const healedVoters = (): readonly SimNode[] =>
+      cluster.members.filter(
+        ({ name }) => !unhealed.has(name) && cluster.membership.voters.includes(name),
+      );
+    const unserved = writeThrough(cluster, healedVoters);
     await this.#mustCome("all work finishes", DEADLINE_MS, () => {
       const working = this.#working();
-      return working.length > 0 ? working : unserved();
+      if (working.length > 0) return working;
+      const [healed, missing] = [healedVoters(), unserved()];
+      // A leader that is not healed may be cut off from some of the majority, and still keep leading.
+      const isEnough = missing.length < healed.length && !healed.some(({ serves }) => serves);
+      return isEnough ? [] : missing;
     });
   }
 
@@ -253,6 +251,7 @@ class Run implements Simulation {
       this.#operator.changeOnceMore();
       await this.#mustCome("the operator's last change", DEADLINE_MS, () => this.#working());
     }
+    await this.#mustCome("all locks and items are free", CLEAN_MS, () => this.#stillTaken());
     await this.#closeAll();
     const changing = () => (cluster.membership.isSettled ? [] : ["a configuration"]);
     await this.#mustCome("changes of members end", CLEAN_MS, changing);
@@ -270,7 +269,7 @@ class Run implements Simulation {
       this.#wallClocks.check(this.cluster);
       if (look % BELIEFS_FOR_MEMBERS === 0)
         for (const node of this.cluster.nodes) this.cluster.membership.compare(node);
-      if (!this.#over) this.#watchBeliefs(look + 1);
+      if (!this.#isClosing) this.#watchBeliefs(look + 1);
     });
   }
 
@@ -329,7 +328,15 @@ class Run implements Simulation {
     });
   }
 
+  /** The clients are still open, so a grant that never reached its client would remain. */
+  #stillTaken(): readonly string[] {
+    const { machine, items } = this.cluster.truth;
+    const taken = machine.counters().entries + items.claimed;
+    return taken === 0 ? [] : [`${taken} requests and claims`];
+  }
+
   async #closeAll(): Promise<void> {
+    this.#isClosing = true;
     const open = new Set(this.#slots.flatMap(({ current }) => current?.me ?? []));
     for (const me of open) {
       this.cluster.truth.leases.letsGo(me.name);
@@ -380,11 +387,15 @@ class Run implements Simulation {
 
   /** The checks of safety that need the whole run. */
   #judged(): Broken | null {
-    if (this.#work.resources.lostUpdates("fenced") > 0)
-      return brokenBy(
-        new Violation("the resource that checks tokens lost an update"),
-        contextOf(this.cluster),
-      );
+    const { resources } = this.#work;
+    const { isCalm, isSlow } = this.cluster.truth;
+    const broken = (what: string): Broken => brokenBy(new Violation(what), contextOf(this.cluster));
+    if (resources.lostUpdates("fenced") > 0)
+      return broken("the resource that checks tokens lost an update");
+    if (resources.lostUpdates("unfenced") > 0) {
+      sometimes("update lost without a token");
+      if (isCalm && !isSlow) return broken("an update was lost while all was calm");
+    }
     const { keys } = this.report();
     this.#counts["calls in histories"] = this.#work.history.length;
     this.#counts["histories judged"] = keys.length;
