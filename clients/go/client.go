@@ -160,6 +160,9 @@ func (c *Client) timeout(ctx context.Context) time.Duration {
 // With [Options.FinishOnClose], a handler that returns nil without having consulted its context has
 // finished its item or run.
 //
+// Close waits up to two seconds for the cluster to record the results of finished work, even if
+// the client is reconnecting.
+//
 // Close finally revokes the client's leases. It returns an error if a function was still running
 // at that point. It also returns an error if the cluster does not confirm the revocation within two
 // seconds, and the locks then expire after their TTL. Later calls of Close return nil.
@@ -215,6 +218,9 @@ func (c *Client) stopWork() (overrun error) {
 	// A cancelled claim may still receive items. They must be returned before the lease is
 	// revoked, because the revocation would count as a failed attempt.
 	c.waitUntil(c.closed, closeWithin, func() bool {
+		if c.link.conn == nil && c.hasPendingResult() {
+			return false
+		}
 		for _, l := range c.leases {
 			if l.waits+l.releases > 0 && c.link.conn != nil {
 				return false
@@ -228,6 +234,19 @@ func (c *Client) stopWork() (overrun error) {
 		return c.workers == 0 || overrun != nil
 	})
 	return overrun
+}
+
+// hasPendingResult reports whether a result, such as an acknowledgement, is unanswered on a live
+// lease. Unlike a release, a result is worth waiting for a connection: the revocation would drop
+// or overtake it, and the finished work would be repeated.
+func (c *Client) hasPendingResult() bool {
+	for _, k := range c.calls.open {
+		// A settling call that got no permit is not limited, so its policy cannot be compared.
+		if k.is(persistent) && !k.is(repeatable) && k.lease.loss == nil {
+			return true
+		}
+	}
+	return false
 }
 
 func (c *Client) revokeLeases() error {

@@ -607,6 +607,39 @@ func TestCloseWaitsForTheResultOfFinishedWork(t *testing.T) {
 	})
 }
 
+func TestCloseDuringAReconnectWaitsForTheResultOfFinishedWork(t *testing.T) {
+	forEachForm(t, script{unanswered: lastRequests}, outcomes{
+		"claimed item": {"queue.ack", nil},
+		"tick":         {"slot.finish done", ErrOutcomeUnknown},
+		"item":         {"queue.ack", ErrClosed},
+		"run":          {"job.claim, slot.finish done", ErrClosed},
+
+		"lock, lock function, leadership, leader, partition": notOffered,
+	}, func(w *work, want outcome) {
+		w.finish(nil)
+		w.sent()
+		endOutage := w.startOutage()
+		closed := background(w.c.Close)
+		pass(0)
+		endOutage()
+		w.wantRevocationAfter(want, closed)
+	})
+}
+
+func TestCloseInAnOutageWaitsLongerOnlyForAResult(t *testing.T) {
+	for form, want := range map[string]time.Duration{
+		"lock": closeWithin, "claimed item": 2 * closeWithin, "tick": 2 * closeWithin,
+	} {
+		withWork(t, form, script{unanswered: lastRequests}, func(w *work) {
+			w.finish(nil)
+			defer w.startOutage()()
+			began := time.Now()
+			wantError(w.t, w.c.Close(), ErrUnavailable)
+			wantEqual(w.t, "the duration of Close", time.Since(began), want)
+		})
+	}
+}
+
 func TestCloseEndsAWaitAtOnce(t *testing.T) {
 	whileWaiting(t, func(w *work, _ *request) {
 		closed := background(w.c.Close)

@@ -30,6 +30,7 @@ type script struct {
 	isBroken   bool          // checks and releases report that the grant was broken
 	endedLease any           // a lease that has expired
 	restores   int           // each restore changes the cluster's id
+	outage     chan struct{} // if set, hellos are answered only once it is closed
 }
 
 var (
@@ -53,6 +54,12 @@ func (n *grantingNode) change(change func(*script)) {
 }
 
 func (n *grantingNode) respond(r *request) bool {
+	if r.Hello != nil {
+		var outage chan struct{}
+		if n.change(func(s *script) { outage = s.outage }); outage != nil {
+			<-outage
+		}
+	}
 	n.scriptMu.Lock()
 	defer n.scriptMu.Unlock()
 	n.latest[r.Op] = r
@@ -142,6 +149,16 @@ func (n *grantingNode) reconnect() {
 	for n.last("hello") == old {
 		pass(moment)
 	}
+}
+
+// startOutage breaks the connection. The client gets no new connection until end is called.
+func (n *grantingNode) startOutage() (end func()) {
+	pass(minLifetime)
+	outage := make(chan struct{})
+	n.change(func(s *script) { s.outage = outage })
+	n.last("hello").ws.CloseNow()
+	pass(0)
+	return func() { close(outage) }
 }
 
 // freeze advances the client's clock. No timer fires before the next call of pass.
