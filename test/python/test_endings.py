@@ -16,12 +16,13 @@ from work_forms import (
     MARGIN,
     NOT_OFFERED,
     TTL,
+    AsyncioWork,
     ThreadedWork,
     each_form,
     result_of,
 )
 
-from holdfast_client import LockLost, Stuck, Unavailable
+from holdfast_client import HoldfastError, LockLost, Stuck, Unavailable
 from holdfast_client._aio import platform
 
 MOMENT = 0.05
@@ -35,6 +36,7 @@ WITHOUT_LIMIT = "claimed run, run, tick, decorated tick"
 
 all_forms = pytest.mark.parametrize("form", FORMS)
 only_threads = pytest.mark.parametrize("work", [ThreadedWork], ids=["threads"], indirect=True)
+only_asyncio = pytest.mark.parametrize("work", [AsyncioWork], ids=["asyncio"], indirect=True)
 
 
 def outcome(work):
@@ -614,6 +616,83 @@ def test_close_does_not_overtake_the_retry_of_a_result(work, form, expected):
     assert (len(work.node.of(expected)), work.node.of("lease.revoke")) == (2, [])
     work.time.advance(3)  # A cluster that stays silent must not keep the client open.
     assert (len(work.node.of("lease.revoke")), result_of(closed)) == (1, None)
+
+
+@pytest.mark.parametrize("form", ["claimed item", "item", "claimed run", "run", "tick"])
+def test_close_during_a_reconnect_waits_for_the_result_of_finished_work(work, form):
+    work.node.unanswered = LAST_REQUESTS
+    work.start(form)
+    work.finish()
+    work.node.disconnect()
+    closed = work.close()
+    assert work.node.connections == 1  # A reconnect is delayed after a short-lived connection.
+    work.time.advance(0.9)
+    results = [one for one in work.node.requests if one["op"] in LAST_REQUESTS]
+    assert (work.node.connections, len(results)) == (2, 2)
+    assert "lease.revoke" not in work.node.sent()
+    answer_last_request(work)
+    assert (work.node.sent(), result_of(closed)) == ("lease.revoke", None)
+
+
+def cancel_during_the_result(work, form, failure=None):
+    work.node.unanswered = LAST_REQUESTS
+    work.start(form)
+    work.finish(failure)
+    work.node.sent()
+    assert work.cancel(), "the caller must get its CancelledError without waiting for the cluster"
+
+
+@only_asyncio
+@pytest.mark.parametrize(
+    ("form", "failure", "expected"),
+    [
+        ("lock", None, "lock.release"),
+        ("claimed item", None, "queue.ack"),
+        ("claimed run", None, "slot.finish done"),
+        ("tick", None, "slot.finish done"),
+        ("tick", KeyError(), "slot.finish failed"),
+    ],
+)
+def test_a_result_is_retried_after_its_caller_is_cancelled(work, form, failure, expected):
+    cancel_during_the_result(work, form, failure)
+    work.node.reject(work.node.of(expected.split()[0])[0], "UNAVAILABLE")
+    work.time.advance(0.5)
+    assert work.node.sent() == expected
+    answer_last_request(work)
+    assert (work.node.sent(), work.held.is_released) == ("", True)
+
+
+@only_asyncio
+@pytest.mark.parametrize(("cleanup", "expected"), [("release", ""), ("close", "lease.revoke")])
+def test_cleanup_does_not_overtake_the_outcome_of_a_cancelled_caller(work, cleanup, expected):
+    cancel_during_the_result(work, "claimed run")
+    cleaned = work.call(work.held.release) if cleanup == "release" else work.close()
+    work.node.reject(work.node.of("slot.finish")[0], "UNAVAILABLE")
+    work.time.advance(0.5)
+    assert work.node.sent() == "slot.finish done"
+    answer_last_request(work)
+    assert (work.node.sent(), work.held.outcome) == (expected, "done")
+    assert result_of(cleaned) is (True if cleanup == "release" else None)
+
+
+@only_asyncio
+@pytest.mark.parametrize(("method", "expected"), [("done", None), ("fail", HoldfastError)])
+def test_a_cancelled_caller_can_retry_its_outcome_but_not_change_it(work, method, expected):
+    cancel_during_the_result(work, "claimed run")
+    retried = work.call(getattr(work.held, method))
+    first, second = work.node.of("slot.finish")
+    work.node.answer(first)
+    work.node.reject(second, "SLOT_CLOSED")
+    work.time.advance(MOMENT)
+    assert (result_of(retried), work.held.outcome) == (expected, "done")
+
+
+@only_asyncio
+def test_a_run_is_released_if_the_outcome_of_a_cancelled_caller_is_rejected(work):
+    cancel_during_the_result(work, "tick")
+    work.node.reject(work.node.of("slot.finish")[0], "INVALID_PARAMETER")
+    work.time.advance(MOMENT)
+    assert work.node.sent() == "lock.release"
 
 
 @each_form(

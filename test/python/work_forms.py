@@ -184,6 +184,12 @@ class AsyncioWork(Work):
         self.time.settle()
         return future
 
+    def cancel(self):
+        """Cancels the task of the form. Returns True if the task has raised `CancelledError`."""
+        self._loop.call_soon_threadsafe(self._task.cancel)
+        self.time.settle()
+        return self._task.cancelled()
+
     def follow(self, stream):
         async def read():
             async for event in stream():
@@ -226,6 +232,7 @@ class AsyncioWork(Work):
             await self._wait()
 
     async def _perform(self, form):
+        self._task = asyncio.current_task()
         hf, function = self.hf, self._function
         if form in ("lock", "leadership"):
             held = await (hf.lock("a").acquire() if form == "lock" else hf.election("a").campaign())

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import asyncio
 from dataclasses import dataclass
+from functools import partial
 from typing import Any, Callable
 
 from .._core.call import RELEASE, Call
+from .._core.failures import closed
 from .._core.lease import Lease
 from .._core.platform import Fields
 from .._core.wire import clipped, text_of
@@ -198,10 +200,7 @@ class Held(Tenancy):
         def done(ok: Fields | None, error: HoldfastError | None) -> None:
             self._gone()
             self._outcome = self._was_held(call, ok, error) and not was_lost
-            waiting, self._on_outcome = self._on_outcome, []
-            for callback in waiting:
-                if self._context.timeouts.discard(callback):
-                    callback()
+            self._report_outcome()
 
         call = Call(self._releasing, {"key": self.key}, done, RELEASE)
         call.lease = self._lease.id
@@ -210,6 +209,12 @@ class Held(Tenancy):
             done({"released": False}, None)
         else:
             self._context.engine.requests.run(call, self._lease.ttl)
+
+    def _report_outcome(self) -> None:
+        waiting, self._on_outcome = self._on_outcome, []
+        for callback in waiting:
+            if self._context.timeouts.discard(callback):
+                callback()
 
     def _was_held(self, call: Call, ok: Fields | None, error: HoldfastError | None) -> bool:
         if ok is None:
@@ -234,6 +239,7 @@ class Held(Tenancy):
         """Records that the grant finished normally, through an operation other than a release."""
         if not self._is_given_back:
             self._outcome = True
+            self._report_outcome()
         self._is_given_back = self.was_let_go = True
         self._gone()
 
@@ -314,6 +320,8 @@ class Run(Held):
         #: The outcome that this claim has recorded, such as ``done`` or ``failed``.
         self.outcome: str | None = None
         self._finishing = 0
+        #: The outcome whose caller was cancelled before the response arrived.
+        self._unattended: str | None = None
         #: A release that the cluster reported while the outcome was being recorded.
         self._unexplained: LockLost | None = None
 
@@ -326,7 +334,10 @@ class Run(Held):
             super().lose(error)
 
     async def done(self, note: str | None = None, timeout: Duration | None = None) -> None:
-        """Marks the run as done, so that it is never run again."""
+        """Marks the run as done, so that it is never run again.
+
+        If the caller is cancelled, the request continues in the background, as it does for `fail`.
+        """
         await self._finish("done", note, timeout)
 
     async def fail(self, note: str | None = None, timeout: Duration | None = None) -> None:
@@ -343,18 +354,45 @@ class Run(Held):
         except HoldfastError:
             self.abandon()
 
+    def abandon(self) -> None:
+        # A release would overtake the retry of a cancelled caller's outcome. If that outcome
+        # cannot be recorded, `_start_recording` releases the run.
+        if not (self._finishing and self._unattended):
+            super().abandon()
+
     async def _finish(self, outcome: str, note: str | None, timeout: Duration | None) -> None:
-        params = {"key": self.key, "outcome": outcome, "note": note and clipped(note)}
         # The work is done, so wait at least a whole TTL for the result to be recorded.
         patience = timeout if timeout is not None else max(self._lease.ttl / 1000, 30)
-        self._finishing += 1
-        self._lease.finishes += 1
+        within_ms = self._context.timeout_ms(patience)
+        if self._context.is_closed:
+            raise closed("client")
         try:
-            await self._context.request("slot.finish", params, patience, nothing)
-            self.outcome = outcome
-            self._ended_well()
-        finally:
+            # A shielded task would not survive the shutdown of `asyncio.run`.
+            await self._context.outcome(partial(self._start_recording, outcome, note, within_ms))
+        except asyncio.CancelledError:
+            self._unattended = outcome
+            self.abandon()  # The request may have failed just before the cancellation.
+            raise
+
+    def _start_recording(
+        self, outcome: str, note: str | None, within_ms: float, report: Report
+    ) -> None:
+        def done(_ok: Fields | None, error: HoldfastError | None) -> None:
+            if error is None:
+                self.outcome = outcome
+                self._ended_well()
+            elif outcome == self._unattended == self.outcome:
+                error = None  # The caller has retried a request that succeeded in the background.
             self._finishing -= 1
             self._lease.finished()
             if self._unexplained is not None:
                 self.lose(self._unexplained)  # This has no effect on a run that has finished.
+            if self._unattended and not self._finishing and not self.is_released:
+                log.warning("%s: its outcome could not be recorded: %s", self, error)
+                self.abandon()
+            report(None, error)
+
+        params = {"key": self.key, "outcome": outcome, "note": note and clipped(note)}
+        self._finishing += 1
+        self._lease.finishes += 1
+        self._context.engine.requests.run(Call("slot.finish", params, done), within_ms)
