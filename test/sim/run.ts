@@ -220,7 +220,7 @@ class Run implements Simulation {
       const working = this.#working();
       if (working.length > 0) return working;
       const [healed, missing] = [healedVoters(), unserved()];
-      // A leader that is not healed may be cut off from some of the majority, and still keep leading.
+      // An unhealed leader may be cut off from some of the majority, and still keep leading.
       const isEnough = missing.length < healed.length && !healed.some(({ serves }) => serves);
       return isEnough ? [] : missing;
     });
