@@ -1,8 +1,10 @@
 /** The KV requests of Go's `concurrency.Mutex` and `concurrency.Election`. */
 import { describe, expect, test, vi } from "vitest";
+import { SINCE } from "../../src/state/index.js";
 import type { EtcdCall } from "../sim/etcd-endpoint.js";
 import { lockerOf } from "../sim/etcd-lockers.js";
 import { NAME, OTHER, OWN, World } from "./etcd-world.js";
+import { IS_RESTORED } from "./revisions.js";
 
 const KEY = `${NAME}/${OWN}`;
 const key = btoa(KEY);
@@ -39,6 +41,23 @@ describe.each(["Mutex", "Election"] as const)("%s", kind => {
     s.log(2).lagging = false;
     await s.heal(2);
     expect(s.queue).toEqual([OWN]);
+  });
+
+  test("a delayed release leaves a grant alone if its node knows no entry format", async () => {
+    const s = new World(young => {
+      young.log(2).lagging = true;
+    });
+    // A restore sets the format on every node.
+    expect(s.machines[1]!.entryFormat >= SINCE.deleteUnchanged).toBe(IS_RESTORED);
+    const release = leave((await s.send(1, enter)).reply!)!;
+    await s.send(1, enter);
+    await s.send(2, release, undefined, silent);
+    s.log(2).lagging = false;
+    s.log(2).catchUp();
+    await s.pass(1_000);
+    expect(s.queue).toEqual([OWN]);
+    await s.send(2, release);
+    expect(s.queue).toEqual([]);
   });
 
   test.each([

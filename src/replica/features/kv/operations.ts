@@ -17,7 +17,14 @@ import {
   type StateMachine,
 } from "../../../state/index.js";
 import type { Caller, Failure, KeyVersion } from "../../coordinator/index.js";
-import { isFailure, isRefusal, reading, writing } from "../../kernel/calls/call.js";
+import {
+  type Handler,
+  isFailure,
+  isRefusal,
+  linearizable,
+  reading,
+  writing,
+} from "../../kernel/calls/call.js";
 import { inLog, needing, type Operations } from "../../kernel/calls/operation.js";
 import { readingRange } from "../../kernel/permissions/operation-permissions.js";
 import { boundsOf, type SpanFields, spanOf } from "../../kernel/permissions/spans.js";
@@ -76,7 +83,7 @@ export const append = writing<"kv.append">(
   result => (result.kind === "append" ? { key: result.key, revision: result.revision } : null),
 );
 
-export const remove = writing<"kv.delete">(
+const proposeDeletion = writing<"kv.delete">(
   (params, { context: { unchangedSince }, core }) => {
     if (params.key === undefined && params.prefix === undefined) {
       return invalid("key", "specify key or prefix; the empty prefix deletes all keys");
@@ -96,6 +103,15 @@ export const remove = writing<"kv.delete">(
   },
   result => (result.kind === "delete" ? deleteResult(result) : null),
 );
+
+export const remove: Handler<"kv.delete"> = (call, params) => {
+  const isUnsure =
+    call.context.unchangedSince !== undefined &&
+    call.core.machine.entryFormat < SINCE.deleteUnchanged;
+  // The format may look old only because this node is behind, and then the condition must stay.
+  if (isUnsure) linearizable(call, () => proposeDeletion(call, params));
+  else proposeDeletion(call, params);
+};
 
 export const get = reading<"kv.get">(({ core }, { key, revision }) => {
   const found = readKey(core.machine.state, key, revision);
