@@ -160,6 +160,7 @@ export class Turns {
     this.#wasActive = false;
     const nowMs = core.time.nowMs();
     leader.tickLeases();
+    this.#parts.batcher.flushHeld();
     core.proposals.tick(nowMs);
     core.keepAlives.tick(nowMs);
     core.remaining.tick(nowMs);

@@ -8,8 +8,8 @@
  * Each entry costs every node a write, a sync and several system calls, however many commands the
  * entry contains. Under load, an entry is therefore held back to collect more commands. The entry
  * is appended once it contains at least as many commands as the uncommitted entries do, or at the
- * latest when those entries commit. A lone client that sends one command at a time is never
- * delayed. See docs/internals/adr/0002-group-commit.md.
+ * latest when those entries commit or after `MAX_HELD_MS`. A lone client that sends one command at
+ * a time is never delayed. See docs/internals/adr/0002-group-commit.md.
  *
  * In this file, a break is any command that can impose a deadline on a holder (`imposesDeadline`).
  */
@@ -57,6 +57,11 @@ const FULL_BYTES = 512 * 1024;
  * another entry is small compared with such commands.
  */
 const SMALL_COMMAND_BYTES = 4 * 1024;
+/**
+ * An entry's commands take effect at the time when the entry is appended. If the entry waited for
+ * a stalled commit, a release or an acknowledgement that arrived in time could miss its deadline.
+ */
+const MAX_HELD_MS = 100;
 
 export class EntryBatcher {
   readonly #log: Pick<ReplicatedLog, "append">;
@@ -73,8 +78,9 @@ export class EntryBatcher {
   #held = false;
   readonly #underWay = new Ring<UnderWay>();
   #commandsUnderWay = 0;
-  /** The cluster time at which the current entry was started. */
+  /** The cluster time and the wall time at which the current entry was started. */
   #stampMs = 0;
+  #wallMs = 0;
   /** Null unless the current entry contains a break. */
   #breakEntry: BreakEntry | null = null;
   entriesAppended = 0;
@@ -174,7 +180,10 @@ export class EntryBatcher {
 
   #waitsForCompany(): boolean {
     return (
-      this.#commands > 0 && this.#commands < this.#commandsUnderWay && this.#breakEntry === null
+      this.#commands > 0 &&
+      this.#commands < this.#commandsUnderWay &&
+      this.#breakEntry === null &&
+      this.#clock.clusterTimeMs() - this.#stampMs < MAX_HELD_MS
     );
   }
 
@@ -188,7 +197,8 @@ export class EntryBatcher {
     if (this.#refusal !== null) return;
     this.#term = term;
     this.#stampMs = this.#clock.clusterTimeMs();
-    this.#builder.begin(this.#stampMs, wallMs ?? this.#clock.wallMs(), this.#clock.format(term));
+    this.#wallMs = wallMs ?? this.#clock.wallMs();
+    this.#builder.begin(this.#stampMs, this.#wallMs, this.#clock.format(term));
   }
 
   /**
@@ -197,8 +207,9 @@ export class EntryBatcher {
    * would be told that it has more time than it does.
    */
   #updateStamp(): void {
-    const nowMs = this.#clock.clusterTimeMs();
-    if (nowMs > this.#stampMs) this.#builder.restamp(nowMs, this.#clock.wallMs());
+    const [nowMs, wallMs] = [this.#clock.clusterTimeMs(), this.#clock.wallMs()];
+    // Cluster time can stop while an entry is held back, but the wall time continues.
+    if (nowMs > this.#stampMs || wallMs > this.#wallMs) this.#builder.restamp(nowMs, wallMs);
   }
 
   #full(more: Uint8Array, head: CommandHead): boolean {
