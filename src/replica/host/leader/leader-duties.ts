@@ -22,7 +22,6 @@ import {
   CLUSTER_TIME,
   KEEP_ALIVE,
   KEEP_ALIVE_WITH_DEADLINES,
-  knowsDeadlines,
   REMAINING,
   withoutUnreportedBreaks,
 } from "../../features/leases/methods.js";
@@ -118,9 +117,7 @@ export class LeaderDuties {
     this.planner = new PartitionPlanner(core, this.leaseClock);
     rpc.serve(KEEP_ALIVE_WITH_DEADLINES, (leases, respond) => service.keepAlive(leases, respond));
     rpc.serve(KEEP_ALIVE, (leases, respond) =>
-      service.keepAlive(leases, replies =>
-        respond(knowsDeadlines(core().machine) ? withoutUnreportedBreaks(replies) : replies),
-      ),
+      service.keepAlive(leases, replies => respond(withoutUnreportedBreaks(replies))),
     );
     rpc.serve(CLUSTER_TIME, (_request, respond) =>
       respond(this.#servingTerm === null ? null : clusterTime.stampMs()),

@@ -1,5 +1,6 @@
 /** Grants, claims and keep-alives state the deadlines at which the cluster will end a hold. */
 import { describe, expect, it } from "vitest";
+import { withoutUnreportedBreaks } from "../../../../src/replica/features/leases/methods.js";
 import { SINCE } from "../../../../src/state/index.js";
 import { type Asked, type Client, Cluster } from "../../cluster.js";
 
@@ -31,12 +32,12 @@ function deadlinesOf(s: Cluster, client: Client, lease: string) {
   return "leases" in result ? result.leases[0]?.deadlines : undefined;
 }
 
-/** Stalls the log, and leaves the leader with an entry that has been open for a second. */
+/** Stalls the log, and leaves the leader with an entry that has been open for 70 ms. */
 function holdBackAnEntry(s: Cluster): void {
   s.logs.autoCommit = false;
   for (const count of [5, 1]) {
     for (let i = 0; i < count; i++) s.client(1).call("kv.put", { key: "a", value: "" });
-    s.loop.advance(1_000);
+    s.loop.advance(70);
   }
 }
 
@@ -215,6 +216,43 @@ describe("A keep-alive", () => {
     s.result(admin.call("role.grant", permission));
     expect(deadlinesOf(s, holder, lease)).toBeUndefined();
   });
+});
+
+it("an acknowledgement that arrives in time counts, even if commits stall past its deadline", () => {
+  const s = upgraded();
+  const [worker, name] = [s.client(2), "mails"];
+  const lease = leaseOf(s, worker);
+  s.result(worker.call("queue.configure", { name, maxRunMs: 2_000 }));
+  s.result(worker.call("queue.push", { name, value: "1" }));
+  const [item] = s.result(worker.call("queue.claim", { name, lease })).items;
+  holdBackAnEntry(s);
+  const ack = worker.call("queue.ack", { name, token: item!.token });
+  s.loop.advance(2_500);
+  commitAgain(s);
+  s.loop.advance(50);
+  expect(ack.outcome).toMatchObject({ ok: true });
+});
+
+it("an entry that was held back gets the current wall time, even if cluster time has stopped", () => {
+  const s = upgraded();
+  const { key } = granted(s, s.client(1).call("lock.acquire", { name: NAME, ttlMs: HOUR }));
+  s.logs.autoCommit = false;
+  s.client(1).call("lock.break", { key });
+  s.loop.advance(500);
+  holdBackAnEntry(s);
+  s.loop.advance(3_000);
+  commitAgain(s);
+  s.loop.advance(2);
+  expect(s.machines[0]?.wallTimeMs).toEqual(about(s.loop.wallMs()));
+});
+
+it.each([
+  ["broken", true],
+  ["denied", true],
+  ["overdue", false],
+] as const)("a reply without deadlines withholds the renewal for a %s hold: %s", (reason, is) => {
+  const reply = { ttlMs: TTL, deadlines: [{ reason }] } as never;
+  expect(withoutUnreportedBreaks([reply])).toEqual([is ? "expired" : reply]);
 });
 
 it("delayMs does not elapse early if the push joins an entry that was held back", () => {
