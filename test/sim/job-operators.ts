@@ -30,6 +30,11 @@ const ACTIONS: Record<string, (me: SimClient, job: string) => Promise<unknown>> 
   stop: (me, job) => me.client.call("job.stop", { job, by: me.name }),
   "stop a time": (me, job) => me.client.call("job.stop", { job, slot: pastSecond(me, 3) }),
   "cancel requests": (me, job) => me.client.call("job.stop", { job, requested: true }),
+  async "cancel a request that has started"(me, job) {
+    await me.client.call("job.request", { job, fromMs: pastSecond(me, 30) });
+    await me.sleep(me.random.below(200));
+    await me.client.call("job.stop", { job, requested: true });
+  },
   "timed pause": (me, job) =>
     me.client.call("job.pause", { job, forMs: 1_000 + me.random.below(2_000) }),
 };

@@ -68,7 +68,7 @@ export const JOB_REQUEST_BUGS: readonly Bug[] = [
     withinSeeds: 15,
     why: "a later time runs before an earlier time whose result it may need",
     by: /is older/,
-    overrides: CALM,
+    overrides: { ...CALM, workloads: ["job", ...Array(4).fill("jobOperator")] },
   },
   {
     name: "a requested time goes ahead of a scheduled run that waits for its retry",
@@ -99,7 +99,7 @@ export const JOB_REQUEST_BUGS: readonly Bug[] = [
     withinSeeds: 15,
     why: "work that an operator has cancelled starts again",
     by: /has finished \((failed|abandoned)\)|of a paused job|too late|overtaken/,
-    overrides: CALM,
+    overrides: { ...CALM, workloads: ["job", "job", "job", "jobOperator", "jobOperator"] },
   },
   {
     name: "a timed pause ends with the next report of the leader",
