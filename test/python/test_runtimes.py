@@ -130,6 +130,8 @@ GEVENT = """
         pass
     hf.lock("x").acquire(timeout=30).release()
 
+    # gevent would install its handler only after the fork, and miss a child that exits quickly.
+    hub.loop.install_sigchld()
     child = os.fork()
     if child == 0:
         os._exit(0 if hf.lock("x").acquire(timeout=30).release() else 1)
