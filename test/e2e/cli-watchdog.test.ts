@@ -228,25 +228,40 @@ test("the watchdog ends with CMD", async () => {
   await until("the watchdog to end", () => !lives(watchdog));
 });
 
+/** Runs a module in an empty directory. */
+async function outputOf(program: string): Promise<string> {
+  const cwd = mkdtempSync(join(tmpdir(), "holdfast-watchdog-"));
+  try {
+    const args = ["--input-type=module", "--eval", program];
+    return (await promisify(execFile)(process.execPath, args, { cwd, timeout: 30_000 })).stdout;
+  } finally {
+    rmSync(cwd, { recursive: true });
+  }
+}
+
 test("the proof that comes too late: the watchdog has ended CMD, so the code is 121 and not CMD's", async () => {
   const program = `
     import { runHeld } from ${JSON.stringify(pathToFileURL(join(ROOT, "dist/cli/held/run.js")))};
-    const endMs = performance.now() + 500;
+    import { existsSync } from "node:fs";
+    let endMs;
     const held = {
       name: "late", key: "late/1", token: 1, marginMs: 300,
       signal: new AbortController().signal,
-      get remainingMs() { return Math.max(0, endMs - performance.now()); },
+      // The time counts from CMD's start, which can take long on a busy machine.
+      get remainingMs() {
+        if (!existsSync("started")) return 60_000;
+        endMs ??= performance.now() + 500;
+        return Math.max(0, endMs - performance.now());
+      },
       onYieldAsked: () => () => {},
       release: async () => ({ heldToTheEnd: true }),
     };
     const interruption = { end() {}, exitCode: null };
     const announce = (event, message) => console.log(event, message);
-    const command = ["sleep", "60"];
+    const command = ["sh", "-c", ": > started; exec sleep 60"];
     const patience = { timeoutMs: 1000, report: () => () => {} };
     console.log(await runHeld({ held, command, ttlMs: 1500, announce, interruption, patience }));`;
-  const args = ["--input-type=module", "--eval", program];
-  const { stdout } = await promisify(execFile)(process.execPath, args, { timeout: 30_000 });
-  expect(stdout).toMatch(/^lost CMD was stopped because .*\n121\n$/);
+  expect(await outputOf(program)).toMatch(/^lost CMD was stopped because .*\n121\n$/);
 });
 
 test.each([
@@ -283,14 +298,7 @@ test.each([
       const command = ["sh", "-c", ${JSON.stringify(script)}];
       const patience = { timeoutMs: 1000, report: () => () => {} };
       console.log(await ${call});`;
-    const directory = mkdtempSync(join(tmpdir(), "holdfast-watchdog-"));
-    try {
-      const args = ["--input-type=module", "--eval", program];
-      const run = promisify(execFile)(process.execPath, args, { cwd: directory, timeout: 30_000 });
-      expect((await run).stdout).toContain(expected);
-    } finally {
-      rmSync(directory, { recursive: true });
-    }
+    expect(await outputOf(program)).toContain(expected);
   },
 );
 

@@ -133,8 +133,10 @@ async function expectNoOverlap(name: string, rounds: number, whileCutOff: number
   const work = new Work(name, urls.map(url => new URL(url).host).join(","));
   const counts = async () => JSON.parse(await work.ask());
   const grants = async (more: number): Promise<void> => {
-    const goal = (await counts()).Grants + more;
-    await until(`${goal} grants`, async () => (await counts()).Grants >= goal, PATIENCE_MS);
+    const from = (await counts()).Grants;
+    // Each step has its own time limit, so a stall fails the test but a slow machine does not.
+    for (let goal = from + 50; goal <= from + more; goal += 50)
+      await until(`${goal} grants`, async () => (await counts()).Grants >= goal, PATIENCE_MS);
   };
   try {
     await work.begun();

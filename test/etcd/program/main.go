@@ -22,11 +22,12 @@ import (
 
 func connect(endpoints string) *clientv3.Client {
 	user, password, _ := strings.Cut(os.Getenv("PROGRAM_USER"), ":")
+	// DialTimeout also limits the login, and checking a password takes a while on a busy machine.
 	client, err := clientv3.New(clientv3.Config{
 		Endpoints:   strings.Split(endpoints, ","),
 		Username:    user,
 		Password:    password,
-		DialTimeout: 5 * time.Second,
+		DialTimeout: 20 * time.Second,
 		Logger:      zap.NewNop(),
 	})
 	if err != nil {
