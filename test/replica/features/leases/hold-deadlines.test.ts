@@ -91,6 +91,21 @@ describe("The response to a lock request", () => {
     expect(granted(s, waiting).deadline?.afterRequestMs).toEqual(about(4_010));
   });
 
+  it("states a maxHoldMs that the cluster honours, if an entry that was held back grants it", () => {
+    const s = upgraded();
+    const holder = s.client(1);
+    s.result(holder.call("lock.configure", { name: NAME, maxHoldMs: 4_000 }));
+    const lease = leaseOf(s, holder);
+    holdBackAnEntry(s);
+    const sentMs = s.loop.monotonicMs();
+    const request = holder.call("lock.acquire", { name: NAME, lease });
+    commitAgain(s);
+    const { key, deadline } = granted(s, request);
+    expect(deadline?.afterRequestMs).toEqual(about(4_010));
+    s.loop.advance(sentMs + 3_990 - s.loop.monotonicMs());
+    expect(s.result(holder.call("lock.release", { key }))).toMatchObject({ released: true });
+  });
+
   it("states the remaining time if it is a stored response", () => {
     const s = upgraded();
     s.result(s.client(1).call("lock.configure", { name: NAME, maxHoldMs: 4_000 }));
