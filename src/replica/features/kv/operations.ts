@@ -13,18 +13,10 @@ import {
   type RangeQuery,
   type RangeResult,
   readKey,
-  SINCE,
   type StateMachine,
 } from "../../../state/index.js";
 import type { Caller, Failure, KeyVersion } from "../../coordinator/index.js";
-import {
-  type Handler,
-  isFailure,
-  isRefusal,
-  linearizable,
-  reading,
-  writing,
-} from "../../kernel/calls/call.js";
+import { isFailure, isRefusal, reading, writing } from "../../kernel/calls/call.js";
 import { inLog, needing, type Operations } from "../../kernel/calls/operation.js";
 import { readingRange } from "../../kernel/permissions/operation-permissions.js";
 import { boundsOf, type SpanFields, spanOf } from "../../kernel/permissions/spans.js";
@@ -83,18 +75,15 @@ export const append = writing<"kv.append">(
   result => (result.kind === "append" ? { key: result.key, revision: result.revision } : null),
 );
 
-const proposeDeletion = writing<"kv.delete">(
-  (params, { context: { unchangedSince }, core }) => {
+export const remove = writing<"kv.delete">(
+  (params, { context: { unchangedSince } }) => {
     if (params.key === undefined && params.prefix === undefined) {
       return invalid("key", "specify key or prefix; the empty prefix deletes all keys");
     }
     const span = spanOf(params);
     if (isFailure(span)) return span;
-    if (
-      unchangedSince !== undefined &&
-      "key" in span &&
-      core.machine.entryFormat >= SINCE.deleteUnchanged
-    )
+    // Every member can read this command, even if this node is too far behind to know the format.
+    if (unchangedSince !== undefined && "key" in span)
       return { kind: "kv.deleteUnchanged", key: span.key, since: unchangedSince };
     const command: Mutable<CommandOf<"kv.delete">> = { kind: "kv.delete", span };
     if (params.prev === true) command.prev = true;
@@ -103,15 +92,6 @@ const proposeDeletion = writing<"kv.delete">(
   },
   result => (result.kind === "delete" ? deleteResult(result) : null),
 );
-
-export const remove: Handler<"kv.delete"> = (call, params) => {
-  const isUnsure =
-    call.context.unchangedSince !== undefined &&
-    call.core.machine.entryFormat < SINCE.deleteUnchanged;
-  // The format may look old only because this node is behind, and then the condition must stay.
-  if (isUnsure) linearizable(call, () => proposeDeletion(call, params));
-  else proposeDeletion(call, params);
-};
 
 export const get = reading<"kv.get">(({ core }, { key, revision }) => {
   const found = readKey(core.machine.state, key, revision);
