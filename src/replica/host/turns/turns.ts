@@ -69,6 +69,8 @@ export class Turns {
     const { snapshots } = this.#parts;
     const { gate } = core;
     if (gate.isClosed) {
+      // A large command must not extend the time for which an entry is held back.
+      batcher.flushHeld();
       health.betweenSlices();
       entries.sliceEnded();
     }

@@ -183,7 +183,8 @@ export class EntryBatcher {
       this.#commands > 0 &&
       this.#commands < this.#commandsUnderWay &&
       this.#breakEntry === null &&
-      this.#clock.clusterTimeMs() - this.#stampMs < MAX_HELD_MS
+      // Cluster time can stop. The wall clock can step back, which also ends the wait.
+      Math.abs(this.#clock.wallMs() - this.#wallMs) < MAX_HELD_MS
     );
   }
 

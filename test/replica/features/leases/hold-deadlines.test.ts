@@ -255,10 +255,46 @@ it("an entry that was held back gets the current wall time, even if cluster time
   s.client(1).call("lock.break", { key });
   s.loop.advance(500);
   holdBackAnEntry(s);
-  s.loop.advance(3_000);
   commitAgain(s);
   s.loop.advance(2);
   expect(s.machines[0]?.wallTimeMs).toEqual(about(s.loop.wallMs()));
+});
+
+it("a claim that arrives in time counts, even if commits stall and cluster time has stopped", () => {
+  const s = upgraded();
+  const { key } = granted(s, s.client(2).call("lock.acquire", { name: NAME, ttlMs: HOUR }));
+  s.logs.autoCommit = false;
+  s.client(1).call("lock.break", { key });
+  holdBackAnEntry(s);
+  const slot = s.loop.wallMs();
+  const claim = s.client(2).call("slot.claim", { job: "j", slot, lateMs: 1_000, ttlMs: HOUR });
+  s.loop.advance(2_000);
+  commitAgain(s);
+  s.loop.advance(50);
+  expect(claim.outcome).toMatchObject({ ok: true });
+});
+
+it("an acknowledgement that arrives in time does not wait for the slices of a large command", () => {
+  const s = new Cluster(1, { commandSliceSteps: 1 });
+  s.loop.advance(1_000);
+  const [worker, name] = [s.client(1), "mails"];
+  for (let at = 0; at < 40_000; at += 100) {
+    const keys = Array.from({ length: 100 }, (_, i) => `big/${at + i}`);
+    s.results(...keys.map(key => worker.call("kv.put", { key, value: "" })));
+  }
+  const lease = leaseOf(s, worker);
+  s.result(worker.call("queue.configure", { name, maxRunMs: 2_000 }));
+  s.result(worker.call("queue.push", { name, value: "1" }));
+  const [item] = s.result(worker.call("queue.claim", { name, lease })).items;
+  s.loop.advance(1_800);
+  s.logs.autoCommit = false;
+  worker.call("kv.put", { key: "a", value: "" });
+  worker.call("kv.delete", { prefix: "big/" });
+  s.loop.advance(2);
+  const ack = worker.call("queue.ack", { name, token: item!.token });
+  commitAgain(s);
+  s.result(ack);
+  expect(ack.outcome).toMatchObject({ ok: true });
 });
 
 it.each([
