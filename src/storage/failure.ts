@@ -16,7 +16,9 @@ export class StorageError extends Error {
 
 const REPLACE =
   "Do not delete or edit individual files. Restore the whole directory from a copy made since the node last ran, " +
-  "or remove this member from the cluster and add it again with an empty directory.";
+  "or remove this member from the cluster and add it again with an empty directory: run holdfast member remove " +
+  "and holdfast member add, start the node with --initial-cluster-state existing, and run holdfast member promote. " +
+  "If no majority can run, start an intact member with --force-new-cluster, or restore a backup.";
 
 const CHECK = "Check the device and the directory's permissions, then start the node again.";
 const ALLOW_MORE =

@@ -12,15 +12,14 @@ import { HEAD_BYTES, isZero } from "./layout.js";
 import { segmentName } from "./names.js";
 import { readRecords } from "./record.js";
 import { Replay } from "./replay.js";
-import { type Chain, findBatch, scanSegment } from "./scan.js";
-import { readFile, readSegmentHead } from "./segment-file.js";
+import { type Chain, type Ending, findBatch, scanSegment } from "./scan.js";
+import { readFile, readSegmentHead, type SegmentHead } from "./segment-file.js";
 import type { SegmentPlace } from "./wal.js";
 
-interface LoadedSegment {
+interface LoadedSegment extends SegmentHead {
   readonly sequence: number;
   readonly path: string;
   readonly bytes: Uint8Array;
-  readonly salt: number;
 }
 
 interface TornBatch {
@@ -71,8 +70,7 @@ export function* readLog(
     expected += 1;
     const path = directory.file(segmentName(sequence));
     const bytes = yield* readFile(directory, path);
-    const salt = readSegmentHead(directory, sequence, bytes);
-    reader.take({ sequence, path, bytes, salt });
+    reader.take({ sequence, path, bytes, ...readSegmentHead(directory, sequence, bytes) });
   }
   return reader.result();
 }
@@ -80,6 +78,18 @@ export function* readLog(
 function missing(directory: DataDirectory, sequence: number): StorageError {
   const file = directory.file(segmentName(sequence));
   return new StorageError(damaged(file, null, "the file is missing from the log"));
+}
+
+/**
+ * Returns an error if the log runs into the end of a file that is shorter than it was created. No
+ * crash shortens a file. A file that has lost only unused space still contains the whole log.
+ */
+function truncation(segment: LoadedSegment, ending: Ending): StorageError | null {
+  const { bytes, path, sizeBytes } = segment;
+  const reachesEnd = ending.kind === "torn" ? ending.isCutOff === true : ending.at === bytes.length;
+  if (!reachesEnd || bytes.length >= sizeBytes) return null;
+  const what = `the file was truncated from ${sizeBytes} to ${bytes.length} bytes`;
+  return new StorageError(damaged(path, ending.at, what));
 }
 
 class LogReader {
@@ -91,6 +101,8 @@ class LogReader {
   #last: LastSegment | null = null;
   /** The first bad batch. It counts as torn unless a good batch follows it. */
   #torn: TornBatch | null = null;
+  /** A truncation that later segments have not shown to be harmless. */
+  #truncation: StorageError | null = null;
 
   constructor(directory: DataDirectory, keepAfter: LogIndex) {
     this.#directory = directory;
@@ -98,6 +110,9 @@ class LogReader {
   }
 
   take(segment: LoadedSegment): void {
+    // After a rollback, an earlier release shrinks the last segment without changing its header,
+    // and may then fill it completely. The next segment that it creates has no recorded size.
+    if (segment.sizeBytes === 0) this.#truncation = null;
     if (this.#torn !== null) {
       this.#checkBehindTorn(segment);
       return;
@@ -115,13 +130,16 @@ class LogReader {
     if (hasBatch) this.#places.push({ sequence, path, startIndex: this.#replay.segmentStart });
     if (hasBatch || this.#last === null) this.#last = { sequence, path, bytes, end };
     if (ending.kind === "damaged") throw new StorageError(damaged(path, ending.at, ending.why));
+    this.#truncation = (hasBatch ? null : this.#truncation) ?? truncation(segment, ending);
     if (ending.kind === "clean") return;
     const { at, searchFrom, why } = ending;
     this.#torn = { path, at, why };
     this.#checkNoBatch(path, findBatch(bytes, searchFrom, salt, checksum));
   }
 
+  /** @throws StorageError */
   result(): RecoveredLog {
+    if (this.#truncation !== null) throw this.#truncation;
     const notes: string[] = [];
     if (this.#torn !== null) {
       const { path, at, why } = this.#torn;

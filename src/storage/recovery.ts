@@ -9,7 +9,7 @@ import type { DataDirectory } from "./data-directory.js";
 import { damaged, StorageError } from "./failure.js";
 import { FILE_KIND, HEAD_BYTES, isZero, readHead, readIdentity } from "./layout.js";
 import { checkLogEnd } from "./log-end.js";
-import { type RecoveredLog, readLog } from "./log-reader.js";
+import type { RecoveredLog } from "./log-reader.js";
 import {
   DAMAGED_SUFFIX,
   type DirectoryListing,
@@ -18,6 +18,7 @@ import {
   segmentName,
   sortNames,
 } from "./names.js";
+import { type NeededLog, readNeededLog } from "./needed-log.js";
 import { copySegment, readFile, readSegmentHead } from "./segment-file.js";
 import { openSnapshotFile } from "./snapshot-reader.js";
 import type { WalStart } from "./wal.js";
@@ -53,7 +54,7 @@ export function* recover(directory: DataDirectory): Coroutine<RecoveredState | n
   }
   directory.identity = yield* readIdentityFile(directory);
   const choice = yield* chooseSnapshot(directory, listing.snapshots);
-  const log = yield* readLog(directory, listing.segments, choice.snapshot?.index ?? 0);
+  const log = yield* readNeededLog(directory, listing.segments, choice.snapshot?.index ?? 0);
   if (listing.hasLogEnd) yield* checkLogEnd(directory, log);
   const needsReset = reconcile(directory, log, choice);
   const start = yield* settle(directory, listing, log, choice);
@@ -165,7 +166,7 @@ function reconcile(directory: DataDirectory, log: RecoveredLog, choice: Snapshot
 function* settle(
   directory: DataDirectory,
   listing: DirectoryListing,
-  log: RecoveredLog,
+  log: NeededLog,
   choice: SnapshotChoice,
 ): Coroutine<WalStart> {
   const { disk, path } = directory;
@@ -187,6 +188,11 @@ function* settle(
     yield* done(renamed => disk.rename(from, from + DAMAGED_SUFFIX, renamed));
   }
   yield* done(synced => disk.syncDirectory(path, synced));
+  // The snapshot's name is durable now. If a crash undoes some of these removals, the next recovery
+  // skips the remaining segments again.
+  for (const skipped of log.skipped) {
+    yield* done(removed => disk.remove(directory.file(segmentName(skipped)), removed));
+  }
   const { chain, places, replay } = log;
   const { committed, hardState, peers, runs } = replay;
   return { segment, position: end, chain, places: [...places], runs, hardState, committed, peers };

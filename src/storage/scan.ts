@@ -33,6 +33,8 @@ export type Ending =
       readonly at: number;
       readonly searchFrom: number;
       readonly why: string;
+      /** True if the file ends inside the batch. */
+      readonly isCutOff?: true;
     }
   | { readonly kind: "damaged"; readonly at: number; readonly why: string }
   /** A good batch that does not follow the previous batch in the chain. */
@@ -78,7 +80,7 @@ function classify(bytes: Uint8Array, at: number, header: BatchHeader | null): En
   const size = bytes.length;
   if (isZero(bytes, at, size)) return { kind: "clean", at };
   if (size - at < SECTOR_BYTES) {
-    return { kind: "torn", at, searchFrom: size, why: "the file ends inside its first sector" };
+    return cutOff(at, size, "the file ends inside its first sector");
   }
   const next = at + SECTOR_BYTES;
   if (isZero(bytes, at, next)) {
@@ -88,7 +90,7 @@ function classify(bytes: Uint8Array, at: number, header: BatchHeader | null): En
     return { kind: "damaged", at, why: "the batch header is corrupt" };
   }
   const end = at + header.length;
-  if (end > size) return { kind: "torn", at, searchFrom: size, why: "its trailer is missing" };
+  if (end > size) return cutOff(at, size, "its trailer is missing");
   if (isZero(bytes, end - BATCH_TRAILER_BYTES, end)) {
     return { kind: "torn", at, searchFrom: end, why: "its trailer was never written" };
   }
@@ -96,6 +98,10 @@ function classify(bytes: Uint8Array, at: number, header: BatchHeader | null): En
     return { kind: "torn", at, searchFrom: end, why: "a sector of it was never written" };
   }
   return { kind: "damaged", at, why: `batch ${header.number} fails its checksum` };
+}
+
+function cutOff(at: number, size: number, why: string): Ending {
+  return { kind: "torn", at, searchFrom: size, why, isCutOff: true };
 }
 
 function findZeroSector(bytes: Uint8Array, from: number, to: number): boolean {

@@ -22,6 +22,7 @@ import {
 import { PART_SUFFIX, segmentName } from "./names.js";
 
 const SALT_OFFSET = HEAD_FIELDS_OFFSET + 8;
+const SIZE_OFFSET = SALT_OFFSET + 4;
 /**
  * The copy of the last segment that recovery makes gets only this many zero-filled pieces, to keep
  * startup fast.
@@ -95,9 +96,10 @@ export function* createSegment(
   const salt = directory.random.below(0x1_0000_0000);
   const file = yield* value<DiskFile>(end => disk.open(path + PART_SUFFIX, "createSynced", end));
   try {
-    const head = segmentHead(directory, sequence, salt);
-    yield* directory.inBackground(haste.isUrgent(), writePiece(file, [head], 0));
     const sizeBytes = yield* fill(directory, file, HEAD_BYTES, limits.segmentBytes, haste);
+    // The header comes last, because it records the size.
+    const head = segmentHead(directory, sequence, { salt, sizeBytes });
+    yield* directory.inBackground(haste.isUrgent(), writePiece(file, [head], 0));
     yield* done(end => disk.rename(path + PART_SUFFIX, path, end));
     yield* done(end => disk.syncDirectory(directory.path, end));
     return { sequence, path, salt, sizeBytes, file };
@@ -122,20 +124,22 @@ export function* copySegment(
   const path = directory.file(segmentName(sequence));
   const spare = roundUpToSector(end) + SPARE_PIECES * limits.pieceBytes;
   const sizeBytes = Math.max(end, Math.min(limits.segmentBytes, spare));
+  const { salt } = readSegmentHead(directory, sequence, bytes);
+  const head = segmentHead(directory, sequence, { salt, sizeBytes });
   const file = yield* value<DiskFile>(opened =>
     disk.open(path + PART_SUFFIX, "createSynced", opened),
   );
   try {
     // Write everything as one piece. The node is still starting, so a large write delays no other
     // sync.
-    yield* writePiece(file, [bytes.subarray(0, end)], 0);
+    yield* writePiece(file, [head, bytes.subarray(HEAD_BYTES, end)], 0);
     yield* fill(directory, file, end, sizeBytes, AT_ONCE);
     yield* done(renamed => disk.rename(path + PART_SUFFIX, path, renamed));
   } catch (error) {
     file.close(() => {});
     throw error;
   }
-  return { sequence, path, salt: saltOf(bytes), sizeBytes, file };
+  return { sequence, path, salt, sizeBytes, file };
 }
 
 /**
@@ -183,27 +187,31 @@ export function* writePiece(
   yield* done(end => file.writeAndSync(parts, position, end));
 }
 
-function segmentHead(directory: DataDirectory, sequence: number, salt: number): Uint8Array {
+export interface SegmentHead {
+  readonly salt: number;
+  /** The size with which the file was created, or 0 if 0.7.0 or an earlier release created it. */
+  readonly sizeBytes: number;
+}
+
+function segmentHead(directory: DataDirectory, sequence: number, fields: SegmentHead): Uint8Array {
   const head = directory.bytes.allocate(HEAD_BYTES);
   const view = writeHead(head, FILE_KIND.segment, directory.known);
   writeUint53(view, HEAD_FIELDS_OFFSET, sequence);
-  view.setUint32(SALT_OFFSET, salt, true);
+  view.setUint32(SALT_OFFSET, fields.salt, true);
+  writeUint53(view, SIZE_OFFSET, fields.sizeBytes);
   sealHead(head, directory.checksum);
   return head;
 }
 
-const saltOf = (bytes: Uint8Array): number =>
-  new DataView(bytes.buffer, bytes.byteOffset).getUint32(SALT_OFFSET, true);
-
 /**
- * Checks a segment's header and returns its salt.
+ * Checks a segment's header and returns its fields.
  * @throws StorageError DAMAGED or FORMAT_TOO_NEW
  */
 export function readSegmentHead(
   directory: DataDirectory,
   sequence: number,
   bytes: Uint8Array,
-): number {
+): SegmentHead {
   const path = directory.file(segmentName(sequence));
   const view = readHead(path, bytes, FILE_KIND.segment, directory.checksum);
   if (directory.identity !== null) checkIdentity(path, view, directory.identity);
@@ -212,7 +220,7 @@ export function readSegmentHead(
       damaged(path, HEAD_FIELDS_OFFSET, "the segment's header does not match its file name"),
     );
   }
-  return saltOf(bytes);
+  return { salt: view.getUint32(SALT_OFFSET, true), sizeBytes: readUint53(view, SIZE_OFFSET) };
 }
 
 /** Reads a whole file into memory. Use this only for files of bounded size. */

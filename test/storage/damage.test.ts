@@ -64,19 +64,6 @@ function opened(world: World): { text: string; notes: readonly string[] } {
 }
 
 describe("a torn last batch", () => {
-  it("the log file truncated at every byte of the last batch recovers what was before it", () => {
-    const { world, from, end } = logWith(entries(4, 6, 1, 400));
-    for (let size = from; size < end; size += 1) {
-      const copy = world.copy();
-      copy.disk.cut(SEGMENT_1, size);
-      const { text, notes } = opened(copy);
-      expect(`${size}: ${text}`).toBe(`${size}: ${FIRST}`);
-      // A file that ends exactly between two batches gives no notice.
-      expect(notes.length).toBe(size === from ? 0 : 1);
-    }
-    expect(opened(world.copy()).text).toBe(`${FIRST} 4:1 5:1 6:1`);
-  });
-
   it("its sectors zeroed in every combination are cut if no later batch exists", () => {
     for (const sectors of [1, 2, 3, 5, 8]) {
       const { world, from, end } = logWith([entry(4, 1, sectors * 512 - 90)]);

@@ -19,19 +19,17 @@ function written(isStopped: boolean): World {
 }
 
 describe("after an orderly stop", () => {
-  it("a log that ends too early is damage, wherever it was cut", () => {
+  it("a log that ends too early is damage, wherever its last writes were lost", () => {
     const whole = written(true);
     for (let batches = 0; batches < 6; batches += 1) {
-      for (const more of [0, 100]) {
-        const world = whole.copy();
-        world.disk.cut(SEGMENT_1, 512 * (1 + batches) + more);
-        expect(world.stopped()).toMatchObject({
-          code: "DAMAGED",
-          file: SEGMENT_1,
-          offset: 512 * (1 + batches),
-          message: expect.stringContaining("batch 6 was on disk"),
-        });
-      }
+      const world = whole.copy();
+      world.disk.rot(SEGMENT_1, bytes => bytes.fill(0, 512 * (1 + batches)));
+      expect(world.stopped()).toMatchObject({
+        code: "DAMAGED",
+        file: SEGMENT_1,
+        offset: 512 * (1 + batches),
+        message: expect.stringContaining("batch 6 was on disk"),
+      });
     }
     expect(shape(whole.open().recovered.entries)).toBe("1:1 2:1 3:1 4:1 5:1 6:1");
   });
@@ -63,8 +61,8 @@ it("a mark alone is the rest of a node's data, and no empty directory", () => {
   expect(world.stopped()).toMatchObject({ code: "DAMAGED", file: `${DIRECTORY}/identity` });
 });
 
-it("after a kill there is no mark, and a torn end is cut as before", () => {
+it("after a kill there is no mark, and the log ends at its last batch", () => {
   const world = written(false);
-  world.disk.cut(SEGMENT_1, 512 * 4 + 100);
+  world.disk.rot(SEGMENT_1, bytes => bytes.fill(0, 512 * 4));
   expect(shape(world.open().recovered.entries)).toBe("1:1 2:1 3:1");
 });

@@ -21,7 +21,7 @@ function segmentsOf(world: World): string[] {
     .map(name => Buffer.from(world.disk.bytes(`${DIRECTORY}/${name}`) as Uint8Array))
     .map(bytes => bytes.subarray(0, bytes.findLastIndex(byte => byte !== 0) + 1))
     .filter(bytes => bytes.length > 512)
-    .map(bytes => bytes.toString("hex"));
+    .map(bytes => bytes.subarray(512).toString("hex"));
 }
 
 describe("the log", () => {

@@ -105,6 +105,8 @@ describe("snapshots", () => {
         return sink;
       });
       const [second, third] = sinks as [SnapshotSink, SnapshotSink];
+      // With equal times, the third cannot overtake the second.
+      world.takesMs = () => 1;
       second.finish(() => {});
       world.ok(done => third.finish(done));
       const [oldest = ""] = world.segments();
