@@ -1,4 +1,5 @@
 /** The log's failure codes and messages. Each message says what happened and what to do. */
+import type { Conflict } from "../raft/index.js";
 import { FAILURE_CODE, type FailureCode, type StorageFailure } from "../storage/contract.js";
 import type { LogFailure } from "./port/index.js";
 
@@ -8,6 +9,7 @@ export const LOG_FAILURE = {
   damaged: "WAL_DAMAGED",
   formatTooNew: "FORMAT_TOO_NEW",
   directoryLocked: "DIRECTORY_LOCKED",
+  logConflict: "LOG_CONFLICT",
   memberReplaced: "MEMBER_REPLACED",
   memberRemoved: "MEMBER_REMOVED",
   clusterMismatch: "CLUSTER_MISMATCH",
@@ -28,6 +30,18 @@ const BY_CODE: Readonly<Record<FailureCode, string>> = {
 /** Converts a storage failure. The message begins with the affected file. */
 export function fromStorage(failure: StorageFailure): LogFailure {
   return { code: BY_CODE[failure.code], message: `${failure.message}. ${failure.remedy}` };
+}
+
+export function logConflict(leader: string, { index, term }: Conflict): LogFailure {
+  return {
+    code: LOG_FAILURE.logConflict,
+    message:
+      `The leader, ${leader}, has committed entry ${index} in term ${term}, but this node has ` +
+      "committed a different entry at that index. Another member's disk has lost acknowledged " +
+      "writes, and the cluster has continued without them. It may have repeated fencing tokens " +
+      "and sequence numbers. Keep this data directory, which may hold the only copy of those " +
+      'writes, and follow "The cluster has lost acknowledged writes" in the troubleshooting guide.',
+  };
 }
 
 export function memberReplaced(reason: string): LogFailure {

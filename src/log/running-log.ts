@@ -11,7 +11,7 @@ import { ApplyQueue } from "./apply-queue.js";
 import { ClusterNotes } from "./cluster-notes.js";
 import { DiskLag } from "./disk-lag.js";
 import { Failovers } from "./failovers.js";
-import { fromStorage, memberReplaced } from "./failure.js";
+import { fromStorage, logConflict, memberReplaced } from "./failure.js";
 import { HeldLeader } from "./held-leader.js";
 import { LeadershipTransfer } from "./leadership-transfer.js";
 import type { Links, LinksEvents } from "./links.js";
@@ -411,7 +411,11 @@ export class RunningLog {
   #received(message: Message): void {
     if (message.type === "heartbeat") this.#checkMemory(message);
     this.#failovers.received(message);
-    if (!this.#halted) this.#loop.step(message);
+    if (this.#halted) return;
+    this.#loop.step(message);
+    const { conflict } = this.#raft;
+    if (conflict !== null)
+      this.#failed(logConflict(nameOf(this.#raft.configuration, conflict.leader), conflict));
   }
 
   /**

@@ -24,6 +24,7 @@ import { verdict } from "./quorum/quorum.js";
 import { Forwarding } from "./reads/forwarding.js";
 import { type ReadRequest, ReadRounds } from "./reads/rounds.js";
 import type { ReadState, SnapshotRequest } from "./ready.js";
+import type { Conflict } from "./replication/conflict.js";
 
 export type Role = "follower" | "pre-candidate" | "candidate" | "leader";
 
@@ -118,6 +119,9 @@ export class Core {
   durable: LogIndex = logIndex(0);
   /** The greatest term known to be durable. */
   durableTerm: Term;
+
+  /** The first proof that the leader's committed log differs from this node's. */
+  conflict: Conflict | null = null;
 
   outbox: Message[] = [];
   deferred: Message[] = [];

@@ -5,3 +5,4 @@ export type { MembershipChange, NewMember } from "./membership/change.js";
 export { DEFAULT_RAFT_OPTIONS, type RaftOptions } from "./options.js";
 export * from "./raft.js";
 export type { Leadership, ReadState, Ready, SnapshotRequest } from "./ready.js";
+export type { Conflict } from "./replication/conflict.js";

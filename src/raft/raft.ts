@@ -23,6 +23,7 @@ import type { Message } from "./message/message.js";
 import { checkOptions } from "./options.js";
 import { onRead, onReadReply } from "./reads/read-requests.js";
 import type { Leadership, Ready } from "./ready.js";
+import { type Conflict, contradicts } from "./replication/conflict.js";
 import { onAppend, onSnapshot } from "./replication/follow.js";
 import { commitAsLeader, onHeartbeat } from "./replication/heartbeat.js";
 import { advanceCommit, onAppendReply, onHeartbeatReply } from "./replication/replies.js";
@@ -105,6 +106,14 @@ export class Raft {
   }
 
   /**
+   * Not null once a leader has committed an entry that contradicts this node's committed log. Check
+   * this after each `step`, and stop the node.
+   */
+  get conflict(): Conflict | null {
+    return this.core.conflict;
+  }
+
+  /**
    * Passes a message to its handler. The message's term must equal this node's term, unless the
    * message is a pre-vote or a granted pre-vote.
    */
@@ -112,14 +121,17 @@ export class Raft {
     const { core } = this;
     switch (message.type) {
       case "append":
+        if (contradicts(core, message)) break;
         this.leaderSeen(message.from);
         onAppend(core, message);
         break;
       case "heartbeat":
+        if (contradicts(core, message)) break;
         this.leaderSeen(message.from);
         onHeartbeat(core, message);
         break;
       case "commit":
+        if (contradicts(core, message)) break;
         this.leaderSeen(message.from);
         commitAsLeader(core, message);
         break;

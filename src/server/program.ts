@@ -38,6 +38,7 @@ const EXIT = { stopped: 0, cannotGoOn: 1, refused: 4 } as const;
 const REFUSED: readonly string[] = [
   "CONFIGURATION",
   "LISTEN_FAILED",
+  "LOG_CONFLICT",
   "MEMBER_REMOVED",
   "SKIP_REJECTED",
 ];

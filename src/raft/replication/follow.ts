@@ -9,8 +9,8 @@ export function onAppend(core: Core, message: Append): void {
   const last = logIndex(previousIndex + entries.length);
   if (last <= log.committed) {
     // The append contains only entries that this node has already committed. The usual check of
-    // `previousTerm` may be impossible, because that entry may no longer be in memory. The check is
-    // also unnecessary, because committed entries always match the leader's entries.
+    // `previousTerm` may be impossible, because that entry may no longer be in memory. Committed
+    // entries match the leader's entries, and conflict.ts has checked those that are in memory.
     acknowledge(core, log.committed);
     return;
   }
