@@ -127,6 +127,7 @@ export const FIXED_SCENARIOS = [
   "outage",
   "resentItemClaim",
   "resentRunClaim",
+  "damagedDisk",
 ] as const;
 export type FixedScenario = (typeof FIXED_SCENARIOS)[number];
 

@@ -10,14 +10,15 @@ import {
 import type { LogFailure, LogHost, ReplicatedLog } from "../../../src/log/port/index.js";
 import { createReplica, type Replica } from "../../../src/replica/index.js";
 import { nodeBytes, nodeChecksum } from "../../../src/server/ports/index.js";
+import type { MemoryDisk } from "../../../src/testing/memory-disk.js";
 import { quickSecrets } from "../../../src/testing/secrets.js";
 import { CALL_PORT, serveCall, sessionOver, WEBSOCKET_PORT } from "../client-endpoints.js";
 import { ETCD_PORT, etcdEndpoint } from "../etcd-endpoint.js";
 import { networkOf } from "../framing.js";
 import { NodeDisk } from "../node-disk.js";
 import { drawDrift, Process } from "../process.js";
-import { HASH_EVERY } from "./era.js";
-import type { Site } from "./site.js";
+import type { World } from "../world.js";
+import { type Era, HASH_EVERY } from "./era.js";
 
 const PEER_PORT = 2380;
 const DIRECTORY = "/data";
@@ -27,9 +28,17 @@ export const memberOf = (name: string): InitialMember => ({
   peerUrls: [`http://${name}:${PEER_PORT}`],
 });
 
+/** The run that a machine belongs to. */
+export interface MachineSite extends World {
+  /** Checks the entries and the states of the current cluster. */
+  readonly era: Pick<Era, "committed" | "compare">;
+  /** Called when a node stops with an error. */
+  stopped(machine: Machine, failure: LogFailure): void;
+}
+
 export class Machine {
   readonly name: string;
-  readonly #site: Site;
+  readonly #site: MachineSite;
   readonly #disk: NodeDisk;
   #life = 0;
   #host: LogHost | null = null;
@@ -39,7 +48,7 @@ export class Machine {
   /** Null until the node has started. */
   replica: Replica | null = null;
 
-  constructor(site: Site, name: string) {
+  constructor(site: MachineSite, name: string) {
     this.#site = site;
     this.name = name;
     const machine = this;
@@ -53,6 +62,10 @@ export class Machine {
       after: (delayMs, callback) => site.loop.after(delayMs, callback),
     });
     site.timeDisk(this.#disk);
+  }
+
+  get disk(): MemoryDisk {
+    return this.#disk.present;
   }
 
   get isUp(): boolean {
@@ -89,7 +102,7 @@ export class Machine {
       token,
     };
     restoreDirectory(options, state, result => {
-      if ("code" in result) this.#failed(result);
+      if ("code" in result) this.#site.stopped(this, result);
       process.end();
       done();
     });
@@ -130,11 +143,11 @@ export class Machine {
       secrets: quickSecrets(this.#random("secrets")),
       version: "sim",
       limits: site.settings.replicaLimits,
-      onFatal: failure => this.#failed(failure),
+      onFatal: failure => site.stopped(this, failure),
       onWarning: message => site.note(`${name} warn: ${message}`),
     });
     replica.start(failure => {
-      if (failure !== null) this.#failed(failure);
+      if (failure !== null) return site.stopped(this, failure);
       this.replica = replica;
       const open = (port: number, accepted: (connection: Connection) => void): void =>
         network.listen({ host: name, port }, accepted, () => {});
@@ -172,10 +185,6 @@ export class Machine {
 
   #random(concern: string) {
     return randomStream(this.#site.seed, `${this.name}/${this.#life}/${concern}`);
-  }
-
-  #failed({ code, message }: LogFailure): never {
-    return this.#site.fail(`${this.name} stops: ${code} ${message}`);
   }
 
   /** Passes each entry to the checks first. */

@@ -1,4 +1,5 @@
 /** The machines of a disaster run, and the cluster that currently runs on them. */
+import type { LogFailure } from "../../../src/log/port/index.js";
 import { PLAIN } from "../defaults.js";
 import { type Category, Violation } from "../truth.js";
 import { World } from "../world.js";
@@ -12,7 +13,7 @@ import type { DisasterPlan } from "./plan.js";
 export const MACHINES = ["n1", "n2", "n3", "n4", "n5"];
 
 /** Overload would only hide whether a program has recovered. Snapshots stay frequent. */
-const ROOMY = {
+export const ROOMY = {
   maxAsksPerPeer: PLAIN.maxAsksPerPeer,
   maxPendingProposals: PLAIN.maxPendingProposals,
   maxPeerBacklogBytes: PLAIN.maxPeerBacklogBytes,
@@ -64,6 +65,10 @@ export class Site extends World {
     const violation = new Violation(what, category);
     this.failure ??= violation;
     throw violation;
+  }
+
+  stopped({ name }: Machine, { code, message }: LogFailure): never {
+    return this.fail(`${name} stops: ${code} ${message}`);
   }
 
   /** Runs `task` alongside everything else. Its failure ends the run. */

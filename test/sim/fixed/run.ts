@@ -3,6 +3,7 @@
  * can check tight bounds on time and size. The seed determines only delays and elections.
  */
 import { SimCluster } from "../cluster.js";
+import { damagedDiskOf } from "../damage/run.js";
 import { type FixedScenario, PLAIN } from "../defaults.js";
 import type { Simulation } from "../verdict.js";
 import { failedSnapshot } from "./failed-snapshot.js";
@@ -11,7 +12,7 @@ import { outage } from "./outage.js";
 import { resentItemClaim, resentRunClaim } from "./resent-claims.js";
 import type { Steps } from "./steps.js";
 
-const SCENARIOS: Readonly<Record<FixedScenario, Steps>> = {
+const SCENARIOS: Readonly<Record<Exclude<FixedScenario, "damagedDisk">, Steps>> = {
   fullState,
   failedSnapshot,
   outage,
@@ -23,6 +24,7 @@ const SCENARIOS: Readonly<Record<FixedScenario, Steps>> = {
 const STARTED_MS = 3_000;
 
 export function scenarioOf(seed: number, name: FixedScenario): Simulation {
+  if (name === "damagedDisk") return damagedDiskOf(seed);
   const { settings, nodes, play } = SCENARIOS[name];
   const cluster = new SimCluster(seed, { ...PLAIN, ...settings }, nodes);
   return {
