@@ -261,6 +261,23 @@ tests:
           - { labels: '{alertname="HoldfastMemberUnreachable",instance="n1"}', value: 1 }
           - { labels: '{alertname="HoldfastNoLeader",instance="far"}', value: 1 }
 
+  - name: a member whose state differs raises an alert, unless its finding is muted
+    interval: 30s
+    input_series:
+      - { series: 'holdfast_state_differs{job="holdfast",instance="n1"}', values: "0x40" }
+      - { series: 'holdfast_state_differs{job="holdfast",instance="n3"}', values: "0x10 1x30" }
+      - { series: 'holdfast_findings{job="holdfast",code="state-differs",severity="critical"}', values: "0x10 1x7 0x22" }
+    alert_rule_test:
+      - { alertname: HoldfastStateDiffers, eval_time: 5m, exp_alerts: [] }
+      - alertname: HoldfastStateDiffers
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: { job: holdfast, instance: n3, severity: critical }
+            exp_annotations:
+              summary: the state of n3 differs from the state of other members
+              description: A lock can have two holders. Run holdfast why to see which member to replace.
+      - { alertname: HoldfastStateDiffers, eval_time: 15m, exp_alerts: [] }
+
   - name: a standby that stays behind raises an alert, unless its finding is muted
     interval: 30s
     input_series:

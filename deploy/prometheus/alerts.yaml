@@ -78,6 +78,17 @@ groups:
           summary: "the standby {{ $labels.member }} is {{ $value | humanizeDuration }} behind"
           description: A takeover would lose the writes of that time. Run holdfast why.
 
+      # Without a majority for either state, the alert fires for each of the members that differ.
+      - alert: HoldfastStateDiffers
+        expr: >-
+          holdfast_state_differs == 1
+          unless on (job) sum by (job) (holdfast_findings{code="state-differs"}) == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "the state of {{ $labels.instance }} differs from the state of other members"
+          description: A lock can have two holders. Run holdfast why to see which member to replace.
+
       - alert: HoldfastManyElections
         expr: max by (job) (changes(holdfast_term[1h])) > 5
         labels: { severity: warning }

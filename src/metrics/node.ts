@@ -8,9 +8,10 @@ const HELP: Readonly<Record<string, string>> = {
   calls_would_be_denied_total: "Requests that would be denied if access control were enabled.",
   commands_appended_total: "Commands that this node appended to the log as the leader.",
   commit_index: "The highest log index that this node knows to be committed.",
+  compared_index: "The latest log index at which this node's state was compared with another's.",
   connections: "Client sessions inside the node.",
   copies_aborted_total:
-    "Backups, snapshots and keyspace hashes that were aborted because the heap was nearly full.",
+    "Backups, snapshots and hashes of the state that were aborted because the heap was nearly full.",
   entries_appended_total: "Log entries that this node appended as the leader.",
   entries_applied_total: "Log entries that this node has applied.",
   failover_capacity_used_ratio:
@@ -52,6 +53,7 @@ const HELP: Readonly<Record<string, string>> = {
   state_dead_items: "Queue items that have used up their attempts.",
   state_dedupe_key_bytes: "The size of the dedupe keys of all work queues.",
   state_dedupe_keys: "Dedupe keys of all work queues.",
+  state_differs: "1 if this node's state differs from another's, and no majority confirms it.",
   state_entries: "Lock requests, both granted and waiting.",
   socket_threads: "The number of socket threads, or 0 if the main thread handles all sockets.",
   socket_threads_busy_seconds_total: "The total time that socket threads have been busy.",

@@ -60,6 +60,7 @@ export type { ReadonlyState } from "./replicated-state.js";
 export { jobsShare } from "./run-history/budget.js";
 export { CommandFailure, entryOfSkipped, MAX_SKIPPED, withoutSkipSuffix } from "./skipping.js";
 export * from "./slot/read.js";
+export { StateDigest } from "./snapshot/digest.js";
 export { SnapshotLoader } from "./snapshot/loader.js";
 export type { StateView } from "./snapshot/stream.js";
 export { type Imported, type ImportProblem, StateImport } from "./system/import.js";

@@ -33,16 +33,19 @@ import { shownText } from "./findings/words.js";
 import { FindingHistory } from "./history/history.js";
 import { HistoryTransfer } from "./history/history-transfer.js";
 import { dataFindings } from "./members/data-finding.js";
+import { differenceFindings, differenceWarning } from "./members/difference-findings.js";
 import { LeaderWatch } from "./members/leader-watch.js";
 import { type ClusterView, clusterFindings } from "./members/member-findings.js";
 import { MemberWatch } from "./members/member-watch.js";
 import {
+  type Fingerprint,
   MAX_WORKERS,
   NODE_REPORT,
   type NodeReport,
   type ReadHealth,
 } from "./members/node-report.js";
 import { standbyFindings } from "./members/standby-findings.js";
+import { StateComparison } from "./members/state-comparison.js";
 import { tokenFindings } from "./members/token-finding.js";
 import { type ZoneConflicts, zoneConflicts } from "./members/zone-conflicts.js";
 import { zonesOfJobs } from "./members/zone-report.js";
@@ -78,6 +81,7 @@ interface DiagnosisCore {
   readonly proposals: { readonly blockedMs: number };
   readonly lastKeepAlives: LastKeepAlives;
   readonly fleet: FleetLoad;
+  readonly fingerprints: { readonly recent: readonly Fingerprint[] };
   readonly limits: { readonly electionTimeoutMs: number };
 }
 
@@ -108,9 +112,11 @@ class Answers {
 export class Diagnosis {
   readonly history: FindingHistory;
   readonly standbys: StandbyWatch;
+  readonly states = new StateComparison();
   readonly #core: DiagnosisCore;
   readonly #rpc: PeerRpc;
   readonly #health: ReadHealth;
+  readonly #warn: (message: string) => void;
   readonly #members: MemberWatch;
   readonly #leader: LeaderWatch;
   readonly #transfer: HistoryTransfer;
@@ -124,6 +130,8 @@ export class Diagnosis {
   #answers: Answers | null = null;
   readonly #zoneRules = new Map<NodeId, NodeReport["zoneRules"]>();
   #zoneConflicts: ZoneConflicts | undefined;
+  /** This node's newest fingerprint when the members were last asked for their reports. */
+  #comparedFingerprint: Fingerprint | undefined;
 
   constructor(
     core: DiagnosisCore,
@@ -135,6 +143,7 @@ export class Diagnosis {
     this.#budget = core.time.budget("survey");
     this.#rpc = rpc;
     this.#health = health;
+    this.#warn = warn;
     this.#members = new MemberWatch(core.log, core.wall);
     this.standbys = new StandbyWatch(core.log);
     this.#leader = new LeaderWatch(core.log, core.limits.electionTimeoutMs, warn);
@@ -232,7 +241,9 @@ export class Diagnosis {
   /** Takes a survey for the history. A node with nothing to examine sends no messages. */
   #sample(nowMs: number): void {
     this.#nextSampleMs = nowMs + SAMPLE_EVERY_MS;
-    const isNeeded = this.history.hasOpen || hasSubjects(this.#core.machine.state);
+    const { fingerprints, machine } = this.#core;
+    const hasNewFingerprint = fingerprints.recent.at(-1) !== this.#comparedFingerprint;
+    const isNeeded = hasNewFingerprint || this.history.hasOpen || hasSubjects(machine.state);
     if (!isNeeded && !this.#seesTrouble(nowMs)) return;
     // A caller that has just changed something must not receive this sample instead of a survey.
     this.latest(() => {
@@ -253,6 +264,7 @@ export class Diagnosis {
     return [
       ...clusterFindings(moment, cluster),
       ...standbyFindings(moment, cluster),
+      ...differenceFindings(moment, cluster.clusterId, this.states.differences),
       ...dataFindings(moment, cluster),
       ...restoreFindings(moment, state, cluster.clusterId),
       ...ofTokens,
@@ -287,6 +299,7 @@ export class Diagnosis {
       holders,
       capacityPercent,
       workers,
+      fingerprints: this.#core.fingerprints.recent,
       standbys: this.standbys.lags(this.#core.time.nowMs()),
     };
   }
@@ -300,6 +313,7 @@ export class Diagnosis {
     this.#answers = answers;
     const { nodeId, peers } = log.status();
     answers.reports.set(nodeId, this.#report());
+    this.#comparedFingerprint = this.#core.fingerprints.recent.at(-1);
     const asked = peers.filter(({ connected }) => connected);
     answers.missing = asked.length + 1;
     const came = (): void => {
@@ -323,6 +337,8 @@ export class Diagnosis {
     this.#answers = null;
     this.#spentMs = 0;
     this.#compareZones(answers.reports);
+    for (const found of this.states.update(this.#core.log.members(), answers.reports))
+      this.#warn(differenceWarning(found));
     const moment = this.moment();
     const steps = takeSurvey({
       machine: () => this.#core.machine,

@@ -60,6 +60,7 @@ import type { ReplicaOptions } from "./options.js";
 import { Shutdown } from "./shutdown.js";
 import { recordsInMemory } from "./skipping/records.js";
 import { SkippedCommands } from "./skipping/skipped-commands.js";
+import { Fingerprints } from "./snapshots/fingerprints.js";
 import { HeldCopies } from "./snapshots/held-copies.js";
 import { Snapshots } from "./snapshots/snapshots.js";
 import { FlushScheduler } from "./turns/flush-scheduler.js";
@@ -198,6 +199,7 @@ function lateParts(core: ReplicaCore, options: ReplicaOptions, scheduler: FlushS
     lockMetrics: new LockMetrics(() => core.log.leadership().serving),
     watches: new WatchHub(core, schedule),
     identification: new Identification(core, options.localAdminToken ?? null),
+    fingerprints: new Fingerprints(core),
     diagnosis: new Diagnosis(core, core.rpc, options.onWarning ?? (() => {}), options.health),
     activity: new Activity(core),
     memberNotices: new MemberNotices(core.log),

@@ -3,7 +3,7 @@ import type { Bytes, Clock, EndOfTurn, Random, Secrets } from "../../base/ports.
 import type { LogFailure, ReplicatedLog } from "../../log/port/index.js";
 import type { StateMachine } from "../../state/index.js";
 import type { Coordinator } from "../coordinator/index.js";
-import type { ReadHealth } from "../diagnosis/members/node-report.js";
+import type { Fingerprint, ReadHealth } from "../diagnosis/members/node-report.js";
 import type { AuditSink } from "../features/access/audit.js";
 import type { ReplicaLimits } from "../kernel/limits.js";
 import type { LiveHeap } from "./leader/fitting-state.js";
@@ -55,8 +55,12 @@ export interface ReplicaOptions {
 
 export interface Replica {
   readonly coordinator: Coordinator;
-  /** The current state machine and limits, for tests. A snapshot replaces the machine. */
-  readonly internals: { readonly machine: StateMachine; readonly limits: ReplicaLimits };
+  /** Parts of the replica, for tests. A snapshot replaces the machine. */
+  readonly internals: {
+    readonly machine: StateMachine;
+    readonly limits: ReplicaLimits;
+    readonly fingerprints: { readonly recent: readonly Fingerprint[] };
+  };
   /** Starts the log. Calls `done` with null when this node is an active member. */
   start(done: (failure: LogFailure | null) => void): void;
   /**

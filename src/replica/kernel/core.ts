@@ -41,6 +41,7 @@ import type { MembershipService } from "../features/members/membership-service.j
 import type { Serving } from "../features/monitoring/serving.js";
 import type { ItemWaits } from "../features/waits/item-waits.js";
 import type { WatchHub } from "../features/watch/hub.js";
+import type { Fingerprints } from "../host/snapshots/fingerprints.js";
 import type { HeldCopies } from "../host/snapshots/held-copies.js";
 import type { Outbox } from "./calls/outbox.js";
 import type { ClusterTime, NodeTime } from "./clock/time.js";
@@ -102,6 +103,7 @@ class LateParts extends EarlyParts {
   readonly lockMetrics!: LockMetrics;
   readonly watches!: WatchHub;
   readonly identification!: Identification;
+  readonly fingerprints!: Fingerprints;
   readonly diagnosis!: Diagnosis;
   readonly activity!: Activity;
   readonly memberNotices!: MemberNotices;

@@ -128,6 +128,13 @@ export const REPLICA_LIMITS = {
   wantedSnapshotRetryMs: 5_000,
   /** How long a graceful shutdown waits for a final snapshot. */
   lastSnapshotMs: 3_000,
+
+  /** The shortest period between fingerprints of the state. It must be equal on all members. */
+  fingerprintEveryMs: 60_000,
+  /** The size of the largest state that is hashed once in every shortest period. */
+  fingerprintPeriodBytes: 8 * 1024 * 1024,
+  /** The part of the state that is hashed in one tick. */
+  fingerprintSliceBytes: 128 * 1024,
 };
 
 export type ReplicaLimits = typeof REPLICA_LIMITS;

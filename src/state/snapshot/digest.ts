@@ -1,4 +1,7 @@
-/** A 64-bit digest of a stream of bytes, to compare states. Not secure against attackers. */
+/**
+ * A 64-bit digest of a stream of bytes, to compare states. Not secure against attackers. Members of
+ * different releases compare their digests, so the algorithm must not change.
+ */
 export class StateDigest {
   #a = 0x811c9dc5;
   #b = 0x1b873593;

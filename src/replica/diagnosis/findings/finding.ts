@@ -15,6 +15,7 @@ export type Sees = (subject: { readonly kind: string; readonly name: string }) =
 export const FINDING_CODES: readonly FindingCode[] = [
   "no-majority",
   "commits-stalled",
+  "state-differs",
   "data-missing",
   "disk-full",
   "heap-full",

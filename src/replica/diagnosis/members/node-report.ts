@@ -39,6 +39,12 @@ export interface WaitingWorker {
   readonly owner: string;
 }
 
+/** A digest of a member's whole state after the log entry at `index`. */
+export interface Fingerprint {
+  readonly index: number;
+  readonly digest: string;
+}
+
 export interface NodeReport extends NodeHealth {
   /** The index of the last entry that the node has applied. */
   readonly appliedIndex: number;
@@ -57,12 +63,16 @@ export interface NodeReport extends NodeHealth {
   readonly expiringTokens?: readonly number[];
   /** Empty unless the node is the leader. */
   readonly standbys?: readonly StandbyLag[];
+  /** The latest fingerprints, oldest first. */
+  readonly fingerprints?: readonly Fingerprint[];
   /** The first `MAX_WORKERS` waiting workers. */
   readonly workers: readonly WaitingWorker[];
 }
 
 /** The maximum number of workers in a report. */
 export const MAX_WORKERS = 2_000;
+/** A report has several fingerprints, because other members may lag or have a longer period. */
+export const MAX_FINGERPRINTS = 16;
 const TEXT = 4_096;
 const COUNTED = ["freeDiskBytes", "heapUsedBytes", "heapLimitBytes"] as const;
 
@@ -96,6 +106,26 @@ function writeReport(to: Writer, report: NodeReport): void {
   to.count(standbys.length);
   for (const { id, awayMs, behindMs, behindEntries } of standbys)
     for (const count of [id, awayMs, behindMs, behindEntries]) to.count(count);
+  writeFingerprints(to, report);
+}
+
+function writeFingerprints(to: Writer, { fingerprints = [] }: NodeReport): void {
+  to.count(fingerprints.length);
+  for (const { index, digest } of fingerprints) {
+    to.count(index);
+    to.string(digest);
+  }
+}
+
+/** The report of a member that runs 0.7.0 ends before this part. */
+function readFingerprints(from: Reader): Partial<NodeReport> {
+  if (from.remaining === 0) return {};
+  const length = from.items("fingerprints", MAX_FINGERPRINTS);
+  const fingerprints = Array.from({ length }, () => ({
+    index: from.count("index"),
+    digest: from.string("digest", TEXT),
+  }));
+  return length === 0 ? {} : { fingerprints };
 }
 
 /** The report of a member that runs 0.6.0 ends before this part. */
@@ -151,6 +181,7 @@ function readReport(from: Reader): NodeReport {
     stalledMs: from.count("stalledMs"),
     ...readDataAndTokens(from),
     ...readStandbys(from),
+    ...readFingerprints(from),
   };
 }
 

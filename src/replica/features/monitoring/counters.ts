@@ -20,6 +20,8 @@ export function countersOf(counted: Counted): Readonly<Record<string, number>> {
   const { proposals, reads, subscriptions, audit } = core;
   const { leaseClock, keepAlives } = leader;
   const { passwords } = identification;
+  const { states } = core.diagnosis;
+  const { nodeId } = core.log.status();
   return {
     connections: counted.connections,
     entries_applied_total: counted.entries,
@@ -48,6 +50,8 @@ export function countersOf(counted: Counted): Readonly<Record<string, number>> {
     snapshots_failed_total: snapshots.failed,
     snapshot_bytes_total: snapshots.bytes,
     copies_aborted_total: core.copies.aborted,
+    compared_index: states.comparedIndex(nodeId),
+    state_differs: Number(states.isSuspect(nodeId)),
     passwords_right_total: passwords.accepted,
     passwords_wrong_total: passwords.wrong,
     calls_denied_total: audit.refused,

@@ -81,6 +81,7 @@ export class Entries {
     this.#timer.begin(life.phase !== "stopping");
     const stop = this.#apply(index, payload);
     clusterTime.applied(machine.clusterTimeMs);
+    if (!machine.isHalfApplied) core.fingerprints.applied();
     // A deadline can cause a grant in an entry that has no command whose answer would reset this.
     if (!machine.isHalfApplied) core.justGranted = "";
     else if (!gate.isClosed) {

@@ -1,8 +1,9 @@
 /**
  * Tracks the copy-on-write views of the state that are read over many event-loop iterations:
- * snapshots, backups and keyspace hashes. A view costs nothing when it is taken, but it keeps the
- * old version of everything that changes afterwards. The views are therefore reachable only through
- * this table, which drops them before they exhaust the heap, even if their readers have stalled.
+ * snapshots, backups, keyspace hashes and fingerprints. A view costs nothing when it is taken, but
+ * it keeps the old version of everything that changes afterwards. The views are therefore reachable
+ * only through this table, which drops them before they exhaust the heap, even if their readers
+ * have stalled.
  */
 import type { Failure } from "../../coordinator/index.js";
 import { isCrowded, type LiveHeap } from "../leader/fitting-state.js";
@@ -17,7 +18,7 @@ const NOTABLE_GROWTH = 1 / 4;
 /** The most heap that a counted byte of state uses; see `host/leader/fitting-state.ts`. */
 const MAX_HEAP_PER_BYTE = 2.5;
 
-export type CopyPurpose = "snapshot" | "backup" | "keyspace hash";
+export type CopyPurpose = "snapshot" | "backup" | "keyspace hash" | "state fingerprint";
 
 export interface HeldCopy<View> {
   /** Null once the copy is aborted or released. Do not keep the view between two slices. */

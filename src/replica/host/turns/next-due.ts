@@ -2,9 +2,9 @@
  * Determines how long the replica can do without ticks, so that an idle node can sleep. Every
  * timeout, retry or deadline that `Turns.#tick` enforces must be covered here.
  *
- * Periodic housekeeping is left out: sampling, progress and position events, long polls, and the
- * checks of sessions, heaps and snapshots. A sleeping node still ticks every 100 ms, which is
- * often enough for that work.
+ * Periodic housekeeping is left out: sampling, fingerprints, progress and position events, long
+ * polls, and the checks of sessions, heaps and snapshots. A sleeping node still ticks every 100 ms,
+ * which is often enough for that work.
  */
 import type { ReplicaCore } from "../../kernel/core.js";
 import type { LeaderDuties } from "../leader/leader-duties.js";

@@ -174,6 +174,7 @@ export class Turns {
     core.watches.tick(nowMs);
     const { identification } = core;
     core.rechecks.eachUsed(USERS_PER_TICK, caller => identification.uses(caller));
+    core.fingerprints.tick(nowMs);
     core.diagnosis.tick(nowMs);
     core.longPolls.tick(nowMs);
     core.memberNotices.tick();
