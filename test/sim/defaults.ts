@@ -128,6 +128,7 @@ export const FIXED_SCENARIOS = [
   "resentItemClaim",
   "resentRunClaim",
   "damagedDisk",
+  "divergence",
 ] as const;
 export type FixedScenario = (typeof FIXED_SCENARIOS)[number];
 

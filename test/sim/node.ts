@@ -31,6 +31,7 @@ import type { SimCluster } from "./cluster.js";
 import { applyMs } from "./computing.js";
 import { sometimes } from "./coverage.js";
 import { ETCD_PORT, etcdEndpoint } from "./etcd-endpoint.js";
+import { checkingFingerprints, isAlarm } from "./fingerprints.js";
 import { networkOf, type Taps } from "./framing.js";
 import { FaultyConnection } from "./message-faults.js";
 import { NodeCoverage } from "./node-coverage.js";
@@ -305,7 +306,12 @@ export class SimNode {
       electionTimeoutMs: this.timing.electionTimeoutMs,
       isPreferredLeader: this.preference.isPreferred,
       onInfo: message => this.onInfo(message),
-      onWarning: message => this.onWarning(message),
+      onWarning: message => {
+        const { truth } = this.#cluster;
+        if (truth.comparesStates && isAlarm(message))
+          truth.fail(`${this.name} raises a false alarm: ${message}`);
+        this.onWarning(message);
+      },
     };
   }
 
@@ -411,6 +417,10 @@ export class SimNode {
       const state = host.isMidEntry?.() === true ? undefined : this.#replica?.hash();
       if (state !== undefined) truth.hash(this.name, state.index, state.hash, why);
     };
+    const checkFingerprints = checkingFingerprints(({ index, digest }) => {
+      truth.count("fingerprints");
+      truth.hash(this.name, index, digest, "fingerprint");
+    });
     return {
       restore: (source, done) => {
         truth.count("restores");
@@ -450,6 +460,7 @@ export class SimNode {
       idleUntilMs: () => host.idleUntilMs?.() ?? 0,
       turnEnded: () => {
         if (process.isAlive) host.turnEnded();
+        if (process.isAlive) checkFingerprints(this.#replica);
       },
       leadershipChanged: now => {
         if (!process.isAlive) return;

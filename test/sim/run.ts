@@ -68,6 +68,7 @@ const DEADLINE_MS = 120_000;
 /** The deadline of each final check. A lease lasts up to 10 s, and a pending sync up to 13 s. */
 const CLEAN_MS = 45_000;
 const LOOK_MS = 10;
+const DIAGNOSIS_MS = 400;
 
 /** A client's position, taken by one process after the other. */
 interface Slot {
@@ -363,6 +364,10 @@ class Run implements Simulation {
     });
     for (const node of cluster.members) node.compare();
     await this.#mustCome("nothing leaks", CLEAN_MS, () => leaksOf(cluster));
+    // A diagnosis compares the members' fingerprints, and the nodes check their own warnings.
+    for (const { process, replica } of cluster.members)
+      process.enter(() => replica?.coordinator.findings());
+    await cluster.run(DIAGNOSIS_MS);
   }
 
   /** Runs until `missing` returns an empty list. */

@@ -7,6 +7,7 @@ import { DEFAULT_LOG_LIMITS, type LogLimits } from "../../src/log/index.js";
 import type { ReplicaLimits } from "../../src/replica/kernel/limits.js";
 import { STATE_LIMITS, type StateLimits } from "../../src/state/index.js";
 import { type Drawn, type DrawnNode, PLAIN } from "./defaults.js";
+import { FINGERPRINT_LIMITS } from "./fingerprints.js";
 
 /** The settings of one start of a node: its operator may choose others the next time. */
 export interface NodeLimits {
@@ -133,6 +134,7 @@ export function nodeLimitsOf(drawn: Drawn): NodeLimits {
       barrierMs,
     },
     replicaLimits: {
+      ...FINGERPRINT_LIMITS,
       snapshotAfterBytes,
       // The check for leaks waits 30 s, so a snapshot that lacked space must be retried sooner.
       snapshotRetryMs: 20_000,

@@ -49,7 +49,7 @@ export function restoredState(backup: Backup, entry: Uint8Array): Uint8Array {
   return bytesOf(machine.snapshot());
 }
 
-function bytesOf(source: { next(maxBytes: number): unknown }): Uint8Array {
+export function bytesOf(source: { next(maxBytes: number): unknown }): Uint8Array {
   const slices: Uint8Array[] = [];
   for (let slice = source.next(SLICE_BYTES); slice !== null; slice = source.next(SLICE_BYTES)) {
     if (!(slice instanceof Uint8Array)) throw new Error("the node has aborted a backup");

@@ -3,6 +3,7 @@
  * lost. A reference state machine applies each entry when the first node delivers it. Every other
  * node must deliver the same entries and reach the same states.
  */
+import type { Fingerprint } from "../../../src/replica/index.js";
 import { nodeBytes } from "../../../src/server/ports/index.js";
 import { type MachineOutput, SILENT, StateMachine } from "../../../src/state/index.js";
 import { sometimes } from "../coverage.js";
@@ -102,6 +103,13 @@ export class Era {
     const expected = this.#hashes.get(index) ?? (isNewest ? this.machine.hash() : null);
     this.#site.count("hashes");
     if (hash !== expected) this.#site.fail(`${node}'s state differs at ${index}`);
+  }
+
+  fingerprinted(node: string, { index, digest }: Fingerprint): void {
+    const expected = this.#hashes.get(index) ?? digest;
+    this.#hashes.set(index, expected);
+    this.#site.count("fingerprints");
+    if (digest !== expected) this.#site.fail(`${node}'s state differs at ${index} (fingerprint)`);
   }
 
   #begin(): this {

@@ -14,6 +14,7 @@ import type { MemoryDisk } from "../../../src/testing/memory-disk.js";
 import { quickSecrets } from "../../../src/testing/secrets.js";
 import { CALL_PORT, serveCall, sessionOver, WEBSOCKET_PORT } from "../client-endpoints.js";
 import { ETCD_PORT, etcdEndpoint } from "../etcd-endpoint.js";
+import { checkingFingerprints, isAlarm } from "../fingerprints.js";
 import { networkOf } from "../framing.js";
 import { NodeDisk } from "../node-disk.js";
 import { drawDrift, Process } from "../process.js";
@@ -31,9 +32,11 @@ export const memberOf = (name: string): InitialMember => ({
 /** The run that a machine belongs to. */
 export interface MachineSite extends World {
   /** Checks the entries and the states of the current cluster. */
-  readonly era: Pick<Era, "committed" | "compare">;
+  readonly era: Pick<Era, "committed" | "compare" | "fingerprinted">;
   /** Called when a node stops with an error. */
   stopped(machine: Machine, failure: LogFailure): void;
+  /** Called when a node reports that the members' states differ. */
+  alarmed(machine: Machine, message: string): void;
 }
 
 export class Machine {
@@ -144,7 +147,10 @@ export class Machine {
       version: "sim",
       limits: site.settings.replicaLimits,
       onFatal: failure => site.stopped(this, failure),
-      onWarning: message => site.note(`${name} warn: ${message}`),
+      onWarning: message => {
+        site.note(`${name} warn: ${message}`);
+        if (isAlarm(message)) site.alarmed(this, message);
+      },
     });
     replica.start(failure => {
       if (failure !== null) return site.stopped(this, failure);
@@ -194,6 +200,7 @@ export class Machine {
     const { era } = site;
     this.#host = host;
     const isMidEntry = (): boolean => host.isMidEntry?.() === true;
+    const checkFingerprints = checkingFingerprints(one => era.fingerprinted(name, one));
     return {
       committed: (index, term, payload) => {
         era.committed(name, index, payload);
@@ -211,7 +218,10 @@ export class Machine {
       mayApply: index => host.mayApply?.(index) !== false,
       isBusy: () => host.isBusy?.() === true,
       idleUntilMs: () => host.idleUntilMs?.() ?? 0,
-      turnEnded: () => host.turnEnded(),
+      turnEnded: () => {
+        host.turnEnded();
+        checkFingerprints(this.replica);
+      },
       onRequest: (from, question, answer) => host.onRequest(from, question, answer),
       snapshotWanted: () => host.snapshotWanted(),
       fatal: failure => host.fatal(failure),

@@ -71,6 +71,10 @@ export class Site extends World {
     return this.fail(`${name} stops: ${code} ${message}`);
   }
 
+  alarmed({ name }: Machine, message: string): never {
+    return this.fail(`${name} raises a false alarm: ${message}`);
+  }
+
   /** Runs `task` alongside everything else. Its failure ends the run. */
   spawn(task: Promise<unknown>): void {
     task.catch(error => {

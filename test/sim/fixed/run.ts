@@ -6,6 +6,7 @@ import { SimCluster } from "../cluster.js";
 import { damagedDiskOf } from "../damage/run.js";
 import { type FixedScenario, PLAIN } from "../defaults.js";
 import type { Simulation } from "../verdict.js";
+import { divergence } from "./divergence.js";
 import { failedSnapshot } from "./failed-snapshot.js";
 import { fullState } from "./full-state.js";
 import { outage } from "./outage.js";
@@ -18,6 +19,7 @@ const SCENARIOS: Readonly<Record<Exclude<FixedScenario, "damagedDisk">, Steps>> 
   outage,
   resentItemClaim,
   resentRunClaim,
+  divergence,
 };
 
 /** By this time the cluster has a leader and writes the current entry format. */

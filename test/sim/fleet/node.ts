@@ -2,13 +2,14 @@
 import { randomStream } from "../../../src/base/random.js";
 import { createEmbeddedLog, DEFAULT_LOG_LIMITS } from "../../../src/log/index.js";
 import type { LogFailure, LogHost, ReplicatedLog } from "../../../src/log/port/index.js";
-import { createReplica } from "../../../src/replica/index.js";
+import { createReplica, type Replica } from "../../../src/replica/index.js";
 import { REPLICA_LIMITS } from "../../../src/replica/kernel/limits.js";
 import { nodeBytes, nodeChecksum } from "../../../src/server/ports/index.js";
 import { MemoryDisk } from "../../../src/testing/memory-disk.js";
 import { quickSecrets } from "../../../src/testing/secrets.js";
 import { WEBSOCKET_PORT } from "../client-endpoints.js";
 import { applyMs } from "../computing.js";
+import { checkingFingerprints, FINGERPRINT_LIMITS } from "../fingerprints.js";
 import { networkOf } from "../framing.js";
 import type { FleetCluster } from "./cluster.js";
 import { EventLoop } from "./event-loop.js";
@@ -27,6 +28,7 @@ export class FleetNode {
   readonly #cluster: FleetCluster;
   readonly #disk: MemoryDisk;
   #log: ReplicatedLog | null = null;
+  #replica: Replica | null = null;
   #starts = 0;
   loop: EventLoop;
   /** Null while the kernel refuses connections. */
@@ -98,10 +100,12 @@ export class FleetNode {
       version: "sim",
       onFatal: failed,
       limits: {
+        ...FINGERPRINT_LIMITS,
         pacePerConnectionMs: REPLICA_LIMITS.pacePerConnectionMs * cluster.scale,
         crowdedKeepAlivesPerSecond: REPLICA_LIMITS.crowdedKeepAlivesPerSecond / cluster.scale,
       },
     });
+    this.#replica = replica;
     replica.start(failure => {
       if (failure !== null) failed(failure);
       this.listener = new Listener(cluster, loop, replica.coordinator);
@@ -126,6 +130,9 @@ export class FleetNode {
   #observed(host: LogHost, log: ReplicatedLog): LogHost {
     const cluster = this.#cluster;
     const { loop, name } = this;
+    const checkFingerprints = checkingFingerprints(({ index, digest }) =>
+      cluster.truth.hash(name, index, digest, "fingerprint"),
+    );
     return {
       committed: (index, term, payload) => {
         cluster.committed(this, index, term, payload, log.leadership().term);
@@ -142,7 +149,10 @@ export class FleetNode {
       mayApply: index => host.mayApply?.(index) !== false,
       isBusy: () => host.isBusy?.() === true,
       idleUntilMs: () => host.idleUntilMs?.() ?? 0,
-      turnEnded: () => host.turnEnded(),
+      turnEnded: () => {
+        host.turnEnded();
+        checkFingerprints(this.#replica);
+      },
       onRequest: (from, question, answer) => host.onRequest(from, question, answer),
       snapshotWanted: () => host.snapshotWanted(),
       fatal: failure => host.fatal(failure),

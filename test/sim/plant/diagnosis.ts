@@ -1,10 +1,14 @@
-/** Bugs in the replicated data behind the diagnosis, and in the deletion of delayed items. */
+/**
+ * Bugs in the replicated data behind the diagnosis, in the comparison of the members' states, and
+ * in the deletion of delayed items.
+ */
 import type { Bug } from "./bug.js";
 
 const DECLARING = { workloads: ["declarer", "declarer"], workMs: 4_000 } as const;
 /** Most of these bugs need no faults, and a run without faults is cheaper. */
 const CALM = { ...DECLARING, calm: true, operator: false } as const;
 const STATE = "dist/state/diagnosis";
+const FINGERPRINTS = "dist/replica/host/snapshots/fingerprints.js";
 
 export const DIAGNOSIS_BUGS: readonly Bug[] = [
   {
@@ -51,6 +55,36 @@ export const DIAGNOSIS_BUGS: readonly Bug[] = [
     why: "crashed holders teach the diagnosis that long holds are normal",
     by: /longest normal holds/,
     overrides: { ...CALM, workloads: ["timed", "timed"], workMs: 8_000 },
+  },
+  {
+    name: "a fingerprint has the index at which it was finished",
+    file: FINGERPRINTS,
+    find: "index: view.appliedIndex",
+    replace: "index: this.#core.machine.appliedIndex",
+    withinSeeds: 2,
+    why: "busy members with equal states report a difference",
+    by: /\(fingerprint\)/,
+    overrides: CALM,
+  },
+  {
+    name: "fingerprints of different indexes are compared",
+    file: "dist/replica/diagnosis/members/state-comparison.js",
+    find: "one.index === index",
+    replace: "one.index <= index",
+    withinSeeds: 2,
+    why: "members with equal states report a difference",
+    by: /false alarm/,
+    overrides: CALM,
+  },
+  {
+    name: "only idle members take fingerprints",
+    file: FINGERPRINTS,
+    find: "beginsPeriod(beforeMs, nowMs, this.#periodMs())",
+    replace: "false",
+    withinSeeds: 1,
+    why: "a busy cluster never finds a member whose state differs",
+    by: /finds that "" differs/,
+    overrides: { scenario: "divergence" },
   },
   {
     name: "deleting the delayed items deletes the ready items too",
