@@ -3,7 +3,7 @@
  * Other members may lag, and the members return in any order.
  *
  * A shortened file or a flipped bit must lose no acknowledged write. A lost synced write can, but
- * then the members that remain ready must still have the same state.
+ * then the members that remain ready must have the same state, or report that they differ.
  */
 import type { LogFailure } from "../../../src/log/port/index.js";
 import { oneOf } from "../disaster/choice.js";
@@ -15,7 +15,8 @@ import { World } from "../world.js";
 import { DAMAGES, type Damage, damage } from "./damages.js";
 
 const NAMES = ["n1", "n2", "n3", "n4", "n5"];
-const WITHIN_MS = 30_000;
+/** Members exchange their fingerprints once a minute. */
+const WITHIN_MS = 150_000;
 
 export function damagedDiskOf(seed: number): Simulation {
   const run = new DamageRun(seed);
@@ -28,7 +29,7 @@ export function damagedDiskOf(seed: number): Simulation {
 
 class DamageRun extends World implements MachineSite {
   /** Members may apply different entries here, so only their final states are compared. */
-  readonly era = { committed: (): void => {}, compare: (): void => {} };
+  readonly era = { committed(): void {}, compare(): void {}, fingerprinted(): void {} };
   readonly counts: Record<string, number> = { scenarios: 1 };
   readonly #machines: readonly Machine[];
   readonly #damage: Damage = oneOf(this.random, [...DAMAGES, "lost write"]);
@@ -36,6 +37,7 @@ class DamageRun extends World implements MachineSite {
   readonly #acknowledged: string[] = [];
   #written = 0;
   #isWriting = true;
+  #isAlarmed = false;
 
   constructor(seed: number) {
     super(seed, ROOMY);
@@ -51,9 +53,12 @@ class DamageRun extends World implements MachineSite {
     await this.#startAgain(await this.#strike());
     const before = this.#acknowledged.length;
     await this.#mustCome("further writes", () => this.#acknowledged.length > before + 10);
+    // A member with another history may be ahead of the leader, and is compared only after that.
+    const highest = Math.max(...this.#running.map(({ log }) => log?.status().lastIndex ?? 0));
+    await this.#mustCome("the leader overtakes all members", () => this.#leaderIndex > highest);
     this.#isWriting = false;
     await this.#mustCome("all running members catch up", () => this.#areLevel());
-    this.#check();
+    await this.#check();
   }
 
   stopped(machine: Machine, { code, message }: LogFailure): void {
@@ -66,6 +71,11 @@ class DamageRun extends World implements MachineSite {
     this.#count(code);
     const { process } = machine;
     this.loop.after(0, () => machine.process === process && machine.crash(false));
+  }
+
+  alarmed({ name }: Machine, message: string): void {
+    if (this.#damage !== "lost write") this.#fail(`${name} raises a false alarm: ${message}`);
+    this.#isAlarmed = true;
   }
 
   /** Stops a minority, lets the others continue, and then crashes some or all of those. */
@@ -115,14 +125,22 @@ class DamageRun extends World implements MachineSite {
     return this.#machines.filter(({ isUp }) => isUp);
   }
 
-  #areLevel(): boolean {
-    const index = this.#machines.find(({ serves }) => serves)?.log?.status().lastIndex;
-    return index !== undefined && this.#running.every(one => one.replica && one.isAt(index));
+  get #leaderIndex(): number {
+    return this.#machines.find(({ serves }) => serves)?.log?.status().lastIndex ?? -1;
   }
 
-  #check(): void {
+  #areLevel(): boolean {
+    const index = this.#leaderIndex;
+    return this.#running.every(one => one.replica && one.isAt(index));
+  }
+
+  async #check(): Promise<void> {
     const hashes = new Set(this.#running.map(({ replica }) => replica?.hash().hash));
-    if (hashes.size > 1) this.#fail("two ready members serve different histories");
+    if (hashes.size > 1) {
+      if (!(await this.run(WITHIN_MS, () => this.#isAlarmed)))
+        this.#fail("two ready members serve different histories without a finding");
+      this.#count("different states were reported");
+    }
     const lost = this.#acknowledged.filter(key => !this.#exists(key));
     this.#count(lost.length > 0 ? "acknowledged writes were lost" : "nothing was lost");
     if (lost.length > 0 && this.#damage !== "lost write")
