@@ -13,6 +13,8 @@ export const DISK_ERROR_CODE = {
   exists: "EXISTS",
   /** No space is left on the device, or the quota is used up. */
   full: "FULL",
+  /** The file system cannot create another file, although it may have free space. */
+  inodes: "INODES",
   /** The file has reached a size limit of the process or of the file system. */
   tooLarge: "TOO_LARGE",
   /** Another process has locked the directory. */

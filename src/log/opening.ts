@@ -62,6 +62,7 @@ export function openLog(
       random: random("storage"),
       limits: limits.storage,
       onFatal,
+      onNote: message => options.note("warn", message, {}),
     },
     result => {
       if (!result.ok) {

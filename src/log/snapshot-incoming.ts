@@ -109,7 +109,7 @@ export class IncomingSnapshots {
   }
 
   #begin(offer: SnapshotOffer): Incoming {
-    const sink = this.#storage.installSnapshot(offer.message.metadata);
+    const sink = this.#storage.installSnapshot(offer.message.metadata, offer.content.sizeBytes);
     const begun = new Incoming(offer, sink, this.#events, () => {
       this.#current = null;
     });

@@ -167,7 +167,8 @@ export class LogSnapshots {
     if (outcome !== "durable") {
       // Any code other than diskFull means that the snapshot was aborted to free space for the log.
       const reason = outcome.code === FAILURE_CODE.diskFull ? outcome.message : outcome.file;
-      this.#parts.options.note("warn", NO_SPACE, { reason });
+      const { neededBytes } = this.#parts.opened.storage;
+      this.#parts.options.note("warn", NO_SPACE, { reason, neededBytes });
       return;
     }
     this.#countFrom(this.#writtenAtBegin);

@@ -2,7 +2,7 @@
  * The types of the storage interface. The only caller is the log loop (src/log), on one thread.
  * README.md describes the contract, and `openStorage` in open.ts is the entry point.
  */
-import type { Disk } from "../base/disk.js";
+import type { Disk, DiskErrorCode } from "../base/disk.js";
 import type { LogIndex, NodeId, Term } from "../base/ids.js";
 import type { Bytes, Checksum, Clock, Random } from "../base/ports.js";
 import type { Entry, HardState, SnapshotMetadata } from "../raft/message/entry.js";
@@ -42,6 +42,8 @@ export interface StorageFailure {
   readonly message: string;
   /** A remedy for the operator. */
   readonly remedy: string;
+  /** The disk's error, if a disk operation failed. */
+  readonly diskCode?: DiskErrorCode;
 }
 
 export type StorageDone = (failure: StorageFailure | null) => void;
@@ -118,6 +120,8 @@ export interface StorageOptions {
    * later calls then fail with the same reason. The node must stop.
    */
   readonly onFatal: (failure: StorageFailure) => void;
+  /** Receives warnings for the operator's log. */
+  readonly onNote?: (message: string) => void;
 }
 
 /** The content of the directory. Everything in it is durable by the time it is returned. */
@@ -194,6 +198,8 @@ export interface Storage {
   readonly pendingBytes: number;
   /** The newest durable snapshot. */
   readonly snapshot: SnapshotMetadata | null;
+  /** An estimate of the free space that is needed for a new snapshot and the log. */
+  readonly neededBytes: number;
 
   /**
    * Initialises an empty directory with this identity, durably. After a crash before completion,
@@ -214,8 +220,8 @@ export interface Storage {
   /**
    * Writes a snapshot of this node's own state at `metadata.index`. The log must contain that index
    * or must once have contained it. If a newer snapshot exists by the time this snapshot finishes,
-   * this snapshot is dropped without an error. If the disk is full, the snapshot fails with
-   * DISK_FULL and its file is removed, but storage keeps running.
+   * this snapshot is dropped without an error. If the disk is full even without the older
+   * snapshot, the snapshot fails with DISK_FULL and its file is removed, but storage keeps running.
    */
   beginSnapshot(metadata: SnapshotMetadata): SnapshotSink;
 
@@ -224,9 +230,9 @@ export interface Storage {
    * snapshot's index. When `finish` completes, the received snapshot is the newest snapshot and the
    * log continues after it. If the log contains an entry with the snapshot's index and term, the
    * entries after that index are kept. Otherwise the whole log is dropped. Nothing may be appended
-   * while `finish` is in progress.
+   * while `finish` is in progress. `sizeBytes` is only used to report how much space is needed.
    */
-  installSnapshot(metadata: SnapshotMetadata): SnapshotSink;
+  installSnapshot(metadata: SnapshotMetadata, sizeBytes?: number): SnapshotSink;
 
   /** Opens the newest snapshot. The reader stays valid even if newer snapshots are written. */
   openSnapshot(done: (failure: StorageFailure | null, reader: SnapshotReader | null) => void): void;

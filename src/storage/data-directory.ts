@@ -9,6 +9,7 @@ import type { Bytes, Checksum, Random } from "../base/ports.js";
 import type { Identity, StorageFailure, StorageLimits, StorageOptions } from "./contract.js";
 import { type Coroutine, run, value } from "./coroutine.js";
 import { StorageError } from "./failure.js";
+import { SpaceNeed } from "./space-need.js";
 import { Throttle } from "./throttle.js";
 
 export class DataDirectory {
@@ -20,6 +21,9 @@ export class DataDirectory {
   readonly random: Random;
   readonly limits: StorageLimits;
   readonly throttle: Throttle;
+  readonly need: SpaceNeed;
+  /** The number of files removed so far. A write that lacked room is retried if it has changed. */
+  removals = 0;
   /** The directory's identity, which is set by recovery or by `initialize`. */
   identity: Identity | null = null;
   /** The reason why storage has stopped, which is either a failure or the caller's `close`. */
@@ -31,8 +35,10 @@ export class DataDirectory {
   isOpen = false;
   /** Called once with the failure, to stop everything that is open. */
   onFailure: (failure: StorageFailure) => void = () => {};
-  /** Frees as much space as possible for the log when the disk is full. */
+  /** Removes the files that recovery does not need. */
   makeRoom: () => Coroutine<void> = function* () {};
+  /** Frees space by aborting the optional snapshots that are in progress. */
+  abortSnapshots: () => Coroutine<void> = function* () {};
   #background = 0;
   #whenQuiet: (() => void) | null = null;
 
@@ -45,6 +51,7 @@ export class DataDirectory {
     this.random = options.random;
     this.limits = options.limits;
     this.throttle = new Throttle(options.clock, options.limits.gapMs);
+    this.need = new SpaceNeed(options.limits.segmentBytes);
   }
 
   file(name: string): string {
@@ -63,7 +70,7 @@ export class DataDirectory {
   fail(failure: StorageFailure): void {
     if (this.failure !== null) return;
     this.failure = failure;
-    if (this.isOpen) this.options.onFatal(failure);
+    if (this.isOpen) this.options.onFatal(this.need.explain(failure));
     this.wind(failure);
   }
 

@@ -1,6 +1,6 @@
 /**
- * An open storage. It coordinates the running log and the snapshots, and decides which files may be
- * removed. Other files in this folder do the actual writing.
+ * An open storage. It coordinates the running log and the snapshots. Other files in this folder do
+ * the actual writing and removing.
  */
 import { assert } from "../base/assert.js";
 import type { DirectoryLock, DiskFile } from "../base/disk.js";
@@ -22,33 +22,29 @@ import { FILE_KIND, HEAD_BYTES, isHex64, sealHead, writeHead } from "./layout.js
 import { writeLogEnd } from "./log-end.js";
 import { IDENTITY_NAME, PART_SUFFIX, type SnapshotName, snapshotName } from "./names.js";
 import type { RecoveredState } from "./recovery.js";
+import { Retention } from "./retention.js";
 import { AT_ONCE, createSegment, writePiece } from "./segment-file.js";
 import { openSnapshotFile } from "./snapshot-reader.js";
 import { FileSnapshotSink, type SnapshotWriting } from "./snapshot-sink.js";
 import { TermRuns } from "./term-runs.js";
 import { Wal, type WalStart } from "./wal.js";
 
-const SNAPSHOTS_KEPT = 2;
-
 export class DurableStorage implements Storage {
   snapshot: SnapshotMetadata | null = null;
   readonly #directory: DataDirectory;
   readonly #lock: DirectoryLock;
   readonly #sinks = new Set<FileSnapshotSink>();
-  /** The snapshots on disk, newest first. */
-  #snapshots: SnapshotName[] = [];
-  /** Names of snapshots that are being opened, which must not be removed meanwhile. */
-  readonly #opening: string[] = [];
   #wal: Wal | null = null;
+  #retention: Retention | null = null;
   #serial = 0;
-  #isRetaining = false;
   #isClosing = false;
 
   constructor(directory: DataDirectory, lock: DirectoryLock) {
     this.#directory = directory;
     this.#lock = lock;
     directory.onFailure = failure => this.#wal?.end(failure);
-    directory.makeRoom = () => this.#makeRoom();
+    directory.makeRoom = () => this.#files.makeRoom();
+    directory.abortSnapshots = () => this.#abortSnapshots();
   }
 
   get identity(): Identity | null {
@@ -71,6 +67,10 @@ export class DurableStorage implements Storage {
     return this.#wal?.pendingBytes ?? 0;
   }
 
+  get neededBytes(): number {
+    return this.#directory.need.bytes;
+  }
+
   get lastTerm(): Term {
     return this.#wal?.runs.lastTerm ?? term(0);
   }
@@ -80,10 +80,8 @@ export class DurableStorage implements Storage {
    * @throws StorageError
    */
   *resume(state: RecoveredState): Coroutine<void> {
-    this.#snapshots = [...state.snapshots];
     this.snapshot = state.snapshot;
-    const wal = new Wal(this.#directory, state.start);
-    this.#wal = wal;
+    const wal = this.#begin(state.start, state.snapshots);
     const { snapshot } = state;
     if (state.needsReset && snapshot !== null) {
       const failure = yield* value<StorageFailure | null>(end =>
@@ -91,7 +89,14 @@ export class DurableStorage implements Storage {
       );
       if (failure !== null) throw new StorageError(failure);
     }
-    this.#retain();
+    this.#files.clean();
+  }
+
+  #begin(start: WalStart, snapshots: readonly SnapshotName[]): Wal {
+    const wal = new Wal(this.#directory, start);
+    this.#wal = wal;
+    this.#retention = new Retention(this.#directory, wal, snapshots);
+    return wal;
   }
 
   initialize(identity: Identity, onDone: StorageDone): void {
@@ -104,7 +109,7 @@ export class DurableStorage implements Storage {
       return;
     }
     this.#directory.background(this.#initialize(identity), (failure, start) => {
-      if (start !== null) this.#wal = new Wal(this.#directory, start);
+      if (start !== null) this.#begin(start, []);
       onDone(failure);
     });
   }
@@ -128,10 +133,11 @@ export class DurableStorage implements Storage {
     );
   }
 
-  installSnapshot(metadata: SnapshotMetadata): SnapshotSink {
+  installSnapshot(metadata: SnapshotMetadata, sizeBytes = 0): SnapshotSink {
     const { index, term: atTerm } = metadata;
     assert(this.#isNewest(metadata), "an installed snapshot is newer than those that are here");
     const wal = this.#log;
+    this.#directory.need.offeredBytes = sizeBytes;
     const pieceBytes = this.#directory.limits.installPieceBytes;
     return this.#sink(
       metadata,
@@ -149,17 +155,15 @@ export class DurableStorage implements Storage {
   openSnapshot(
     onDone: (failure: StorageFailure | null, reader: SnapshotReader | null) => void,
   ): void {
-    const [newest] = this.#snapshots;
+    const { newest } = this.#files;
     assert(newest !== undefined, "a snapshot is opened when there is one");
     if (this.#directory.failure !== null) {
       onDone(this.#directory.failure, null);
       return;
     }
-    const { name } = newest;
-    this.#opening.push(name);
+    const release = this.#files.hold(newest);
     run(openSnapshotFile(this.#directory, newest), (failure, reader) => {
-      this.#opening.splice(this.#opening.indexOf(name), 1);
-      this.#retain();
+      release();
       onDone(failure, reader);
     });
   }
@@ -191,6 +195,11 @@ export class DurableStorage implements Storage {
   get #log(): Wal {
     assert(this.#wal !== null, "an empty directory is initialised before it is written");
     return this.#wal;
+  }
+
+  get #files(): Retention {
+    assert(this.#retention !== null, "an empty directory is initialised before it is written");
+    return this.#retention;
   }
 
   /** The identity file is created last. Until it exists, the directory counts as empty. */
@@ -226,21 +235,27 @@ export class DurableStorage implements Storage {
     accept: () => Coroutine<void>,
   ): SnapshotSink {
     this.#serial += 1;
-    const settle = (): void => this.#settle(metadata);
-    const sink = new FileSnapshotSink(this.#directory, metadata, this.#serial, writing, {
-      isWanted: () => this.#isNewest(metadata),
-      *accept(): Coroutine<void> {
-        yield* accept();
-        settle();
+    const coveredBytes = this.#directory.need.logBytes;
+    const settle = (): void => this.#settle(metadata, sink.taken.sizeBytes, coveredBytes);
+    const sink: FileSnapshotSink = new FileSnapshotSink(
+      this.#directory,
+      metadata,
+      this.#serial,
+      writing,
+      {
+        isWanted: () => this.#isNewest(metadata),
+        *accept(): Coroutine<void> {
+          yield* accept();
+          settle();
+        },
+        ended: over => this.#sinks.delete(over),
       },
-      ended: over => this.#sinks.delete(over),
-    });
+    );
     this.#sinks.add(sink);
     return sink;
   }
 
-  /** Frees space for the log by aborting optional snapshots that are in progress. */
-  *#makeRoom(): Coroutine<void> {
+  *#abortSnapshots(): Coroutine<void> {
     for (const sink of [...this.#sinks]) {
       if (sink.isOptional) yield* done(end => sink.makeRoom(() => end(null)));
     }
@@ -253,55 +268,14 @@ export class DurableStorage implements Storage {
   /**
    * Records that a snapshot is durable under its final name and that the log continues after it.
    */
-  #settle(metadata: SnapshotMetadata): void {
+  #settle(metadata: SnapshotMetadata, sizeBytes: number, coveredBytes: number): void {
     const { index, term: atTerm } = metadata;
-    this.#snapshots.push({ name: snapshotName(index, atTerm), index, term: atTerm });
-    this.#snapshots.sort((a, b) => b.index - a.index);
-    if (this.#isNewest(metadata)) this.snapshot = metadata;
-    this.#retain();
-  }
-
-  /**
-   * Removes the files that recovery can never need. The last two snapshots are kept, together with
-   * the log that follows the older of the two. If a cleanup is already running, no second cleanup
-   * is started, because the first continues until nothing is left to remove.
-   */
-  #retain(): void {
-    if (this.#isRetaining || this.#directory.failure !== null) return;
-    this.#isRetaining = true;
-    this.#directory.background(this.#retention(), () => {
-      this.#isRetaining = false;
-    });
-  }
-
-  *#retention(): Coroutine<void> {
-    const directory = this.#directory;
-    const { disk, path } = directory;
-    for (;;) {
-      // Check the count on every iteration, because another snapshot may have been completed in the
-      // meantime.
-      while (this.#snapshots.length > SNAPSHOTS_KEPT) {
-        const { name } = this.#snapshots.at(-1) as SnapshotName;
-        if (this.#opening.includes(name)) break;
-        this.#snapshots.pop();
-        const remove = done(end => disk.remove(directory.file(name), end));
-        yield* directory.inBackground(false, remove);
-      }
-      const older = this.#snapshots[SNAPSHOTS_KEPT - 1];
-      const oldest = older === undefined ? null : this.#log.oldestBelow(older.index);
-      if (older === undefined || oldest === null) return;
-      // Make each removal durable before starting the next. Otherwise a crash could undo the
-      // removal of an older segment but not of a newer segment, which would leave a gap in the log.
-      yield* directory.inBackground(
-        false,
-        done(end => disk.remove(oldest.path, end)),
-      );
-      yield* directory.inBackground(
-        false,
-        done(end => disk.syncDirectory(path, end)),
-      );
-      this.#log.forgetOldest();
-      this.#log.runs.cut(older.index);
+    if (this.#isNewest(metadata)) {
+      const { need } = this.#directory;
+      this.snapshot = metadata;
+      need.snapshotBytes = sizeBytes;
+      need.logBytes = Math.max(0, need.logBytes - coveredBytes);
     }
+    this.#files.add({ name: snapshotName(index, atTerm), index, term: atTerm });
   }
 }

@@ -64,6 +64,10 @@ export function closed(file: string): StorageFailure {
 }
 
 export function diskFailure(error: DiskError): StorageFailure {
+  return { ...describe(error), diskCode: error.code };
+}
+
+function describe(error: DiskError): StorageFailure {
   const { path, message } = error;
   if (error.code === DISK_ERROR_CODE.locked) {
     return {
@@ -82,6 +86,17 @@ export function diskFailure(error: DiskError): StorageFailure {
       offset: null,
       message: `${path}: the device is full (${message})`,
       remedy: "Free space on the device and start the node again.",
+    };
+  }
+  if (error.code === DISK_ERROR_CODE.inodes) {
+    return {
+      code: FAILURE_CODE.diskFull,
+      file: path,
+      offset: null,
+      message: `${path}: the file system has no free inodes (${message})`,
+      remedy:
+        "Check it with df -i. Delete files outside the data directory, enlarge the volume, or move " +
+        "the whole data directory to another volume. Then start the node again.",
     };
   }
   if (error.code === DISK_ERROR_CODE.tooLarge) {

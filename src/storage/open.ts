@@ -22,15 +22,17 @@ export function openStorage(options: StorageOptions, onDone: (result: OpenResult
   assert(segmentBytes % SECTOR_BYTES === 0, "segmentBytes is a multiple of 512");
   assert(pieceBytes % SECTOR_BYTES === 0 && pieceBytes > 0, "pieceBytes is a multiple of 512");
   const directory = new DataDirectory(options);
+  const fail = (failure: StorageFailure | null): void =>
+    onDone({ ok: false, failure: directory.need.explain(failure as StorageFailure) });
   run(lock(directory), (refused, held) => {
     if (held === null) {
-      onDone({ ok: false, failure: refused as StorageFailure });
+      fail(refused);
       return;
     }
     const storage = new DurableStorage(directory, held);
     run(open(directory, storage), (failure, recovered) => {
       if (recovered !== null) onDone({ ok: true, storage, recovered });
-      else storage.close(() => onDone({ ok: false, failure: failure as StorageFailure }));
+      else storage.close(() => fail(failure));
     });
   });
 }

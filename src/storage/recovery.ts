@@ -19,7 +19,9 @@ import {
   sortNames,
 } from "./names.js";
 import { type NeededLog, readNeededLog } from "./needed-log.js";
-import { copySegment, readFile, readSegmentHead } from "./segment-file.js";
+import { removeFile } from "./room.js";
+import { copyLastSegment } from "./room-at-start.js";
+import { readFile, readSegmentHead } from "./segment-file.js";
 import { openSnapshotFile } from "./snapshot-reader.js";
 import type { WalStart } from "./wal.js";
 
@@ -57,11 +59,12 @@ export function* recover(directory: DataDirectory): Coroutine<RecoveredState | n
   const log = yield* readNeededLog(directory, listing.segments, choice.snapshot?.index ?? 0);
   if (listing.hasLogEnd) yield* checkLogEnd(directory, log);
   const needsReset = reconcile(directory, log, choice);
-  const start = yield* settle(directory, listing, log, choice);
+  directory.need.logBytes = log.keptBytes;
+  const { start, snapshots } = yield* settle(directory, listing, log, choice);
   const notes = [...choice.notes, ...log.notes];
   const entries = needsReset ? [] : log.replay.entries;
   const logBytes = needsReset ? 0 : log.keptBytes;
-  const { snapshot, snapshots } = choice;
+  const { snapshot } = choice;
   const { known: identity } = directory;
   return { identity, snapshot, snapshots, entries, logBytes, start, needsReset, notes };
 }
@@ -133,6 +136,7 @@ function* verifySnapshot(
   const reader = yield* openSnapshotFile(directory, name);
   try {
     yield* reader.verify();
+    directory.need.snapshotBytes = reader.content.sizeBytes;
     return reader.metadata;
   } finally {
     reader.close();
@@ -168,20 +172,20 @@ function* settle(
   listing: DirectoryListing,
   log: NeededLog,
   choice: SnapshotChoice,
-): Coroutine<WalStart> {
+): Coroutine<Pick<RecoveredState, "start" | "snapshots">> {
   const { disk, path } = directory;
   for (const part of listing.parts) {
     yield* done(end => disk.remove(directory.file(part), end));
   }
-  const { bytes, end, sequence } = log.last;
-  const segment = yield* copySegment(directory, sequence, bytes, end);
+  const { end, sequence } = log.last;
+  const { segment, places, snapshots } = yield* copyLastSegment(directory, log, choice.snapshots);
   // Remove the last segment first and sync after each removal, so that a crash leaves no gap.
   for (const [at, later] of listing.segments
     .filter(each => each > sequence)
     .reverse()
     .entries()) {
     if (at > 0) yield* done(synced => disk.syncDirectory(path, synced));
-    yield* done(removed => disk.remove(directory.file(segmentName(later)), removed));
+    yield* removeFile(directory, directory.file(segmentName(later)));
   }
   if (choice.passedOver !== null) {
     const from = directory.file(choice.passedOver.name);
@@ -193,7 +197,8 @@ function* settle(
   for (const skipped of log.skipped) {
     yield* done(removed => disk.remove(directory.file(segmentName(skipped)), removed));
   }
-  const { chain, places, replay } = log;
+  const { chain, replay } = log;
   const { committed, hardState, peers, runs } = replay;
-  return { segment, position: end, chain, places: [...places], runs, hardState, committed, peers };
+  const start = { segment, position: end, chain, places, runs, hardState, committed, peers };
+  return { start, snapshots };
 }

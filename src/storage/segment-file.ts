@@ -3,7 +3,6 @@
  * and is never reused. This file also copies the last segment during recovery.
  */
 import type { DiskFile } from "../base/disk.js";
-import { FAILURE_CODE } from "./contract.js";
 import { type Coroutine, done, value } from "./coroutine.js";
 import type { DataDirectory } from "./data-directory.js";
 import { damaged, StorageError } from "./failure.js";
@@ -20,6 +19,7 @@ import {
   writeUint53,
 } from "./layout.js";
 import { PART_SUFFIX, segmentName } from "./names.js";
+import { lacksRoom, withAllRoom, withRoom } from "./room.js";
 
 const SALT_OFFSET = HEAD_FIELDS_OFFSET + 8;
 const SIZE_OFFSET = SALT_OFFSET + 4;
@@ -28,6 +28,10 @@ const SIZE_OFFSET = SALT_OFFSET + 4;
  * startup fast.
  */
 const SPARE_PIECES = 8;
+
+const NO_NEXT_SEGMENT =
+  "the disk is too full for the next segment of the log; enlarge the volume or free space on it " +
+  "before the node has to stop";
 
 export interface Segment {
   readonly sequence: number;
@@ -63,21 +67,25 @@ export const AT_ONCE: Haste = { isUrgent: () => true, isAwaited: () => false };
 const MIN_SHARE = 1 / 8;
 
 /**
- * Creates the next segment. If the disk is full, aborts any optional snapshot in progress and
- * retries.
+ * Creates the next segment. Returns null if the disk is full and the log does not need the segment
+ * yet. The log then uses up its current segment, and a snapshot in progress can still finish.
  */
 export function* createNextSegment(
   directory: DataDirectory,
   sequence: number,
   haste: Haste,
-): Coroutine<Segment> {
+): Coroutine<Segment | null> {
+  const create = (): Coroutine<Segment> => createSegment(directory, sequence, haste);
+  if (haste.isAwaited()) return yield* withAllRoom(directory, create);
   try {
-    return yield* createSegment(directory, sequence, haste);
+    return yield* withRoom(directory, create);
   } catch (error) {
-    const isFull = error instanceof StorageError && error.failure.code === FAILURE_CODE.diskFull;
-    if (!isFull) throw error;
-    yield* directory.makeRoom();
-    return yield* createSegment(directory, sequence, haste);
+    if (!lacksRoom(error)) throw error;
+    // The file is missing if it could not even be created.
+    const part = directory.file(segmentName(sequence)) + PART_SUFFIX;
+    yield* done(end => directory.disk.remove(part, () => end(null)));
+    directory.options.onNote?.(NO_NEXT_SEGMENT);
+    return null;
   }
 }
 

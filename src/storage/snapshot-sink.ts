@@ -18,6 +18,7 @@ import type { DataDirectory } from "./data-directory.js";
 import { closed, StorageError } from "./failure.js";
 import { roundUpToSector } from "./layout.js";
 import { PART_SUFFIX, snapshotName } from "./names.js";
+import { withAllRoom, withRoom } from "./room.js";
 import { writePiece } from "./segment-file.js";
 import { encodeEnd, encodeSnapshotHead, PIECE_HEADER_BYTES, sealPiece } from "./snapshot-format.js";
 
@@ -193,7 +194,9 @@ export class FileSnapshotSink implements SnapshotSink {
   *#opened(): Coroutine<DiskFile> {
     if (this.#file !== null) return this.#file;
     const { bytes, checksum, disk, known } = this.#directory;
-    const file = yield* value<DiskFile>(end => disk.open(this.#partPath, "create", end));
+    const file = yield* this.#withRoom(() =>
+      value<DiskFile>(end => disk.open(this.#partPath, "create", end)),
+    );
     this.#file = file;
     const { pieceBytes } = this.#writing;
     const head = encodeSnapshotHead(known, this.#metadata, pieceBytes, bytes, checksum);
@@ -211,10 +214,17 @@ export class FileSnapshotSink implements SnapshotSink {
   }
 
   *#place(file: DiskFile, bytes: Uint8Array): Coroutine<void> {
-    const write = writePiece(file, [bytes], this.#position);
-    yield* this.#directory.inBackground(false, write, this.#writing.isHurried);
+    // Every earlier piece is synced, so writing this piece again makes up for a failed attempt.
+    yield* this.#withRoom(() => {
+      const write = writePiece(file, [bytes], this.#position);
+      return this.#directory.inBackground(false, write, this.#writing.isHurried);
+    });
     this.#position += bytes.length;
     if (this.#aborted) throw new StorageError(this.#closed());
+  }
+
+  #withRoom<T>(attempt: () => Coroutine<T>): Coroutine<T> {
+    return (this.isOptional ? withRoom : withAllRoom)(this.#directory, attempt);
   }
 
   #closed(): StorageFailure {

@@ -112,6 +112,8 @@ export class Wal {
   #next: Segment | null = null;
   #preparing = false;
   #needsNext = false;
+  /** True if the next segment did not fit. The next attempt is made when the log needs it. */
+  #isPostponed = false;
   #onIdle: (() => void) | null = null;
 
   constructor(directory: DataDirectory, start: WalStart) {
@@ -328,6 +330,7 @@ export class Wal {
     if (this.#isFresh()) this.#begunSegment();
     this.#position += this.#encoder.length;
     this.writtenBytes += this.#encoder.length;
+    this.#directory.need.logBytes += this.#encoder.length;
     this.#previousCrc = this.#encoder.crc;
     this.durableBatch = this.#number;
     if (failure === null) this.#prepareInTime();
@@ -446,7 +449,7 @@ export class Wal {
   }
 
   #prepareInTime(): void {
-    if (this.#preparing || this.#next !== null) return;
+    if (this.#preparing || this.#next !== null || this.#isPostponed) return;
     const { nextAtShare } = this.#directory.limits;
     if (this.#position >= this.#segment.sizeBytes * nextAtShare) this.#prepareNext();
   }
@@ -461,6 +464,7 @@ export class Wal {
     this.#directory.background(creation, (_failure, segment) => {
       this.#preparing = false;
       this.#next = segment;
+      this.#isPostponed = segment === null;
       if (!this.#needsNext) return;
       this.#needsNext = false;
       this.#startBatch(false);

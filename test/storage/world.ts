@@ -102,6 +102,7 @@ export class World {
   readonly disk: MemoryDisk;
   readonly limits: StorageLimits;
   readonly fatal: StorageFailure[] = [];
+  readonly notes: string[] = [];
   /** Operations completed so far: the points at which a crash may happen. */
   operations = 0;
   /** How long an operation takes. */
@@ -138,6 +139,7 @@ export class World {
         random: this.random,
         limits: this.limits,
         onFatal: stop => this.fatal.push(stop),
+        onNote: note => this.notes.push(note),
       },
       done,
     );
@@ -220,6 +222,12 @@ export class World {
 
   close(storage: Storage): void {
     this.wait<true>(done => storage.close(() => done(true)));
+  }
+
+  /** Returns false if the disk falls idle before it has completed that many more operations. */
+  run(operations: number): boolean {
+    const until = this.operations + operations;
+    return this.loop.runUntil(() => this.operations >= until, 10_000);
   }
 
   /** Completes all pending operations. */

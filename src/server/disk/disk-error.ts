@@ -1,4 +1,6 @@
 /** Converts system errors to the errors of the Disk port. */
+import { statfsSync } from "node:fs";
+import { dirname } from "node:path";
 import { DISK_ERROR_CODE, type DiskError, type DiskErrorCode } from "../../base/disk.js";
 
 const CODES: Readonly<Record<string, DiskErrorCode>> = {
@@ -17,4 +19,20 @@ const CODES: Readonly<Record<string, DiskErrorCode>> = {
 export function diskError(error: NodeJS.ErrnoException, path: string): DiskError {
   const code = CODES[error.code ?? ""] ?? DISK_ERROR_CODE.io;
   return { code, path, message: error.message };
+}
+
+/**
+ * Converts the error of an operation that creates `path`. The system reports a lack of inodes as a
+ * lack of space. The disk has just responded, so asking it synchronously does not block for long.
+ */
+export function creationError(error: NodeJS.ErrnoException, path: string): DiskError {
+  const converted = diskError(error, path);
+  if (error.code !== "ENOSPC") return converted;
+  try {
+    const { files, ffree } = statfsSync(dirname(path));
+    // A file system without a fixed number of inodes reports 0 for both.
+    return files > 0 && ffree === 0 ? { ...converted, code: DISK_ERROR_CODE.inodes } : converted;
+  } catch {
+    return converted;
+  }
 }

@@ -13,7 +13,7 @@ import {
   type OpenMode,
 } from "../../base/disk.js";
 import { syncDirectory } from "./directory.js";
-import { diskError } from "./disk-error.js";
+import { creationError, diskError } from "./disk-error.js";
 import { lockDirectory } from "./lock.js";
 import { NodeFile } from "./node-file.js";
 
@@ -62,7 +62,7 @@ const CREATE = O_RDWR | O_CREAT | O_TRUNC;
 function openWith(path: string, flags: number, done: DiskResult<DiskFile>): void {
   fs.open(path, flags, 0o600, (error, descriptor) => {
     if (error === null) done(null, new NodeFile(path, descriptor, (flags & O_DSYNC) !== 0));
-    else done(diskError(error, path), null);
+    else done(creationError(error, path), null);
   });
 }
 
@@ -99,7 +99,7 @@ function makeOne(path: string, done: DiskDone): void {
       return;
     }
     fs.stat(path, (_, stats) => {
-      done(stats?.isDirectory() === true ? null : diskError(error, path));
+      done(stats?.isDirectory() === true ? null : creationError(error, path));
     });
   });
 }

@@ -14,7 +14,7 @@ import * as fs from "node:fs";
 import * as net from "node:net";
 import { DISK_ERROR_CODE, type DirectoryLock, type DiskResult } from "../../base/disk.js";
 import { keepOpen, letGo } from "./directory.js";
-import { diskError } from "./disk-error.js";
+import { creationError, diskError } from "./disk-error.js";
 import { lockBySocket, type SocketLock } from "./lock-socket.js";
 
 export function lockDirectory(directory: string, done: DiskResult<DirectoryLock>): void {
@@ -56,7 +56,7 @@ function refuse(directory: string, lock: SocketLock, done: DiskResult<DirectoryL
       null,
     );
   } else if (lock.kind === "failed") {
-    done(diskError(lock.error, directory), null);
+    done({ ...creationError(lock.error, `${directory}/lock`), path: directory }, null);
   } else {
     const message =
       "this file system does not support Unix sockets, which are needed to lock the directory";

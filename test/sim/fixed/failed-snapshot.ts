@@ -26,7 +26,9 @@ export const failedSnapshot: Steps = {
     await writeFor(TWO_SNAPSHOTS_MS);
     const isFull = ({ kind, path }: DiskOperation) => {
       if (kind !== "create" || !path.includes("snapshot")) return null;
-      node.disk.faults.delete(isFull);
+      // The node retries at once after it has removed its older snapshot.
+      const snapshots = node.disk.present.paths().filter(name => name.includes("snapshot"));
+      if (snapshots.length < 2) node.disk.faults.delete(isFull);
       return "FULL";
     };
     node.disk.faults.add(isFull);
