@@ -216,10 +216,15 @@ export function observe(progress: Progress, seen: Observation, rules: Rules): vo
       if (job !== undefined && seen.wallMs - job.lastSuccessMs > FINDING_LAG_MS)
         problem.successAfterMs = Math.max(problem.successAfterMs ?? 0, job.lastSuccessMs);
     }
-    if (listed.has(key) || seen.isCutOff) problem.absentSinceMs = undefined;
+    // The node that answers may never have seen the last findings of an unreachable member.
+    const isUnknown = seen.isCutOff || (problem.kind === "member" && isAway(problem, listed));
+    if (listed.has(key) || isUnknown) problem.absentSinceMs = undefined;
     else if (problem.end === undefined) endIfOver(problem, job, seen, rules);
   }
 }
+
+const isAway = ({ kind, name }: Subject, listed: ReadonlyMap<string, Found>): boolean =>
+  ["member-away", "standby-away"].some(code => listed.has(keyOf({ code, kind, name })));
 
 /** Updates the counts, and returns a finding for each job that has failed since the last time. */
 function newFailures(progress: Progress, { jobs, hasTotals }: Observation): Map<string, Found> {

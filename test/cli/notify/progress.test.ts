@@ -64,6 +64,19 @@ test("a problem ends only after five minutes of complete answers without it", ()
   expect(progress().problems).toEqual({});
 });
 
+test("a member's problems stay open while it is unreachable", () => {
+  const { looks } = begin();
+  const about = (code: string, name: string) => ({
+    findings: [found(code, name, { kind: "member" })],
+  });
+  expect(looks(1, about("disk-full", "n3"))).toEqual(["began disk-full"]);
+  expect(looks(20, about("member-away", "n3"))).toEqual(["began member-away"]);
+  expect(looks(6, about("member-away", "n2")).slice(1).sort()).toEqual([
+    "cleared disk-full",
+    "cleared member-away",
+  ]);
+});
+
 test("a success ends a job's problem only if the finding is gone and is about the runs", () => {
   const { look, now } = begin();
   const findings = [found("run-missed", "report"), found("definition-stale", "report")];
