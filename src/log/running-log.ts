@@ -364,6 +364,7 @@ export class RunningLog {
       lastTerm: storage.lastTerm,
       bytesSinceSnapshot: this.#snapshots.bytesSince,
       snapshotIndex: storage.snapshot?.index ?? (0 as LogIndex),
+      diskTrouble: this.#snapshots.diskTrouble,
       ...(waitingFor === null ? {} : { waitingFor }),
       failovers: this.#failovers.count,
       ...standbyIndexes(this.#raft),

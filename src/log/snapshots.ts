@@ -13,7 +13,7 @@ import type { Links } from "./links.js";
 import type { Loop } from "./loop.js";
 import type { OpenedLog } from "./opening.js";
 import type { EmbeddedLogOptions } from "./options.js";
-import type { LogHost, SnapshotSink } from "./port/index.js";
+import type { DiskTrouble, LogHost, SnapshotSink } from "./port/index.js";
 import { type Decide, IncomingSnapshots, type SnapshotVerdict } from "./snapshot-incoming.js";
 import { OutgoingSnapshots } from "./snapshot-outgoing.js";
 import { type OwnSnapshotOutcome, OwnSnapshots } from "./snapshot-own.js";
@@ -21,6 +21,12 @@ import { type OwnSnapshotOutcome, OwnSnapshots } from "./snapshot-own.js";
 const NO_SPACE =
   "no disk space for a snapshot, so the log keeps growing; free some space before the node " +
   "has to stop";
+
+/**
+ * A snapshot that lacked space is reported for this long after the last attempt. The host retries
+ * sooner, unless the snapshot is no longer needed.
+ */
+const FAILURE_REPORTED_MS = 180_000;
 
 export interface LogSnapshotsParts {
   readonly options: EmbeddedLogOptions;
@@ -50,6 +56,8 @@ export class LogSnapshots {
   #writtenAtSnapshot = 0;
   #writtenAtBegin = 0;
   #ticksToServe = 0;
+  /** How much longer the last lack of space is reported. */
+  #failingMs = 0;
   #halted = false;
 
   constructor(parts: LogSnapshotsParts) {
@@ -103,6 +111,11 @@ export class LogSnapshots {
     return this.#recoveredBytes + writtenBytes - this.#writtenAtSnapshot;
   }
 
+  get diskTrouble(): DiskTrouble {
+    const { storage } = this.#parts.opened;
+    return this.#failingMs > 0 ? { snapshotNeedsBytes: storage.neededBytes } : {};
+  }
+
   /** Begins a snapshot of this node's state. `index` must be the last applied index. */
   begin(index: LogIndex): SnapshotSink | null {
     const { applyQueue, opened } = this.#parts;
@@ -132,6 +145,8 @@ export class LogSnapshots {
   ticked(ticks: number): void {
     this.#outgoing.tick(ticks);
     this.#incoming.tick(ticks);
+    if (this.#failingMs > 0 && !this.#own.underWay)
+      this.#failingMs -= ticks * this.#parts.options.limits.tickMs;
     this.#ticksToServe -= ticks;
     if (this.#ticksToServe > 0) return;
     this.#ticksToServe = this.#parts.options.limits.raft.electionTicksMax;
@@ -169,6 +184,7 @@ export class LogSnapshots {
       const reason = outcome.code === FAILURE_CODE.diskFull ? outcome.message : outcome.file;
       const { neededBytes } = this.#parts.opened.storage;
       this.#parts.options.note("warn", NO_SPACE, { reason, neededBytes });
+      this.#failingMs = FAILURE_REPORTED_MS;
       return;
     }
     this.#countFrom(this.#writtenAtBegin);
@@ -176,6 +192,7 @@ export class LogSnapshots {
   }
 
   #countFrom(written: number): void {
+    this.#failingMs = 0;
     this.#recoveredBytes = 0;
     this.#writtenAtSnapshot = written;
   }

@@ -1,6 +1,6 @@
 /** Collects the information about this process that is needed to diagnose problems. */
 import { getHeapSpaceStatistics } from "node:v8";
-import type { ReadHealth } from "../replica/index.js";
+import type { FreeSpace, ReadHealth } from "../replica/index.js";
 import { heapBytes, oldGenerationBytes } from "./heap.js";
 import type { DescribeZones } from "./zone-rules.js";
 
@@ -19,21 +19,18 @@ export class MemoryShortage {
   }
 }
 
-/** `freeDiskBytes` returns null while the amount of free disk space is unknown. */
 export const healthOf =
   (
-    freeDiskBytes: () => number | null,
+    freeSpace: () => FreeSpace,
     certificateEnds: () => Record<string, number>,
     describeZones: DescribeZones,
     shortage: MemoryShortage,
     data?: { readonly isMissing: boolean },
   ): ReadHealth =>
   (zones, wallMs) => {
-    const free = freeDiskBytes();
-    const disk = free === null ? {} : { freeDiskBytes: free };
     const zoneRules = describeZones(zones, wallMs);
     return {
-      ...disk,
+      ...freeSpace(),
       isDataMissing: data?.isMissing === true,
       zoneRules,
       isShortOfMemory: shortage.isRecent,

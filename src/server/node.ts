@@ -35,7 +35,7 @@ import {
 } from "./configuration.js";
 import { nodeDisk } from "./disk/index.js";
 import { DataPresence } from "./disk/presence.js";
-import { freeSpaceOf } from "./disk/space.js";
+import { DiskSpace } from "./disk/space.js";
 import { type ObserveSync, timedDisk } from "./disk/timed.js";
 import { withDualStack } from "./dual-stack.js";
 import { rejectEtcdData } from "./etcd-data.js";
@@ -279,8 +279,7 @@ export async function startNode(
     for (const one of [certificates, peers.certificates, heapMeter, data]) one?.stop();
   };
   const { audit, applied, skipping } = filesOf(configuration, logger, stopFollowing);
-  const localAdminToken = drawLocalAdminToken();
-  const freeDiskBytes = freeSpaceOf(configuration.dataDirectory);
+  const [localAdminToken, space] = [drawLocalAdminToken(), new DiskSpace(bound.dataDirectory)];
   const certificateExpiries = endsOf(certificates, peers.certificates);
   const replica = createReplica({
     log,
@@ -294,7 +293,8 @@ export async function startNode(
     version: VERSION,
     ...skipping,
     ...replicaSettings(configuration, heap, certificates !== null, logger),
-    health: healthOf(freeDiskBytes, certificateExpiries, describeZones, shortage, data),
+    health: healthOf(() => space.last(), certificateExpiries, describeZones, shortage, data),
+    measureDisk: space.measure,
     liveHeap: heapMeter.live,
     onFatal: failure => fail(new NodeFailure(failure)),
   });
@@ -314,7 +314,7 @@ export async function startNode(
       listen: listen.flat(),
       tls: certificates === null ? undefined : apiTls(configuration, certificates),
       certificateExpiries,
-      freeDiskBytes,
+      freeDiskBytes: () => space.last().freeDiskBytes ?? null,
       diskSyncs,
       allowedOrigins: configuration.allowedOrigins,
       allowedHosts: hostsOf(configuration),

@@ -12,6 +12,7 @@ import type {
 } from "../../src/replica/coordinator/index.js";
 import {
   createReplica,
+  type FreeSpace,
   type LiveHeap,
   type NodeHealth,
   type Replica,
@@ -78,6 +79,8 @@ export class Cluster {
   readonly warnings: string[] = [];
   /** What each node measures of its heap. */
   readonly live: LiveHeap[] = [];
+  /** What a new measurement of each node's disk shows. */
+  readonly measured: FreeSpace[] = [];
   /** The error of each node's wall clock. */
   readonly wallAheadMs: number[] = [];
 
@@ -112,6 +115,11 @@ export class Cluster {
         },
         limits,
         health: (zones, wallMs) => health(zones, wallMs, i + 1),
+        measureDisk: done => {
+          const free = this.measured[i];
+          if (free === undefined) done({});
+          else this.loop.after(1, () => done(free));
+        },
         liveHeap: () => this.live[i] ?? { bytes: 0, collections: 0 },
         machine: this.machines[i]!,
       }),

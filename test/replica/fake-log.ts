@@ -121,6 +121,7 @@ export class FakeLog implements ReplicatedLog {
   /** null: heartbeat rounds are confirmed at once; else they are held here. */
   heldConfirmations: (() => void)[] | null = null;
   bytesSinceSnapshot = 0;
+  diskTrouble: NonNullable<LogStatus["diskTrouble"]> = {};
   snapshots: { readonly index: number; readonly slices: Uint8Array[]; done: boolean }[] = [];
   #sinkOpen = false;
   #caughtUp: { readonly index: number; readonly done: (confirmed: boolean) => void }[] = [];
@@ -355,6 +356,7 @@ export class FakeLog implements ReplicatedLog {
       lastTerm: now,
       bytesSinceSnapshot: this.bytesSinceSnapshot,
       snapshotIndex: logIndex(0),
+      diskTrouble: this.diskTrouble,
       peers: this.#cluster.logs
         .filter(log => log !== this)
         .map(log => ({ id: log.id, connected: !this.isolated && !log.isolated })),

@@ -4,7 +4,7 @@ import { heapBytes, oldGenerationBytes } from "../../src/server/heap.js";
 
 test("the health report compares with the old generation, not with V8's whole heap", () => {
   const read = healthOf(
-    () => null,
+    () => ({}),
     () => ({}),
     () => ({}) as never,
     new MemoryShortage(),

@@ -13,7 +13,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { freeSpaceOf } from "../../src/server/disk/space.js";
+import { DiskSpace, freeSpaceOf } from "../../src/server/disk/space.js";
 import { isJournal, notifyStarted, withPriority } from "../../src/server/systemd.js";
 
 const HERE = fileURLToPath(import.meta.url);
@@ -36,12 +36,12 @@ test("each level of the log has a priority of syslog", () => {
 });
 
 test("the free space of a disk is known after the first question; without a disk it never is", async () => {
-  const free = freeSpaceOf(HERE);
-  await expect.poll(free).toBeGreaterThan(0);
-  const nowhere = freeSpaceOf(`${HERE}/nowhere`);
-  nowhere();
-  await expect.poll(free).toBeGreaterThan(0);
-  expect(nowhere()).toBeNull();
+  const measured = (path: string) => new Promise(new DiskSpace(path).measure);
+  await expect.poll(() => measured(HERE)).toHaveProperty("freeDiskBytes");
+  expect(await measured(`${HERE}/nowhere`)).toEqual({});
+  const counts = { bavail: 2, bsize: 512, ffree: 0 };
+  expect(freeSpaceOf({ ...counts, files: 9 })).toEqual({ freeDiskBytes: 1_024, freeInodes: 0 });
+  expect(freeSpaceOf({ ...counts, files: 0 })).toEqual({ freeDiskBytes: 1_024 });
 });
 
 test("systemd is told again that the start is done: older versions may overlook it", async () => {

@@ -212,6 +212,12 @@ export type TransferOutcome =
         | "not-taken-over";
     };
 
+/** Problems with the disk that the log survives. A field is absent if there is no such problem. */
+export interface DiskTrouble {
+  /** The free space that is needed, if a snapshot has just failed for lack of space. */
+  readonly snapshotNeedsBytes?: number;
+}
+
 export interface LogStatus {
   /** 16 hex digits. */
   readonly clusterId: string;
@@ -230,6 +236,7 @@ export interface LogStatus {
    */
   readonly bytesSinceSnapshot: number;
   readonly snapshotIndex: LogIndex;
+  readonly diskTrouble?: DiskTrouble;
   /** A human-readable reason why the node may not vote yet. Absent if the node may vote. */
   readonly waitingFor?: string;
   /** How often this process has seen a leader replaced without a leadership transfer. */

@@ -36,6 +36,7 @@ const Code = Type.Union(
     Type.Literal("state-differs"),
     Type.Literal("data-missing"),
     Type.Literal("disk-full"),
+    Type.Literal("snapshots-failing"),
     Type.Literal("heap-full"),
     Type.Literal("state-full"),
     Type.Literal("jobs-full"),

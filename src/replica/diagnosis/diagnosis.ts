@@ -34,6 +34,9 @@ import { FindingHistory } from "./history/history.js";
 import { HistoryTransfer } from "./history/history-transfer.js";
 import { dataFindings } from "./members/data-finding.js";
 import { differenceFindings, differenceWarning } from "./members/difference-findings.js";
+import { diskFindings } from "./members/disk-findings.js";
+import type { MeasureDisk } from "./members/disk-report.js";
+import { LastFindings } from "./members/last-findings.js";
 import { LeaderWatch } from "./members/leader-watch.js";
 import { type ClusterView, clusterFindings } from "./members/member-findings.js";
 import { MemberWatch } from "./members/member-watch.js";
@@ -82,6 +85,7 @@ interface DiagnosisCore {
   readonly lastKeepAlives: LastKeepAlives;
   readonly fleet: FleetLoad;
   readonly fingerprints: { readonly recent: readonly Fingerprint[] };
+  readonly gate: { run(action: () => void): void };
   readonly limits: { readonly electionTimeoutMs: number };
 }
 
@@ -117,6 +121,8 @@ export class Diagnosis {
   readonly #rpc: PeerRpc;
   readonly #health: ReadHealth;
   readonly #warn: (message: string) => void;
+  readonly #measureDisk: MeasureDisk;
+  readonly #lastFindings = new LastFindings();
   readonly #members: MemberWatch;
   readonly #leader: LeaderWatch;
   readonly #transfer: HistoryTransfer;
@@ -138,19 +144,25 @@ export class Diagnosis {
     rpc: PeerRpc,
     warn: (message: string) => void,
     health: ReadHealth = () => ({}),
+    measureDisk: MeasureDisk = done => done({}),
   ) {
     this.#core = core;
     this.#budget = core.time.budget("survey");
     this.#rpc = rpc;
     this.#health = health;
     this.#warn = warn;
+    this.#measureDisk = measureDisk;
     this.#members = new MemberWatch(core.log, core.wall);
     this.standbys = new StandbyWatch(core.log);
     this.#leader = new LeaderWatch(core.log, core.limits.electionTimeoutMs, warn);
     this.history = new FindingHistory(core.time.wallMs());
     this.#transfer = new HistoryTransfer(core, rpc, this.history);
     this.#nextSampleMs = core.time.nowMs() + SAMPLE_EVERY_MS;
-    rpc.serve(NODE_REPORT, (_, respond) => respond(this.#report()));
+    rpc.serve(NODE_REPORT, (_, respond) => {
+      // Read the state now, because it may be half applied when the measurement arrives.
+      const report = this.#report();
+      measureDisk(free => respond({ ...report, ...free }));
+    });
   }
 
   /**
@@ -261,8 +273,9 @@ export class Diagnosis {
     const { state } = this.#core.machine;
     const ofState = stateFindings({ moment, clusterId: cluster.clusterId, state, consumers }, sees);
     const ofTokens = tokenFindings(moment, cluster, this.#core.machine.access);
-    return [
+    const current = [
       ...clusterFindings(moment, cluster),
+      ...diskFindings(moment, cluster),
       ...standbyFindings(moment, cluster),
       ...differenceFindings(moment, cluster.clusterId, this.states.differences),
       ...dataFindings(moment, cluster),
@@ -270,6 +283,7 @@ export class Diagnosis {
       ...ofTokens,
       ...ofState,
     ];
+    return [...current, ...this.#lastFindings.missingFrom(current, cluster)];
   }
 
   #clusterWith(reports: ReadonlyMap<NodeId, NodeReport>, reportedMs: number): ClusterView {
@@ -292,6 +306,7 @@ export class Diagnosis {
     const expiringTokens = this.#core.identification.expiringTokens.ids;
     return {
       ...health,
+      ...log.status().diskTrouble,
       expiringTokens,
       appliedIndex,
       blockedMs,
@@ -312,14 +327,19 @@ export class Diagnosis {
     const answers = new Answers(nowMs, nowMs + Math.min(withinMs, MAX_ANSWERS_WITHIN_MS));
     this.#answers = answers;
     const { nodeId, peers } = log.status();
-    answers.reports.set(nodeId, this.#report());
+    const own = this.#report();
+    answers.reports.set(nodeId, own);
     this.#comparedFingerprint = this.#core.fingerprints.recent.at(-1);
     const asked = peers.filter(({ connected }) => connected);
-    answers.missing = asked.length + 1;
+    answers.missing = asked.length + 2;
     const came = (): void => {
       answers.missing--;
       if (answers.missing === 0) this.#answered(answers);
     };
+    this.#measureDisk(free => {
+      answers.reports.set(nodeId, { ...own, ...free });
+      this.#core.gate.run(came);
+    });
     for (const { id } of asked)
       this.#rpc.call(id, NODE_REPORT, "report", report => {
         if (report !== null) answers.reports.set(id, report);
@@ -386,6 +406,7 @@ export class Diagnosis {
           ...next.value.findings,
         ];
         findings.sort(byUrgency);
+        this.#lastFindings.record(moment, cluster, findings);
         this.#freshMs = Math.max(FRESH_MS, REST * (this.#spentMs + time.nowMs() - beginMs));
         this.#finish({ ...next.value, findings, takenMs: time.nowMs(), reportedMs, cluster });
         return;

@@ -3,6 +3,7 @@ import type { Bytes, Clock, EndOfTurn, Random, Secrets } from "../../base/ports.
 import type { LogFailure, ReplicatedLog } from "../../log/port/index.js";
 import type { StateMachine } from "../../state/index.js";
 import type { Coordinator } from "../coordinator/index.js";
+import type { MeasureDisk } from "../diagnosis/members/disk-report.js";
 import type { Fingerprint, ReadHealth } from "../diagnosis/members/node-report.js";
 import type { AuditSink } from "../features/access/audit.js";
 import type { ReplicaLimits } from "../kernel/limits.js";
@@ -45,6 +46,8 @@ export interface ReplicaOptions {
   readonly onWarning?: (message: string) => void;
   /** Reports the health of this process and its disk for the diagnosis. Optional. */
   readonly health?: ReadHealth;
+  /** Replaces the possibly old measurement of the disk in `health` for each survey. Optional. */
+  readonly measureDisk?: MeasureDisk;
   /** Measures the heap for `limits.heapBytes`. By default the heap is never measured. */
   readonly liveHeap?: () => LiveHeap;
   /** The current heap usage, including garbage. The default is the last value of `liveHeap`. */

@@ -18,6 +18,7 @@ export const FINDING_CODES: readonly FindingCode[] = [
   "state-differs",
   "data-missing",
   "disk-full",
+  "snapshots-failing",
   "heap-full",
   "state-full",
   "queue-share-full",

@@ -17,7 +17,6 @@ import { ELECTIONS_WINDOW_MS } from "./leader-watch.js";
 import type { NodeReport } from "./node-report.js";
 
 const DAY = 86_400_000;
-const GIB = 1024 ** 3;
 /**
  * A member that is unreachable for less than this is assumed to be restarting or briefly
  * disconnected.
@@ -27,8 +26,6 @@ const AWAY_MS = 5_000;
 const BEHIND_MS = 5_000;
 const CERTIFICATE_SOON_MS = 14 * DAY;
 const CERTIFICATE_NOW_MS = 2 * DAY;
-const DISK_LOW_BYTES = GIB;
-const DISK_FULL_BYTES = GIB / 8;
 const HEAP_PART = 0.9;
 /** After one failover, a member has half as many clients again, and may be the next to fail. */
 const CROWDED_PERCENT = 50;
@@ -298,7 +295,6 @@ function endingSoon(moment: Moment, member: MemberView): (Finding | null)[] {
     ...Object.entries(report.certificateEnds ?? {}).map(([purpose, endMs]) =>
       certificate(moment, member, purpose, endMs),
     ),
-    disk(moment, member, report.freeDiskBytes),
     heap(moment, member, report),
     report.isShortOfMemory === true ? clientMemory(moment, member) : null,
   ];
@@ -320,16 +316,6 @@ function certificate(
     ...about(moment, member, "certificate-ends", isNow ? "critical" : "warning"),
     cause: `The member's certificate for ${whom}, or a CA that it depends on, ${when}. Connections fail after the expiry.`,
     advice: "Renew the file that the member's log names. The node reloads it without a restart.",
-  };
-}
-
-function disk(moment: Moment, member: MemberView, free: number | undefined): Finding | null {
-  if (free === undefined || free >= DISK_LOW_BYTES) return null;
-  const isFull = free < DISK_FULL_BYTES;
-  return {
-    ...about(moment, member, "disk-full", isFull ? "critical" : "warning"),
-    cause: `The disk that holds the data directory has ${Math.floor(free / 1024 ** 2)} MiB left. The node exits when the disk is full.`,
-    advice: "Free some space, or move the data directory to a larger disk.",
   };
 }
 

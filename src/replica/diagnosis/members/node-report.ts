@@ -10,12 +10,11 @@ import { MAX_EXPIRING_TOKENS } from "../../features/access/expiring-tokens.js";
 import type { StandbyLag } from "../../features/monitoring/standby-watch.js";
 import type { Method } from "../../kernel/rpc/method.js";
 import { RPC } from "../../kernel/rpc/wire.js";
+import { type DiskReport, type FreeSpace, readDiskReport, writeDiskReport } from "./disk-report.js";
 import { readZoneReport, writeZoneReport, type ZoneReport } from "./zone-report.js";
 
 /** Facts that the replica cannot determine itself. A field is absent if it is unknown. */
-export interface NodeHealth {
-  /** The free space on the disk that holds the data directory. */
-  readonly freeDiskBytes?: number;
+export interface NodeHealth extends FreeSpace {
   /** Whether the data directory has vanished. */
   readonly isDataMissing?: boolean;
   /** Certificate expiry times in milliseconds since the Unix epoch, keyed by `client` or `peer`. */
@@ -45,7 +44,7 @@ export interface Fingerprint {
   readonly digest: string;
 }
 
-export interface NodeReport extends NodeHealth {
+export interface NodeReport extends NodeHealth, DiskReport {
   /** The index of the last entry that the node has applied. */
   readonly appliedIndex: number;
   /**
@@ -107,6 +106,7 @@ function writeReport(to: Writer, report: NodeReport): void {
   for (const { id, awayMs, behindMs, behindEntries } of standbys)
     for (const count of [id, awayMs, behindMs, behindEntries]) to.count(count);
   writeFingerprints(to, report);
+  writeDiskReport(to, report);
 }
 
 function writeFingerprints(to: Writer, { fingerprints = [] }: NodeReport): void {
@@ -182,6 +182,7 @@ function readReport(from: Reader): NodeReport {
     ...readDataAndTokens(from),
     ...readStandbys(from),
     ...readFingerprints(from),
+    ...readDiskReport(from),
   };
 }
 
