@@ -47,6 +47,8 @@ export interface LogLimits {
    * so that the next leader can resume a transfer that the previous sender gave up.
    */
   readonly snapshotKeptTicks: number;
+  /** The interval at which a running node verifies its files. */
+  readonly verifyEveryMs: number;
 }
 
 export const DEFAULT_LOG_LIMITS: LogLimits = {
@@ -63,6 +65,7 @@ export const DEFAULT_LOG_LIMITS: LogLimits = {
   barrierMs: 1_000,
   snapshotPatienceTicks: 1_500,
   snapshotKeptTicks: 15_000,
+  verifyEveryMs: 24 * 3_600_000,
 };
 
 /** Adapts limits that were chosen for the default timing to `timing`. */

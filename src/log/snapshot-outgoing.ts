@@ -85,6 +85,7 @@ export class OutgoingSnapshots {
     for (const request of [...this.#waiting.values()]) {
       const newest = this.#storage.snapshot;
       if (newest === null || newest.index < request.atLeast) continue;
+      if (this.#storage.isSnapshotDamaged) continue;
       this.#waiting.delete(request.to);
       this.#open(request);
     }
@@ -133,13 +134,19 @@ export class OutgoingSnapshots {
     this.#sending.set(request.to, transfer);
     readSnapshot(
       this.#storage,
-      failure => this.#events.failed(failure),
+      failure => this.#unreadable(transfer, failure),
       source => {
         if (transfer.isStopped) return source.close();
         transfer.source = source;
         this.#stream(transfer, source);
       },
     );
+  }
+
+  /** A damaged snapshot fails only the transfer. Raft's next request gets a new snapshot. */
+  #unreadable(transfer: Transfer, failure: StorageFailure): void {
+    if (!this.#storage.snapshotFailed(failure)) this.#events.failed(failure);
+    else if (!transfer.isStopped) this.#end(transfer.request.to, false);
   }
 
   #stream(transfer: Transfer, source: FileSource): void {

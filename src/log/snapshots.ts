@@ -9,6 +9,7 @@ import type { Raft, SnapshotRequest } from "../raft/index.js";
 import type { Snapshot } from "../raft/message/index.js";
 import { FAILURE_CODE, type StorageFailure } from "../storage/contract.js";
 import type { ApplyQueue } from "./apply-queue.js";
+import { DiskHealing } from "./disk-healing.js";
 import type { Links } from "./links.js";
 import type { Loop } from "./loop.js";
 import type { OpenedLog } from "./opening.js";
@@ -47,6 +48,7 @@ export class LogSnapshots {
   readonly #own: OwnSnapshots;
   readonly #outgoing: OutgoingSnapshots;
   readonly #incoming: IncomingSnapshots;
+  readonly #healing: DiskHealing;
   /** The size of the log that followed the newest snapshot on disk when this process started. */
   #recoveredBytes: number;
   /**
@@ -67,19 +69,30 @@ export class LogSnapshots {
     this.#own = new OwnSnapshots(storage, outcome => this.#ownEnded(outcome));
     this.#outgoing = this.#makeOutgoing();
     this.#incoming = this.#makeIncoming();
+    const { clock, note, limits } = parts.options;
+    this.#healing = new DiskHealing({
+      storage,
+      clock,
+      note,
+      everyMs: limits.verifyEveryMs,
+      appliedIndex: () => parts.applyQueue.index,
+      wantSnapshot: () => this.#want(),
+    });
+  }
+
+  #want(): void {
+    if (!this.#own.underWay) this.#parts.host.snapshotWanted();
   }
 
   #makeOutgoing(): OutgoingSnapshots {
-    const { opened, options, links, host, failed } = this.#parts;
+    const { opened, options, links, failed } = this.#parts;
     const { raft, snapshotPatienceTicks: patienceTicks } = options.limits;
     const timing = { retryTicks: raft.heartbeatTicks, patienceTicks };
     return new OutgoingSnapshots(opened.identity.nodeId, opened.storage, timing, {
       send: (offer, source, events) => links.sendSnapshot(offer, source, events),
       isUp: to => links.isUp(to),
       sent: (to, ok) => this.#sent(to, ok),
-      wanted: () => {
-        if (!this.#own.underWay) host.snapshotWanted();
-      },
+      wanted: () => this.#want(),
       failed,
     });
   }
@@ -113,7 +126,8 @@ export class LogSnapshots {
 
   get diskTrouble(): DiskTrouble {
     const { storage } = this.#parts.opened;
-    return this.#failingMs > 0 ? { snapshotNeedsBytes: storage.neededBytes } : {};
+    const { trouble } = this.#healing;
+    return this.#failingMs > 0 ? { ...trouble, snapshotNeedsBytes: storage.neededBytes } : trouble;
   }
 
   /** Begins a snapshot of this node's state. `index` must be the last applied index. */
@@ -122,7 +136,8 @@ export class LogSnapshots {
     if (applyQueue.restoring) return null;
     assert(index === applyQueue.index, "a snapshot is of the last index handed to the host");
     // The snapshot would be empty, or contain nothing new.
-    if (index <= (opened.storage.snapshot?.index ?? 0)) return null;
+    if (index <= (opened.storage.snapshot?.index ?? 0) && !opened.storage.isSnapshotDamaged)
+      return null;
     const sink = this.#own.begin(applyQueue.metadata);
     if (sink !== null) this.#writtenAtBegin = opened.storage.writtenBytes;
     return sink;
@@ -145,8 +160,9 @@ export class LogSnapshots {
   ticked(ticks: number): void {
     this.#outgoing.tick(ticks);
     this.#incoming.tick(ticks);
-    if (this.#failingMs > 0 && !this.#own.underWay)
-      this.#failingMs -= ticks * this.#parts.options.limits.tickMs;
+    const elapsedMs = ticks * this.#parts.options.limits.tickMs;
+    this.#healing.elapsed(elapsedMs);
+    if (this.#failingMs > 0 && !this.#own.underWay) this.#failingMs -= elapsedMs;
     this.#ticksToServe -= ticks;
     if (this.#ticksToServe > 0) return;
     this.#ticksToServe = this.#parts.options.limits.raft.electionTicksMax;

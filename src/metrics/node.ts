@@ -12,6 +12,7 @@ const HELP: Readonly<Record<string, string>> = {
   connections: "Client sessions inside the node.",
   copies_aborted_total:
     "Backups, snapshots and hashes of the state that were aborted because the heap was nearly full.",
+  disk_damaged_files_total: "Damaged files that this node has found in its data directory.",
   entries_appended_total: "Log entries that this node appended as the leader.",
   entries_applied_total: "Log entries that this node has applied.",
   failover_capacity_used_ratio:

@@ -200,6 +200,12 @@ export interface Storage {
   readonly snapshot: SnapshotMetadata | null;
   /** An estimate of the free space that is needed for a new snapshot and the log. */
   readonly neededBytes: number;
+  /** The number of damaged files that were found since the directory was opened. */
+  readonly damagedFiles: number;
+  /** True while a damaged file that the next start would read has not been replaced. */
+  readonly isDamaged: boolean;
+  /** True if the newest snapshot is damaged. A new snapshot may then have the same index. */
+  readonly isSnapshotDamaged: boolean;
 
   /**
    * Initialises an empty directory with this identity, durably. After a crash before completion,
@@ -236,6 +242,21 @@ export interface Storage {
 
   /** Opens the newest snapshot. The reader stays valid even if newer snapshots are written. */
   openSnapshot(done: (failure: StorageFailure | null, reader: SnapshotReader | null) => void): void;
+
+  /**
+   * Slowly verifies the files that the next start would read. Damage does not stop the storage. It
+   * sets `isDamaged`, and the caller then calls `repair`. Run one verification at a time.
+   */
+  verify(done: () => void): void;
+
+  /** Reports a failed read of a snapshot. Returns true if the failure is damage, as `verify` finds. */
+  snapshotFailed(failure: StorageFailure): boolean;
+
+  /**
+   * Takes the next step towards dropping the damaged files. Call it repeatedly while `isDamaged` is
+   * true. Returns an index if the repair is waiting for a new snapshot at or after that index.
+   */
+  repair(): LogIndex | null;
 
   /** Waits for operations in progress, then releases the directory. No other call may follow. */
   close(done: () => void): void;

@@ -3,7 +3,7 @@
  * the actual writing and removing.
  */
 import { assert } from "../base/assert.js";
-import type { DirectoryLock, DiskFile } from "../base/disk.js";
+import type { DirectoryLock } from "../base/disk.js";
 import { type LogIndex, logIndex, type NodeId, type Term, term } from "../base/ids.js";
 import type { SnapshotMetadata } from "../raft/message/entry.js";
 import type {
@@ -18,12 +18,14 @@ import type {
 import { type Coroutine, done, run, value } from "./coroutine.js";
 import type { DataDirectory } from "./data-directory.js";
 import { closed, StorageError } from "./failure.js";
-import { FILE_KIND, HEAD_BYTES, isHex64, sealHead, writeHead } from "./layout.js";
+import { writeIdentity } from "./identity-file.js";
+import { HEAD_BYTES, isHex64 } from "./layout.js";
 import { writeLogEnd } from "./log-end.js";
-import { IDENTITY_NAME, PART_SUFFIX, type SnapshotName, snapshotName } from "./names.js";
+import { type SnapshotName, snapshotName } from "./names.js";
 import type { RecoveredState } from "./recovery.js";
 import { Retention } from "./retention.js";
-import { AT_ONCE, createSegment, writePiece } from "./segment-file.js";
+import { AT_ONCE, createSegment } from "./segment-file.js";
+import { SelfRepair } from "./self-repair.js";
 import { openSnapshotFile } from "./snapshot-reader.js";
 import { FileSnapshotSink, type SnapshotWriting } from "./snapshot-sink.js";
 import { TermRuns } from "./term-runs.js";
@@ -36,13 +38,17 @@ export class DurableStorage implements Storage {
   readonly #sinks = new Set<FileSnapshotSink>();
   #wal: Wal | null = null;
   #retention: Retention | null = null;
+  #selfRepair: SelfRepair | null = null;
   #serial = 0;
   #isClosing = false;
 
   constructor(directory: DataDirectory, lock: DirectoryLock) {
     this.#directory = directory;
     this.#lock = lock;
-    directory.onFailure = failure => this.#wal?.end(failure);
+    directory.onFailure = failure => {
+      this.#wal?.end(failure);
+      this.#selfRepair?.verifier.wake();
+    };
     directory.makeRoom = () => this.#files.makeRoom();
     directory.abortSnapshots = () => this.#abortSnapshots();
   }
@@ -71,6 +77,18 @@ export class DurableStorage implements Storage {
     return this.#directory.need.bytes;
   }
 
+  get damagedFiles(): number {
+    return this.#selfRepair?.found ?? 0;
+  }
+
+  get isDamaged(): boolean {
+    return this.#selfRepair?.isDamaged ?? false;
+  }
+
+  get isSnapshotDamaged(): boolean {
+    return this.#retention?.isNewestDamaged ?? false;
+  }
+
   get lastTerm(): Term {
     return this.#wal?.runs.lastTerm ?? term(0);
   }
@@ -96,6 +114,7 @@ export class DurableStorage implements Storage {
     const wal = new Wal(this.#directory, start);
     this.#wal = wal;
     this.#retention = new Retention(this.#directory, wal, snapshots);
+    this.#selfRepair = new SelfRepair(this.#directory, wal, this.#retention);
     return wal;
   }
 
@@ -168,6 +187,23 @@ export class DurableStorage implements Storage {
     });
   }
 
+  verify(onDone: () => void): void {
+    if (this.#selfRepair === null || !this.#isWorking) onDone();
+    else this.#directory.quietly(this.#selfRepair.verify(), onDone);
+  }
+
+  snapshotFailed(failure: StorageFailure): boolean {
+    return this.#isWorking && this.#selfRepair?.snapshotFailed(failure) === true;
+  }
+
+  repair(): LogIndex | null {
+    return this.#isWorking ? (this.#selfRepair?.repair() ?? null) : null;
+  }
+
+  get #isWorking(): boolean {
+    return this.#directory.failure === null && !this.#isClosing;
+  }
+
   close(onDone: () => void): void {
     assert(!this.#isClosing, "storage is closed once");
     this.#isClosing = true;
@@ -205,18 +241,9 @@ export class DurableStorage implements Storage {
   /** The identity file is created last. Until it exists, the directory counts as empty. */
   *#initialize(identity: Identity): Coroutine<WalStart> {
     const directory = this.#directory;
-    const { bytes, checksum, disk, path } = directory;
     directory.identity = identity;
     const segment = yield* createSegment(directory, 1, AT_ONCE);
-    const head = bytes.allocate(HEAD_BYTES);
-    writeHead(head, FILE_KIND.identity, identity);
-    sealHead(head, checksum);
-    const name = directory.file(IDENTITY_NAME);
-    const file = yield* value<DiskFile>(end => disk.open(name + PART_SUFFIX, "create", end));
-    yield* writePiece(file, [head], 0);
-    yield* done(end => file.close(end));
-    yield* done(end => disk.rename(name + PART_SUFFIX, name, end));
-    yield* done(end => disk.syncDirectory(path, end));
+    yield* writeIdentity(directory);
     return {
       segment,
       position: HEAD_BYTES,
@@ -243,7 +270,9 @@ export class DurableStorage implements Storage {
       this.#serial,
       writing,
       {
-        isWanted: () => this.#isNewest(metadata),
+        isWanted: () =>
+          this.#isNewest(metadata) ||
+          (this.isSnapshotDamaged && metadata.index === this.snapshot?.index),
         *accept(): Coroutine<void> {
           yield* accept();
           settle();

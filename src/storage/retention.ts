@@ -1,7 +1,8 @@
 /**
  * Decides which snapshots and segments a running storage keeps, and removes the others. Normally
  * the last two snapshots are kept, with the log that follows the older snapshot. Recovery needs
- * only the newest snapshot, so the older snapshot and its log give way if the disk is full.
+ * only the newest snapshot, so the older snapshot and its log give way if the disk is full, or if
+ * a damaged file must be dropped.
  */
 import { type Coroutine, done } from "./coroutine.js";
 import type { DataDirectory } from "./data-directory.js";
@@ -18,6 +19,11 @@ export class Retention {
   readonly #snapshots: SnapshotName[];
   /** Names of snapshots that are being opened, which must not be removed meanwhile. */
   readonly #opening: string[] = [];
+  /** The sequence number of the last segment that was found damaged, or 0. */
+  damagedSegment = 0;
+  #damagedSnapshot: SnapshotName | null = null;
+  /** The sequence number of the last segment whose removal has begun. */
+  #removedSegment = 0;
   #isRunning = false;
   /** The writes that found the disk full. They continue when the cleanup has finished. */
   readonly #waiting: (() => void)[] = [];
@@ -32,8 +38,36 @@ export class Retention {
     return this.#snapshots[0];
   }
 
-  /** Records a snapshot that is durable under its final name. */
+  get isNewestDamaged(): boolean {
+    return this.newest === this.#damagedSnapshot;
+  }
+
+  /** True while the directory contains a damaged file that the next start would read. */
+  get hasDamage(): boolean {
+    const first = this.#wal.places[0]?.sequence ?? 1;
+    return this.damagedSegment >= first || this.isNewestDamaged;
+  }
+
+  /** Marks the snapshot as damaged. Returns false if it is already marked or has been dropped. */
+  condemnSnapshot(path: string): boolean {
+    const snapshot = this.#snapshots.find(({ name }) => this.#directory.file(name) === path);
+    if (snapshot === undefined || snapshot === this.#damagedSnapshot) return false;
+    // Recovery does not read an older snapshot, so the mark of the newest snapshot matters more.
+    if (!this.isNewestDamaged) this.#damagedSnapshot = snapshot;
+    return true;
+  }
+
+  /** Marks the segment as damaged. Returns false if it is already going to be removed. */
+  condemnSegment(sequence: number): boolean {
+    if (sequence <= Math.max(this.#removedSegment, this.damagedSegment)) return false;
+    this.damagedSegment = sequence;
+    return true;
+  }
+
+  /** Records a snapshot that is durable under its final name. It may have replaced a damaged file. */
   add(snapshot: SnapshotName): void {
+    const replaced = this.#snapshots.findIndex(({ name }) => name === snapshot.name);
+    if (replaced >= 0) this.#snapshots.splice(replaced, 1);
     this.#snapshots.push(snapshot);
     this.#snapshots.sort((a, b) => b.index - a.index);
     this.clean();
@@ -78,7 +112,10 @@ export class Retention {
   }
 
   get #kept(): number {
-    return this.#waiting.length > 0 ? 1 : SNAPSHOTS_KEPT;
+    // Recovery would fall back to the older snapshot.
+    if (this.isNewestDamaged) return SNAPSHOTS_KEPT;
+    const isOlderDamaged = this.#snapshots.some(each => each === this.#damagedSnapshot);
+    return this.#waiting.length > 0 || this.hasDamage || isOlderDamaged ? 1 : SNAPSHOTS_KEPT;
   }
 
   *#cleanup(): Coroutine<void> {
@@ -109,6 +146,7 @@ export class Retention {
     const base = this.#snapshots[this.#kept - 1];
     const oldest = base === undefined ? null : this.#wal.oldestBelow(base.index);
     if (base === undefined || oldest === null) return false;
+    this.#removedSegment = oldest.sequence;
     // Make each removal durable before starting the next. Otherwise a crash could undo the
     // removal of an older segment but not of a newer segment, which would leave a gap in the log.
     yield* directory.inBackground(false, removeFile(directory, oldest.path));

@@ -77,16 +77,17 @@ export class FileSnapshotReader implements SnapshotReader {
   }
 
   /**
-   * Reads the whole snapshot to verify its checksums.
+   * Reads the whole snapshot to verify its checksums. `pace` runs after each piece.
    * @throws StorageError DAMAGED
    */
-  *verify(): Coroutine<void> {
+  *verify(pace?: (bytes: number) => Coroutine<void>): Coroutine<void> {
     const { sizeBytes, crc32 } = this.content;
     const { checksum } = this.#open.directory;
     const capacity = pieceCapacity(this.#head.pieceBytes);
     let crc = 0;
     for (let at = 0; at < sizeBytes; at += capacity) {
       crc = checksum.crc32(yield* this.readFrom(at), crc);
+      if (pace !== undefined) yield* pace(capacity);
     }
     if (crc !== crc32) {
       throw new StorageError(damaged(this.#open.path, null, "the content fails its checksum"));

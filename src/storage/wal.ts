@@ -15,6 +15,7 @@ import type { DataDirectory } from "./data-directory.js";
 import { diskFailure } from "./failure.js";
 import { HEAD_BYTES } from "./layout.js";
 import { COMMIT_BYTES, RECORD_HEAD_BYTES } from "./record.js";
+import { removeFile } from "./room.js";
 import type { Chain } from "./scan.js";
 import { createNextSegment, type Segment } from "./segment-file.js";
 import type { TermRuns } from "./term-runs.js";
@@ -114,6 +115,8 @@ export class Wal {
   #needsNext = false;
   /** True if the next segment did not fit. The next attempt is made when the log needs it. */
   #isPostponed = false;
+  /** The last segment that the log must leave as soon as the next segment is ready, or 0. */
+  #abandoned = 0;
   #onIdle: (() => void) | null = null;
 
   constructor(directory: DataDirectory, start: WalStart) {
@@ -198,6 +201,47 @@ export class Wal {
     this.#places.shift();
   }
 
+  /** The segments that contain a durable batch, in ascending order. */
+  get places(): readonly SegmentPlace[] {
+    return this.#places;
+  }
+
+  /** The prepared segment that the log has not begun yet. */
+  get next(): Segment | null {
+    return this.#next;
+  }
+
+  /** For the segment being written, returns where its durable batches and its begun batches end. */
+  extentOf(sequence: number): { readonly durable: number; readonly begun: number } | null {
+    if (sequence !== this.#segment.sequence) return null;
+    const flying = this.#flying.length > 0 ? this.#encoder.length : 0;
+    return { durable: this.#position, begun: this.#position + flying };
+  }
+
+  /**
+   * Moves the log beyond a damaged segment. Returns the index that a snapshot must reach before the
+   * segment can be removed. Returns null, and must be called again, until a later segment holds the
+   * hard state and the peers.
+   */
+  leave(sequence: number): LogIndex | null {
+    if (sequence < (this.#places.at(-1)?.sequence ?? 1)) {
+      const following = this.#places.slice(1).filter(place => place.sequence <= sequence + 1);
+      return logIndex(following.reduce((most, place) => Math.max(most, place.startIndex), 0));
+    }
+    this.#abandoned = sequence;
+    // An idle log needs an empty batch to begin the next segment.
+    if (this.#next !== null) this.append({ entries: NO_ENTRIES }, () => {});
+    else if (!this.#preparing) this.#prepareNext();
+    return null;
+  }
+
+  /** Prepares the next segment again, because the prepared file is damaged. */
+  replaceNext(): void {
+    const damaged = this.#next;
+    this.#next = null;
+    this.#prepareNext(damaged);
+  }
+
   /** Completes all operations in progress with `failure`. */
   end(failure: StorageFailure): void {
     const unanswered = this.#flying.concat(this.#gathering);
@@ -277,7 +321,8 @@ export class Wal {
     this.#directory.throttle.logUsed();
     const carried = this.#isFresh() ? this.#carryBytes() : 0;
     const length = batchBytes(carried + this.#recordBytes(taken));
-    const isFull = this.#position + length > this.#segment.sizeBytes;
+    const isAbandoned = this.#segment.sequence === this.#abandoned && this.#next !== null;
+    const isFull = isAbandoned || this.#position + length > this.#segment.sizeBytes;
     // A batch never spans two segments. A batch that is larger than a whole segment is written to
     // an empty segment, which grows to fit.
     if (isFull && !this.#isFresh() && !this.#rotate()) return;
@@ -454,14 +499,15 @@ export class Wal {
     if (this.#position >= this.#segment.sizeBytes * nextAtShare) this.#prepareNext();
   }
 
-  #prepareNext(): void {
+  #prepareNext(damaged: Segment | null = null): void {
     assert(!this.#preparing && this.#next === null, "one segment is prepared at a time");
     this.#preparing = true;
     const creation = createNextSegment(this.#directory, this.#segment.sequence + 1, {
       isUrgent: () => this.#isLate(),
       isAwaited: () => this.#needsNext,
     });
-    this.#directory.background(creation, (_failure, segment) => {
+    const work = damaged === null ? creation : replacing(this.#directory, damaged, creation);
+    this.#directory.background(work, (_failure, segment) => {
       this.#preparing = false;
       this.#next = segment;
       this.#isPostponed = segment === null;
@@ -482,6 +528,16 @@ export class Wal {
     this.#onIdle = null;
     callback?.();
   }
+}
+
+function* replacing<T>(
+  directory: DataDirectory,
+  damaged: Segment,
+  creation: Coroutine<T>,
+): Coroutine<T> {
+  yield* closeAll(damaged, null);
+  yield* removeFile(directory, damaged.path);
+  return yield* creation;
 }
 
 function* closeAll(first: Segment, second: Segment | null): Coroutine<void> {

@@ -124,6 +124,7 @@ export type Plan = (typeof PLANS)[number];
 export const FIXED_SCENARIOS = [
   "fullState",
   "failedSnapshot",
+  "latentDamage",
   "outage",
   "resentItemClaim",
   "resentRunClaim",

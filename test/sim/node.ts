@@ -261,7 +261,12 @@ export class SimNode {
       })),
       token: "token",
       limits: logLimits,
-      note: (level, message) => cluster.note(`${this.name} ${level}: ${message}`),
+      note: (level, message) => {
+        cluster.note(`${this.name} ${level}: ${message}`);
+        const mayBeDamaged = this.#excused.has("WAL_DAMAGED") || this.#excused.has("DISK_FAILED");
+        if (message.includes("is replacing it") && !mayBeDamaged)
+          cluster.truth.fail(`${this.name} reports damage on a healthy disk: ${message}`);
+      },
     });
     this.#log = log;
     const replay = new Replay(process, log, replayOptions);

@@ -132,6 +132,8 @@ export function nodeLimitsOf(drawn: Drawn): NodeLimits {
       peer: { ...peer, maxPeerBacklogBytes, maxAsksPerPeer, askTimeoutMs, bulkWindowBytes },
       sliceEntries,
       barrierMs,
+      // One of four drawn values, so that only a quarter of the runs spend time on verifying.
+      ...(snapshotAfterBytes === 10_000 ? { verifyEveryMs: 2_000 } : {}),
     },
     replicaLimits: {
       ...FINGERPRINT_LIMITS,

@@ -12,8 +12,11 @@ export function snapshotAt(world: World, storage: Storage, index: number): void 
 export function twoSnapshots(): { world: World; storage: Storage } {
   const world = new World();
   const storage = world.fresh();
-  for (let index = 1; index <= 10; index += 1)
+  for (let index = 1; index <= 10; index += 1) {
     world.append(storage, { hardState: vote(3, 7), entries: [entry(index, 3, 1_200)] });
+    // A segment that the log has to wait for would be shortened.
+    world.settle();
+  }
   snapshotAt(world, storage, 1);
   snapshotAt(world, storage, 8);
   return { world, storage };

@@ -113,8 +113,8 @@ export interface LogHost {
    */
   onRequest(from: NodeId, request: Uint8Array, answer: (bytes: Uint8Array) => void): void;
   /**
-   * Called when a lagging follower needs a newer snapshot. The host should begin a snapshot soon,
-   * unless it is already writing a snapshot.
+   * Called when a lagging follower or the repair of a damaged file needs a new snapshot. The host
+   * should begin a snapshot soon, unless it is already writing a snapshot.
    */
   snapshotWanted(): void;
   /**
@@ -216,6 +216,10 @@ export type TransferOutcome =
 export interface DiskTrouble {
   /** The free space that is needed, if a snapshot has just failed for lack of space. */
   readonly snapshotNeedsBytes?: number;
+  /** The number of damaged files that this process has found. */
+  readonly damagedFiles?: number;
+  /** The time since the last of those files was replaced. Absent during a repair. */
+  readonly repairedAgoMs?: number;
 }
 
 export interface LogStatus {

@@ -37,6 +37,7 @@ const Code = Type.Union(
     Type.Literal("data-missing"),
     Type.Literal("disk-full"),
     Type.Literal("snapshots-failing"),
+    Type.Literal("disk-damaged"),
     Type.Literal("heap-full"),
     Type.Literal("state-full"),
     Type.Literal("jobs-full"),

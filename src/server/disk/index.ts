@@ -1,6 +1,7 @@
 /**
  * Implements the Disk port with node:fs, including the lock on the data directory. Operations run
- * in Node's pool of four threads. Storage uses at most three of those threads at a time.
+ * in Node's pool of four threads. Storage uses at most three of those threads at a time, and a
+ * fourth while it verifies its files.
  */
 import * as fs from "node:fs";
 import { dirname } from "node:path";

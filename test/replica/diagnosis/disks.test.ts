@@ -48,3 +48,13 @@ it("a member's findings stay open until it reports again", () => {
   s.logs.rejoin(s.log(3));
   expect(codes(s)).toEqual([]);
 });
+
+it("damage is critical until it is repaired, and a warning for a day afterwards", () => {
+  const s = three();
+  s.log(2).diskTrouble = { damagedFiles: 1 };
+  expect(codes(s)).toEqual(["n2 disk-damaged critical"]);
+  s.log(2).diskTrouble = { damagedFiles: 1, repairedAgoMs: 0 };
+  expect(codes(s)).toEqual(["n2 disk-damaged warning"]);
+  s.log(2).diskTrouble = { damagedFiles: 1, repairedAgoMs: 24 * 3_600_000 };
+  expect(codes(s)).toEqual([]);
+});

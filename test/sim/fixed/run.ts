@@ -9,6 +9,7 @@ import type { Simulation } from "../verdict.js";
 import { divergence } from "./divergence.js";
 import { failedSnapshot } from "./failed-snapshot.js";
 import { fullState } from "./full-state.js";
+import { latentDamage } from "./latent-damage.js";
 import { outage } from "./outage.js";
 import { resentItemClaim, resentRunClaim } from "./resent-claims.js";
 import type { Steps } from "./steps.js";
@@ -16,6 +17,7 @@ import type { Steps } from "./steps.js";
 const SCENARIOS: Readonly<Record<Exclude<FixedScenario, "damagedDisk">, Steps>> = {
   fullState,
   failedSnapshot,
+  latentDamage,
   outage,
   resentItemClaim,
   resentRunClaim,

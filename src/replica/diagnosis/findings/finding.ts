@@ -19,6 +19,7 @@ export const FINDING_CODES: readonly FindingCode[] = [
   "data-missing",
   "disk-full",
   "snapshots-failing",
+  "disk-damaged",
   "heap-full",
   "state-full",
   "queue-share-full",

@@ -1,5 +1,5 @@
 /** Findings about the members' disks. */
-import { plural } from "holdfast-protocol";
+import { formatDuration, plural } from "holdfast-protocol";
 import { formatNodeId } from "../../../base/ids.js";
 import type { Finding, Moment } from "../findings/finding.js";
 import type { ClusterView } from "./member-findings.js";
@@ -11,12 +11,13 @@ const FULL_BYTES = LOW_BYTES / 8;
 /** A node needs an inode for each segment of 8 MiB, and a few more. */
 const LOW_INODES = 1_000;
 const FULL_INODES = 100;
+const REPAIR_REPORTED_MS = 24 * 3_600_000;
 
 type Problem = Pick<Finding, "code" | "severity" | "cause" | "advice">;
 
 export function diskFindings(moment: Moment, { members }: ClusterView): Finding[] {
   return members.flatMap(({ id, name, report }) =>
-    (report === null ? [] : [space(report), inodes(report), snapshots(report)])
+    (report === null ? [] : [space(report), inodes(report), snapshots(report), damage(report)])
       .filter(problem => problem !== null)
       .map(problem => ({
         ...problem,
@@ -43,7 +44,8 @@ function inodes({ freeInodes: free }: NodeReport): Problem | null {
     code: "disk-full",
     severity: free < FULL_INODES ? "critical" : "warning",
     cause: `The disk that holds the data directory has ${plural(free, "inode")} left. The node exits when it cannot create a file.`,
-    advice: "Check the disk with df -i. Delete files outside the data directory, or enlarge the volume.",
+    advice:
+      "Check the disk with df -i. Delete files outside the data directory, or enlarge the volume.",
   };
 }
 
@@ -55,5 +57,25 @@ function snapshots({ snapshotNeedsBytes: needed }: NodeReport): Problem | null {
     cause:
       "The member's last snapshot did not fit on its disk. Its log grows until the disk is full, and the node then exits.",
     advice: `Enlarge the volume or delete other files from it, until ${Math.ceil(needed / MIB)} MiB and some inodes are free. Do not delete files in the data directory.`,
+  };
+}
+
+function damage({ damagedFiles = 0, repairedAgoMs }: NodeReport): Problem | null {
+  if (damagedFiles === 0 || (repairedAgoMs ?? 0) >= REPAIR_REPORTED_MS) return null;
+  const found = `The member has found ${plural(damagedFiles, "damaged file")} in its data directory`;
+  if (repairedAgoMs === undefined)
+    return {
+      code: "disk-damaged",
+      severity: "critical",
+      cause: `${found}, and has not finished the repair. Until then, it may be unable to start again.`,
+      advice:
+        "Do not restart the member. The repair needs room for a snapshot, and a leader. If this finding stays, save a backup and replace the member.",
+    };
+  return {
+    code: "disk-damaged",
+    severity: "warning",
+    cause: `${found}, and finished the repair ${formatDuration(repairedAgoMs)} ago. No data was lost.`,
+    advice:
+      "The member's log names the files. Check the disk and the kernel's log, and move the member to another disk if the damage recurs.",
   };
 }

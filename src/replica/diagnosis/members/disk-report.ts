@@ -13,7 +13,7 @@ export type MeasureDisk = (done: (free: FreeSpace) => void) => void;
 
 export type DiskReport = Pick<FreeSpace, "freeInodes"> & DiskTrouble;
 
-const COUNTED = ["freeInodes", "snapshotNeedsBytes"] as const;
+const COUNTED = ["freeInodes", "snapshotNeedsBytes", "damagedFiles", "repairedAgoMs"] as const;
 
 export function writeDiskReport(to: Writer, report: DiskReport): void {
   // 0 encodes an absent value.

@@ -49,6 +49,7 @@ export function countersOf(counted: Counted): Readonly<Record<string, number>> {
     snapshots_written_total: snapshots.written,
     snapshots_failed_total: snapshots.failed,
     snapshot_bytes_total: snapshots.bytes,
+    disk_damaged_files_total: core.log.status().diskTrouble?.damagedFiles ?? 0,
     copies_aborted_total: core.copies.aborted,
     compared_index: states.comparedIndex(nodeId),
     state_differs: Number(states.isSuspect(nodeId)),

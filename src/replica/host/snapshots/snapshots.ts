@@ -1,6 +1,6 @@
 /**
- * Writes a snapshot when enough log has accumulated since the last snapshot, or when a lagging
- * follower needs a snapshot. Taking a view of the state takes constant time, and the view is
+ * Writes a snapshot when enough log has accumulated since the last snapshot, or when the log
+ * asks for a snapshot. Taking a view of the state takes constant time, and the view is
  * streamed slice by slice as the log accepts the data. Only one snapshot is written at a time. A
  * snapshot whose view is dropped for lack of heap counts as failed, and is retried later.
  */

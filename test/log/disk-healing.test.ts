@@ -1,0 +1,65 @@
+/** A running log verifies its files, and survives the damage that it finds. */
+import { expect, test } from "vitest";
+import { Cluster, TEST_LIMITS, type TestNode } from "./cluster.js";
+
+function damage(node: TestNode, kind: string): void {
+  const path = node.disk.paths().findLast(each => each.includes(kind)) as string;
+  node.disk.rot(path, bytes => bytes.fill(1, bytes.length - 600, bytes.length - 500));
+}
+
+test("an idle node verifies its files after a quarter of the interval, and then once in each", () => {
+  const cluster = new Cluster(["a"], 1, { verifyEveryMs: 40_000 });
+  const node = cluster.node("a");
+  node.start();
+  cluster.append("one");
+  node.host.onWanted = () => node.snapshot();
+  damage(node, "segment-");
+  cluster.advance(9_000);
+  expect(node.running.status().diskTrouble).toEqual({});
+  cluster.advance(5_000);
+  expect(node.running.status().diskTrouble).toHaveProperty("repairedAgoMs");
+  damage(node, "snapshot-");
+  cluster.advance(35_000);
+  expect(node.running.status().diskTrouble?.damagedFiles).toBe(1);
+  cluster.advance(5_000);
+  expect(node.running.status().diskTrouble?.damagedFiles).toBe(2);
+  expect(node.host.wanted).toBe(2);
+  node.crash();
+  node.start();
+  cluster.untilAllHave("one");
+});
+
+test("a leader that finds its snapshot damaged while sending it writes a new snapshot", () => {
+  const raft = { ...TEST_LIMITS.raft, tailBytes: 100, laggingTailBytes: 100 };
+  const cluster = new Cluster(["a", "b", "c"], 1, { raft });
+  cluster.startAll();
+  const leader = cluster.leader();
+  const [behind] = cluster.followers() as [TestNode];
+  cluster.sendAway(behind);
+  const texts = Array.from({ length: 30 }, (_, n) => `${n}`.padEnd(700, "."));
+  for (const text of texts) cluster.append(text);
+  cluster.untilAllHave(texts[29] as string);
+  cluster.until(leader.snapshot(), "a snapshot");
+  const path = leader.disk.paths().findLast(each => each.includes("snapshot-")) as string;
+  leader.disk.rot(path, bytes => bytes.fill(1, 20_000, 20_001));
+  leader.host.onWanted = () => leader.snapshot();
+  behind.start();
+  cluster.untilAllHave(texts[29] as string);
+  expect([leader.host.failures, behind.host.restores]).toEqual([[], 1]);
+  expect(leader.running.status().diskTrouble?.damagedFiles).toBe(1);
+});
+
+test("a snapshot that does not fit is reported until a snapshot succeeds", () => {
+  const cluster = new Cluster(["a"]);
+  const node = cluster.node("a");
+  node.start();
+  cluster.append("one");
+  cluster.advance(1_000);
+  node.disk.capacityBytes = node.disk.usedBytes;
+  node.snapshot();
+  cluster.advance(1_000);
+  expect(node.running.status().diskTrouble?.snapshotNeedsBytes).toBeGreaterThan(0);
+  node.disk.capacityBytes = Number.MAX_SAFE_INTEGER;
+  cluster.until(node.snapshot(), "a snapshot");
+  expect(node.running.status().diskTrouble).toEqual({});
+});
