@@ -6,8 +6,11 @@ import { DISK_ERROR_CODE } from "../base/disk.js";
 import type { StorageFailure } from "./contract.js";
 
 const MIB = 1024 * 1024;
-/** Room for recovery's copy of a segment, and for the log while the snapshot is being written. */
-const SEGMENTS = 8;
+/**
+ * Under load, the log grows by as much as the snapshot that is being written, and by 16 segments
+ * more (`maxLeadBytes` in src/log). The other segments are for recovery's copy and a margin.
+ */
+const SEGMENTS = 24;
 
 export class SpaceNeed {
   /** The size of the newest snapshot. */
@@ -24,7 +27,7 @@ export class SpaceNeed {
 
   get bytes(): number {
     const next = Math.max(this.snapshotBytes + this.logBytes, this.offeredBytes);
-    return next + SEGMENTS * this.#segmentBytes;
+    return 2 * next + SEGMENTS * this.#segmentBytes;
   }
 
   /** Adds the estimate to the remedy if the failure is a lack of space. */

@@ -156,16 +156,16 @@ describe("with nothing left to remove", () => {
     fill(world);
     write(storage.installSnapshot(metadata(9, 1), 300 * 1024 * 1024));
     world.settle();
-    expect(world.fatal[0]?.remedy).toContain("needs 301 MiB of free space");
+    expect(world.fatal[0]?.remedy).toContain("needs 601 MiB of free space");
   });
 
   it("the needed space covers the newest snapshot and the log after it, also after a restart", () => {
     const { world, storage } = twoSnapshots();
     world.append(storage, { entries: [entry(11, 3, 1_200)] });
-    const forSegments = 8 * world.limits.segmentBytes;
-    expect(storage.neededBytes - forSegments).toBe(SNAPSHOT_BYTES + 1_536);
+    const forSegments = 24 * world.limits.segmentBytes;
+    expect(storage.neededBytes - forSegments).toBe(2 * (SNAPSHOT_BYTES + 1_536));
     world.disk.crash();
-    expect(world.open().storage.neededBytes - forSegments).toBe(SNAPSHOT_BYTES + 3 * 1_536);
+    expect(world.open().storage.neededBytes - forSegments).toBe(2 * (SNAPSHOT_BYTES + 3 * 1_536));
   });
 
   it("a lack of inodes is named as such", () => {
