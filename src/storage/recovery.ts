@@ -195,7 +195,7 @@ function* settle(
   // The snapshot's name is durable now. If a crash undoes some of these removals, the next recovery
   // skips the remaining segments again.
   for (const skipped of log.skipped) {
-    yield* done(removed => disk.remove(directory.file(segmentName(skipped)), removed));
+    yield* removeFile(directory, directory.file(segmentName(skipped)));
   }
   const { chain, replay } = log;
   const { committed, hardState, peers, runs } = replay;

@@ -64,7 +64,7 @@ export class Verifier {
     const end = wal.extentOf(sequence)?.durable;
     const bytes = yield* this.#read(path);
     const reach = end === undefined ? 0 : (wal.extentOf(sequence)?.begun ?? bytes.length);
-    const salt = readSegmentHead(directory, sequence, bytes);
+    const { salt } = readSegmentHead(directory, sequence, bytes);
     let before: Chain | null = null;
     let last: Chain | null = null;
     let at = HEAD_BYTES;
