@@ -64,7 +64,10 @@ export class Verifier {
     const end = wal.extentOf(sequence)?.durable;
     const bytes = yield* this.#read(path);
     const reach = end === undefined ? 0 : (wal.extentOf(sequence)?.begun ?? bytes.length);
-    const { salt } = readSegmentHead(directory, sequence, bytes);
+    const { salt, sizeBytes } = readSegmentHead(directory, sequence, bytes);
+    // The log would extend the file, and recovery would take its end for the place of a cut.
+    if (bytes.length < sizeBytes && (end !== undefined || sequence === wal.next?.sequence))
+      throw new StorageError(damaged(path, bytes.length, "the file was truncated"));
     let before: Chain | null = null;
     let last: Chain | null = null;
     let at = HEAD_BYTES;

@@ -37,6 +37,10 @@ const zero =
   (from: number): Harm =>
   (world, path) =>
     world.disk.rot(path, bytes => bytes.fill(0, from));
+const cut =
+  (size: number): Harm =>
+  (world, path) =>
+    world.disk.cut(path, size);
 const lose: Harm = (world, path) => world.disk.lose(path);
 const unreadable: Harm = (world, bad) => {
   world.disk.fault = ({ kind, path }) => (kind === "read" && path === bad ? "IO" : null);
@@ -57,7 +61,9 @@ const DAMAGE: readonly (readonly [string, string, Harm])[] = [
   ["segment-5", "a flipped bit in the hard state", flip(590)],
   ["segment-5", "a lost last batch", zero(2_048)],
   ["segment-5", "a flipped bit after the batches", flip(3_600)],
+  ["segment-5", "a cut after the batches", cut(3_584)],
   ["segment-6", "a flipped bit", flip(600)],
+  ["segment-6", "a cut after the header", cut(512)],
 ];
 
 it.each(DAMAGE)("%s is replaced after %s", (name, _, harm) => {

@@ -3,9 +3,11 @@
  * Other members may lag, and the members return in any order.
  *
  * A shortened file or a flipped bit must lose no acknowledged write. A lost synced write can, but
- * then the members that remain ready must have the same state, or report that they differ.
+ * then the members that remain ready must have the same state. Only if a forgotten election has
+ * given one term two leaders may their states differ, and the members must then report that.
  */
 import type { LogFailure } from "../../../src/log/port/index.js";
+import { nodeChecksum } from "../../../src/server/ports/index.js";
 import { oneOf } from "../disaster/choice.js";
 import { Machine, type MachineSite } from "../disaster/machine.js";
 import { ROOMY } from "../disaster/site.js";
@@ -29,7 +31,11 @@ export function damagedDiskOf(seed: number): Simulation {
 
 class DamageRun extends World implements MachineSite {
   /** Members may apply different entries here, so only their final states are compared. */
-  readonly era = { committed(): void {}, compare(): void {}, fingerprinted(): void {} };
+  readonly era: MachineSite["era"] = {
+    committed: (_, index, payload, term) => this.#committed(`${index} in ${term}`, payload),
+    compare(): void {},
+    fingerprinted(): void {},
+  };
   readonly counts: Record<string, number> = { scenarios: 1 };
   readonly #machines: readonly Machine[];
   readonly #damage: Damage = oneOf(this.random, [...DAMAGES, "lost write"]);
@@ -38,6 +44,9 @@ class DamageRun extends World implements MachineSite {
   #written = 0;
   #isWriting = true;
   #isAlarmed = false;
+  /** The checksums of the committed entries, by index and term. */
+  readonly #entries = new Map<string, number>();
+  #isTermReused = false;
 
   constructor(seed: number) {
     super(seed, ROOMY);
@@ -76,6 +85,12 @@ class DamageRun extends World implements MachineSite {
   alarmed({ name }: Machine, message: string): void {
     if (this.#damage !== "lost write") this.#fail(`${name} raises a false alarm: ${message}`);
     this.#isAlarmed = true;
+  }
+
+  #committed(position: string, payload: Uint8Array): void {
+    const checksum = nodeChecksum.crc32(payload);
+    if ((this.#entries.get(position) ?? checksum) !== checksum) this.#isTermReused = true;
+    this.#entries.set(position, checksum);
   }
 
   /** Stops a minority, lets the others continue, and then crashes some or all of those. */
@@ -137,6 +152,8 @@ class DamageRun extends World implements MachineSite {
   async #check(): Promise<void> {
     const hashes = new Set(this.#running.map(({ replica }) => replica?.hash().hash));
     if (hashes.size > 1) {
+      if (!this.#isTermReused)
+        this.#fail("two ready members serve different histories, although their terms differ");
       if (!(await this.run(WITHIN_MS, () => this.#isAlarmed)))
         this.#fail("two ready members serve different histories without a finding");
       this.#count("different states were reported");

@@ -32,7 +32,9 @@ export const memberOf = (name: string): InitialMember => ({
 /** The run that a machine belongs to. */
 export interface MachineSite extends World {
   /** Checks the entries and the states of the current cluster. */
-  readonly era: Pick<Era, "committed" | "compare" | "fingerprinted">;
+  readonly era: Pick<Era, "compare" | "fingerprinted"> & {
+    committed(name: string, index: number, payload: Uint8Array, term: number): void;
+  };
   /** Called when a node stops with an error. */
   stopped(machine: Machine, failure: LogFailure): void;
   /** Called when a node reports that the members' states differ. */
@@ -203,7 +205,7 @@ export class Machine {
     const checkFingerprints = checkingFingerprints(one => era.fingerprinted(name, one));
     return {
       committed: (index, term, payload) => {
-        era.committed(name, index, payload);
+        era.committed(name, index, payload, term);
         host.committed(index, term, payload);
         if (index % HASH_EVERY === 0 && !isMidEntry() && this.replica !== null)
           era.compare(name, this.replica.hash());
