@@ -47,11 +47,6 @@ export interface LogLimits {
    * so that the next leader can resume a transfer that the previous sender gave up.
    */
   readonly snapshotKeptTicks: number;
-  /**
-   * While a leader writes a snapshot, its log may grow by this many bytes more than the snapshot.
-   * Large appends are rejected beyond that, because snapshots are throttled and the log is not.
-   */
-  readonly maxLeadBytes: number;
   /** The interval at which a running node verifies its files. */
   readonly verifyEveryMs: number;
 }
@@ -70,7 +65,6 @@ export const DEFAULT_LOG_LIMITS: LogLimits = {
   barrierMs: 1_000,
   snapshotPatienceTicks: 1_500,
   snapshotKeptTicks: 15_000,
-  maxLeadBytes: 128 * 1024 * 1024,
   verifyEveryMs: 24 * 3_600_000,
 };
 

@@ -301,8 +301,6 @@ export class RunningLog {
   }
 
   append(payload: Uint8Array, onlyInTerm: Term | null): AppendOutcome {
-    if (this.#snapshots.holdsBack(payload.length) && this.#raft.role === "leader")
-      return { ok: false, refusal: "overloaded" };
     return this.#loop.append(payload, onlyInTerm);
   }
 

@@ -25,11 +25,6 @@ export class OwnSnapshots {
     return this.#current !== null;
   }
 
-  /** The size that the snapshot in progress has reached. */
-  get takenBytes(): number {
-    return this.#current?.takenBytes ?? 0;
-  }
-
   begin(metadata: SnapshotMetadata): SnapshotSink | null {
     if (this.#current !== null) return null;
     const sink = this.#storage.beginSnapshot(metadata);
@@ -53,10 +48,6 @@ class OwnSnapshot implements SnapshotSink {
   constructor(sink: DiskSink, ended: (outcome: OwnSnapshotOutcome) => void) {
     this.#sink = sink;
     this.#ended = ended;
-  }
-
-  get takenBytes(): number {
-    return this.#sink.taken.sizeBytes;
   }
 
   write(slice: Uint8Array, next: (goesOn: boolean) => void): void {

@@ -29,9 +29,6 @@ const NO_SPACE =
  */
 const FAILURE_REPORTED_MS = 180_000;
 
-/** An entry of this size is never held back, so that releases and expiries need not wait. */
-const SMALL_ENTRY_BYTES = 4 * 1024;
-
 export interface LogSnapshotsParts {
   readonly options: EmbeddedLogOptions;
   readonly opened: OpenedLog;
@@ -125,15 +122,6 @@ export class LogSnapshots {
   get bytesSince(): number {
     const { writtenBytes } = this.#parts.opened.storage;
     return this.#recoveredBytes + writtenBytes - this.#writtenAtSnapshot;
-  }
-
-  /** True if an entry of this size must wait until the snapshot in progress has caught up. */
-  holdsBack(entryBytes: number): boolean {
-    if (!this.#own.underWay || entryBytes <= SMALL_ENTRY_BYTES) return false;
-    const { opened, options } = this.#parts;
-    const { writtenBytes, pendingBytes } = opened.storage;
-    const grownBytes = writtenBytes + pendingBytes - this.#writtenAtBegin;
-    return grownBytes > this.#own.takenBytes + options.limits.maxLeadBytes;
   }
 
   get diskTrouble(): DiskTrouble {

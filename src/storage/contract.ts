@@ -83,6 +83,11 @@ export interface StorageLimits {
    * snapshot is being installed, and when zero-filling a segment that the log will soon need.
    */
   readonly installPieceBytes: number;
+  /**
+   * While this node writes its own snapshot, the log may grow by this many bytes more than the
+   * snapshot. Beyond that, the snapshot is written without gaps, and the log waits for it.
+   */
+  readonly maxLeadBytes: number;
 }
 
 export const DEFAULT_STORAGE_LIMITS: StorageLimits = {
@@ -94,6 +99,7 @@ export const DEFAULT_STORAGE_LIMITS: StorageLimits = {
   pieceBytes: 64 * 1024,
   gapMs: 2,
   installPieceBytes: 256 * 1024,
+  maxLeadBytes: 128 * 1024 * 1024,
 };
 
 /**

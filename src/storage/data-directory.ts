@@ -9,6 +9,7 @@ import type { Bytes, Checksum, Random } from "../base/ports.js";
 import type { Identity, StorageFailure, StorageLimits, StorageOptions } from "./contract.js";
 import { type Coroutine, run, value } from "./coroutine.js";
 import { StorageError } from "./failure.js";
+import { SnapshotLead } from "./snapshot-lead.js";
 import { SpaceNeed } from "./space-need.js";
 import { Throttle } from "./throttle.js";
 
@@ -22,6 +23,7 @@ export class DataDirectory {
   readonly limits: StorageLimits;
   readonly throttle: Throttle;
   readonly need: SpaceNeed;
+  readonly lead: SnapshotLead;
   /** The number of files removed so far. A write that lacked room is retried if it has changed. */
   removals = 0;
   /** The directory's identity, which is set by recovery or by `initialize`. */
@@ -51,6 +53,7 @@ export class DataDirectory {
     this.random = options.random;
     this.limits = options.limits;
     this.throttle = new Throttle(options.clock, options.limits.gapMs);
+    this.lead = new SnapshotLead(options.clock, options.limits);
     this.need = new SpaceNeed(options.limits.segmentBytes);
   }
 

@@ -24,6 +24,7 @@ import { writeLogEnd } from "./log-end.js";
 import { type SnapshotName, snapshotName } from "./names.js";
 import type { RecoveredState } from "./recovery.js";
 import { Retention } from "./retention.js";
+import { removeFile } from "./room.js";
 import { AT_ONCE, createSegment } from "./segment-file.js";
 import { SelfRepair } from "./self-repair.js";
 import { openSnapshotFile } from "./snapshot-reader.js";
@@ -145,11 +146,10 @@ export class DurableStorage implements Storage {
   beginSnapshot(metadata: SnapshotMetadata): SnapshotSink {
     assert(metadata.index <= this.lastIndex, "a node's own snapshot ends within its log");
     const { pieceBytes } = this.#directory.limits;
-    return this.#sink(
-      metadata,
-      { pieceBytes, isHurried: false, isOptional: true },
-      function* () {},
-    );
+    const writing = { pieceBytes, isHurried: false, isOptional: true };
+    const sink = this.#sink(metadata, writing, function* () {});
+    this.#directory.lead.begun(sink);
+    return sink;
   }
 
   installSnapshot(metadata: SnapshotMetadata, sizeBytes = 0): SnapshotSink {
@@ -277,11 +277,26 @@ export class DurableStorage implements Storage {
           yield* accept();
           settle();
         },
-        ended: over => this.#sinks.delete(over),
+        removeDamaged: () => this.#directory.inBackground(false, this.#removeDamaged()),
+        ended: over => {
+          this.#sinks.delete(over);
+          this.#directory.lead.ended(over);
+        },
       },
     );
     this.#sinks.add(sink);
     return sink;
+  }
+
+  /**
+   * Another sink may be about to give its file the damaged snapshot's name. A sink that begins
+   * later cannot overtake the removal, because both go through the throttle.
+   */
+  *#removeDamaged(): Coroutine<boolean> {
+    const { newest, isNewestDamaged } = this.#files;
+    if (newest === undefined || !isNewestDamaged || this.#sinks.size > 1) return false;
+    yield* removeFile(this.#directory, this.#directory.file(newest.name));
+    return true;
   }
 
   *#abortSnapshots(): Coroutine<void> {

@@ -1,8 +1,9 @@
 /**
  * Reads the log for recovery, without the segments that the snapshot covers if one of them is
- * damaged or missing. Every segment begins with the hard state and the peers, so the earlier
- * segments contribute nothing but entries.
+ * damaged, unreadable or missing. Every segment begins with the hard state and the peers, so the
+ * earlier segments contribute nothing but entries.
  */
+import { DISK_ERROR_CODE } from "../base/disk.js";
 import { batchRecords, readBatchHeader, readWholeBatch } from "./batch.js";
 import { FAILURE_CODE } from "./contract.js";
 import type { Coroutine } from "./coroutine.js";
@@ -19,9 +20,6 @@ export interface NeededLog extends RecoveredLog {
   readonly skipped: readonly number[];
 }
 
-const isDamage = (error: unknown): error is StorageError =>
-  error instanceof StorageError && error.failure.code === FAILURE_CODE.damaged;
-
 /**
  * `covered` is the index of the snapshot, or 0 if there is none.
  * @throws StorageError
@@ -35,12 +33,17 @@ export function* readNeededLog(
     // An intact log is kept whole, because the older snapshot needs it.
     return { ...(yield* readLog(directory, segments, covered)), skipped: [] };
   } catch (error) {
-    if (!isDamage(error) || covered === 0) throw error;
+    if (!(error instanceof StorageError) || covered === 0) throw error;
+    const { code, diskCode, file } = error.failure;
+    const isUnreadable = diskCode === DISK_ERROR_CODE.io;
+    if (code !== FAILURE_CODE.damaged && !isUnreadable) throw error;
     const first = yield* firstNeeded(directory, segments, covered);
-    if (first === 0) throw error;
+    const skipped = segments.slice(0, first);
+    const isSkipped = skipped.some(each => directory.file(segmentName(each)) === file);
+    if (first === 0 || (isUnreadable && !isSkipped)) throw error;
     const log = yield* readLog(directory, segments.slice(first), covered);
     const note = `${error.failure.message}; the snapshot covers this part of the log, which was removed. Check the disk`;
-    return { ...log, skipped: segments.slice(0, first), notes: [note, ...log.notes] };
+    return { ...log, skipped, notes: [note, ...log.notes] };
   }
 }
 

@@ -178,7 +178,8 @@ function* settle(
     yield* done(end => disk.remove(directory.file(part), end));
   }
   const { end, sequence } = log.last;
-  const { segment, places, snapshots } = yield* copyLastSegment(directory, log, choice.snapshots);
+  const copied = yield* copyLastSegment(directory, log, choice.snapshots, choice.passedOver);
+  const { segment, places, snapshots, passedOver } = copied;
   // Remove the last segment first and sync after each removal, so that a crash leaves no gap.
   for (const [at, later] of listing.segments
     .filter(each => each > sequence)
@@ -187,8 +188,8 @@ function* settle(
     if (at > 0) yield* done(synced => disk.syncDirectory(path, synced));
     yield* removeFile(directory, directory.file(segmentName(later)));
   }
-  if (choice.passedOver !== null) {
-    const from = directory.file(choice.passedOver.name);
+  if (passedOver !== null) {
+    const from = directory.file(passedOver.name);
     yield* done(renamed => disk.rename(from, from + DAMAGED_SUFFIX, renamed));
   }
   yield* done(synced => disk.syncDirectory(path, synced));

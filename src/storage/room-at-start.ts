@@ -15,26 +15,32 @@ export interface CopiedLog {
   readonly segment: Segment;
   readonly places: SegmentPlace[];
   readonly snapshots: readonly SnapshotName[];
+  readonly passedOver: SnapshotName | null;
 }
 
-/** `snapshots` are the usable snapshots, beginning with the snapshot that recovery has verified. */
+/**
+ * `snapshots` are the usable snapshots, beginning with the snapshot that recovery has verified.
+ * `passedOver` is a newer snapshot that is damaged.
+ */
 export function* copyLastSegment(
   directory: DataDirectory,
   log: RecoveredLog,
   snapshots: readonly SnapshotName[],
+  passedOver: SnapshotName | null,
 ): Coroutine<CopiedLog> {
   const { bytes, end, sequence } = log.last;
   try {
     const segment = yield* copySegment(directory, sequence, bytes, end);
-    return { segment, places: [...log.places], snapshots };
+    return { segment, places: [...log.places], snapshots, passedOver };
   } catch (error) {
     if (!lacksRoom(error)) throw error;
   }
   const places = neededPlaces(log.places, snapshots[0]?.index ?? -1);
-  yield* removeUnneeded(directory, places[0]?.sequence ?? sequence, sequence, snapshots.slice(1));
+  const unneeded = [...snapshots.slice(1), ...(passedOver === null ? [] : [passedOver])];
+  yield* removeUnneeded(directory, places[0]?.sequence ?? sequence, sequence, unneeded);
   const segment = yield* copySegment(directory, sequence, bytes, end);
   directory.options.onNote?.(ROOM_MADE);
-  return { segment, places, snapshots: snapshots.slice(0, 1) };
+  return { segment, places, snapshots: snapshots.slice(0, 1), passedOver: null };
 }
 
 /**

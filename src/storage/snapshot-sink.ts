@@ -18,7 +18,7 @@ import type { DataDirectory } from "./data-directory.js";
 import { closed, StorageError } from "./failure.js";
 import { roundUpToSector } from "./layout.js";
 import { PART_SUFFIX, snapshotName } from "./names.js";
-import { withAllRoom, withRoom } from "./room.js";
+import { lacksRoom, withAllRoom, withRoom } from "./room.js";
 import { writePiece } from "./segment-file.js";
 import { encodeEnd, encodeSnapshotHead, PIECE_HEADER_BYTES, sealPiece } from "./snapshot-format.js";
 
@@ -30,15 +30,14 @@ export interface SnapshotWriting {
   readonly isOptional: boolean;
 }
 
-/**
- * Callbacks that decide what happens to a snapshot once it is completely written and synced under
- * its temporary name.
- */
+/** Callbacks that decide what happens to a snapshot and to the files that it replaces. */
 export interface SnapshotFate {
   /** Whether the snapshot is still needed. Checked just before the rename. */
   isWanted(): boolean;
   /** Called when the snapshot is durable under its final name. */
   accept(): Coroutine<void>;
+  /** Removes a damaged snapshot that this snapshot replaces. Returns false if there is none. */
+  removeDamaged(): Coroutine<boolean>;
   /** Called when the snapshot has its final name or its file has been removed. */
   ended(sink: FileSnapshotSink): void;
 }
@@ -217,14 +216,21 @@ export class FileSnapshotSink implements SnapshotSink {
     // Every earlier piece is synced, so writing this piece again makes up for a failed attempt.
     yield* this.#withRoom(() => {
       const write = writePiece(file, [bytes], this.#position);
-      return this.#directory.inBackground(false, write, this.#writing.isHurried);
+      const isHurried = this.#writing.isHurried || this.#directory.lead.isExceeded;
+      return this.#directory.inBackground(false, write, isHurried);
     });
     this.#position += bytes.length;
     if (this.#aborted) throw new StorageError(this.#closed());
   }
 
-  #withRoom<T>(attempt: () => Coroutine<T>): Coroutine<T> {
-    return (this.isOptional ? withRoom : withAllRoom)(this.#directory, attempt);
+  *#withRoom<T>(attempt: () => Coroutine<T>): Coroutine<T> {
+    if (!this.isOptional) return yield* withAllRoom(this.#directory, attempt);
+    try {
+      return yield* withRoom(this.#directory, attempt);
+    } catch (error) {
+      if (!lacksRoom(error) || !(yield* this.#fate.removeDamaged())) throw error;
+      return yield* withRoom(this.#directory, attempt);
+    }
   }
 
   #closed(): StorageFailure {

@@ -8,7 +8,7 @@ import type { StorageFailure } from "./contract.js";
 const MIB = 1024 * 1024;
 /**
  * Under load, the log grows by as much as the snapshot that is being written, and by 16 segments
- * more (`maxLeadBytes` in src/log). The other segments are for recovery's copy and a margin.
+ * more (`maxLeadBytes`). The other segments are for recovery's copy and a margin.
  */
 const SEGMENTS = 24;
 

@@ -105,7 +105,7 @@ export class Wal {
   #previousCrc: number;
   #gathering: Pending[] = [];
   #flying: Pending[] = [];
-  /** True while a batch is being written or is waiting for its segment. */
+  /** True while a batch is being written or is waiting for its segment or for a snapshot. */
   #busy = false;
   #isAnswering = false;
   /** The number of batches that must still use the thread pool after a slow write. */
@@ -311,14 +311,19 @@ export class Wal {
    * callbacks. Only then may the batch be written synchronously, because its callbacks could
    * otherwise run before those of an earlier append.
    */
-  #startBatch(isIdle: boolean): void {
+  #startBatch(isIdle: boolean, hasWaited = false): void {
     const taken = this.#take();
     if (taken === 0) {
       this.#idle();
       return;
     }
     this.#busy = true;
-    this.#directory.throttle.logUsed();
+    const { lead, throttle } = this.#directory;
+    if (lead.isExceeded && !hasWaited) {
+      lead.wait(() => this.#startBatch(false, true));
+      return;
+    }
+    throttle.logUsed();
     const carried = this.#isFresh() ? this.#carryBytes() : 0;
     const length = batchBytes(carried + this.#recordBytes(taken));
     const isAbandoned = this.#segment.sequence === this.#abandoned && this.#next !== null;
@@ -376,6 +381,7 @@ export class Wal {
     this.#position += this.#encoder.length;
     this.writtenBytes += this.#encoder.length;
     this.#directory.need.logBytes += this.#encoder.length;
+    this.#directory.lead.logged(this.#encoder.length);
     this.#previousCrc = this.#encoder.crc;
     this.durableBatch = this.#number;
     if (failure === null) this.#prepareInTime();

@@ -42,8 +42,16 @@ test("a leader that finds its snapshot damaged while sending it writes a new sna
   cluster.until(leader.snapshot(), "a snapshot");
   const path = leader.disk.paths().findLast(each => each.includes("snapshot-")) as string;
   leader.disk.rot(path, bytes => bytes.fill(1, 20_000, 20_001));
-  leader.host.onWanted = () => leader.snapshot();
   behind.start();
+  cluster.until(() => leader.host.wanted > 0, "a request for a snapshot");
+  const reads: string[] = [];
+  leader.disk.fault = ({ kind, path }) => {
+    if (kind === "read") reads.push(path);
+    return null;
+  };
+  cluster.advance(3_000);
+  expect(reads).toEqual([]);
+  leader.host.onWanted = () => leader.snapshot();
   cluster.untilAllHave(texts[29] as string);
   expect([leader.host.failures, behind.host.restores]).toEqual([[], 1]);
   expect(leader.running.status().diskTrouble?.damagedFiles).toBe(1);
@@ -62,4 +70,36 @@ test("a snapshot that does not fit is reported until a snapshot succeeds", () =>
   node.disk.capacityBytes = Number.MAX_SAFE_INTEGER;
   cluster.until(node.snapshot(), "a snapshot");
   expect(node.running.status().diskTrouble).toEqual({});
+});
+
+test("the repair asks for no snapshot until the damaged segment's entries are applied", () => {
+  const cluster = new Cluster(["a", "b", "c"], 1, { verifyEveryMs: 2_000 });
+  cluster.startAll();
+  const leader = cluster.leader();
+  for (const follower of cluster.followers()) follower.kill();
+  leader.append("uncommitted");
+  cluster.advance(100);
+  damage(leader, "segment-0000000000000001");
+  cluster.advance(10_000);
+  expect([leader.running.status().diskTrouble, leader.host.wanted]).toEqual([
+    { damagedFiles: 1 },
+    0,
+  ]);
+});
+
+test("a member without room for the leader's snapshot says how much space it needs", () => {
+  const raft = { ...TEST_LIMITS.raft, tailBytes: 100, laggingTailBytes: 100 };
+  const cluster = new Cluster(["a", "b", "c"], 1, { raft });
+  cluster.startAll();
+  const leader = cluster.leader();
+  const [behind] = cluster.followers() as [TestNode];
+  cluster.sendAway(behind);
+  for (const text of ["one", "two", "three"]) cluster.append(text.padEnd(700, "."));
+  cluster.advance(500);
+  cluster.until(leader.snapshot("x".repeat(1024 * 1024)), "a snapshot");
+  behind.disk.capacityBytes = 512 * 1024;
+  behind.start();
+  const failure = () => behind.host.failures[0] ?? behind.started?.failure ?? null;
+  cluster.until(() => failure() !== null, "the member stops");
+  expect(failure()?.message).toContain("needs 4 MiB");
 });

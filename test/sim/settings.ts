@@ -128,12 +128,18 @@ export function nodeLimitsOf(drawn: Drawn): NodeLimits {
     logLimits: {
       ...DEFAULT_LOG_LIMITS,
       raft: { ...raft, ...tail, ...window },
-      storage: { ...storage, segmentBytes, batchBytes, pieceBytes, synchronousBytes },
+      storage: {
+        ...storage,
+        segmentBytes,
+        batchBytes,
+        pieceBytes,
+        synchronousBytes,
+        // With the smallest interval of snapshots, the log also has to wait for a snapshot.
+        ...(snapshotAfterBytes === 3_000 ? { maxLeadBytes: 4 * 1024 } : {}),
+      },
       peer: { ...peer, maxPeerBacklogBytes, maxAsksPerPeer, askTimeoutMs, bulkWindowBytes },
       sliceEntries,
       barrierMs,
-      // With the smallest interval of snapshots, large entries also have to wait for a snapshot.
-      ...(snapshotAfterBytes === 3_000 ? { maxLeadBytes: 64 * 1024 } : {}),
       // One of four drawn values, so that only a quarter of the runs spend time on verifying.
       ...(snapshotAfterBytes === 10_000 ? { verifyEveryMs: 2_000 } : {}),
     },

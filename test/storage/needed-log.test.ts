@@ -62,6 +62,17 @@ describe.each(Object.entries(DAMAGES))("%s", (_, damage) => {
   );
 });
 
+it.each([
+  [2, true],
+  [4, false],
+])("a read error in segment %i is ignored: %s", (sequence, isIgnored) => {
+  const world = written(19);
+  let failures = 1;
+  world.disk.fault = ({ kind, path }) =>
+    kind === "read" && path === segment(sequence) && failures-- > 0 ? "IO" : null;
+  expect(world.tryOpen().ok).toBe(isIgnored);
+});
+
 it("an intact log is kept for the older snapshot", () => {
   const world = written(6, 30);
   expectWhole(world, 30);

@@ -110,6 +110,44 @@ it("the older snapshot outlasts a full disk while the newest snapshot is damaged
   expect(afterCrash(world)).toBe("vote 3:7, up to 10");
 });
 
+it("a damaged snapshot gives way to its replacement on a full disk", () => {
+  const { world, storage } = twoSnapshots();
+  flip(2_100)(world, pathOf(world, "snapshot-8"));
+  verify(world, storage);
+  world.disk.capacityBytes = world.disk.usedBytes;
+  repair(world, storage);
+  expect([storage.isDamaged, afterCrash(world)]).toEqual([false, "vote 3:7, up to 10"]);
+});
+
+it("a damaged snapshot gives way to the start on a full disk", () => {
+  const { world, storage } = twoSnapshots();
+  world.fill(storage.beginSnapshot(metadata(9, 3)), payload(9, 3, 20_000));
+  world.settle();
+  flip(2_100)(world, pathOf(world, "snapshot-9"));
+  world.disk.crash();
+  world.disk.capacityBytes = world.disk.usedBytes - 10_000;
+  expect([world.open().storage.lastIndex, snapshotsOf(world)]).toEqual([10, [8]]);
+});
+
+it("the repair of the identity is durable when it is reported", () => {
+  for (let seed = 1; seed <= 8; seed += 1) {
+    const { world, storage } = twoSnapshots();
+    flip(20)(world, pathOf(world, "identity"));
+    verify(world, storage);
+    repair(world, storage);
+    expect(afterCrash(world.copy(seed))).toBe("vote 3:7, up to 10");
+  }
+});
+
+it("no repair begins while the storage is closing", () => {
+  const { world, storage } = twoSnapshots();
+  flip(2_100)(world, pathOf(world, "snapshot-8"));
+  verify(world, storage);
+  storage.append({ entries: [entry(11, 3)] }, () => {});
+  storage.close(() => {});
+  expect(storage.repair()).toBe(null);
+});
+
 it("a damaged snapshot is not kept as the older snapshot", () => {
   const { world, storage } = twoSnapshots();
   flip(2_100)(world, pathOf(world, "snapshot-8"));

@@ -38,6 +38,7 @@ export const SMALL: StorageLimits = {
   pieceBytes: 1024,
   gapMs: 1,
   installPieceBytes: 2048,
+  maxLeadBytes: 1024 * 1024,
 };
 
 export const CONFIGURATION: Configuration = {

@@ -24,7 +24,7 @@ export interface Leadership {
 export type AppendRefusal =
   | "not-leader" // this node is not the leader, or not in the requested term
   | "no-quorum" // the leader cannot reach a quorum, or is transferring leadership
-  | "overloaded"; // the uncommitted log is at its limit, or the log has outrun a snapshot
+  | "overloaded"; // the uncommitted part of the log is at its limit
 
 export type AppendOutcome =
   | { readonly ok: true; readonly index: LogIndex; readonly term: Term }

@@ -66,7 +66,8 @@ describe("the comparison", () => {
     const report = { appliedIndex: 1, blockedMs: 0, holders: 0, capacityPercent: 0, workers: [] };
     const writer = new Writer(nodeBytes);
     NODE_REPORT.writeReply(writer, report);
-    const reader = new Reader(nodeBytes, writer.finish().slice(0, -1));
+    // The count of fingerprints and the four numbers about the disk are new.
+    const reader = new Reader(nodeBytes, writer.finish().slice(0, -5));
     expect(NODE_REPORT.readReply(reader)).toMatchObject(report);
   });
 });
