@@ -491,6 +491,8 @@ export class Wal {
       return false;
     }
     const old = this.#segment;
+    // With large batches, the unused ends of the segments take up to half of the log's space.
+    this.#directory.lead.logged(Math.max(0, old.sizeBytes - this.#position));
     this.#segment = next;
     this.#position = HEAD_BYTES;
     this.#next = null;

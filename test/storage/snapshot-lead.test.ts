@@ -5,9 +5,9 @@ import { entry, metadata, payload, SMALL, World } from "./world.js";
 const LEAD = 20_000;
 
 /** Begins a snapshot, beside a writer that appends a large entry whenever the last is durable. */
-function busy() {
-  const oneSegment = { segmentBytes: 512 * 1024, nextAtShare: 1 };
-  const world = new World(1, { ...SMALL, ...oneSegment, gapMs: 5, maxLeadBytes: LEAD });
+function busy({ segmentBytes = 512 * 1024 } = {}) {
+  const limits = { segmentBytes, nextAtShare: 1, gapMs: 5, maxLeadBytes: LEAD };
+  const world = new World(1, { ...SMALL, ...limits });
   world.takesMs = () => 1;
   const storage = world.fresh();
   world.append(storage, { entries: [entry(1, 1)] });
@@ -40,4 +40,11 @@ it("a stalled snapshot delays each batch by 200 ms, and an aborted snapshot dela
   expect(appendedIn(1_000)).toBe(5);
   sink.abort();
   expect(appendedIn(50)).toBeGreaterThan(40);
+});
+
+it("the unused ends of the segments count as growth", () => {
+  const { world } = busy({ segmentBytes: 8 * 1024 });
+  const before = world.disk.usedBytes;
+  world.loop.advance(150);
+  expect(world.disk.usedBytes - before).toBeLessThan(LEAD + 8 * 1024);
 });
