@@ -11,6 +11,8 @@ export const ROOT = fileURLToPath(new URL("../..", import.meta.url));
  * @property {boolean} [isShown] Prints the output as it appears, instead of returning it.
  * @property {boolean} [isBackground] Uses only the CPU time that other processes leave.
  * @property {number} [timeoutMs]
+ * @property {number} [silenceMs] Stops a program that prints nothing for this long. Unlike
+ *   `timeoutMs`, this limit does not fail a slow machine. It cannot be combined with `isShown`.
  */
 
 /**
@@ -19,7 +21,7 @@ export const ROOT = fileURLToPath(new URL("../..", import.meta.url));
  * @param {RunOptions} [options]
  * @returns {Promise<{ ok: boolean, output: string }>}
  */
-export function run(words, { cwd = ROOT, env, isShown, isBackground, timeoutMs } = {}) {
+export function run(words, { cwd = ROOT, env, isShown, isBackground, timeoutMs, silenceMs } = {}) {
   const [command = "", ...args] = isBackground ? ["nice", "-n", "15", ...words] : words;
   const stream = isShown ? "inherit" : "pipe";
   const child = spawn(command, args, {
@@ -28,10 +30,13 @@ export function run(words, { cwd = ROOT, env, isShown, isBackground, timeoutMs }
     stdio: ["ignore", stream, stream],
     timeout: timeoutMs,
   });
+  const watchdog = silenceMs === undefined ? null : setTimeout(() => child.kill(), silenceMs);
+  watchdog?.unref();
   let output = "";
   for (const pipe of [child.stdout, child.stderr])
     pipe?.setEncoding("utf8").on("data", text => {
       output += text;
+      watchdog?.refresh();
     });
   return new Promise(resolve => {
     child.once("error", error => resolve({ ok: false, output: String(error) }));

@@ -18,7 +18,7 @@ const FRESH_MINUTES = 5;
 /** A benchmark may retry forever if the cluster stops accepting writes. */
 const BENCHMARK_TIMEOUT_MS = 2 * 3_600_000;
 /** The Java tests have their own timeouts, but a thread can ignore an interrupt. */
-const MAVEN_TIMEOUT_MS = 15 * 60_000;
+const MAVEN_SILENCE_MS = 10 * 60_000;
 
 /**
  * Steps run side by side, so each prints its output in one piece, unless `isShown` is set.
@@ -211,7 +211,7 @@ export async function java(tally) {
   // covers only the compiler, the linter, the formatter and a crash of the tests' JVM.
   const flags = ["--batch-mode", "--no-transfer-progress", "-Dmaven.test.failure.ignore"];
   const words = [pathOf("maven"), ...flags, "-Pchecks,example,javadoc", "verify"];
-  const options = { cwd, env, timeoutMs: MAVEN_TIMEOUT_MS };
+  const options = { cwd, env, silenceMs: MAVEN_SILENCE_MS };
   const { ok, output } = await timed("java: build and tests", words, options, () => "");
   // Maven's own stack frames and its closing advice would displace the cause from the summary.
   const [beforeAdvice = ""] = output.split("[ERROR] -> [Help 1]");

@@ -18,6 +18,8 @@
   <properties>
     <module.name>holdfast.example</module.name>
     <kotlin.version>2.2.21</kotlin.version>
+    <!-- The compiler's daemon would outlive the build by half an hour. -->
+    <kotlin.compiler.daemon>false</kotlin.compiler.daemon>
     <maven.install.skip>true</maven.install.skip>
     <maven.deploy.skip>true</maven.deploy.skip>
     <maven.javadoc.skip>true</maven.javadoc.skip>
