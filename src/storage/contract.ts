@@ -85,7 +85,7 @@ export interface StorageLimits {
   readonly installPieceBytes: number;
   /**
    * While this node writes its own snapshot, the log may grow by this many bytes more than the
-   * snapshot. Beyond that, the snapshot is written without gaps, and the log waits for it.
+   * snapshot. Beyond that, the snapshot is written in large writes without gaps.
    */
   readonly maxLeadBytes: number;
 }

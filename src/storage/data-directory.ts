@@ -53,7 +53,7 @@ export class DataDirectory {
     this.random = options.random;
     this.limits = options.limits;
     this.throttle = new Throttle(options.clock, options.limits.gapMs);
-    this.lead = new SnapshotLead(options.clock, options.limits);
+    this.lead = new SnapshotLead(options.limits);
     this.need = new SpaceNeed(options.limits.segmentBytes);
   }
 

@@ -278,10 +278,7 @@ export class DurableStorage implements Storage {
           settle();
         },
         removeDamaged: () => this.#directory.inBackground(false, this.#removeDamaged()),
-        ended: over => {
-          this.#sinks.delete(over);
-          this.#directory.lead.ended(over);
-        },
+        ended: over => this.#sinks.delete(over),
       },
     );
     this.#sinks.add(sink);

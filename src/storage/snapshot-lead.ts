@@ -1,23 +1,16 @@
 /**
- * Keeps the log from outrunning this node's snapshot. Snapshots are throttled and the log is not,
- * so large values could otherwise fill the disk before the snapshot that shortens the log is done.
- * To the rest of the node, a log that waits here is merely a slower disk.
+ * Notices when the log outruns this node's snapshot, which could fill the disk before the snapshot
+ * that shortens the log is done. The snapshot then takes at least half of the background writes.
+ * The other half prepares the log's segments, so the log cannot grow faster than the snapshot.
  */
-import type { Clock } from "../base/ports.js";
 import type { SnapshotSink, StorageLimits } from "./contract.js";
 
-const CHECK_EVERY_MS = 2;
-/** The longest wait of a batch. A stalled snapshot must not stop votes and commits. */
-const MAX_WAIT_MS = 200;
-
 export class SnapshotLead {
-  readonly #clock: Clock;
   readonly #limits: StorageLimits;
   #snapshot: SnapshotSink | null = null;
   #loggedBytes = 0;
 
-  constructor(clock: Clock, limits: StorageLimits) {
-    this.#clock = clock;
+  constructor(limits: StorageLimits) {
     this.#limits = limits;
   }
 
@@ -26,28 +19,18 @@ export class SnapshotLead {
     this.#loggedBytes = 0;
   }
 
-  ended(snapshot: SnapshotSink): void {
-    if (snapshot === this.#snapshot) this.#snapshot = null;
-  }
-
   logged(bytes: number): void {
     this.#loggedBytes += bytes;
   }
 
-  /** True if the log has grown by `maxLeadBytes` more than the snapshot in progress. */
-  get isExceeded(): boolean {
-    if (this.#snapshot === null) return false;
-    return this.#loggedBytes > this.#snapshot.taken.sizeBytes + this.#limits.maxLeadBytes;
-  }
-
-  /** Calls `resume` when the snapshot has caught up, or after `MAX_WAIT_MS`. */
-  wait(resume: () => void): void {
-    const untilMs = this.#clock.monotonicMs() + MAX_WAIT_MS;
-    const check = (): void => {
-      if (this.isExceeded && this.#clock.monotonicMs() < untilMs)
-        this.#clock.after(CHECK_EVERY_MS, check);
-      else resume();
-    };
-    this.#clock.after(CHECK_EVERY_MS, check);
+  /**
+   * Returns the size in which the snapshot must be written to catch up, or 0 if it is not behind.
+   * The size exceeds the pieces of zeros, with which the snapshot's writes alternate.
+   */
+  writeBytesOf(snapshot: SnapshotSink): number {
+    const { maxLeadBytes, installPieceBytes } = this.#limits;
+    const leadBytes =
+      snapshot === this.#snapshot ? this.#loggedBytes - snapshot.taken.sizeBytes : 0;
+    return leadBytes > maxLeadBytes ? 2 * installPieceBytes : 0;
   }
 }

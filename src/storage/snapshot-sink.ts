@@ -49,7 +49,9 @@ export class FileSnapshotSink implements SnapshotSink {
   readonly #fate: SnapshotFate;
   readonly #path: string;
   readonly #partPath: string;
-  readonly #piece: Uint8Array;
+  #piece: Uint8Array;
+  /** The pieces that are waiting to be written together. */
+  readonly #sealed: Uint8Array[] = [];
   #file: DiskFile | null = null;
   #position = 0;
   #filled = PIECE_HEADER_BYTES;
@@ -160,7 +162,11 @@ export class FileSnapshotSink implements SnapshotSink {
       this.#piece.set(bytes.subarray(from, from + taken), this.#filled);
       this.#filled += taken;
       from += taken;
-      if (this.#filled === this.#piece.length) yield* this.#flush(this.#piece.length);
+      if (this.#filled < this.#piece.length) continue;
+      this.#seal(this.#piece.length);
+      if (this.#sealed.length * this.#piece.length < this.#directory.lead.writeBytesOf(this))
+        this.#piece = this.#directory.bytes.allocate(this.#piece.length);
+      else yield* this.#flush();
     }
     this.#sizeBytes += bytes.length;
     this.#crc = this.#directory.checksum.crc32(bytes, this.#crc);
@@ -171,10 +177,11 @@ export class FileSnapshotSink implements SnapshotSink {
     if (this.#filled > PIECE_HEADER_BYTES) {
       const length = roundUpToSector(this.#filled);
       this.#piece.fill(0, this.#filled, length);
-      yield* this.#flush(length);
+      this.#seal(length);
     }
+    if (this.#sealed.length > 0) yield* this.#flush();
     const { bytes, checksum, disk, path } = this.#directory;
-    yield* this.#place(file, encodeEnd(this.taken, bytes, checksum));
+    yield* this.#place(file, [encodeEnd(this.taken, bytes, checksum)]);
     this.#file = null;
     yield* done(end => file.close(end));
     if (!this.#fate.isWanted()) {
@@ -199,27 +206,30 @@ export class FileSnapshotSink implements SnapshotSink {
     this.#file = file;
     const { pieceBytes } = this.#writing;
     const head = encodeSnapshotHead(known, this.#metadata, pieceBytes, bytes, checksum);
-    yield* this.#place(file, head);
+    yield* this.#place(file, [head]);
     return file;
   }
 
-  *#flush(length: number): Coroutine<void> {
-    assert(this.#file !== null, "pieces go into an open file");
+  #seal(length: number): void {
     const content = this.#filled - PIECE_HEADER_BYTES;
     sealPiece(this.#piece, this.#pieces, content, this.#directory.checksum);
-    yield* this.#place(this.#file, this.#piece.subarray(0, length));
+    this.#sealed.push(this.#piece.subarray(0, length));
     this.#pieces += 1;
     this.#filled = PIECE_HEADER_BYTES;
   }
 
-  *#place(file: DiskFile, bytes: Uint8Array): Coroutine<void> {
-    // Every earlier piece is synced, so writing this piece again makes up for a failed attempt.
-    yield* this.#withRoom(() => {
-      const write = writePiece(file, [bytes], this.#position);
-      const isHurried = this.#writing.isHurried || this.#directory.lead.isExceeded;
-      return this.#directory.inBackground(false, write, isHurried);
-    });
-    this.#position += bytes.length;
+  *#flush(): Coroutine<void> {
+    assert(this.#file !== null, "pieces go into an open file");
+    yield* this.#place(this.#file, this.#sealed.splice(0));
+  }
+
+  *#place(file: DiskFile, parts: readonly Uint8Array[]): Coroutine<void> {
+    const isHurried = this.#writing.isHurried || parts.length > 1;
+    // Every earlier piece is synced, so writing these parts again makes up for a failed attempt.
+    yield* this.#withRoom(() =>
+      this.#directory.inBackground(false, writePiece(file, parts, this.#position), isHurried),
+    );
+    for (const { length } of parts) this.#position += length;
     if (this.#aborted) throw new StorageError(this.#closed());
   }
 

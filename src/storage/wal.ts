@@ -105,7 +105,7 @@ export class Wal {
   #previousCrc: number;
   #gathering: Pending[] = [];
   #flying: Pending[] = [];
-  /** True while a batch is being written or is waiting for its segment or for a snapshot. */
+  /** True while a batch is being written or is waiting for its segment. */
   #busy = false;
   #isAnswering = false;
   /** The number of batches that must still use the thread pool after a slow write. */
@@ -311,19 +311,14 @@ export class Wal {
    * callbacks. Only then may the batch be written synchronously, because its callbacks could
    * otherwise run before those of an earlier append.
    */
-  #startBatch(isIdle: boolean, hasWaited = false): void {
+  #startBatch(isIdle: boolean): void {
     const taken = this.#take();
     if (taken === 0) {
       this.#idle();
       return;
     }
     this.#busy = true;
-    const { lead, throttle } = this.#directory;
-    if (lead.isExceeded && !hasWaited) {
-      lead.wait(() => this.#startBatch(false, true));
-      return;
-    }
-    throttle.logUsed();
+    this.#directory.throttle.logUsed();
     const carried = this.#isFresh() ? this.#carryBytes() : 0;
     const length = batchBytes(carried + this.#recordBytes(taken));
     const isAbandoned = this.#segment.sequence === this.#abandoned && this.#next !== null;

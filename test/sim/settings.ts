@@ -134,7 +134,7 @@ export function nodeLimitsOf(drawn: Drawn): NodeLimits {
         batchBytes,
         pieceBytes,
         synchronousBytes,
-        // With the smallest interval of snapshots, the log also has to wait for a snapshot.
+        // With the smallest interval of snapshots, snapshots also have to catch up with the log.
         ...(snapshotAfterBytes === 3_000 ? { maxLeadBytes: 4 * 1024 } : {}),
       },
       peer: { ...peer, maxPeerBacklogBytes, maxAsksPerPeer, askTimeoutMs, bulkWindowBytes },
