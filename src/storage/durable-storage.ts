@@ -24,7 +24,7 @@ import { writeLogEnd } from "./log-end.js";
 import { type SnapshotName, snapshotName } from "./names.js";
 import type { RecoveredState } from "./recovery.js";
 import { Retention } from "./retention.js";
-import { removeFile } from "./room.js";
+import { ROOM_MADE, removeFile } from "./room.js";
 import { AT_ONCE, createSegment } from "./segment-file.js";
 import { SelfRepair } from "./self-repair.js";
 import { openSnapshotFile } from "./snapshot-reader.js";
@@ -290,9 +290,10 @@ export class DurableStorage implements Storage {
    * later cannot overtake the removal, because both go through the throttle.
    */
   *#removeDamaged(): Coroutine<boolean> {
-    const { newest, isNewestDamaged } = this.#files;
-    if (newest === undefined || !isNewestDamaged || this.#sinks.size > 1) return false;
-    yield* removeFile(this.#directory, this.#directory.file(newest.name));
+    const { dispensable } = this.#files;
+    if (dispensable === null || this.#sinks.size > 1) return false;
+    yield* removeFile(this.#directory, this.#directory.file(dispensable.name));
+    this.#directory.options.onNote?.(ROOM_MADE);
     return true;
   }
 

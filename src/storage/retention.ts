@@ -42,6 +42,14 @@ export class Retention {
     return this.newest === this.#damagedSnapshot;
   }
 
+  /**
+   * The newest snapshot, if it is damaged and recovery has an older snapshot. The only snapshot
+   * must stay, because the read error that condemned it may have been temporary.
+   */
+  get dispensable(): SnapshotName | null {
+    return this.isNewestDamaged && this.#snapshots.length > 1 ? this.#damagedSnapshot : null;
+  }
+
   /** True while the directory contains a damaged file that the next start would read. */
   get hasDamage(): boolean {
     const first = this.#wal.places[0]?.sequence ?? 1;

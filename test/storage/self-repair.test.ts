@@ -119,6 +119,19 @@ it("a damaged snapshot gives way to its replacement on a full disk", () => {
   expect([storage.isDamaged, afterCrash(world)]).toEqual([false, "vote 3:7, up to 10"]);
 });
 
+it("the only snapshot outlasts a full disk, even after a read error", () => {
+  const { world, storage } = twoSnapshots();
+  const writeTooMuch = (): unknown =>
+    world.wait(done => storage.beginSnapshot(metadata(10, 3)).write(payload(1, 1, 60_000), done));
+  world.disk.capacityBytes = world.disk.usedBytes;
+  writeTooMuch();
+  unreadable(world, pathOf(world, "snapshot-8"));
+  verify(world, storage);
+  world.disk.fault = () => null;
+  writeTooMuch();
+  expect([storage.isDamaged, snapshotsOf(world)]).toEqual([true, [8]]);
+});
+
 it("a damaged snapshot gives way to the start on a full disk", () => {
   const { world, storage } = twoSnapshots();
   world.fill(storage.beginSnapshot(metadata(9, 3)), payload(9, 3, 20_000));
