@@ -30,6 +30,8 @@ export class DiskHealing {
   readonly #parts: DiskHealingParts;
   #untilVerifyMs: number;
   #isVerifying = false;
+  /** The value of `damagedFiles` when the last verification began. */
+  #filesBeforeVerifying = 0;
   #untilStepMs = 0;
   #stepMs = FIRST_STEP_MS;
   /** The value of `damagedFiles` after the last completed repair, and the time of that repair. */
@@ -50,11 +52,16 @@ export class DiskHealing {
   }
 
   elapsed(ms: number): void {
-    const { storage, everyMs } = this.#parts;
+    const { storage } = this.#parts;
     if (storage.damagedFiles > this.#repairedFiles) this.#repair(ms);
     this.#untilVerifyMs -= ms;
-    if (this.#untilVerifyMs > 0 || this.#isVerifying) return;
+    if (this.#untilVerifyMs <= 0 && !this.#isVerifying) this.#verify();
+  }
+
+  #verify(): void {
+    const { storage, everyMs } = this.#parts;
     this.#untilVerifyMs = everyMs;
+    this.#filesBeforeVerifying = storage.damagedFiles;
     this.#isVerifying = true;
     storage.verify(() => {
       this.#isVerifying = false;
@@ -64,6 +71,12 @@ export class DiskHealing {
   #repair(ms: number): void {
     const { storage, clock, note, appliedIndex, wantSnapshot } = this.#parts;
     if (!storage.isDamaged) {
+      if (this.#isVerifying) return;
+      // The repair has used the same disk, so it counts only once a verification finds nothing.
+      if (storage.damagedFiles > this.#filesBeforeVerifying) {
+        this.#verify();
+        return;
+      }
       this.#repairedFiles = storage.damagedFiles;
       this.#repairedMs = clock.monotonicMs();
       this.#untilStepMs = 0;

@@ -103,3 +103,22 @@ test("a member without room for the leader's snapshot says how much space it nee
   cluster.until(() => failure() !== null, "the member stops");
   expect(failure()?.message).toContain("needs 4 MiB");
 });
+
+test("a repair is finished only when the files that it has written are intact", () => {
+  const cluster = new Cluster(["a"], 1, { verifyEveryMs: 40_000 });
+  const node = cluster.node("a");
+  node.start();
+  cluster.append("one");
+  node.host.onWanted = () => {
+    node.host.onWanted = () => node.snapshot();
+    node.snapshot();
+    damage(node, "segment-");
+  };
+  damage(node, "segment-");
+  const trouble = () => node.running.status().diskTrouble;
+  cluster.until(() => trouble()?.repairedAgoMs !== undefined, "the repair");
+  expect(trouble()?.damagedFiles).toBe(2);
+  node.crash();
+  node.start();
+  cluster.untilAllHave("one");
+});
