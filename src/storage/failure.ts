@@ -18,7 +18,7 @@ const REPLACE =
   "Do not delete or edit individual files. Restore the whole directory from a copy made since the node last ran, " +
   "or remove this member from the cluster and add it again with an empty directory: run holdfast member remove " +
   "and holdfast member add, start the node with --initial-cluster-state existing, and run holdfast member promote. " +
-  "If no majority can run, start an intact member with --force-new-cluster, or restore a backup.";
+  'If no majority can run, follow "Recover from permanent loss of quorum" in the backup guide.';
 
 const CHECK = "Check the device and the directory's permissions, then start the node again.";
 const ALLOW_MORE =

@@ -34,6 +34,8 @@ it("failing snapshots are reported with the space that they need", () => {
   expect(findings(s)).toMatchObject([
     { name: "n2", code: "snapshots-failing", advice: expect.stringContaining("90 MiB") },
   ]);
+  s.measured[1] = { freeInodes: 0 };
+  expect(findings(s).at(-1)?.advice).toContain("until 1000 inodes are free");
 });
 
 it("a member's findings stay open until it reports again", () => {

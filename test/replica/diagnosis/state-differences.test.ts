@@ -111,7 +111,7 @@ describe("a member whose state differs", () => {
           severity: "critical",
           kind: "member",
           name: "n3",
-          advice: expect.stringMatching(/n1 and n2 are running, and stop.*member remove n3,/),
+          advice: expect.stringMatching(/n1 and n2 are running, stop.*member remove n3,/),
         },
       ]);
     expect(s.code(s.client(3).call("kv.put", { key: "other", value: "" }))).toBe("ok");

@@ -39,8 +39,8 @@ function aboutMember(moment: Moment, { member, majority, index }: Outvoted): Fin
     cause: `The member's state at log index ${index} differs from the state of the majority (${others}). ${EFFECT}`,
     // A member that leads would pass its state to its replacement, so it must stop first.
     advice:
-      `Make sure that ${others} ${majority.length === 1 ? "is" : "are"} running, and stop this member. ` +
-      "Keep its data directory, which may contain writes that the majority lacks. " +
+      `The majority may lack writes that this member has, so first read "A member's state differs" in the troubleshooting guide. ` +
+      `Make sure that ${others} ${majority.length === 1 ? "is" : "are"} running, stop this member, and keep its data directory. ` +
       `Then run ${quotedCommand(moment, "member", "remove", name)}, and add the member again with an empty data directory.`,
     ...command(moment, "status"),
   };

@@ -44,19 +44,20 @@ function inodes({ freeInodes: free }: NodeReport): Problem | null {
     code: "disk-full",
     severity: free < FULL_INODES ? "critical" : "warning",
     cause: `The disk that holds the data directory has ${plural(free, "inode")} left. The node exits when it cannot create a file.`,
-    advice:
-      "Check the disk with df -i. Delete files outside the data directory, or enlarge the volume.",
+    advice: "Delete files outside the data directory, or enlarge the volume.",
   };
 }
 
-function snapshots({ snapshotNeedsBytes: needed }: NodeReport): Problem | null {
+function snapshots({ snapshotNeedsBytes: needed, freeInodes }: NodeReport): Problem | null {
   if (needed === undefined) return null;
+  const lacksInodes = freeInodes !== undefined && freeInodes < FULL_INODES;
+  const room = lacksInodes ? `${LOW_INODES} inodes` : `${Math.ceil(needed / MIB)} MiB`;
   return {
     code: "snapshots-failing",
     severity: "critical",
     cause:
       "The member's last snapshot did not fit on its disk. Its log grows until the disk is full, and the node then exits.",
-    advice: `Enlarge the volume or delete other files from it, until ${Math.ceil(needed / MIB)} MiB and some inodes are free. Do not delete files in the data directory.`,
+    advice: `Enlarge the volume or delete other files from it, until ${room} are free. Do not delete files in the data directory. The member retries the snapshot every minute.`,
   };
 }
 
