@@ -67,14 +67,19 @@ export async function endingOf(
   if (stop === null) return { kind: failure === null ? returned : "failed", ...ended };
   if (stop.failure !== null) return { kind: "failed", failure: stop.failure, thrown: failure };
   // Work that watches its signal may return early, so a normal return does not mean success.
-  if (isWatched || failure !== null || running.hasToldLock)
-    return { kind: "interrupted", ...ended };
+  if (isWatched || failure !== null) return { kind: "interrupted", ...ended };
+  const { hasToldLock, hold } = running;
   // A program that closes its client may also have set a flag that the function obeys.
-  if (context.closing === null || context.finishesOnClose) return { kind: returned, ...ended };
+  const isTrusted = context.closing === null || context.finishesOnClose;
+  if (isTrusted && !hasToldLock) return { kind: returned, ...ended };
+  const why = hasToldLock
+    ? "it may have stopped early because the client also held a lock or led an election; use a " +
+      "separate client for the worker, and connect it with finishOnClose"
+    : "connect with finishOnClose";
   context.log.once(
     "finishOnClose",
-    `the function for ${running.hold.description} returned during close(), and will run again; ` +
-      "connect with finishOnClose if it returns only when its work is done",
+    `the function for ${hold.description} returned during close(), and will run again; ${why} ` +
+      "if it returns only when its work is done",
   );
   return { kind: "interrupted", ...ended };
 }

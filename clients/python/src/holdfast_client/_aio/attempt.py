@@ -183,6 +183,17 @@ class Attempt:
         )
         return Ending("interrupted")
 
+    def _warn_if_only_others_were_told(self) -> None:
+        held = self._held
+        if not (self._cancels or held.is_watched or held.calls_close):
+            held._context.warn_once(
+                "finish_on_close",
+                f"the function for {held!r} returned while the client was closing, and will run "
+                "again; it may have stopped early because the client also had a lock, a stream or "
+                "another worker; use a separate client for the worker, and connect it with "
+                "finish_on_close if it returns only when its work is done",
+            )
+
     def _ending(self, raised: BaseException | None) -> Ending:
         cause = self._held.stop_cause
         error = raised if isinstance(raised, Exception) else None
@@ -192,6 +203,8 @@ class Attempt:
             return Ending("interrupted")
         if cause == "interruption" and raised is None and not self._may_know:
             return self._ending_of_unaware_function()
+        if cause == "interruption" and raised is None:
+            self._warn_if_only_others_were_told()
         if cause is None:
             return Ending("done") if raised is None else Ending("failed", as_failure(raised))
         # Work that was told to stop may return early, so a normal return does not mean success.
