@@ -19,59 +19,50 @@ func failAfter(_ context.Context, item *Item[int]) error {
 }
 
 // deliver grants an item count times, and returns how long the worker took for each claim.
-func (n *virtualNode) deliver(count, attempt int, value string) string {
+func (n *virtualNode) deliver(count int, isFailing bool, value string) string {
 	var waits []time.Duration
 	for range count {
 		began := time.Now()
 		r := n.next("queue.claim")
 		waits = append(waits, time.Since(began))
-		item := fields{"token": r.ID, "attempt": attempt, "value": value}
-		r.send(fields{"id": r.ID, "ok": fields{"items": []fields{item}, "othersClaimed": 1}})
+		item := fields{"token": r.ID, "attempt": 2, "value": value}
+		r.send(fields{"id": r.ID, "ok": fields{"items": []fields{item}, "isFailing": isFailing, "othersClaimed": 1}})
 	}
 	return fmt.Sprint(waits)
 }
 
-func TestImmediateFailuresPauseTheClaims(t *testing.T) {
+func TestTheVerdictOfTheNodePausesTheClaims(t *testing.T) {
 	for _, value := range []string{"0", "undecodable"} {
 		atVirtualNode(t, "", func(n *virtualNode) {
 			n.consume(failAfter)
-			wantEqual(n.t, "the pauses", n.deliver(13, 1, value), "[0s 0s 0s 0s 0s 250ms 500ms 1s 2s 4s 8s 10s 10s]")
-			wantEqual(n.t, "the pauses after retries", n.deliver(3, 2, value), "[10s 0s 0s]")
-			n.deliver(1, 1, "-1")
-			wantEqual(n.t, "the pauses after a success", n.deliver(6, 1, value), "[0s 0s 0s 0s 0s 250ms]")
+			wantEqual(n.t, "the pauses without a verdict", n.deliver(7, false, value), "[0s 0s 0s 0s 0s 0s 0s]")
+			wantEqual(n.t, "the pauses", n.deliver(9, true, value), "[0s 250ms 500ms 1s 2s 4s 8s 10s 10s]")
 			wantEqual(n.t, "the number of warnings", n.logged("gives way"), 1)
+			wantEqual(n.t, "the pauses after the verdict", n.deliver(2, false, value), "[10s 0s]")
+			wantEqual(n.t, "the pauses after a new verdict", n.deliver(2, true, value), "[0s 250ms]")
 		})
 	}
 }
 
-func TestOnlyImmediateFirstFailuresCountUpToMaxPause(t *testing.T) {
-	for _, test := range []struct {
-		limit       time.Duration
-		attempt     int
-		value, want string
-	}{
-		{0, 1, "0", "[0s 0s 0s 0s 0s 0s 0s]"},
-		{300 * time.Millisecond, 1, "0", "[0s 0s 0s 0s 0s 250ms 300ms]"},
-		{time.Minute, 2, "0", "[0s 0s 0s 0s 0s 0s 0s]"},
-		{time.Minute, 1, "1", "[0s 1s 1s 1s 1s 1s 1s]"},
+func TestMaxPauseLimitsThePause(t *testing.T) {
+	for limit, want := range map[time.Duration]string{
+		0:                      "[0s 0s 0s]",
+		300 * time.Millisecond: "[0s 250ms 300ms]",
 	} {
 		atVirtualNode(t, "", func(n *virtualNode) {
-			n.consume(failAfter, MaxPause(test.limit))
-			wantEqual(n.t, "the pauses", n.deliver(7, test.attempt, test.value), test.want)
+			n.consume(failAfter, MaxPause(limit))
+			wantEqual(n.t, "the pauses", n.deliver(3, true, "0"), want)
 		})
 	}
 }
 
-func TestPausedWorkerClaimsOneItemUntilASuccessOrAStopEndsThePause(t *testing.T) {
+func TestASuccessOrAStopEndsThePause(t *testing.T) {
 	for _, stops := range []bool{false, true} {
 		atVirtualNode(t, "", func(n *virtualNode) {
 			finish := make(chan struct{})
 			result := n.consume(hanging[*Item[int]](finish), Concurrency(4))
 			n.grant(0)
-			n.deliver(10, 1, "undecodable")
-			r := n.next("queue.claim")
-			wantEqual(n.t, "the limit", r.Params["limit"], any(1.0))
-			r.send(fields{"id": r.ID, "ok": fields{"items": []fields{{"token": 99, "attempt": 1}}, "othersClaimed": 1}})
+			n.deliver(5, true, "undecodable")
 			if pass(time.Second); stops {
 				n.stop()
 			}

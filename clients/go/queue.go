@@ -59,7 +59,7 @@ type delivery[T any] struct {
 	undecodable []failedItem[T]
 	// limitedFor is the time until the rate limit allows a claim, if only that limit prevented one.
 	limitedFor time.Duration
-	othersBusy bool // other workers held items of the queue
+	isFailing  bool // other workers succeed with the items that this worker fails
 }
 
 type failedItem[T any] struct {
@@ -80,10 +80,10 @@ func (q *Queue[T]) claim(
 	ctx, parent context.Context, s *session, limit int, cl claim,
 ) (got delivery[T], _ error) {
 	var response struct {
-		Items         []wireItem
-		LimitedForMs  int64
-		OthersClaimed int64
-		Deadline      *wireDeadline
+		Items        []wireItem
+		LimitedForMs int64
+		IsFailing    bool
+		Deadline     *wireDeadline
 	}
 	cl.op, cl.params["name"], cl.params["limit"] = "queue.claim", q.name, limit
 	cl.accept = func(l *lease, result json.RawMessage, sentAt instant) ([]*hold, *Error) {
@@ -104,7 +104,7 @@ func (q *Queue[T]) claim(
 	if err != nil {
 		return got, err
 	}
-	got.limitedFor, got.othersBusy = fromMillis(response.LimitedForMs), response.OthersClaimed > 0
+	got.limitedFor, got.isFailing = fromMillis(response.LimitedForMs), response.IsFailing
 	for i, h := range holds {
 		if item, err := q.decodeItem(h, &response.Items[i]); err == nil {
 			got.items = append(got.items, item)

@@ -25,7 +25,7 @@ const stuckTTLs = 2
 // cancelled before the item can pass to another worker. A handler that consults its context may
 // then return early, so its nil no longer means that the item is done, and it must call [Item.Ack]
 // if it did finish. If the worker's lease could not be renewed in time, the attempt counts. While
-// its items fail immediately, the worker pauses for up to [MaxPause] if others are busy.
+// other workers succeed with the items that it fails, the worker pauses for up to [MaxPause].
 //
 // A handler that is still running a margin after its context was cancelled is reported as stuck,
 // to the log and to [OnError]. If the worker has waited for twice its [WorkerTTL] only for stuck
@@ -67,10 +67,9 @@ type queueWorker[T any] struct {
 	handle  func(context.Context, *Item[T]) error
 	changed chan struct{} // signals that a handler has finished or is stuck
 
-	mu              sync.Mutex
-	running         map[*Item[T]]bool // true if the item's handler is stuck
-	backoff         failureBackoff
-	warnOfBackoffAt instant
+	mu      sync.Mutex
+	running map[*Item[T]]bool // true if the item's handler is stuck
+	backoff failureBackoff
 }
 
 func (w *queueWorker[T]) claimItems() error {
@@ -78,9 +77,6 @@ func (w *queueWorker[T]) claimItems() error {
 	if w.untilEmpty {
 		wait = 0
 	}
-	// Unless other workers are busy, nobody would do better, and a backoff would only hold up the
-	// items behind a run of bad ones.
-	othersBusy := false
 	for w.claiming.Err() == nil {
 		running := w.count()
 		if running == w.concurrency {
@@ -92,7 +88,7 @@ func (w *queueWorker[T]) claimItems() error {
 		w.mu.Lock()
 		current := w.backoff
 		w.mu.Unlock()
-		if left := current.until - w.c.clock.now(); left > 0 && othersBusy {
+		if left := current.until - w.c.clock.now(); left > 0 {
 			select {
 			case <-time.After(left):
 			case <-w.changed:
@@ -101,17 +97,13 @@ func (w *queueWorker[T]) claimItems() error {
 			continue
 		}
 		limit := min(w.concurrency-running, maxItemsPerClaim)
-		if current.isSuspect() {
-			limit = 1
-		}
 		request := claim{params: fields{}, wait: wait}
 		got, err := w.queue.claim(w.claiming, w.working, w.session, limit, request)
-		othersBusy = got.othersBusy
+		w.claimed(got.isFailing)
 		for _, item := range got.items {
 			w.start(item)
 		}
 		for _, item := range got.undecodable {
-			w.failedImmediately(item.Item)
 			w.notify(item.describe(), item.err)
 		}
 		switch {
@@ -134,19 +126,14 @@ func (w *queueWorker[T]) claimItems() error {
 	return nil
 }
 
-func (w *queueWorker[T]) failedImmediately(item *Item[T]) {
-	now := w.c.clock.now()
+func (w *queueWorker[T]) claimed(isFailing bool) {
 	w.mu.Lock()
-	w.backoff.failedImmediately(item.Attempt, now)
-	warns := w.backoff.isSuspect() && now >= w.warnOfBackoffAt
-	if warns {
-		w.warnOfBackoffAt = now + warningInterval
-	}
+	begins := w.backoff.claimed(isFailing, w.c.clock.now())
 	w.mu.Unlock()
-	if warns {
-		w.c.settings.Logger.WarnContext(item.logValues(), "holdfast: the worker gives way to others "+
-			"until an item succeeds, because its items fail immediately (see MaxPause)",
-			"queue", item.name)
+	if begins {
+		w.c.settings.Logger.WarnContext(w.claiming, "holdfast: the worker gives way to others until an "+
+			"item succeeds, because they succeed with the items that it fails (see MaxPause)",
+			"queue", w.queue.name)
 	}
 }
 
@@ -241,15 +228,14 @@ func (w *queueWorker[T]) start(item *Item[T]) {
 		}
 	}
 	handle := func() error { return w.handle(item.Context(), item) }
-	began := w.c.clock.now()
 	w.spawn(item.hold, handle, onStuck, func(err error) {
-		w.finish(item, err, w.c.clock.now()-began)
+		w.finish(item, err)
 		w.update(func() { delete(w.running, item) })
 	})
 }
 
 // finish reports the result of the handler to the cluster.
-func (w *queueWorker[T]) finish(item *Item[T], returned error, took time.Duration) {
+func (w *queueWorker[T]) finish(item *Item[T], returned error) {
 	warn := func(msg string, err error) {
 		item.noteFailure(err)
 		w.c.settings.Logger.WarnContext(item.logValues(), "holdfast: "+msg,
@@ -280,9 +266,6 @@ func (w *queueWorker[T]) finish(item *Item[T], returned error, took time.Duratio
 			err = item.report("queue.nack", item.nack("return"))
 		}
 	case workFailed:
-		if took < immediateWithin {
-			w.failedImmediately(item)
-		}
 		warn("an attempt at an item has failed", failure)
 		w.notify(item.describe(), failure)
 		err = item.report("queue.nack", item.failure(failure))

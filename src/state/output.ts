@@ -98,6 +98,17 @@ export const requestIdOf = (
 /** How an attempt to process an item ended, or null if the change did not end an attempt. */
 export type ItemOutcome = "done" | "failed" | "dead" | null;
 
+/** A worker has completed or failed an item, or an item was deleted. Returns are not reported. */
+export interface AttemptEnd {
+  readonly queue: string;
+  readonly id: number;
+  /** The lease of the claim, or "" for a deleted item that was not claimed. */
+  readonly lease: string;
+  readonly outcome: NonNullable<ItemOutcome> | "deleted";
+  /** The error that the worker reported, or "". */
+  readonly error: string;
+}
+
 export interface MachineOutput {
   /** The result of a command. Called once for each command, after all its events. */
   answer(originBoot: number, originNumber: number, result: CommandResult): void;
@@ -133,6 +144,7 @@ export interface MachineOutput {
   itemsClaimable(queue: string): void;
   claimExecuted(claim: ExecutedClaim): void;
   claimEnded(end: ClaimEnd): void;
+  attemptEnded?(end: AttemptEnd): void;
   /** An item was added, removed or requeued, or it failed. The backlog excludes dead items. */
   backlogChanged(queue: string, before: number, after: number, outcome: ItemOutcome): void;
   /** The job's schedule or open runs have changed, or the job was forgotten. */

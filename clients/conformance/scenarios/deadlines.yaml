@@ -118,6 +118,18 @@
     - { call: finish, do: finish, of: worker }
     - { request: nack, op: queue.nack, not: { outcome: [return, dead] } }
 
+- name: a handler that throws after it was told to stop for maxRunMs still reports its attempt
+  why: the item would otherwise die without an error that names the cause
+  hold: [queue.claim, queue.nack]
+  steps:
+    - { call: worker, do: consume, queue: q }
+    - { request: claim, op: queue.claim }
+    - { answer: claim, deadline: { reason: overdue, inMs: 4000, afterRequestMs: 4000 } }
+    - { told: worker, event: run }
+    - { told: worker, event: interrupted }
+    - { call: finish, do: finish, of: worker, error: aborted }
+    - { request: nack, op: queue.nack, not: { outcome: [return, dead] } }
+
 - name: extending a claim replaces its deadline
   why: the cluster restarts the time limit with the queue's current maxRunMs, which may be shorter
   hold: [queue.claim, queue.extend]

@@ -178,51 +178,38 @@
     - { call: returns, do: finish, of: worker }
     - { request: back, op: queue.nack, params: { token: 7, outcome: return } }
 
-- name: a worker whose items fail immediately does not pause while no other worker is busy
-  why: a run of bad items would hold up the whole queue
+- name: a worker whose items fail does not pause unless the node blames it
+  why: healthy workers would wait for each other behind a run of bad items
   hold: [queue.claim]
   steps:
     - { call: worker, do: consume, queue: q, concurrency: 100, maxPauseMs: 600000 }
     - { request: first, op: queue.claim }
-    - { answer: first, items: [{ token: 101, value: "{", times: 20 }] }
-    - { request: second, op: queue.claim, params: { limit: 1 } }
-
-- name: a worker whose retries fail immediately does not pause
-  why: retries are claimed first, so a few bad items would starve the other groups
-  hold: [queue.claim]
-  steps:
-    - { call: worker, do: consume, queue: q, concurrency: 100 }
-    - { request: first, op: queue.claim }
     - answer: first
-      items: [{ token: 101, value: "{", attempt: 2, times: 90 }]
+      items: [{ token: 101, value: "{", times: 20 }]
       adding: { othersClaimed: 3 }
     - { request: second, op: queue.claim, atLeast: { limit: 10 } }
 
-- name: a worker whose items fail immediately pauses its claims until an item succeeds
+- name: a worker that the node blames pauses its claims for longer each time, also after retries
   why: one old host would otherwise use up the attempts of a backlog
   hold: [queue.claim]
   steps:
     - { call: worker, do: consume, queue: q, concurrency: 10 }
-    - { request: first, op: queue.claim, params: { limit: 10 } }
-    - { answer: first, items: [{ token: 1, value: "{", times: 9 }], adding: { othersClaimed: 3 } }
-    - { untold: queue.claim, forMs: 1500 }
-    - { request: second, op: queue.claim, params: { limit: 1 } }
-    - { answer: second, items: [{ token: 10 }] }
-    - { told: worker, event: run, token: 10 }
-    - { request: third, op: queue.claim, params: { limit: 1 } }
-    - { hold: queue.ack }
-    - { call: returns, do: finish, of: worker }
-    - { request: ack, op: queue.ack }
-    - { answer: third, items: [{ token: 11 }] }
-    - { request: fourth, op: queue.claim, atLeast: { limit: 8 } }
+    - { request: first, op: queue.claim }
+    - { answer: first, items: [{ token: 1, value: "{" }], adding: { isFailing: true } }
+    - { request: second, op: queue.claim }
+    - { answer: second, items: [{ token: 2, value: "{", attempt: 2 }], adding: { isFailing: true } }
+    - { request: third, op: queue.claim }
+    - { answer: third, items: [{ token: 3, value: "{", attempt: 3 }], adding: { isFailing: true } }
+    - { untold: queue.claim, forMs: 600 }
+    - { request: fourth, op: queue.claim }
 
-- name: a worker without a pause keeps claiming although its items fail immediately
-  why: a queue in which most items are expected to fail must not slow down
+- name: a worker without a pause keeps claiming although the node blames it
+  why: a program that has turned the pause off must not slow down
   hold: [queue.claim]
   steps:
     - { call: worker, do: consume, queue: q, concurrency: 10, maxPauseMs: 0 }
     - { request: first, op: queue.claim }
-    - { answer: first, items: [{ token: 1, value: "{", times: 5 }], adding: { othersClaimed: 3 } }
+    - { answer: first, items: [{ token: 1, value: "{" }], adding: { isFailing: true } }
     - { request: second, op: queue.claim, atLeast: { limit: 5 } }
 
 - name: a leader that wraps the error of a write that timed out campaigns again

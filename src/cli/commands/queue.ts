@@ -109,6 +109,18 @@ async function withNewer<More extends object, Answer>(
 
 const WORKERS = { workers: true };
 
+type RecentWorkers = NonNullable<WireResultOf<"queue.inspect">["recentWorkers"]>;
+
+function attemptsTable(workers: RecentWorkers): string {
+  const rows = workers.map(({ owner, done, failed, isFailing, lastError = "" }) => [
+    textOf(owner) || "-",
+    String(done),
+    isFailing === true ? `${failed} (others succeed)` : String(failed),
+    textOf(lastError),
+  ]);
+  return `\nIn the last 15 minutes:\n${table(["WORKER", "DONE", "FAILED", "LAST ERROR"], rows)}`;
+}
+
 function inspect(): Command {
   const command = clusterCommand("inspect", "Show one queue with its workers.").argument("<name>");
   return action<CommonOptions>(command, ([name = ""], options) =>
@@ -124,6 +136,7 @@ function inspect(): Command {
           const workers = (found.workers ?? []).map(owner => `\n  ${printable(owner)}`).join("");
           const keys = found.dedupeKeys === undefined ? "" : `\n\nDedupe keys: ${found.dedupeKeys}`;
           print(queuesTable([found]) + keys + (workers === "" ? "" : `\n\nWorkers:${workers}`));
+          if (found.recentWorkers !== undefined) print(attemptsTable(found.recentWorkers));
         }
         return EXIT.done;
       },

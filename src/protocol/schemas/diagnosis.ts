@@ -59,6 +59,7 @@ const Code = Type.Union(
     Type.Literal("queue-full"),
     Type.Literal("no-worker"),
     Type.Literal("worker-stuck"),
+    Type.Literal("worker-failing"),
     Type.Literal("backlog-old"),
     Type.Literal("dead-item-blocks"),
     Type.Literal("dead-items"),

@@ -111,7 +111,7 @@ const queue = {
   ),
   workerCount: Type.Optional(
     count(
-      "With `workers`, the number of workers that hold or are waiting for an item. Up to one second old.",
+      "With `workers`, the number of workers that hold an item, wait for one, or pause after failures. Up to one second old.",
     ),
   ),
   workers: Type.Optional(
@@ -124,7 +124,25 @@ export const QueueInspectParams = record({
   workers: Type.Optional(WithWorkers),
   consistency: Type.Optional(Consistency),
 });
-export const QueueInspectResult = record({ ...queue, lastKnown: Type.Optional(LastKnown) });
+const RecentWorker = record({
+  owner: text("The owner of the worker's lease, which may be empty."),
+  done: count("The items that the worker has completed."),
+  failed: count("The worker's failed attempts."),
+  lastError: Type.Optional(text("The worker's last error.")),
+  isFailing: Type.Optional(
+    flag("Present if other workers succeed with the items that this worker keeps failing."),
+  ),
+});
+export const QueueInspectResult = record({
+  ...queue,
+  recentWorkers: Type.Optional(
+    Type.Array(RecentWorker, {
+      description:
+        "With `workers`, the attempts of up to 20 workers in the last 15 minutes. The workers with the most failures come first.",
+    }),
+  ),
+  lastKnown: Type.Optional(LastKnown),
+});
 const Limit = count("The maximum number to return.", 1, LIMITS.rangeRecords);
 export const QueueListParams = record({
   prefix: Type.Optional(text("Only queues whose names begin with this prefix.")),

@@ -97,7 +97,12 @@ export const QueueClaimResult = record({
   ttlMs: Type.Optional(LeaseTtlMs),
   remainingMs: Type.Optional(RemainingMs),
   deadline: Type.Optional(Deadline),
-  othersClaimed: Type.Optional(count("Present if other leases hold items: their number.", 1)),
+  isFailing: Type.Optional(
+    flag("Present if other workers succeed with the items that this worker keeps failing."),
+  ),
+  othersClaimed: Type.Optional(
+    count("With `isFailing`, the number of items that other leases hold, if they hold any.", 1),
+  ),
   limitedForMs: Type.Optional(
     count("Present if only the rate limit prevented a claim: the time until it allows one.", 1),
   ),

@@ -15,6 +15,8 @@ import type { ExpiringTokens } from "../features/access/expiring-tokens.js";
 import type { FleetLoad } from "../features/leases/fleet-load.js";
 import type { LastKeepAlives, SilentLease } from "../features/leases/last-keepalives.js";
 import { StandbyWatch } from "../features/monitoring/standby-watch.js";
+import { type RecentWorker, recentWorkers } from "../features/queues/recent-workers.js";
+import type { WorkerRecords } from "../features/queues/worker-records.js";
 import type { ItemWaits } from "../features/waits/item-waits.js";
 import type { ClusterTime, NodeTime } from "../kernel/clock/time.js";
 import type { TrustedClock } from "../kernel/clock/trusted-clock.js";
@@ -84,6 +86,7 @@ interface DiagnosisCore {
   readonly proposals: { readonly blockedMs: number };
   readonly lastKeepAlives: LastKeepAlives;
   readonly fleet: FleetLoad;
+  readonly workerRecords: WorkerRecords;
   readonly fingerprints: { readonly recent: readonly Fingerprint[] };
   readonly gate: { run(action: () => void): void };
   readonly limits: { readonly electionTimeoutMs: number };
@@ -212,7 +215,9 @@ export class Diagnosis {
     const { bytes, clusterTime, wall } = this.#core;
     const isQuiet = this.#core.machine.quietForMs > 0;
     const times = { nowMs: clusterTime.estimateMs(), wallMs: wall.nowMs() };
-    return { bytes, ...times, isQuiet, zoneConflicts: this.#zoneConflicts };
+    const workersOf = (queue: string): RecentWorker[] =>
+      recentWorkers(this.#core.workerRecords, this.#core.machine.state, queue, times.nowMs);
+    return { bytes, ...times, isQuiet, zoneConflicts: this.#zoneConflicts, workersOf };
   }
 
   /** The current state of the members, with the reports from the last survey. */
@@ -367,6 +372,7 @@ export class Diagnosis {
       mustYield: () => this.#budget.isSpent,
       observations: this.#last?.observations,
       sets: this.#last?.sets,
+      failingQueues: this.#core.workerRecords.failingQueues(),
       waiting: [...answers.reports.values()].flatMap(({ workers }) => workers),
     });
     this.#continue(steps, answers, moment);

@@ -30,6 +30,7 @@ import { deadlockFinding, hasStandbys } from "./locks/deadlocks.js";
 import { lockFinding, missingHolder, restoredHolder, silentHolder } from "./locks/lock-findings.js";
 import { similarNames } from "./names.js";
 import { examineSet, isJudgedAsSet } from "./partitions/set-findings.js";
+import { failingWorker } from "./queues/failing-worker.js";
 import { isAboutBudget } from "./state/state-findings.js";
 import { findingsOfQueue, type Survey } from "./survey.js";
 import { lockUse, queueUse, setUse } from "./uses.js";
@@ -178,6 +179,7 @@ function ownFindings(
     ...(ofLock === null ? [] : [ofLock]),
     ...surveyed,
     ...setFindings(state, moment, name, diagnosed),
+    ...failingWorker(moment, viewWorkQueue(state, name)),
     ...findingsOfQueue(machine, moment, viewWorkQueue(state, name), isClaimed ? claims : undefined),
     ...examineJob(state, moment, name, diagnosed.observations.get(name), true).findings,
   ];

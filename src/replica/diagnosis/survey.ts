@@ -17,6 +17,7 @@ import {
   type ReadonlyState,
   type StateMachine,
   scanLocks,
+  viewWorkQueue,
   type WorkQueueView,
 } from "../../state/index.js";
 import { MAX_SILENT, type SilentLease } from "../features/leases/last-keepalives.js";
@@ -33,6 +34,7 @@ import {
 } from "./locks/lock-findings.js";
 import type { WaitingWorker } from "./members/node-report.js";
 import { type ExaminedSet, examineSet, isJudgedAsSet } from "./partitions/set-findings.js";
+import { failingWorker } from "./queues/failing-worker.js";
 import { queueFindings } from "./queues/queue-findings.js";
 import { silentWorker } from "./queues/silent-worker.js";
 import { type Claims, workerFindings } from "./queues/worker-findings.js";
@@ -101,6 +103,8 @@ export interface SurveyInput {
   readonly moment: Moment;
   readonly silent: readonly SilentLease[];
   readonly waiting: readonly WaitingWorker[];
+  /** The queues in which a worker may be at fault. */
+  readonly failingQueues?: Iterable<string>;
   /** The observations of the previous survey, if there was one. */
   readonly observations?: Observations | undefined;
   readonly sets?: readonly ExaminedSet[] | undefined;
@@ -171,6 +175,7 @@ export function* takeSurvey(input: SurveyInput): Generator<void, Survey, undefin
   const silent = new Map(input.silent.map(one => [one.lease, one]));
   const sets = yield* partitionSets(input, all, silent);
   yield* workers(input, all);
+  yield* failingWorkers(input, all);
   yield* queues(input, all);
   yield* jobs(input, all);
   const consumers = yield* findConsumers(() => input.machine().state);
@@ -333,6 +338,18 @@ function* workers({ machine, waiting }: SurveyInput, all: Collected) {
     all.claim(queue, item);
     if (!(all.workers.get(queue)?.has(lease) ?? false))
       all.worker(queue, lease, machine().state.leases.get(lease)?.owner ?? "");
+  }
+}
+
+function* failingWorkers({ machine, moment, failingQueues = [] }: SurveyInput, all: Collected) {
+  for (const name of failingQueues) {
+    const { state } = machine();
+    // A worker that pauses neither holds an item nor waits for one.
+    for (const { owner, fault } of moment.workersOf?.(name) ?? [])
+      if (fault !== undefined && state.leases.has(fault.lease))
+        all.worker(name, fault.lease, owner);
+    for (const one of failingWorker(moment, viewWorkQueue(state, name))) all.add(one);
+    yield;
   }
 }
 

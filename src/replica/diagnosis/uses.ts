@@ -26,6 +26,8 @@ type Use = ResultOf<"diagnosis.explain">["uses"][number];
 
 /** The number of a queue's items that are searched for the error of a retry. */
 const MAX_SEARCHED = 100;
+/** The maximum number of workers whose attempts are listed. */
+const MAX_COMPARED = 3;
 
 /** The fields of a use that say what is normal. */
 function normOf(expected: Expectation | undefined, usual: Usual | undefined): Partial<Use> {
@@ -145,8 +147,20 @@ export function queueUse(
       ? ""
       : `; the longest wait is ${formatDuration(moment.nowMs - waitingSinceMs)}`;
   const who = plural(workers?.size ?? 0, "worker");
-  const text = `The queue has ${who} and ${items}${oldest}.${retryText(state, moment, queue)}`;
+  const text = `The queue has ${who} and ${items}${oldest}.${retryText(state, moment, queue)}${attemptsText(moment, queue)}`;
   return { kind: "queue", state: text, ...normOf(expected, usual) };
+}
+
+/** Compares the workers if any has failed, so that one that fails more than the others stands out. */
+function attemptsText({ bytes, workersOf }: Moment, { name }: WorkQueueView): string {
+  const all = workersOf?.(name) ?? [];
+  if (!all.some(({ failed }) => failed > 0)) return "";
+  const shown = all.slice(0, MAX_COMPARED).map(({ owner, done, failed }) => {
+    const who = owner === "" ? "a worker" : shownText(bytes, owner);
+    return `${who} completed ${done} and failed ${failed}`;
+  });
+  const more = all.length > shown.length ? `; and ${all.length - shown.length} more` : "";
+  return ` In the last 15 minutes, ${shown.join("; ")}${more}.`;
 }
 
 /** Describes one item that is waiting for a retry, because "delayed" does not suggest failures. */

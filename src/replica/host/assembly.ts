@@ -34,6 +34,7 @@ import { countersOf } from "../features/monitoring/counters.js";
 import { HealthChecks } from "../features/monitoring/health-checks.js";
 import { Serving } from "../features/monitoring/serving.js";
 import { statusOf } from "../features/monitoring/status.js";
+import { WorkerRecords } from "../features/queues/worker-records.js";
 import { ItemWaits } from "../features/waits/item-waits.js";
 import { WatchHub } from "../features/watch/hub.js";
 import { Outbox } from "../kernel/calls/outbox.js";
@@ -208,6 +209,7 @@ function lateParts(core: ReplicaCore, options: ReplicaOptions, scheduler: FlushS
       options.measureDisk,
     ),
     activity: new Activity(core),
+    workerRecords: new WorkerRecords(core),
     memberNotices: new MemberNotices(core.log),
     longPolls: new LongPolls(),
   };

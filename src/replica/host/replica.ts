@@ -91,6 +91,7 @@ class Running implements Replica, LogHost {
         core.grantEnds.restored();
         core.watches.restored();
         core.activity.restored();
+        core.workerRecords.restored();
         core.fingerprints.restored();
         core.subscriptions.restored(before, machine);
         scheduler.schedule();

@@ -39,6 +39,7 @@ import type { PendingWaits } from "../features/locks/pending-waits.js";
 import type { MemberNotices } from "../features/members/member-notices.js";
 import type { MembershipService } from "../features/members/membership-service.js";
 import type { Serving } from "../features/monitoring/serving.js";
+import type { WorkerRecords } from "../features/queues/worker-records.js";
 import type { ItemWaits } from "../features/waits/item-waits.js";
 import type { WatchHub } from "../features/watch/hub.js";
 import type { Fingerprints } from "../host/snapshots/fingerprints.js";
@@ -106,6 +107,7 @@ class LateParts extends EarlyParts {
   readonly fingerprints!: Fingerprints;
   readonly diagnosis!: Diagnosis;
   readonly activity!: Activity;
+  readonly workerRecords!: WorkerRecords;
   readonly memberNotices!: MemberNotices;
   readonly longPolls!: LongPolls;
 }

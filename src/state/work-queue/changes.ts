@@ -6,7 +6,7 @@
 import { assert } from "../../base/assert.js";
 import { recordClaim } from "../diagnosis/durations.js";
 import { SINCE } from "../formats.js";
-import type { ClaimEnd, ItemOutcome } from "../output.js";
+import type { AttemptEnd, ClaimEnd, ItemOutcome } from "../output.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { type Ended, tryApart, tryNext, waitingFor } from "./apart.js";
 import { isInGroup, type QueueItem, stateOf } from "./item.js";
@@ -39,6 +39,16 @@ export function reportBacklog(
   outcome: ItemOutcome = null,
 ): void {
   applying.out.backlogChanged(name, backlog - change, backlog, outcome);
+}
+
+function reportAttempt(
+  { applying }: ReplicatedState,
+  { name: queue }: WorkQueue,
+  { id, lease }: QueueItem,
+  outcome: AttemptEnd["outcome"],
+  error = "",
+): void {
+  applying.out.attemptEnded?.({ queue, id, lease, outcome, error });
 }
 
 /** Notifies a worker that it has lost its item, although the worker's lease is still live. */
@@ -96,7 +106,7 @@ export function fail(
   state: ReplicatedState,
   queue: WorkQueue,
   item: QueueItem,
-  { outcome, delayMs, error: reported = item.error, isDeath = false }: Failed,
+  { outcome, delayMs, error: given, isDeath = false }: Failed,
 ): QueueItem {
   const { workQueues, clusterTimeMs: nowMs } = state;
   const { settings } = queue;
@@ -104,7 +114,7 @@ export function fail(
   const isReturned = outcome === "return";
   const attempt = isReturned ? item.attempt - 1 : item.attempt;
   const deaths = isDeath ? item.deaths + 1 : 0;
-  const error = errorWithinRoom(state, item, reported);
+  const error = errorWithinRoom(state, item, given ?? item.error);
   const fresh = { token: 0, lease: "", dueMs: 0, isHeld: false, next: "" };
   const free = { ...item, ...fresh, attempt, deaths, sinceMs: nowMs, error };
   if (item.next !== "") tryNext(state, item);
@@ -113,13 +123,17 @@ export function fail(
     const dead = { ...free, dead: true, blocks };
     workQueues.put(queue, item, dead);
     reportBacklog(state, queue, -1, "dead");
+    reportAttempt(state, queue, item, "dead", given);
     if (!blocks) leaveGroup(state, queue, item);
     return dead;
   }
   const waitMs = delayMs ?? (isReturned ? 0 : backoffMs(settings, attempt));
   const waiting = waitMs === 0 ? free : { ...free, dueMs: nowMs + waitMs };
   workQueues.put(queue, item, waiting);
-  if (!isReturned) reportBacklog(state, queue, 0, "failed");
+  if (!isReturned) {
+    reportBacklog(state, queue, 0, "failed");
+    reportAttempt(state, queue, item, "failed", given);
+  }
   if (waitMs === 0) queue.ready.putBack(item.id, item.rank);
   return waiting;
 }
@@ -157,6 +171,7 @@ export function remove(
   if (stateOf(item) === "ready") queue.ready.remove(item.id, item.rank);
   workQueues.put(queue, item, null);
   if (!item.dead) reportBacklog(state, queue, -1, why === "done" ? why : null);
+  reportAttempt(state, queue, item, why);
   if (item.next !== "") tryNext(state, item);
   freeDedupeKey(state, queue, item, why === "deleted");
   leaveGroup(state, queue, item);

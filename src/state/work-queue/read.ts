@@ -222,6 +222,15 @@ export const claimedByOthers = (
 ): number =>
   Math.max((workQueues.get(name)?.counts.claimed ?? 0) - workQueues.countClaims(lease), 0);
 
+/** Whether the next claim would take an item that has failed before and has one attempt left. */
+export function isLastAttemptNext({ workQueues }: ReadonlyState, name: string): boolean {
+  const queue = workQueues.get(name);
+  const id = queue?.ready.next;
+  if (queue === undefined || id === undefined) return false;
+  const attempt = workQueues.item(queue, id)?.attempt ?? 0;
+  return attempt > 0 && attempt + 1 >= queue.settings.maxAttempts;
+}
+
 export interface RateView {
   /** The number of claims that count against the limit. */
   readonly used: number;

@@ -9,6 +9,7 @@ import { QueueActivity } from "./activity.js";
 import { Groups } from "./groups.js";
 import { Items } from "./items.js";
 import { DeclareButton, Explained, Title } from "./title.js";
+import { RecentWorkers } from "./workers.js";
 
 type Queue = WireResultOf<"queue.inspect">;
 
@@ -87,6 +88,7 @@ const QueueBody = ({ queue }: { readonly queue: Queue }) => {
       >
         <Amounts queue={queue} />
       </Card>
+      {queue.recentWorkers !== undefined && <RecentWorkers workers={queue.recentWorkers} />}
       <Groups name={name} />
       <QueueActivity name={name} />
       {dead > 0 && <Items title="Dead items" name={name} state="dead" count={dead} />}

@@ -25,20 +25,20 @@ export interface Claimed<T> {
   readonly undecodable: { readonly item: ClaimedItem<T>; readonly error: Error }[];
   /** If only the queue's rate limit prevented a claim, the time until it allows one. Otherwise 0. */
   readonly limitedForMs: number;
-  /** Whether other workers held items of the queue. */
-  readonly areOthersBusy: boolean;
+  /** Whether other workers succeed with the items that this worker fails. */
+  readonly isFailing: boolean;
 }
 
 export class QueueClaims<T> {
   readonly #context: ClientContext;
-  readonly #name: string;
+  readonly name: string;
   readonly #codec: QueueCodec<T>;
   /** The session of the claims that the caller makes without a worker. */
   readonly #direct: SessionImpl;
 
   constructor(context: ClientContext, name: string, codec: QueueCodec<T>, direct: SessionImpl) {
     this.#context = context;
-    this.#name = name;
+    this.name = name;
     this.#codec = codec;
     this.#direct = direct;
   }
@@ -87,7 +87,7 @@ export class QueueClaims<T> {
     const lease = await session.obtain(options);
     const isBounded = waitMs < Number.POSITIVE_INFINITY;
     const params = {
-      name: this.#name,
+      name: this.name,
       lease: lease.id,
       limit,
       waitMs: isBounded ? Math.ceil(waitMs) : FOR_EVER,
@@ -125,7 +125,7 @@ export class QueueClaims<T> {
     const items: ClaimedItem<T>[] = [];
     const undecodable: Claimed<T>["undecodable"] = [];
     for (const one of listOf(ok.items, "items")) {
-      const claimedOn = { queue: this.#name, lease, lost };
+      const claimedOn = { queue: this.name, lease, lost };
       let value: T;
       try {
         value = this.#codec.decode(bytesOf(one.value));
@@ -140,12 +140,12 @@ export class QueueClaims<T> {
       items.push(new ClaimedItem(this.#context, claimedOn, one, value));
     }
     const limitedForMs = Number(ok.limitedForMs ?? 0);
-    return { items, undecodable, limitedForMs, areOthersBusy: ok.othersClaimed !== undefined };
+    return { items, undecodable, limitedForMs, isFailing: ok.isFailing === true };
   }
 
   #giveBack(ok: Fields, lease: string): void {
     for (const { token } of listOf(ok.items, "items")) {
-      const params = { name: this.#name, token, outcome: "return" };
+      const params = { name: this.name, token, outcome: "return" };
       const call = new Call("queue.nack", params, () => undefined, RELEASE);
       call.lease = lease;
       this.#context.requests.run(call, this.#context.timeoutMs, undefined).catch(() => {});

@@ -46,6 +46,8 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
   isSettled = false;
   /** True once the cluster has reported that the claim has ended. */
   isLost = false;
+  /** True if the holder was told to stop because of the queue's `maxRunMs`. */
+  isOverdue = false;
   /** When the attempt exceeds the queue's `maxRunMs`, even if its claim is lost earlier. */
   limitAtMs = Number.POSITIVE_INFINITY;
   readonly #context: ClientContext;
@@ -58,8 +60,6 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
   #call: Call | null = null;
   /** Why the holder was told to stop, if the reason was a deadline. */
   #missed: LockLostError | null = null;
-  /** True if that deadline was the queue's `maxRunMs`. */
-  #isOverdue = false;
   #isWatched = false;
   #function: RunningFunction | null = null;
   #stopListening: () => void = () => {};
@@ -179,8 +179,8 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
         ? "the user's permission for the queue was revoked"
         : "maxRunMs is about to expire";
     const message = `the claim on an item in ${queue} is lost: ${cause}; stop the work (claim ${token})`;
-    this.#isOverdue = reason === "overdue";
-    if (this.#isOverdue) this.#lease.deadlines.forget(this);
+    this.isOverdue = reason === "overdue";
+    if (this.isOverdue) this.#lease.deadlines.forget(this);
     const loss = reason === "denied" ? "broken" : "expired";
     this.#missed = new LockLostError(loss, { message, details: { queue, token, cause } });
     this.#markLost(this.#missed);
@@ -213,7 +213,7 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
     checkOptions(options, NACK_OPTIONS);
     this.#lease.deadlines.check(this);
     // An item that always takes too long would be retried forever if the attempt did not count.
-    const mustCount = options.outcome === "return" && this.#isOverdue;
+    const mustCount = options.outcome === "return" && this.isOverdue;
     const { outcome, delayMs, error }: NackOptions = mustCount ? OVERDUE : options;
     if (error !== undefined) checkText("error", error);
     const said = error === undefined ? {} : { error: textWithin(error, LIMITS.remarkBytes) };

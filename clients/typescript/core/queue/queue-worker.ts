@@ -13,7 +13,7 @@ import type { SessionImpl } from "../session/session.js";
 import { SharedSession } from "../session/shared-session.js";
 import { type Ending, endingOf, type Failure, INTERRUPTION } from "../session/work-ending.js";
 import { RETRY_BACKOFF_MS, STUCK_TTLS, WorkerLife } from "../session/worker-life.js";
-import { FailureBackoff, IMMEDIATE_MS, MAX_PAUSE_MS } from "./failure-backoff.js";
+import { FailureBackoff, MAX_PAUSE_MS } from "./failure-backoff.js";
 import type { Claimed, QueueClaims } from "./queue-claims.js";
 import type { ClaimedItem } from "./queue-item.js";
 import type { Item, WorkOptions } from "./queue-types.js";
@@ -150,27 +150,23 @@ export class QueueWorker<T> {
         this.#backoffLeftMs,
       );
     if (this.#isStopped) return false;
-    const free = Math.min(
-      concurrency - this.#running.size,
-      this.#backoff.isSuspect ? 1 : MAX_ITEMS,
-    );
+    const free = Math.min(concurrency - this.#running.size, MAX_ITEMS);
     const waitMs = untilEmpty ? 0 : Number.POSITIVE_INFINITY;
     const options = signal === undefined ? {} : { signal };
     const shared = this.#shared;
     const { changes } = this.#life;
     let claimed: Claimed<T>;
     try {
-      claimed = await this.#claims.claim(shared.session, free, waitMs, options, (error, item) => {
-        this.#failedImmediately(item);
-        this.#report(error, item);
-      });
+      claimed = await this.#claims.claim(shared.session, free, waitMs, options, (error, item) =>
+        this.#report(error, item),
+      );
     } catch (error) {
       // Replacing a session closes it, which fails the claim that was waiting on that session.
       if (shared !== this.#shared) return false;
       throw error;
     }
     const { items, undecodable, limitedForMs } = claimed;
-    this.#backoff.areOthersBusy = claimed.areOthersBusy;
+    if (this.#backoff.claimed(claimed.isFailing, this.#nowMs)) this.#logPause();
     for (const item of items) this.#start(item, shared.enter());
     // If an item finished while the claim request was in flight, the next item of its group may
     // have become claimable, so claim again.
@@ -193,10 +189,9 @@ export class QueueWorker<T> {
   }
 
   get #backoffLeftMs(): number {
-    if (!this.#backoff.isSuspect) return 0;
     return this.#context.platform.virtualClock?.isRunning === false
       ? 0
-      : this.#backoff.leftMs(this.#nowMs);
+      : this.#backoff.untilMs - this.#nowMs;
   }
 
   /**
@@ -241,7 +236,6 @@ export class QueueWorker<T> {
       this.#life.notify();
     });
     this.#running.set(item, running);
-    const sinceMs = this.#nowMs;
     const ending = await endingOf(
       this.#context,
       running,
@@ -260,19 +254,14 @@ export class QueueWorker<T> {
     this.#running.delete(item);
     this.#stuck.delete(item);
     if (ending.thrown === null) this.#backoff.succeeded();
-    else if (ending.kind === "failed" && this.#nowMs - sinceMs < IMMEDIATE_MS)
-      this.#failedImmediately(item);
     running.recording = this.#record(item, shared, ending, starts);
     return running;
   }
 
-  #failedImmediately({ attempt, queue }: ClaimedItem<T>): void {
-    const wasSuspect = this.#backoff.isSuspect;
-    this.#backoff.failedImmediately(attempt, this.#nowMs);
-    if (wasSuspect || !this.#backoff.isSuspect) return;
+  #logPause(): void {
     this.#context.log.incident(
-      `items of queue ${queue} keep failing immediately, so this worker gives way to other ` +
-        "workers until an item succeeds (see maxPauseMs)",
+      `other workers succeed with the items of queue ${this.#claims.name} that this worker fails, ` +
+        "so this worker gives way to other workers until an item succeeds (see maxPauseMs)",
     );
   }
 
@@ -312,7 +301,9 @@ export class QueueWorker<T> {
     hasStarted: boolean,
   ): Promise<void> {
     const timeoutMs = Number.POSITIVE_INFINITY;
-    if (item.isSettled || (item.isLost && failure !== null)) return;
+    if (item.isSettled) return;
+    // The cluster would end an overdue claim too, but without storing the cause.
+    if (item.isLost && failure !== null) return item.isOverdue ? item.surrender() : undefined;
     if (kind === "done") return item.ack({ timeoutMs });
     if (kind === "failed") {
       const error = failure?.error;

@@ -1,6 +1,7 @@
 /** A finding, and how findings are ordered. */
 import type { ResultOf } from "holdfast-protocol";
 import type { Bytes } from "../../../base/ports.js";
+import type { RecentWorker } from "../../features/queues/recent-workers.js";
 import type { ZoneConflicts } from "../members/zone-conflicts.js";
 import { commandText } from "./words.js";
 
@@ -53,6 +54,7 @@ export const FINDING_CODES: readonly FindingCode[] = [
   "no-worker",
   "definition-stale",
   "worker-stuck",
+  "worker-failing",
   "backlog-old",
   "dead-item-blocks",
   "queue-paused",
@@ -84,6 +86,8 @@ export interface Moment {
   readonly isQuiet: boolean;
   /** Absent until the members have reported their rules for time zones. */
   readonly zoneConflicts?: ZoneConflicts | undefined;
+  /** Returns the workers that have recently completed or failed items of a queue. */
+  readonly workersOf?: (queue: string) => readonly RecentWorker[];
 }
 
 export const SEVERITIES: readonly Severity[] = ["critical", "warning", "notice"];

@@ -7,6 +7,7 @@ import {
   claimedByOthers,
   claimedItems,
   type HoldDeadline,
+  isLastAttemptNext,
   isRestoredLease,
   NEED,
   type QueueItem,
@@ -17,31 +18,51 @@ import type { ReplicaCore } from "../../kernel/core.js";
 import { given } from "../../kernel/results/given.js";
 import { type ClaimedWork, WaitingClaim } from "../waits/waiting-claim.js";
 
-export const claimItems: Handler<"queue.claim"> = (call, { name, limit = 1, owner }) =>
+export const claimItems: Handler<"queue.claim"> = (
+  call,
+  { name, limit = 1, owner, lease: own },
+) => {
+  const { core } = call;
+  const isFailing = (): boolean =>
+    own === undefined
+      ? core.workerRecords.mustGiveWay(name, "", owner ?? "")
+      : isLeaseFailing(core, name, own);
   new WaitingClaim(call, {
     name,
-    waits: call.core.itemWaits,
+    waits: core.itemWaits,
     need: NEED.work,
     awaited: "an item",
+    // A failing worker may still try items, to show that it has recovered, but must not kill them.
+    givesWay: () => isFailing() && isLastAttemptNext(core.machine.state, name),
     command: ({ lease, share, asksAgain }) => ({
       kind: "queue.claim",
       name,
       lease,
-      limit: Math.min(share, limit),
+      limit: isFailing() ? 1 : Math.min(share, limit),
       asksAgain,
       ...given({ owner }),
     }),
     workOf: result =>
       result.kind === "claimed"
-        ? itemsOf(call.core, name, result)
+        ? itemsOf(core, name, result)
         : unexpectedResult("queue.claim", result.kind),
     answerNone: () => {
-      const { machine } = call.core;
+      const { machine } = core;
       const rate = viewRate(machine.state, name, machine.clusterTimeMs);
       const limited = rate?.isHoldingBack === true ? { limitedForMs: rate.limitedForMs } : {};
       call.succeed({ items: [], ...limited });
     },
   }).start();
+};
+
+function isLeaseFailing(
+  { machine, workerRecords }: ReplicaCore,
+  name: string,
+  lease: string,
+): boolean {
+  const owner = machine.state.leases.get(lease)?.owner;
+  return owner !== undefined && workerRecords.mustGiveWay(name, lease, owner);
+}
 
 /** Returns null if the claim comes from a stored response and has already ended. */
 function itemsOf(
@@ -58,8 +79,11 @@ function itemsOf(
     deadline: earliestDeadline(core, items),
     response: remainingMs => {
       const shown = items.map(item => shownItem(item, core.machine.clusterTimeMs));
+      const result = { items: shown, lease, ttlMs, remainingMs };
+      if (!isLeaseFailing(core, name, lease)) return result;
+      // The clients of 0.7.0 pause whenever they see this field.
       const othersClaimed = claimedByOthers(core.machine.state, name, lease) || undefined;
-      return { items: shown, lease, ttlMs, remainingMs, ...given({ othersClaimed }) };
+      return { ...result, isFailing: true, ...given({ othersClaimed }) };
     },
     givingBack: () =>
       items.map(({ token }) => ({ kind: "queue.nack", name, token, outcome: "return" })),

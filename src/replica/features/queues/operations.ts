@@ -49,6 +49,7 @@ import { notRenewed } from "../leases/operations.js";
 import { DeadlineTiming } from "../waits/deadline-timing.js";
 import { claimItems } from "./claim.js";
 import { groups, items } from "./contents.js";
+import { recentWorkers } from "./recent-workers.js";
 
 const DEFAULT_SHOWN = 1000;
 /** A queue has about twenty fields, and a page is encoded without interruption. */
@@ -269,7 +270,8 @@ export const inspect: Handler<"queue.inspect"> = (call, params) =>
     const { core } = call;
     const read = (): void => {
       const queue = viewOf(core, viewWorkQueue(core.machine.state, params.name), workers);
-      call.succeed({ ...queue, ...core.diagnosis.lastKnown() });
+      const recent = workers === null ? {} : recentView(core, params.name);
+      call.succeed({ ...queue, ...recent, ...core.diagnosis.lastKnown() });
     };
     withState(call, params, read);
   });
@@ -325,6 +327,12 @@ const MAX_OWNERS = 20;
 function workersView(workers: Workers = new Map()) {
   const owners = [...new Set(workers.values())].filter(owner => owner !== "");
   return { workerCount: workers.size, workers: owners.sort().slice(0, MAX_OWNERS) };
+}
+
+function recentView(core: ReplicaCore, name: string) {
+  const all = recentWorkers(core.workerRecords, core.machine.state, name, core.clusterNowMs());
+  const shown = all.slice(0, MAX_OWNERS).map(({ fault: _, ...worker }) => worker);
+  return shown.length === 0 ? {} : { recentWorkers: shown };
 }
 
 /** The number of queues that get their own metrics. The first queues in name order are chosen. */

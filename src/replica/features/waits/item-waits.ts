@@ -115,14 +115,17 @@ export class ItemWaits {
     return found;
   }
 
-  /** `dueMs` is the deadline of the wait, by this process's clock. */
-  enter(waiter: ItemWaiter, dueMs: number): void {
+  /**
+   * `dueMs` is the deadline of the wait, by this process's clock. A call that gives way is not
+   * woken for items.
+   */
+  enter(waiter: ItemWaiter, dueMs: number, givesWay = false): void {
     const { waiterId, queue } = waiter;
     this.#waiters.set(waiterId, waiter);
     this.#core.rechecks.add(waiter);
     this.#byLease.add(waiter);
     this.#byRequest.add(waiter);
-    this.#waitingFor(queue).waiters.set(waiterId, waiterId);
+    if (!givesWay) this.#waitingFor(queue).waiters.set(waiterId, waiterId);
     if (dueMs === Number.POSITIVE_INFINITY) return;
     this.#due.set(waiterId, dueMs);
     // A sleeping node must learn of the new deadline.

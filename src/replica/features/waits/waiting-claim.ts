@@ -18,6 +18,7 @@
  *   the phase becomes `claiming`. The result of that claim is stored, so that a late copy of the
  *   request claims nothing.
  * - If the caller disconnects, the call finishes.
+ * - Instead of any claim but the last, a call that must give way to other workers waits a little.
  *
  * `answered`: the response may still be on its way to the caller.
  * - If the caller disconnects, the call gives the work back and finishes.
@@ -51,6 +52,7 @@ import type { ItemWaiter, ItemWaits } from "./item-waits.js";
 import { waitFailure } from "./wait-failure.js";
 
 const FOREVER = Number.POSITIVE_INFINITY;
+const GIVING_WAY_MS = 1_000;
 /** The proposer for the commands that give work back. */
 const GIVING_BACK: Proposer = { caller: OF_CLUSTER, applied() {}, failed() {} };
 
@@ -93,6 +95,8 @@ export interface WorkSource<Name extends ClaimOperation> {
   readonly need: Need;
   /** Describes the awaited work in messages. */
   readonly awaited: string;
+  /** Whether the work that is next must be left to other workers. */
+  givesWay?(): boolean;
   command(attempt: ClaimAttempt): Command;
   /**
    * Interprets a result other than a refusal or an empty claim. Null means that no work is left.
@@ -196,6 +200,11 @@ export class WaitingClaim<Name extends ClaimOperation>
   }
 
   due(): void {
+    if (!this.#isCancelled && this.#call.core.time.nowMs() < this.#waitUntilMs) {
+      // The call has given way.
+      this.#propose(FOREVER);
+      return;
+    }
     this.#isLast = true;
     if (this.#hasIdentity) this.#propose(FOREVER);
     else this.#answerNone();
@@ -244,6 +253,13 @@ export class WaitingClaim<Name extends ClaimOperation>
   #propose(share: number): void {
     const { core, context, connection, operation } = this.#call;
     const { lease, ttlMs = 0 } = this.#params;
+    if (!this.#isLast && this.#source.givesWay?.() === true) {
+      this.#settled();
+      this.#phase = "waiting";
+      const dueMs = Math.min(this.#waitUntilMs, core.time.nowMs() + GIVING_WAY_MS);
+      this.#source.waits.enter(this, dueMs, true);
+      return;
+    }
     this.#phase = "claiming";
     this.#proposedMs = core.time.nowMs();
     this.#timing.proposing(this.#proposedMs);

@@ -6,6 +6,7 @@
  */
 import type {
   ActiveRequest,
+  AttemptEnd,
   Change,
   ClaimEnd,
   CommandResult,
@@ -160,6 +161,10 @@ export class Applier implements MachineOutput {
   claimExecuted(claim: ExecutedClaim): void {
     if (claim.kind === "job.claim") this.#core.runWaits.executed(claim);
     else this.#core.itemWaits.executed(claim);
+  }
+
+  attemptEnded(end: AttemptEnd): void {
+    this.#core.workerRecords.attemptEnded(end);
   }
 
   claimEnded(end: ClaimEnd): void {

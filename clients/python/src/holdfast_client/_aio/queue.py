@@ -193,7 +193,7 @@ class Queue(HidesInternals, Generic[V]):
         `value` is None. Raises :class:`Stuck` if all handlers stay stuck for twice `ttl` beyond
         the queue's ``maxRunMs``.
 
-        While items keep failing immediately, the worker pauses between its claims, for up to
+        While other workers succeed with the items that it fails, the worker pauses for up to
         `max_pause`. The default is 10 seconds, or 0 with `until_empty`, and 0 turns the pauses off.
         """
         reject_generator("handle", handle)
@@ -274,7 +274,7 @@ class Queue(HidesInternals, Generic[V]):
     def _items(self, lease: Lease, ok: Fields) -> _Items:
         items = _Items()
         items.limited_for = ok.get("limitedForMs", 0) / 1000
-        items.are_others_busy = "othersClaimed" in ok
+        items.is_failing = ok.get("isFailing") is True
         for wire in ok.get("items") or []:
             try:
                 value = self._codec.decode(bytes_of(wire, "value"))
@@ -476,7 +476,7 @@ class _Items(list[Item]):
         self.undecodable: dict[asyncio.Task[None], tuple[Exception, Item]] = {}
         #: If only the queue's rate limit prevented a claim, the seconds until it allows one.
         self.limited_for: float = 0
-        self.are_others_busy = False
+        self.is_failing = False
 
     def give_back_unused(self) -> None:
         for item in self:

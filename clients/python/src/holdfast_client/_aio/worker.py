@@ -34,7 +34,7 @@ class Taken(Protocol):
     #: If only the queue's rate limit prevented a claim, the seconds until it allows one.
     limited_for: float
     #: Whether other workers held items of the queue.
-    are_others_busy: bool
+    is_failing: bool
 
     @property
     def undecodable(self) -> Sized: ...
@@ -98,11 +98,16 @@ class Worker(BaseWorker[tuple[Item, Attempt]]):
         if self._stopped.is_set():
             return False
         running, ended = len(self._running), self._ended
-        limit = min(self._concurrency - running, 1 if self._backoff.is_active else MAX_ITEMS)
+        limit = min(self._concurrency - running, MAX_ITEMS)
         wait_ms = 0 if self.until_empty else FOREVER
         # If the step is cancelled, any items that still arrive are returned to the queue.
-        items = await self._queue.take(self._session, limit, wait_ms, 10_000, self._undecodable)
-        self._backoff.are_others_busy = items.are_others_busy
+        items = await self._queue.take(self._session, limit, wait_ms, 10_000, self._failed)
+        if self._backoff.claimed(self._context.now(), is_failing=items.is_failing):
+            log.warning(
+                "other workers succeed with the items of queue %s that this worker fails, so this "
+                "worker gives way to other workers until an item succeeds (see max_pause)",
+                self._queue.name,
+            )
         for item in items:
             attempt = Attempt(item, cancels=self.cancels)
             task = asyncio.ensure_future(self._observed(item, attempt))
@@ -122,24 +127,9 @@ class Worker(BaseWorker[tuple[Item, Attempt]]):
         return running > 0
 
     async def _wait_for_backoff(self) -> None:
-        backoff = self._backoff
-        while backoff.are_others_busy and (left := backoff.until - self._context.now()) > 0:
+        while (left := self._backoff.until - self._context.now()) > 0:
             self._change.clear()
             await wait_for(self._change, left / 1000)
-
-    def _note_failure(self, item: Item, took_ms: float) -> None:
-        was_active = self._backoff.is_active
-        self._backoff.failed(self._context.now(), item.attempt, took_ms)
-        if self._backoff.is_active and not was_active:
-            log.warning(
-                "items of queue %s keep failing immediately, so this worker gives way to other "
-                "workers until an item succeeds (see max_pause)",
-                self._queue.name,
-            )
-
-    def _undecodable(self, error: Exception, item: Item) -> None:
-        self._note_failure(item, 0)
-        self._failed(error, item)
 
     def _done(self, task: asyncio.Task[None]) -> None:
         self._running.pop(task, None)
@@ -195,12 +185,9 @@ class Worker(BaseWorker[tuple[Item, Attempt]]):
         return ObservedAttempt(hook, operation, item).run(work, in_thread=not self.cancels)
 
     async def _work(self, item: Item, attempt: Attempt) -> None:
-        since = self._context.now()
         attempt.defers_abort = True
         kind, error = await attempt.run(self._start)
-        if kind == "failed":
-            self._note_failure(item, self._context.now() - since)
-        elif attempt.has_returned and item.is_started and self._backoff.reset():
+        if attempt.has_returned and item.is_started and self._backoff.succeeded():
             self._change.set()
         if (task := asyncio.current_task()) in self._stuck:
             self._stuck.remove(task)

@@ -1,13 +1,10 @@
 package holdfast.client;
 
 import java.util.List;
-import java.util.concurrent.atomic.AtomicInteger;
 
 /** Follows "Queue workers" in docs/internals/client-rules.md. */
 final class QueueWorker<T> extends ClaimingWorker {
   private static final int MAX_ITEMS_PER_CLAIM = 100;
-  private static final long IMMEDIATE_MS = 1000;
-  private static final int SUSPECT_FAILURES = 5;
   private static final long FIRST_PAUSE_MS = 250;
 
   private final String queue;
@@ -16,11 +13,8 @@ final class QueueWorker<T> extends ClaimingWorker {
   private final int concurrency;
   private final long maxPauseMs;
 
-  /** First attempts that have failed immediately since the last success. */
-  private final AtomicInteger failures = new AtomicInteger();
-
-  private volatile long pausesUntilMs;
-  private boolean areOthersBusy;
+  private volatile long pausesUntilMs = Long.MIN_VALUE;
+  private long pauseMs;
   private long stuckSinceMs = Clock.NEVER;
 
   QueueWorker(
@@ -36,21 +30,22 @@ final class QueueWorker<T> extends ClaimingWorker {
   @Override
   void step() throws InterruptedException {
     int idle = concurrency - running.size();
-    boolean isSuspect = maxPauseMs > 0 && failures.get() >= SUSPECT_FAILURES;
     if (idle <= 0) {
       awaitHandlers();
-    } else if (isSuspect && areOthersBusy && Clock.now() < pausesUntilMs) {
+    } else if (Clock.now() < pausesUntilMs) {
       warnRarely(
           "the worker for "
               + name
-              + " gives way to others until an item succeeds, because its items fail immediately (see maxPause)");
+              + " gives way to others until an item succeeds, because they succeed with the items that it fails (see maxPause)");
       awaitChange(pausesUntilMs);
     } else {
       stuckSinceMs = Clock.NEVER;
-      int limit = isSuspect ? 1 : Math.min(idle, MAX_ITEMS_PER_CLAIM);
+      int limit = Math.min(idle, MAX_ITEMS_PER_CLAIM);
       Claim claim = claim("queue.claim", Fields.of("name", queue).with("limit", limit));
       if (claim != null) {
-        areOthersBusy = claim.response().number("othersClaimed") > 0;
+        boolean isFailing = claim.response().flag("isFailing");
+        pauseMs = isFailing ? Math.min(Math.max(2 * pauseMs, FIRST_PAUSE_MS), maxPauseMs) : 0;
+        pausesUntilMs = Clock.now() + pauseMs;
         start(claim);
       }
     }
@@ -125,12 +120,11 @@ final class QueueWorker<T> extends ClaimingWorker {
     Throwable failure = result.failure();
     boolean wasInterrupted = wasInterrupted(state, result);
     if (failure == null) {
-      failures.set(0);
+      pausesUntilMs = Long.MIN_VALUE;
     } else if (!wasInterrupted) {
       if (!isPermanent(failure)) { // The handler blames the item, so the worker is healthy.
         failedWork.add(item.id(), failure, FAILED_WORK_MS);
       }
-      countFailure(item, result);
       String effect = isPermanent(failure) ? " permanently, so the item is dead" : "";
       report("attempt " + item.attempt() + " at " + state.name + " has failed" + effect, failure);
     }
@@ -164,15 +158,5 @@ final class QueueWorker<T> extends ClaimingWorker {
 
   private static boolean isPermanent(Throwable failure) {
     return causes(failure).anyMatch(PermanentFailureException.class::isInstance);
-  }
-
-  private void countFailure(ClaimedItem<T> item, Result result) {
-    if (item.attempt() == 1 && result.tookMs() < IMMEDIATE_MS) {
-      int doublings = failures.incrementAndGet() - SUSPECT_FAILURES;
-      if (doublings >= 0) {
-        pausesUntilMs =
-            Clock.now() + Math.min(maxPauseMs, FIRST_PAUSE_MS << Math.min(doublings, 30));
-      }
-    }
   }
 }

@@ -196,66 +196,57 @@ class QueueTest extends QueueFixture {
   }
 
   @Test
-  void pausesForLongerAfterEachImmediateFailureWhileAnotherWorkerIsBusy() throws Exception {
-    fillBesideABusyWorker(8);
+  void pausesForLongerAfterEachClaimWhileOtherWorkersSucceedWithItsItems() throws Exception {
+    blameAndFill(4);
     var starts = new LinkedBlockingQueue<Long>();
     start(
-        queue.worker(
+        blamed().worker(
             item -> {
               starts.add(Clock.now());
               throw new Broken();
             }));
-    until(() -> starts.size() == 8);
+    until(() -> starts.size() >= 4);
     List<Long> times = List.copyOf(starts);
-    assertThat(times.get(5) - times.get(4)).isGreaterThanOrEqualTo(250);
-    assertThat(times.get(7) - times.get(6)).isGreaterThanOrEqualTo(1000);
+    assertThat(times.get(3) - times.get(0)).isGreaterThanOrEqualTo(1500);
   }
 
-  @Test
-  void claimsOneItemAtATimeWhileItsItemsFailImmediately() throws Exception {
-    configure("'maxAttempts':1");
-    IntStream.range(0, 5).forEach(i -> queue.push("broken"));
-    Handler<Item<String>> handler =
-        item -> {
-          if (item.value().equals("broken")) {
-            throw new Broken();
-          }
-          script.handle(item);
-        };
-    start(queue.worker(handler).ttl(LONG).concurrency(10));
-    until(() -> errors.size() == 5);
-    begin(); // This item satisfies a claim from before the fifth failure.
-    int claims = proxy.requests("queue.claim");
-    post("queue.push", "{'name':'NAME','items':[" + "{'value':'a'},".repeat(5) + "{'value':'a'}]}");
-    until(() -> script.started.size() == 6);
-    assertThat(proxy.requests("queue.claim") - claims).isGreaterThanOrEqualTo(5);
-  }
-
-  /** With pauses, 20 failures would take longer than the test waits. */
+  /** With pauses, 25 failures would take longer than the test waits. */
   @ParameterizedTest
-  @ValueSource(strings = {"alone", "turned off", "successes", "retries"})
-  void doesNotPause(String reason) {
-    fillBesideABusyWorker(reason.equals("retries") ? 1 : 25);
-    if (reason.equals("alone")) {
-      post("queue.purge", "{'name':'NAME','ids':[" + items().number("items.0.id") + "]}");
-    } else if (reason.equals("retries")) {
-      configure("'maxAttempts':25,'retryMs':1,'retryMaxMs':1");
+  @ValueSource(booleans = {false, true})
+  void doesNotPauseWithoutEvidenceOrWithoutMaxPause(boolean isBlamed) {
+    if (isBlamed) {
+      blameAndFill(25);
+    } else {
+      IntStream.rangeClosed(0, 25).forEach(i -> queue.push("a"));
+      post("queue.claim", "{'name':'NAME','ttlMs':300000}");
     }
     var calls = new AtomicInteger();
     Handler<Item<String>> handler =
         item -> {
-          if (calls.incrementAndGet() % 5 != 0 || !reason.equals("successes")) {
-            throw new Broken();
-          }
+          calls.incrementAndGet();
+          throw new Broken();
         };
-    start(queue.worker(handler).maxPause(reason.equals("turned off") ? ZERO : LONG));
-    until(() -> calls.get() == 25);
+    start(blamed().worker(handler).maxPause(isBlamed ? ZERO : LONG));
+    until(() -> calls.get() >= 25);
   }
 
-  private void fillBesideABusyWorker(int count) {
-    configure("'maxAttempts':1");
-    IntStream.rangeClosed(0, count).forEach(i -> queue.push("a"));
-    post("queue.claim", "{'name':'NAME','ttlMs':300000}");
+  private WorkQueue<String> blamed() {
+    return connect(builder().owner("blamed")).queue(name, Codec.text());
+  }
+
+  /** Fails items in the name of {@link #blamed}, and lets another worker complete them. */
+  private void blameAndFill(int count) {
+    for (int i = 0; i < 5; i++) {
+      queue.push("a");
+      post("queue.nack", "{'name':'NAME','delayMs':0,'token':" + claimAs("blamed") + "}");
+      post("queue.ack", "{'name':'NAME','token':" + claimAs("other") + "}");
+    }
+    IntStream.range(0, count).forEach(i -> queue.push("a"));
+  }
+
+  private long claimAs(String owner) {
+    return post("queue.claim", "{'name':'NAME','ttlMs':300000,'owner':'" + owner + "'}")
+        .number("items.0.token");
   }
 
   /** Keeps the log short. */

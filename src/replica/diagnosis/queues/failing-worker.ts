@@ -1,0 +1,41 @@
+/** The finding about a worker that fails items with which other workers succeed. */
+import { formatDuration, plural } from "holdfast-protocol";
+import type { WorkQueueView } from "../../../state/index.js";
+import { command, type Finding, type Moment, stated } from "../findings/finding.js";
+import { ownerText, shownText } from "../findings/words.js";
+
+/** A shorter series may end with the worker's next item, or with a deployment. */
+const MIN_FAILURES = 10;
+const MIN_SERIES_MS = 60_000;
+
+export function failingWorker(moment: Moment, { name, counts }: WorkQueueView): Finding[] {
+  const failing = (moment.workersOf?.(name) ?? []).filter(
+    ({ fault }) =>
+      fault !== undefined && fault.failures >= MIN_FAILURES && fault.sinceMs >= MIN_SERIES_MS,
+  );
+  const [first] = failing;
+  if (first?.fault === undefined) return [];
+  const { owner, lastError, fault } = first;
+  const who =
+    owner === "" ? `The worker with lease ${fault.lease}` : ownerText(moment.bytes, owner, "");
+  const error =
+    lastError === undefined ? "" : ` Its last error: ${shownText(moment.bytes, lastError)}.`;
+  const more = failing.length - 1;
+  const others =
+    more === 0 ? "" : ` ${plural(more, "more worker")} ${more === 1 ? "is" : "are"} failing too.`;
+  const finding: Finding = {
+    kind: "queue",
+    name,
+    code: "worker-failing",
+    severity: "warning",
+    ...stated(
+      `${who} has failed ${plural(fault.failures, "attempt")} in a row for ${formatDuration(fault.sinceMs)}.`,
+      `Other workers have succeeded with ${fault.evidence} of those items.${error}${others}`,
+    ),
+    sinceMs: fault.sinceMs,
+    waitingCount: counts.ready + counts.blocked,
+    advice: "Stop or repair that worker, because each failure costs an item one of its attempts.",
+    ...command(moment, "queue", "inspect", name),
+  };
+  return [finding];
+}

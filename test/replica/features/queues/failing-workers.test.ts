@@ -1,0 +1,220 @@
+/** A worker is blamed only if other workers have succeeded with items that it failed. */
+import { describe, expect, it } from "vitest";
+import { RecentCounts } from "../../../../src/replica/features/queues/recent-counts.js";
+import {
+  MAX_FAILED_ITEMS,
+  MAX_WORKERS,
+  WorkerRecords,
+} from "../../../../src/replica/features/queues/worker-records.js";
+import { HOUR, MINUTE, Situation } from "../../diagnosis/situation.js";
+
+const name = "videos";
+
+class Fleet extends Situation {
+  readonly leases = { bad: this.alive("bad"), good: this.alive("good") };
+
+  push(count = 1): void {
+    this.do("queue.push", { name, items: Array.from({ length: count }, () => ({ value: "" })) });
+  }
+
+  claim(who: "bad" | "good", limit = 1) {
+    return this.do("queue.claim", { name, lease: this.leases[who], limit });
+  }
+
+  /** `b` fails the next item on the worker "bad", and `B` completes it. `g` and `G` use "good". */
+  play(steps: string): this {
+    for (const step of steps) {
+      const who = /b/i.test(step) ? "bad" : "good";
+      if (this.do("queue.inspect", { name }).ready === 0) this.push();
+      const { token } = this.claim(who).items[0]!;
+      if (step === step.toUpperCase()) this.do("queue.ack", { name, token });
+      else this.do("queue.nack", { name, token, delayMs: 0, error: "ffmpeg: not found" });
+    }
+    return this;
+  }
+
+  /** Makes a claim, and gives the item back. */
+  verdict(who: "bad" | "good" = "bad") {
+    this.push(2);
+    const result = this.claim(who, 2);
+    for (const { token } of result.items) this.do("queue.nack", { name, token, outcome: "return" });
+    return result;
+  }
+}
+
+it.each([
+  ["other workers complete its items", "bGbGbGbGb", true],
+  ["the other worker fails items too, long after the first evidence", "bGbgbGgbGgbGb", true],
+  ["it has failed too few items", "bGbGbGb", false],
+  ["too few of its items have succeeded", "bbbGbbGb", false],
+  ["it has succeeded since", "bGbGbGbGbB", false],
+  ["the evidence is older than its last success", "bGbGbGBbbbbb", false],
+  ["all workers fail", "bgbgbgbgbgbgbgbgbgbg", false],
+])("%s", (_, steps, isBlamed) => {
+  const w = new Fleet().play(steps);
+  expect([w.verdict().isFailing, w.verdict("good").isFailing]).toEqual([
+    isBlamed || undefined,
+    undefined,
+  ]);
+});
+
+describe("after an outage", () => {
+  /** The worker "bad" fails six items during an outage, and "good" completes them afterwards. */
+  function recovered(duringOutage: (w: Fleet) => unknown): Fleet {
+    const w = new Fleet();
+    w.push(6);
+    for (const { token } of w.claim("bad", 6).items)
+      w.do("queue.nack", { name, token, delayMs: 0 });
+    duringOutage(w);
+    return w.play("GGGGGG");
+  }
+
+  it("a worker that has not had another item is not blamed", () => {
+    expect(recovered(() => {}).verdict().isFailing).toBeUndefined();
+  });
+
+  it("one bad item does not blame a worker, if the other worker met the outage too", () => {
+    const w = recovered(during => during.play("g"));
+    expect(w.play("b").verdict().isFailing).toBeUndefined();
+  });
+});
+
+it("only a blamed worker learns that others hold items, and gets one item at a time", () => {
+  const w = new Fleet();
+  w.push();
+  w.claim("good");
+  expect(w.verdict()).toMatchObject({ items: { length: 2 } });
+  expect(w.verdict().othersClaimed).toBeUndefined();
+  w.do("queue.purge", { name, ids: w.claim("good", 4).items.map(({ id }) => id) });
+  expect(w.play("bGbGbGbGb").verdict()).toMatchObject({ othersClaimed: 1, items: { length: 1 } });
+});
+
+it.each([
+  ["idle", 2 * MINUTE],
+  ["busy", HOUR],
+])("a worker stops giving way when the %s other workers no longer succeed", (how, afterMs) => {
+  const w = new Fleet().play("bGbGbGbGb");
+  if (how === "busy") w.claim("good");
+  w.pass(afterMs - 10_000);
+  expect(w.verdict().isFailing).toBe(true);
+  w.pass(20_000);
+  expect(w.verdict().isFailing).toBeUndefined();
+});
+
+describe("an item's last attempt", () => {
+  function waitingForIt(waitMs = -1) {
+    const w = new Fleet();
+    w.do("queue.configure", { name, maxAttempts: 2 });
+    w.play("bGbGbGbGb");
+    const asked = w.s.client(2).call("queue.claim", { name, lease: w.leases.bad, waitMs });
+    w.pass(20_000);
+    return { w, asked };
+  }
+
+  it("is left to the other workers, and the blamed worker gets the next item", () => {
+    const { w, asked } = waitingForIt();
+    expect(asked.outcome ?? null).toBe(null);
+    w.play("G").push();
+    w.pass(10_000);
+    expect(w.s.result(asked).items).toMatchObject([{ attempt: 1 }]);
+  });
+
+  it("wakes another worker, although the blamed worker has waited for longer", () => {
+    const w = new Fleet();
+    w.do("queue.configure", { name, maxAttempts: 2 });
+    w.play("bGbGbGbG").push();
+    const { token } = w.claim("bad").items[0]!;
+    const [, good] = [w.leases.bad, w.leases.good].map(lease => {
+      const asked = w.s.client(2).call("queue.claim", { name, lease, waitMs: -1 });
+      w.pass(10);
+      return asked;
+    });
+    w.do("queue.nack", { name, token, delayMs: 0 });
+    w.pass(100);
+    expect(good?.outcome).toMatchObject({ result: { items: [{ attempt: 2 }] } });
+  });
+
+  it("goes to the blamed worker if no other worker is left, or when its wait is over", () => {
+    const { w, asked } = waitingForIt();
+    w.pass(2 * MINUTE);
+    expect(w.s.result(asked).items).toMatchObject([{ attempt: 2 }]);
+    expect(waitingForIt(10_000).asked.outcome).toMatchObject({ ok: true });
+  });
+
+  it("does not keep the blamed worker from learning that its lease has ended", () => {
+    const { w, asked } = waitingForIt();
+    w.do("lease.revoke", { lease: w.leases.bad });
+    w.pass(10_000);
+    expect(asked.outcome).toMatchObject({ ok: false });
+  });
+});
+
+describe("the finding", () => {
+  const codes = (w: Fleet): string[] => w.findings().map(({ code }) => code);
+  function failing(times = 10, forMs = MINUTE): Fleet {
+    const w = new Fleet().play("bG");
+    w.pass(forMs);
+    return w.play("bG".repeat(times - 1));
+  }
+
+  it("names the worker and its error, even while the queue is empty", () => {
+    const w = failing();
+    const cause = /^bad has failed 10 attempts in a row .* 10 of those .*: ffmpeg: not found\.$/;
+    expect(w.findings()).toMatchObject([{ code: "worker-failing", name, cause }].map(matching));
+    const explained = w.do("diagnosis.explain", { name });
+    expect(JSON.stringify(explained)).toMatch(/worker-failing/);
+    expect(JSON.stringify(explained)).toMatch(/bad completed 0 and failed 10; good completed 10/);
+    expect(w.do("queue.inspect", { name, workers: true })).toMatchObject({
+      workers: ["bad"],
+      recentWorkers: [
+        { owner: "bad", done: 0, failed: 10, isFailing: true, lastError: "ffmpeg: not found" },
+        { owner: "good", done: 10, failed: 0 },
+      ],
+    });
+  });
+
+  it("needs ten failures and a minute", () => {
+    expect([codes(failing(9)), codes(failing(10, 30_000))]).toEqual([[], []]);
+  });
+
+  it.each([
+    ["a success", (w: Fleet) => w.play("B"), 0],
+    ["the worker's exit", (w: Fleet) => w.do("lease.revoke", { lease: w.leases.bad }), MINUTE],
+    ["an hour without items", () => {}, HOUR],
+  ])("is resolved by %s", (_, act, afterMs) => {
+    const w = failing();
+    act(w);
+    w.pass(afterMs);
+    expect(codes(w)).toEqual([]);
+  });
+});
+
+function matching({ cause, ...rest }: { cause: RegExp }) {
+  return { ...rest, cause: expect.stringMatching(cause) };
+}
+
+it("the records are bounded, and a snapshot clears them", () => {
+  const state = { leases: { get: () => ({ owner: "" }) } };
+  const records = new WorkerRecords({ machine: { state, clusterTimeMs: 0 } } as never);
+  const fail = (id: number, lease: string): void =>
+    records.attemptEnded({ queue: `q${id % 7}`, id, lease, outcome: "failed", error: "" });
+  for (let id = 0; id < 7_000; id++) fail(id, "flooding");
+  expect(records.size).toEqual({ workers: 7, items: 1_400 });
+  for (let id = 0; id < 100_000; id++) fail(id, `lease ${id}`);
+  expect(records.size.workers).toBeLessThanOrEqual(MAX_WORKERS);
+  expect(records.size.items).toBeLessThanOrEqual(MAX_FAILED_ITEMS);
+  records.restored();
+  expect(records.size).toEqual({ workers: 0, items: 0 });
+});
+
+it("the counts cover the last 15 minutes", () => {
+  const counts = new RecentCounts();
+  for (let minute = 0; minute < 40; minute++) counts.add(minute * MINUTE, minute % 3 > 0);
+  expect([39, 53, 54].map(minute => counts.totals(minute * MINUTE))).toEqual([
+    { done: 10, failed: 5 },
+    { done: 0, failed: 1 },
+    { done: 0, failed: 0 },
+  ]);
+  counts.add(HOUR, true);
+  expect(counts.totals(HOUR)).toEqual({ done: 1, failed: 0 });
+});
