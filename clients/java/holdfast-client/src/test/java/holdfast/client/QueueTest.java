@@ -200,11 +200,12 @@ class QueueTest extends QueueFixture {
     blameAndFill(4);
     var starts = new LinkedBlockingQueue<Long>();
     start(
-        blamed().worker(
-            item -> {
-              starts.add(Clock.now());
-              throw new Broken();
-            }));
+        blamed()
+            .worker(
+                item -> {
+                  starts.add(Clock.now());
+                  throw new Broken();
+                }));
     until(() -> starts.size() >= 4);
     List<Long> times = List.copyOf(starts);
     assertThat(times.get(3) - times.get(0)).isGreaterThanOrEqualTo(1500);
@@ -231,7 +232,7 @@ class QueueTest extends QueueFixture {
   }
 
   private WorkQueue<String> blamed() {
-    return connect(builder().owner("blamed")).queue(name, Codec.text());
+    return connect(builder(proxy.endpoint()).owner("blamed")).queue(name, Codec.text());
   }
 
   /** Fails items in the name of {@link #blamed}, and lets another worker complete them. */
