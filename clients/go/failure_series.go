@@ -2,27 +2,43 @@ package holdfast
 
 import (
 	"fmt"
+	"sync"
 	"time"
 )
 
 const (
-	// recoveredAfter is longer than the usual timeouts, after which a handler fails without having
-	// done any work.
-	recoveredAfter          = 90 * time.Second
+	// recoveredAfter lets a handler recover that reports no progress. It exceeds the usual
+	// timeouts, including Linux's 127 s for a connection.
+	recoveredAfter = 160 * time.Second
+	// A note before progressAfter, such as "connecting", announces work that may still fail.
+	progressAfter           = 2 * time.Second
 	maxFailureProgressBytes = 256
 )
 
 // A failureSeries shows in a partition's progress that its handler keeps failing. The worker keeps
 // the lock between calls, so the cluster would otherwise take ownership for progress.
 type failureSeries struct {
-	hold  *hold
-	since instant // when the first call of the series failed, or never
+	hold *hold
+
+	mu        sync.Mutex
+	callSince instant // when the current call began, or never between calls
+	hasWorked bool    // whether the current call has shown that the handler works
+	since     instant // when the first call of the series failed, or never
+	deferred  any     // the note that replaces the failure when the series ends
 }
 
-// failed records the failure of a call that began at the given time.
-func (s *failureSeries) failed(began instant, err error) {
+func (s *failureSeries) callBegan() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.callSince, s.hasWorked, s.deferred = s.hold.c.clock.now(), false, ""
+}
+
+func (s *failureSeries) callEnded(err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.callSince = never
 	switch now := s.hold.c.clock.now(); {
-	case now-began >= recoveredAfter:
+	case err == nil || s.hasWorked:
 		s.end()
 	case s.since == never:
 		s.since = now
@@ -33,9 +49,34 @@ func (s *failureSeries) failed(began instant, err error) {
 	}
 }
 
+// recovered records that the current call has lasted for recoveredAfter.
+func (s *failureSeries) recovered() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.hasWorked = true
+	s.end()
+}
+
+// defers records a note of the handler, and reports whether the note must not be sent yet, because
+// it is not progress and would hide the failures.
+func (s *failureSeries) defers(note any) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.callSince != never && s.hold.c.clock.now()-s.callSince >= progressAfter {
+		s.hasWorked, s.since = true, never
+	}
+	if s.since != never && s.hold.showsFailure.Load() {
+		s.deferred = note
+		return true
+	}
+	s.hold.showsFailure.Store(false)
+	return false
+}
+
+// end requires s.mu.
 func (s *failureSeries) end() {
 	if s.since = never; s.hold.showsFailure.Load() {
-		go s.annotate("", func() bool { return s.hold.showsFailure.Swap(false) })
+		go s.annotate(s.deferred, func() bool { return s.hold.showsFailure.Swap(false) })
 	}
 }
 

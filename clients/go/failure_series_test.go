@@ -16,6 +16,12 @@ func TestPartitionShowsThatItsHandlerKeepsFailing(t *testing.T) {
 	lasting := func(d time.Duration) func(*Partition) error {
 		return func(*Partition) error { time.Sleep(d); return errBroken }
 	}
+	noting := func(after time.Duration) func(*Partition) error {
+		return func(p *Partition) error {
+			time.Sleep(after)
+			return errors.Join(p.Annotate(p.Context(), "at 5"), errBroken)
+		}
+	}
 	type calls = []func(*Partition) error
 	for _, test := range []struct {
 		calls calls
@@ -24,7 +30,11 @@ func TestPartitionShowsThatItsHandlerKeepsFailing(t *testing.T) {
 		{calls{fail}, ""},
 		{calls{fail, fail, lasting(time.Minute)}, shown + "failing for 63 s: the host is broken||"},
 		{calls{fail, fail, func(*Partition) error { return nil }, fail}, shown + "|"},
-		{calls{fail, fail, lasting(100 * time.Second), fail}, shown + "|"},
+		{calls{fail, lasting(127 * time.Second)}, "failing for 128 s: the host is broken||"},
+		{calls{fail, fail, lasting(161 * time.Second), fail}, shown + "|"},
+		{calls{fail, fail, noting(2 * time.Second), fail}, shown + "at 5|"},
+		{calls{noting(2 * time.Second), fail, fail}, "at 5|failing for 2 s: the host is broken||"},
+		{calls{fail, fail, noting(time.Second)}, shown + "failing for 4 s: the host is broken||"},
 		{calls{fail, fail, func(p *Partition) error { return p.Annotate(p.Context(), "at 5") }}, shown + "at 5|"},
 		{
 			calls{fail, func(*Partition) error { return errors.New(strings.Repeat("ä", 200)) }},

@@ -51,6 +51,8 @@ type hold struct {
 	watched atomic.Bool
 	// showsFailure is true while a partition's progress is a report of its worker.
 	showsFailure atomic.Bool
+	// failures is set for a partition, before the first call of its handler.
+	failures *failureSeries
 	// operation is set for a worker's attempt if the client has an interceptor. The observation is
 	// set when the handler starts.
 	operation   *Operation

@@ -212,7 +212,9 @@ func (h *Held) Annotate(ctx context.Context, progress string) error {
 	if progress != "" {
 		params["progress"] = remark(progress)
 	}
-	h.showsFailure.Store(false)
+	if h.failures != nil && h.failures.defers(params["progress"]) && h.Err() == nil {
+		return nil
+	}
 	return h.c.Call(ctx, "lock.annotate", params, nil)
 }
 

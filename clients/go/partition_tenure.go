@@ -37,13 +37,14 @@ func (w *partitionWorker) runTenure(tenure context.Context, index int) {
 
 // keepRunning calls the handler repeatedly until it is told to stop or has released the lock.
 func (w *partitionWorker) keepRunning(tenure context.Context, p *Partition) {
-	delay, failures := firstRestartBackoff, &failureSeries{hold: p.hold, since: never}
+	delay := firstRestartBackoff
+	p.failures = &failureSeries{hold: p.hold, callSince: never, since: never}
 	for tenure.Err() == nil && p.Err() == nil && w.c.closing.Err() == nil {
 		began := w.c.clock.now()
-		if err := w.callHandler(tenure, p, failures); err == nil {
-			failures.end()
-		} else {
-			failures.failed(began, err)
+		p.failures.callBegan()
+		err := w.callHandler(tenure, p)
+		p.failures.callEnded(err)
+		if err != nil {
 			w.c.settings.Logger.WarnContext(p.logValues(),
 				"holdfast: the handler of a partition has failed", "name", p.name, "error", err)
 			w.notify("partition "+p.name, err)
@@ -61,9 +62,7 @@ func (w *partitionWorker) keepRunning(tenure context.Context, p *Partition) {
 }
 
 // callHandler supervises one call. It returns nil for an error that only repeats an order to stop.
-func (w *partitionWorker) callHandler(
-	tenure context.Context, p *Partition, failures *failureSeries,
-) error {
+func (w *partitionWorker) callHandler(tenure context.Context, p *Partition) error {
 	ctx, tell := context.WithCancelCause(p.ctx.Context)
 	defer tell(nil)
 	result, stuck := make(chan error, 1), make(chan struct{}, 1)
@@ -86,7 +85,7 @@ func (w *partitionWorker) callHandler(
 			tell(ErrHandOver)
 			moved, graceEnd = nil, time.After(w.grace)
 		case <-recovered:
-			failures.end()
+			p.failures.recovered()
 		case <-graceEnd:
 			p.endGrace()
 		case <-stuck:

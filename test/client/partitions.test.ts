@@ -93,3 +93,57 @@ test("a frozen owner sees on its signal that it is deposed, before any timer", a
   await t.advance(25_000);
   expect(owners.map(({ signal }) => signal.aborted)).toEqual([true, false]);
 });
+
+/** A call lasts for `ms` and fails, unless it `returns`. It sets a note at `noteMs`. */
+type Call = { readonly ms: number; readonly noteMs?: number; readonly returns?: true };
+const fails: Call = { ms: 0 };
+
+// biome-ignore format: one case per line.
+test.each<[string, Call[], string[]]>([
+  ["calls that time out are a series", [{ ms: 127_000 }, { ms: 127_000 }], ["failing"]],
+  ["a call that outlasts all timeouts is no failure", [{ ms: 160_000 }, fails], []],
+  ["progress ends a series", [fails, fails, { ms: 9000, noteMs: 2000 }, fails], ["failing", "row 7"]],
+  ["a series can follow progress", [{ ms: 9000, noteMs: 2000 }, fails, fails], ["row 7", "failing"]],
+  ["an early note hides no failure", [fails, fails, { ms: 9000, noteMs: 0 }, { ms: 0, returns: true }], ["failing", ""]],
+  ["an early note follows the series", [fails, fails, { ms: 9000, noteMs: 0, returns: true }], ["failing", "row 7"]],
+])("%s", async (_, calls, expected) => {
+  const t = await begin({ nodes: 1 });
+  const hf = t.connect();
+  const running: [Partition, (error?: Error) => void][] = [];
+  const fn = (partition: Partition): Promise<void> =>
+    new Promise((resolve, reject) => running.push([partition, e => (e ? reject(e) : resolve())]));
+  void hf.partitions("s", { count: 1 }).work(fn, { onError() {} });
+  const shown = [""];
+  const pass = async (ms: number): Promise<void> => {
+    await t.advance(ms);
+    await t.advance(100);
+    const { holders } = await t.until(hf.call("lock.inspect", { name: "s/0" }));
+    const progress = (holders[0]?.progress ?? "").replace(/ for \d+ s: boom$/, "");
+    if (progress !== shown.at(-1)) shown.push(progress);
+  };
+  for (const { ms, noteMs, returns } of calls) {
+    while (running.length === 0) await pass(100);
+    const [partition, end] = running.pop()!;
+    if (noteMs !== undefined) {
+      await pass(noteMs);
+      partition.annotate("row 7");
+    }
+    await pass(ms);
+    end(returns ? undefined : new Error("boom"));
+    await pass(0);
+  }
+  expect(shown.slice(1)).toEqual(expected);
+});
+
+test("a note of onError is not progress", async () => {
+  const t = await begin({ nodes: 1 });
+  const hf = t.connect();
+  let fail = (): void => {};
+  const fn = (): Promise<void> => new Promise((_, reject) => (fail = () => reject(new Error("x"))));
+  const onError = (_: unknown, partition: Partition): void => partition.annotate("waiting");
+  void hf.partitions("s", { count: 1 }).work(fn, { onError });
+  for (let call = 0; call < 2; call++) await t.advance(70_000).then(() => fail());
+  await t.advance(500);
+  const { findings } = await t.until(hf.call("diagnosis.list", {}));
+  expect(findings).toMatchObject([{ code: "partitions-failing" }]);
+});

@@ -20,31 +20,50 @@ def test_the_pause_doubles_from_the_fifth_immediate_failure_up_to_its_limit():
     assert (pause.until, pause.is_active) == (0, False)
 
 
-class Held:
-    def __init__(self):
-        self.notes = []
-
-    def annotate(self, note):
-        self._annotated = note
-        self.notes.append(note)
-
-
-def test_a_long_call_ends_a_series_of_failures():
-    held = Held()
-    progress = FailureProgress(held)
-    for began_at, now in [(0, 500), (1000, 2999), (5000, 95_000), (96_000, 96_000)]:
-        progress.failed(KeyError("id"), began_at, now)
-    assert held.notes == ["failing for 2 s: 'id' (KeyError)", ""]
-    progress.failed(ValueError("é" * 300), 97_000, 97_000)
-    assert held.notes[-1].startswith("failing for 1 s: é")
-    assert len(held.notes[-1].encode()) <= 256
+def notes_of(*calls):
+    """Each call has a duration, an error or None, and optionally the time of a note."""
+    notes, now = [], 0
+    progress = FailureProgress(notes.append)
+    for took_ms, error, *noted_ms in calls:
+        progress.call_began(now)
+        for ms in noted_ms:
+            progress.noted("row 7", now + ms)
+        progress.call_ended(error, now + took_ms)
+        now += took_ms + 1000
+    return notes
 
 
-def test_the_progress_of_the_function_is_not_cleared():
-    held = Held()
-    progress = FailureProgress(held)
-    progress.failed(KeyError(), 0, 0)
-    progress.failed(KeyError(), 0, 0)
-    held.annotate("row 7")
-    progress.end_series()
-    assert held.notes == ["failing for 0 s: KeyError", "row 7"]
+FAILS = (0, KeyError("id"))
+SHOWN = "failing for 1 s: 'id' (KeyError)"
+
+
+def test_a_call_that_outlasts_the_usual_timeouts_ends_a_series_of_failures():
+    assert notes_of(FAILS, (127_000, KeyError())) == ["failing for 128 s: KeyError"]
+    assert notes_of(FAILS, FAILS, (160_000, KeyError()), FAILS) == [SHOWN, ""]
+
+
+def test_a_long_error_is_truncated():
+    [note] = notes_of(FAILS, (0, ValueError("é" * 300)))
+    assert note.startswith("failing for 1 s: é")
+    assert len(note.encode()) <= 256
+
+
+def test_progress_ends_a_series_of_failures():
+    works = (60_000, KeyError(), 2000)
+    assert notes_of(FAILS, FAILS, works, FAILS, FAILS) == [SHOWN, "row 7", SHOWN]
+
+
+def test_a_note_at_the_start_of_a_call_waits_for_the_end_of_the_series():
+    assert notes_of(FAILS, FAILS, (5000, None, 1999)) == [SHOWN, "row 7"]
+    notes = notes_of(FAILS, FAILS, (5000, KeyError(), 0), (0, None))
+    assert notes == [SHOWN, "failing for 7 s: KeyError", ""]
+
+
+def test_a_note_between_calls_is_not_progress():
+    notes = []
+    progress = FailureProgress(notes.append)
+    for now in (0, 10_000):
+        progress.call_began(now)
+        progress.call_ended(KeyError(), now + 5000)
+        progress.noted("waiting", now + 5000)
+    assert notes == ["waiting", "failing for 10 s: KeyError"]

@@ -32,6 +32,7 @@ class Driver:
         self.endpoints: dict[str, list[str]] = {}
         self.for_threads: dict[str, dict[str, Any]] = {}
         self.threaded: dict[str, Any] = {}
+        self.latest_grants: dict[str, Any] = {}
         self.results: dict[str, Any] = {}
         self.tasks: dict[str, asyncio.Task[None]] = {}
         self.stops: dict[str, asyncio.Event] = {}
@@ -225,6 +226,7 @@ class Driver:
             self.tell(name, event="interrupted", token=held.token, asLoss=as_loss)
 
         async def perform(held: Any) -> None:
+            self.latest_grants[name] = held
             described = {field: getattr(held, field) for field in fields}
             self.tell(name, event="run", token=held.token, call=next(calls), **described)
             finished = asyncio.get_running_loop().create_future()
@@ -382,6 +384,9 @@ class Driver:
             finished.set_exception(WorkFailed(command["error"]))
         else:
             finished.set_result(command.get("settles", False))
+
+    async def do_annotate(self, command: dict[str, Any]) -> None:
+        self.latest_grants[command["of"]].annotate(command["progress"])
 
     async def do_drain(self, command: dict[str, Any]) -> None:
         self.stops[command["of"]].set()

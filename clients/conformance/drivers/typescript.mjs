@@ -15,6 +15,7 @@ const results = new Map();
 const controllers = new Map();
 /** For each command, the callbacks that end its functions in progress, oldest first. */
 const runs = new Map();
+const latestGrants = new Map();
 
 const tell = (of, what) => process.stdout.write(`${JSON.stringify({ of, ...what })}\n`);
 const limits = ({ timeoutMs }) => (timeoutMs === undefined ? {} : { timeoutMs });
@@ -35,6 +36,7 @@ function functionOf({ as, client, ...kind }, describe = () => ({})) {
   const wrap = cause => Promise.reject(wraps ? new Error("the write failed", { cause }) : cause);
   if (writes) return () => hf.kv.put("a", "1").catch(wrap);
   return held => {
+    latestGrants.set(as, held);
     const { token } = held;
     const { signal } = unaware ? new AbortController() : held;
     const interrupted = () => {
@@ -220,6 +222,7 @@ const ACTIONS = {
     scheduleOf(job).stop({ at: dateOf(atMs), reason, grace: graceMs }),
   pause: ({ forMs, reason, ...job }) => scheduleOf(job).pause({ for: forMs, reason }),
   finish: ({ of, ...how }) => runs.get(of).shift()(how),
+  annotate: ({ of, progress }) => latestGrants.get(of).annotate(progress),
   drain: ({ of }) => controllers.get(of).abort(),
   cancel: ({ of }) => controllers.get(of).abort(),
 };

@@ -75,6 +75,28 @@
     - { request: cleared, op: lock.annotate, params: { progress: "" } }
     - { untold: lock.release }
 
+- name: progress ends the series of failures of a partition's function
+  why: a healthy function whose stream is closed regularly would be reported as failing
+  client: { ttlMs: 300000 }
+  hold: [partition.observe, lock.annotate]
+  steps:
+    - { call: worker, do: own, set: s, count: 8 }
+    - { request: shares, op: partition.observe }
+    - { answer: shares }
+    - { event: share, stream: shares, revision: 1, joined: true, partitions: [3] }
+    - { told: worker, event: run, call: 1 }
+    - { call: first, do: finish, of: worker, error: boom }
+    - { told: worker, event: run, call: 2 }
+    - { pause: 2100 }
+    - { call: works, do: annotate, of: worker, progress: row 7 }
+    - { request: progress, op: lock.annotate, params: { progress: row 7 } }
+    - { answer: progress }
+    - { result: works }
+    - { call: second, do: finish, of: worker, error: closed }
+    - { told: worker, event: run, call: 3 }
+    - { call: third, do: finish, of: worker, error: boom }
+    - { untold: lock.annotate }
+
 - name: a run that hangs beyond its maxRun is reported once, and keeps its claim
   why: no further run starts, and the workers would say nothing
   client: { ttlMs: 10000 }

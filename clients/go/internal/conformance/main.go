@@ -38,7 +38,7 @@ type command struct {
 	FixedToken, User, Password                  string
 	TLS, Settles, Unaware, Closes, Writes       bool
 	FinishOnClose                               bool
-	TZ, OnAbandon                               string
+	TZ, OnAbandon, Progress                     string
 	EveryMs, AtMs, FromMs, ToMs, ForMs, GraceMs *int64
 	Description, Reason, Logs                   string
 	Private, DryRun, Quits                      bool
@@ -174,8 +174,9 @@ type task struct {
 	done    chan struct{}
 	result  any // set before done is closed
 
-	mu    sync.Mutex
-	calls []chan error // ends each function in progress, oldest first
+	mu        sync.Mutex
+	calls     []chan error        // ends each function in progress, oldest first
+	partition *holdfast.Partition // of the latest call of own
 }
 
 var (
@@ -241,6 +242,13 @@ type workError string
 
 func (e workError) Error() string        { return string(e) }
 func (e workError) Is(target error) bool { return target == errWork }
+
+func (t *task) annotate(progress string) error {
+	t.mu.Lock()
+	p := t.partition
+	t.mu.Unlock()
+	return p.Annotate(p.Context(), progress)
+}
 
 func (t *task) finish(c *command) {
 	t.mu.Lock()
@@ -409,6 +417,9 @@ func (t *task) executeLasting(ctx context.Context, hf *holdfast.Client, c *comma
 		}
 		var calls atomic.Int64
 		handle := func(ctx context.Context, p *holdfast.Partition) error {
+			t.mu.Lock()
+			t.partition = p
+			t.mu.Unlock()
 			return t.perform(ctx, p.Token(), fields{"index": p.Index, "call": calls.Add(1)})
 		}
 		return hf.Partitions(c.Set, c.Count, options...).Work(ctx, handle, c.workOptions(t)...)
@@ -547,6 +558,9 @@ func main() {
 		case "finish":
 			tasks[c.Of].finish(c)
 			t.report(nil, nil)
+		case "annotate":
+			owner := tasks[c.Of]
+			go func() { t.report(nil, owner.annotate(c.Progress)) }()
 		case "cancel", "drain":
 			tasks[c.Of].cancel()
 			t.report(nil, nil)

@@ -7,17 +7,26 @@ import { messageOf } from "../base/thrown.js";
 import type { Cancel, Platform } from "../platform.js";
 import { textWithin } from "../protocol/text.js";
 
-/** Longer than the usual timeouts, after which a function fails without having done any work. */
-const RECOVERED_MS = 90_000;
+/**
+ * A function that reports no progress must be able to recover too. This time exceeds the usual
+ * timeouts, including Linux's 127 s for a connection.
+ */
+const RECOVERED_MS = 160_000;
+/** An earlier note, such as "connecting", announces work that may still fail. */
+const MIN_PROGRESS_MS = 2000;
 const MAX_PROGRESS_BYTES = 256;
 
 export class FailureSeries {
   readonly #platform: Platform;
   readonly #annotate: (progress: string) => void;
-  #callSinceMs = 0;
+  /** Null between calls. */
+  #callSinceMs: number | null = null;
+  #hasProgressed = false;
   /** When the first call of the series failed, or null if there is no series. */
   #sinceMs: number | null = null;
   #isShown = false;
+  /** The note that replaces the failure when the series ends. */
+  #deferred = "";
   #cancelRecovery: Cancel | null = null;
 
   constructor(platform: Platform, annotate: (progress: string) => void) {
@@ -27,37 +36,56 @@ export class FailureSeries {
 
   callBegan(): void {
     this.#callSinceMs = this.#platform.monotonicMs();
+    this.#hasProgressed = false;
+    this.#deferred = "";
     if (this.#sinceMs !== null)
-      this.#cancelRecovery = this.#platform.after(RECOVERED_MS, () => this.end());
+      this.#cancelRecovery = this.#platform.after(RECOVERED_MS, () => this.#end());
+  }
+
+  callReturned(): void {
+    this.#callSinceMs = null;
+    this.#end();
   }
 
   callFailed(error: unknown): void {
     this.stop();
+    const hasWorked = this.#hasProgressed || this.#callMs() >= RECOVERED_MS;
+    this.#callSinceMs = null;
     const nowMs = this.#platform.monotonicMs();
-    if (this.#sinceMs === null) {
-      this.#sinceMs = nowMs - this.#callSinceMs < RECOVERED_MS ? nowMs : null;
-      return;
+    if (hasWorked) this.#end();
+    else if (this.#sinceMs === null) this.#sinceMs = nowMs;
+    else {
+      const progress = failingProgress(nowMs - this.#sinceMs, messageOf(error));
+      this.#annotate(textWithin(progress, MAX_PROGRESS_BYTES));
+      this.#isShown = true;
     }
-    const progress = failingProgress(nowMs - this.#sinceMs, messageOf(error));
-    this.#annotate(textWithin(progress, MAX_PROGRESS_BYTES));
-    this.#isShown = true;
   }
 
-  /** Must be called when the function has set its own progress. */
-  replaced(): void {
-    this.#isShown = false;
-  }
-
-  end(): void {
-    this.stop();
-    if (this.#isShown) this.#annotate("");
-    this.#isShown = false;
-    this.#sinceMs = null;
+  /** Sends a note of the function. A note that is not progress must not hide the failures. */
+  noted(note: string): void {
+    if (this.#callMs() >= MIN_PROGRESS_MS) {
+      this.#hasProgressed = true;
+      this.#isShown = false;
+      this.#end();
+    }
+    if (this.#isShown) this.#deferred = note;
+    else this.#annotate(note);
   }
 
   /** Cancels the timer, which would keep the process alive. */
   stop(): void {
     this.#cancelRecovery?.();
     this.#cancelRecovery = null;
+  }
+
+  #callMs(): number {
+    return this.#callSinceMs === null ? 0 : this.#platform.monotonicMs() - this.#callSinceMs;
+  }
+
+  #end(): void {
+    this.stop();
+    if (this.#isShown) this.#annotate(this.#deferred);
+    this.#isShown = false;
+    this.#sinceMs = null;
   }
 }

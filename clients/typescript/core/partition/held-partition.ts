@@ -1,4 +1,5 @@
 /** One grant of a partition's lock: the calls of the worker's function, and the hand-over. */
+import { checkText } from "../arguments.js";
 import { afterAny, sleep } from "../base/sleep.js";
 import { FunctionFailed, HandOverAsked, LockLostError, StuckError } from "../errors.js";
 import { HeldGrant, isLossOf } from "../lock/held.js";
@@ -28,8 +29,8 @@ export class HeldPartition extends HeldGrant implements Partition {
   }
 
   override annotate(progress: string): void {
-    super.annotate(progress);
-    this.#failures.replaced();
+    checkText("progress", progress);
+    this.#failures.noted(progress);
   }
 
   override lose(error: LockLostError): void {
@@ -89,10 +90,10 @@ export class HeldPartition extends HeldGrant implements Partition {
       } catch (error) {
         thrown = { error };
       }
-      if (thrown === null || this.#repeatsOrderToStop(thrown.error)) this.#failures.end();
+      if (thrown === null || this.#repeatsOrderToStop(thrown.error)) this.#failures.callReturned();
       else {
-        onError(thrown.error, call);
         this.#failures.callFailed(thrown.error);
+        onError(thrown.error, call);
       }
       // A function may subscribe to something and return, so only a failure stops its tasks.
       kept = thrown === null ? call : null;

@@ -43,8 +43,6 @@ class Held(Tenancy):
         "was_let_go"
     )
     _releasing = "lock.release"
-    #: The latest progress note, whether or not it has been sent.
-    _annotated: str | None = None
 
     def __init__(self, context: Context, lease: Lease, granted: Fields) -> None:
         super().__init__(context, lease)
@@ -115,7 +113,7 @@ class Held(Tenancy):
 
     def annotate(self, progress: str) -> None:
         """Attaches a progress note to the lock for operators to see, replacing any earlier note."""
-        self._progress = self._annotated = clipped(progress)
+        self._progress = clipped(progress)
         if self._reports is None or self._reports.done():
             self._reports = self._context.spawn(self._report())
 

@@ -7,6 +7,7 @@ from typing import Any, Callable
 
 from .._core.lease import Lease
 from .._core.platform import FOREVER, Fields
+from .._core.wire import clipped
 from ..errors import HoldfastError, LockLost
 from .attempt import Attempt
 from .context import Context
@@ -37,6 +38,7 @@ class Partition(Held):
         self._told = asyncio.Event()
         self._attempt: Attempt | None = None
         self._grace: asyncio.TimerHandle | None = None
+        self._failures = FailureProgress(super().annotate)
 
     def __eq__(self, other: object) -> bool:
         """The objects of all calls under one grant are equal."""
@@ -72,6 +74,10 @@ class Partition(Held):
         if self._hand_over is not None:
             raise self.stop_error
         super().check()
+
+    def annotate(self, progress: str) -> None:
+        """Reports progress, which also ends a series of failures of the function."""
+        self._failures.noted(clipped(progress), self._context.now())
 
     def on_lost(self, callback: Callable[[LockLost], None]) -> None:
         """Calls `callback` once if the current call of the function must stop."""
@@ -124,14 +130,15 @@ class Partition(Held):
         self, work: Callable[[Any], Any], report: Callable[[Exception], None], *, cancels: bool
     ) -> None:
         """Calls `work` repeatedly until it is told to stop or has released the lock."""
-        backoff, progress = FIRST_BACKOFF, FailureProgress(self)
+        backoff = FIRST_BACKOFF
         call = _Call(self)
         while not (self.lost or self.is_released or self._context.is_closing):
             since = self._context.now()
             if call._aborted is not None:  # A function may start tasks and return.
                 call = _Call(self)
             self._attempt = Attempt(call, cancels=cancels)
-            healthy = self._context.loop.call_later(HEALTHY_AFTER, progress.end_series)
+            self._failures.call_began(since)
+            healthy = self._context.loop.call_later(HEALTHY_AFTER, self._failures.end_series)
             try:
                 error = (await self._attempt.run(work)).error
             finally:
@@ -139,15 +146,13 @@ class Partition(Held):
             # The listeners of finished calls would otherwise accumulate for as long as the grant.
             self._attempt, self._listeners, self._on_asked = None, [], []
             self._cancel_grace()
+            if not (self.lost or self.is_released):
+                self._failures.call_ended(error, self._context.now())
             is_echo = self.lost and isinstance(error, HoldfastError) and error.code == "NOT_HELD"
             if error is not None and not is_echo:
                 report(error)
             if self.lost or self.is_released:
                 return
-            if error is None:
-                progress.end_series()
-            else:
-                progress.failed(error, since, self._context.now())
             if self._context.now() - since >= LONGEST_BACKOFF * 1000:
                 backoff = FIRST_BACKOFF
             await wait_for(self._told, backoff)
