@@ -108,6 +108,21 @@ describe("a full budget names its largest consumer, and the advice makes room:",
     expect(w.budgets()).toEqual([]);
   });
 
+  test("dead items", () => {
+    const w = new World();
+    const name = "mails";
+    w.do("queue.configure", { name, maxAttempts: 1 });
+    w.until("queue.push", () => ({ name, value: VALUE }));
+    const { lease } = w.do("lease.grant", { ttlMs: 600_000 });
+    while (w.do("queue.inspect", { name }).ready > 1) {
+      const [{ token }] = w.do("queue.claim", { name, lease }).items;
+      w.do("queue.nack", { name, token });
+    }
+    const [finding] = w.budgets();
+    expect(finding?.advice).toContain("holdfast queue purge mails --dead");
+    expect(finding?.advice).not.toMatch(/--all|workers/);
+  });
+
   test("dedupe keys of finished items", () => {
     const w = new World();
     const item = (n: number) => ({ name: "hooks", value: "", dedupeKey: `${n}`.padEnd(256, "x") });

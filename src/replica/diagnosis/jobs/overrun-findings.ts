@@ -76,6 +76,11 @@ function normsOf({ job }: JobSubject, slot: number, usual: readonly number[]): N
 }
 
 const OVERLAP = "An earlier run was still in progress.";
+const OTHER_REMEDY = {
+  skip: ", or set overlap to allow or wait",
+  wait: ", or set overlap to allow if they can safely run at the same time",
+  allow: "",
+} as const;
 
 /** `runs` are the job's latest records, newest first. A single skipped time is normal. */
 export function skippedFinding(subject: JobSubject, runs: readonly JobRun[]): Finding | null {
@@ -91,8 +96,7 @@ export function skippedFinding(subject: JobSubject, runs: readonly JobRun[]): Fi
         ...(lastSlot === slot ? { slot } : { slot, lastSlot }),
         state: "skipped",
       })),
-      advice:
-        "Check whether a run hangs. If runs normally take this long, schedule them less often, or set overlap to allow or wait.",
+      advice: `Check whether a run hangs. If runs normally take this long, schedule them less often${OTHER_REMEDY[subject.job.definition.overlap]}.`,
     });
   // Consecutive skipped times share one record.
   const series = scheduled.find(

@@ -214,7 +214,8 @@ function failingFunctions(
     ),
     sinceMs,
     waitingCount: 0,
-    advice: "Check the workers' logs, and fix the cause. The workers retry automatically.",
+    advice:
+      "Check the workers' logs, and fix the cause. The workers retry automatically. If the error is normal, let the function return or report its progress.",
     ...command(moment, "partitions", "show", name),
   };
 }

@@ -1,5 +1,6 @@
 /** Describes the consumers of a budget, and how to make them smaller. */
 import { plural } from "holdfast-protocol";
+import { type ReadonlyState, viewWorkQueue } from "../../../state/index.js";
 import { type Moment, quotedCommand, type Sees } from "../findings/finding.js";
 import { commandText, shownText } from "../findings/words.js";
 import type { Consumer, ConsumerKind } from "./consumers.js";
@@ -12,7 +13,12 @@ interface Texts {
   /** Precedes the name if it is an owner's name, which only administrators may see. */
   readonly owner?: string;
   /** `name` is "NAME" if the consumer is not a single object that the caller may see. */
-  readonly advice?: (moment: Moment, name: string, consumer: Consumer) => string;
+  readonly advice?: (
+    moment: Moment,
+    name: string,
+    consumer: Consumer,
+    state: ReadonlyState,
+  ) => string;
 }
 
 export const FORGET_JOBS =
@@ -32,6 +38,17 @@ function deleteKeys({ bytes }: Moment, _: string, { name, isPrefix, isMixed }: C
     : `If the key is no longer needed, delete it with ${line}.`;
 }
 
+/** Offers `--all` last, because it also deletes the items that workers have yet to process. */
+function shrinkQueue(moment: Moment, name: string, queue: Consumer, state: ReadonlyState): string {
+  const purge = (flag: string): string => quotedCommand(moment, "queue", "purge", name, flag);
+  if (queue.isPrefix || queue.name === "")
+    return `Start more workers, or delete dead items with ${purge("--dead")}, or all items with --all. Add --prefix for many queues.`;
+  const { dead, ...others } = viewWorkQueue(state, name).counts;
+  return dead > Object.values(others).reduce((sum, count) => sum + count)
+    ? `Most of the queue's items are dead. Fix the cause of their errors and requeue them, or delete them with ${purge("--dead")}.`
+    : `Start more workers, or delete all items with ${purge("--all")} if none is needed any more.`;
+}
+
 const TEXTS: { readonly [Kind in ConsumerKind]: Texts } = {
   key: { noun: "key", advice: deleteKeys },
   lock: {
@@ -42,8 +59,7 @@ const TEXTS: { readonly [Kind in ConsumerKind]: Texts } = {
   waiters: { noun: "lock request" },
   queue: {
     noun: "queue",
-    advice: (moment, name) =>
-      `Start more workers, or delete items that are no longer needed with ${quotedCommand(moment, "queue", "purge", name, "--all")}, or with --dead.${name === "NAME" ? " Add --prefix for many queues." : ""}`,
+    advice: shrinkQueue,
   },
   "dedupe-keys": {
     noun: "queue",
@@ -104,7 +120,13 @@ export function consumerText({ bytes }: Moment, { kind, name, isPrefix, count }:
 }
 
 /** Returns null if the budget's own advice applies. */
-export function consumerAdvice(moment: Moment, consumer: Consumer): string | null {
+export function consumerAdvice(
+  state: ReadonlyState,
+  moment: Moment,
+  consumer: Consumer,
+): string | null {
   const { kind, name, isPrefix } = consumer;
-  return TEXTS[kind].advice?.(moment, isPrefix || name === "" ? "NAME" : name, consumer) ?? null;
+  return (
+    TEXTS[kind].advice?.(moment, isPrefix || name === "" ? "NAME" : name, consumer, state) ?? null
+  );
 }

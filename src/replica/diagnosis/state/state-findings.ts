@@ -183,7 +183,7 @@ function reportOf(
     ...(name === "state" ? [state.entryFormat < SINCE.reserve ? NO_RESERVE : RESERVE] : []),
   ];
   const isHidden = largest !== undefined && largest.name !== all[0]?.name;
-  const specific = largest && consumerAdvice(moment, largest);
+  const specific = largest && consumerAdvice(state, moment, largest);
   return {
     code,
     sentences,
