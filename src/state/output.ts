@@ -35,6 +35,8 @@ export interface RequestEnd {
   readonly revision: number;
   /** How long the request held the lock or waited, in cluster time. */
   readonly heldMs: number;
+  /** How long the lock had been held when its progress last changed. Absent without progress. */
+  readonly progressAfterMs?: number;
   /** Who broke the lock, if it was broken. */
   readonly blame?: Blame;
   /** Set if the lock was broken because its user lost the permission for it. */

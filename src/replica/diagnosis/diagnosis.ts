@@ -12,6 +12,7 @@ import type { ReplicatedLog } from "../../log/port/index.js";
 import { SINCE, type StateMachine } from "../../state/index.js";
 import type { FindingCount } from "../coordinator/index.js";
 import type { ExpiringTokens } from "../features/access/expiring-tokens.js";
+import type { FailureSeries } from "../features/activity/failure-series.js";
 import type { FleetLoad } from "../features/leases/fleet-load.js";
 import type { LastKeepAlives, SilentLease } from "../features/leases/last-keepalives.js";
 import { StandbyWatch } from "../features/monitoring/standby-watch.js";
@@ -87,6 +88,7 @@ interface DiagnosisCore {
   readonly lastKeepAlives: LastKeepAlives;
   readonly fleet: FleetLoad;
   readonly workerRecords: WorkerRecords;
+  readonly activity: { readonly failures: FailureSeries };
   readonly fingerprints: { readonly recent: readonly Fingerprint[] };
   readonly gate: { run(action: () => void): void };
   readonly limits: { readonly electionTimeoutMs: number };
@@ -217,7 +219,8 @@ export class Diagnosis {
     const times = { nowMs: clusterTime.estimateMs(), wallMs: wall.nowMs() };
     const workersOf = (queue: string): RecentWorker[] =>
       recentWorkers(this.#core.workerRecords, this.#core.machine.state, queue, times.nowMs);
-    return { bytes, ...times, isQuiet, zoneConflicts: this.#zoneConflicts, workersOf };
+    const { failures } = this.#core.activity;
+    return { bytes, ...times, isQuiet, failures, zoneConflicts: this.#zoneConflicts, workersOf };
   }
 
   /** The current state of the members, with the reports from the last survey. */

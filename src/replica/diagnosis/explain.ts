@@ -26,6 +26,7 @@ import { presented } from "./findings/presentation.js";
 import { shownText } from "./findings/words.js";
 import { examineJob } from "./jobs/examine-job.js";
 import { jobUse } from "./jobs/job-use.js";
+import { crashLoop } from "./locks/crash-loop.js";
 import { deadlockFinding, hasStandbys } from "./locks/deadlocks.js";
 import { lockFinding, missingHolder, restoredHolder, silentHolder } from "./locks/lock-findings.js";
 import { similarNames } from "./names.js";
@@ -164,7 +165,8 @@ function ownFindings(
   const isOutranked = ofCycle?.severity === "notice" && ofHolder?.severity === "warning";
   const ofLock = isSilent
     ? (restoredHolder(state, moment, facts) ?? silentHolder(moment, facts, lastKeepAlive))
-    : ((isOutranked ? ofHolder : ofCycle) ?? ofHolder ?? missingHolder(state, moment, facts));
+    : ((isOutranked ? ofHolder : ofCycle) ?? ofHolder);
+  const ofPermanent = missingHolder(state, moment, facts) ?? crashLoop(state, moment, facts);
   // The survey's oldest claim may have ended since.
   const claims = diagnosed.claims.get(name);
   const isClaimed = state.workQueues.claimed(claims?.oldest.token ?? 0) !== undefined;
@@ -176,7 +178,7 @@ function ownFindings(
       (key === undefined || (key !== ofLock?.key && state.kv.has(key))),
   );
   return [
-    ...(ofLock === null ? [] : [ofLock]),
+    ...[ofLock, ofPermanent].filter(one => one !== null),
     ...surveyed,
     ...setFindings(state, moment, name, diagnosed),
     ...failingWorker(moment, viewWorkQueue(state, name)),

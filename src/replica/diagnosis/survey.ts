@@ -24,6 +24,7 @@ import { MAX_SILENT, type SilentLease } from "../features/leases/last-keepalives
 import { byUrgency, type Finding, type Moment, needsPerson } from "./findings/finding.js";
 import { examineJob } from "./jobs/examine-job.js";
 import type { Observation, Observations } from "./jobs/job-observation.js";
+import { crashLoop } from "./locks/crash-loop.js";
 import { type Cycle, deadlockFinding, WaitCycles } from "./locks/deadlocks.js";
 import {
   isElection,
@@ -296,8 +297,10 @@ function* permanentLocks({ machine, moment }: SurveyInput, all: Collected) {
     const names: string[] = [];
     state.expectations.lock.scan(from, null, name => names.push(name) <= LOCKS_A_STEP);
     from = names[LOCKS_A_STEP] ?? null;
-    for (const name of names.slice(0, LOCKS_A_STEP))
-      all.add(missingHolder(state, moment, lockFacts(state, name)));
+    for (const name of names.slice(0, LOCKS_A_STEP)) {
+      const facts = lockFacts(state, name);
+      all.add(missingHolder(state, moment, facts) ?? crashLoop(state, moment, facts));
+    }
     if (from !== null) yield;
   }
 }

@@ -27,6 +27,9 @@ export { MAX_PERIODS, scheduleOf } from "./periods.js";
 export { externalJob } from "./requests.js";
 export { gapAround, isRepeatable, scheduledSinceMs, standingOf, wasStopped } from "./standing.js";
 
+/** Returns the name of the lock that a claim on this run holds. */
+export const runLock = (job: string, slot: number): string => Slots.queueOf(job, slot);
+
 /** One attempt of a run. */
 export type JobAttempt = Omit<SlotRun, "slot">;
 

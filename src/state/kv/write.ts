@@ -255,7 +255,9 @@ function reportEnd(
   const fence = extra.fence > 0 ? extra.fence : token;
   const { revision } = state;
   const heldMs = state.now.ms - since.ms;
-  const end: RequestEnd = { name, key, token: fence, lease, reason, revision, heldMs };
+  const plain: RequestEnd = { name, key, token: fence, lease, reason, revision, heldMs };
+  const end =
+    extra.progressMs === 0 ? plain : { ...plain, progressAfterMs: extra.progressMs - since.ms };
   const reported: RequestEnd =
     removal.cause === "broken" ? { ...end, ...withoutCause(removal) } : end;
   if (granted) state.applying.out.grantEnded(reported);

@@ -2,6 +2,7 @@
 import type { ResultOf } from "holdfast-protocol";
 import type { Bytes } from "../../../base/ports.js";
 import type { RecentWorker } from "../../features/queues/recent-workers.js";
+import type { FailureSeries } from "../../features/activity/failure-series.js";
 import type { ZoneConflicts } from "../members/zone-conflicts.js";
 import { commandText } from "./words.js";
 
@@ -88,6 +89,8 @@ export interface Moment {
   readonly zoneConflicts?: ZoneConflicts | undefined;
   /** Returns the workers that have recently completed or failed items of a queue. */
   readonly workersOf?: (queue: string) => readonly RecentWorker[];
+  /** What this node has observed of the grants that have ended. */
+  readonly failures?: FailureSeries;
 }
 
 export const SEVERITIES: readonly Severity[] = ["critical", "warning", "notice"];

@@ -1,7 +1,7 @@
 /** Collects the findings about one job. A job has at most one finding with each code. */
 import { type Job, jobsShare, listJobRuns, type ReadonlyState } from "../../../state/index.js";
 import { calendarOf } from "../../features/jobs/timetable.js";
-import type { Finding, Moment } from "../findings/finding.js";
+import { type Finding, type Moment, needsPerson } from "../findings/finding.js";
 import {
   disputeFinding,
   isStale,
@@ -9,6 +9,7 @@ import {
   workersToCompare,
   zoneChangeFinding,
 } from "./declaration-findings.js";
+import { failingRun } from "./failing-run.js";
 import { jobFindings, lastAttempts } from "./job-findings.js";
 import {
   hasZoneChangedTwice,
@@ -78,6 +79,8 @@ export function examineJob(
         notDue(subject, obstaclesOf(state, job)) ?? notStarted(subject),
         noWorker(subject, lastedMs(seen.workerlessSinceMs)),
         staleFinding(subject, workers, lastedMs(seen.staleSinceMs)),
+        ...past.filter(needsPerson),
+        failingRun(state, subject),
         ...past,
         unscheduled(subject),
         lostHostFinding(subject, lost, lastedMs(seen.hostLostSinceMs)),

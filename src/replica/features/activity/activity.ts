@@ -5,6 +5,7 @@
  */
 import type { ItemOutcome, RequestEnd, StateMachine } from "../../../state/index.js";
 import { Attempts } from "./attempts.js";
+import { FailureSeries } from "./failure-series.js";
 import { Minutes } from "./minutes.js";
 
 /** The part of the replica's core that this module uses. */
@@ -17,6 +18,7 @@ export class Activity {
   readonly locks = new Minutes();
   readonly queues = new Minutes();
   readonly attempts = new Attempts();
+  readonly failures = new FailureSeries();
 
   constructor(core: ActivityCore) {
     this.#core = core;
@@ -26,8 +28,10 @@ export class Activity {
     this.locks.move(name, this.#core.machine.wallTimeMs, before, after);
   }
 
-  grantEnded({ name, heldMs }: RequestEnd): void {
+  grantEnded(end: RequestEnd): void {
+    const { name, heldMs } = end;
     const { state, wallTimeMs } = this.#core.machine;
+    this.failures.grantEnded(state, end);
     const waiters = state.lockQueues.get(name)?.reportedWaiters ?? 0;
     const bucket = this.locks.move(name, wallTimeMs, waiters, waiters);
     if (bucket === null) return;
@@ -44,6 +48,7 @@ export class Activity {
   /** Called after a snapshot was installed. The snapshot hides the events that led to it. */
   restored(): void {
     const { wallTimeMs } = this.#core.machine;
+    this.failures.restored();
     this.locks.restart(wallTimeMs);
     this.queues.restart(wallTimeMs);
   }

@@ -1,0 +1,96 @@
+/**
+ * Observes what the diagnosis needs to know about ended grants, and what the state does not keep:
+ * the failed terms of permanent locks, and the attempts of jobs that reported progress.
+ */
+import { jobOfLock } from "holdfast-protocol";
+import { expectationOf, type ReadonlyState, type RequestEnd } from "../../../state/index.js";
+
+/** An earlier note, such as "connecting", announces work that may still fail. */
+const MIN_PROGRESS_MS = 2_000;
+/** A shorter term has failed, even if its holder is still alive. */
+const INSTANT_MS = 2_000;
+/** A shorter term has failed, unless a holder that takes turns with others has handed it over. */
+export const BRIEF_TERM_MS = 10_000;
+/** A shorter term has failed if its lease expired. The term includes the wait for the expiry. */
+const CRASHED_TERM_MS = 180_000;
+/** Supervisors wait for up to five minutes before a restart. */
+const MAX_GAP_MS = 600_000;
+export const MAX_OBSERVED = 10_000;
+
+/** `afterMs` is how long the lock had been held when the holder's note last changed. */
+export const isProgress = (afterMs = 0): boolean => afterMs >= MIN_PROGRESS_MS;
+
+/** Consecutive terms of a permanent lock that have failed. All times are cluster times. */
+export interface FailedTerms {
+  readonly count: number;
+  /**
+   * A round begins with a holder that requested the lock after the previous round's first failure.
+   * A deployment stops the holders that were already waiting, so it is one round on any fleet.
+   */
+  readonly rounds: number;
+  /** The revision of the current round's first failure. */
+  readonly roundRevision: number;
+  readonly firstEndMs: number;
+  readonly lastEndMs: number;
+  readonly longestMs: number;
+}
+
+export class FailureSeries {
+  readonly #terms = new Map<string, FailedTerms>();
+  readonly #progressedAttempts = new Set<number>();
+
+  failedTerms(lock: string): FailedTerms | undefined {
+    return this.#terms.get(lock);
+  }
+
+  /** Whether the ended attempt of a job with this token had reported progress. */
+  hasProgressed(token: number): boolean {
+    return this.#progressedAttempts.has(token);
+  }
+
+  grantEnded(state: ReadonlyState, end: RequestEnd): void {
+    const { name } = end;
+    if (isProgress(end.progressAfterMs) && jobOfLock(name) !== null)
+      dropOldest(this.#progressedAttempts.add(end.token));
+    if (expectationOf(state, "lock", name)?.permanent !== true) return;
+    const before = this.#terms.get(name);
+    this.#terms.delete(name);
+    if (hasFailed(state, end))
+      dropOldest(this.#terms.set(name, extended(before, end, state.clusterTimeMs)));
+  }
+
+  /** An installed snapshot may hide the end of a series. */
+  restored(): void {
+    this.#terms.clear();
+  }
+}
+
+function dropOldest<Key>(table: Map<Key, unknown> | Set<Key>): void {
+  if (table.size > MAX_OBSERVED) table.delete(table.keys().next().value as Key);
+}
+
+/** A release does not say whether the holder has failed, so the circumstances must show it. */
+function hasFailed(state: ReadonlyState, end: RequestEnd): boolean {
+  const { name, lease, reason, heldMs } = end;
+  if (isProgress(end.progressAfterMs)) return false;
+  if (reason === "expired") return heldMs < CRASHED_TERM_MS;
+  if (heldMs >= BRIEF_TERM_MS) return false;
+  if (heldMs < INSTANT_MS) return true;
+  const earlier = state.lockQueues.get(name)?.recent().slice(1) ?? [];
+  return !earlier.some(one => one.lease === lease);
+}
+
+function extended(before: FailedTerms | undefined, end: RequestEnd, nowMs: number): FailedTerms {
+  const { token, revision, heldMs } = end;
+  if (before === undefined || nowMs - before.lastEndMs > MAX_GAP_MS) {
+    const times = { firstEndMs: nowMs, lastEndMs: nowMs, longestMs: heldMs };
+    return { count: 1, rounds: 1, roundRevision: revision, ...times };
+  }
+  return {
+    ...before,
+    ...(token > before.roundRevision ? { rounds: before.rounds + 1, roundRevision: revision } : {}),
+    count: before.count + 1,
+    lastEndMs: nowMs,
+    longestMs: Math.max(before.longestMs, heldMs),
+  };
+}
