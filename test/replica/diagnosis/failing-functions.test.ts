@@ -135,7 +135,8 @@ test("the observations are bounded, and a snapshot ends all series", () => {
     const attempt = { name: runLock(job, 1_000), token, progressAfterMs: 2_000 };
     series.grantEnded(state, attempt as RequestEnd);
   }
-  expect([0, 1].map(token => series.hasProgressed(token))).toEqual([false, true]);
+  series.grantEnded(state, { name, token: -1, progressAfterMs: 2_000 } as RequestEnd);
+  expect([-1, 0, 1].map(token => series.hasProgressed(token))).toEqual([false, false, true]);
   expect(["0", "1"].map(lock => series.failedTerms(lock)?.count)).toEqual([undefined, 1]);
   series.restored();
   expect(series.failedTerms("1")).toBeUndefined();
@@ -201,6 +202,25 @@ describe("a run with retries left", () => {
     s.progress(key);
     expect(s.listed()).toEqual([]);
     expect(s.finish(key, "failed").listed()).toEqual([]);
+  });
+
+  test("does not hide the warning about a run that has finally failed", () => {
+    const s = new Story().define().run("failed", "disk full");
+    s.define({ everyMs: 24 * HOUR, retries: 20, maxRunMs: HOUR }).do("job.run", { job });
+    for (let n = 0; n < 3; n++) {
+      s.pass(3 * MINUTE);
+      s.finish(s.take(), "failed");
+    }
+    expect(s.explained().answer).toContain("disk full");
+  });
+
+  test("is not blamed for the old attempts of a time that is repeated", () => {
+    const s = new Story().define({ retries: 3 }).enlist();
+    const slot = s.untilDue();
+    for (let n = 0; n < 4; n++) s.finish(s.take(), "failed").pass(130_000);
+    s.run("done").do("job.request", { job, slot });
+    s.take();
+    expect(s.listed()).toEqual([]);
   });
 
   test("is not hidden by the notice about an earlier failure", () => {
