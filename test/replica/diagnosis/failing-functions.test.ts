@@ -89,6 +89,7 @@ describe("a permanent lock", () => {
     const w = new Service();
     play(w);
     expect(w.codes()).toEqual([]);
+    expect(w.do("diagnosis.explain", { name }).findings).toEqual([]);
   });
 
   test("has no finding after a rolling deployment and its rollback", () => {
