@@ -37,12 +37,16 @@ const MAX_RETURNS = 2;
 const MAX_REPAIRS = 3;
 /** A finding that outlasts a success by this time was not ended by that success. */
 const FINDING_LAG_MS = 60_000;
+/** A member that is away or behind for less than this time is probably restarting. */
+export const RESTART_MS = 60_000;
 /** The problems that a success disproves. A job with any other problem can still succeed. */
 const ENDED_BY_SUCCESS = /^(?:run-(?:failed|missed|late|long|skipped)|no-worker)$/;
 
 export interface Found extends Subject {
   readonly severity: Severity;
   readonly isMuted?: boolean;
+  /** Whether the finding begins a problem only after it has lasted for `RESTART_MS`. */
+  readonly mayBeRestart?: boolean;
   readonly details: Details;
 }
 
@@ -112,6 +116,8 @@ export interface Progress {
   readonly problems: Record<string, Problem>;
   /** The failures of each job that has any. Null until the cluster has reported totals. */
   counts: Record<string, number> | null;
+  /** When each finding with `mayBeRestart` appeared. The times are valid until `interrupt`. */
+  restarts?: Record<string, number> | undefined;
   /** The number of problems so far. */
   sequence: number;
   /** The message that is being delivered. It stays unchanged until the receiver accepts it. */
@@ -155,6 +161,7 @@ export function failureGrowth({ counts }: Progress, job: string, failures = 0): 
 /** Call this after a gap in the observations, which must not count towards `settleMs`. */
 export function interrupt(progress: Progress): void {
   for (const problem of Object.values(progress.problems)) problem.absentSinceMs = undefined;
+  progress.restarts = undefined;
 }
 
 /** Reports a problem again without waiting for its reminder. */
@@ -170,14 +177,39 @@ function noteRepair(problem: Problem, { atMs, details }: FailedAttempt): void {
   Object.assign(problem, { isWorse: true, details });
 }
 
+/**
+ * Returns the keys of the problems that a finding continues or begins. A finding about the cluster
+ * is named after the cluster ID, which a restore changes, so only its code identifies its problem.
+ * After a restore, release 0.7.0 has stored such a problem under both IDs.
+ */
+function keysOf({ problems }: Progress, found: Found): string[] {
+  if (found.kind !== "cluster") return [keyOf(found)];
+  const open = Object.entries(problems).filter(
+    ([, { code, kind, end }]) => code === found.code && kind === "cluster" && end?.isTold !== true,
+  );
+  return open.length === 0 ? [keyOf(found)] : open.map(([key]) => key);
+}
+
 /** Keeps the most severe finding of each problem. A member has two certificates, for example. */
-function findingsByKey({ findings }: Observation): Map<string, Found> {
+function findingsByKey(progress: Progress, { findings }: Observation): Map<string, Found> {
   const listed = new Map<string, Found>();
-  for (const found of findings) {
-    const key = keyOf(found);
-    if (!listed.has(key)) listed.set(key, found);
-  }
+  for (const found of findings)
+    for (const key of keysOf(progress, found)) if (!listed.has(key)) listed.set(key, found);
   return listed;
+}
+
+/** Removes the new findings that a restart can explain. A lasting lag is still reported. */
+function dropRestarts(progress: Progress, listed: Map<string, Found>, nowMs: number): void {
+  const before = progress.restarts;
+  progress.restarts = undefined;
+  for (const [key, { mayBeRestart }] of listed) {
+    const known = progress.problems[key];
+    if (mayBeRestart !== true || (known !== undefined && known.end === undefined)) continue;
+    const sinceMs = before?.[key] ?? nowMs;
+    if (nowMs - sinceMs >= RESTART_MS) continue;
+    progress.restarts = Object.assign(progress.restarts ?? {}, { [key]: sinceMs });
+    listed.delete(key);
+  }
 }
 
 /** Returns the job of each problem that has one. Stored names may be shortened. */
@@ -192,7 +224,8 @@ export function observe(progress: Progress, seen: Observation, rules: Rules): vo
   for (const [key, { end }] of Object.entries(problems))
     if (end?.isTold === true && Math.abs(seen.wallMs - end.atMs) > rules.settleMs)
       delete problems[key];
-  const listed = findingsByKey(seen);
+  const listed = findingsByKey(progress, seen);
+  dropRestarts(progress, listed, seen.monotonicMs);
   const failed = newFailures(progress, seen);
   const present = new Map(listed);
   for (const [key, found] of failed) if (!listed.has(key)) present.set(key, found);
@@ -361,7 +394,7 @@ const urgencyOf = ({ code, severity }: Problem): number =>
 /** Fills `sending` with the untold events, unless a message is still being delivered. */
 export function composeMessage(progress: Progress, seen: Observation, rules: Rules): void {
   if (progress.sending.length > 0) return;
-  const listed = findingsByKey(seen);
+  const listed = findingsByKey(progress, seen);
   const jobOf = jobsByName(seen);
   const sending: Event[] = [];
   let bytes = 0;

@@ -12,6 +12,7 @@ import {
   type JobFacts,
   type Observation,
   type Progress,
+  RESTART_MS,
 } from "./progress.js";
 import { NOTIFY_PREFIX } from "./store.js";
 
@@ -26,8 +27,6 @@ const MAX_JOBS = 20_000;
 /** Further failures of one observation are reported without their time and note. */
 const MAX_LOOKUPS = 50;
 const LOOKED_AT_RUNS = 50;
-/** A member that is away for less than this time is probably restarting. */
-const RESTART_MS = 60_000;
 const MAX_CAUSE_BYTES = 1_400;
 const MAX_SENTENCE_BYTES = 400;
 
@@ -114,7 +113,8 @@ function foundOf(finding: Finding): Found[] {
   if (code === CLUSTER_RESTORED) return [];
   if (code === "member-away" && sinceMs < RESTART_MS) return [];
   const [name, details] = [textOf(finding.name), detailsOf(finding)];
-  return [{ code, kind, name, severity, isMuted: muted !== undefined, details }];
+  const mayBeRestart = code === "member-behind" && sinceMs < RESTART_MS;
+  return [{ code, kind, name, severity, isMuted: muted !== undefined, mayBeRestart, details }];
 }
 
 function detailsOf({ code, summary, cause, advice, command, times }: Finding): Details {

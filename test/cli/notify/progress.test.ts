@@ -4,6 +4,7 @@ import { MAX_TEXT_LENGTH, messageOf } from "../../../src/cli/notify/message.js";
 import {
   composeMessage,
   type Found,
+  hashOf,
   interrupt,
   type JobFacts,
   MAX_PROBLEMS,
@@ -192,4 +193,64 @@ test("a problem that disappears before its first message is reported as past, wi
   expect(messageOf(progress().sending).text).toBe(
     "Past problem with lock `second`: It is stuck.\nThe problem began 60 s ago, and is no longer present.",
   );
+});
+
+const ofCluster = (name: string, code = "elections-repeated") =>
+  found(code, name, { kind: "cluster" });
+
+test("a problem of the cluster continues when a restore changes the cluster's ID", () => {
+  const { looks } = begin();
+  expect(looks(1, { findings: [ofCluster("old")] })).toEqual(["began elections-repeated"]);
+  const findings = [ofCluster("new"), ofCluster("new", "state-full")];
+  expect(looks(10, { findings })).toEqual(["began state-full"]);
+  expect(looks(6)).toEqual(["cleared elections-repeated", "cleared state-full"]);
+});
+
+test("a problem that release 0.7.0 has stored under two cluster IDs stays open", () => {
+  const { looks, progress, now } = begin();
+  const code = "elections-repeated";
+  for (const name of ["old", "new"])
+    progress().problems[hashOf(`${code} cluster ${name}`)] = {
+      id: name,
+      code,
+      kind: "cluster",
+      name,
+      severity: "warning",
+      beganMs: now(),
+      toldMs: now(),
+      returns: 0,
+      wasListed: true,
+    };
+  expect(looks(10, { findings: [ofCluster("new")] })).toEqual([]);
+  expect(looks(6)).toEqual([`cleared ${code}`, `cleared ${code}`]);
+});
+
+test("a problem that ended before a restore begins again under the new ID", () => {
+  const { looks, progress } = begin();
+  looks(1, { findings: [ofCluster("old"), found("state-differs", "n1", { kind: "member" })] });
+  looks(1, { findings: [ofCluster("old", "state-differs")] });
+  expect(looks(6)).toHaveLength(3);
+  expect(looks(1, { findings: [ofCluster("new")] })).toEqual(["began elections-repeated"]);
+  expect(Object.values(progress().problems)).toContainEqual(
+    expect.objectContaining({ name: "new", returns: 0 }),
+  );
+});
+
+test("a member's problem does not continue a problem of the cluster", () => {
+  const { look } = begin();
+  look({ findings: [ofCluster("id", "state-differs")] });
+  const ofMember = found("state-differs", "n1", { kind: "member" });
+  expect(look({ findings: [ofMember] })).toEqual(["began state-differs"]);
+});
+
+test("a small lag is reported only if it lasts, and then stays open", () => {
+  const { look, looks, progress } = begin();
+  const lag = { findings: [found("member-behind", "n2", { kind: "member", mayBeRestart: true })] };
+  expect([look(lag), look(), look(lag)].flat()).toEqual([]);
+  interrupt(progress());
+  expect(look(lag)).toEqual([]);
+  expect(look(lag)).toEqual(["began member-behind"]);
+  for (let round = 0; round < 10; round++) expect([look(), look(lag)].flat()).toEqual([]);
+  expect(looks(6)).toEqual(["cleared member-behind"]);
+  expect([look(lag), look()].flat()).toEqual([]);
 });

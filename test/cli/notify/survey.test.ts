@@ -30,3 +30,15 @@ test.each([
   const { findings } = await survey({ client, only: [prefix], calls: {} }, newProgress());
   expect(findings.map(({ code }) => code)).toEqual(codes);
 });
+
+test.each([
+  ["member-behind", 59_000, true],
+  ["member-behind", 60_000, false],
+  ["disk-full", 0, false],
+])("%s after %i ms may be a restart: %s", async (code, sinceMs, mayBeRestart) => {
+  const finding = { code, sinceMs, kind: "member", name: "n2", cause: "", advice: "" };
+  const result = { jobs: [], findings: [{ ...finding, severity: "warning" }], total: 1 };
+  const client = { call: async () => result } as unknown as Client;
+  const { findings } = await survey({ client, only: [""], calls: {} }, newProgress());
+  expect(findings).toMatchObject([{ mayBeRestart }]);
+});
