@@ -6,6 +6,7 @@ import { OPERATION_NAMES, OPERATION_TABLE, type OperationName } from "holdfast-p
 import type { RequestEnd } from "../../../state/index.js";
 import type { AuditEvent, Caller, Failure } from "../../coordinator/index.js";
 import { OF_CLUSTER } from "../../kernel/permissions/caller.js";
+import { RejectedLogins } from "./rejected-logins.js";
 
 export type AuditSink = (event: AuditEvent) => void;
 
@@ -62,6 +63,8 @@ const QUIET_MS = 60_000;
 const MAX_REMEMBERED = 1_000;
 
 const DENIED: ReadonlySet<string> = new Set(["PERMISSION_DENIED", "NOT_AUTHENTICATED"]);
+/** A client that keeps sending a wrong password is soon throttled. */
+const REJECTED: ReadonlySet<string> = new Set(["NOT_AUTHENTICATED", "TOO_MANY_LOGINS"]);
 
 export class Audit {
   readonly #sink: AuditSink;
@@ -71,6 +74,7 @@ export class Audit {
   /** A counter for /metrics. */
   refused = 0;
   wouldBeDenied = 0;
+  readonly rejectedLogins = new RejectedLogins();
 
   constructor(sink: AuditSink, nowMs: () => number) {
     this.#sink = sink;
@@ -81,6 +85,7 @@ export class Audit {
   ended(operation: OperationName, params: object, caller: Caller, failure: Failure | null): void {
     const isDenied = failure !== null && DENIED.has(failure.code);
     if (isDenied) this.refused++;
+    if (failure !== null && REJECTED.has(failure.code)) this.rejectedLogins.record(this.#nowMs());
     if (isDenied) this.#logDenial(operation, params, caller, failure.code, failure);
     else if (AUDITED.has(operation))
       this.#sink({
