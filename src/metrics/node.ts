@@ -4,6 +4,8 @@ import { counter, type Family, gauge } from "./family.js";
 /** Help texts, keyed by metric name without the `holdfast_` prefix. */
 const HELP: Readonly<Record<string, string>> = {
   applied_index: "The index of the last log entry that this node has applied.",
+  backup_last_success_timestamp_seconds:
+    "When the last backup was completed through any member, or 0 if none is known.",
   calls_denied_total: "Requests denied for lack of permission.",
   calls_would_be_denied_total: "Requests that would be denied if access control were enabled.",
   commands_appended_total: "Commands that this node appended to the log as the leader.",

@@ -1,4 +1,5 @@
 /** The public interface of the replica. See `coordinator/index.ts` for what the replica does. */
+export type { BackupTimesStore } from "./diagnosis/backups/backup-times.js";
 export type { FreeSpace } from "./diagnosis/members/disk-report.js";
 export type { Fingerprint, NodeHealth, ReadHealth } from "./diagnosis/members/node-report.js";
 export type { ZoneOffsets, ZoneReport } from "./diagnosis/members/zone-report.js";

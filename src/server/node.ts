@@ -25,6 +25,7 @@ import { IDENTITY_NAME } from "../storage/names.js";
 import { hostOf, listenAddresses } from "./addresses.js";
 import { AppliedIndexRecord } from "./applied-index.js";
 import { openAuditLog } from "./audit-log.js";
+import { BackupTimesFile } from "./backup-times-file.js";
 import { clientMemory } from "./client-memory.js";
 import { clientSockets } from "./client-sockets.js";
 import {
@@ -278,7 +279,7 @@ export async function startNode(
   const stopFollowing = (): void => {
     for (const one of [certificates, peers.certificates, heapMeter, data]) one?.stop();
   };
-  const { audit, applied, skipping } = filesOf(configuration, logger, stopFollowing);
+  const { audit, applied, stores, closeFiles } = filesOf(configuration, logger, stopFollowing);
   const [localAdminToken, space] = [drawLocalAdminToken(), new DiskSpace(bound.dataDirectory)];
   const certificateExpiries = endsOf(certificates, peers.certificates);
   const replica = createReplica({
@@ -291,7 +292,7 @@ export async function startNode(
     localAdminToken,
     onAudit: event => audit.write(event),
     version: VERSION,
-    ...skipping,
+    ...stores,
     ...replicaSettings(configuration, heap, certificates !== null, logger),
     health: healthOf(() => space.last(), certificateExpiries, describeZones, shortage, data),
     measureDisk: space.measure,
@@ -328,7 +329,7 @@ export async function startNode(
   let stopping: Promise<void> | null = null;
   const stop = (): Promise<void> => {
     stopFollowing();
-    stopping ??= Promise.all([applied.stop(), stopInOrder(api, replica)]).then(() => audit.close());
+    stopping ??= Promise.all([applied.stop(), stopInOrder(api, replica)]).then(closeFiles);
     return stopping;
   };
   try {
@@ -385,18 +386,21 @@ function clientUrlsOf(
 }
 
 /**
- * Opens the records of skipped commands and the audit log. On failure, calls `refused` and rethrows
- * the error.
+ * Opens the records of skipped commands and backups, and the audit log. On failure, calls
+ * `refused` and rethrows the error.
  */
 function filesOf(configuration: Configuration, logger: NodeLogger, refused: () => void) {
   try {
-    const skipping = {
+    const stores = {
+      backupTimes: new BackupTimesFile(configuration.dataDirectory),
       skipCommands: configuration.skipCommands ?? [],
       skipRecords: skipRecordsIn(configuration.dataDirectory),
       onWarning: (message: string): void => logger.warn(message),
     };
     const applied = new AppliedIndexRecord(configuration.dataDirectory);
-    return { skipping, applied, audit: openAuditLog(configuration, logger) };
+    const audit = openAuditLog(configuration, logger);
+    const closeFiles = () => stores.backupTimes.flushed().then(() => audit.close());
+    return { stores, applied, audit, closeFiles };
   } catch (error) {
     refused();
     throw error;

@@ -27,7 +27,7 @@ export { COMMANDS, checkPermission, estimateWork, newerOption } from "./command/
 export type { StateCounters } from "./counters.js";
 export { type Usual, usualOf } from "./diagnosis/durations.js";
 export { type Expectation, expectationOf } from "./diagnosis/expectations.js";
-export { muteOf } from "./diagnosis/mutes.js";
+export { muteKey, muteOf } from "./diagnosis/mutes.js";
 export { listExpectations, listMutes } from "./diagnosis/read.js";
 export { nextDeadlineMs } from "./due.js";
 export { SINCE } from "./formats.js";

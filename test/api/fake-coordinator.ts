@@ -242,6 +242,12 @@ export class FakeCoordinator implements Coordinator {
     setImmediate(() => done(this.copy(isLocal)));
   }
 
+  completedBackups = 0;
+
+  backupCompleted(): void {
+    this.completedBackups++;
+  }
+
   copyKeyspace(revision: number | null, done: (copy: KeyspaceCopy | Failure) => void): void {
     setImmediate(() => done(this.keyspace(revision)));
   }

@@ -42,6 +42,7 @@ const ORDER = [
   "diagnosis/jobs",
   "diagnosis/partitions",
   "diagnosis/members",
+  "diagnosis/backups",
   "diagnosis/state",
   "diagnosis/history",
   "diagnosis",

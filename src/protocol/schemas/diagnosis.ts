@@ -33,6 +33,7 @@ const Code = Type.Union(
     Type.Literal("standby-behind"),
     Type.Literal("certificate-ends"),
     Type.Literal("token-expires"),
+    Type.Literal("backups-stopped"),
     Type.Literal("state-differs"),
     Type.Literal("data-missing"),
     Type.Literal("disk-full"),

@@ -432,6 +432,8 @@ export interface Coordinator {
    * writes.
    */
   copyState(isLocal: boolean, done: (copy: StateCopy | Failure) => void): void;
+  /** Records that a backup has just been completed, for the diagnosis and the metrics. */
+  backupCompleted(): void;
   /**
    * Copies this node's own keyspace, which needs no leader. A null `revision` means the current
    * revision. Fails with `HISTORY_GONE` or `REVISION_IN_FUTURE`.

@@ -13,6 +13,7 @@ import { SINCE, type StateMachine } from "../../state/index.js";
 import type { FindingCount } from "../coordinator/index.js";
 import type { ExpiringTokens } from "../features/access/expiring-tokens.js";
 import type { FailureSeries } from "../features/activity/failure-series.js";
+import type { RejectedLogins } from "../features/access/rejected-logins.js";
 import type { FleetLoad } from "../features/leases/fleet-load.js";
 import type { LastKeepAlives, SilentLease } from "../features/leases/last-keepalives.js";
 import { StandbyWatch } from "../features/monitoring/standby-watch.js";
@@ -23,6 +24,8 @@ import type { ClusterTime, NodeTime } from "../kernel/clock/time.js";
 import type { TrustedClock } from "../kernel/clock/trusted-clock.js";
 import type { Reads } from "../kernel/reads/reads.js";
 import type { PeerRpc } from "../kernel/rpc/peer-rpc.js";
+import { backupFindings } from "./backups/backup-finding.js";
+import type { BackupTimes } from "./backups/backup-times.js";
 import {
   byUrgency,
   FINDING_CODES,
@@ -41,6 +44,7 @@ import { diskFindings } from "./members/disk-findings.js";
 import type { MeasureDisk } from "./members/disk-report.js";
 import { LastFindings } from "./members/last-findings.js";
 import { LeaderWatch } from "./members/leader-watch.js";
+import { withLoginAdvice } from "./members/login-advice.js";
 import { type ClusterView, clusterFindings } from "./members/member-findings.js";
 import { MemberWatch } from "./members/member-watch.js";
 import {
@@ -77,6 +81,8 @@ const MAX_STEPS = 20;
 interface DiagnosisCore {
   readonly machine: StateMachine;
   readonly identification: { readonly expiringTokens: ExpiringTokens };
+  readonly audit: { readonly rejectedLogins: RejectedLogins };
+  readonly backups: BackupTimes;
   readonly itemWaits: ItemWaits;
   readonly log: ReplicatedLog;
   readonly bytes: Bytes;
@@ -213,6 +219,11 @@ export class Diagnosis {
     return withMutes(this.#core.machine.state, findings, this.#core.wall.nowMs());
   }
 
+  withLoginAdvice(findings: readonly Finding[]): readonly Finding[] {
+    const isEnforced = this.#core.machine.access.mode === "on";
+    return isEnforced ? withLoginAdvice(findings, this.cluster()) : findings;
+  }
+
   moment(): Moment {
     const { bytes, clusterTime, wall } = this.#core;
     const isQuiet = this.#core.machine.quietForMs > 0;
@@ -261,9 +272,11 @@ export class Diagnosis {
   /** Takes a survey for the history. A node with nothing to examine sends no messages. */
   #sample(nowMs: number): void {
     this.#nextSampleMs = nowMs + SAMPLE_EVERY_MS;
-    const { fingerprints, machine } = this.#core;
+    const { backups, fingerprints, machine } = this.#core;
     const hasNewFingerprint = fingerprints.recent.at(-1) !== this.#comparedFingerprint;
-    const isNeeded = hasNewFingerprint || this.history.hasOpen || hasSubjects(machine.state);
+    // The member that serves the backups may be down when this node needs their times.
+    const needsReports = hasNewFingerprint || backups.all.length > 0;
+    const isNeeded = needsReports || this.history.hasOpen || hasSubjects(machine.state);
     if (!isNeeded && !this.#seesTrouble(nowMs)) return;
     // A caller that has just changed something must not receive this sample instead of a survey.
     this.latest(() => {
@@ -288,6 +301,7 @@ export class Diagnosis {
       ...differenceFindings(moment, cluster.clusterId, this.states.differences),
       ...dataFindings(moment, cluster),
       ...restoreFindings(moment, state, cluster.clusterId),
+      ...backupFindings(moment, state, cluster, this.#core.backups),
       ...ofTokens,
       ...ofState,
     ];
@@ -322,6 +336,8 @@ export class Diagnosis {
       holders,
       capacityPercent,
       workers,
+      backupTimesMs: this.#core.backups.all,
+      rejectedLogins: this.#core.audit.rejectedLogins.count(this.#core.time.nowMs()),
       fingerprints: this.#core.fingerprints.recent,
       standbys: this.standbys.lags(this.#core.time.nowMs()),
     };
@@ -365,6 +381,7 @@ export class Diagnosis {
     this.#answers = null;
     this.#spentMs = 0;
     this.#compareZones(answers.reports);
+    this.#core.backups.merge(answers.reports);
     for (const found of this.states.update(this.#core.log.members(), answers.reports))
       this.#warn(differenceWarning(found));
     const moment = this.moment();

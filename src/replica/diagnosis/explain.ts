@@ -45,6 +45,7 @@ export interface ExplainSources {
     moment(): Moment;
     clusterFindings(sees: Sees): Finding[];
     withMutes(findings: readonly Finding[]): readonly Finding[];
+    withLoginAdvice(findings: readonly Finding[]): readonly Finding[];
   };
   quietForMs(): number;
 }
@@ -63,7 +64,8 @@ export function explain(core: ExplainSources, question: Question): Explained {
   const moment = core.diagnosis.moment();
   const ofCluster = core.diagnosis.withMutes(core.diagnosis.clusterFindings(sees));
   const uses = usesOf(machine, moment, question);
-  const own = core.diagnosis.withMutes(ownFindings(machine, moment, question).sort(byUrgency));
+  const found = ownFindings(machine, moment, question).sort(byUrgency);
+  const own = core.diagnosis.withMutes(core.diagnosis.withLoginAdvice(found));
   const lost = ofCluster.find(({ code }) => code === "no-majority" || code === "commits-stalled");
   // A name that looks healthy may be rejecting its callers for lack of room.
   const exhausted = ofCluster.find(one => isAboutBudget(one) && one.severity === "critical");

@@ -47,7 +47,8 @@ export const list: Handler<"diagnosis.list"> = (call, { limit = DEFAULT_SHOWN })
     const { core } = call;
     const { takenMs, isPartial } = diagnosed;
     const quietForMs = core.quietForMs();
-    const seen = core.diagnosis.withMutes(visibleFindings(call, diagnosed));
+    const visible = core.diagnosis.withLoginAdvice(visibleFindings(call, diagnosed));
+    const seen = core.diagnosis.withMutes(visible);
     const cluster = core.diagnosis.cluster();
     const unreachable = cluster.members.filter(({ awayMs }) => awayMs > 0);
     call.succeed({

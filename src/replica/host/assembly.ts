@@ -8,6 +8,7 @@ import { Writer } from "../../base/codec.js";
 import type { NodeId, Term } from "../../base/ids.js";
 import type { LogFailure, ReplicatedLog } from "../../log/port/index.js";
 import { claimableItems, EntryBuilder, isRestoredLease, StateMachine } from "../../state/index.js";
+import { BackupTimes } from "../diagnosis/backups/backup-times.js";
 import { Diagnosis } from "../diagnosis/diagnosis.js";
 import { Audit } from "../features/access/audit.js";
 import { Identification } from "../features/access/identification.js";
@@ -180,6 +181,7 @@ function assembleCore(options: ReplicaOptions, life: Life, scheduler: FlushSched
     rpc,
     secrets: gatedSecrets(options.secrets, gate),
     audit: new Audit(options.onAudit ?? (() => {}), () => time.nowMs()),
+    backups: new BackupTimes(options.backupTimes),
     rechecks: new Rechecks(() => scheduler.schedule()),
     copies: heldCopies(options, limits, forLeases.core),
     life,

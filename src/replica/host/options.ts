@@ -3,6 +3,7 @@ import type { Bytes, Clock, EndOfTurn, Random, Secrets } from "../../base/ports.
 import type { LogFailure, ReplicatedLog } from "../../log/port/index.js";
 import type { StateMachine } from "../../state/index.js";
 import type { Coordinator } from "../coordinator/index.js";
+import type { BackupTimesStore } from "../diagnosis/backups/backup-times.js";
 import type { MeasureDisk } from "../diagnosis/members/disk-report.js";
 import type { Fingerprint, ReadHealth } from "../diagnosis/members/node-report.js";
 import type { AuditSink } from "../features/access/audit.js";
@@ -38,6 +39,8 @@ export interface ReplicaOptions {
    * Stores the records about skipped commands. By default, they are lost when the process exits.
    */
   readonly skipRecords?: SkipRecords;
+  /** Stores the times of backups. By default, they are lost when the process exits. */
+  readonly backupTimes?: BackupTimesStore;
   /** Whether this member takes over from a leader that is not preferred. Default: false. */
   readonly isPreferredLeader?: boolean;
   /** Receives routine messages for the operator. */

@@ -22,6 +22,7 @@ import {
   type StateMachine,
 } from "../../state/index.js";
 import type { Caller, Failure } from "../coordinator/index.js";
+import type { BackupTimes } from "../diagnosis/backups/backup-times.js";
 import type { Diagnosis } from "../diagnosis/diagnosis.js";
 import type { Audit } from "../features/access/audit.js";
 import type { Identification } from "../features/access/identification.js";
@@ -89,6 +90,7 @@ class EarlyParts {
   readonly rpc!: PeerRpc;
   readonly secrets!: Secrets;
   readonly audit!: Audit;
+  readonly backups!: BackupTimes;
   readonly rechecks!: Rechecks;
   readonly copies!: HeldCopies;
   readonly life!: Life;

@@ -66,9 +66,10 @@ describe("the comparison", () => {
     const report = { appliedIndex: 1, blockedMs: 0, holders: 0, capacityPercent: 0, workers: [] };
     const writer = new Writer(nodeBytes);
     NODE_REPORT.writeReply(writer, report);
-    // The count of fingerprints and the four numbers about the disk are new.
-    const reader = new Reader(nodeBytes, writer.finish().slice(0, -5));
-    expect(NODE_REPORT.readReply(reader)).toMatchObject(report);
+    // The counts of fingerprints, backups and logins, and four numbers about the disk are new.
+    const read = NODE_REPORT.readReply(new Reader(nodeBytes, writer.finish().slice(0, -7)));
+    expect(read).toMatchObject(report);
+    expect(read).not.toHaveProperty("backupTimesMs");
   });
 });
 

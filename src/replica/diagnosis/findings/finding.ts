@@ -34,6 +34,7 @@ export const FINDING_CODES: readonly FindingCode[] = [
   "certificate-ends",
   "elections-repeated",
   "token-expires",
+  "backups-stopped",
   "sequences-held",
   "cluster-restored",
   "member-away",

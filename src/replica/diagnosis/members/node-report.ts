@@ -11,6 +11,7 @@ import type { StandbyLag } from "../../features/monitoring/standby-watch.js";
 import type { Method } from "../../kernel/rpc/method.js";
 import { RPC } from "../../kernel/rpc/wire.js";
 import { type DiskReport, type FreeSpace, readDiskReport, writeDiskReport } from "./disk-report.js";
+import { readUsageReport, type UsageReport, writeUsageReport } from "./usage-report.js";
 import { readZoneReport, writeZoneReport, type ZoneReport } from "./zone-report.js";
 
 /** Facts that the replica cannot determine itself. A field is absent if it is unknown. */
@@ -44,7 +45,7 @@ export interface Fingerprint {
   readonly digest: string;
 }
 
-export interface NodeReport extends NodeHealth, DiskReport {
+export interface NodeReport extends NodeHealth, DiskReport, UsageReport {
   /** The index of the last entry that the node has applied. */
   readonly appliedIndex: number;
   /**
@@ -107,6 +108,7 @@ function writeReport(to: Writer, report: NodeReport): void {
     for (const count of [id, awayMs, behindMs, behindEntries]) to.count(count);
   writeFingerprints(to, report);
   writeDiskReport(to, report);
+  writeUsageReport(to, report);
 }
 
 function writeFingerprints(to: Writer, { fingerprints = [] }: NodeReport): void {
@@ -183,6 +185,7 @@ function readReport(from: Reader): NodeReport {
     ...readStandbys(from),
     ...readFingerprints(from),
     ...readDiskReport(from),
+    ...readUsageReport(from),
   };
 }
 

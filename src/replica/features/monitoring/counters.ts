@@ -22,6 +22,7 @@ export function countersOf(counted: Counted): Readonly<Record<string, number>> {
   const { passwords } = identification;
   const { states } = core.diagnosis;
   const { nodeId } = core.log.status();
+  const lastBackupMs = core.backups.until(core.wall.nowMs()).at(-1) ?? 0;
   return {
     connections: counted.connections,
     entries_applied_total: counted.entries,
@@ -51,6 +52,7 @@ export function countersOf(counted: Counted): Readonly<Record<string, number>> {
     snapshot_bytes_total: snapshots.bytes,
     disk_damaged_files_total: core.log.status().diskTrouble?.damagedFiles ?? 0,
     copies_aborted_total: core.copies.aborted,
+    backup_last_success_timestamp_seconds: lastBackupMs / 1_000,
     compared_index: states.comparedIndex(nodeId),
     state_differs: Number(states.isSuspect(nodeId)),
     passwords_right_total: passwords.accepted,

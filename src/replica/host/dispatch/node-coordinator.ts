@@ -162,6 +162,10 @@ export class NodeCoordinator implements Coordinator {
     else this.#core.reads.read(task);
   }
 
+  backupCompleted(): void {
+    this.#core.backups.completed(this.#core.wall.nowMs());
+  }
+
   copyKeyspace(revision: number | null, done: (copy: KeyspaceCopy | Failure) => void): void {
     copyKeyspace(this.#core, revision, done);
   }

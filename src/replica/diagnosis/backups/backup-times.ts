@@ -1,0 +1,77 @@
+/**
+ * The times at which backups were completed through any member. The times are not replicated.
+ * Each member stores them in its data directory, and merges the times that other members report.
+ */
+import type { NodeId } from "../../../base/ids.js";
+import type { LogMember } from "../../../log/port/index.js";
+import { MAX_BACKUP_TIMES, type UsageReport } from "../members/usage-report.js";
+
+const HOUR_MS = 3_600_000;
+
+/** Keeps the times across restarts. */
+export interface BackupTimesStore {
+  read(): readonly number[];
+  /** Writes in the background, and ignores errors. */
+  write(timesMs: readonly number[]): void;
+}
+
+const NO_STORE: BackupTimesStore = { read: () => [], write: () => {} };
+
+/** Keeps the last time of each hour. The result does not depend on the order of the merges. */
+function thinned(timesMs: readonly number[]): number[] {
+  const hourOf = (atMs = -1): number => Math.floor(atMs / HOUR_MS);
+  return timesMs
+    .toSorted((a, b) => a - b)
+    .filter((atMs, at, all) => hourOf(atMs) !== hourOf(all[at + 1]))
+    .slice(-MAX_BACKUP_TIMES);
+}
+
+export class BackupTimes {
+  readonly #store: BackupTimesStore;
+  #timesMs: readonly number[];
+  /** Whether each member that has reported since this node's start records its backups. */
+  readonly #records = new Map<NodeId, boolean>();
+
+  constructor(store = NO_STORE) {
+    this.#store = store;
+    this.#timesMs = thinned(store.read());
+  }
+
+  /** The wall-clock times, oldest first. */
+  get all(): readonly number[] {
+    return this.#timesMs;
+  }
+
+  /** Leaves out the times from a clock that was ahead, which would hide missing backups. */
+  until(wallMs: number): readonly number[] {
+    return this.#timesMs.filter(atMs => atMs <= wallMs + HOUR_MS);
+  }
+
+  completed(wallMs: number): void {
+    this.#add([Math.floor(wallMs)]);
+  }
+
+  merge(reports: ReadonlyMap<NodeId, UsageReport>): void {
+    for (const [id, { backupTimesMs }] of reports)
+      this.#records.set(id, backupTimesMs !== undefined);
+    this.#add([...reports.values()].flatMap(({ backupTimesMs = [] }) => backupTimesMs));
+  }
+
+  /**
+   * Returns false if this node may be unaware of recent backups, because it has just started or
+   * because a member runs a release that does not record them.
+   */
+  isComplete(members: readonly LogMember[]): boolean {
+    if (members.some(({ id }) => this.#records.get(id) === false)) return false;
+    const voters = members.filter(({ role }) => role !== "learner");
+    return voters.filter(({ id }) => this.#records.has(id)).length > voters.length / 2;
+  }
+
+  #add(timesMs: readonly number[]): void {
+    const known = new Set(this.#timesMs);
+    const merged = thinned([...known, ...timesMs.filter(atMs => !known.has(atMs))]);
+    if (merged.every(atMs => known.has(atMs))) return;
+    this.#timesMs = merged;
+    this.#store.write(merged);
+  }
+}
