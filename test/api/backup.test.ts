@@ -1,6 +1,9 @@
 /** `GET /v1/backup`: a whole file, as fast as it is taken, and not too many at once. */
-import { mkdtempSync, readdirSync, rmSync } from "node:fs";
-import { get, type IncomingMessage } from "node:http";
+
+import { once } from "node:events";
+import { existsSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { createServer, get, type IncomingMessage } from "node:http";
+import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { finished } from "node:stream/promises";
@@ -112,6 +115,75 @@ test("`backup save` reports why a download was aborted, and tries the next node"
   const options = { endpoints: `${node.url},${node.url}`, warn: warnings.push.bind(warnings) };
   expect(await saveBackup(file, options)).toHaveProperty("revision", rev(12));
   expect(warnings).toEqual([cause]);
+});
+
+/** Returns a function that counts the backups that have been completed since this call. */
+function completions(): () => number {
+  const before = node.coordinator.completedBackups;
+  return () => node.coordinator.completedBackups - before;
+}
+
+test("a download counts as a backup only if it is complete", async () => {
+  const completed = completions();
+  offer(2, false, 1);
+  await expect(finished((await open()).resume())).rejects.toThrow("aborted");
+  const state = offer(10_000);
+  (await open()).destroy();
+  await until("the copy to be released", () => state.released === 1);
+  expect(completed()).toBe(0);
+  offer(2);
+  await finished((await open()).resume());
+  await until("the backup to count", () => completed() === 1);
+});
+
+test("`backup save` counts as a backup only if the file was written", async () => {
+  const directory = mkdtempSync(join(tmpdir(), "holdfast-confirmed-"));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const completed = completions();
+  const warnings: string[] = [];
+  const options = { endpoints: node.url, warn: warnings.push.bind(warnings) };
+  offer(0);
+  if (existsSync("/dev/full"))
+    expect(await saveBackup("/dev/full", options)).toHaveProperty("failure.code", "NOT_WRITTEN");
+  expect(completed()).toBe(0);
+  await saveBackup(join(directory, "backup"), options);
+  expect([completed(), warnings]).toEqual([1, []]);
+});
+
+test("`backup save` warns if it may not confirm its backup", async () => {
+  const directory = mkdtempSync(join(tmpdir(), "holdfast-unconfirmed-"));
+  const { coordinator } = node;
+  const { refusalOf } = coordinator;
+  onTestFinished(() => {
+    coordinator.refusalOf = refusalOf;
+    rmSync(directory, { recursive: true });
+  });
+  const [completed, state] = [completions(), offer(1)];
+  const denied = { code: "PERMISSION_DENIED", message: "revoked" } as const;
+  coordinator.refusalOf = (_?: unknown, isForAdmins?: boolean) =>
+    state.released > 0 && isForAdmins === true ? denied : null;
+  const warnings: string[] = [];
+  const options = { endpoints: node.url, warn: warnings.push.bind(warnings) };
+  expect(await saveBackup(join(directory, "backup"), options)).toHaveProperty("revision");
+  expect(warnings).toEqual([expect.stringMatching(/has not recorded its time: HTTP 403/)]);
+  expect(completed()).toBe(0);
+});
+
+test("`backup save` does not warn about a node that records no backups", async () => {
+  const directory = mkdtempSync(join(tmpdir(), "holdfast-older-"));
+  const older = createServer(({ method }, response) => {
+    response.writeHead(method === "GET" ? 200 : 404).end("bytes");
+  }).listen(0, "127.0.0.1");
+  onTestFinished(() => {
+    older.close();
+    rmSync(directory, { recursive: true });
+  });
+  await once(older, "listening");
+  const warnings: string[] = [];
+  const endpoints = `127.0.0.1:${(older.address() as AddressInfo).port}`;
+  const options = { endpoints, warn: warnings.push.bind(warnings) };
+  expect(await saveBackup(join(directory, "backup"), options)).toHaveProperty("sizeBytes", 5);
+  expect(warnings).toEqual([]);
 });
 
 test("a copy is released if its caller has lost the permission in the meantime", async () => {

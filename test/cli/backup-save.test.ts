@@ -178,7 +178,8 @@ test("each address of a name is tried, with the name in the Host header", async 
   const outcome = await saveBackup(at("named"), { endpoints: `localhost:${port}` });
   lookup.mockRestore();
   expect(outcome).toMatchObject({ revision: 7, endpoint: `http://localhost:${port}` });
-  expect([requests, host]).toEqual([2, `localhost:${port}`]);
+  // The third request confirms the backup.
+  expect([requests, host]).toEqual([3, `localhost:${port}`]);
 });
 
 test("without a majority the message names --local", async () => {

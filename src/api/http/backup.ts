@@ -2,6 +2,9 @@
  * Serves `GET /v1/backup`, which returns the whole state as a file and works on any node. To avoid
  * delaying other requests, the file is sent in small pieces with a gap after each piece. The node
  * never sends faster than the client reads.
+ *
+ * A backup counts as completed when its last byte has been sent. A client can still fail to store
+ * the file, so it may instead report the completion itself, with `POST /v1/backup/saved`.
  */
 import type { ServerResponse } from "node:http";
 import { crc32 } from "node:zlib";
@@ -33,6 +36,7 @@ export function addBackup(
   inFlight: InFlightRequests,
   running: Set<object>,
 ): void {
+  addConfirmation(app, context, inFlight);
   app.get("/v1/backup", (request, reply) => {
     const isLocal = isLocalIn(queryOf(request.originalUrl));
     const { coordinator } = context;
@@ -62,7 +66,7 @@ export function addBackup(
             begun(reply, copied),
             refusal,
           );
-          stream.start();
+          stream.start(request.headers["holdfast-confirm"] === "true");
         });
         if (stream === null && !("code" in copied)) copied.release();
       });
@@ -84,6 +88,23 @@ export function addBackup(
         else begin();
       }),
     );
+  });
+}
+
+function addConfirmation(app: FastifyInstance, context: ApiContext, inFlight: InFlightRequests) {
+  app.post("/v1/backup/saved", (request, reply) => {
+    const record = (): void => {
+      const refused = context.coordinator.refusalOf(callerOf(request).caller ?? null, true);
+      if (refused !== null) {
+        sendFailure(context, reply, refused);
+        return;
+      }
+      context.coordinator.backupCompleted();
+      void reply.code(204).send();
+    };
+    identify(context, request, () => {
+      if (inFlight.has(reply.raw)) answering(context, reply, record);
+    });
   });
 }
 
@@ -122,6 +143,7 @@ class BackupStream {
   /** A slow reader can prolong its download, so the permission is checked for each piece. */
   readonly #refusal: () => Failure | null;
   #isClosed = false;
+  #clientConfirms = false;
   #cancel: Cancel = () => {};
 
   constructor(
@@ -137,7 +159,8 @@ class BackupStream {
     this.#encoder = new BackupEncoder(context.bytes, { crc32 });
   }
 
-  start(): void {
+  start(clientConfirms: boolean): void {
+    this.#clientConfirms = clientConfirms;
     const { next: _next, release: _release, ...header } = this.#copy;
     this.#write(this.#encoder.header(header));
   }
@@ -158,10 +181,14 @@ class BackupStream {
     });
   }
 
+  #sent(): void {
+    if (!this.#clientConfirms) this.#context.coordinator.backupCompleted();
+  }
+
   #next(): void {
     try {
       const piece = this.#refusal() ?? this.#copy.next(PIECE_BYTES);
-      if (piece === null) this.#response.end(this.#encoder.end());
+      if (piece === null) this.#response.end(this.#encoder.end(), () => this.#sent());
       else if (piece instanceof Uint8Array) this.#write(this.#encoder.piece(piece));
       else this.#write(this.#encoder.aborted(piece.message), () => void this.#response.destroy());
     } catch (error) {

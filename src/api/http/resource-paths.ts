@@ -197,11 +197,19 @@ export const resourcePaths = (): Record<string, Json> => ({
           schema: { type: "boolean" },
           description: "Back up this node's local state, even without a majority.",
         },
+        header("Holdfast-Confirm", "`true`: count the backup only at `POST /v1/backup/saved`."),
       ],
       responses: {
         "200": { description: "The file.", content: raw },
         "503": { description: "UNAVAILABLE, OVERLOADED, SHUTTING_DOWN", content: errorContent },
       },
+    },
+  },
+  "/v1/backup/saved": {
+    post: {
+      operationId: "backupSaved",
+      summary: "Records that a backup has been stored, for the diagnosis and the metrics.",
+      responses: { "204": { description: "The time was recorded." } },
     },
   },
   "/health": probe("health", "200 while a leader can be confirmed within 1 s."),

@@ -4,7 +4,7 @@
  */
 import type { LookupAddress } from "node:dns";
 import dns from "node:dns/promises";
-import type { LookupFunction } from "node:net";
+import { isIP, type LookupFunction } from "node:net";
 
 export class Addresses {
   /** The address that the latest request connected to, if the endpoint is a name. */
@@ -23,6 +23,14 @@ export class Addresses {
         : dns.lookup(host, { ...options, all: true });
     resolved.then(offer, error => done(error, []));
   };
+
+  /** Returns addresses that contain only the address of the latest request. */
+  again(): Addresses {
+    const same = new Addresses();
+    const { current: address } = this;
+    if (address !== undefined) same.#unused = [{ address, family: isIP(address) }];
+    return same;
+  }
 
   connected(address: string | undefined): void {
     const at = this.#unused.findIndex(one => one.address === address);

@@ -23,7 +23,7 @@ export interface SaveOptions {
   /** Time limit for the start of the response, in milliseconds. */
   readonly timeout?: number;
   readonly local?: boolean;
-  /** Called if a node aborted its download and a later node provided the backup. */
+  /** Receives the problems that did not prevent the backup, such as an aborted first download. */
   readonly warn?: (message: string) => void;
 }
 
@@ -69,13 +69,18 @@ function certificates(): https.RequestOptions {
   };
 }
 
-function ask(url: URL, addresses: Addresses, { timeout = ANSWER_WITHIN_MS, local }: SaveOptions) {
+function ask(method: string, url: URL, addresses: Addresses, options: SaveOptions) {
+  const { timeout = ANSWER_WITHIN_MS } = options;
   return new Promise<http.IncomingMessage>((resolve, reject) => {
     const isSecure = url.protocol === "https:";
-    const path = `/v1/backup${local === true ? "?local=true" : ""}`;
     const authorization = authorizationIn(process.env);
-    const request = (isSecure ? https : http).get(new URL(path, url), {
-      ...(authorization === undefined ? {} : { headers: { authorization } }),
+    const request = (isSecure ? https : http).request(url, {
+      method,
+      headers: {
+        // The backup must not count as completed if the file cannot be written.
+        "holdfast-confirm": "true",
+        ...(authorization === undefined ? {} : { authorization }),
+      },
       ...(isSecure ? certificates() : {}),
       agent: false,
       lookup: addresses.lookup,
@@ -90,7 +95,22 @@ function ask(url: URL, addresses: Addresses, { timeout = ANSWER_WITHIN_MS, local
       request.setTimeout(SILENCE_MS);
       resolve(response);
     });
+    request.end();
   });
+}
+
+/** Tells the node that the backup is stored. The backup is usable even if this fails. */
+async function confirm(url: URL, addresses: Addresses, options: SaveOptions): Promise<void> {
+  const problem = await ask("POST", new URL("/v1/backup/saved", url), addresses, options).then(
+    response => {
+      const { statusCode = 0 } = response.destroy();
+      // Nodes before release 0.8.0 do not record backups.
+      return statusCode < 300 || statusCode === 404 ? null : `HTTP ${statusCode}`;
+    },
+    (error: Error) => error.message,
+  );
+  if (problem === null) return;
+  options.warn?.(`the backup was saved, but ${url.origin} has not recorded its time: ${problem}`);
 }
 
 /** Converts a node's error response to a failure, keeping the node's message. */
@@ -128,15 +148,17 @@ export async function saveBackup(file: string, options: SaveOptions): Promise<Sa
       const message = `"${endpoint}" is not a valid endpoint; use a URL such as http://127.0.0.1:2379`;
       return { failure: { code: "INVALID_PARAMETER", message, exitCode: EXIT.usage } };
     }
-    const url = new URL(`${parsed.isSecure ? "https" : "http"}://${parsed.authority}`);
+    const path = `/v1/backup${options.local === true ? "?local=true" : ""}`;
+    const url = new URL(path, `${parsed.isSecure ? "https" : "http"}://${parsed.authority}`);
     const addresses = new Addresses();
     let refusal: Failure | undefined;
     do {
       try {
-        const response = await ask(url, addresses, options);
+        const response = await ask("GET", url, addresses, options);
         if (response.statusCode === 200) {
           const saved = await save(file, response, url.origin);
           for (const abort of aborts) options.warn?.(abort);
+          await confirm(url, addresses.again(), options);
           return saved;
         }
         refusal = await refusalIn(response);
