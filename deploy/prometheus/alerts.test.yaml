@@ -148,6 +148,26 @@ tests:
           - { labels: '{namespace="full"}', value: 1 }
           - { labels: '{namespace="new"}', value: 1 }
 
+  - name: scheduled backups have stopped, unless the finding is muted or there never was a backup
+    interval: 1m
+    input_series:
+      - { series: 'holdfast_backup_last_success_timestamp_seconds{job="stopped",instance="n1"}', values: "60x20" }
+      - { series: 'holdfast_backup_last_success_timestamp_seconds{job="stopped",instance="n2"}', values: "0x20" }
+      - { series: 'holdfast_findings{job="stopped",instance="n1",code="backups-stopped",severity="warning"}', values: "0x9 1x10" }
+      - { series: 'holdfast_backup_last_success_timestamp_seconds{job="muted",instance="n1"}', values: "60x20" }
+      - { series: 'holdfast_findings{job="muted",instance="n1",code="backups-stopped",severity="warning"}', values: "0x20" }
+      - { series: 'holdfast_backup_last_success_timestamp_seconds{job="never",instance="n1"}', values: "0x20" }
+      - { series: 'holdfast_findings{job="never",instance="n1",code="no-worker",severity="warning"}', values: "1x20" }
+    alert_rule_test:
+      - { eval_time: 14m, alertname: HoldfastBackupsStopped, exp_alerts: [] }
+      - eval_time: 16m
+        alertname: HoldfastBackupsStopped
+        exp_alerts:
+          - exp_labels: { severity: warning, job: stopped }
+            exp_annotations:
+              summary: the last backup was completed 15m 0s ago
+              description: The scheduled backups have stopped. Read the log of the job that runs holdfast backup save.
+
   - name: a work queue with too few workers
     interval: 30s
     input_series:

@@ -146,6 +146,17 @@ groups:
           summary: "{{ $labels.instance }} cannot write snapshots"
           description: Without snapshots, the log grows until the disk is full.
 
+      # The finding knows the usual pauses of the schedule, and respects mutes.
+      - alert: HoldfastBackupsStopped
+        expr: >-
+          time() - max by (job) (holdfast_backup_last_success_timestamp_seconds)
+          and on (job) sum by (job) (holdfast_findings{code="backups-stopped"}) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "the last backup was completed {{ $value | humanizeDuration }} ago"
+          description: The scheduled backups have stopped. Read the log of the job that runs holdfast backup save.
+
       # For the CronJob of the Helm chart. The metrics come from kube-state-metrics.
       - alert: HoldfastBackupFails
         expr: >-
