@@ -1,8 +1,8 @@
 /** A finding, and how findings are ordered. */
 import type { ResultOf } from "holdfast-protocol";
 import type { Bytes } from "../../../base/ports.js";
-import type { RecentWorker } from "../../features/queues/recent-workers.js";
 import type { FailureSeries } from "../../features/activity/failure-series.js";
+import type { RecentWorker } from "../../features/queues/recent-workers.js";
 import type { ZoneConflicts } from "../members/zone-conflicts.js";
 import { commandText } from "./words.js";
 
