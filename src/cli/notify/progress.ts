@@ -47,6 +47,8 @@ export interface Found extends Subject {
   readonly isMuted?: boolean;
   /** Whether the finding begins a problem only after it has lasted for `RESTART_MS`. */
   readonly mayBeRestart?: boolean;
+  /** Whether the finding is about a run that is still being retried. */
+  readonly isRetried?: boolean;
   readonly details: Details;
 }
 
@@ -95,6 +97,8 @@ interface Problem extends Subject {
   reminders?: number;
   /** Whether the problem has become critical or has a new cause since it was told. */
   isWorse?: boolean;
+  /** Whether the problem began with a run that was still being retried. */
+  isRetried?: boolean | undefined;
   /** The number of failed repairs since the last regular reminder. */
   repairs?: number;
   /** Whether a finding has reported the problem. A job's totals can report a failure earlier. */
@@ -290,7 +294,7 @@ function admit(
   let size = Object.keys(problems).length;
   let detailed = Object.values(problems).filter(({ details }) => details !== undefined).length;
   let untracked = 0;
-  for (const [key, { code, kind, name, severity, details, isMuted }] of present) {
+  for (const [key, { code, kind, name, severity, details, isMuted, isRetried }] of present) {
     const known = problems[key];
     if (isMuted === true) {
       if (known?.toldMs === undefined) delete problems[key];
@@ -299,6 +303,9 @@ function admit(
       known.end = undefined;
       if (severity === "critical" && known.severity !== severity)
         Object.assign(known, { severity, isWorse: true });
+      // The receiver was told to wait for a retry, and must learn that none will come.
+      if (known.isRetried === true && isRetried !== true)
+        Object.assign(known, { isRetried: undefined, isWorse: true });
     } else if (known !== undefined || size < roomFor(code, severity)) {
       if (known === undefined) size++;
       problems[key] = {
@@ -309,6 +316,7 @@ function admit(
         name: within(name, MAX_NAME_BYTES),
         severity,
         beganMs: wallMs,
+        isRetried: isRetried || undefined,
         returns: known === undefined ? 0 : known.returns + 1,
         details: detailed++ < MAX_DETAILED || code === MORE_PROBLEMS ? details : undefined,
       };

@@ -114,7 +114,10 @@ function foundOf(finding: Finding): Found[] {
   if (code === "member-away" && sinceMs < RESTART_MS) return [];
   const [name, details] = [textOf(finding.name), detailsOf(finding)];
   const mayBeRestart = code === "member-behind" && sinceMs < RESTART_MS;
-  return [{ code, kind, name, severity, isMuted: muted !== undefined, mayBeRestart, details }];
+  // A finding lists scheduled times only if their runs have failed for good.
+  const isRetried = code === "run-failed" && finding.times === undefined;
+  const isMuted = muted !== undefined;
+  return [{ code, kind, name, severity, isMuted, mayBeRestart, isRetried, details }];
 }
 
 function detailsOf({ code, summary, cause, advice, command, times }: Finding): Details {

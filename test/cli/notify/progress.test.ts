@@ -254,3 +254,10 @@ test("a small lag is reported only if it lasts, and then stays open", () => {
   expect(looks(6)).toEqual(["cleared member-behind"]);
   expect([look(lag), look()].flat()).toEqual([]);
 });
+
+test("a run that was reported while it was retried is reported again when it fails for good", () => {
+  const { looks } = begin();
+  const retried = [found("run-failed", "report", { isRetried: true })];
+  expect(looks(3, { findings: retried, jobs: job(0) })).toEqual(["began run-failed"]);
+  expect(looks(3, { findings: [found("run-failed", "report")], jobs: job(1) })).toHaveLength(1);
+});
