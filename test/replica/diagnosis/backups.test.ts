@@ -31,13 +31,13 @@ class Backups extends Situation {
       .map(({ severity }) => severity);
   }
 
-  mute(forMs: number): void {
+  mute(forMs: number, why = "retired"): void {
     this.do("diagnosis.mute", {
       kind: "cluster",
       name: "",
       code: "backups-stopped",
       forMs,
-      why: "x",
+      why,
     });
   }
 
@@ -78,6 +78,8 @@ test("the finding returns after a short mute, and after a long mute only for new
   w.skip(2 * DAY);
   w.mute(DAY);
   expect([w.after(0), w.after(40 * DAY)]).toEqual([["notice"], ["warning"]]);
+  w.mute(DAY, "repairing");
+  expect(w.after(2 * DAY)).toEqual(["warning"]);
   w.mute(30 * DAY);
   expect([w.after(0), w.after(31 * DAY)]).toEqual([["notice"], []]);
   expect(w.nightly().after(2 * DAY)).toEqual(["warning"]);

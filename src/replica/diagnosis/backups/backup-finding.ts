@@ -10,13 +10,13 @@ const CODE = "backups-stopped";
 const RETIRED_DAYS = 30;
 
 /**
- * A mute that has lasted until long after the last backup means that the operator has stopped the
- * backups on purpose. The state keeps an expired mute until it is removed or its space is needed.
+ * A mute with this reason means that the operator has stopped the backups on purpose, unless
+ * backups have resumed since. The state keeps an expired mute until its space is needed.
  */
 function isRetired({ mutes }: ReadonlyState, lastMs: number, wallMs: number): boolean {
-  const untilMs =
-    mutes.get(muteKey({ subject: "cluster", name: "", code: CODE }))?.untilWallMs ?? 0;
-  return untilMs <= wallMs && untilMs - lastMs >= RETIRED_DAYS * 86_400_000;
+  const mute = mutes.get(muteKey({ subject: "cluster", name: "", code: CODE }));
+  if (mute?.why.trim().toLowerCase() !== "retired") return false;
+  return mute.untilWallMs <= wallMs && mute.untilWallMs - lastMs >= RETIRED_DAYS * 86_400_000;
 }
 
 export function backupFindings(
