@@ -37,6 +37,8 @@ export interface RequestEnd {
   readonly heldMs: number;
   /** How long the lock had been held when its progress last changed. Absent without progress. */
   readonly progressAfterMs?: number;
+  /** The holder's last note. */
+  readonly progress?: string;
   /** Who broke the lock, if it was broken. */
   readonly blame?: Blame;
   /** Set if the lock was broken because its user lost the permission for it. */
@@ -104,6 +106,7 @@ export type ItemOutcome = "done" | "failed" | "dead" | null;
 export interface AttemptEnd {
   readonly queue: string;
   readonly id: number;
+  readonly attempt: number;
   /** The lease of the claim, or "" for a deleted item that was not claimed. */
   readonly lease: string;
   readonly outcome: NonNullable<ItemOutcome> | "deleted";

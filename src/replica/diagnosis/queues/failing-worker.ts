@@ -9,7 +9,11 @@ const MIN_FAILURES = 10;
 const MIN_SERIES_MS = 60_000;
 
 export function failingWorker(moment: Moment, { name, counts }: WorkQueueView): Finding[] {
-  const failing = (moment.workersOf?.(name) ?? []).filter(
+  const workers = moment.workersOf?.(name) ?? [];
+  // While most attempts fail everywhere, some worker has a long series by chance.
+  const rest = workers.filter(({ fault }) => fault === undefined);
+  if (rest.reduce((lead, { done, failed }) => lead + done - failed, 0) < 0) return [];
+  const failing = workers.filter(
     ({ fault }) =>
       fault !== undefined && fault.failures >= MIN_FAILURES && fault.sinceMs >= MIN_SERIES_MS,
   );
@@ -34,7 +38,8 @@ export function failingWorker(moment: Moment, { name, counts }: WorkQueueView): 
     ),
     sinceMs: fault.sinceMs,
     waitingCount: counts.ready + counts.blocked,
-    advice: "Stop or repair that worker, because each failure costs an item one of its attempts.",
+    advice:
+      "Stop or repair that worker, because each failure costs an item one of its attempts. If it rejects these items on purpose, keep it running, and let it give them back with the outcome return.",
     ...command(moment, "queue", "inspect", name),
   };
   return [finding];

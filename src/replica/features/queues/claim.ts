@@ -18,22 +18,33 @@ import type { ReplicaCore } from "../../kernel/core.js";
 import { given } from "../../kernel/results/given.js";
 import { type ClaimedWork, WaitingClaim } from "../waits/waiting-claim.js";
 
+/** The item at the head blocks all others, so a worker that has recovered must not wait for long. */
+const GIVES_WAY_MS = 120_000;
+/**
+ * A worker that holds an item may be resending the claim that took it. It waits only until a
+ * failure that it has just reported is applied.
+ */
+const HOLDER_GIVES_WAY_MS = 1_000;
+
 export const claimItems: Handler<"queue.claim"> = (
   call,
-  { name, limit = 1, owner, lease: own },
+  { name, limit = 1, owner, lease: own = "" },
 ) => {
   const { core } = call;
-  const isFailing = (): boolean =>
-    own === undefined
-      ? core.workerRecords.mustGiveWay(name, "", owner ?? "")
-      : isLeaseFailing(core, name, own);
+  const { workerRecords: records } = core;
+  const isFailing = (): boolean => records.mustGiveWay(name, own);
   new WaitingClaim(call, {
     name,
     waits: core.itemWaits,
     need: NEED.work,
     awaited: "an item",
-    // A failing worker may still try items, to show that it has recovered, but must not kill them.
-    givesWay: () => isFailing() && isLastAttemptNext(core.machine.state, name),
+    goesLast: () => records.needsComparison(name, own),
+    // A failing worker may still try items, to show that it has recovered, but should not kill them.
+    givesWay: forMs => {
+      const { state } = core.machine;
+      if (!isFailing() || !isLastAttemptNext(state, name)) return false;
+      return forMs < (state.workQueues.countClaims(own) > 0 ? HOLDER_GIVES_WAY_MS : GIVES_WAY_MS);
+    },
     command: ({ lease, share, asksAgain }) => ({
       kind: "queue.claim",
       name,
@@ -55,15 +66,6 @@ export const claimItems: Handler<"queue.claim"> = (
   }).start();
 };
 
-function isLeaseFailing(
-  { machine, workerRecords }: ReplicaCore,
-  name: string,
-  lease: string,
-): boolean {
-  const owner = machine.state.leases.get(lease)?.owner;
-  return owner !== undefined && workerRecords.mustGiveWay(name, lease, owner);
-}
-
 /** Returns null if the claim comes from a stored response and has already ended. */
 function itemsOf(
   core: ReplicaCore,
@@ -80,7 +82,7 @@ function itemsOf(
     response: remainingMs => {
       const shown = items.map(item => shownItem(item, core.machine.clusterTimeMs));
       const result = { items: shown, lease, ttlMs, remainingMs };
-      if (!isLeaseFailing(core, name, lease)) return result;
+      if (!core.workerRecords.mustGiveWay(name, lease)) return result;
       // The clients of 0.7.0 pause whenever they see this field.
       const othersClaimed = claimedByOthers(core.machine.state, name, lease) || undefined;
       return { ...result, isFailing: true, ...given({ othersClaimed }) };

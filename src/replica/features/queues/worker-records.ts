@@ -11,6 +11,8 @@ export const MAX_WORKERS = 5_000;
 export const MAX_FAILED_ITEMS = 20_000;
 /** A full table drops its oldest part at once, because finding the oldest entry is slow. */
 const KEPT_SHARE = 0.9;
+/** Later attempts are not told apart. */
+const MAX_ATTEMPT = 10;
 const NEVER = Number.POSITIVE_INFINITY;
 /** Retries are claimed oldest first, so a worker's first failures are the likeliest evidence. */
 const MAX_ITEMS_PER_WORKER = 200;
@@ -21,13 +23,18 @@ const MIN_EVIDENCE = 3;
 const IDLE_OTHERS_MS = 2 * 60_000;
 const BUSY_OTHERS_MS = 3_600_000;
 
+const NO_FAILURES = { failures: 0, highestAttempt: 0, evidence: 0, refutedAt: NEVER, items: 0 };
+
 /** The failures of a worker since its last success. */
 export interface Series {
   readonly sinceMs: number;
+  /** The position of the first failure in the order of all attempts. */
+  readonly beganAt: number;
   failures: number;
+  highestAttempt: number;
   /** The number of its items with which other workers have succeeded. */
   evidence: number;
-  /** The position in the order of all attempts at which the first of those items succeeded. */
+  /** The position at which the first of those items succeeded. */
   refutedAt: number;
   /** The number of its items that are remembered. */
   items: number;
@@ -54,6 +61,8 @@ interface QueueRecord {
   readonly name: string;
   readonly workers: Map<string, WorkerRecord>;
   succeededMs: number;
+  /** The position of the last success in a first attempt, a second attempt, and so on. */
+  readonly succeededAt: number[];
 }
 
 interface FailedItem {
@@ -66,11 +75,22 @@ interface FailedItem {
 const keyOf = (owner: string, lease: string): string => (owner === "" ? lease : ` ${owner}`);
 
 /** A worker that has not failed since the first evidence may just have seen the end of an outage. */
-export const isAtFault = ({ series, failedAt }: WorkerRecord): boolean =>
+const isSuspect = ({ series, failedAt }: WorkerRecord): boolean =>
   series !== null &&
   series.failures >= MIN_FAILURES &&
   series.evidence >= MIN_EVIDENCE &&
   failedAt > series.refutedAt;
+
+/**
+ * Some items never succeed in their first attempts, and workers that take turns may share the
+ * attempts unevenly. Another worker must therefore have succeeded in an attempt that is as early.
+ */
+const isComparable = ({ series, queue }: WorkerRecord): boolean =>
+  series !== null &&
+  queue.succeededAt.some((at, attempt) => attempt <= series.highestAttempt && at > series.beganAt);
+
+export const isAtFault = (worker: WorkerRecord): boolean =>
+  isSuspect(worker) && isComparable(worker);
 
 export class WorkerRecords {
   readonly #core: RecordsCore;
@@ -98,10 +118,15 @@ export class WorkerRecords {
     return new Set([...this.#workers].filter(isAtFault).map(({ queue }) => queue.name));
   }
 
+  /** Whether other workers should get the next items, so that they can be compared with this one. */
+  needsComparison(name: string, lease: string): boolean {
+    const worker = this.#find(name, lease);
+    return worker !== undefined && isSuspect(worker) && !isComparable(worker);
+  }
+
   /** Whether the worker is at fault, and other workers are there to take its items. */
-  mustGiveWay(name: string, lease: string, owner: string): boolean {
-    const queue = this.#queues.get(name);
-    const worker = queue?.workers.get(keyOf(owner, lease));
+  mustGiveWay(name: string, lease: string): boolean {
+    const worker = this.#find(name, lease);
     if (worker === undefined || !isAtFault(worker)) return false;
     const { state } = this.#core.machine;
     const claimed = state.workQueues.get(name)?.counts.claimed ?? 0;
@@ -110,7 +135,7 @@ export class WorkerRecords {
     return idleMs < (areOthersBusy ? BUSY_OTHERS_MS : IDLE_OTHERS_MS);
   }
 
-  attemptEnded({ queue, id, lease, outcome, error }: AttemptEnd): void {
+  attemptEnded({ queue, id, attempt, lease, outcome, error }: AttemptEnd): void {
     const { state, clusterTimeMs: nowMs } = this.#core.machine;
     const earlier = this.#failed.get(id);
     if (earlier !== undefined) this.#forgetItem(id, earlier);
@@ -122,19 +147,27 @@ export class WorkerRecords {
     if (outcome === "done") {
       worker.series = null;
       worker.queue.succeededMs = nowMs;
+      worker.queue.succeededAt[Math.min(attempt, MAX_ATTEMPT)] = at;
       if (earlier !== undefined) refute(earlier, worker, at);
       return;
     }
     worker.failedAt = at;
-    worker.lastError = error;
-    worker.series ??= { sinceMs: nowMs, failures: 0, evidence: 0, refutedAt: NEVER, items: 0 };
+    // A stack trace would bury the rest of a finding or a table.
+    worker.lastError = error.split("\n", 1)[0] ?? "";
+    worker.series ??= { ...NO_FAILURES, sinceMs: nowMs, beganAt: at };
     worker.series.failures++;
+    worker.series.highestAttempt = Math.max(worker.series.highestAttempt, attempt);
     if (outcome === "failed") this.#rememberItem(id, { worker, series: worker.series, at });
   }
 
   /** Called after a snapshot was installed, which may hide successes. */
   restored(): void {
     for (const table of [this.#queues, this.#workers, this.#failed]) table.clear();
+  }
+
+  #find(name: string, lease: string): WorkerRecord | undefined {
+    const owner = this.#core.machine.state.leases.get(lease)?.owner;
+    return owner === undefined ? owner : this.#queues.get(name)?.workers.get(keyOf(owner, lease));
   }
 
   #rememberItem(id: number, item: FailedItem): void {
@@ -168,7 +201,12 @@ export class WorkerRecords {
 
   #add(name: string, key: string, owner: string): WorkerRecord {
     if (this.#workers.size >= MAX_WORKERS) this.#dropOldWorkers();
-    const queue = this.#queues.get(name) ?? { name, workers: new Map(), succeededMs: -NEVER };
+    const queue = this.#queues.get(name) ?? {
+      name,
+      workers: new Map(),
+      succeededMs: -NEVER,
+      succeededAt: [],
+    };
     this.#queues.set(name, queue);
     const history = { lease: "", lastMs: 0, lastError: "", failedAt: 0, series: null };
     const worker: WorkerRecord = { queue, owner, counts: new RecentCounts(), ...history };

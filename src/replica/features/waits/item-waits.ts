@@ -46,8 +46,10 @@ export interface ItemWaitsCore {
 /** Returns the number of items that can be claimed now. */
 type Claimable = (state: ReadonlyState, queue: string) => number;
 
+const LAST_PLACES = 2 ** 52;
+
 class Waiting {
-  /** Ordered by waiter number, which is the order of arrival. */
+  /** Ordered by waiter number, which is the order of arrival, except for those that go last. */
   readonly waiters = new DeadlineHeap<number>();
   /** The number of calls that were woken and have no result yet. */
   claiming = 0;
@@ -116,16 +118,17 @@ export class ItemWaits {
   }
 
   /**
-   * `dueMs` is the deadline of the wait, by this process's clock. A call that gives way is not
+   * `dueMs` is the deadline of the wait, by this process's clock. `woken` says when the call is
    * woken for items.
    */
-  enter(waiter: ItemWaiter, dueMs: number, givesWay = false): void {
+  enter(waiter: ItemWaiter, dueMs: number, woken: "inTurn" | "last" | "never" = "inTurn"): void {
     const { waiterId, queue } = waiter;
     this.#waiters.set(waiterId, waiter);
     this.#core.rechecks.add(waiter);
     this.#byLease.add(waiter);
     this.#byRequest.add(waiter);
-    if (!givesWay) this.#waitingFor(queue).waiters.set(waiterId, waiterId);
+    const place = woken === "last" ? LAST_PLACES + waiterId : waiterId;
+    if (woken !== "never") this.#waitingFor(queue).waiters.set(waiterId, place);
     if (dueMs === Number.POSITIVE_INFINITY) return;
     this.#due.set(waiterId, dueMs);
     // A sleeping node must learn of the new deadline.

@@ -95,8 +95,10 @@ export interface WorkSource<Name extends ClaimOperation> {
   readonly need: Need;
   /** Describes the awaited work in messages. */
   readonly awaited: string;
-  /** Whether the work that is next must be left to other workers. */
-  givesWay?(): boolean;
+  /** Whether the call must leave the next work to other workers, after doing so for `forMs`. */
+  givesWay?(forMs: number): boolean;
+  /** Whether the other waiting calls must be woken first. */
+  goesLast?(): boolean;
   command(attempt: ClaimAttempt): Command;
   /**
    * Interprets a result other than a refusal or an empty claim. Null means that no work is left.
@@ -121,6 +123,7 @@ export class WaitingClaim<Name extends ClaimOperation>
   readonly #timing: DeadlineTiming;
   #phase: Phase = "claiming";
   #proposedMs = 0;
+  #givesWaySinceMs: number | null = null;
   /** True if `ItemWaits` has woken this call and is waiting for the outcome of the claim. */
   #isWoken = false;
   /** The wait has finished, so the next result is the response, even if it is empty. */
@@ -253,13 +256,8 @@ export class WaitingClaim<Name extends ClaimOperation>
   #propose(share: number): void {
     const { core, context, connection, operation } = this.#call;
     const { lease, ttlMs = 0 } = this.#params;
-    if (!this.#isLast && this.#source.givesWay?.() === true) {
-      this.#settled();
-      this.#phase = "waiting";
-      const dueMs = Math.min(this.#waitUntilMs, core.time.nowMs() + GIVING_WAY_MS);
-      this.#source.waits.enter(this, dueMs, true);
-      return;
-    }
+    if (this.#giveWay()) return;
+    this.#givesWaySinceMs = null;
     this.#phase = "claiming";
     this.#proposedMs = core.time.nowMs();
     this.#timing.proposing(this.#proposedMs);
@@ -274,6 +272,18 @@ export class WaitingClaim<Name extends ClaimOperation>
       this,
     );
     if (refused !== null) this.failed(refused);
+  }
+
+  /** Begins a short wait instead of a claim, if the source asks for that. */
+  #giveWay(): boolean {
+    const nowMs = this.#call.core.time.nowMs();
+    const sinceMs = this.#givesWaySinceMs ?? nowMs;
+    if (this.#isLast || this.#source.givesWay?.(nowMs - sinceMs) !== true) return false;
+    this.#givesWaySinceMs = sinceMs;
+    this.#settled();
+    this.#phase = "waiting";
+    this.#source.waits.enter(this, Math.min(this.#waitUntilMs, nowMs + GIVING_WAY_MS), "never");
+    return true;
   }
 
   /** If `ItemWaits` woke this call, notifies `ItemWaits` that the claim has a result. */
@@ -293,7 +303,11 @@ export class WaitingClaim<Name extends ClaimOperation>
       this.due();
     } else {
       this.#phase = "waiting";
-      this.#source.waits.enter(this, this.#waitUntilMs);
+      this.#source.waits.enter(
+        this,
+        this.#waitUntilMs,
+        this.#source.goesLast?.() ? "last" : "inTurn",
+      );
     }
   }
 

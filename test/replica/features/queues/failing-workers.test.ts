@@ -43,12 +43,13 @@ class Fleet extends Situation {
 }
 
 it.each([
-  ["other workers complete its items", "bGbGbGbGb", true],
-  ["the other worker fails items too, long after the first evidence", "bGbgbGgbGgbGb", true],
-  ["it has failed too few items", "bGbGbGb", false],
-  ["too few of its items have succeeded", "bbbGbbGb", false],
-  ["it has succeeded since", "bGbGbGbGbB", false],
-  ["the evidence is older than its last success", "bGbGbGBbbbbb", false],
+  ["other workers complete its items", "bGGbGbGbGb", true],
+  ["it has failed too few items", "bGGbGbGb", false],
+  ["too few of its items have succeeded", "bbbGGbbGb", false],
+  ["it has succeeded since", "bGGbGbGbGbB", false],
+  ["the evidence is older than its last success", "bGGbGbGBbbbbb", false],
+  ["only retries succeed, and go to the other worker", "bGbGbGbGbGbGb", false],
+  ["only third attempts succeed", "gbGgbGgbGgbGgbGgb", false],
   ["all workers fail", "bgbgbgbgbgbgbgbgbgbg", false],
 ])("%s", (_, steps, isBlamed) => {
   const w = new Fleet().play(steps);
@@ -56,6 +57,18 @@ it.each([
     isBlamed || undefined,
     undefined,
   ]);
+});
+
+it("a worker is blamed although the other worker also fails some bad items", () => {
+  const w = new Fleet().play("bGG");
+  for (let round = 0; round < 3; round++) {
+    w.push(2);
+    const [ordinary, invalid] = [w.claim("bad"), w.claim("good")].map(({ items }) => items[0]!);
+    w.do("queue.nack", { name, token: ordinary!.token, delayMs: 0 });
+    w.do("queue.nack", { name, token: invalid!.token, outcome: "dead" });
+    w.play("G");
+  }
+  expect(w.play("b").verdict().isFailing).toBe(true);
 });
 
 describe("after an outage", () => {
@@ -66,7 +79,7 @@ describe("after an outage", () => {
     for (const { token } of w.claim("bad", 6).items)
       w.do("queue.nack", { name, token, delayMs: 0 });
     duringOutage(w);
-    return w.play("GGGGGG");
+    return w.play("GGGGGGG");
   }
 
   it("a worker that has not had another item is not blamed", () => {
@@ -79,6 +92,18 @@ describe("after an outage", () => {
   });
 });
 
+it("a suspect that has had all first attempts lets another worker have the next one", () => {
+  const w = new Fleet().play("bGbGbGbGbG");
+  const [, good] = [w.leases.bad, w.leases.good].map(lease => {
+    const asked = w.s.client(2).call("queue.claim", { name, lease, waitMs: -1 });
+    w.pass(10);
+    return asked;
+  });
+  w.push();
+  w.pass(100);
+  expect(good?.outcome).toMatchObject({ result: { items: [{ attempt: 1 }] } });
+});
+
 it("only a blamed worker learns that others hold items, and gets one item at a time", () => {
   const w = new Fleet();
   w.push();
@@ -86,14 +111,14 @@ it("only a blamed worker learns that others hold items, and gets one item at a t
   expect(w.verdict()).toMatchObject({ items: { length: 2 } });
   expect(w.verdict().othersClaimed).toBeUndefined();
   w.do("queue.purge", { name, ids: w.claim("good", 4).items.map(({ id }) => id) });
-  expect(w.play("bGbGbGbGb").verdict()).toMatchObject({ othersClaimed: 1, items: { length: 1 } });
+  expect(w.play("bGGbGbGbGb").verdict()).toMatchObject({ othersClaimed: 1, items: { length: 1 } });
 });
 
 it.each([
   ["idle", 2 * MINUTE],
   ["busy", HOUR],
 ])("a worker stops giving way when the %s other workers no longer succeed", (how, afterMs) => {
-  const w = new Fleet().play("bGbGbGbGb");
+  const w = new Fleet().play("bGGbGbGbGb");
   if (how === "busy") w.claim("good");
   w.pass(afterMs - 10_000);
   expect(w.verdict().isFailing).toBe(true);
@@ -105,7 +130,7 @@ describe("an item's last attempt", () => {
   function waitingForIt(waitMs = -1) {
     const w = new Fleet();
     w.do("queue.configure", { name, maxAttempts: 2 });
-    w.play("bGbGbGbGb");
+    w.play("bGGbGbGbGb");
     const asked = w.s.client(2).call("queue.claim", { name, lease: w.leases.bad, waitMs });
     w.pass(20_000);
     return { w, asked };
@@ -122,7 +147,7 @@ describe("an item's last attempt", () => {
   it("wakes another worker, although the blamed worker has waited for longer", () => {
     const w = new Fleet();
     w.do("queue.configure", { name, maxAttempts: 2 });
-    w.play("bGbGbGbG").push();
+    w.play("bGGbGbGbG").push();
     const { token } = w.claim("bad").items[0]!;
     const [, good] = [w.leases.bad, w.leases.good].map(lease => {
       const asked = w.s.client(2).call("queue.claim", { name, lease, waitMs: -1 });
@@ -141,6 +166,42 @@ describe("an item's last attempt", () => {
     expect(waitingForIt(10_000).asked.outcome).toMatchObject({ ok: true });
   });
 
+  it("blocks the items behind it for two minutes at most", () => {
+    const w = new Fleet();
+    w.do("queue.configure", { name, maxAttempts: 2 });
+    w.play("bGGbGbGbG").push();
+    w.claim("good");
+    w.play("b");
+    const asked = w.s.client(2).call("queue.claim", { name, lease: w.leases.bad, waitMs: -1 });
+    w.pass(100_000);
+    expect(asked.outcome ?? null).toBe(null);
+    w.pass(30_000);
+    expect(asked.outcome).toMatchObject({ ok: true });
+  });
+
+  it("does not delay the stored response of a claim that is sent again", () => {
+    const w = new Fleet();
+    w.do("queue.configure", { name, maxAttempts: 2 });
+    w.play("bGGbGbGbGbG").push(2);
+    const [params, key] = [{ name, lease: w.leases.bad, waitMs: -1 }, { idempotencyKey: "k" }];
+    const { items } = w.s.result(w.s.client(2).call("queue.claim", params, key));
+    w.play("g");
+    const again = w.s.client(3).call("queue.claim", params, key);
+    w.pass(10_000);
+    expect(again.outcome).toMatchObject({ result: { items: [{ token: items[0]?.token }] } });
+  });
+
+  it("is not withheld if it is the item's only attempt, whose failure counts", () => {
+    const w = new Fleet().play("bGGbGbGbGbG");
+    w.do("queue.configure", { name, maxAttempts: 1 });
+    w.push();
+    const asked = w.s.client(2).call("queue.claim", { name, lease: w.leases.bad, waitMs: -1 });
+    w.pass(100);
+    expect(asked.outcome).toMatchObject({ ok: true });
+    w.do("queue.nack", { name, token: w.s.result(asked).items[0]!.token });
+    expect(w.do("queue.inspect", { name, workers: true }).recentWorkers?.[0]?.failed).toBe(6);
+  });
+
   it("does not keep the blamed worker from learning that its lease has ended", () => {
     const { w, asked } = waitingForIt();
     w.do("lease.revoke", { lease: w.leases.bad });
@@ -152,7 +213,7 @@ describe("an item's last attempt", () => {
 describe("the finding", () => {
   const codes = (w: Fleet): string[] => w.findings().map(({ code }) => code);
   function failing(times = 10, forMs = MINUTE): Fleet {
-    const w = new Fleet().play("bG");
+    const w = new Fleet().play("bGG");
     w.pass(forMs);
     return w.play("bG".repeat(times - 1));
   }
@@ -163,14 +224,18 @@ describe("the finding", () => {
     expect(w.findings()).toMatchObject([{ code: "worker-failing", name, cause }].map(matching));
     const explained = w.do("diagnosis.explain", { name });
     expect(JSON.stringify(explained)).toMatch(/worker-failing/);
-    expect(JSON.stringify(explained)).toMatch(/bad completed 0 and failed 10; good completed 10/);
+    expect(JSON.stringify(explained)).toMatch(/bad completed 0 and failed 10; good completed 11/);
     expect(w.do("queue.inspect", { name, workers: true })).toMatchObject({
       workers: ["bad"],
       recentWorkers: [
         { owner: "bad", done: 0, failed: 10, isFailing: true, lastError: "ffmpeg: not found" },
-        { owner: "good", done: 10, failed: 0 },
+        { owner: "good", done: 11, failed: 0 },
       ],
     });
+  });
+
+  it("is withheld while most attempts of the other workers fail", () => {
+    expect(codes(failing().play("gggggggGgggggggG"))).toEqual([]);
   });
 
   it("needs ten failures and a minute", () => {
@@ -197,7 +262,14 @@ it("the records are bounded, and a snapshot clears them", () => {
   const state = { leases: { get: () => ({ owner: "" }) } };
   const records = new WorkerRecords({ machine: { state, clusterTimeMs: 0 } } as never);
   const fail = (id: number, lease: string): void =>
-    records.attemptEnded({ queue: `q${id % 7}`, id, lease, outcome: "failed", error: "" });
+    records.attemptEnded({
+      queue: `q${id % 7}`,
+      id,
+      lease,
+      attempt: 1,
+      outcome: "failed",
+      error: "",
+    });
   for (let id = 0; id < 7_000; id++) fail(id, "flooding");
   expect(records.size).toEqual({ workers: 7, items: 1_400 });
   for (let id = 0; id < 100_000; id++) fail(id, `lease ${id}`);
