@@ -2,6 +2,7 @@ package holdfast
 
 import (
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 )
@@ -9,7 +10,8 @@ import (
 const (
 	// recoveredAfter lets a handler recover that reports no progress. It exceeds the usual
 	// timeouts, including Linux's 127 s for a connection.
-	recoveredAfter = 160 * time.Second
+	recoveredAfter  = 160 * time.Second
+	rememberedNotes = 16
 	// A note before progressAfter, such as "connecting", announces work that may still fail.
 	progressAfter           = 2 * time.Second
 	maxFailureProgressBytes = 256
@@ -21,10 +23,11 @@ type failureSeries struct {
 	hold *hold
 
 	mu        sync.Mutex
-	callSince instant // when the current call began, or never between calls
-	hasWorked bool    // whether the current call has shown that the handler works
-	since     instant // when the first call of the series failed, or never
-	deferred  any     // the note that replaces the failure when the series ends
+	callSince instant  // when the current call began, or never between calls
+	hasWorked bool     // whether the current call has shown that the handler works
+	since     instant  // when the first call of the series failed, or never
+	notes     []string // the last notes that counted as progress
+	deferred  any      // the note that replaces the failure when the series ends
 }
 
 func (s *failureSeries) callBegan() {
@@ -62,8 +65,12 @@ func (s *failureSeries) recovered() {
 func (s *failureSeries) defers(note any) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.callSince != never && s.hold.c.clock.now()-s.callSince >= progressAfter {
+	// A note that recurs in every call, such as "cannot connect", is not progress.
+	text := fmt.Sprint(note)
+	isNew := text != "" && !slices.Contains(s.notes, text)
+	if isNew && s.callSince != never && s.hold.c.clock.now()-s.callSince >= progressAfter {
 		s.hasWorked, s.since = true, never
+		s.notes = append(s.notes[max(0, len(s.notes)+1-rememberedNotes):], text)
 	}
 	if s.since != never && s.hold.showsFailure.Load() {
 		s.deferred = note

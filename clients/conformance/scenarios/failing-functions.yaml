@@ -97,6 +97,33 @@
     - { call: third, do: finish, of: worker, error: boom }
     - { untold: lock.annotate }
 
+- name: a note that recurs in every call of a partition's function is not progress
+  why: a function that notes its error before it fails would never be reported
+  client: { ttlMs: 300000 }
+  hold: [partition.observe, lock.annotate]
+  steps:
+    - { call: worker, do: own, set: s, count: 8 }
+    - { request: shares, op: partition.observe }
+    - { answer: shares }
+    - { event: share, stream: shares, revision: 1, joined: true, partitions: [3] }
+    - { told: worker, event: run, call: 1 }
+    - { pause: 2100 }
+    - { call: notes, do: annotate, of: worker, progress: cannot connect }
+    - { request: note, op: lock.annotate }
+    - { answer: note }
+    - { result: notes }
+    - { call: first, do: finish, of: worker, error: boom }
+    - { told: worker, event: run, call: 2 }
+    - { call: second, do: finish, of: worker, error: boom }
+    - { told: worker, event: run, call: 3 }
+    - { call: third, do: finish, of: worker, error: boom }
+    - { request: failure, op: lock.annotate }
+    - { answer: failure }
+    - { told: worker, event: run, call: 4 }
+    - { pause: 2100 }
+    - { call: again, do: annotate, of: worker, progress: cannot connect }
+    - { untold: lock.annotate }
+
 - name: a run that hangs beyond its maxRun is reported once, and keeps its claim
   why: no further run starts, and the workers would say nothing
   client: { ttlMs: 10000 }

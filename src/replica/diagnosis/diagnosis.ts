@@ -269,7 +269,7 @@ export class Diagnosis {
       this.#transfer.tick(nowMs);
   }
 
-  /** Takes a survey for the history. A node with nothing to examine sends no messages. */
+  /** Takes a survey for the history. An unused cluster without backups sends no messages. */
   #sample(nowMs: number): void {
     this.#nextSampleMs = nowMs + SAMPLE_EVERY_MS;
     const { backups, fingerprints, machine } = this.#core;

@@ -257,7 +257,9 @@ function reportEnd(
   const heldMs = state.now.ms - since.ms;
   const plain: RequestEnd = { name, key, token: fence, lease, reason, revision, heldMs };
   const end =
-    extra.progressMs === 0 ? plain : { ...plain, progressAfterMs: extra.progressMs - since.ms };
+    extra.progressMs === 0
+      ? plain
+      : { ...plain, progress: extra.progress, progressAfterMs: extra.progressMs - since.ms };
   const reported: RequestEnd =
     removal.cause === "broken" ? { ...end, ...withoutCause(removal) } : end;
   if (granted) state.applying.out.grantEnded(reported);

@@ -17,11 +17,11 @@ class Service extends Situation {
   }
 
   /** Lets a new process, or the process with this lease, hold the lock and release it. */
-  term(heldMs: number, { lease = this.alive("web1"), noteMs = -1 } = {}): void {
+  term(heldMs: number, { lease = this.alive("web1"), noteMs = -1, note = "" } = {}): void {
     const key = this.hold(name, lease);
     if (noteMs >= 0) {
       this.pass(noteMs);
-      this.do("lock.annotate", { key, progress: "row 7" });
+      this.do("lock.annotate", { key, progress: note || `row ${key}` });
     }
     this.pass(heldMs - Math.max(0, noteMs));
     this.do("lock.release", { key });
@@ -64,6 +64,7 @@ describe("a permanent lock", () => {
     ["new processes fail after a few seconds", w => w.loop(10, 5_000)],
     ["one process fails at once", w => w.loop(25, 0, { lease: w.alive("web1") })],
     ["the holders only announce their work", w => w.loop(10, 5_000, { noteMs: 0 })],
+    ["the holders always stop at one place", w => w.loop(11, 5_000, { noteMs: 2_000, note: "row 7" })],
     ["the holders crash", w => w.crash(5, 2 * MINUTE)],
     ["the supervisor waits between restarts", w => [w.loop(4, 0), w.pass(5 * MINUTE), w.term(0)]],
   ])("has a warning if %s", (_, play) => {
@@ -133,10 +134,20 @@ test("the observations are bounded, and a snapshot ends all series", () => {
   const series = new FailureSeries();
   for (let token = 0; token <= MAX_OBSERVED; token++) {
     series.grantEnded(state, { name: `${token}`, token, heldMs: 0 } as RequestEnd);
-    const attempt = { name: runLock(job, 1_000), token, progressAfterMs: 2_000 };
+    const attempt = {
+      name: runLock(job, 1_000),
+      token,
+      progress: `${token}`,
+      progressAfterMs: 2_000,
+    };
     series.grantEnded(state, attempt as RequestEnd);
   }
-  series.grantEnded(state, { name, token: -1, progressAfterMs: 2_000 } as RequestEnd);
+  series.grantEnded(state, {
+    name,
+    token: -1,
+    progress: "a",
+    progressAfterMs: 2_000,
+  } as RequestEnd);
   expect([-1, 0, 1].map(token => series.hasProgressed(token))).toEqual([false, false, true]);
   expect(["0", "1"].map(lock => series.failedTerms(lock)?.count)).toEqual([undefined, 1]);
   series.restored();
@@ -188,6 +199,11 @@ describe("a run with retries left", () => {
     const slowly = (): void => s.pass(10 * MINUTE);
     expect(s.fail(2, slowly).listed()).toEqual([]);
     expect(s.fail(1, slowly).listed()).toEqual(["run-failed warning"]);
+  });
+
+  test("has a warning if every attempt gets equally far", () => {
+    const s = new Nightly();
+    expect(s.fail(10, key => s.progress(key)).listed()).toEqual(["run-failed warning"]);
   });
 
   test("has no finding during a long attempt that follows quick failures", () => {

@@ -14,6 +14,7 @@ import { textWithin } from "../protocol/text.js";
 const RECOVERED_MS = 160_000;
 /** An earlier note, such as "connecting", announces work that may still fail. */
 const MIN_PROGRESS_MS = 2000;
+const REMEMBERED_NOTES = 16;
 const MAX_PROGRESS_BYTES = 256;
 
 export class FailureSeries {
@@ -22,6 +23,8 @@ export class FailureSeries {
   /** Null between calls. */
   #callSinceMs: number | null = null;
   #hasProgressed = false;
+  /** The last notes that counted as progress. */
+  #notes: readonly string[] = [];
   /** When the first call of the series failed, or null if there is no series. */
   #sinceMs: number | null = null;
   #isShown = false;
@@ -63,7 +66,9 @@ export class FailureSeries {
 
   /** Sends a note of the function. A note that is not progress must not hide the failures. */
   noted(note: string): void {
-    if (this.#callMs() >= MIN_PROGRESS_MS) {
+    // A note that recurs in every call, such as "cannot connect", is not progress.
+    if (this.#callMs() >= MIN_PROGRESS_MS && note !== "" && !this.#notes.includes(note)) {
+      this.#notes = [...this.#notes, note].slice(-REMEMBERED_NOTES);
       this.#hasProgressed = true;
       this.#isShown = false;
       this.#end();

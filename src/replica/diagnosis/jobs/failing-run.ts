@@ -1,7 +1,6 @@
 /** Reports a run that keeps failing although it has retries left, which can last for hours. */
 import { formatDuration } from "holdfast-protocol";
 import { lockFacts, type OpenRun, type ReadonlyState, runLock } from "../../../state/index.js";
-import { isProgress } from "../../features/activity/failure-series.js";
 import { runText } from "../../features/jobs/run-texts.js";
 import type { Finding } from "../findings/finding.js";
 import { type JobSubject, jobFinding, noteText, onHost, sentences, since } from "./job-subject.js";
@@ -30,8 +29,11 @@ function findingOf(state: ReadonlyState, subject: JobSubject, { slot }: OpenRun)
   const failingMs = last.endedWallMs - first.endedWallMs;
   if (failingMs < FAILING_MS) return null;
   const current = lockFacts(state, runLock(job.name, slot)).holder?.request;
-  if (current !== undefined && isProgress(current.extra.progressMs - current.grantedMs))
-    return null;
+  if (current !== undefined) {
+    const { name, extra, grantedMs } = current;
+    if (moment.failures?.isProgress(name, extra.progress, extra.progressMs - grantedMs))
+      return null;
+  }
   const how = last.outcome === "failed" ? "failed" : "was abandoned";
   return jobFinding(subject, {
     code: "run-failed",

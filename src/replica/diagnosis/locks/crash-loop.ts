@@ -1,7 +1,7 @@
 /** Reports a lock that is declared to be held permanently, and whose holders keep failing. */
 import { formatDuration } from "holdfast-protocol";
 import { expectationOf, type LockFacts, type ReadonlyState } from "../../../state/index.js";
-import { BRIEF_TERM_MS, isProgress } from "../../features/activity/failure-series.js";
+import { BRIEF_TERM_MS } from "../../features/activity/failure-series.js";
 import { command, type Finding, type Moment, stated } from "../findings/finding.js";
 import { ownerText } from "../findings/words.js";
 
@@ -22,7 +22,8 @@ export function crashLoop(state: ReadonlyState, moment: Moment, facts: LockFacts
   if (lastEndMs - firstEndMs < FAILING_MS) return null;
   if (holder !== undefined) {
     const { grantedMs, extra } = holder.request;
-    if (isProgress(extra.progressMs - grantedMs)) return null;
+    if (moment.failures?.isProgress(name, extra.progress, extra.progressMs - grantedMs))
+      return null;
     if (moment.nowMs - grantedMs >= Math.max(BRIEF_TERM_MS, OUTLASTED * longestMs)) return null;
   }
   const last = state.lockQueues.get(name)?.recent()[0];
@@ -37,12 +38,12 @@ export function crashLoop(state: ReadonlyState, moment: Moment, facts: LockFacts
     severity: "warning",
     ...stated(
       "The lock is expected to be held permanently, but its holders keep failing.",
-      `In ${formatDuration(sinceMs)}, ${count} holders in a row have stopped without reporting progress, each within ${formatDuration(longestMs)}.${who === undefined ? "" : `${who}${how}.`}`,
+      `In ${formatDuration(sinceMs)}, ${count} terms in a row have ended, each within ${formatDuration(Math.ceil(longestMs / 1_000) * 1_000)}.${who === undefined ? "" : `${who}${how}.`}`,
     ),
     sinceMs,
     waitingCount: facts.waiterCount,
     advice:
-      "Check the holders' logs for errors and crashes, and fix the cause. If such short holds are normal, let the holders report their progress.",
+      "Check the holders' logs for errors and crashes, and fix the cause. If such short holds are normal, mute this finding, or do not declare the lock as permanent.",
     ...command(moment, "who", name),
   };
 }

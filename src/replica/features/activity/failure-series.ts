@@ -17,9 +17,6 @@ const CRASHED_TERM_MS = 180_000;
 const MAX_GAP_MS = 600_000;
 export const MAX_OBSERVED = 10_000;
 
-/** `afterMs` is how long the lock had been held when the holder's note last changed. */
-export const isProgress = (afterMs = 0): boolean => afterMs >= MIN_PROGRESS_MS;
-
 /** Consecutive terms of a permanent lock that have failed. All times are cluster times. */
 export interface FailedTerms {
   readonly count: number;
@@ -38,6 +35,16 @@ export interface FailedTerms {
 export class FailureSeries {
   readonly #terms = new Map<string, FailedTerms>();
   readonly #progressedAttempts = new Set<number>();
+  /** The last note that counted as progress, by lock. */
+  readonly #notes = new Map<string, string>();
+
+  /**
+   * `afterMs` is how long the lock had been held when the note was set. A holder that gets only as
+   * far as its predecessor has made no progress.
+   */
+  isProgress(lock: string, note = "", afterMs = 0): boolean {
+    return afterMs >= MIN_PROGRESS_MS && note !== "" && note !== this.#notes.get(lock);
+  }
 
   failedTerms(lock: string): FailedTerms | undefined {
     return this.#terms.get(lock);
@@ -49,13 +56,15 @@ export class FailureSeries {
   }
 
   grantEnded(state: ReadonlyState, end: RequestEnd): void {
-    const { name } = end;
-    if (isProgress(end.progressAfterMs) && jobOfLock(name) !== null)
+    const { name, progress = "" } = end;
+    const hasProgressed = this.isProgress(name, progress, end.progressAfterMs);
+    if (hasProgressed) dropOldest(this.#notes.set(name, progress));
+    if (hasProgressed && jobOfLock(name) !== null)
       dropOldest(this.#progressedAttempts.add(end.token));
     if (expectationOf(state, "lock", name)?.permanent !== true) return;
     const before = this.#terms.get(name);
     this.#terms.delete(name);
-    if (hasFailed(state, end))
+    if (!hasProgressed && hasFailed(state, end))
       dropOldest(this.#terms.set(name, extended(before, end, state.clusterTimeMs)));
   }
 
@@ -72,7 +81,6 @@ function dropOldest<Key>(table: Map<Key, unknown> | Set<Key>): void {
 /** A release does not say whether the holder has failed, so the circumstances must show it. */
 function hasFailed(state: ReadonlyState, end: RequestEnd): boolean {
   const { name, lease, reason, heldMs } = end;
-  if (isProgress(end.progressAfterMs)) return false;
   if (reason === "expired") return heldMs < CRASHED_TERM_MS;
   if (heldMs >= BRIEF_TERM_MS) return false;
   if (heldMs < INSTANT_MS) return true;

@@ -12,6 +12,7 @@ from .attempt import note_of
 HEALTHY_AFTER = 160.0
 #: An earlier note, such as "connecting", announces work that may still fail.
 PROGRESS_AFTER = 2.0
+REMEMBERED_NOTES = 16
 MAX_BYTES = 256
 
 
@@ -27,6 +28,8 @@ class FailureProgress:
         #: None between calls.
         self._call_since: float | None = None
         self._has_progressed = False
+        #: The last notes that counted as progress.
+        self._notes: list[str] = []
         #: When the first call of the current series failed.
         self._since: float | None = None
         self._is_shown = False
@@ -50,7 +53,9 @@ class FailureProgress:
 
     def noted(self, note: str, now: float) -> None:
         """Sends a note of the function. A note that is not progress must not hide the failures."""
-        if self._has_lasted(PROGRESS_AFTER, now):
+        # A note that recurs in every call, such as "cannot connect", is not progress.
+        if self._has_lasted(PROGRESS_AFTER, now) and note not in ("", *self._notes):
+            self._notes = [*self._notes, note][-REMEMBERED_NOTES:]
             self._has_progressed, self._is_shown, self._since = True, False, None
         if self._is_shown:
             self._deferred = note

@@ -33,7 +33,7 @@ class Taken(Protocol):
 
     #: If only the queue's rate limit prevented a claim, the seconds until it allows one.
     limited_for: float
-    #: Whether other workers held items of the queue.
+    #: Whether other workers succeed with the items that this worker fails.
     is_failing: bool
 
     @property
