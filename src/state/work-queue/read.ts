@@ -222,13 +222,13 @@ export const claimedByOthers = (
 ): number =>
   Math.max((workQueues.get(name)?.counts.claimed ?? 0) - workQueues.countClaims(lease), 0);
 
-/** Whether the next claim would take an item that has failed before and has one attempt left. */
-export function isLastAttemptNext({ workQueues }: ReadonlyState, name: string): boolean {
+/** Returns the ID of the item that is next, if it has failed before and has one attempt left. */
+export function nextLastAttempt({ workQueues }: ReadonlyState, name: string): number | null {
   const queue = workQueues.get(name);
   const id = queue?.ready.next;
-  if (queue === undefined || id === undefined) return false;
+  if (queue === undefined || id === undefined) return null;
   const attempt = workQueues.item(queue, id)?.attempt ?? 0;
-  return attempt > 0 && attempt + 1 >= queue.settings.maxAttempts;
+  return attempt > 0 && attempt + 1 >= queue.settings.maxAttempts ? id : null;
 }
 
 export interface RateView {

@@ -7,9 +7,9 @@ import {
   claimedByOthers,
   claimedItems,
   type HoldDeadline,
-  isLastAttemptNext,
   isRestoredLease,
   NEED,
+  nextLastAttempt,
   type QueueItem,
   viewRate,
 } from "../../../state/index.js";
@@ -33,17 +33,21 @@ export const claimItems: Handler<"queue.claim"> = (
   const { core } = call;
   const { workerRecords: records } = core;
   const isFailing = (): boolean => records.mustGiveWay(name, own);
+  let spared: { readonly id: number; readonly sinceMs: number } | null = null;
   new WaitingClaim(call, {
     name,
     waits: core.itemWaits,
     need: NEED.work,
     awaited: "an item",
     goesLast: () => records.needsComparison(name, own),
-    // A failing worker may still try items, to show that it has recovered, but should not kill them.
+    // A failing worker may try items, to show that it has recovered, but should not kill them.
     givesWay: forMs => {
       const { state } = core.machine;
-      if (!isFailing() || !isLastAttemptNext(state, name)) return false;
-      return forMs < (state.workQueues.countClaims(own) > 0 ? HOLDER_GIVES_WAY_MS : GIVES_WAY_MS);
+      const id = isFailing() ? nextLastAttempt(state, name) : null;
+      if (id === null) return false;
+      if (state.workQueues.countClaims(own) > 0) return forMs < HOLDER_GIVES_WAY_MS;
+      if (spared?.id !== id) spared = { id, sinceMs: core.time.nowMs() };
+      return core.time.nowMs() - spared.sinceMs < GIVES_WAY_MS;
     },
     command: ({ lease, share, asksAgain }) => ({
       kind: "queue.claim",

@@ -179,6 +179,17 @@ describe("an item's last attempt", () => {
     expect(asked.outcome).toMatchObject({ ok: true });
   });
 
+  it("is left to the other workers for as long as they keep taking such items", () => {
+    const w = new Fleet();
+    w.do("queue.configure", { name, maxAttempts: 2 });
+    w.play("bGGbGbGbGbG").push(4);
+    const tokens = [1, 2, 3, 4].map(() => w.claim("bad").items[0]!.token);
+    for (const token of tokens) w.do("queue.nack", { name, token, delayMs: 0 });
+    const asked = w.s.client(2).call("queue.claim", { name, lease: w.leases.bad, waitMs: -1 });
+    for (let item = 0; item < 3; item++) w.play("G").pass(MINUTE);
+    expect(asked.outcome ?? null).toBe(null);
+  });
+
   it("does not delay the stored response of a claim that is sent again", () => {
     const w = new Fleet();
     w.do("queue.configure", { name, maxAttempts: 2 });
