@@ -10,8 +10,9 @@ import (
 const (
 	// recoveredAfter lets a handler recover that reports no progress. It exceeds the usual
 	// timeouts, including Linux's 127 s for a connection.
-	recoveredAfter  = 160 * time.Second
-	rememberedNotes = 16
+	recoveredAfter = 160 * time.Second
+	// A handler with more notes than this is probably counting its work from 0 in each call.
+	rememberedNotes = 3
 	// A note before progressAfter, such as "connecting", announces work that may still fail.
 	progressAfter           = 2 * time.Second
 	maxFailureProgressBytes = 256

@@ -14,7 +14,8 @@ import { textWithin } from "../protocol/text.js";
 const RECOVERED_MS = 160_000;
 /** An earlier note, such as "connecting", announces work that may still fail. */
 const MIN_PROGRESS_MS = 2000;
-const REMEMBERED_NOTES = 16;
+/** A function with more notes than this is probably counting its work from 0 in each call. */
+const REMEMBERED_NOTES = 3;
 const MAX_PROGRESS_BYTES = 256;
 
 export class FailureSeries {

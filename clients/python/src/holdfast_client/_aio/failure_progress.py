@@ -12,7 +12,8 @@ from .attempt import note_of
 HEALTHY_AFTER = 160.0
 #: An earlier note, such as "connecting", announces work that may still fail.
 PROGRESS_AFTER = 2.0
-REMEMBERED_NOTES = 16
+#: A function with more notes than this is probably counting its work from 0 in each call.
+REMEMBERED_NOTES = 3
 MAX_BYTES = 256
 
 
