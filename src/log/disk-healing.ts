@@ -74,7 +74,7 @@ export class DiskHealing {
       if (this.#isVerifying) return;
       // The repair has used the same disk, so it counts only once a verification finds nothing.
       if (storage.damagedFiles > this.#filesBeforeVerifying) {
-        this.#verify();
+        if (this.#isStepDue(ms)) this.#verify();
         return;
       }
       this.#repairedFiles = storage.damagedFiles;
@@ -84,12 +84,17 @@ export class DiskHealing {
       note("warn", "the damaged files have been replaced; check the disk", {});
       return;
     }
-    this.#untilStepMs -= ms;
-    if (this.#untilStepMs > 0) return;
-    this.#untilStepMs = this.#stepMs;
-    this.#stepMs = Math.min(LAST_STEP_MS, 2 * this.#stepMs);
+    if (!this.#isStepDue(ms)) return;
     const index = storage.repair();
     // An earlier snapshot would not cover the damaged segment's last entries.
     if (index !== null && appliedIndex() >= index) wantSnapshot();
+  }
+
+  #isStepDue(ms: number): boolean {
+    this.#untilStepMs -= ms;
+    if (this.#untilStepMs > 0) return false;
+    this.#untilStepMs = this.#stepMs;
+    this.#stepMs = Math.min(LAST_STEP_MS, 2 * this.#stepMs);
+    return true;
   }
 }

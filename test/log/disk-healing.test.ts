@@ -116,9 +116,23 @@ test("a repair is finished only when the files that it has written are intact", 
   };
   damage(node, "segment-");
   const trouble = () => node.running.status().diskTrouble;
-  cluster.until(() => trouble()?.repairedAgoMs !== undefined, "the repair");
+  cluster.until(() => trouble()?.repairedAgoMs !== undefined, "the repair", 39_000);
   expect(trouble()?.damagedFiles).toBe(2);
   node.crash();
   node.start();
   cluster.untilAllHave("one");
+});
+
+test("a file that is damaged again after each repair is replaced less and less often", () => {
+  const cluster = new Cluster(["a"], 1, { verifyEveryMs: 400_000 });
+  const node = cluster.node("a");
+  node.start();
+  cluster.append("x".repeat(8_000));
+  cluster.advance(1_000);
+  const spare = node.disk.paths().findLast(path => path.includes("segment-"));
+  node.disk.fault = ({ kind, path }) => (kind === "read" && path === spare ? "IO" : null);
+  cluster.advance(160_000);
+  const found = node.running.status().diskTrouble?.damagedFiles;
+  expect(found).toBeGreaterThan(1);
+  expect(found).toBeLessThan(15);
 });
