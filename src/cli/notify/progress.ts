@@ -305,7 +305,7 @@ function admit(
         Object.assign(known, { severity, isWorse: true });
       // The receiver was told to wait for a retry, and must learn that none will come.
       if (known.isRetried === true && isRetried !== true)
-        Object.assign(known, { isRetried: undefined, isWorse: true });
+        Object.assign(known, { isRetried: undefined, isWorse: true, details });
     } else if (known !== undefined || size < roomFor(code, severity)) {
       if (known === undefined) size++;
       problems[key] = {

@@ -204,6 +204,10 @@ describe("a run with retries left", () => {
   test("has a warning if every attempt gets equally far", () => {
     const s = new Nightly();
     expect(s.fail(10, key => s.progress(key)).listed()).toEqual(["run-failed warning"]);
+    const key = s.attempt();
+    s.pass(2_000);
+    s.do("lock.annotate", { key, progress: "row 3" });
+    expect(s.listed()).toEqual(["run-failed warning"]);
   });
 
   test("has no finding during a long attempt that follows quick failures", () => {

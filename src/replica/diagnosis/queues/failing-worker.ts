@@ -39,7 +39,7 @@ export function failingWorker(moment: Moment, { name, counts }: WorkQueueView): 
     sinceMs: fault.sinceMs,
     waitingCount: counts.ready + counts.blocked,
     advice:
-      "Stop or repair that worker, because each failure costs an item one of its attempts. If it rejects these items on purpose, keep it running, and let it give them back with the outcome return.",
+      "Stop or repair that worker, because each failure costs an item one of its attempts. If it rejects these items on purpose, keep it running, and let it give them back with the outcome return and a delay.",
     ...command(moment, "queue", "inspect", name),
   };
   return [finding];

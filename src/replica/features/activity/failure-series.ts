@@ -37,13 +37,20 @@ export class FailureSeries {
   readonly #progressedAttempts = new Set<number>();
   /** The last note that counted as progress, by lock. */
   readonly #notes = new Map<string, string>();
+  /** The locks whose last holder ended at the same note as its predecessor. */
+  readonly #stalled = new Set<string>();
 
   /**
    * `afterMs` is how long the lock had been held when the note was set. A holder that gets only as
    * far as its predecessor has made no progress.
    */
-  isProgress(lock: string, note = "", afterMs = 0): boolean {
+  #isProgress(lock: string, note: string, afterMs = 0): boolean {
     return afterMs >= MIN_PROGRESS_MS && note !== "" && note !== this.#notes.get(lock);
+  }
+
+  /** Judges the note of the current holder, which may yet stop where its predecessors did. */
+  isProgress(lock: string, note: string, afterMs: number): boolean {
+    return !this.#stalled.has(lock) && this.#isProgress(lock, note, afterMs);
   }
 
   failedTerms(lock: string): FailedTerms | undefined {
@@ -57,7 +64,9 @@ export class FailureSeries {
 
   grantEnded(state: ReadonlyState, end: RequestEnd): void {
     const { name, progress = "" } = end;
-    const hasProgressed = this.isProgress(name, progress, end.progressAfterMs);
+    const hasProgressed = this.#isProgress(name, progress, end.progressAfterMs);
+    if (progress !== "" && progress === this.#notes.get(name)) dropOldest(this.#stalled.add(name));
+    else if (hasProgressed) this.#stalled.delete(name);
     if (hasProgressed) dropOldest(this.#notes.set(name, progress));
     if (hasProgressed && jobOfLock(name) !== null)
       dropOldest(this.#progressedAttempts.add(end.token));
