@@ -40,7 +40,8 @@ export function sortNames(names: readonly string[]): DirectoryListing {
   const snapshots: SnapshotName[] = [];
   for (const name of names) {
     const segment = SEGMENT_FORM.exec(name);
-    if (segment !== null) segments.push(Number(segment[1]));
+    const sequence = Number(segment?.[1]);
+    if (Number.isSafeInteger(sequence)) segments.push(sequence);
     const snapshot = SNAPSHOT_FORM.exec(name);
     if (snapshot === null) continue;
     const index = Number(snapshot[1]);
