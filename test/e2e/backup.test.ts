@@ -16,7 +16,7 @@ import { PROGRAMS } from "./harness/programs.js";
 import { pauseMs, until } from "./harness/until.js";
 import { PATIENT } from "./harness/workers.js";
 
-const [saving = "", scheduled = "", restoring = "", , , forcing = ""] = blocksOf(
+const [saving = "", scheduled = "", , restoring = "", , , forcing = ""] = blocksOf(
   "docs/operating/backup.md",
   "sh",
 );

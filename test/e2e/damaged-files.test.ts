@@ -203,7 +203,7 @@ const TOO_NEW = { code: "FORMAT_TOO_NEW", says: /format version 2 is newer/ } as
 const DAMAGES: Damage[] = [
   {
     what: "a bit of a segment's head",
-    damage: () => damaged(oldest(), file => flip(file, 20)),
+    damage: () => damagedOld(oldest(), file => flip(file, 20)),
     says: /, offset 0: /,
   },
   {
@@ -213,7 +213,7 @@ const DAMAGES: Damage[] = [
   },
   {
     what: "a bit of an entry in an old segment",
-    damage: () => damaged(oldest(), file => flip(file, MIDDLE)),
+    damage: () => damagedOld(oldest(), file => flip(file, MIDDLE)),
   },
   {
     what: "a bit of the last entry but one",
@@ -221,7 +221,7 @@ const DAMAGES: Damage[] = [
   },
   {
     what: "an old segment cut short",
-    damage: () => damaged(oldest(), file => truncateSync(file, MIDDLE)),
+    damage: () => damagedOld(oldest(), file => truncateSync(file, MIDDLE)),
   },
   {
     what: "the newest segment cut short, as in an incomplete copy",
@@ -242,7 +242,7 @@ const DAMAGES: Damage[] = [
   },
   {
     what: "a segment gone from the middle",
-    damage: () => damaged(segments()[1] ?? "", file => rmSync(file)),
+    damage: () => damagedOld(segments()[1] ?? "", file => rmSync(file)),
     says: /missing/,
   },
   {
@@ -283,6 +283,12 @@ const DAMAGES: Damage[] = [
 function damaged(file: string, act: (file: string) => void): string {
   act(file);
   return file;
+}
+
+/** The newest snapshot may cover an old segment, so the node must be made to need that segment. */
+function damagedOld(segment: string, act: (file: string) => void): string {
+  flip(snapshots().at(-1) ?? "", 3 * SECTOR);
+  return damaged(segment, act);
 }
 
 /** Stopped, with all its files. After it has run, the copy lacks what it acknowledged since. */

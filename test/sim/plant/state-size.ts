@@ -16,8 +16,8 @@ export const STATE_SIZE_BUGS: readonly Bug[] = [
   {
     name: "a nack stores its error in a full state",
     file: "dist/state/work-queue/changes.js",
-    find: "errorWithinRoom(state, item, reported)",
-    replace: "reported",
+    find: "errorWithinRoom(state, item, given ?? item.error)",
+    replace: "given ?? item.error",
     withinSeeds: 5,
     why: "a backlog whose items each fail once outgrows the heap",
     by: /queue.nack made the state/,
