@@ -96,6 +96,7 @@ test("the actions in the view of a group leave the other groups unchanged", asyn
   await shows("[data-label=Blocked]", "1");
   expect(await page.evaluate(text("[data-label=Ready]"))).toBe("0");
   await open("?queue=events");
+  await shows("main", "Workers in the last 15 minutes");
   await type("[aria-label='Open a group by name']", "a&b");
   await hit("Enter");
   await shows("h1", "a&b");
