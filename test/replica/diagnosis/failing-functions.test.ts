@@ -43,6 +43,16 @@ class Service extends Situation {
     return this;
   }
 
+  takeTurns(heldMs: number): void {
+    const leases = [this.alive("web1"), this.alive("web1")];
+    this.hold(name, leases[0]!);
+    for (let turn = 1; turn * heldMs < 70_000; turn++) {
+      this.wait(name, leases[turn % 2]);
+      this.pass(heldMs);
+      this.do("lock.release", { key: this.do("lock.inspect", { name }).holders[0]!.key });
+    }
+  }
+
   /** Stops the holder and all waiters, one every 5 s, and starts a replacement for each. */
   deploy(size: number): void {
     for (let n = 0; n < size; n++) {
@@ -63,6 +73,8 @@ describe("a permanent lock", () => {
     ["new processes fail at once", w => w.loop(25, 0)],
     ["new processes fail after a few seconds", w => w.loop(10, 5_000)],
     ["one process fails at once", w => w.loop(25, 0, { lease: w.alive("web1") })],
+    ["one process fails after a second", w => w.loop(25, 1_000, { lease: w.alive("web1") })],
+    ["two processes fail at once in turn", w => w.takeTurns(300)],
     ["the holders only announce their work", w => w.loop(10, 5_000, { noteMs: 0 })],
     ["the holders always stop at one place", w => w.loop(11, 5_000, { noteMs: 2_000, note: "row 7" })],
     ["the holders crash", w => w.crash(5, 2 * MINUTE)],
@@ -81,6 +93,7 @@ describe("a permanent lock", () => {
     ["four holders crash", w => w.crash(4, MINUTE)],
     ["crashes are rare", w => w.crash(5, 4 * MINUTE)],
     ["one process hands over every few seconds", w => w.loop(20, 5_000, { lease: w.alive("web1") })],
+    ["two processes take short turns", w => w.takeTurns(1_500)],
     ["each process hands over after a while", w => w.loop(10, 10_000)],
     ["the holders report progress", w => w.loop(20, 5_000, { noteMs: 2_000 })],
     ["a good term has ended the series", w => w.loop(25, 0).loop(1, MINUTE).loop(1, 0)],

@@ -8,7 +8,9 @@ import { expectationOf, type ReadonlyState, type RequestEnd } from "../../../sta
 /** An earlier note, such as "connecting", announces work that may still fail. */
 const MIN_PROGRESS_MS = 2_000;
 /** A shorter term has failed, even if its holder is still alive. */
-const INSTANT_MS = 2_000;
+const INSTANT_MS = 500;
+/** A shorter term has failed if it leaves the lock free, as a holder does that backs off. */
+const SHORT_TERM_MS = 2_000;
 /** A shorter term has failed, unless a holder that takes turns with others has handed it over. */
 export const BRIEF_TERM_MS = 10_000;
 /** A shorter term has failed if its lease expired. The term includes the wait for the expiry. */
@@ -93,7 +95,9 @@ function hasFailed(state: ReadonlyState, end: RequestEnd): boolean {
   if (reason === "expired") return heldMs < CRASHED_TERM_MS;
   if (heldMs >= BRIEF_TERM_MS) return false;
   if (heldMs < INSTANT_MS) return true;
-  const earlier = state.lockQueues.get(name)?.recent().slice(1) ?? [];
+  const queue = state.lockQueues.get(name);
+  if (heldMs < SHORT_TERM_MS && (queue?.reportedWaiters ?? 0) === 0) return true;
+  const earlier = queue?.recent().slice(1) ?? [];
   return !earlier.some(one => one.lease === lease);
 }
 
