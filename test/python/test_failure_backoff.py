@@ -6,18 +6,13 @@ from holdfast_client._aio.claim_backoff import ClaimBackoff
 from holdfast_client._aio.failure_progress import FailureProgress
 
 
-def test_the_pause_doubles_from_the_fifth_immediate_failure_up_to_its_limit():
-    pause, pauses = ClaimBackoff(3000), []
-    pause.failed(0, attempt=1, took_ms=1000)
-    pause.failed(0, attempt=2, took_ms=0)
-    for _ in range(9):
-        pause.failed(0, attempt=1, took_ms=999)
-        pauses.append(pause.until)
-    assert pauses == [0, 0, 0, 0, 250, 500, 1000, 2000, 3000]
-    pause.failed(10_000, attempt=2, took_ms=0)
-    assert pause.until == 3000
-    pause.reset()
-    assert (pause.until, pause.is_active) == (0, False)
+def test_the_pause_doubles_up_to_its_limit_while_the_node_blames_the_worker():
+    pause = ClaimBackoff(1500)
+    verdicts = [False, True, True, True, True, False, True]
+    pauses = [(pause.claimed(0, is_failing=one), pause.until) for one in verdicts]
+    assert [until for _, until in pauses] == [0, 250, 500, 1000, 1500, 0, 250]
+    assert [at for at, (begins, _) in enumerate(pauses) if begins] == [1, 6]
+    assert (pause.succeeded(), pause.until) == (True, 0)
 
 
 def notes_of(*calls):

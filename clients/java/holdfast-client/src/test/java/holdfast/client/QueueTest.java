@@ -242,6 +242,8 @@ class QueueTest extends QueueFixture {
       post("queue.nack", "{'name':'NAME','delayMs':0,'token':" + claimAs("blamed") + "}");
       post("queue.ack", "{'name':'NAME','token':" + claimAs("other") + "}");
     }
+    queue.push("a");
+    post("queue.ack", "{'name':'NAME','token':" + claimAs("other") + "}");
     IntStream.range(0, count).forEach(i -> queue.push("a"));
   }
 
