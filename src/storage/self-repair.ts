@@ -15,7 +15,7 @@ import { IDENTITY_NAME, LOG_END_NAME } from "./names.js";
 import type { Retention } from "./retention.js";
 import { lacksRoom, removeFile } from "./room.js";
 import type { Chain } from "./scan.js";
-import { isSameBatch, Verifier } from "./verifier.js";
+import { isSameBatch, type Pace, Verifier } from "./verifier.js";
 import type { SegmentPlace, Wal } from "./wal.js";
 
 const FOUND = "a file in the data directory is damaged, and the node is replacing it";
@@ -42,6 +42,7 @@ export class SelfRepair {
     this.#wal = wal;
     this.#retention = retention;
     this.verifier = new Verifier(directory);
+    retention.checkNewest = () => this.#verifySnapshot("atOnce");
   }
 
   get isDamaged(): boolean {
@@ -81,15 +82,15 @@ export class SelfRepair {
     this.#condemnHead(IDENTITY_NAME, identity);
     const logEnd = yield* damageOf(this.verifier.head(LOG_END_NAME, FILE_KIND.logEnd));
     if (logEnd?.diskCode !== DISK_ERROR_CODE.notFound) this.#condemnHead(LOG_END_NAME, logEnd);
-    yield* this.#verifySnapshot();
+    yield* this.#verifySnapshot("slowly");
     yield* this.#verifyLog();
     yield* this.#verifyNextSegment();
   }
 
-  *#verifySnapshot(): Coroutine<void> {
+  *#verifySnapshot(pace: Pace): Coroutine<void> {
     const { newest } = this.#retention;
     if (newest === undefined) return;
-    const failure = yield* damageOf(this.verifier.snapshot(newest));
+    const failure = yield* damageOf(this.verifier.snapshot(newest, pace));
     if (failure !== null) this.snapshotFailed(failure);
   }
 

@@ -24,6 +24,9 @@ export interface SegmentEnds {
   readonly last: Chain | null;
 }
 
+/** A write that is waiting for the result cannot afford the gaps. */
+export type Pace = "slowly" | "atOnce";
+
 export class Verifier {
   readonly #directory: DataDirectory;
   #bytesSinceGap = 0;
@@ -45,10 +48,10 @@ export class Verifier {
     checkIdentity(path, readHead(path, yield* this.#read(path), kind, checksum), known);
   }
 
-  *snapshot(name: SnapshotName): Coroutine<void> {
+  *snapshot(name: SnapshotName, pace: Pace): Coroutine<void> {
     const reader = yield* openSnapshotFile(this.#directory, name);
     try {
-      yield* reader.verify(bytes => this.#pace(bytes));
+      yield* reader.verify(pace === "slowly" ? bytes => this.#pace(bytes) : undefined);
     } finally {
       reader.close();
     }

@@ -110,6 +110,14 @@ it("the older snapshot outlasts a full disk while the newest snapshot is damaged
   expect(afterCrash(world)).toBe("vote 3:7, up to 10");
 });
 
+it("the older snapshot outlasts a full disk if the newest snapshot has unnoticed damage", () => {
+  const { world, storage } = twoSnapshots();
+  flip(2_100)(world, pathOf(world, "snapshot-8"));
+  world.disk.capacityBytes = world.disk.usedBytes;
+  world.wait(done => storage.beginSnapshot(metadata(10, 3)).write(payload(1, 1, 60_000), done));
+  expect([storage.isDamaged, afterCrash(world)]).toEqual([true, "vote 3:7, up to 10"]);
+});
+
 it("a damaged snapshot gives way to its replacement on a full disk", () => {
   const { world, storage } = twoSnapshots();
   flip(2_100)(world, pathOf(world, "snapshot-8"));
