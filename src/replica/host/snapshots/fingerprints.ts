@@ -1,5 +1,5 @@
 /**
- * Takes fingerprints of the state, which the diagnosis compares with those of the other members. A
+ * Takes fingerprints of the state, so that the diagnosis can compare the members. A
  * fingerprint is a digest of the bytes that a snapshot would contain, so it covers every table,
  * whether the data came from the log or from a snapshot.
  *
