@@ -3,6 +3,7 @@ package holdfast
 import (
 	"context"
 	"errors"
+	"fmt"
 	"iter"
 )
 
@@ -87,7 +88,13 @@ func (e *Election) Lead(
 			}
 			continue
 		}
-		err = l.run(func() error { return lead(l.Context(), l) })
+		err = l.run(func() error {
+			err := lead(l.Context(), l)
+			if err != nil && l.Context().Err() == nil && !errors.Is(err, context.Canceled) {
+				l.reportFailure(err)
+			}
+			return err
+		})
 		// In an outage, a call of lead can time out before the leadership is lost.
 		inOutage := errors.Is(err, ErrUnavailable) || errors.Is(err, ErrOutcomeUnknown)
 		loss := l.loss.Load()
@@ -101,6 +108,15 @@ func (e *Election) Lead(
 			sleep(ctx, workerBackoff)
 		}
 	}
+}
+
+// reportFailure tells the cluster that the coming resignation is no hand-over. It must not delay
+// the resignation, so it neither waits for the response nor counts towards maxInFlight.
+func (l *Leadership) reportFailure(err error) {
+	params := fields{"key": l.Key(), "progress": remark(fmt.Sprint("the holder failed: ", err))}
+	l.c.mu.Lock()
+	defer l.c.mu.Unlock()
+	l.c.start(newCall("lock.annotate", params, perConnection|urgent), releaseWithin)
 }
 
 // A Leader describes the leader of an election.

@@ -13,7 +13,7 @@ export {
   isTransient,
   type WireError,
 } from "./errors.js";
-export { failingProgress, failureIn } from "./failing-progress.js";
+export { failedHoldProgress, failingProgress, failureIn, holdErrorIn } from "./failing-progress.js";
 export * from "./frames.js";
 export { LIMITS } from "./limits.js";
 export { msgpackProblem } from "./msgpack.js";

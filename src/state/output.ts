@@ -45,6 +45,14 @@ export interface RequestEnd {
   readonly isDenied?: true;
 }
 
+/** A holder has replaced its progress note. */
+export interface NoteChange {
+  readonly name: string;
+  readonly key: string;
+  readonly progress: string;
+  readonly before: Pick<RequestEnd, "progress" | "progressAfterMs">;
+}
+
 /** A holder was asked to release the lock. */
 export interface YieldAsk {
   readonly name: string;
@@ -140,6 +148,7 @@ export interface MachineOutput {
   /** The number of requests that wait for this lock has changed. */
   waitersChanged(name: string, before: number, after: number): void;
   yieldAsked(ask: YieldAsk): void;
+  noteReplaced?(change: NoteChange): void;
   /**
    * Reports a requeued request. This event follows a `waitEnded` event with the request's old key
    * and the reason `moved`.

@@ -17,6 +17,12 @@ const start = (...args: string[]) => new Holdfast(args, { endpoints: endpoint() 
 const run = (...args: string[]) => start(...args).ended;
 const shell = (name: string, script: string) => ["lock", name, "--", "sh", "-c", script];
 
+/** Counts the progress notes that the node has received, with which failures are reported. */
+async function notes(): Promise<number> {
+  const metrics = await (await fetch(`${endpoint()}/metrics`)).text();
+  return Number(/_seconds_count\{operation="lock.annotate"\} (\d+)/.exec(metrics)?.[1] ?? 0);
+}
+
 interface Line {
   readonly holders: readonly {
     readonly token: number;
@@ -72,18 +78,22 @@ describe("CMD", () => {
     ["even if that is one of ours", "exit 121", 121],
     ["128 + signal when a signal killed it", "kill -9 $$", 137],
   ])("decides the exit code: %s", async (_what, script, code) => {
+    const before = await notes();
     expect((await run(...shell("code", script))).code).toBe(code);
+    expect(await notes()).toBe(before + 1);
     expect((await line("code")).holders).toEqual([]);
   });
 
   test("gets the signals that holdfast gets", async () => {
     const script = 'trap "echo usr1" USR1; trap "echo term; exit 3" TERM; echo ready; ';
+    const before = await notes();
     const lock = start(...shell("signals", `${script} while :; do sleep 0.05; done`));
     await lock.printed(/(ready)/);
     lock.signal("SIGUSR1");
     await lock.printed(/(usr1)/);
     lock.signal("SIGTERM");
     expect(await lock.ended).toMatchObject({ code: 3, out: "ready\nusr1\nterm\n" });
+    expect(await notes()).toBe(before);
   });
 
   test("is ended with its children on an interrupt", async () => {

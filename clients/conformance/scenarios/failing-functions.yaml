@@ -21,6 +21,28 @@
     - { told: leader, event: interrupted, asLoss: false }
     - { result: leader, error: WORK_FAILED }
 
+- name: a leader that fails reports its error, and resigns without waiting for the response
+  why: a leader that fails after a slow timeout would look like a hand-over
+  hold: [lock.annotate, election.resign]
+  steps:
+    - { call: leader, do: lead, election: e, value: v }
+    - { told: leader, event: run }
+    - { call: fails, do: finish, of: leader, error: boom }
+    - { request: note, op: lock.annotate, contains: { progress: "the holder failed: " } }
+    - { request: resign, op: election.resign, after: note }
+    - { answer: resign }
+    - { result: leader, error: WORK_FAILED }
+
+- name: a leader that fails because it was told to stop reports no error
+  why: a deployment is no failure
+  hold: [lock.annotate]
+  steps:
+    - { call: leader, do: lead, election: e, value: v }
+    - { told: leader, event: run }
+    - { call: closing, do: close }
+    - { result: closing }
+    - { untold: lock.annotate }
+
 - name: a queue handler that fails is told to stop, and its attempt counts
   why: the tasks that it has started would otherwise work beside the next attempt
   hold: [queue.claim, queue.nack]

@@ -1,6 +1,7 @@
 /** Runs CMD for `lock`, `elect` and `once`, releases the grant, and computes the exit code. */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { CallOptions, Held } from "holdfast-client";
+import { failedHoldProgress } from "holdfast-protocol";
 import { HELD_EXIT } from "../output/exit-codes.js";
 import { describeAsk } from "../output/holders.js";
 import type { Interruption } from "../signals.js";
@@ -82,6 +83,8 @@ function forwardYieldRequests(
 interface Outcome {
   readonly code: number;
   readonly end: End | null;
+  /** Why CMD has failed. Absent if it succeeded or was told to stop. */
+  readonly error?: string;
 }
 
 const without = (code: number): Outcome => ({ code, end: null });
@@ -111,6 +114,7 @@ async function runWatched(run: HeldRun): Promise<Outcome> {
   const finished = new AbortController();
   let stopYielding = (): void => {};
   let isLost = false;
+  let wasInterrupted = false;
   const announceLoss = (): void => {
     isLost = true;
     announce("lost", messageOf(signal.reason));
@@ -151,7 +155,8 @@ async function runWatched(run: HeldRun): Promise<Outcome> {
     },
     wasInterrupted(end) {
       stopYielding();
-      return forwarding.exited(end);
+      wasInterrupted = forwarding.exited(end);
+      return wasInterrupted;
     },
   }).finally(() => {
     finished.abort();
@@ -162,7 +167,9 @@ async function runWatched(run: HeldRun): Promise<Outcome> {
       return without(interruption.exitCode);
     announce("lost", `${messageOf(signal.reason)} (before CMD was started)`);
   } else if (!isLost) {
-    if (!end.wasStopped) return { code: end.code, end };
+    const { code } = end;
+    const failure = code === 0 || wasInterrupted ? {} : { error: `CMD exited with code ${code}` };
+    if (!end.wasStopped) return { code, end, ...failure };
     // The watchdog can act just before the client, which knows the reason for the deadline.
     await sleep(Math.min(Math.ceil(held.remainingMs), WATCHDOG_LEAD_MS));
     if (held.signal.aborted) announceLoss();
@@ -203,9 +210,11 @@ export async function runHeld(run: HeldRun): Promise<number> {
   } catch (error) {
     if (!(error instanceof CannotStart)) throw error;
     announce("failed", error.message);
-    outcome = without(error.exitCode);
+    outcome = { ...without(error.exitCode), error: error.message };
   }
-  const { code, end } = outcome;
+  const { code, end, error } = outcome;
+  // The release would otherwise look like a hand-over. A job's run records its own outcome.
+  if (error !== undefined && run.giveBack === undefined) held.annotate(failedHoldProgress(error));
   if (code !== HELD_EXIT.lost || !held.signal.aborted)
     await giveBack(run.giveBack ?? released(held), end, run);
   // CMD has stopped ahead of a break. Without a release, the lock's history would say "revoked".

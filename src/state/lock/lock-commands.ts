@@ -131,11 +131,16 @@ export function applyAnnotate(
   assert(isActiveRequest(held), "a request that holds has a live lease");
   const changedMs =
     state.applying.format < SINCE.progressTime || progress === "" ? 0 : state.clusterTimeMs;
+  const { name, grantedMs, extra: old } = held.request;
   const full = updateAll(state, [held], extra => {
     const progressMs = progress === extra.progress ? extra.progressMs : changedMs;
     return compactExtra({ ...extra, progress, progressMs });
   });
   if (full !== null) return full;
+  if (old.progressMs > 0) {
+    const before = { progress: old.progress, progressAfterMs: old.progressMs - grantedMs };
+    state.applying.out.noteReplaced?.({ name, key: held.key, progress, before });
+  }
   return { kind: "annotated" };
 }
 

@@ -17,13 +17,17 @@ class Service extends Situation {
   }
 
   /** Lets a new process, or the process with this lease, hold the lock and release it. */
-  term(heldMs: number, { lease = this.alive("web1"), noteMs = -1, note = "" } = {}): void {
+  term(
+    heldMs: number,
+    { lease = this.alive("web1"), noteMs = -1, note = "", error = "" } = {},
+  ): void {
     const key = this.hold(name, lease);
     if (noteMs >= 0) {
       this.pass(noteMs);
       this.do("lock.annotate", { key, progress: note || `row ${key}` });
     }
     this.pass(heldMs - Math.max(0, noteMs));
+    if (error) this.do("lock.annotate", { key, progress: `the holder failed: ${error} in ${key}` });
     this.do("lock.release", { key });
   }
 
@@ -77,6 +81,9 @@ describe("a permanent lock", () => {
     ["two processes fail at once in turn", w => w.takeTurns(300)],
     ["the holders only announce their work", w => w.loop(10, 5_000, { noteMs: 0 })],
     ["the holders always stop at one place", w => w.loop(11, 5_000, { noteMs: 2_000, note: "row 7" })],
+    ["the holders report an error after a timeout", w => w.loop(5, 127_000, { error: "timeout" })],
+    ["one process reports errors", w => w.loop(10, 5_000, { lease: w.alive("web1"), error: "boom" })],
+    ["the holders report an error at one place", w => w.loop(6, 30_000, { noteMs: 2_000, note: "row 7", error: "boom" })],
     ["the holders crash", w => w.crash(5, 2 * MINUTE)],
     ["the supervisor waits between restarts", w => [w.loop(4, 0), w.pass(5 * MINUTE), w.term(0)]],
   ])("has a warning if %s", (_, play) => {
@@ -96,6 +103,9 @@ describe("a permanent lock", () => {
     ["two processes take short turns", w => w.takeTurns(1_500)],
     ["each process hands over after a while", w => w.loop(10, 10_000)],
     ["the holders report progress", w => w.loop(20, 5_000, { noteMs: 2_000 })],
+    ["the holders report progress before an error", w => w.loop(9, MINUTE, { noteMs: 2_000, error: "closed" })],
+    ["the holders report errors rarely", w => w.loop(9, 4 * MINUTE, { error: "closed" })],
+    ["a hand-over has followed the errors", w => w.loop(5, 30_000, { error: "boom" }).loop(1, 30_000)],
     ["a good term has ended the series", w => w.loop(25, 0).loop(1, MINUTE).loop(1, 0)],
     ["the earlier failures are old", w => [w.loop(25, 0), w.pass(HOUR), w.term(0)]],
     ["the declaration was removed", w => w.loop(25, 0).do("diagnosis.expect", { kind: "lock", name })],
@@ -104,6 +114,16 @@ describe("a permanent lock", () => {
     play(w);
     expect(w.codes()).toEqual([]);
     expect(w.do("diagnosis.explain", { name }).findings).toEqual([]);
+  });
+
+  test("quotes the last error without its secrets, and takes no error for progress", () => {
+    const w = new Service().loop(5, 30_000, { error: "cannot reach postgres://app:hunter2@db" });
+    const key = w.hold(name, w.alive("web1"));
+    w.pass(30_000);
+    w.do("lock.annotate", { key, progress: "the holder failed: again" });
+    const [finding] = w.findings();
+    expect(finding?.cause).toContain('Its error: "cannot reach postgres://app:');
+    expect(finding?.cause).not.toContain("hunter2");
   });
 
   test("has no finding after a rolling deployment and its rollback", () => {

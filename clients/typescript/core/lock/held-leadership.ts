@@ -1,6 +1,7 @@
 /** The grant of an election's leader, which can also publish a value and choose a successor. */
-import type { OperationName } from "holdfast-protocol";
-import type { Value } from "../protocol/text.js";
+import { failedHoldProgress, LIMITS, type OperationName } from "holdfast-protocol";
+import { isCausedBy, messageOf } from "../base/thrown.js";
+import { textWithin, type Value } from "../protocol/text.js";
 import type { CallOptions } from "../types.js";
 import { HeldGrant, nothing } from "./held.js";
 import type { Leadership } from "./lock-types.js";
@@ -8,6 +9,19 @@ import type { Leadership } from "./lock-types.js";
 export class HeldLeadership extends HeldGrant implements Leadership {
   protected override get releasing(): OperationName {
     return "election.resign";
+  }
+
+  /**
+   * Tells the cluster that the coming resignation is no hand-over. The note does not queue behind
+   * other notes, which the resignation discards, and the resignation does not wait for it.
+   */
+  override functionFailed(error: unknown): void {
+    if (this.remainingMs > 0 && !this.isClosing && !isCausedBy(error, isAbort)) {
+      const progress = textWithin(failedHoldProgress(textOfThrown(error)), LIMITS.remarkBytes);
+      const params = { key: this.key, progress };
+      this.context.request("lock.annotate", params, undefined, nothing).catch(nothing);
+    }
+    super.functionFailed(error);
   }
 
   proclaim(value: Value, options?: CallOptions): Promise<void> {
@@ -30,5 +44,16 @@ export class HeldLeadership extends HeldGrant implements Leadership {
     );
     if (isOver) this.endedWell();
     else await this.confirm(callOptions);
+  }
+}
+
+const isAbort = (error: unknown): boolean => error instanceof Error && error.name === "AbortError";
+
+/** A value that cannot be converted must not prevent the resignation. */
+function textOfThrown(error: unknown): string {
+  try {
+    return messageOf(error);
+  } catch {
+    return "";
   }
 }

@@ -2,8 +2,13 @@
  * Observes what the diagnosis needs to know about ended grants, and what the state does not keep:
  * the failed terms of permanent locks, and the attempts of jobs that reported progress.
  */
-import { jobOfLock } from "holdfast-protocol";
-import { expectationOf, type ReadonlyState, type RequestEnd } from "../../../state/index.js";
+import { holdErrorIn, jobOfLock } from "holdfast-protocol";
+import {
+  expectationOf,
+  type NoteChange,
+  type ReadonlyState,
+  type RequestEnd,
+} from "../../../state/index.js";
 
 /** An earlier note, such as "connecting", announces work that may still fail. */
 const MIN_PROGRESS_MS = 2_000;
@@ -13,8 +18,11 @@ const INSTANT_MS = 500;
 const SHORT_TERM_MS = 2_000;
 /** A shorter term has failed, unless a holder that takes turns with others has handed it over. */
 export const BRIEF_TERM_MS = 10_000;
-/** A shorter term has failed if its lease expired. The term includes the wait for the expiry. */
-const CRASHED_TERM_MS = 180_000;
+/**
+ * A longer term has succeeded however it ends, so that holders that report no progress can recover
+ * too. The time exceeds the usual timeouts, and includes the wait for a crashed holder's expiry.
+ */
+const RECOVERED_MS = 180_000;
 /** Supervisors wait for up to five minutes before a restart. */
 const MAX_GAP_MS = 600_000;
 export const MAX_OBSERVED = 10_000;
@@ -32,6 +40,8 @@ export interface FailedTerms {
   readonly firstEndMs: number;
   readonly lastEndMs: number;
   readonly longestMs: number;
+  /** The error of the last term, or null if its holder reported none. */
+  readonly error: string | null;
 }
 
 export class FailureSeries {
@@ -41,6 +51,8 @@ export class FailureSeries {
   readonly #notes = new Map<string, string>();
   /** The locks whose last holder ended at the same note as its predecessor. */
   readonly #stalled = new Set<string>();
+  /** The notes that reports of failures have replaced, by the key of the grant. */
+  readonly #replaced = new Map<string, NoteChange["before"]>();
 
   /**
    * `afterMs` is how long the lock had been held when the note was set. A holder that gets only as
@@ -52,7 +64,8 @@ export class FailureSeries {
 
   /** Judges the note of the current holder, which may yet stop where its predecessors did. */
   isProgress(lock: string, note: string, afterMs: number): boolean {
-    return !this.#stalled.has(lock) && this.#isProgress(lock, note, afterMs);
+    if (this.#stalled.has(lock) || holdErrorIn(note) !== null) return false;
+    return this.#isProgress(lock, note, afterMs);
   }
 
   failedTerms(lock: string): FailedTerms | undefined {
@@ -64,9 +77,18 @@ export class FailureSeries {
     return this.#progressedAttempts.has(token);
   }
 
+  noteReplaced({ key, progress, before }: NoteChange): void {
+    if (holdErrorIn(progress) !== null && holdErrorIn(before.progress ?? "") === null)
+      dropOldest(this.#replaced.set(key, before));
+  }
+
   grantEnded(state: ReadonlyState, end: RequestEnd): void {
-    const { name, progress = "" } = end;
-    const hasProgressed = this.#isProgress(name, progress, end.progressAfterMs);
+    const { name, key } = end;
+    const error = holdErrorIn(end.progress ?? "");
+    const { progress = "", progressAfterMs } =
+      error === null ? end : (this.#replaced.get(key) ?? {});
+    if (error !== null) this.#replaced.delete(key);
+    const hasProgressed = this.#isProgress(name, progress, progressAfterMs);
     if (progress !== "" && progress === this.#notes.get(name)) dropOldest(this.#stalled.add(name));
     else if (hasProgressed) this.#stalled.delete(name);
     if (hasProgressed) dropOldest(this.#notes.set(name, progress));
@@ -75,8 +97,8 @@ export class FailureSeries {
     if (expectationOf(state, "lock", name)?.permanent !== true) return;
     const before = this.#terms.get(name);
     this.#terms.delete(name);
-    if (!hasProgressed && hasFailed(state, end))
-      dropOldest(this.#terms.set(name, extended(before, end, state.clusterTimeMs)));
+    if (!hasProgressed && hasFailed(state, end, error))
+      dropOldest(this.#terms.set(name, { ...extended(before, end, state.clusterTimeMs), error }));
   }
 
   /** An installed snapshot may hide the end of a series. */
@@ -89,10 +111,10 @@ function dropOldest<Key>(table: Map<Key, unknown> | Set<Key>): void {
   if (table.size > MAX_OBSERVED) table.delete(table.keys().next().value as Key);
 }
 
-/** A release does not say whether the holder has failed, so the circumstances must show it. */
-function hasFailed(state: ReadonlyState, end: RequestEnd): boolean {
+function hasFailed(state: ReadonlyState, end: RequestEnd, error: string | null): boolean {
   const { name, lease, reason, heldMs } = end;
-  if (reason === "expired") return heldMs < CRASHED_TERM_MS;
+  if (error !== null || reason === "expired") return heldMs < RECOVERED_MS;
+  // Not every holder reports its errors, so the circumstances of a release must show a failure.
   if (heldMs >= BRIEF_TERM_MS) return false;
   if (heldMs < INSTANT_MS) return true;
   const queue = state.lockQueues.get(name);
@@ -101,7 +123,11 @@ function hasFailed(state: ReadonlyState, end: RequestEnd): boolean {
   return !earlier.some(one => one.lease === lease);
 }
 
-function extended(before: FailedTerms | undefined, end: RequestEnd, nowMs: number): FailedTerms {
+function extended(
+  before: FailedTerms | undefined,
+  end: RequestEnd,
+  nowMs: number,
+): Omit<FailedTerms, "error"> {
   const { token, revision, heldMs } = end;
   if (before === undefined || nowMs - before.lastEndMs > MAX_GAP_MS) {
     const times = { firstEndMs: nowMs, lastEndMs: nowMs, longestMs: heldMs };

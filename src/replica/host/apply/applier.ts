@@ -17,6 +17,7 @@ import type {
   LeaseView,
   MachineOutput,
   Move,
+  NoteChange,
   RequestEnd,
   YieldAsk,
 } from "../../../state/index.js";
@@ -161,6 +162,10 @@ export class Applier implements MachineOutput {
   claimExecuted(claim: ExecutedClaim): void {
     if (claim.kind === "job.claim") this.#core.runWaits.executed(claim);
     else this.#core.itemWaits.executed(claim);
+  }
+
+  noteReplaced(change: NoteChange): void {
+    this.#core.activity.failures.noteReplaced(change);
   }
 
   attemptEnded(end: AttemptEnd): void {

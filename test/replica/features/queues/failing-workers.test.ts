@@ -290,6 +290,20 @@ it("the records are bounded, and a snapshot clears them", () => {
   expect(records.size).toEqual({ workers: 0, items: 0 });
 });
 
+it("a node that has installed a snapshot blames no worker", () => {
+  const w = new Fleet().play("bGGbGbGbGb");
+  const { s } = w;
+  expect(w.verdict().isFailing).toBe(true);
+  s.log(3).lagging = true;
+  const claim = s.result(s.client(1).call("queue.claim", { name, lease: w.leases.bad }));
+  s.result(s.client(1).call("queue.ack", { name, token: claim.items[0]!.token }));
+  s.log(1).host.snapshotWanted();
+  while (s.log(1).snapshots.at(-1)?.done !== true) w.pass(5_000);
+  s.log(3).jump(s.log(1));
+  w.pass(100);
+  expect(w.verdict().isFailing).toBeUndefined();
+});
+
 it("the counts cover the last 15 minutes", () => {
   const counts = new RecentCounts();
   for (let minute = 0; minute < 40; minute++) counts.add(minute * MINUTE, minute % 3 > 0);

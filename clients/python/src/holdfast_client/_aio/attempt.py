@@ -47,13 +47,6 @@ def reject_generator(parameter: str, work: object) -> None:
         raise invalid(parameter, "an async function without yield")
 
 
-def note_of(error: Exception) -> str:
-    try:
-        return f"{type(error).__name__}: {error}"
-    except Exception:  # The exception's own `__str__` is faulty.
-        return type(error).__name__
-
-
 async def wait_for_thread(finished: asyncio.Event) -> asyncio.CancelledError | None:
     """Waits even if the task is cancelled, and returns the last cancellation."""
     cancellation: asyncio.CancelledError | None = None

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Callable
 
 from .._core.wire import clipped
-from .attempt import note_of
+from .held import note_of
 
 #: A function that reports no progress must be able to recover too. These seconds exceed the usual
 #: timeouts, including Linux's 127 s for a connection.

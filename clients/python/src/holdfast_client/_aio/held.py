@@ -24,6 +24,13 @@ RELEASE_WITHIN_MS = 2000
 DISCONNECTED_MS = 50
 
 
+def note_of(error: Exception) -> str:
+    try:
+        return f"{type(error).__name__}: {error}"
+    except Exception:  # The exception's own `__str__` is faulty.
+        return type(error).__name__
+
+
 @dataclass(frozen=True)
 class YieldAsked:
     """A request from another client to release the lock. The lock is still held."""
@@ -125,6 +132,13 @@ class Held(Tenancy):
                 await self._context.request("lock.annotate", params, None, nothing)
             except HoldfastError as error:
                 log.debug("annotate: %s", error)
+
+    def _note_error(self, error: BaseException) -> None:
+        """Tells the cluster that the coming release is no hand-over. Ignores the response."""
+        if isinstance(error, Exception) and not self._is_interrupted and not self.is_released:
+            params = {"key": self.key, "progress": clipped(f"the holder failed: {note_of(error)}")}
+            call = Call("lock.annotate", params, lambda _ok, _error: None)
+            self._context.engine.requests.run(call, RELEASE_WITHIN_MS)
 
     async def confirm(self, timeout: Duration | None = None) -> None:
         """Checks with the cluster that the lock is still held.

@@ -13,9 +13,9 @@ from .._core.lease import Lease
 from .._core.platform import FOREVER, Fields
 from .._hook import Operation
 from ..errors import HoldfastError, LockLost, OutcomeUnknown, RunStopped, Stuck, blame
-from .attempt import Attempt, note_of
+from .attempt import Attempt
 from .context import Context, call_safely, log
-from .held import Run
+from .held import Run, note_of
 from .observed import ObservedAttempt
 from .tenancy import StopCause
 

@@ -299,6 +299,7 @@ async def run_holding(held: Held, work: Callable[[Any], Awaitable[T]]) -> T:
     try:
         result = await work(held)
     except BaseException as error:
+        held._note_error(error)
         held._note_failed_leader()
         held._abort()
         await end_of(held, scope, error)

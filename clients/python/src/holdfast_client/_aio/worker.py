@@ -11,10 +11,11 @@ from .._core.failures import closed
 from .._core.platform import FOREVER
 from .._hook import Operation
 from ..errors import HoldfastError, LockLost, Stuck
-from .attempt import Attempt, note_of
+from .attempt import Attempt
 from .base_worker import STOP_WITHIN, BaseWorker
 from .claim_backoff import ClaimBackoff
 from .context import Context, call_safely, log
+from .held import note_of
 from .item import Item
 from .observed import ObservedAttempt
 from .session import Session

@@ -207,6 +207,7 @@ class Held(Holding[AioHeld]):
         self._inner.runs_in = None
         try:
             if error is not None and is_leader:
+                self._runner.soon(self._inner._note_error, error)
                 self._inner._note_failed_leader()
                 self._abort()
             self._runner.call(self._inner.start_finish)

@@ -10,6 +10,8 @@ import java.util.concurrent.CompletionException;
 /** Follows "Elections" in docs/internals/client-rules.md. */
 final class LeaderWorker extends BaseWorker {
   private static final long LOOK_MS = 1000;
+  private static final long REPORT_MS = 500;
+  private static final String FAILED = "the holder failed: ";
 
   private final Fields params;
   private final Handler<Leadership> handler;
@@ -46,8 +48,11 @@ final class LeaderWorker extends BaseWorker {
   }
 
   private void resign(Grant grant, Result result, Ending ending) {
-    boolean wasLost = grant.end() != null || result.order() != null;
     Throwable failure = result.failure();
+    if (failure != null && result.order() == null && !isFromOutage(failure)) {
+      reportToCluster(grant, failure);
+    }
+    boolean wasLost = grant.end() != null || result.order() != null;
     Outcome outcome = failure == null ? Outcome.SUCCESS : Outcome.FAILURE;
     ending.end(wasLost ? Outcome.STOPPED : outcome, failure);
     if (failure == null || (wasLost && isFromOrder(failure))) {
@@ -70,6 +75,16 @@ final class LeaderWorker extends BaseWorker {
     }
   }
 
+  /** Tells the cluster that the coming resignation is no hand-over. */
+  private void reportToCluster(Grant grant, Throwable failure) {
+    try {
+      Fields note = Fields.of("key", grant.key()).with("progress", Texts.remark(FAILED + failure));
+      core.transport.settle("lock.annotate", note, Clock.now() + REPORT_MS);
+    } catch (RuntimeException e) {
+      // The note serves only the diagnosis, and must not prevent the resignation.
+    }
+  }
+
   /** The other candidates lead first, so their terms show whether the failure persists. */
   private void followSuccessors(long failedToken) {
     Thread.currentThread().setName("holdfast-successors of " + name);
@@ -84,8 +99,8 @@ final class LeaderWorker extends BaseWorker {
   }
 
   private void observe(Fields leader) {
-    long progressAfterMs =
-        leader.has("progressMs") ? leader.number("sinceMs") - leader.number("progressMs") : 0;
+    boolean hasProgress = leader.has("progressMs") && !leader.text("progress").startsWith(FAILED);
+    long progressAfterMs = hasProgress ? leader.number("sinceMs") - leader.number("progressMs") : 0;
     terms.observe(leader.number("token"), progressAfterMs, Clock.now());
   }
 

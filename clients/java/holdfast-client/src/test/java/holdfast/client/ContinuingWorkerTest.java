@@ -7,7 +7,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.sql.SQLException;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.Test;
 
 /** Workers that continue after errors, managed workers, and the health of workers. */
@@ -33,6 +35,18 @@ class ContinuingWorkerTest extends QueueFixture {
     assertThat(terms.next().hold.token()).isGreaterThan(first.hold.token());
     assertThat(Clock.now() - failedAtMs).isGreaterThanOrEqualTo(1000);
     assertThat(states()).containsExactly(RUNNING);
+  }
+
+  @Test
+  void leaderTellsTheClusterItsErrorBeforeItResigns() throws Exception {
+    var seen = new AtomicReference<String>();
+    proxy.beforeNextResponse(
+        "lock.annotate",
+        () -> seen.set(String.valueOf(hf.call("lock.inspect", Map.of("name", name)))));
+    start(leader().continueOnError(true));
+    terms.next().fail(new SQLException("timeout"));
+    take(errors);
+    assertThat(seen.get()).contains("the holder failed: java.sql.SQLException: timeout");
   }
 
   @Test
