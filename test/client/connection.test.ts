@@ -503,6 +503,18 @@ describe("the state of a client", () => {
     stop();
   });
 
+  test.each([{ isHeld: true }, { quietForMs: 60_000 }])("stays ready after %o", async details => {
+    cluster = new Cluster();
+    cluster.scripts["sequence.next"] = request => request.fail("UNAVAILABLE", details);
+    const client = cluster.connect();
+    const states: string[] = [];
+    client.onState(state => void states.push(state));
+    const fate = watchFate(client.sequence("invoices").next({ timeoutMs: 1000 }));
+    await cluster.advance(1000);
+    expect(fate.error).toMatchObject({ code: "UNAVAILABLE" });
+    expect(states).toEqual(["ready"]);
+  });
+
   test("becomes ready when a node serves: the promise waits for it, within its timeout", async () => {
     cluster = new Cluster();
     cluster.node.welcome = { leader: undefined };

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import pytest
 from fake_platform import FakePlatform
 
 from holdfast_client._core.call import KEEPALIVE, ORDINARY, Call
@@ -38,3 +39,15 @@ def test_a_successful_keep_alive_does_not_release_the_waiting_writes():
     send("lease.keepalive", {"leases": ["1"], "stamp": 1}, KEEPALIVE)
     platform.pass_time(2000)
     assert applied == ["first", "second"]
+
+
+@pytest.mark.parametrize("details", [{"isHeld": True}, {"quietForMs": 60_000}])
+def test_a_held_sequence_or_a_quiet_time_is_no_outage(details):
+    platform = FakePlatform()
+    engine = Engine(platform, urls_of("a:1"), "0" * 16)
+    platform.answer = lambda _request: {**UNAVAILABLE, "details": details}
+    call = Call("sequence.next", {"name": "invoices"}, lambda _ok, _error: None, ORDINARY)
+    engine.requests.run(call, 60_000)
+    platform.pass_time(1000)
+    assert call.attempts > 1
+    assert engine.service.state == "ready"

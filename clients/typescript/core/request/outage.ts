@@ -160,7 +160,7 @@ export class Outage {
     return false;
   }
 
-  /** Called when `call` is removed, for example because its caller gave up. */
+  /** Called when `call` can no longer test the outage, for example because its caller gave up. */
   dropped(call: Call): void {
     if (this.#ahead !== call) return;
     this.#ahead = null;

@@ -213,10 +213,11 @@ export class Responses {
     const { deadlines, link, outage, outbox } = this.#dispatcher;
     // A node that has no room for another stream still serves the client's other requests.
     const isSurplus = call.policy === STREAM && error.code === "OVERLOADED";
-    if (!isSurplus) this.#watcher.onService(false);
+    const isAlone = awaitsRecovery(error);
+    if (!isSurplus && !isAlone) this.#watcher.onService(false);
     const nowMs = this.#platform.monotonicMs();
     outbox.settled(call);
-    let retryAtMs = outage.refused(call, error);
+    let retryAtMs = isAlone ? null : outage.refused(call, error);
     if (retryAtMs === null) {
       const isDenied = error.code === "NOT_AUTHENTICATED";
       retryAtMs = isSurplus
@@ -228,11 +229,17 @@ export class Responses {
       call.state = "parked";
       call.retryAtMs = retryAtMs;
     }
+    // A node without a quorum can report a quiet time too, so another call must test an outage.
+    if (isAlone) outage.dropped(call);
     deadlines.add(retryAtMs, nowMs);
     call.onStalled?.();
     if (error.code === "SHUTTING_DOWN") link.rotate(error.message);
   }
 }
+
+/** Whether a restored cluster rejects only this request, for a held sequence or its quiet time. */
+const awaitsRecovery = ({ details }: HoldfastError): boolean =>
+  details.isHeld === true || details.quietForMs !== undefined;
 
 /** Whether an attempt before the one that was just rejected may have taken effect. */
 const isInDoubt = (call: Call): boolean => call.isWrite && call.isOutcomeUnknown;

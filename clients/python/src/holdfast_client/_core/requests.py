@@ -53,6 +53,11 @@ def _is_surplus(call: Call) -> bool:
     return call.policy is STREAM and failure is not None and failure.code == "OVERLOADED"
 
 
+def _awaits_recovery(error: HoldfastError) -> bool:
+    """Whether a restored cluster rejects only this request: a held sequence, or the quiet time."""
+    return error.details.get("isHeld") is True or "quietForMs" in error.details
+
+
 def _final_error(call: Call, error: HoldfastError) -> HoldfastError:
     """Reports an unknown outcome if an attempt before the rejected one may have taken effect."""
     if not (call.is_write and call.doubt) or error.outcome == "unknown":
@@ -366,13 +371,17 @@ class Requests:
         elif backoff_ms is None:
             longest = min(FIRST_RETRY_MS * 2 ** min(call.attempts, 10), LONGEST_RETRY_MS)
             backoff_ms = self._link.policy.stretch(longest * (1 + self._platform.random()) / 2)
-            self._on_service(False)
+            if not _awaits_recovery(error):
+                self._on_service(False)
         call.attempts += 1
         call.state = State.PARKED
         call.retry_at = self._platform.now() + backoff_ms
         if call is self._ahead:
             self._ahead = None
-        if call.is_write:
+        if _awaits_recovery(error):
+            # A node without a quorum can report a quiet time too, so an outage does not end here.
+            call.is_rejected_alone = True
+        elif call.is_write:
             self._hold_back_writes(call, error.code)
         self._deadlines.add(call.retry_at)
         if error.code == "SHUTTING_DOWN":

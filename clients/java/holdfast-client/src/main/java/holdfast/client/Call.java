@@ -125,7 +125,7 @@ final class Call implements AutoCloseable {
     return rounds == 0 ? 0 : ThreadLocalRandom.current().nextLong(limit / 2, limit + 1);
   }
 
-  /** Sends the request once. After a temporary error, the next attempt goes to another node. */
+  /** Sends the request once. If the node fails, the next attempt goes to another node. */
   Fields attempt(byte[] body, long timeoutMs) throws InterruptedException {
     Node node;
     try {
@@ -140,7 +140,8 @@ final class Call implements AutoCloseable {
       transport.responded(node);
       return response;
     } catch (HoldfastException e) {
-      if (e.isTemporary()) {
+      // Only the log rejects a number, but a node that is cut off can reject a run by itself.
+      if (e.isTemporary() && !(awaitsRecovery(e) && e.details().containsKey("name"))) {
         transport.nodes.failed(node, timeouts > timeoutsBefore);
       } else if (!e.is("CLOSED")) {
         transport.responded(node);
@@ -274,7 +275,15 @@ final class Call implements AutoCloseable {
     return failure("UNAVAILABLE", where + ": " + problem, cause).asTemporary();
   }
 
+  /** Whether a restored cluster rejects only this request: a held sequence, or the quiet time. */
+  private static boolean awaitsRecovery(HoldfastException e) {
+    return e.details().containsKey("isHeld") || e.details().containsKey("quietForMs");
+  }
+
   private HoldfastException gaveUp(HoldfastException last) {
+    if (awaitsRecovery(last)) {
+      return last;
+    }
     var message = new StringBuilder("no node could serve the request in time");
     problems.forEach(
         (where, problem) -> message.append("; ").append(where).append(": ").append(problem));

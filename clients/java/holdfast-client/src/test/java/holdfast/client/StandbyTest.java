@@ -2,6 +2,7 @@ package holdfast.client;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
@@ -9,18 +10,20 @@ import holdfast.testing.Ports;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-/** The choice among two voters and a standby, which are stubs that report only their status. */
+/** The choice among two voters and a standby, which are stubs that report their status. */
 class StandbyTest extends ClientFixture {
   private final class Member {
     final String id;
     final String endpoint;
     volatile boolean isStandby;
     volatile boolean isDown;
+    volatile Map<String, Object> rejectsWith;
 
     Member(String id, boolean isStandby) throws IOException {
       this.id = id;
@@ -36,6 +39,19 @@ class StandbyTest extends ClientFixture {
 
     private void respond(HttpExchange exchange) throws IOException {
       try (exchange) {
+        if (rejectsWith != null) {
+          Map<String, Object> error =
+              Map.of(
+                  "code", "UNAVAILABLE",
+                  "message", "restored",
+                  "outcome", "not-applied",
+                  "details", rejectsWith);
+          byte[] body = Json.write(Map.of("error", error));
+          exchange.getResponseHeaders().add("Retry-After", "1");
+          exchange.sendResponseHeaders(503, body.length);
+          exchange.getResponseBody().write(body);
+          return;
+        }
         List<?> members =
             List.of(Map.of("id", id, "standby", isStandby), Map.of("id", "x", "standby", true));
         byte[] body =
@@ -87,6 +103,30 @@ class StandbyTest extends ClientFixture {
       nodes.failed(nodeOf(voter), false);
       assertThat(nodes.current()).isSameAs(nodeOf(voter.equals(one) ? two : one));
     }
+  }
+
+  /** Returns the error of one attempt at the first voter, which rejects it with these details. */
+  private HoldfastException rejection(Map<String, Object> details) {
+    nodes.moveTo(nodeOf(one));
+    try (var call = new Call(core.transport, "sequence.next")) {
+      long untilMs = Clock.now() + PATIENCE.toMillis();
+      // A pause that is too long makes the call give up after one attempt.
+      one.rejectsWith = new HashMap<>(details);
+      one.rejectsWith.put("retryAfterMs", PATIENCE.toMillis());
+      return assertThrows(HoldfastException.class, () -> call.send(Fields.NONE, 0, untilMs));
+    }
+  }
+
+  @Test
+  void aHeldSequenceOrAQuietTimeIsNoFailureOfTheNode() throws Exception {
+    for (Map<String, Object> details :
+        List.<Map<String, Object>>of(
+            Map.of("name", "s", "isHeld", true), Map.of("name", "s", "quietForMs", 9000))) {
+      assertThat(rejection(details)).hasMessageNotContaining("no node could serve");
+      assertThat(nodes.current()).isSameAs(nodeOf(one));
+    }
+    rejection(Map.of("quietForMs", 9000));
+    assertThat(nodes.current()).as("after a node that may be cut off").isNotSameAs(nodeOf(one));
   }
 
   @Test
