@@ -6,6 +6,7 @@
  */
 import { withOptionsLast } from "./command-line.js";
 import { enableCompileCache } from "./compile-cache.js";
+import { exitOnUnhandledSignals } from "./first-process.js";
 import { becomeOffline, becomeServer, isOffline } from "./server-program.js";
 import { refuseOldNode } from "./supported-node.js";
 
@@ -13,6 +14,7 @@ refuseOldNode(process.versions.node);
 enableCompileCache();
 const argv = withOptionsLast(process.argv.slice(2));
 const [name, ...rest] = argv;
+if (name !== "serve" && process.pid === 1) exitOnUnhandledSignals();
 if (name === "serve") becomeServer(rest);
 else if (isOffline(argv)) becomeOffline(argv);
 else void import("./run.js").then(({ run }) => run(name === "version" ? ["--version"] : argv));

@@ -130,3 +130,18 @@ test("a signal ends the wait for a process that cannot be killed, and the lock i
   const looked = await cluster.nodes[0]?.post("/v1/lock/inspect", { name: "kept" });
   expect(looked?.body.holders).toHaveLength(1);
 });
+
+test.each([
+  { command: [], code: 143 },
+  { command: ["--", "echo", "first"], code: 0 },
+])("as process 1, watch $command exits with $code on SIGTERM", async ({ command, code }) => {
+  await cluster.nodes[0]?.post("/v1/kv/put", { key: "first", value: "1" });
+  const watch = new Holdfast(["watch", "first", "--from", "1", ...command], {
+    endpoints: endpoint(),
+    environment: preloading('Object.defineProperty(process, "pid", { value: 1 })'),
+  });
+  await watch.printed(/(first)/);
+  watch.signal("SIGTERM");
+  // An exit code shows that the signal was handled. The real process 1 would not be terminated.
+  expect((await watch.ended).code).toBe(code);
+});
