@@ -15,6 +15,7 @@ import type { Joining } from "./discovery/join.js";
 import { optimizeEarly } from "./early-optimization.js";
 import { describeIgnored } from "./etcd-flags.js";
 import { etcdVariableOf } from "./etcd-variables.js";
+import { exitPromptly } from "./exit.js";
 import { type Flags, parseServe } from "./flags.js";
 import { heapBytes } from "./heap.js";
 import { fileWriterTo, LogWriter, writerTo } from "./log-writer.js";
@@ -84,7 +85,7 @@ const log = isJournal(1) ? { write: (line: string) => out.write(withPriority(lin
 
 async function exit(code: number): Promise<never> {
   await Promise.all([out.written(WRITTEN_WITHIN_MS), errors.written(WRITTEN_WITHIN_MS)]);
-  process.exit(failedWith ?? code);
+  exitPromptly(failedWith ?? code);
 }
 
 /**
@@ -119,7 +120,7 @@ function stopOnSignals(running: () => RunningNode | null, supervised: boolean): 
   let isStopping = false;
   const stop = async (signal?: string): Promise<void> => {
     // A second signal makes the process exit immediately.
-    if (isStopping) process.exit(failedWith ?? EXIT.cannotGoOn);
+    if (isStopping) exitPromptly(failedWith ?? EXIT.cannotGoOn);
     isStopping = true;
     if (failedWith !== null) return; // The node is already exiting and will print the reason.
     const why = signal === undefined ? "the supervising process has exited" : `received ${signal}`;
@@ -204,7 +205,7 @@ function endOnCommandFailure(error: Error): void {
   out.flush();
   const text = `holdfast: ${failureText(error, appliedBefore)}\n`;
   errors.write(isJournal(2) ? asError(text) : text);
-  process.exit(EXIT.cannotGoOn);
+  exitPromptly(EXIT.cannotGoOn);
 }
 
 const holdsMember = (directory: string): boolean => existsSync(join(directory, IDENTITY_NAME));
