@@ -155,6 +155,28 @@ describe("a full budget names its largest consumer, and the advice makes room:",
     expect(w.budgets()).toEqual([]);
   });
 
+  test("the responses to short-lived clients, which are critical before they stop locks", () => {
+    const w = new World({ maxRequestClients: 10 });
+    let clients = 0;
+    const fromNewClient = (operation: OperationName, params: object): string => {
+      const request = { client: (++clients).toString(16).padStart(16, "0"), number: 1, low: 1 };
+      return w.code(w.root.call(operation, params as never, { request }));
+    };
+    const lock = { name: "rebuild", ttlMs: 3_600_000 };
+    while (fromNewClient("kv.put", { key: "a", value: "" }) === "ok");
+    expect(w.budgets()).toMatchObject([{ code: "responses-full", severity: "critical" }]);
+    expect(fromNewClient("lock.acquire", lock)).toBe("ok");
+    while (fromNewClient("lock.acquire", lock) === "LOCK_HELD");
+    expect(w.budgets()).toMatchObject([
+      {
+        cause: containing("use 100 % of their space"),
+        advice: containing("send an Idempotency-Key from short-lived processes"),
+      },
+    ]);
+    const keyed = w.root.call("lock.acquire", { ...lock, name: "b" }, { idempotencyKey: "k" });
+    expect(w.code(keyed)).toBe("ok");
+  });
+
   test("the wait-for graph", () => {
     const w = new World({ maxEntangledEntries: 20 });
     const { lease } = w.do("lease.grant", { ttlMs: 60_000 });

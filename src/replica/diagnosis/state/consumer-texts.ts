@@ -24,7 +24,7 @@ interface Texts {
 export const FORGET_JOBS =
   "Remove jobs that are no longer needed with holdfast job forget, which also takes --prefix.";
 export const FEWER_RESPONSES =
-  "Share one client in each process, and number HTTP requests instead of sending an Idempotency-Key. A response expires after 10 minutes.";
+  "Share one client in each process. Over HTTP, number the requests of long-lived processes, which must reuse their client IDs, and send an Idempotency-Key from short-lived processes. A response expires after 10 minutes.";
 
 const MAX_COMMAND = 200;
 

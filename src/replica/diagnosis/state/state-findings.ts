@@ -31,7 +31,7 @@ interface Described {
   readonly advice: string;
   /** Whether the limit follows from the heap. */
   readonly isBytes?: true;
-  /** Whether programs that already run fail at the limit, which makes it critical. */
+  /** Whether the limit stops the programs' regular work, which makes it critical. */
   readonly stopsWork?: true;
 }
 
@@ -88,10 +88,12 @@ const BUDGETS: { readonly [Name in BudgetName]: Described } = {
   "job-definitions": counted("jobs-full", "job definitions", FORGET_JOBS),
   responses: {
     code: "responses-full",
-    uses: percent => `The responses that are stored for retries use ${percent} % of their space.`,
-    stops: "writes from new clients or with an Idempotency-Key must wait",
+    uses: percent =>
+      `The responses that are stored for retries use ${Math.min(100, percent)} % of their space.`,
+    stops: "writes from new clients or with an Idempotency-Key fail, and then their locks too",
     advice: FEWER_RESPONSES,
     isBytes: true,
+    stopsWork: true,
   },
   "wait-graph": {
     code: "wait-graph-full",
