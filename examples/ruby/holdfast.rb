@@ -1,7 +1,8 @@
 # A lock and a queue worker on Holdfast's HTTP API, with only the standard library of Ruby 3.1.
 #
-#   ruby holdfast.rb lock NAME SECONDS   works for SECONDS while it holds the lock NAME
-#   ruby holdfast.rb work QUEUE          processes items, whose values are numbers of seconds
+#   ruby holdfast.rb lock NAME SECONDS     works for SECONDS while it holds the lock NAME
+#   ruby holdfast.rb repeat NAME SECONDS   does the same again and again
+#   ruby holdfast.rb work QUEUE            processes items, whose values are numbers of seconds
 #
 # docs/guides/other-languages.md explains the steps.
 require "json"
@@ -27,19 +28,56 @@ module Holdfast
   Unavailable = Class.new(Error)
   Lost = Class.new(Error)
   Response = Struct.new(:body, :sent_at)
+  RequestId = Struct.new(:query, :headers)
+  NO_ID = RequestId.new("", {})
+
+  # Request IDs for a short-lived process. The cluster stores a response for each write.
+  class RandomKeys
+    def with_next = yield RequestId.new("", { "Idempotency-Key" => SecureRandom.uuid })
+  end
+
+  # Request IDs for a long-lived process. The cluster stores a response for each client ID.
+  class NumberedRequests
+    def initialize
+      @mutex = Mutex.new
+    end
+
+    # A higher number discards the stored response, so the block has its client ID to itself.
+    def with_next
+      client, last = @mutex.synchronize { idle.pop } || [SecureRandom.hex(8), 0]
+      yield RequestId.new("?client=#{client}&id=#{last + 1}", {})
+    ensure
+      @mutex.synchronize { idle.push([client, last + 1]) } if client
+    end
+
+    private
+
+    # A forked process that used its parent's IDs could receive its parent's grants.
+    def idle
+      @pid, @idle = Process.pid, [] unless @pid == Process.pid
+      @idle
+    end
+  end
 
   @node = 0
+  @request_ids = RandomKeys.new
 
   class << self
+    attr_accessor :request_ids
+
     def now = Process.clock_gettime(CLOCK)
 
-    # Sends a request, and retries it on the next node with the same key.
-    def call(path, params, key: SecureRandom.uuid, wait_ms: 0, retry_for: 30)
+    def write(path, params, **options)
+      request_ids.with_next { |id| call(path, params, id:, **options) }
+    end
+
+    # Sends a request, and retries it on the next node with the same ID.
+    def call(path, params, id: NO_ID, wait_ms: 0, retry_for: 30)
       give_up_at = now + wait_ms / 1000.0 + retry_for
       loop do
         node, sent_at = @node, now
         begin
-          return Response.new(post(ENDPOINTS[node], path, params, key, wait_ms), sent_at)
+          return Response.new(post(ENDPOINTS[node], path, params, id, wait_ms), sent_at)
         rescue Unavailable, *NETWORK_ERRORS => error
           raise Unavailable, "#{path}: #{error.message}" if now > give_up_at
           @node = (node + 1) % ENDPOINTS.size
@@ -50,14 +88,17 @@ module Holdfast
 
     # Waits for the lock, and yields the hold and the fencing token.
     def lock(name, wait_ms: -1)
-      key = SecureRandom.uuid
       params = { name:, ttlMs: TTL_MS, waitMs: wait_ms, owner: OWNER }
-      # The first poll is short, so that an interrupted wait knows which lease to revoke.
-      response = call("lock/acquire", params.merge(wait_ms.zero? ? {} : { pollMs: 10 }), key:)
-      warn "waiting for #{name}" if response.body["waiting"]
-      while response.body["waiting"]
-        poll_ms = TTL_MS / 4
-        response = call("lock/acquire", params.merge(pollMs: poll_ms), key:, wait_ms: poll_ms)
+      response = nil
+      # All polls of a wait are the same request.
+      request_ids.with_next do |id|
+        # The first poll is short, so that an interrupted wait knows which lease to revoke.
+        response = call("lock/acquire", params.merge(wait_ms.zero? ? {} : { pollMs: 10 }), id:)
+        warn "waiting for #{name}" if response.body["waiting"]
+        while response.body["waiting"]
+          poll_ms = TTL_MS / 4
+          response = call("lock/acquire", params.merge(pollMs: poll_ms), id:, wait_ms: poll_ms)
+        end
       end
       Hold.during(response) { |hold| yield hold, response.body["token"] }
     ensure
@@ -70,7 +111,7 @@ module Holdfast
     def work(name, &handler)
       params = { name:, ttlMs: TTL_MS, waitMs: 20_000, owner: OWNER }
       loop do
-        response = call("queue/claim", params, wait_ms: params[:waitMs])
+        response = write("queue/claim", params, wait_ms: params[:waitMs])
         response.body["items"].each { |item| process(name, response, item, &handler) }
       rescue Unavailable => error
         warn error.message
@@ -79,15 +120,15 @@ module Holdfast
 
     private
 
-    def post(url, path, params, key, wait_ms)
-      headers = { "Content-Type" => "application/json", "Idempotency-Key" => key }
+    def post(url, path, params, id, wait_ms)
+      headers = { "Content-Type" => "application/json", **id.headers }
       token = ENV.fetch("HOLDFAST_AUTH_TOKEN", "").strip
       headers["Authorization"] = "Bearer #{token}" unless token.empty?
       timeout = TTL_MS / 10_000.0
       options = { use_ssl: url.scheme == "https", ca_file: ENV["HOLDFAST_CACERT"],
                   open_timeout: timeout, read_timeout: wait_ms / 1000.0 + timeout }
       reply = Net::HTTP.start(url.hostname, url.port, nil, **options) do |http|
-        http.post("/v1/#{path}", JSON.generate(params), headers)
+        http.post("/v1/#{path}#{id.query}", JSON.generate(params), headers)
       end
       status = reply.code.to_i
       raise Unavailable, "status #{status}" if reply["Retry-After"] || status.between?(502, 504)
@@ -111,7 +152,7 @@ module Holdfast
 
     # Ends a hold or a wait. If the request fails, the lease expires instead.
     def give_up(path, **params)
-      call(path, params, retry_for: TTL_MS / 1000.0)
+      write(path, params, retry_for: TTL_MS / 1000.0)
     rescue Error => error
       warn error.message
     end
@@ -180,10 +221,14 @@ if $PROGRAM_NAME == __FILE__
     case ARGV
     in ["lock", name, seconds]
       Holdfast.lock(name) { |hold, token| work_for(seconds, hold, "token #{token}") }
+    in ["repeat", name, seconds]
+      Holdfast.request_ids = Holdfast::NumberedRequests.new
+      loop { Holdfast.lock(name) { |hold, token| work_for(seconds, hold, "token #{token}") } }
     in ["work", name]
+      Holdfast.request_ids = Holdfast::NumberedRequests.new
       Holdfast.work(name) { |hold, item| work_for(item["value"], hold, "item #{item["id"]}") }
     else
-      abort "usage: holdfast.rb lock NAME SECONDS | work QUEUE"
+      abort "usage: holdfast.rb lock NAME SECONDS | repeat NAME SECONDS | work QUEUE"
     end
   rescue Holdfast::Lost => error
     abort "the lock is lost: #{error.message}"

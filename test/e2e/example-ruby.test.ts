@@ -1,6 +1,13 @@
 /** Runs the example of the guide for other languages against a real cluster. */
-import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
+import { execFile } from "node:child_process";
+import { createServer, type IncomingMessage } from "node:http";
+import { text } from "node:stream/consumers";
+import { promisify } from "node:util";
+import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from "vitest";
+import { pathOf } from "../../scripts/test/programs.js";
+import { ROOT } from "../tidy/repository.js";
 import { Cluster, type Node } from "./harness/cluster.js";
+import { freePorts } from "./harness/ports.js";
 import { Program } from "./harness/program.js";
 import { until } from "./harness/until.js";
 
@@ -20,8 +27,11 @@ afterEach(async () => {
 });
 afterAll(() => cluster.close());
 
-function ruby(ttlMs: number, ...args: string[]): Program {
-  const env = { HOLDFAST_ENDPOINTS: cluster.endpoints.join(","), TTL_MS: `${ttlMs}` };
+const ruby = (ttlMs: number, ...args: string[]): Program =>
+  rubyAt(cluster.endpoints, ttlMs, ...args);
+
+function rubyAt(endpoints: readonly string[], ttlMs: number, ...args: string[]): Program {
+  const env = { HOLDFAST_ENDPOINTS: endpoints.join(","), TTL_MS: `${ttlMs}` };
   const program = new Program("examples/ruby/holdfast.rb", args, env);
   programs.push(program);
   return program;
@@ -50,6 +60,82 @@ test("a holder, a waiter and a worker continue when their node is killed", async
   expect(worker.lines(/^item \d+ (.*)/)).toEqual(["begins", "is done"]);
   first.start();
   await cluster.ready();
+});
+
+/** Starts a proxy that uses the nodes in turn, and loses the first response to every write. */
+async function lossyProxy(): Promise<{ url: string; writes: Set<string> }> {
+  const writes = new Set<string>();
+  let count = 0;
+  const forward = async (request: IncomingMessage) => {
+    const { url = "" } = request;
+    const body = await text(request);
+    const response = await fetch(cluster.endpoints[count++ % 3] + url, { method: "POST", body });
+    const isLost = !url.includes("keepalive") && !writes.has(url);
+    if (isLost) writes.add(url);
+    return { status: isLost ? 502 : response.status, body: await response.text() };
+  };
+  const server = createServer((request, response) => {
+    forward(request).then(
+      ({ status, body }) => response.writeHead(status).end(body),
+      () => response.destroy(),
+    );
+  });
+  const [port] = await freePorts(1);
+  await new Promise<void>(resolve => server.listen(port, "127.0.0.1", resolve));
+  onTestFinished(() => void server.close().closeAllConnections());
+  return { url: `http://127.0.0.1:${port}`, writes };
+}
+
+test("long-lived programs keep one client ID through lost responses and a leader change", async () => {
+  const name = "numbered";
+  const values = Array.from({ length: 8 }, () => ({ value: "0" }));
+  await call("queue/push", { name, items: values });
+  const { url, writes } = await lossyProxy();
+  // With this TTL, a request that was executed twice would block the lock or an item.
+  const worker = rubyAt([url], 600_000, "work", name);
+  const holders = [1, 2].map(() => rubyAt([url], 600_000, "repeat", name, "0"));
+  const tokens = (one: Program) => one.lines(/^token (\d+) is done/);
+  await worker.says(/(is done)/);
+  const leader = await cluster.leader();
+  await leader.kill();
+  const goals = holders.map(one => tokens(one).length + 2);
+  await until("more grants", () => holders.every((one, i) => tokens(one).length >= goals[i]!));
+  leader.start();
+  await cluster.ready();
+  await until("an empty queue", async () => {
+    const { ready, claimed } = await call("queue/inspect", { name });
+    return ready === 0 && claimed === 0;
+  });
+  const work = [...worker.lines(/^(item \d+) begins/), ...holders.flatMap(tokens)];
+  expect(work).toEqual([...new Set(work)]);
+  expect(worker.lines(/(is done)/)).toHaveLength(values.length);
+  const clients = [...writes].map(path => new URL(path, url).searchParams.get("client"));
+  expect(clients).not.toContain(null);
+  expect(new Set(clients).size).toBe(3);
+});
+
+test("concurrent requests and a forked process use client IDs of their own", async () => {
+  const script = `ids = Holdfast::NumberedRequests.new
+    ids.with_next { |outer| ids.with_next { |inner| puts outer.query, inner.query } }
+    $stdout.flush
+    Process.wait(fork { ids.with_next { |id| puts id.query } })
+    ids.with_next { |id| puts id.query }`;
+  const words = ["-r", `${ROOT}/examples/ruby/holdfast.rb`, "-e", script];
+  const { stdout } = await promisify(execFile)(pathOf("ruby"), words);
+  const [outer = "", inner, forked, later] = stdout.split("\n");
+  expect(new Set([outer, inner, forked]).size).toBe(3);
+  expect([inner, forked]).toEqual(Array(2).fill(expect.stringMatching(/&id=1$/)));
+  expect(later).toBe(outer.replace("&id=1", "&id=2"));
+});
+
+test("a frozen holder loses its lock, and stops when it resumes", async () => {
+  const holder = ruby(3_000, "lock", "frozen", "600");
+  await holder.says(/(begins)/);
+  holder.signal("SIGSTOP");
+  expect(await ruby(6_000, "lock", "frozen", "0").exit).toBe(0);
+  holder.signal("SIGCONT");
+  expect(await holder.exit).toBe(1);
+  expect(holder.said).toContain("the lock is lost");
 });
 
 test("a stopped waiter leaves the queue, and a stopped holder releases its lock", async () => {
