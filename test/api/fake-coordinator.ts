@@ -67,6 +67,7 @@ export class FakeCoordinator implements Coordinator {
     leases.map(lease => ({ lease }));
   state: CoordinatorStatus["state"] = "ready";
   isBlocked = false;
+  unlinked: readonly string[] = [];
   /** The answer to `watchProgress`. */
   progress: number | null = null;
   /** The revision that watches have reached while `progress` is null. */
@@ -259,5 +260,9 @@ export class FakeCoordinator implements Coordinator {
 
   checkHealth(done: (isHealthy: boolean) => void): void {
     this.probe(done);
+  }
+
+  awaitedVoters(): readonly string[] {
+    return this.unlinked;
   }
 }

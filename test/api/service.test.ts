@@ -50,6 +50,16 @@ describe("health", () => {
       expect([status, json.error?.message]).toEqual([503, expect.stringContaining("writes")]);
   });
 
+  test("and plain readiness ignore a missing link, unlike /readyz?linked=true", async () => {
+    node.coordinator.unlinked = ["n2", "n3"];
+    const paths = ["/health", "/readyz", "/readyz?linked=false", "/readyz?linked=true"];
+    const answers = await Promise.all(paths.map(path => node.ask("GET", path)));
+    node.coordinator.unlinked = [];
+    expect(answers.map(({ status }) => status)).toEqual([200, 200, 200, 503]);
+    expect(answers[3]?.json.error.message).toBe("the node has no link to n2, n3 yet");
+    expect((await node.ask("GET", "/readyz?linked=true")).status).toBe(200);
+  });
+
   test("is not readiness: a node that is still starting is not ready", async () => {
     expect((await node.ask("GET", "/readyz")).status).toBe(200);
     node.coordinator.state = "starting";

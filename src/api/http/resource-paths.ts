@@ -150,10 +150,11 @@ const plain = (operationId: string, summary: string, type = "application/json"):
   },
 });
 
-const probe = (operationId: string, summary: string): Json => ({
+const probe = (operationId: string, summary: string, more: Json = {}): Json => ({
   get: {
     operationId,
     summary,
+    ...more,
     responses: {
       "200": { description: summary, content: { "application/json": {} } },
       "503": { description: "UNAVAILABLE, SHUTTING_DOWN", content: errorContent },
@@ -214,7 +215,16 @@ export const resourcePaths = (): Record<string, Json> => ({
   },
   "/health": probe("health", "200 while a leader can be confirmed within 1 s."),
   "/livez": plain("live", "200 while the process responds, even without a majority."),
-  "/readyz": probe("ready", "200 when the node is healthy and has caught up."),
+  "/readyz": probe("ready", "200 when the node is healthy and has caught up.", {
+    parameters: [
+      {
+        name: "linked",
+        in: "query",
+        schema: { type: "boolean" },
+        description: "After a start, also wait up to a minute for a link to every voter.",
+      },
+    ],
+  }),
   "/metrics": plain("metrics", "Prometheus' text format.", "text/plain"),
   "/version": plain("version", "The versions of the node and of the protocol."),
   "/v1/openapi.json": plain("openapi", "This document."),

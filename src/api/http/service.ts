@@ -36,13 +36,13 @@ export function addProbes(app: FastifyInstance, context: ApiContext): void {
       else sendJson(reply, 200, { health: true, reason: "" });
     });
   });
-  get("/readyz", (_request, reply) => {
+  get("/readyz", (request, reply) => {
     // Load balancers must not send clients to a standby. Its health is reported by /health.
     if (context.coordinator.isStandby) return sendFailure(context, reply, IS_STANDBY);
     probe(context, confirmed => {
       const { state, waitingFor, isBlocked } = context.coordinator.status();
       if (confirmed && isBlocked) unavailable(context, reply, BLOCKED);
-      else if (confirmed && state === "ready") sendJson(reply, 200, { ready: true });
+      else if (confirmed && state === "ready") readyIfLinked(context, request, reply);
       else if (waitingFor !== undefined)
         unavailable(context, reply, `the node is waiting for ${waitingFor}`);
       else if (state === "ready") unavailable(context, reply, UNCONFIRMED);
@@ -72,6 +72,17 @@ export function addService(app: FastifyInstance, context: ApiContext, etcdVersio
     document ??= JSON.stringify(openApi(context.version));
     void reply.header("content-type", "application/json; charset=utf-8").send(document);
   });
+}
+
+/**
+ * Responds for a node that can serve clients. The condition is a parameter instead of a path of its
+ * own, because older releases ignore the parameter, so that one probe works with every image.
+ */
+function readyIfLinked(context: ApiContext, request: FastifyRequest, reply: FastifyReply): void {
+  const needsLinks = /[?&]linked=true(&|$)/.test(request.originalUrl);
+  const awaited = needsLinks ? context.coordinator.awaitedVoters() : [];
+  if (awaited.length === 0) sendJson(reply, 200, { ready: true });
+  else unavailable(context, reply, `the node has no link to ${awaited.join(", ")} yet`);
 }
 
 function unavailable(context: ApiContext, reply: FastifyReply, message: string): void {

@@ -449,4 +449,9 @@ export interface Coordinator {
    * therefore does not prove that the node's state is current.
    */
   checkHealth(done: (isHealthy: boolean) => void): void;
+  /**
+   * Returns the names of the voters to which this newly started node has no link yet. Once a node
+   * with a leader has returned an empty list, which takes at most a minute, the list stays empty.
+   */
+  awaitedVoters(): readonly string[];
 }

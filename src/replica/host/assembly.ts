@@ -32,6 +32,7 @@ import { MembershipService } from "../features/members/membership-service.js";
 import { statusView } from "../features/members/operations.js";
 import { PreferredLeader } from "../features/members/preferred-leader.js";
 import { countersOf } from "../features/monitoring/counters.js";
+import { FirstLinks } from "../features/monitoring/first-links.js";
 import { HealthChecks } from "../features/monitoring/health-checks.js";
 import { Serving } from "../features/monitoring/serving.js";
 import { statusOf } from "../features/monitoring/status.js";
@@ -71,6 +72,7 @@ import { type TurnParts, Turns } from "./turns/turns.js";
 /** The parts of a replica. Operations and calls use only the core. */
 export interface Assembly extends TurnParts {
   readonly coordinator: NodeCoordinator;
+  readonly firstLinks: FirstLinks;
   readonly scheduler: FlushScheduler;
   readonly forwardingServer: ForwardingServer;
   readonly skipped: SkippedCommands;
@@ -88,7 +90,8 @@ export function assemble(options: ReplicaOptions): Assembly {
   const { core, clock, batcher, forwardingServer, leader } = assembleCore(options, life, scheduler);
   const { log, rpc, limits, time } = core;
   const health = new HealthChecks(core);
-  const coordinator = new NodeCoordinator(core, health);
+  const firstLinks = new FirstLinks(core);
+  const coordinator = new NodeCoordinator(core, health, firstLinks);
   const machine = (): StateMachine => core.machine;
   const fatal = (failure: LogFailure): void => shutdown.fatal(failure);
   const snapshots = new Snapshots(log, limits, machine, core.copies, () => time.nowMs());
@@ -117,6 +120,7 @@ export function assemble(options: ReplicaOptions): Assembly {
     preferred,
     turns,
     coordinator,
+    firstLinks,
     scheduler,
     forwardingServer,
   };

@@ -130,8 +130,9 @@ class Running implements Replica, LogHost {
   }
 
   leadershipChanged(now: Leadership): void {
-    const { core } = this.#parts;
+    const { core, firstLinks } = this.#parts;
     core.serving.leadershipChanged();
+    firstLinks.leadershipChanged(now);
     if (core.gate.isClosed) core.keepAlives.leadershipChanged();
     core.gate.run(() => this.#leadershipChanged(now));
   }

@@ -19,6 +19,7 @@ import type {
 } from "../../coordinator/index.js";
 import { jobMetrics } from "../../diagnosis/jobs/metrics.js";
 import { keysIn, versionToDelete } from "../../features/kv/operations.js";
+import type { FirstLinks } from "../../features/monitoring/first-links.js";
 import type { HealthChecks } from "../../features/monitoring/health-checks.js";
 import { Probe } from "../../features/monitoring/probe.js";
 import { standbyMetrics } from "../../features/monitoring/standby-metrics.js";
@@ -38,11 +39,13 @@ export class NodeCoordinator implements Coordinator {
   readonly #core: ReplicaCore;
   readonly #dispatcher: Dispatcher;
   readonly #health: HealthChecks;
+  readonly #firstLinks: FirstLinks;
 
-  constructor(core: ReplicaCore, health: HealthChecks) {
+  constructor(core: ReplicaCore, health: HealthChecks, firstLinks: FirstLinks) {
     this.#core = core;
     this.#dispatcher = dispatcher(core);
     this.#health = health;
+    this.#firstLinks = firstLinks;
   }
 
   get serving(): Coordinator["serving"] {
@@ -153,6 +156,10 @@ export class NodeCoordinator implements Coordinator {
 
   checkHealth(done: (isHealthy: boolean) => void): void {
     this.#health.check(done);
+  }
+
+  awaitedVoters(): readonly string[] {
+    return this.#firstLinks.awaited();
   }
 
   copyState(isLocal: boolean, done: (copy: StateCopy | Failure) => void): void {
