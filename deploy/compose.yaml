@@ -23,7 +23,8 @@ x-node: &node
       - CMD
       - node
       - --eval
-      - "fetch('http://127.0.0.1:2379/readyz').then(r => process.exit(r.ok ? 0 : 1))"
+      # Podman splits this argument at spaces, so it must contain none.
+      - "fetch('http://127.0.0.1:2379/readyz').then(r=>process.exit(r.ok?0:1))"
     interval: 5s
     timeout: 5s
     start_period: 60s

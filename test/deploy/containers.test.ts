@@ -83,6 +83,16 @@ test("the Compose services share no image tag, and never pull an image", () => {
   }
 });
 
+test("the Compose health check has no argument that Podman would split", () => {
+  interface Service {
+    readonly healthcheck: { readonly test: readonly string[] };
+  }
+  const [file] = documents<{ services: Record<string, Service> }>("deploy/compose.yaml");
+  const words = file?.services.n1?.healthcheck.test ?? [];
+  expect(words).toContainEqual(expect.stringContaining("/readyz"));
+  expect(words.join(" ").split(" ")).toEqual(words);
+});
+
 describe("in Kubernetes", () => {
   const plain = filesLike(/^deploy\/kubernetes\/(?!kustomization)/).flatMap(({ text }) =>
     manifestsIn(text),
