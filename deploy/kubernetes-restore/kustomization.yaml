@@ -8,6 +8,7 @@ patches:
   - target: { kind: StatefulSet, name: holdfast }
     patch: |
       - { op: add, path: /spec/template/spec/containers/0/command, value: [sleep, infinity] }
+      - { op: replace, path: /spec/template/spec/terminationGracePeriodSeconds, value: 1 }
       - { op: remove, path: /spec/template/spec/containers/0/livenessProbe }
       - { op: remove, path: /spec/template/spec/containers/0/readinessProbe }
       - { op: remove, path: /spec/template/spec/containers/0/startupProbe }

@@ -11,3 +11,8 @@ images:
   - name: holdfast
     newName: registry.example.com/holdfast
     newTag: 0.8.0
+# Uncomment the following lines once the cluster is running, and before a restore. Otherwise, the
+# pods start an empty cluster if all of their volumes are empty.
+# patches:
+#   - target: { kind: ConfigMap, name: holdfast-members }
+#     patch: '[{ "op": "replace", "path": "/data/state", "value": "existing" }]'

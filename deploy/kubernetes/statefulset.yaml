@@ -32,7 +32,7 @@ metadata:
   name: holdfast
   labels: { app.kubernetes.io/name: holdfast }
   # The chart compares this value to find out whether an upgrade restarts the pods.
-  annotations: { holdfast/rollout-checksum: "7d04a3670bc9ee26" }
+  annotations: { holdfast/rollout-checksum: "19c51251e0a82334" }
 spec:
   serviceName: holdfast-nodes
   # Changing the number of replicas also requires `holdfast member add` or `member remove`.
@@ -93,8 +93,9 @@ spec:
           resources:
             requests: { cpu: "500m", memory: 2048Mi }
             limits: { memory: 2048Mi }
+          # With `linked`, an update or a drain waits until the other members have found the new pod.
           readinessProbe:
-            httpGet: { path: /readyz, port: client, scheme: HTTP }
+            httpGet: { path: "/readyz?linked=true", port: client, scheme: HTTP }
             periodSeconds: 5
             timeoutSeconds: 3
             failureThreshold: 2

@@ -12,6 +12,7 @@ export type Variables = Record<string, string>;
 interface Reference {
   readonly name: string;
   readonly key: string;
+  readonly optional?: boolean;
 }
 
 export interface Container {
@@ -82,6 +83,8 @@ export const SECURE =
   "tls.client.secret=client,tls.client.requireCertificates=true,tls.peer.secret=peer," +
   "backup.certificateSecret=backup,monitoring.enabled=true";
 
+export const NOTIFIER = "notifier.enabled=true,notifier.webhookSecret=webhook";
+
 /** The variables that `ENV` in the Dockerfile sets. */
 export function imageVariables(): Variables {
   const [, text = ""] = /^ENV ((?:.*\\\n)*.*)$/m.exec(read("deploy/Dockerfile")) ?? [];
@@ -102,6 +105,7 @@ export function environmentOf(all: readonly Manifest[], container: Container, po
       value?.replace(/\$\((\w+)\)/g, (whole, other: string) => variables[other] ?? whole) ??
       fields[fieldRef?.fieldPath ?? ""] ??
       source?.data[reference?.key ?? ""];
+    if (text === undefined && reference?.optional === true) continue;
     if (text === undefined) throw new Error(`${name} refers to something that does not exist`);
     variables[name] = text;
   }

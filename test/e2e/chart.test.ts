@@ -1,144 +1,119 @@
-/**
- * Runs the containers of the Helm chart as local processes. Only addresses and paths are changed:
- * each pod gets its own loopback ports, and a directory for each volume.
- */
-import { type ChildProcess, execFile, spawn } from "node:child_process";
+/** The life of one release of the Helm chart. Each test continues where the previous test ended. */
 import { once } from "node:events";
-import { copyFileSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync } from "node:fs";
-import { get } from "node:https";
-import { tmpdir } from "node:os";
-import { delimiter, dirname, join } from "node:path";
-import { promisify } from "node:util";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { environmentOf, manifestOf, manifestsIn, render, SECURE } from "../deploy/chart.js";
-import { Authority } from "../tls/authority.js";
-import { freePorts } from "./harness/ports.js";
-import { PROGRAMS } from "./harness/programs.js";
+import { copyFileSync, readdirSync, rmSync } from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { join } from "node:path";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { NOTIFIER } from "../deploy/chart.js";
+import { read } from "../tidy/repository.js";
+import { Pods } from "./harness/pods.js";
 import { until } from "./harness/until.js";
 
-const PORTS = ["2379", "2380", "2381"];
-const BACKUP = "backup";
+const [, section = ""] = read("docs/operating/backup.md").split("## Restore on Kubernetes\n");
+const [SAVE = "", VERIFY = "", SWITCH = "", INSTALL = "", RESTORE = "", START = ""] = [
+  ...section.split("\n## ")[0]!.matchAll(/^ {3}```sh\n(.*?)^ {3}```/gms),
+].map(([, block = ""]) => block.replace(/^ {3}/gm, ""));
 
-let directory: string;
-let ports: number[];
-let authorities: [Authority, Authority];
-let release: ReturnType<typeof manifestsIn>;
-const running = new Map<number, ChildProcess>();
+const AS_ROOT = "HOLDFAST_USER=root:secret holdfast";
 
-const portOf = (pod: number, port: string) => ports[pod * PORTS.length + PORTS.indexOf(port)];
-const upgrade = (values: string): void => {
-  release = manifestsIn(render(`${SECURE},${values}`));
-};
+let pods: Pods;
+/** The values that Helm has stored with the release. */
+let values = "";
 
-/** The container of the node with this ordinal, or of the backup job. */
-function containerOf(pod: number | typeof BACKUP) {
-  const { spec } =
-    pod === BACKUP
-      ? manifestOf(release, "CronJob").spec.jobTemplate.spec.template
-      : manifestOf(release, "StatefulSet").spec.template;
-  const [container] = spec.containers;
-  const own = pod === BACKUP ? 0 : pod;
-  const local = (text: string): string => {
-    let result = text.replace(
-      /(?:holdfast-(\d)\.holdfast-nodes|holdfast|localhost|0\.0\.0\.0):(\d+)/g,
-      (_, at: string | undefined, port: string) => `127.0.0.1:${portOf(Number(at ?? own), port)}`,
-    );
-    for (const { name, mountPath } of container.volumeMounts) {
-      const secret = spec.volumes?.find(one => one.name === name)?.secret?.secretName;
-      const volume = join(directory, secret ?? `${name}-${pod}`);
-      mkdirSync(volume, { recursive: true });
-      result = result.replaceAll(`${mountPath}/`, `${volume}/`);
-    }
-    return result;
-  };
-  const variables = Object.entries(environmentOf(release, container, `holdfast-${pod}`));
-  const PATH = [directory, dirname(process.execPath), process.env.PATH].join(delimiter);
-  const env = { PATH, ...Object.fromEntries(variables.map(([name, text]) => [name, local(text)])) };
-  const { command = ["holdfast"], args = container.command ? [] : ["serve"] } = container;
-  return { container, env, local, words: [...command, ...args].map(local) };
+function upgrade(next: string): void {
+  values = next;
+  pods.upgrade(values);
 }
 
-/** Like `kubectl exec`. Without `command`, runs the container's own command. */
-async function exec(pod: number | typeof BACKUP, command?: string): Promise<string> {
-  const { env, local, words } = containerOf(pod);
-  const [program = "", ...args] = command === undefined ? words : ["sh", "-c", local(command)];
-  return (await promisify(execFile)(program, args, { env })).stdout;
-}
-
-/** Starts the pods, and waits until their readiness probes succeed. */
-async function start(...pods: number[]): Promise<void> {
-  let log = "";
-  for (const pod of pods) {
-    const { env, words } = containerOf(pod);
-    const child = spawn(words[0] ?? "", words.slice(1), { env, stdio: "pipe" });
-    for (const stream of [child.stdout, child.stderr]) stream.on("data", text => (log += text));
-    running.set(pod, child);
-  }
-  for (const pod of pods) {
-    const { scheme = "", path } = containerOf(pod).container.readinessProbe?.httpGet ?? {};
-    const url = `${scheme}://127.0.0.1:${portOf(pod, "2379")}${path}`;
-    const probe = () =>
-      new Promise<boolean>(resolve => {
-        const options = { ca: authorities[0].ca, agent: false };
-        const request = get(url, options, response =>
-          resolve(response.resume().statusCode === 200),
-        );
-        request.on("error", () => resolve(false));
-      });
-    await until(`pod ${pod} to be ready`, probe, 90_000).catch(error => {
-      throw new Error(`${error}\n${log}`);
-    });
+/** Runs blocks of the manual, and plays the parts of Helm and of the StatefulSet controller. */
+async function follow(...blocks: string[]): Promise<void> {
+  for (const command of blocks.flatMap(block => block.trim().split(/\n(?=helm|kubectl|for)/))) {
+    if (command.startsWith("helm")) {
+      const kept = command.includes("--reuse-values") ? values : "replicas=3";
+      upgrade(`${kept},${/--set (\S+)/.exec(command)?.[1]}`);
+      pods.start(...pods.nodes);
+    } else if (/^kubectl delete .* statefulset/.test(command)) await pods.kill(...pods.nodes);
+    else if (command.startsWith("kubectl rollout status")) await pods.ready();
+    else if (!command.startsWith("kubectl wait")) await pods.shell(command);
   }
 }
 
-async function killAll(): Promise<void> {
-  for (const child of running.values()) if (child.kill("SIGKILL")) await once(child, "close");
-  running.clear();
+async function loseVolumes(...lost: number[]): Promise<void> {
+  await pods.kill(...lost);
+  for (const pod of lost) rmSync(pods.volumeOf(pod), { recursive: true, force: true });
 }
 
-describe("the containers of the chart, with TLS", () => {
+describe("the containers of the chart, with TLS and access control", () => {
   beforeAll(async () => {
-    directory = mkdtempSync(join(tmpdir(), "holdfast-chart-"));
-    ports = await freePorts(2 * PORTS.length);
-    symlinkSync(PROGRAMS.cli, join(directory, "holdfast"));
-    authorities = [new Authority("clients"), new Authority("peers")];
-    const [clients, peers] = authorities;
-    for (const [secret, ca] of Object.entries({ client: clients, backup: clients, peer: peers })) {
-      const { certFile, keyFile } = ca.issue(secret);
-      mkdirSync(join(directory, secret));
-      const files = { "tls.crt": certFile, "tls.key": keyFile, "ca.crt": ca.caFile };
-      for (const [name, file] of Object.entries(files))
-        copyFileSync(file, join(directory, secret, name));
-    }
+    pods = await Pods.create();
   });
-  afterAll(async () => {
-    await killAll();
-    for (const authority of authorities) authority.remove();
-    rmSync(directory, { recursive: true, force: true });
-  });
+  afterAll(() => pods.close());
 
-  test("start, grow, save a backup and restore it as documented", async () => {
+  test("start, grow and save a backup", async () => {
     upgrade("replicas=1");
-    await start(0);
-    await exec(0, "holdfast put kept yes");
-    await exec(
-      0,
-      "holdfast member add holdfast-1 --peer-urls http://holdfast-1.holdfast-nodes:2380",
-    );
-    const grown = "replicas=2,membershipChange=added-holdfast-1";
-    upgrade(grown);
-    await start(1);
-    await exec(0, "holdfast member promote holdfast-1 --wait 10m");
-    await exec(BACKUP);
+    pods.start(0);
+    await pods.ready();
+    await pods.exec(0, "holdfast put kept yes");
+    const peerUrl = "http://holdfast-1.holdfast-nodes:2380";
+    await pods.exec(0, `holdfast member add holdfast-1 --peer-urls ${peerUrl}`);
+    upgrade("replicas=2,membershipChange=added-holdfast-1");
+    pods.start(1);
+    await pods.ready();
+    await pods.exec(0, "holdfast member promote holdfast-1 --wait 10m");
+    await pods.exec(0, "echo secret | holdfast auth enable");
+    pods.createSecret("token", { token: await pods.exec(0, `${AS_ROOT} token create`) });
+    upgrade(`${values},backup.tokenSecret=token`);
+    await pods.exec("backup");
+  });
 
-    await killAll();
-    upgrade(`${grown},restore=true`);
-    const backups = join(directory, `backups-${BACKUP}`);
-    const file = join(backups, readdirSync(backups)[0] ?? "");
-    for (const pod of [0, 1])
-      await exec(pod, `rm -rf "$HOLDFAST_DATA_DIR" && holdfast backup restore - < "${file}"`);
-    upgrade(grown);
-    await start(0, 1);
-    expect(await exec(1, "holdfast get kept")).toContain("yes");
+  test("run a notifier that logs in, and finds both URLs in its Secret", async () => {
+    const requests: string[] = [];
+    const receiver = createServer(({ method, url }, response) => {
+      requests.push(`${method} ${url}`);
+      response.end();
+    });
+    await once(receiver.listen(0, "127.0.0.1"), "listening");
+    onTestFinished(async () => {
+      await pods.kill("notifier");
+      receiver.close().closeAllConnections();
+    });
+    const origin = `http://127.0.0.1:${(receiver.address() as AddressInfo).port}`;
+    pods.createSecret("webhook", { url: `${origin}/chat\n`, heartbeat: `${origin}/alive\n` });
+    upgrade(`${values},${NOTIFIER},notifier.tokenSecret=token,notifier.certificateSecret=backup`);
+    pods.start("notifier");
+    await pods.exec("notifier", "holdfast notify --test");
+    expect(requests).toContain("POST /chat");
+    // The notifier sends a heartbeat only after it has examined the cluster.
+    await until("a heartbeat", () => requests.includes("GET /alive"));
+  });
+
+  test("restore a backup in a new Kubernetes cluster", async () => {
+    await loseVolumes(0, 1);
+    const backups = pods.volumeOf("backup", "backups");
+    copyFileSync(join(backups, readdirSync(backups)[0]!), join(pods.directory, "holdfast.backup"));
+    await follow(VERIFY, INSTALL);
+    expect(readdirSync(pods.volumeOf(0))).toEqual([]);
+    await follow(RESTORE, START);
+    expect(await pods.exec(1, `${AS_ROOT} get kept`)).toContain("yes");
+  });
+
+  test.each([1, 2])("recover the latest write from one volume, in round %i", async round => {
+    await pods.exec(0, `${AS_ROOT} put latest round-${round}`);
+    await loseVolumes(1, 2);
+    pods.start(1, 2);
+    await follow(SAVE, SWITCH, RESTORE, START);
+    expect(await pods.exec(2, `${AS_ROOT} get latest`)).toContain(`round-${round}`);
+    const old = readdirSync(pods.volumeOf(0)).filter(name => name.startsWith("data.old-"));
+    expect(old).toHaveLength(round);
+    for (const name of old)
+      expect(readdirSync(join(pods.volumeOf(0), name, "data"))).toContain("identity");
+  });
+
+  test("start no empty cluster after the loss of all volumes", async () => {
+    await loseVolumes(0, 1, 2);
+    pods.start(0, 1, 2);
+    const waits = (pod: number): boolean => pods.logOf(pod).includes("cannot join the cluster yet");
+    await until("every node to wait", () => pods.nodes.every(waits));
   });
 });

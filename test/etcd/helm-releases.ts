@@ -5,7 +5,7 @@
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { pathOf } from "../../scripts/test/programs.js";
-import { CHART, type Manifest, SECURE } from "../deploy/chart.js";
+import { CHART, type Manifest, NOTIFIER, SECURE } from "../deploy/chart.js";
 import { ROOT } from "../tidy/repository.js";
 import type { ApiServer } from "./kubernetes-api.js";
 import { output } from "./programs.js";
@@ -19,6 +19,7 @@ const OPTIONAL = [
   "pod.antiAffinity=preferred,pod.labels.team=a,pod.annotations.note=b,pod.nodeSelector.disk=ssd",
   "pod.tolerations[0].operator=Exists,networkPolicy.clients[0].ipBlock.cidr=10.1.0.0/16",
   "service.annotations.note=c,backup.tokenSecret=token,backup.className=slow,settings.audit-log=-",
+  `${NOTIFIER},notifier.tokenSecret=token,notifier.certificateSecret=own,notifier.args={--remind=4h}`,
 ].join();
 
 /** The API server validates the objects anyway, and downloading its schemas costs seconds of CPU. */
@@ -83,6 +84,7 @@ export function describeHelmReleases(server: () => ApiServer): void {
       const notes = await upgrade(same);
       expect(notes).toContain("HOLDFAST_ENDPOINTS=https://holdfast-0.holdfast-nodes:2379,");
       expect(notes).not.toMatch(/warning/i);
+      expect(notes).toContain("allowNewCluster=false");
       await claim(0, 1, 2);
       const added = `${same},membershipChange=added-holdfast-3`;
       await expect(upgrade(`${added},replicas=5`)).rejects.toThrow("member add holdfast-3 --peer");
@@ -103,21 +105,21 @@ export function describeHelmReleases(server: () => ApiServer): void {
       await upgrade("image.tag=wrong");
       // Kubernetes replaces the pod with the highest number first, so that pod may be down.
       await report(true, true, false);
-      await upgrade("image.tag=a");
+      expect(await upgrade("image.tag=a")).toContain("Not all pods are ready");
       await report(false, true, true);
       await expect(upgrade("image.tag=b")).rejects.toThrow("while holdfast-0 is not ready");
       await upgrade("image.tag=a,membershipChange=added-holdfast-0");
       await upgrade("image.tag=b,updateStrategy=OnDelete");
       await expect(upgrade("image.tag=b")).rejects.toThrow("lose its quorum");
       await report(true, true, true);
-      await upgrade("image.tag=b");
+      expect(await upgrade("image.tag=b")).not.toContain("Not all pods are ready");
       // A StatefulSet from release 0.4.0 has no checksum, and Helm does not own its partition.
       await kubectl("annotate", "statefulset/holdfast", "holdfast/rollout-checksum-");
       await expect(upgrade("updateStrategy=OnDelete")).rejects.toThrow('"rollingUpdate":null');
     });
 
     test("takes over the manifests of release 0.3.0, and rejects changes that cannot roll out", async () => {
-      const { upgrade, kubectl, claim } = await namespaceIn(server(), "adopted");
+      const { upgrade, kubectl, claim, members } = await namespaceIn(server(), "adopted");
       await kubectl("apply", "--filename", OLD_MANIFESTS);
       await claim(0, 1, 2);
       const immutable =
@@ -137,6 +139,9 @@ export function describeHelmReleases(server: () => ApiServer): void {
       await expect(upgrade("restore=true")).rejects.toThrow("delete statefulset holdfast");
       await kubectl("delete", "statefulset/holdfast");
       expect(await upgrade("restore=true")).toContain("NOT RUNNING");
+      await kubectl("delete", "statefulset/holdfast");
+      await upgrade("restore=false");
+      expect(await members()).toMatchObject({ state: "existing" });
     });
   });
 }

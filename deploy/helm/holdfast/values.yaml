@@ -17,6 +17,10 @@ replicas: 3
 # Confirms your latest `holdfast member add` or `member remove`, as in added-holdfast-3. Leave it
 # empty for a new cluster. If it is set, pods with empty volumes join instead of creating a cluster.
 membershipChange: ""
+# Lets pods with empty volumes create a cluster. Set it to false once the cluster is running, so
+# that a loss of all volumes cannot start an empty cluster. The change restarts no pods, and lasts
+# until you have deleted the release and its volumes.
+allowNewCluster: true
 # Starts the pods with their volumes but without the nodes, for `holdfast backup restore`.
 restore: false
 
@@ -83,6 +87,21 @@ backup:
   # With access control: a Secret whose key `token` contains a token of a user with the role root.
   tokenSecret: ""
   # With tls.client.requireCertificates: a Secret with the client certificate of the backup job.
+  certificateSecret: ""
+
+# Runs `holdfast notify`, which sends a message when a job fails or another problem begins.
+notifier:
+  enabled: false
+  # A Secret whose key `url` contains the webhook's URL. Its optional key `heartbeat` contains the
+  # URL of a dead man's switch.
+  webhookSecret: ""
+  # The name in the messages. Default: the namespace and the name of the StatefulSet.
+  clusterName: ""
+  # Further options, such as `[--only=billing/, --remind=4h]`.
+  args: []
+  replicas: 2
+  # As for backups, except that the token's user needs only the permissions of a notifier.
+  tokenSecret: ""
   certificateSecret: ""
 
 monitoring:

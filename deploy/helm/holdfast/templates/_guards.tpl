@@ -1,6 +1,7 @@
 {{/* Rejects combinations of values that the schema cannot explain well. */}}
 {{- define "holdfast.checkValues" -}}
 {{- $v := .Values -}}
+{{- $notifier := $v.notifier | default dict -}}
 {{- $isPlain := eq (include "holdfast.scheme" .) "http" -}}
 {{- if eq (toString $v.enabled) "false" -}}
   {{- fail "enabled=false has no effect here; in the parent's Chart.yaml, add `condition: holdfast.enabled` to this dependency" -}}
@@ -16,12 +17,17 @@
     {{- fail "tls.client.requireCertificates needs tls.client.secret, and cannot be combined with tls.client.allowPlaintext" -}}
   {{- else if and $v.backup.enabled (not $v.backup.certificateSecret) -}}
     {{- fail "the backup job needs a client certificate; set backup.certificateSecret" -}}
+  {{- else if and $notifier.enabled (not $notifier.certificateSecret) -}}
+    {{- fail "the notifier needs a client certificate; set notifier.certificateSecret" -}}
   {{- else if and $v.monitoring.podMonitor (not $v.monitoring.certificateSecret) -}}
     {{- fail "Prometheus needs a client certificate; set monitoring.certificateSecret" -}}
   {{- end -}}
   {{- if eq $v.tls.client.secret $v.tls.peer.secret -}}
     {{- fail "tls.peer.secret must have its own CA, or every client certificate could act as a member" -}}
   {{- end -}}
+{{- end -}}
+{{- if and $notifier.enabled (not $notifier.webhookSecret) -}}
+  {{- fail "the notifier needs a destination; set notifier.webhookSecret to a Secret with the key `url`" -}}
 {{- end -}}
 {{- if and $v.monitoring.podMonitor (not $v.monitoring.enabled) -}}
   {{- fail "monitoring.podMonitor needs monitoring.enabled=true" -}}
@@ -58,7 +64,9 @@ pods with empty volumes. `lookup` finds nothing under `helm template`, which the
 {{- if and (eq (mod (int .Values.replicas) 2) 0) (not .Values.membershipChange) -}}
   {{- fail "replicas must be odd, because an even number of members tolerates no more failures than one member fewer" -}}
 {{- end -}}
-{{- if .Values.membershipChange }}existing{{ else }}{{ get $record "state" | default "new" }}{{ end -}}
+{{- /* If a restore fails, its empty volumes must not become a new cluster. */ -}}
+{{- $exists := or .Values.membershipChange .Values.restore (eq (toString .Values.allowNewCluster) "false") -}}
+{{- if $exists }}existing{{ else }}{{ get $record "state" | default "new" }}{{ end -}}
 {{- end -}}
 
 {{/* Sizes are compared in bytes, because the API server rewrites 1024Gi as 1Ti. */}}
@@ -76,7 +84,7 @@ pods with empty volumes. `lookup` finds nothing under `helm template`, which the
   {{- fail (printf "the StatefulSet %s was not created by Helm. The following commands remove it and the backup job, but keep the pods running. Then repeat this command.\n  %s delete statefulset %s --cascade=orphan\n  %s delete cronjob %s-backup" $name $kubectl $name $kubectl $name) -}}
 {{- end -}}
 {{- if ne $v.restore (hasKey (first .set.spec.template.spec.containers) "command") -}}
-  {{- fail (printf "changing `restore` stops all pods, which a rolling update cannot do. Follow \"Restore on Kubernetes\" in docs/operating/backup.md, which starts with:\n  %s delete statefulset %s" $kubectl $name) -}}
+  {{- fail (printf "changing `restore` stops all pods, which a rolling update cannot do. Follow \"Restore on Kubernetes\" in docs/operating/backup.md, which saves the newest data and then runs:\n  %s delete statefulset %s" $kubectl $name) -}}
 {{- end -}}
 {{- $bytes := include "holdfast.bytes" (toString $claim.resources.requests.storage) -}}
 {{- if or (ne $bytes (include "holdfast.bytes" $v.storage.size)) (ne (get $claim "storageClassName") $v.storage.className) -}}

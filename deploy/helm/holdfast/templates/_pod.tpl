@@ -11,7 +11,8 @@ metadata:
     {{- toYaml . | nindent 4 }}
   {{- end }}
 spec:
-  terminationGracePeriodSeconds: 30
+  {{- /* As the first process of a container, `sleep` ignores SIGTERM. */}}
+  terminationGracePeriodSeconds: {{ ternary 1 30 .Values.restore }}
   {{- include "holdfast.podSettings" . | nindent 2 }}
   {{- with .Values.pod.priorityClassName }}
   priorityClassName: {{ . | quote }}
@@ -55,8 +56,9 @@ spec:
       {{- if .Values.restore }}
       command: [sleep, infinity]
       {{- else }}
+      # With `linked`, an update or a drain waits until the other members have found the new pod.
       readinessProbe:
-        httpGet: { path: /readyz, port: client, scheme: {{ upper $scheme }} }
+        httpGet: { path: "/readyz?linked=true", port: client, scheme: {{ upper $scheme }} }
         periodSeconds: 5
         timeoutSeconds: 3
         failureThreshold: 2
