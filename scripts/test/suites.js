@@ -249,6 +249,7 @@ export const SUITES = [
     needs: ["helm", "kubectl", "kube-apiserver", "etcd", "promtool", "haproxy", "openssl"],
     covers: [
       "deploy/",
+      "docs/operating/backup.md",
       "docs/operating/cluster.md",
       "docs/operating/proxies.md",
       ...src("server", "metrics", "etcd"),

@@ -146,6 +146,9 @@ describe("the chart", () => {
     );
     const states = [open, closed, reused].map(all => manifestOf(all, "ConfigMap").data.state);
     expect(states).toEqual(["new", "existing", "new"]);
+    expect(manifestOf(manifestsIn(render("restore=true")), "ConfigMap").data.state).toBe(
+      "existing",
+    );
     expect(manifestOf(closed, "StatefulSet")).toEqual(manifestOf(open, "StatefulSet"));
   });
 
