@@ -25,8 +25,8 @@ export class Retention {
   /** The sequence number of the last segment whose removal has begun. */
   #removedSegment = 0;
   #isRunning = false;
-  /** Marks the newest snapshot as damaged if it is. */
-  checkNewest: () => Coroutine<void> = function* () {};
+  /** Marks the newest snapshot as damaged if it is. Returns false if the check could not run. */
+  checkNewest!: () => Coroutine<boolean>;
   /** The writes that found the disk full. They continue when the cleanup has finished. */
   readonly #waiting: (() => void)[] = [];
 
@@ -136,7 +136,8 @@ export class Retention {
         hasListed = true;
         yield* removeSetAside(this.#directory);
         // The older snapshot is about to go, and may be the only intact copy of the state.
-        if (this.#snapshots.length > 1 && !this.isNewestDamaged) yield* this.checkNewest();
+        const needsCheck = this.#snapshots.length > 1 && !this.isNewestDamaged;
+        if (needsCheck && !(yield* this.checkNewest())) return;
       } else if (!(yield* this.#removeSnapshot()) && !(yield* this.#removeSegment())) return;
     }
   }

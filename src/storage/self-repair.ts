@@ -42,7 +42,7 @@ export class SelfRepair {
     this.#wal = wal;
     this.#retention = retention;
     this.verifier = new Verifier(directory);
-    retention.checkNewest = () => this.#verifySnapshot("atOnce");
+    retention.checkNewest = () => this.#checkNewest();
   }
 
   get isDamaged(): boolean {
@@ -92,6 +92,16 @@ export class SelfRepair {
     if (newest === undefined) return;
     const failure = yield* damageOf(this.verifier.snapshot(newest, pace));
     if (failure !== null) this.snapshotFailed(failure);
+  }
+
+  *#checkNewest(): Coroutine<boolean> {
+    try {
+      yield* this.#verifySnapshot("atOnce");
+      return true;
+    } catch (error) {
+      if (error instanceof StorageError) return false;
+      throw error;
+    }
   }
 
   *#verifyLog(): Coroutine<void> {

@@ -118,6 +118,17 @@ it("the older snapshot outlasts a full disk if the newest snapshot has unnoticed
   expect([storage.isDamaged, afterCrash(world)]).toEqual([true, "vote 3:7, up to 10"]);
 });
 
+it("the older snapshot outlasts a full disk if the newest snapshot cannot be checked", () => {
+  const { world, storage } = twoSnapshots();
+  const newest = pathOf(world, "snapshot-8");
+  flip(2_100)(world, newest);
+  world.disk.capacityBytes = world.disk.usedBytes;
+  world.disk.fault = ({ kind, path }) => (kind === "open" && path === newest ? "DENIED" : null);
+  world.wait(done => storage.beginSnapshot(metadata(10, 3)).write(payload(1, 1, 60_000), done));
+  world.disk.fault = () => null;
+  expect([world.fatal, afterCrash(world)]).toEqual([[], "vote 3:7, up to 10"]);
+});
+
 it("a damaged snapshot gives way to its replacement on a full disk", () => {
   const { world, storage } = twoSnapshots();
   flip(2_100)(world, pathOf(world, "snapshot-8"));
