@@ -39,6 +39,8 @@ export interface RequestEnd {
   readonly progressAfterMs?: number;
   /** The holder's last note. */
   readonly progress?: string;
+  /** Set if a holder with a note had been asked to release the lock. */
+  readonly wasAsked?: true;
   /** Who broke the lock, if it was broken. */
   readonly blame?: Blame;
   /** Set if the lock was broken because its user lost the permission for it. */

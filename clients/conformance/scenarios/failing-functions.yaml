@@ -35,11 +35,14 @@
 
 - name: a leader that fails because it was told to stop reports no error
   why: a deployment is no failure
+  client: { ttlMs: 300000 }
   hold: [lock.annotate]
   steps:
-    - { call: leader, do: lead, election: e, value: v }
+    - { call: leader, do: lead, election: e, value: v, lingers: true }
     - { told: leader, event: run }
     - { call: closing, do: close }
+    - { told: leader, event: interrupted }
+    - { call: fails, do: finish, of: leader, error: boom }
     - { result: closing }
     - { untold: lock.annotate }
 

@@ -259,7 +259,12 @@ function reportEnd(
   const end =
     extra.progressMs === 0
       ? plain
-      : { ...plain, progress: extra.progress, progressAfterMs: extra.progressMs - since.ms };
+      : {
+          ...plain,
+          progress: extra.progress,
+          progressAfterMs: extra.progressMs - since.ms,
+          ...(extra.asked === null ? {} : { wasAsked: true as const }),
+        };
   const reported: RequestEnd =
     removal.cause === "broken" ? { ...end, ...withoutCause(removal) } : end;
   if (granted) state.applying.out.grantEnded(reported);

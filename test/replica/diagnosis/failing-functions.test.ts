@@ -19,7 +19,7 @@ class Service extends Situation {
   /** Lets a new process, or the process with this lease, hold the lock and release it. */
   term(
     heldMs: number,
-    { lease = this.alive("web1"), noteMs = -1, note = "", error = "" } = {},
+    { lease = this.alive("web1"), noteMs = -1, note = "", error = "", isAsked = false } = {},
   ): void {
     const key = this.hold(name, lease);
     if (noteMs >= 0) {
@@ -27,6 +27,7 @@ class Service extends Situation {
       this.do("lock.annotate", { key, progress: note || `row ${key}` });
     }
     this.pass(heldMs - Math.max(0, noteMs));
+    if (isAsked) this.do("lock.yield", { key });
     if (error) this.do("lock.annotate", { key, progress: `the holder failed: ${error} in ${key}` });
     this.do("lock.release", { key });
   }
@@ -104,6 +105,7 @@ describe("a permanent lock", () => {
     ["each process hands over after a while", w => w.loop(10, 10_000)],
     ["the holders report progress", w => w.loop(20, 5_000, { noteMs: 2_000 })],
     ["the holders report progress before an error", w => w.loop(9, MINUTE, { noteMs: 2_000, error: "closed" })],
+    ["the holders yield with an error", w => w.loop(9, 30_000, { error: "asked", isAsked: true })],
     ["the holders report errors rarely", w => w.loop(9, 4 * MINUTE, { error: "closed" })],
     ["a hand-over has followed the errors", w => w.loop(5, 30_000, { error: "boom" }).loop(1, 30_000)],
     ["a good term has ended the series", w => w.loop(25, 0).loop(1, MINUTE).loop(1, 0)],
@@ -120,7 +122,8 @@ describe("a permanent lock", () => {
     const w = new Service().loop(5, 30_000, { error: "cannot reach postgres://app:hunter2@db" });
     const key = w.hold(name, w.alive("web1"));
     w.pass(30_000);
-    w.do("lock.annotate", { key, progress: "the holder failed: again" });
+    w.do("lock.annotate", { key, progress: "the holder failed: redis://a:hunter2@db" });
+    expect(w.do("lock.inspect", { name }).holders[0]?.progress).toMatch(/^(?!.*hunter2).*redis/);
     const [finding] = w.findings();
     expect(finding?.cause).toContain('Its error: "cannot reach postgres://app:');
     expect(finding?.cause).not.toContain("hunter2");

@@ -52,7 +52,7 @@ const isAbort = (error: unknown): boolean => error instanceof Error && error.nam
 /** A value that cannot be converted must not prevent the resignation. */
 function textOfThrown(error: unknown): string {
   try {
-    return messageOf(error);
+    return String(messageOf(error));
   } catch {
     return "";
   }

@@ -1,5 +1,5 @@
 /** Reports a lock that is declared to be held permanently, and whose holders keep failing. */
-import { formatDuration, maskSecrets } from "holdfast-protocol";
+import { formatDuration } from "holdfast-protocol";
 import { expectationOf, type LockFacts, type ReadonlyState } from "../../../state/index.js";
 import { BRIEF_TERM_MS } from "../../features/activity/failure-series.js";
 import { command, type Finding, type Moment, stated } from "../findings/finding.js";
@@ -29,7 +29,7 @@ export function crashLoop(state: ReadonlyState, moment: Moment, facts: LockFacts
   const last = state.lockQueues.get(name)?.recent()[0];
   const how = last?.reason === "expired" ? ", whose lease expired" : "";
   const who = last && ` The last holder was ${ownerText(moment.bytes, last.owner, last.lease)}`;
-  const why = error ? ` Its error: "${shownNote(moment.bytes, maskSecrets(error))}".` : "";
+  const why = error ? ` Its error: "${shownNote(moment.bytes, error)}".` : "";
   const sinceMs = Math.max(0, moment.nowMs - firstEndMs);
   return {
     // The kind must not depend on whether a candidate is present, or the problem would flap.

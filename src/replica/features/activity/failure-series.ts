@@ -113,7 +113,9 @@ function dropOldest<Key>(table: Map<Key, unknown> | Set<Key>): void {
 
 function hasFailed(state: ReadonlyState, end: RequestEnd, error: string | null): boolean {
   const { name, lease, reason, heldMs } = end;
-  if (error !== null || reason === "expired") return heldMs < RECOVERED_MS;
+  // A holder may obey a request to yield by throwing an error.
+  const hasError = error !== null && end.wasAsked !== true;
+  if (hasError || reason === "expired") return heldMs < RECOVERED_MS;
   // Not every holder reports its errors, so the circumstances of a release must show a failure.
   if (heldMs >= BRIEF_TERM_MS) return false;
   if (heldMs < INSTANT_MS) return true;

@@ -5,7 +5,10 @@
 
 import {
   type Holder,
+  holdErrorIn,
   isLongListing,
+  LIMITS,
+  maskSecrets,
   type ParamsOf,
   type ResultOf,
   SHORT_PAGE,
@@ -112,8 +115,14 @@ function notHeld(grant: GrantRef, { reason: unheld, currentToken, blame }: Unhel
   return { code: "NOT_HELD", message: `${grantText(grant)} is not held: ${why}`, details };
 }
 
+/** The libraries report a leader's error unasked, so its secrets must not enter the log. */
+function storedNote(progress: string): string {
+  if (holdErrorIn(progress) === null) return progress;
+  return maskSecrets(progress).slice(0, LIMITS.remarkBytes);
+}
+
 export const annotate = writing<"lock.annotate">(
-  ({ progress, ...grant }) => ({ kind: "lock.annotate", grant, progress }),
+  ({ progress, ...grant }) => ({ kind: "lock.annotate", grant, progress: storedNote(progress) }),
   result => (result.kind === "annotated" ? {} : null),
 );
 
