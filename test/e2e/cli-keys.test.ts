@@ -54,6 +54,24 @@ describe("deleting below a prefix", () => {
     expect((await job.ended).code).toBe(121);
   });
 
+  test("prints a command that restores the keys, except leased and rewritten keys", async () => {
+    const bytes = Uint8Array.of(0xff, 0, 0x0a);
+    await run("put", "undo/bytes", "--file", file("bytes-to-undo", bytes));
+    await run("put", "undo/leased", "x", "--ttl", "1h");
+    await post("/v1/kv/put", { key: "undo/rewritten", value: "old" });
+    const { out, err } = await run("del", "undo/", "--prefix");
+    expect(out).toBe("deleted 3 keys\n");
+    await post("/v1/kv/put", { key: "undo/rewritten", value: "new" });
+    const undo = /to undo, run: holdfast (.*)/.exec(err)?.[1]?.split(" ") ?? [];
+    expect((await run(...undo, "--json")).out).toBe('{"restored":1,"existing":1,"leased":1}\n');
+    expect((await post("/v1/kv/range", { prefix: "undo/" })).records).toMatchObject([
+      { key: "undo/bytes", valueBase64: Buffer.from(bytes).toString("base64") },
+      { key: "undo/rewritten", value: "new" },
+    ]);
+    const again = /--revision (\d+)/.exec((await run("del", "undo/", "--prefix")).err)?.[1] ?? "";
+    expect((await run("undelete", "undo/bytes", "--revision", again)).out).toBe("restored 1 key\n");
+  });
+
   test('refuses "", which is every key, except with --all', async () => {
     await run("put", "precious", "x");
     const unset = await run("del", "", "--prefix");
@@ -78,7 +96,7 @@ describe("deleting below a prefix", () => {
     await Promise.all(Array.from({ length: 8 }, putAll));
     const { code, out, err } = await run("del", "many/", "--prefix");
     expect({ code, out }).toEqual({ code: 0, out: `deleted ${count} keys\n` });
-    expect(err).toBe("holdfast: deleting in several steps, not atomically\n");
+    expect(err).toMatch(/^holdfast: deleting in several steps, not atomically\n.*to undo.*\n$/);
   });
 });
 

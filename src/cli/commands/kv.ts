@@ -4,5 +4,6 @@ import { del } from "../kv/del.js";
 import { put } from "../kv/put.js";
 import { get, range } from "../kv/read.js";
 import { txn } from "../kv/txn.js";
+import { undelete } from "../kv/undelete.js";
 
-export const kvCommands: readonly (() => Command)[] = [put, get, del, range, txn];
+export const kvCommands: readonly (() => Command)[] = [put, get, del, undelete, range, txn];

@@ -58,7 +58,7 @@ export const COMMAND_MODULES: readonly CommandModule[] = [
     },
   },
   {
-    names: ["put", "set", "get", "del", "delete", "rm", "range", "ls", "list", "txn"],
+    names: ["put", "set", "get", "del", "delete", "rm", "undelete", "range", "ls", "list", "txn"],
     group: KEYS,
     load: async () => (await import("./kv.js")).kvCommands,
   },

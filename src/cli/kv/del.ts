@@ -4,6 +4,7 @@
  */
 import { type CommonOptions, type Context, complain, withContext } from "../context.js";
 import { EXIT } from "../output/exit-codes.js";
+import { nameArgument } from "../output/name-argument.js";
 import { printable } from "../output/table.js";
 import { action, clusterCommand } from "../program.js";
 import { deleteBelow } from "./delete-below.js";
@@ -46,14 +47,20 @@ function misuse(key: string | undefined, { prefix, all, locks }: DelOptions): st
   return null;
 }
 
+/** The hint goes to stderr, because scripts read stdout. */
+const undoText = (key: string, flags: string, before: number): string =>
+  `to undo, run: holdfast undelete ${nameArgument(key, "KEY")}${flags} --revision ${before}`;
+
 async function deleteOne(context: Context, key: string, guard: Conditions): Promise<number> {
   const { client, json, print, printJson, say } = context;
-  const { deleted } = await client.call("kv.delete", { key, ...guard }).catch(error => {
+  const { deleted, revision } = await client.call("kv.delete", { key, ...guard }).catch(error => {
     throw explainFailedCondition(error, key);
   });
   if (json) printJson({ deleted });
   else if (deleted > 0) print("deleted");
   else say(`no such key: ${printable(key)}`);
+  // Scripts delete single keys routinely, and cron would mail every hint.
+  if (deleted > 0 && !json && process.stderr.isTTY) say(undoText(key, "", revision - 1));
   return deleted > 0 ? EXIT.done : EXIT.negative;
 }
 
@@ -71,7 +78,7 @@ async function deleteMany(
   { heldBy }: Conditions,
 ): Promise<number> {
   const { client, json, print, printJson, say } = context;
-  const { deleted, kept } = await deleteBelow(client, {
+  const { deleted, before, kept } = await deleteBelow(client, {
     prefix,
     locks: options.locks === true,
     ...(heldBy === undefined ? {} : { heldBy }),
@@ -81,6 +88,7 @@ async function deleteMany(
   else if (deleted > 0) print(deleted === 1 ? "deleted" : `deleted ${deleted} keys`);
   else say(prefix === "" ? "there are no keys" : `no key begins with ${printable(prefix)}`);
   if (kept.length > 0) say(keptText(kept));
+  if (deleted > 0 && !json) say(undoText(prefix, " --prefix", before));
   return deleted > 0 ? EXIT.done : EXIT.negative;
 }
 

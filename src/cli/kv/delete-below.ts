@@ -27,6 +27,8 @@ export interface DeleteBelow {
 
 export interface Deleted {
   readonly deleted: number;
+  /** The last revision before the deletion began. */
+  readonly before: number;
   /** The names of locks that were not deleted. */
   readonly kept: readonly string[];
 }
@@ -35,18 +37,22 @@ export interface Deleted {
  * Deletes the keys in one request. Returns null if there are too many keys, or if some keys have a
  * lease and might therefore belong to locks.
  */
-async function atOnce(client: Client, what: DeleteBelow): Promise<number | null> {
+async function atOnce(client: Client, what: DeleteBelow): Promise<Deleted | null> {
   const { prefix, locks, heldBy } = what;
   const guard = heldBy === undefined ? {} : { heldBy };
   try {
-    if (locks) return (await client.call("kv.delete", { prefix, ...guard })).deleted;
-    const { succeeded, results } = await client.call("kv.txn", {
+    if (locks) {
+      const { deleted, revision } = await client.call("kv.delete", { prefix, ...guard });
+      return { deleted, before: revision - 1, kept: [] };
+    }
+    const { succeeded, results, revision } = await client.call("kv.txn", {
       compare: [{ target: "lease", prefix, op: "=", lease: "0" }],
       success: [{ delete: { prefix } }],
       ...guard,
     });
     const [first] = results;
-    return succeeded && first !== undefined && "delete" in first ? first.delete.deleted : null;
+    if (!succeeded || first === undefined || !("delete" in first)) return null;
+    return { deleted: first.delete.deleted, before: revision - 1, kept: [] };
   } catch (error) {
     if (error instanceof HoldfastError && error.code === "TOO_MANY_KEYS") return null;
     throw error;
@@ -94,20 +100,22 @@ async function inSteps(client: Client, what: DeleteBelow): Promise<Deleted> {
   const kept = new Set<string>();
   let deleted = 0;
   let after: Key | undefined;
+  let before: number | undefined;
   for (;;) {
     try {
       // Read each page at the current revision instead of at a fixed revision. The deletes add to
       // the history, and could push a fixed revision out of the history before the last page is
       // read.
       const place = after === undefined ? {} : { after };
-      const { records, more } = await client.call("kv.range", { ...page, ...place });
+      const { records, more, revision } = await client.call("kv.range", { ...page, ...place });
+      before ??= revision;
       const lockNames = records.map(record => (locks ? null : lockOf(record)));
       for (const name of lockNames) if (name !== null) kept.add(name);
       const keys = records.filter((_, at) => lockNames[at] === null).map(record => record.key);
       if (after === undefined && (more || keys.length > STEPS)) what.onSteps();
       if (keys.length > 0) deleted += await deleteAll(client, keys, heldBy);
       after = records.at(-1)?.key;
-      if (!more || after === undefined) return { deleted, kept: [...kept] };
+      if (!more || after === undefined) return { deleted, before, kept: [...kept] };
     } catch (error) {
       throw withCount(error, deleted);
     }
@@ -115,6 +123,5 @@ async function inSteps(client: Client, what: DeleteBelow): Promise<Deleted> {
 }
 
 export async function deleteBelow(client: Client, what: DeleteBelow): Promise<Deleted> {
-  const whole = await atOnce(client, what);
-  return whole === null ? inSteps(client, what) : { deleted: whole, kept: [] };
+  return (await atOnce(client, what)) ?? inSteps(client, what);
 }
