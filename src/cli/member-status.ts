@@ -13,6 +13,8 @@ export interface AskedMember {
   /** The endpoints as the user specified them. */
   readonly endpoints: string | undefined;
   readonly timeoutMs: number;
+  /** Called if the member did not answer at its client URL, but did answer through the node. */
+  onUnreachableUrl?(): void;
 }
 
 type Variables = Readonly<Record<string, string | undefined>>;
@@ -51,18 +53,24 @@ async function throughNode(client: Client, member: string, timeoutMs: number) {
 }
 
 /**
- * Queries the member directly if that is safe. Otherwise the query goes through the node that
- * `client` is connected to.
+ * Queries the member directly if that is safe. Otherwise, or if the member does not answer, the
+ * query goes through the node that `client` is connected to. An advertised URL may work only inside
+ * the cluster's network, and a starting member accepts no client.
  */
 export async function statusFrom(
   client: Client,
   { id, clientUrls: [url = ""] }: ClusterMember,
-  { endpoints, timeoutMs }: AskedMember,
+  { endpoints, timeoutMs, onUnreachableUrl }: AskedMember,
 ): Promise<ClusterStatus> {
   if (!mayConnect(url, endpoints)) return throughNode(client, id, timeoutMs);
   const own = connect(url, { timeoutMs, discover: false, quiet: true, allowStandby: true });
   try {
     return await own.cluster.status();
+  } catch (error) {
+    if (!(error instanceof HoldfastError)) throw error;
+    const status = await throughNode(client, id, timeoutMs).catch(() => Promise.reject(error));
+    onUnreachableUrl?.();
+    return status;
   } finally {
     await own.close();
   }

@@ -3,6 +3,7 @@ import { type Client, HoldfastError } from "holdfast-client";
 import { expect, test, vi } from "vitest";
 import { reserve } from "../../src/cli/commands/cluster.js";
 import { mayConnect, statusFrom } from "../../src/cli/member-status.js";
+import { unusedEndpoint } from "../e2e/cli/unused-endpoint.js";
 
 test("status says when no further voter may stop", () => {
   for (const [voters, serving] of [
@@ -37,6 +38,18 @@ test("with a CA, an endpoint without a scheme does not stand for a member's http
   const variables = { HOLDFAST_AUTH_TOKEN: "x", HOLDFAST_CACERT: "ca.crt" };
   expect(mayConnect("http://a:2379", "a:2379", variables)).toBe(false);
   expect(mayConnect("https://a:2379", "a:2379", variables)).toBe(true);
+});
+
+test("a member whose advertised URL does not work here is asked through the node", async () => {
+  const call = vi.fn().mockResolvedValue({ state: "ready" });
+  const clientUrls = [await unusedEndpoint()];
+  const member = { id: "b", name: "n2", role: "voter" as const, peerUrls: [], clientUrls };
+  const asked = { endpoints: undefined, timeoutMs: 100, onUnreachableUrl: vi.fn() };
+  const status = () => statusFrom({ call } as unknown as Client, member, asked);
+  expect(await status()).toEqual({ state: "ready" });
+  call.mockRejectedValue(new HoldfastError({ code: "UNAVAILABLE", message: "no connection" }));
+  await expect(status()).rejects.toThrow(/127\.0\.0\.1/);
+  expect(asked.onUnreachableUrl).toHaveBeenCalledOnce();
 });
 
 test("a node of 0.2.0 cannot ask the others: the message says what to name", async () => {

@@ -15,6 +15,8 @@ interface MemberStatus {
   readonly member: ClusterMember;
   readonly endpoint: string;
   readonly status: ClusterStatus | HoldfastError | null;
+  /** True if the member answered only through another member. */
+  readonly isIndirect?: boolean;
 }
 
 /** Fetches a member's status. `own` is the status of the node that the client is connected to. */
@@ -30,8 +32,12 @@ async function ask(
   // Each node verifies the password itself, which can take over a second on a busy node.
   const timeoutMs = process.env.HOLDFAST_PASSWORD ? 3 * NODE_TIMEOUT_MS : NODE_TIMEOUT_MS;
   try {
-    const status = await statusFrom(client, member, { endpoints, timeoutMs });
-    return { member, endpoint, status: ofMember(member, status) };
+    let isIndirect = false;
+    const onUnreachableUrl = (): void => {
+      isIndirect = true;
+    };
+    const status = await statusFrom(client, member, { endpoints, timeoutMs, onUnreachableUrl });
+    return { member, endpoint, status: ofMember(member, status), isIndirect };
   } catch (error) {
     if (!(error instanceof HoldfastError)) throw error;
     return { member, endpoint, status: error };
@@ -93,6 +99,16 @@ function document({ member: { name, role, standby }, endpoint, status }: MemberS
 
 const serves = ({ status }: MemberStatus): boolean =>
   status !== null && !(status instanceof HoldfastError) && status.state === "ready";
+
+/** Returns a line for the serving members whose client URLs do not work here, or "". */
+function indirect(all: readonly MemberStatus[]): string {
+  const names = all
+    .filter(one => one.isIndirect === true && serves(one))
+    .map(one => one.member.name);
+  if (names.length === 0) return "";
+  const line = `this machine cannot use the advertised endpoint of ${names.join(", ")}`;
+  return `\n${printable(line)}; the state was read through another member`;
+}
 
 const STATE = 2;
 /** The maximum number of findings to fetch. The most severe findings come first. */
@@ -165,7 +181,8 @@ function status(): Command {
         return colour === null ? cell : painted(cell, colour);
       };
       const loss = all.some(serves) ? "" : await describeLoss(client);
-      print(table(head, all.map(row), { isWhole: true, paint }) + waits(all) + left + loss);
+      const notes = waits(all) + indirect(all) + left + loss;
+      print(table(head, all.map(row), { isWhole: true, paint }) + notes);
     }
     return all.some(serves) ? EXIT.done : EXIT.unreachable;
   };
