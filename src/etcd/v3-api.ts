@@ -49,11 +49,13 @@ export class EtcdV3Api {
   }
 
   /**
-   * Serves gRPC on a new HTTP/2 connection. If `refusal` is given, every call fails with that
-   * error.
+   * Serves gRPC on a new HTTP/2 connection. A call fails if `refusal` returns a failure.
    */
-  openGrpc(client: Http2Client, refusal: Failure | null): GrpcHandler {
-    return this.#grpc.open(client, refusal === null ? null : rpcError(refusal));
+  openGrpc(client: Http2Client, refusal: () => Failure | null): GrpcHandler {
+    return this.#grpc.open(client, () => {
+      const failure = refusal();
+      return failure === null ? null : rpcError(failure);
+    });
   }
 
   addRoutes(app: FastifyInstance): void {
@@ -75,6 +77,7 @@ export class EtcdV3Api {
 }
 
 function rpcError({ code, message }: Failure): RpcError {
+  if (code === "UNAVAILABLE") return ERRORS.nothingDone();
   const status = code === "NOT_AUTHENTICATED" ? STATUS.unauthenticated : STATUS.failedPrecondition;
   return new RpcError(status, message);
 }

@@ -181,6 +181,7 @@ class EmbeddedLog implements ReplicatedLog {
         problem === null
           ? "recovery of the data directory"
           : `a member that knows this node: ${problem}`,
+      isNewMember: this.#links.hasAskedToJoin,
       peers: [],
     };
   }

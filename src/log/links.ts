@@ -70,6 +70,7 @@ export class Links {
   readonly #throttle: LogThrottle;
   #stopJoining: Cancel | null = null;
   #joiningProblem: string | null = null;
+  #hasAskedToJoin = false;
   readonly #whenClosed: (() => void)[] = [];
   #closing: "no" | "closing" | "closed" = "no";
   #parts: LinksParts | null = null;
@@ -124,6 +125,7 @@ export class Links {
   readonly join: RequestIdentity = (addresses, incarnation, done) => {
     const { name, token, note, initialCluster } = this.#options;
     const peerUrls = initialCluster.find(one => one.name === name)?.peerUrls ?? [];
+    this.#hasAskedToJoin = true;
     this.#joiningProblem = "no member has replied yet";
     const end = (answer: Joined | LogFailure): void => {
       this.#stopJoining = null;
@@ -160,6 +162,10 @@ export class Links {
   /** Why the join in progress has not succeeded yet, or null if no join is in progress. */
   get joiningProblem(): string | null {
     return this.#joiningProblem;
+  }
+
+  get hasAskedToJoin(): boolean {
+    return this.#hasAskedToJoin;
   }
 
   /** Aborts the current attempt to join, if any, and reports the attempt as failed. */

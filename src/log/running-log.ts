@@ -366,6 +366,7 @@ export class RunningLog {
       snapshotIndex: storage.snapshot?.index ?? (0 as LogIndex),
       diskTrouble: this.#snapshots.diskTrouble,
       ...(waitingFor === null ? {} : { waitingFor }),
+      isNewMember: this.#links.hasAskedToJoin,
       failovers: this.#failovers.count,
       ...standbyIndexes(this.#raft),
       peers: this.#links.peers(),

@@ -36,7 +36,7 @@ export interface OperationProperties {
    * What a node needs in order to respond.
    * - `quorum`: a leader and a majority, unless the caller asks for a serializable read.
    * - `local`: the node may respond without a leader, so a response does not prove a quorum.
-   * - `startup`: like `local`, and the node responds even before it has recovered its data.
+   * - `startup`: like `local`, and a new member responds even before it has received the state.
    */
   readonly needs: "quorum" | "local" | "startup";
   /**
@@ -186,7 +186,7 @@ export const OPERATION_TABLE = {
   "activity.lock":       read("get",      "prompt",   "local",   "cheap",     "user",   "quiet", "normal"),
   "activity.queue":      read("get",      "prompt",   "local",   "cheap",     "user",   "quiet", "normal"),
   "cluster.status":      read("get",      "prompt",   "startup", "cheap",     "synced", "quiet", "normal"),
-  "cluster.members":     read("get",      "prompt",   "startup", "cheap",     "synced", "quiet", "normal"),
+  "cluster.members":     read("get",      "prompt",   "local",   "cheap",     "synced", "quiet", "normal"),
   "cluster.add":        write("once",     "prompt",   "local",   "cheap",     "synced", "audit", "normal"),
   "cluster.promote":    write("once",     "prompt",   "local",   "cheap",     "synced", "audit", "normal"),
   "cluster.remove":     write("once",     "prompt",   "local",   "cheap",     "synced", "audit", "normal"),

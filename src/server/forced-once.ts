@@ -15,13 +15,16 @@ import type { NodeLogger } from "./logger.js";
 
 const FILE = "forced-new-cluster";
 
+/** Whether the previous start had the flag. */
+export const wasForced = (dataDirectory: string): boolean => existsSync(join(dataDirectory, FILE));
+
 /** Whether the flag applies to this start. Logs a warning if the flag is set but ignored. */
 export function isForcedNow(
   dataDirectory: string,
   hasFlag: boolean,
   logger: Pick<NodeLogger, "warn">,
 ): boolean {
-  if (!hasFlag || !existsSync(join(dataDirectory, FILE))) return hasFlag;
+  if (!hasFlag || !wasForced(dataDirectory)) return hasFlag;
   logger.warn(
     "--force-new-cluster is ignored because an earlier start already applied it; remove the " +
       "flag. If the quorum is lost again, start this node once without the flag " +

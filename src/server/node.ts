@@ -41,7 +41,7 @@ import { type ObserveSync, timedDisk } from "./disk/timed.js";
 import { withDualStack } from "./dual-stack.js";
 import { rejectEtcdData } from "./etcd-data.js";
 import { refuseIfExpected } from "./expected-member.js";
-import { isForcedNow, noteForced } from "./forced-once.js";
+import { isForcedNow, noteForced, wasForced } from "./forced-once.js";
 import { healthOf, MemoryShortage } from "./health.js";
 import { containerAdvice, HeapMeter, heapAdvice, heapBytes, oldGeneration } from "./heap.js";
 import { type Api, type ApiTls, Durations, startApi } from "./listeners/index.js";
@@ -356,6 +356,8 @@ function replicaSettings(
   return {
     electionTimeoutMs: (configuration.timing ?? DEFAULT_ELECTION_TIMING).electionTimeoutMs,
     onInfo: message => logger.info(message),
+    confirmsAccessMode: configuration.listenClient.some(one => one.requiresAccessControl === true),
+    ignoredForce: configuration.forceNewCluster && wasForced(configuration.dataDirectory),
     isPreferredLeader: configuration.preferredLeader === true,
     usedHeapBytes: () => oldGeneration().usedBytes,
     limits: { snapshotAfterBytes, historyBytes, historyRevisions, heapBytes, reconnectMs },

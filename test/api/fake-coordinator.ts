@@ -164,6 +164,18 @@ export class FakeCoordinator implements Coordinator {
     return false;
   }
 
+  startingRefusal(): Failure | null {
+    return null;
+  }
+
+  knowsAccessMode(): boolean {
+    return true;
+  }
+
+  confirmAccessMode(done: (failure: Failure | null) => void): void {
+    done(null);
+  }
+
   refusalOf(): Failure | null {
     return null;
   }

@@ -46,6 +46,15 @@ export const ACCESS_CONTROL_OFF: Failure = {
   details: { reason: "off" },
 };
 
+/** Replaces {@link ACCESS_CONTROL_OFF} until a leader has confirmed the node's state. */
+export const ACCESS_CONTROL_UNKNOWN: Failure = {
+  code: "UNAVAILABLE",
+  message:
+    "this node has not caught up with a leader since it started; nothing was done, so retry on " +
+    "this or another node",
+  details: { isStarting: true },
+};
+
 const PLAIN: Failure = {
   code: "TLS_REQUIRED",
   message: "this port requires TLS: use https:// in the node's URL",

@@ -56,8 +56,8 @@ export interface GrpcOptions {
 
 interface Session extends Http2Client {
   readonly calls: LinkedList<Http2Call>;
-  /** If set, every call on the connection fails with this error. */
-  readonly refusal: RpcError | null;
+  /** Returns the error with which calls on the connection currently fail, or null. */
+  readonly refusal: () => RpcError | null;
 }
 
 export class GrpcServer {
@@ -80,9 +80,9 @@ export class GrpcServer {
   }
 
   /**
-   * Serves the calls of a new connection. If `refusal` is given, every call fails with that error.
+   * Serves the calls of a new connection. A call fails if `refusal` returns an error.
    */
-  open({ source, connection }: Http2Client, refusal: RpcError | null): GrpcHandler {
+  open({ source, connection }: Http2Client, refusal: Session["refusal"]): GrpcHandler {
     const session: Session = { source, connection, calls: new LinkedList(), refusal };
     this.#sessions.add(session);
     return {
@@ -172,7 +172,8 @@ export class GrpcServer {
 
   /** Returns the error for a call that must be rejected, and otherwise null. */
   #refusal({ calls, refusal }: Session, headers: Headers["values"]): RpcError | null {
-    if (refusal !== null) return refusal;
+    const ofConnection = refusal();
+    if (ofConnection !== null) return ofConnection;
     if (this.#isStopping) return this.#options.refused;
     const { maxCallsPerConnection: limit } = this.#options;
     if (calls.size >= limit)

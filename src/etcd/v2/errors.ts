@@ -62,7 +62,8 @@ const BY_CODE: Partial<Record<ErrorCode, readonly [V2ErrorName, string]>> = {
 };
 
 /** Converts a failure. If etcd has no equivalent error, the node's message and status are kept. */
-export function v2ErrorOf({ code, message }: Failure): V2Error {
+export function v2ErrorOf({ code, message, details }: Failure): V2Error {
+  if (details?.isStarting === true) return new V2Error("election", message, 0, 503);
   const known = BY_CODE[code];
   if (known !== undefined) return new V2Error(...known);
   const { httpStatus } = ERRORS[code];

@@ -12,7 +12,13 @@ const send = (reply: FastifyReply, status: number, body: object): void =>
 
 export function addStats(app: FastifyInstance, { coordinator, clock }: ApiContext): void {
   const startedMs = clock.wallMs();
+  const rejectsEarly = (reply: FastifyReply): boolean => {
+    const refusal = coordinator.startingRefusal();
+    if (refusal !== null) send(reply, 503, { message: refusal.message });
+    return refusal !== null;
+  };
   app.get("/v2/stats/self", (_request, reply) => {
+    if (rejectsEarly(reply)) return;
     const { name, nodeId, leader } = coordinator.status();
     const startTime = new Date(startedMs).toISOString();
     const uptime = `${Math.max(0, clock.wallMs() - startedMs) / 1_000}s`;
@@ -27,6 +33,7 @@ export function addStats(app: FastifyInstance, { coordinator, clock }: ApiContex
     });
   });
   app.get("/v2/stats/leader", (_request, reply) => {
+    if (rejectsEarly(reply)) return;
     const { nodeId, leader, peers } = coordinator.status();
     if (leader !== nodeId) return send(reply, 403, { message: "not current leader" });
     const followers = Object.fromEntries(

@@ -102,7 +102,11 @@ async function authenticate(
   { name, password }: Message<"AuthenticateRequest">,
   call: RpcCall,
 ): Promise<Reply<"AuthenticateResponse">> {
-  if (!backend.context.coordinator.enforcesPermissions) throw ERRORS.authNotEnabled();
+  const { coordinator } = backend.context;
+  // After `authNotEnabled`, clients continue without a token, so the mode must not be stale.
+  const failure = await new Promise(resolve => coordinator.confirmAccessMode(resolve));
+  if (failure !== null) throw ERRORS.nothingDone();
+  if (!coordinator.enforcesPermissions) throw ERRORS.authNotEnabled();
   if (name === "" || password === "") throw ERRORS.authFailed();
   const login = { user: byteText(name), password: byteText(password) };
   const { token } = await backend.ask(call, "auth.login", login);

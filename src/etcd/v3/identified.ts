@@ -9,10 +9,11 @@ import { noteCaller } from "../../api/overload/memory.js";
 import type { Method, RpcCall, Services, StreamMethod } from "../grpc/method.js";
 import type { Backend } from "./backend.js";
 import { type Admit, deferringOpen } from "./deferred-open.js";
-import { endOfStream, errorOf } from "./errors.js";
+import { ERRORS, endOfStream, errorOf } from "./errors.js";
 
+const HEALTH = "grpc.health.v1.Health";
 /** These services allow anonymous callers, for logins and for load balancers' health checks. */
-const OPEN: ReadonlySet<string> = new Set(["etcdserverpb.Auth", "grpc.health.v1.Health"]);
+const OPEN: ReadonlySet<string> = new Set(["etcdserverpb.Auth", HEALTH]);
 
 const textIn = (value: string | string[] | undefined): string | undefined =>
   typeof value === "string" ? value : value?.[0];
@@ -65,25 +66,28 @@ const streamOf = (method: StreamMethod<unknown, unknown>, identify: Admit): Meth
 export function identified(services: Services, { context }: Backend): Services {
   const { coordinator } = context;
   const identify =
-    (isOpen: boolean): Admit =>
+    (service: string): Admit =>
     (call, next, refuse) => {
+      // Liveness probes use the health service, and must not restart a node that loads its state.
+      if (service !== HEALTH && coordinator.startingRefusal() !== null)
+        return refuse(ERRORS.nothingDone());
       const { address, certificate } = call.source;
       coordinator.identify(proofOf(tokenIn(call), certificate), address, caller => {
         call.caller = caller;
         noteCaller(context, call.source, caller);
-        const refused = isOpen ? null : coordinator.refusalOf(caller);
+        const refused = OPEN.has(service) ? null : coordinator.refusalOf(caller);
         if (refused === null) next();
         else refuse(errorOf(refused));
       });
     };
-  const known = (method: Method, isOpen: boolean): Method =>
+  const known = (method: Method, service: string): Method =>
     method.kind === "unary"
-      ? unaryOf(method, identify(isOpen))
-      : streamOf(method, identify(isOpen));
+      ? unaryOf(method, identify(service))
+      : streamOf(method, identify(service));
   return new Map(
     [...services].map(([service, methods]) => [
       service,
-      new Map([...methods].map(([name, method]) => [name, known(method, OPEN.has(service))])),
+      new Map([...methods].map(([name, method]) => [name, known(method, service)])),
     ]),
   );
 }

@@ -243,6 +243,8 @@ export interface LogStatus {
   readonly diskTrouble?: DiskTrouble;
   /** A human-readable reason why the node may not vote yet. Absent if the node may vote. */
   readonly waitingFor?: string;
+  /** True if this process started without data, and joins or has joined an existing cluster. */
+  readonly isNewMember?: boolean;
   /** How often this process has seen a leader replaced without a leadership transfer. */
   readonly failovers?: number;
   /**

@@ -381,9 +381,18 @@ export interface Coordinator {
   isOutdated(caller: Caller): boolean;
   /** False while every caller is allowed to do everything. */
   readonly enforcesPermissions: boolean;
+  /** Returns the retryable failure for any request while the node has no state, otherwise null. */
+  startingRefusal(): Failure | null;
+  /**
+   * Returns false, and starts to catch up, if access control may have been enabled by an entry that
+   * this node has not applied since its start.
+   */
+  knowsAccessMode(): boolean;
+  /** Calls `done` once the node knows the access control mode, or with a retryable failure. */
+  confirmAccessMode(done: (failure: Failure | null) => void): void;
   /**
    * Authorizes a request that is open to any user, or to any administrator if `isForAdmins` is set.
-   * Returns the denial, or null if the request is allowed.
+   * Returns the denial or `startingRefusal`, or null if the request is allowed.
    */
   refusalOf(caller: Caller | null, isForAdmins?: boolean): Failure | null;
   status(): CoordinatorStatus;

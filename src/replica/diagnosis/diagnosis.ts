@@ -133,6 +133,7 @@ export class Diagnosis {
   readonly #health: ReadHealth;
   readonly #warn: (message: string) => void;
   readonly #measureDisk: MeasureDisk;
+  readonly #ignoredForce: boolean;
   readonly #lastFindings = new LastFindings();
   readonly #members: MemberWatch;
   readonly #leader: LeaderWatch;
@@ -156,7 +157,9 @@ export class Diagnosis {
     warn: (message: string) => void,
     health: ReadHealth = () => ({}),
     measureDisk: MeasureDisk = done => done({}),
+    ignoredForce = false,
   ) {
+    this.#ignoredForce = ignoredForce;
     this.#core = core;
     this.#budget = core.time.budget("survey");
     this.#rpc = rpc;
@@ -313,6 +316,7 @@ export class Diagnosis {
       ...this.#members.view(this.#core.time.nowMs(), reportedMs, reports),
       electionTimeoutMs: this.#core.limits.electionTimeoutMs,
       repeatedElections: this.#leader.repeatedElections,
+      ignoredForce: this.#ignoredForce,
     };
   }
 

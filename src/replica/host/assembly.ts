@@ -205,7 +205,11 @@ function lateParts(core: ReplicaCore, options: ReplicaOptions, scheduler: FlushS
     grantEnds: new GrantEndWaiters(core),
     lockMetrics: new LockMetrics(() => core.log.leadership().serving),
     watches: new WatchHub(core, schedule),
-    identification: new Identification(core, options.localAdminToken ?? null),
+    identification: new Identification(
+      core,
+      options.localAdminToken ?? null,
+      options.confirmsAccessMode === true,
+    ),
     fingerprints: new Fingerprints(core),
     diagnosis: new Diagnosis(
       core,
@@ -213,6 +217,7 @@ function lateParts(core: ReplicaCore, options: ReplicaOptions, scheduler: FlushS
       options.onWarning ?? (() => {}),
       options.health,
       options.measureDisk,
+      options.ignoredForce,
     ),
     activity: new Activity(core),
     workerRecords: new WorkerRecords(core),

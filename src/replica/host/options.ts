@@ -43,6 +43,13 @@ export interface ReplicaOptions {
   readonly backupTimes?: BackupTimesStore;
   /** Whether this member takes over from a leader that is not preferred. Default: false. */
   readonly isPreferredLeader?: boolean;
+  /**
+   * If true, the node confirms its access control mode as soon as it knows a leader, instead of
+   * when a request depends on the mode.
+   */
+  readonly confirmsAccessMode?: boolean;
+  /** True if this start ignored `--force-new-cluster`. The advice for a lost quorum says so. */
+  readonly ignoredForce?: boolean;
   /** Receives routine messages for the operator. */
   readonly onInfo?: (message: string) => void;
   /** Receives warnings for the operator. */

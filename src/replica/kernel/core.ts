@@ -139,11 +139,28 @@ export class ReplicaCore extends LateParts {
   }
 
   /**
-   * True until the log has started, which may take hours. Reads and proposals are not possible
-   * during that time.
+   * True until the log has started and a new member has received the state, which may take hours.
+   * The node does not know its users during that time, so it must not serve clients.
    */
   get starting(): boolean {
-    return this.life.phase === "starting";
+    return this.life.phase === "starting" || this.isJoining;
+  }
+
+  /** True while a new member of an existing cluster has not received the state. */
+  get isJoining(): boolean {
+    return this.#isEmpty && this.log.status().isNewMember === true;
+  }
+
+  /**
+   * True while an initial member without data waits for the other members. Its directory may have
+   * been wiped, so its empty state must not pass for the cluster's state.
+   */
+  get isForming(): boolean {
+    return this.#isEmpty && this.log.status().waitingFor !== undefined;
+  }
+
+  get #isEmpty(): boolean {
+    return !this.machine.isHalfApplied && this.machine.appliedIndex === 0;
   }
 
   /**

@@ -5,7 +5,6 @@
 import type { Socket } from "node:net";
 import type { FastifyBaseLogger, FastifyInstance } from "fastify";
 import { type ApiContext, type ApiContextOptions, makeApiContext } from "../../api/context.js";
-import { ACCESS_CONTROL_OFF, isLocal, tlsRejection } from "../../api/http/admission.js";
 import { addBackup } from "../../api/http/backup.js";
 import { Callers } from "../../api/http/callers.js";
 import { InFlightRequests } from "../../api/http/in-flight.js";
@@ -31,8 +30,7 @@ import { EtcdV3Api } from "../../etcd/v3-api.js";
 import type { Durations } from "../../metrics/histogram.js";
 import { Latencies } from "../../metrics/latency.js";
 import { type CertificateExpiries, Metrics } from "../../metrics/metrics.js";
-import { addMetrics, ONLY_METRICS, serveOnlyMetrics } from "../../metrics/routes.js";
-import type { Failure } from "../../replica/coordinator/index.js";
+import { addMetrics, serveOnlyMetrics } from "../../metrics/routes.js";
 import type { AcceptorMethod } from "../../transport/acceptors.js";
 import { Http2Server } from "../../transport/http2/server.js";
 import { parseInSlices } from "../../transport/internals/pipelining.js";
@@ -43,6 +41,7 @@ import { shared, withOwnPort } from "../../transport/sockets/shared-port.js";
 import { type ApiTls, type ClientTls, TlsAcceptor } from "../../transport/tls.js";
 import { oldGeneration } from "../heap.js";
 import { hostsIn } from "../tls/certificates.js";
+import { connectionCheck, grpcCheck } from "./connection-check.js";
 import {
   backlogFor,
   clientConnections,
@@ -156,7 +155,7 @@ export async function startApi(options: ApiOptions): Promise<Api> {
       acceptors.push(inThreads ?? new TlsAcceptor(options.tls, context.clock, handshakes));
     const serveHttp1 = sharePort(app.server, context.clock, times.headersTimeoutMs, {
       http2: (socket, http1) => {
-        const refusal = listener.onlyMetrics ? ONLY_METRICS : checkConnection(socket);
+        const refusal = grpcCheck(listener, checkConnection, socket);
         const routes = http2Routes(context, client => etcd.openGrpc(client, refusal), http1);
         http2.accept(socket, sourceOf({ socket }).account, routes);
       },
@@ -242,19 +241,6 @@ const socketThreads = async (
   wanted === undefined
     ? null
     : SocketThreads.start(wanted, { clock, logger, tls: tls ?? null, maxSockets });
-
-/** Creates the check that decides whether a listener serves a connection. */
-const connectionCheck =
-  (
-    { tls, coordinator }: Pick<ApiOptions, "tls" | "coordinator">,
-    { requiresTls = false, requiresAccessControl = false }: ListenOptions,
-  ) =>
-  (socket: Socket): Failure | null => {
-    const requiresClientCertificate = tls?.requiresClientCertificate === true;
-    if (requiresAccessControl && !coordinator.enforcesPermissions && !isLocal(socket))
-      return ACCESS_CONTROL_OFF;
-    return tlsRejection(socket, { requiresTls, requiresClientCertificate });
-  };
 
 const certificateSetter =
   (acceptors: readonly ClientTls[], callers: Callers): Api["setCertificates"] =>

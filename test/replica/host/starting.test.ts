@@ -80,7 +80,7 @@ it("are refused at once, reads, writes, waits and keep-alives alike", () => {
     expect(outcome).toMatchObject({ failure: { details: { isStarting: true } } });
 });
 
-it("are answered if they concern the node itself", () => {
+it("include the status, which may need a permission", () => {
   const { loop, replica } = starting();
   const asked = new Client(replica).call("cluster.status", {});
   let healthy: boolean | null = null;
@@ -92,7 +92,7 @@ it("are answered if they concern the node itself", () => {
     standings = told;
   });
   loop.settle();
-  expect(asked.outcome).toMatchObject({ ok: true, result: { state: "starting" } });
+  expect(asked.outcome).toMatchObject({ ok: false, failure: { code: "UNAVAILABLE" } });
   expect([healthy, standings]).toEqual([false, null]);
 });
 

@@ -54,6 +54,8 @@ export interface ClusterView {
   readonly electionTimeoutMs: number;
   /** The number of recent unplanned elections, or 0 if they are too few to report. */
   readonly repeatedElections: number;
+  /** True if this node's start ignored `--force-new-cluster`. */
+  readonly ignoredForce?: boolean;
 }
 
 export interface Reserve {
@@ -126,13 +128,17 @@ function withoutMajority(moment: Moment, cluster: ClusterView): Finding | null {
     self?.standby === true && isLost
       ? " This node is a standby. Only if the voters are lost for good and cannot restart, take over by restarting it with --force-new-cluster, and with --hold-sequences if you use sequences."
       : "";
+  const ignored =
+    cluster.ignoredForce === true && isLost
+      ? " This node ignored --force-new-cluster, because an earlier start applied it. Only if the other members are lost for good and cannot restart, start this node once without the flag, and then with it."
+      : "";
   return {
     ...aboutCluster(moment, cluster, "no-majority", "critical"),
     cause:
       `${isLost ? "No majority:" : "No leader is known, though"} ${seen} ${from}. ` +
       `This node cannot grant or release locks or accept writes.${others}${waits}`,
     sinceMs: leaderlessMs,
-    advice: `${step}${takeover} The information shown is the last known state.`,
+    advice: `${step}${takeover}${ignored} The information shown is the last known state.`,
   };
 }
 

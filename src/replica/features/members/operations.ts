@@ -11,7 +11,7 @@ import type { Handler, PendingCall } from "../../kernel/calls/call.js";
 import { needing, type Operations } from "../../kernel/calls/operation.js";
 import type { ReplicaCore } from "../../kernel/core.js";
 import { admin, anyUser } from "../../kernel/permissions/operation-permissions.js";
-import { invalid, shuttingDown } from "../../kernel/results/failure.js";
+import { invalid, shuttingDown, starting } from "../../kernel/results/failure.js";
 import { statusOf } from "../monitoring/status.js";
 import { askMember, type StatusView } from "./member-status.js";
 import { noSuchMember } from "./refusals.js";
@@ -29,6 +29,11 @@ export const statusHandler =
     if (notify === true && connection.takesEvents && !connection.closed)
       memberNotices.add(connection);
     const own = statusView(call.core, status(call.core));
+    // A joining node cannot check permissions, so it reports only on itself.
+    if (call.core.isJoining) {
+      const isOwn = wanted === undefined || wanted === own.nodeId;
+      return isOwn ? call.succeed({ ...own, members: [] }) : call.fail(starting());
+    }
     if (wanted === undefined || wanted === own.nodeId) return call.succeed(own);
     const members = log.members();
     const member = members.find(({ id }) => formatNodeId(id) === wanted);

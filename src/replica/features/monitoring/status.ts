@@ -30,5 +30,6 @@ export function statusOf(core: ReplicaCore): CoordinatorStatus {
 function stateOf(core: ReplicaCore): CoordinatorStatus["state"] {
   const { log, life } = core;
   if (life.phase !== "running") return life.phase;
+  if (core.isJoining) return "starting";
   return log.leadership().leader === null ? "no-quorum" : "ready";
 }

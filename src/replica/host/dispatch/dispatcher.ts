@@ -21,7 +21,8 @@ import { OPERATIONS } from "./table.js";
 function admit<Name extends OperationName>(call: PendingCall<Name>, run: () => void): void {
   const { machine } = call.core;
   const { access } = machine;
-  if (access.mode === "off") {
+  const mayBeStale = access.mode !== "on" && isUnconfirmedChange(call);
+  if (access.mode === "off" && !mayBeStale) {
     run();
     return;
   }
@@ -30,6 +31,7 @@ function admit<Name extends OperationName>(call: PendingCall<Name>, run: () => v
   const isEnforced = access.mode === "on";
   if (
     refused === null &&
+    !mayBeStale &&
     !(isEnforced && isCheckedOnlyOnce(call.operation, call.params, machine))
   ) {
     run();
@@ -43,6 +45,25 @@ function admit<Name extends OperationName>(call: PendingCall<Name>, run: () => v
   };
   if (call.core.log.leadership().leader === null && readsOwnState(call)) decide();
   else linearizable(call, decide);
+}
+
+/**
+ * Whether the call is a write that no other node checks, on a node that may have been down while
+ * access control was enabled.
+ */
+function isUnconfirmedChange<Name extends OperationName>({ core, operation }: PendingCall<Name>) {
+  const { kind, access } = OPERATION_TABLE[operation];
+  if (access !== "synced" || kind !== "write" || core.identification.knowsMode) return false;
+  // Without a link to a leader, such a write fails immediately.
+  const { leader } = core.log.leadership();
+  const link = core.log.status().peers.find(({ id }) => id === leader);
+  return leader !== null && link?.connected !== false;
+}
+
+/** Whether the node lacks the state that the call needs. */
+function isTooEarly<Name extends OperationName>({ core, operation, params }: PendingCall<Name>) {
+  if (core.starting) return !(core.isJoining && OPERATION_TABLE[operation].needs === "startup");
+  return core.isForming && (params as { consistency?: string }).consistency === "serializable";
 }
 
 function readsOwnState<Name extends OperationName>({ operation, params }: PendingCall<Name>) {
@@ -97,9 +118,8 @@ export const dispatcher = (core: ReplicaCore, room = new WaitingRoom(core.limits
     core.reads.callArrived();
     // A node may wait hours for other members before it starts, so reject calls instead of
     // queueing them.
-    const isTooEarly = core.starting && OPERATION_TABLE[request.operation].needs !== "startup";
     if (failure !== null) call.fail(failure);
-    else if (isTooEarly) call.fail(starting());
+    else if (isTooEarly(call)) call.fail(starting());
     else if (!core.gate.holdsClients) start(call);
     else if (!(isKeepAlive(call) && passGate(call))) waitAtGate(call, room);
     return call;

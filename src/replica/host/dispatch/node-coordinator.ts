@@ -86,7 +86,22 @@ export class NodeCoordinator implements Coordinator {
   }
 
   refusalOf(caller: Caller | null, isForAdmins = false): Failure | null {
-    return denialOfCaller(this.#core, caller ?? UNKNOWN, isForAdmins);
+    return this.startingRefusal() ?? denialOfCaller(this.#core, caller ?? UNKNOWN, isForAdmins);
+  }
+
+  startingRefusal(): Failure | null {
+    return this.#core.starting ? starting() : null;
+  }
+
+  knowsAccessMode(): boolean {
+    const { identification } = this.#core;
+    if (identification.knowsMode) return true;
+    identification.catchUp();
+    return false;
+  }
+
+  confirmAccessMode(done: (failure: Failure | null) => void): void {
+    this.#core.identification.confirmMode(done);
   }
 
   status(): CoordinatorStatus {
@@ -164,7 +179,7 @@ export class NodeCoordinator implements Coordinator {
 
   copyState(isLocal: boolean, done: (copy: StateCopy | Failure) => void): void {
     const task = new CopyState(this.#core, done);
-    if (this.#core.starting) task.fail(starting());
+    if (this.#core.starting || (isLocal && this.#core.isForming)) task.fail(starting());
     else if (isLocal) this.#core.gate.run(() => this.#core.reads.readOwn(task));
     else this.#core.reads.read(task);
   }

@@ -13,14 +13,13 @@ import {
 import type { Command, CommandResult, Refusal } from "../../../state/index.js";
 import type { Call, CallContext, Caller, Failure, Outcome } from "../../coordinator/index.js";
 import type { ReplicaCore } from "../core.js";
-import { denialOfCall } from "../permissions/authorize.js";
+import { denialOfCall, failureFor } from "../permissions/authorize.js";
 import { UNKNOWN } from "../permissions/caller.js";
 import type { PermissionCheck } from "../permissions/operation-permissions.js";
 import type { Proposer } from "../proposals/proposal.js";
 import type { ReadTask } from "../reads/reads.js";
 import { encodingMs } from "../results/encoding-time.js";
 import { isFailure } from "../results/failure.js";
-import { failureOf } from "../results/refusals.js";
 import type { CallRequest, ClientConnection } from "./connection.js";
 import { identityOf } from "./identity.js";
 import type { OutboxItem, Recipient } from "./outbox.js";
@@ -84,7 +83,7 @@ export class PendingCall<Name extends OperationName> implements Call, OutboxItem
   }
 
   refuse(refusal: Refusal): void {
-    this.fail(failureOf(refusal, this.core.clusterNowMs()));
+    this.fail(failureFor(this.core, this.caller, refusal));
   }
 
   finish(outcome: Outcome<Name>): void {

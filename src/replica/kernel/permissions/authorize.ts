@@ -87,7 +87,7 @@ function judged(call: CheckedCall, refused: Refusal | null): Failure | null {
 }
 
 /** If the caller's credentials were rejected, the failure explains why they were rejected. */
-const failureFor = (core: ReplicaCore, caller: Caller, refused: Refusal): Failure =>
+export const failureFor = (core: ReplicaCore, caller: Caller, refused: Refusal): Failure =>
   refused.code === "NOT_AUTHENTICATED" && caller.failure !== undefined
     ? caller.failure
     : failureOf(refused, core.clusterNowMs());

@@ -218,6 +218,8 @@ describe("a change", () => {
   // well, the change was made.
   it("that removes the leader is known to the requesting node, and only then", () => {
     const { s } = setting(null);
+    // A node that has caught up forwards a change without waiting for a read.
+    for (const node of [FOLLOWER, 3]) s.result(s.client(node).call("kv.range", { prefix: "" }));
     s.logs.askFate = () => "lose answer";
     const all = s.log(FOLLOWER).members();
     const ask = (gone: number, member: string) => {
