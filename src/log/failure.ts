@@ -59,9 +59,10 @@ export function memberRemoved(reason: string): LogFailure {
   return {
     code: LOG_FAILURE.memberRemoved,
     message:
-      `${reason}. Its data directory can be deleted. To bring the node ` +
-      "back, add it again (holdfast member add), unless it has already been added again, and " +
-      "start it on an empty directory with --initial-cluster-state existing.",
+      `${reason}. If the cluster was continued with --force-new-cluster, keep this data ` +
+      "directory, which may hold the only copy of the writes that were lost. To bring the node " +
+      "back, add it again (holdfast member add), unless it has already been added again, move " +
+      "this directory away, and start the node with --initial-cluster-state existing.",
   };
 }
 

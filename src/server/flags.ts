@@ -92,8 +92,8 @@ const VALUE_FLAGS: readonly (readonly [flag: string, value: string, says: string
   [
     "quiet-time",
     "duration",
-    "how long no locks are granted after --force-new-cluster (default: the longest lease of " +
-      "any lock or item, at least 1m)",
+    "how long no locks are granted after --force-new-cluster or a restore (default: the " +
+      "longest lease of any lock or item, at least 1m)",
   ],
   [
     "skip-command",
@@ -186,7 +186,7 @@ const SWITCHES: readonly (readonly [flag: string, says: string])[] = [
   ],
   [
     "hold-sequences",
-    "with --force-new-cluster: each sequence issues numbers only once it has been set",
+    "with --force-new-cluster or a restore: each sequence issues numbers only once it has been set",
   ],
 ];
 

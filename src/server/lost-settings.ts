@@ -54,7 +54,7 @@ export function rejectLostSettings(sources: Sources): void {
  */
 export const EMPTY_MEMBER_LIST =
   "the variable HOLDFAST_INITIAL_CLUSTER is empty, so this node starts a new cluster of one. If " +
-  "it should be a member of a larger cluster, stop it, delete its data directory and set the " +
+  "it should be a member of a larger cluster, stop it, move its data directory away and set the " +
   "variable";
 
 /**

@@ -13,6 +13,7 @@ import { rejectMisplacedMember } from "../../src/server/misplaced-member.js";
 import { startNode } from "../../src/server/node.js";
 import { type RestoreOptions, restore } from "../../src/server/offline/restore.js";
 import { nodeBytes, nodeChecksum } from "../../src/server/ports/index.js";
+import { holdfast } from "../e2e/cli/holdfast.js";
 import { until } from "../e2e/harness/until.js";
 import { DnsServer } from "./dns-server.js";
 
@@ -168,4 +169,48 @@ test("a restore warns of a clock that is behind, and of this member's data nearb
     expect.stringContaining(`${dataDir} also contains data of n1`),
     expect.stringContaining("clock is earlier than the time at which the backup was taken"),
   ]);
+});
+
+/** Runs the command with a node's variables, and returns its report and its warnings. */
+async function withSettings(environment: Record<string, string>, ...flags: string[]) {
+  const dataDir = join(directory, `restored-${made++}`);
+  const own = { HOLDFAST_NAME: "n1", HOLDFAST_DATA_DIR: dataDir, HOLDFAST_INITIAL_CLUSTER: THREE };
+  const args = ["backup", "restore", backup, "--json", ...flags];
+  const { out, err } = await holdfast(args, { environment: { ...own, ...environment } });
+  return { ...JSON.parse(out), err };
+}
+
+test("the recovery settings come from flags, then variables, then the file", async () => {
+  const file = join(directory, "recovery.yml");
+  writeFileSync(file, "quiet-time: 10m\nhold-sequences: true\n");
+  const variables = { HOLDFAST_QUIET_TIME: "5m", HOLDFAST_HOLD_SEQUENCES: "false" };
+  const flags = ["--config-file", file];
+  expect([
+    await withSettings({}, ...flags),
+    await withSettings(variables, ...flags),
+    await withSettings(variables, ...flags, "--quiet-time", "2m", "--hold-sequences"),
+  ]).toMatchObject([
+    { quietMs: 600_000, sequences: "held", err: "" },
+    { quietMs: 300_000, sequences: "jump" },
+    { quietMs: 120_000, sequences: "held" },
+  ]);
+});
+
+test("an inherited member list that differs from the backup's causes a warning", async () => {
+  const two = THREE.replace(/,n3=.*/, "");
+  const inherited = await withSettings({ HOLDFAST_INITIAL_CLUSTER: two });
+  expect(inherited.err).toContain("(n1, n2) differ from the members in the backup (n1, n2, n3)");
+  expect((await withSettings({}, "--initial-cluster", two)).err).toBe("");
+});
+
+test("a flag that is left over from a takeover does not split the restored cluster", async () => {
+  const { dataDir, err } = await withSettings({ HOLDFAST_FORCE_NEW_CLUSTER: "true" });
+  expect(err).toContain("--force-new-cluster");
+  const flags = { name: "n1", dataDir, forceNewCluster: true };
+  const advice = (url: string) =>
+    until("the node reports that it has no majority", async () => {
+      const text = await (await fetch(`${url}/v1/diagnosis/list`)).text();
+      return text.includes("no-majority") && text;
+    });
+  expect(await life(flags, advice)).toContain("This node ignored --force-new-cluster");
 });

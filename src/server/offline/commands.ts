@@ -1,13 +1,13 @@
 /** Declares the commands that need no running node, with their options and their output. */
 import { Command, InvalidArgumentError, Option } from "commander";
 import { parseDuration } from "holdfast-protocol";
-import { ConfigurationError, isOn } from "../configuration-error.js";
-import { environmentName, type Flags, optionOf } from "../flags.js";
+import { ConfigurationError } from "../configuration-error.js";
+import { environmentName, type Flags, fieldOf, optionOf } from "../flags.js";
 import { settingIn } from "../variables.js";
 import { checkConfig } from "./check-config.js";
 import { CommandError, EXIT } from "./failure.js";
 import { checkAgainstEtcd, type FromEtcdFlags, fromEtcd } from "./from-etcd/index.js";
-import { DISCOVERY_FLAGS, MEMBER_FLAGS, restore } from "./restore.js";
+import { DISCOVERY_FLAGS, MEMBER_FLAGS, RECOVERY_FLAGS, restore } from "./restore.js";
 import { restoreReport } from "./restore-report.js";
 import { verify } from "./verify.js";
 
@@ -88,9 +88,14 @@ interface RestoreFlags extends Omit<Flags, "quietTime">, Output {
   readonly alone?: boolean;
 }
 
-/** The variable of `serve`, which a restore reads from the node's settings like the others. */
-const isHoldInEnvironment = (): boolean =>
-  isOn("hold-sequences", settingIn(process.env, environmentName("hold-sequences")) || undefined);
+/** Returns the recovery settings of `serve` that are set in the environment. */
+const recoveryVariables = (): Flags =>
+  Object.fromEntries(
+    RECOVERY_FLAGS.map(flag => [
+      fieldOf(flag),
+      settingIn(process.env, environmentName(flag)),
+    ]).filter(([, value]) => value !== ""),
+  );
 
 function restoreCommand(): Command {
   const quiet =
@@ -109,13 +114,18 @@ function restoreCommand(): Command {
     .action((file: string, given: RestoreFlags) => {
       const { json = false, quietTime, keepSequences, holdSequences, alone, ...flags } = given;
       return print({ json }, async () => {
-        const restored = await restore(file, flags, {
-          quietMs: quietTime ?? null,
-          keepsSequences: keepSequences === true,
-          holdsSequences: holdSequences === true || isHoldInEnvironment(),
-          isAlone: alone === true,
-          warn: (message: string) => say(`warning: ${message}`),
-        });
+        const restored = await restore(
+          file,
+          { ...recoveryVariables(), ...flags },
+          {
+            quietMs: quietTime ?? null,
+            keepsSequences: keepSequences === true,
+            holdsSequences: holdSequences === true,
+            isAlone: alone === true,
+            inheritsMembers: one.getOptionValueSource("initialCluster") !== "cli",
+            warn: (message: string) => say(`warning: ${message}`),
+          },
+        );
         return json ? JSON.stringify(restored) : restoreReport(restored);
       });
     });

@@ -12,9 +12,11 @@ import type { SrvResolver } from "../discovery/srv.js";
 import { nodeDisk } from "../disk/index.js";
 import { rejectEtcdData } from "../etcd-data.js";
 import { type Flags, fieldOf } from "../flags.js";
+import { noteForced } from "../forced-once.js";
 import { memberNearby } from "../misplaced-member.js";
 import { nodeBytes, nodeChecksum, nodeClock, nodeRandom } from "../ports/index.js";
 import { readSources } from "../sources.js";
+import { FORCED_WARNING, outdatedListWarning } from "./own-settings.js";
 import { type Backup, readBackup } from "./read-backup.js";
 import { restoreEntry } from "./restore-entry.js";
 
@@ -30,6 +32,9 @@ export const MEMBER_FLAGS = [
   "initial-advertise-peer-urls",
 ] as const;
 
+/** The flags of `serve` for a recovery, which a restore reads from the node's settings too. */
+export const RECOVERY_FLAGS = ["quiet-time", "hold-sequences", "force-new-cluster"] as const;
+
 /** The discovery flags of `serve`, which a restore must not silently ignore. */
 export const DISCOVERY_FLAGS = [
   "discovery",
@@ -41,14 +46,16 @@ export const DISCOVERY_FLAGS = [
 
 export interface RestoreOptions {
   /**
-   * How long the restored cluster grants no locks. Null means the longest TTL of any lease that
-   * holds a lock or a queue item in the backup, but at least a minute.
+   * How long the restored cluster grants no locks. Null means the node's setting, or else the
+   * longest TTL of any holder of a lock or a queue item in the backup, but at least a minute.
    */
   readonly quietMs: number | null;
   readonly keepsSequences: boolean;
   readonly holdsSequences?: boolean;
   /** If true, restores a single-member cluster, even if the backup comes from a larger cluster. */
   readonly isAlone?: boolean;
+  /** True if the member list comes from the node's variables or file, and may be outdated. */
+  readonly inheritsMembers?: boolean;
   /** The resolver for `--discovery-srv`. Defaults to the system's resolver. */
   readonly resolver?: SrvResolver;
   /** Receives problems that the operator should resolve before the members start. */
@@ -70,7 +77,7 @@ export interface Restored {
   readonly sequenceCount: number;
 }
 
-const FIELDS: readonly string[] = MEMBER_FLAGS.map(fieldOf);
+const FIELDS: readonly string[] = [...MEMBER_FLAGS, ...RECOVERY_FLAGS].map(fieldOf);
 const SLICE_BYTES = 256 * 1024;
 const CLOCK_TOLERANCE_MS = 60_000;
 
@@ -82,25 +89,17 @@ export async function restore(
   flags: Flags,
   options: RestoreOptions,
 ): Promise<Restored> {
-  const { quietMs, keepsSequences, holdsSequences = false } = options;
   const given = await withMembers(readSources(flags).flags, options);
   const member = memberFrom(given);
+  const { keepsSequences } = options;
+  const quietMs = options.quietMs ?? member.quietMs;
+  const holdsSequences = options.holdsSequences === true || member.holdsSequences === true;
   rejectEtcdData(member);
   const { name, dataDirectory, initialCluster, token } = member;
   const backup = await readBackup(file);
   if (given.initialCluster === undefined && options.isAlone !== true) checkAlone(backup);
   const { machine, header } = backup;
-  const nearby = memberNearby(given);
-  if (nearby !== null)
-    options.warn?.(
-      `${nearby} also contains data of ${name}. Make sure that the node starts with ` +
-        `--data-dir ${dataDirectory}`,
-    );
-  if (header.wallMs > nodeClock.wallMs() + CLOCK_TOLERANCE_MS)
-    options.warn?.(
-      "this machine's clock is earlier than the time at which the backup was taken. New fencing " +
-        "tokens are derived from the clock, so check it on every member before you start them",
-    );
+  warnOfMistakes(given, member, backup, options);
   const isFromEtcd = header.etcdRevision !== undefined;
   // A migration skips the quiet time only if its copy contains every lock.
   const keepsLeases = isFromEtcd && quietMs === 0;
@@ -136,6 +135,11 @@ export async function restore(
     ),
   );
   if ("code" in result) throw new ConfigurationError(result.message);
+  // A flag that is left over from a takeover would make this member a cluster of its own.
+  if (member.forceNewCluster) {
+    noteForced(dataDirectory, true);
+    options.warn?.(FORCED_WARNING);
+  }
   return {
     name,
     dataDir: dataDirectory,
@@ -148,6 +152,28 @@ export async function restore(
     sequences: machine.state.restore?.holdsSequences ? "held" : keepsSequences ? "kept" : "jump",
     sequenceCount: machine.state.workQueues.sequences.size,
   };
+}
+
+function warnOfMistakes(
+  given: Flags,
+  member: Configuration,
+  { header }: Backup,
+  { warn, inheritsMembers = false }: RestoreOptions,
+): void {
+  const nearby = memberNearby(given);
+  if (nearby !== null)
+    warn?.(
+      `${nearby} also contains data of ${member.name}. Make sure that the node starts with ` +
+        `--data-dir ${member.dataDirectory}`,
+    );
+  if (header.wallMs > nodeClock.wallMs() + CLOCK_TOLERANCE_MS)
+    warn?.(
+      "this machine's clock is earlier than the time at which the backup was taken. New fencing " +
+        "tokens are derived from the clock, so check it on every member before you start them",
+    );
+  const isInherited = inheritsMembers && given.initialCluster !== undefined;
+  const outdated = isInherited ? outdatedListWarning(member, header) : null;
+  if (outdated !== null) warn?.(outdated);
 }
 
 /**
@@ -207,7 +233,7 @@ function checkAlone({ header }: Backup): void {
   );
 }
 
-/** Builds the configuration as `serve` would, but only from the flags that identify the member. */
+/** Builds the configuration as `serve` would, but only from the flags that a restore reads. */
 function memberFrom(given: Flags): Configuration {
   const all = Object.entries(given);
   // The other settings in a configuration file apply only to `serve`.

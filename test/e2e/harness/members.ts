@@ -107,6 +107,6 @@ export class Operator {
 export async function endedAsRemoved(node: Node): Promise<void> {
   expect(await node.exit).toBe(REMOVED);
   expect(node.log().trimEnd().split("\n").at(-1)).toMatch(
-    /^holdfast: MEMBER_REMOVED: .*removed.* add it again \(holdfast member add\)/,
+    /^holdfast: MEMBER_REMOVED: .*removed.* only copy.* add it again \(holdfast member add\)/,
   );
 }

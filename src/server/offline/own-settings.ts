@@ -1,0 +1,34 @@
+/**
+ * Checks the settings that a restore inherits from a node's variables or configuration file. They
+ * were written for the node's earlier life, and often differ between the members.
+ */
+import type { BackupHeader } from "../../base/backup-format.js";
+import type { Configuration } from "../configuration.js";
+
+const namesOf = (members: readonly { readonly name: string }[]): string =>
+  members
+    .map(({ name }) => name)
+    .sort()
+    .join(", ");
+
+/**
+ * Returns a warning if the member list is probably outdated, otherwise null. A node keeps the list
+ * with which it was added. The restore cannot see the other nodes' lists, so it cannot be certain.
+ */
+export function outdatedListWarning(
+  { initialCluster }: Configuration,
+  { members, etcdRevision }: BackupHeader,
+): string | null {
+  const [listed, saved] = [namesOf(initialCluster), namesOf(members)];
+  if (listed === saved || etcdRevision !== undefined) return null;
+  return (
+    `the members in this node's settings (${listed}) differ from the members in the backup ` +
+    `(${saved}). Every member needs the same --initial-cluster, and the cluster starts only when ` +
+    "all listed members are running. If the list is outdated, correct it, move the restored " +
+    "directory away and restore again"
+  );
+}
+
+export const FORCED_WARNING: string =
+  "this node's settings contain --force-new-cluster, which would split the restored cluster. The " +
+  "node will ignore the flag; remove it from the settings";
