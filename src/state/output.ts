@@ -51,7 +51,6 @@ export interface RequestEnd {
 export interface NoteChange {
   readonly name: string;
   readonly key: string;
-  readonly progress: string;
   readonly before: Pick<RequestEnd, "progress" | "progressAfterMs">;
 }
 

@@ -84,6 +84,12 @@ describe("CMD", () => {
     expect((await line("code")).holders).toEqual([]);
   });
 
+  test("reports its success as progress if it has run for long enough", async () => {
+    const before = await notes();
+    await run(...shell("code", "sleep 2"));
+    expect(await notes()).toBe(before + 1);
+  });
+
   test("gets the signals that holdfast gets", async () => {
     const script = 'trap "echo usr1" USR1; trap "echo term; exit 3" TERM; echo ready; ';
     const before = await notes();

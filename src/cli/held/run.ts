@@ -14,6 +14,8 @@ import { type Process, type Running, runSupervised } from "./runner.js";
 
 /** A keep-alive may have corrected a deadline by this much since the watchdog was last told. */
 const WATCHDOG_LEAD_MS = 100;
+/** The nodes take no earlier note for progress, so a quick command saves that write. */
+const MIN_PROGRESS_MS = 2_000;
 
 const messageOf = (error: unknown): string =>
   error instanceof Error ? error.message : String(error);
@@ -204,6 +206,7 @@ export interface HeldRun {
 export async function runHeld(run: HeldRun): Promise<number> {
   const { held, announce } = run;
   warnOfScript(announce, run.command);
+  const beganMs = performance.now();
   let outcome: Outcome;
   try {
     outcome = await runWatched(run);
@@ -213,8 +216,12 @@ export async function runHeld(run: HeldRun): Promise<number> {
     outcome = { ...without(error.exitCode), error: error.message };
   }
   const { code, end, error } = outcome;
-  // The release would otherwise look like a hand-over. A job's run records its own outcome.
-  if (error !== undefined && run.giveBack === undefined) held.annotate(failedHoldProgress(error));
+  // The diagnosis cannot tell a failure from a success by the release. A job's run has its record.
+  if (run.giveBack === undefined) {
+    if (error !== undefined) held.annotate(failedHoldProgress(error));
+    else if (code === 0 && performance.now() - beganMs >= MIN_PROGRESS_MS)
+      held.annotate(`CMD finished with token ${held.token}`);
+  }
   if (code !== HELD_EXIT.lost || !held.signal.aborted)
     await giveBack(run.giveBack ?? released(held), end, run);
   // CMD has stopped ahead of a break. Without a release, the lock's history would say "revoked".

@@ -139,7 +139,7 @@ export function applyAnnotate(
   if (full !== null) return full;
   if (old.progressMs > 0) {
     const before = { progress: old.progress, progressAfterMs: old.progressMs - grantedMs };
-    state.applying.out.noteReplaced?.({ name, key: held.key, progress, before });
+    state.applying.out.noteReplaced?.({ name, key: held.key, before });
   }
   return { kind: "annotated" };
 }

@@ -40,6 +40,18 @@ class Service extends Situation {
     return this;
   }
 
+  /** Lets every holder set the same notes, one every 3 s, and then report an error. */
+  repeat(notes: string[]): void {
+    for (let n = 0; n < 8; n++) {
+      const key = this.hold(name, this.alive("web1"));
+      for (const progress of [...notes, "the holder failed: closed"]) {
+        this.pass(3_000);
+        this.do("lock.annotate", { key, progress });
+      }
+      this.do("lock.release", { key });
+    }
+  }
+
   crash(count: number, ttlMs: number): this {
     for (let n = 0; n < count; n++) {
       this.hold(name, this.do("lease.grant", { ttlMs, owner: "web1" }).lease);
@@ -85,6 +97,7 @@ describe("a permanent lock", () => {
     ["the holders report an error after a timeout", w => w.loop(5, 127_000, { error: "timeout" })],
     ["one process reports errors", w => w.loop(10, 5_000, { lease: w.alive("web1"), error: "boom" })],
     ["the holders report an error at one place", w => w.loop(6, 30_000, { noteMs: 2_000, note: "row 7", error: "boom" })],
+    ["the holders alternate between three notes", w => w.repeat([..."abcabc"])],
     ["the holders crash", w => w.crash(5, 2 * MINUTE)],
     ["the supervisor waits between restarts", w => [w.loop(4, 0), w.pass(5 * MINUTE), w.term(0)]],
   ])("has a warning if %s", (_, play) => {
@@ -105,6 +118,7 @@ describe("a permanent lock", () => {
     ["each process hands over after a while", w => w.loop(10, 10_000)],
     ["the holders report progress", w => w.loop(20, 5_000, { noteMs: 2_000 })],
     ["the holders report progress before an error", w => w.loop(9, MINUTE, { noteMs: 2_000, error: "closed" })],
+    ["every holder counts its work from 1", w => w.repeat([..."1234"])],
     ["the holders yield with an error", w => w.loop(9, 30_000, { error: "asked", isAsked: true })],
     ["the holders report errors rarely", w => w.loop(9, 4 * MINUTE, { error: "closed" })],
     ["a hand-over has followed the errors", w => w.loop(5, 30_000, { error: "boom" }).loop(1, 30_000)],

@@ -44,7 +44,7 @@ export function crashLoop(state: ReadonlyState, moment: Moment, facts: LockFacts
     sinceMs,
     waitingCount: facts.waiterCount,
     advice:
-      "Check the holders' logs for errors and crashes, and fix the cause. If such short holds are normal, let the holders report their progress, or mute this finding.",
+      "Check the holders' logs for errors and crashes, and fix the cause. A holder that is stopped should close its client first. If such short holds are normal, let the holders report their progress with notes that do not repeat, or mute this finding.",
     ...command(moment, "who", name),
   };
 }

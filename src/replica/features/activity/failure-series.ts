@@ -12,6 +12,8 @@ import {
 
 /** An earlier note, such as "connecting", announces work that may still fail. */
 const MIN_PROGRESS_MS = 2_000;
+/** A term with more notes than this is probably counting its work from 0, as for a partition. */
+const REMEMBERED_NOTES = 3;
 /** A shorter term has failed, even if its holder is still alive. */
 const INSTANT_MS = 500;
 /** A shorter term has failed if it leaves the lock free, as a holder does that backs off. */
@@ -44,6 +46,8 @@ export interface FailedTerms {
   readonly error: string | null;
 }
 
+type Note = NoteChange["before"];
+
 export class FailureSeries {
   readonly #terms = new Map<string, FailedTerms>();
   readonly #progressedAttempts = new Set<number>();
@@ -51,8 +55,8 @@ export class FailureSeries {
   readonly #notes = new Map<string, string>();
   /** The locks whose last holder ended at the same note as its predecessor. */
   readonly #stalled = new Set<string>();
-  /** The notes that reports of failures have replaced, by the key of the grant. */
-  readonly #replaced = new Map<string, NoteChange["before"]>();
+  /** The last different notes that the holders of permanent locks have replaced, by grant. */
+  readonly #replaced = new Map<string, readonly Note[]>();
 
   /**
    * `afterMs` is how long the lock had been held when the note was set. A holder that gets only as
@@ -77,20 +81,21 @@ export class FailureSeries {
     return this.#progressedAttempts.has(token);
   }
 
-  noteReplaced({ key, progress, before }: NoteChange): void {
-    if (holdErrorIn(progress) !== null && holdErrorIn(before.progress ?? "") === null)
-      dropOldest(this.#replaced.set(key, before));
+  noteReplaced(state: ReadonlyState, { name, key, before }: NoteChange): void {
+    if (expectationOf(state, "lock", name)?.permanent !== true) return;
+    dropOldest(this.#replaced.set(key, withNote(this.#replaced.get(key) ?? [], before)));
   }
 
   grantEnded(state: ReadonlyState, end: RequestEnd): void {
     const { name, key } = end;
     const error = holdErrorIn(end.progress ?? "");
-    const { progress = "", progressAfterMs } =
-      error === null ? end : (this.#replaced.get(key) ?? {});
-    if (error !== null) this.#replaced.delete(key);
-    const hasProgressed = this.#isProgress(name, progress, progressAfterMs);
-    if (progress !== "" && progress === this.#notes.get(name)) dropOldest(this.#stalled.add(name));
-    else if (hasProgressed) this.#stalled.delete(name);
+    const notes = withNote(this.#replaced.get(key) ?? NO_NOTES, end);
+    this.#replaced.delete(key);
+    const { progress = "", progressAfterMs } = error === null ? end : (notes.at(-1) ?? {});
+    const hasProgressed =
+      notes.length > REMEMBERED_NOTES || this.#isProgress(name, progress, progressAfterMs);
+    if (hasProgressed) this.#stalled.delete(name);
+    else if (progress === this.#notes.get(name)) dropOldest(this.#stalled.add(name));
     if (hasProgressed) dropOldest(this.#notes.set(name, progress));
     if (hasProgressed && jobOfLock(name) !== null)
       dropOldest(this.#progressedAttempts.add(end.token));
@@ -105,6 +110,15 @@ export class FailureSeries {
   restored(): void {
     this.#terms.clear();
   }
+}
+
+const NO_NOTES: readonly Note[] = [];
+
+/** Appends a note, unless it is too early to count or reports an error. */
+function withNote(notes: readonly Note[], note: Note): readonly Note[] {
+  const { progress = "", progressAfterMs = 0 } = note;
+  if (progressAfterMs < MIN_PROGRESS_MS || holdErrorIn(progress) !== null) return notes;
+  return [...notes.filter(one => one.progress !== progress).slice(-REMEMBERED_NOTES), note];
 }
 
 function dropOldest<Key>(table: Map<Key, unknown> | Set<Key>): void {

@@ -165,7 +165,7 @@ export class Applier implements MachineOutput {
   }
 
   noteReplaced(change: NoteChange): void {
-    this.#core.activity.failures.noteReplaced(change);
+    this.#core.activity.failures.noteReplaced(this.#core.machine.state, change);
   }
 
   attemptEnded(end: AttemptEnd): void {
