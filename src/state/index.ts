@@ -65,6 +65,7 @@ export { SnapshotLoader } from "./snapshot/loader.js";
 export type { StateView } from "./snapshot/stream.js";
 export { type Imported, type ImportProblem, StateImport } from "./system/import.js";
 export { isPlausibleTime, jumpTarget } from "./system/jump.js";
+export { longestHoldMs } from "./system/quiet-time.js";
 export type { Restore } from "./system/recovery.js";
 export { type Cause, Change } from "./watch/change.js";
 export * from "./watch/cursor.js";

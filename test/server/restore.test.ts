@@ -196,6 +196,24 @@ test("the recovery settings come from flags, then variables, then the file", asy
   ]);
 });
 
+test("an inherited quiet time is ignored if it is shorter than a holder's lease", async () => {
+  const file = join(directory, "held.backup");
+  await life({ name: "n1", dataDir: join(directory, "held") }, async url => {
+    await until("the node leads", async () => (await fetch(`${url}/readyz`)).status === 200);
+    const body = JSON.stringify({ name: "a", ttlMs: 300_000 });
+    const headers = { "content-type": "application/json" };
+    await fetch(`${url}/v1/lock/acquire`, { method: "POST", headers, body });
+    writeFileSync(file, new Uint8Array(await (await fetch(`${url}/v1/backup`)).arrayBuffer()));
+  });
+  const warnings: string[] = [];
+  const options = { quietMs: null, keepsSequences: false, warn: warnings.push.bind(warnings) };
+  const restored = (more: Flags) =>
+    restore(file, { dataDir: join(directory, `restored-${made++}`), ...more }, options);
+  const [plain, short] = [await restored({}), await restored({ quietTime: "2m" })];
+  expect([short.quietMs, short.clusterId]).toEqual([300_000, plain.clusterId]);
+  expect(warnings).toEqual([expect.stringContaining("in this node's settings is ignored")]);
+});
+
 test("an inherited member list that differs from the backup's causes a warning", async () => {
   const two = THREE.replace(/,n3=.*/, "");
   const inherited = await withSettings({ HOLDFAST_INITIAL_CLUSTER: two });

@@ -2,8 +2,11 @@
  * Checks the settings that a restore inherits from a node's variables or configuration file. They
  * were written for the node's earlier life, and often differ between the members.
  */
+import { formatDuration } from "holdfast-protocol";
 import type { BackupHeader } from "../../base/backup-format.js";
+import { longestHoldMs, type StateMachine } from "../../state/index.js";
 import type { Configuration } from "../configuration.js";
+import { QUIET_MS } from "./restore-entry.js";
 
 const namesOf = (members: readonly { readonly name: string }[]): string =>
   members
@@ -27,6 +30,24 @@ export function outdatedListWarning(
     "all listed members are running. If the list is outdated, correct it, move the restored " +
     "directory away and restore again"
   );
+}
+
+/**
+ * Returns the node's quiet time, or null for the default. A short time may be left from a takeover,
+ * and would let the restored cluster grant a lock whose old holder is still working.
+ */
+export function inheritedQuietMs(
+  { quietMs }: Configuration,
+  machine: StateMachine,
+  warn?: (message: string) => void,
+): number | null {
+  const defaultMs = Math.max(QUIET_MS, machine.quietForMs, longestHoldMs(machine.state));
+  if (quietMs === null || quietMs >= defaultMs) return quietMs;
+  warn?.(
+    `the quiet time of ${formatDuration(quietMs)} in this node's settings is ignored, because old ` +
+      `holders may work for ${formatDuration(defaultMs)}. To shorten it, use the flag --quiet-time`,
+  );
+  return null;
 }
 
 export const FORCED_WARNING: string =

@@ -10,7 +10,7 @@ import { nodeBytes } from "../ports/index.js";
  * By default, a restored cluster grants no locks for at least this long. This is comfortably longer
  * than most leases, whose default TTL is 15 s for clients and 30 s for workers.
  */
-const QUIET_MS = 60_000;
+export const QUIET_MS = 60_000;
 
 export interface RestoreEntryOptions {
   /**

@@ -16,7 +16,7 @@ import { noteForced } from "../forced-once.js";
 import { memberNearby } from "../misplaced-member.js";
 import { nodeBytes, nodeChecksum, nodeClock, nodeRandom } from "../ports/index.js";
 import { readSources } from "../sources.js";
-import { FORCED_WARNING, outdatedListWarning } from "./own-settings.js";
+import { FORCED_WARNING, inheritedQuietMs, outdatedListWarning } from "./own-settings.js";
 import { type Backup, readBackup } from "./read-backup.js";
 import { restoreEntry } from "./restore-entry.js";
 
@@ -46,8 +46,8 @@ export const DISCOVERY_FLAGS = [
 
 export interface RestoreOptions {
   /**
-   * How long the restored cluster grants no locks. Null means the node's setting, or else the
-   * longest TTL of any holder of a lock or a queue item in the backup, but at least a minute.
+   * How long the restored cluster grants no locks. Null means the longest TTL of any holder of a
+   * lock or a queue item in the backup, but at least a minute and at least the node's setting.
    */
   readonly quietMs: number | null;
   readonly keepsSequences: boolean;
@@ -92,7 +92,6 @@ export async function restore(
   const given = await withMembers(readSources(flags).flags, options);
   const member = memberFrom(given);
   const { keepsSequences } = options;
-  const quietMs = options.quietMs ?? member.quietMs;
   const holdsSequences = options.holdsSequences === true || member.holdsSequences === true;
   rejectEtcdData(member);
   const { name, dataDirectory, initialCluster, token } = member;
@@ -100,6 +99,7 @@ export async function restore(
   if (given.initialCluster === undefined && options.isAlone !== true) checkAlone(backup);
   const { machine, header } = backup;
   warnOfMistakes(given, member, backup, options);
+  const quietMs = options.quietMs ?? inheritedQuietMs(member, machine, options.warn);
   const isFromEtcd = header.etcdRevision !== undefined;
   // A migration skips the quiet time only if its copy contains every lock.
   const keepsLeases = isFromEtcd && quietMs === 0;

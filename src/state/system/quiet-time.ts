@@ -11,7 +11,7 @@
  * During the quiet time, requests are queued as usual. Afterwards the lock queues are checked for
  * grants, a limited number in each log entry.
  */
-import type { ReplicatedState } from "../replicated-state.js";
+import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
 import { WORK } from "../work.js";
 import { announce } from "../work-queue/changes.js";
 
@@ -32,7 +32,7 @@ export class QuietTime {
  * Returns the longest TTL of any lease that holds a lock or an item. The result serves as an
  * estimate for the unknown leases of locks that were acquired after the copy was taken.
  */
-export function longestHoldMs(state: ReplicatedState): number {
+export function longestHoldMs(state: ReadonlyState): number {
   const holds = (key: string): boolean => state.kv.get(key)?.request?.granted === true;
   let longestMs = 0;
   state.leases.scan("", null, (id, { ttlMs }) => {
