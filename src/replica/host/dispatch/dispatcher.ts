@@ -51,9 +51,13 @@ function admit<Name extends OperationName>(call: PendingCall<Name>, run: () => v
  * Whether the call is a write that no other node checks, on a node that may have been down while
  * access control was enabled.
  */
-function isUnconfirmedChange<Name extends OperationName>({ core, operation }: PendingCall<Name>) {
+function isUnconfirmedChange<Name extends OperationName>(call: PendingCall<Name>) {
+  const { core, operation, params } = call;
   const { kind, access } = OPERATION_TABLE[operation];
-  if (access !== "synced" || kind !== "write" || core.identification.knowsMode) return false;
+  const isChange = isKeepAlive(call) || (access === "synced" && kind === "write");
+  if (!isChange || core.identification.knowsMode) return false;
+  // A lease that this node does not know may have been granted with access control.
+  if (operation === "lease.keepalive") return isCheckedOnlyOnce(operation, params, core.machine);
   // Without a link to a leader, such a write fails immediately.
   const { leader } = core.log.leadership();
   const link = core.log.status().peers.find(({ id }) => id === leader);
@@ -80,10 +84,11 @@ const isKeepAlive = (call: { operation: string }): call is PendingCall<"lease.ke
  * that this node does not know may belong to another user, so only the known leases are renewed.
  */
 function passGate(call: PendingCall<"lease.keepalive">): boolean {
-  const { machine } = call.core;
+  const { machine, identification } = call.core;
   if (denialOfCall(call) !== null) return false;
   const { leases } = machine.possiblyHalfApplied;
-  const isChecked = (lease: string): boolean => machine.access.mode !== "on" || leases.has(lease);
+  const isOpen = machine.access.mode !== "on" && identification.knowsMode;
+  const isChecked = (lease: string): boolean => isOpen || leases.has(lease);
   if (!leasesOf(call.params).some(isChecked)) return false;
   keepAliveOnly(call, isChecked);
   return true;

@@ -29,6 +29,15 @@ test("an anonymous caller cannot change the members through it", () => {
   expect(onChange).not.toHaveBeenCalled();
 });
 
+test("an anonymous caller cannot renew a user's lease through it", () => {
+  const { s, token, catchUp } = withStaleMember();
+  const { lease } = s.result(s.known({ token }).call("lease.grant", { ttlMs: 60_000 }));
+  const renewal = s.client(3).call("lease.keepalive", { lease });
+  s.loop.advance(200);
+  catchUp();
+  expect(s.code(renewal)).toBe("NOT_AUTHENTICATED");
+});
+
 test("a write whose token could not be checked fails with a retryable error", () => {
   const { s, log, token, catchUp } = withStaleMember();
   const known = log.leadership();
