@@ -62,7 +62,7 @@ describe("deleting below a prefix", () => {
     const { out, err } = await run("del", "undo/", "--prefix");
     expect(out).toBe("deleted 3 keys\n");
     await post("/v1/kv/put", { key: "undo/rewritten", value: "new" });
-    const undo = /to undo, run: holdfast (.*)/.exec(err)?.[1]?.split(" ") ?? [];
+    const undo = /to undo.*, run: holdfast (.*)/.exec(err)?.[1]?.split(" ") ?? [];
     expect((await run(...undo, "--json")).out).toBe('{"restored":1,"existing":1,"leased":1}\n');
     expect((await post("/v1/kv/range", { prefix: "undo/" })).records).toMatchObject([
       { key: "undo/bytes", valueBase64: Buffer.from(bytes).toString("base64") },
@@ -77,8 +77,16 @@ describe("deleting below a prefix", () => {
     const unset = await run("del", "", "--prefix");
     expect(unset).toMatchObject({ code: 2, err: expect.stringContaining("--all") });
     expect((await run("get", "precious")).out).toBe("x");
-    expect((await run("del", "--all")).out).toMatch(/^deleted/);
+    await post("/v1/kv/put", { key: "/expiring/", value: "", ttlMs: 3_600_000 });
+    await post("/v1/kv/put", { key: "/expiring/child", value: "" });
+    const { out, err } = await run("del", "--all");
+    expect(out).toMatch(/^deleted/);
     expect((await run("get", "precious")).code).toBe(1);
+    const revision = /undelete --all --revision (\d+)/.exec(err)?.[1] ?? "";
+    expect((await run("undelete", "", "--prefix", "--revision", revision)).code).toBe(2);
+    await run("undelete", "--all", "--revision", revision);
+    expect((await run("get", "precious")).out).toBe("x");
+    expect((await post("/v1/kv/range", { prefix: "/expiring/" })).records).toEqual([]);
   });
 
   test("continues in steps if there are more keys than one command may change", async () => {

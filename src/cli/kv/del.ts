@@ -7,7 +7,7 @@ import { EXIT } from "../output/exit-codes.js";
 import { nameArgument } from "../output/name-argument.js";
 import { printable } from "../output/table.js";
 import { action, clusterCommand } from "../program.js";
-import { deleteBelow } from "./delete-below.js";
+import { type Deleted, deleteBelow } from "./delete-below.js";
 import {
   type Conditions,
   explainFailedCondition,
@@ -48,8 +48,26 @@ function misuse(key: string | undefined, { prefix, all, locks }: DelOptions): st
 }
 
 /** The hint goes to stderr, because scripts read stdout. */
-const undoText = (key: string, flags: string, before: number): string =>
-  `to undo, run: holdfast undelete ${nameArgument(key, "KEY")}${flags} --revision ${before}`;
+const undoText = (keys: string, before: number, remark = ""): string =>
+  `to undo${remark}, run: holdfast undelete ${keys} --revision ${before}`;
+
+/** A large deletion can push its own beginning out of the history. */
+async function undoTextOfMany(
+  { client }: Context,
+  prefix: string,
+  { before, isGradual }: Deleted,
+): Promise<string> {
+  const isGone = await client
+    .call("kv.range", { prefix, revision: before, limit: 1, keysOnly: true })
+    .then(
+      () => false,
+      (error: { code?: string }) => error.code === "HISTORY_GONE",
+    );
+  if (isGone)
+    return "the change history no longer covers this deletion, so only a backup can undo it";
+  const keys = prefix === "" ? "--all" : `${nameArgument(prefix, "KEY")} --prefix`;
+  return undoText(keys, before, isGradual ? " with the values from before the deletion began" : "");
+}
 
 async function deleteOne(context: Context, key: string, guard: Conditions): Promise<number> {
   const { client, json, print, printJson, say } = context;
@@ -60,7 +78,8 @@ async function deleteOne(context: Context, key: string, guard: Conditions): Prom
   else if (deleted > 0) print("deleted");
   else say(`no such key: ${printable(key)}`);
   // Scripts delete single keys routinely, and cron would mail every hint.
-  if (deleted > 0 && !json && process.stderr.isTTY) say(undoText(key, "", revision - 1));
+  if (deleted > 0 && !json && process.stderr.isTTY)
+    say(undoText(nameArgument(key, "KEY"), revision - 1));
   return deleted > 0 ? EXIT.done : EXIT.negative;
 }
 
@@ -78,17 +97,18 @@ async function deleteMany(
   { heldBy }: Conditions,
 ): Promise<number> {
   const { client, json, print, printJson, say } = context;
-  const { deleted, before, kept } = await deleteBelow(client, {
+  const result = await deleteBelow(client, {
     prefix,
     locks: options.locks === true,
     ...(heldBy === undefined ? {} : { heldBy }),
     onSteps: () => say("deleting in several steps, not atomically"),
   });
+  const { deleted, kept } = result;
   if (json) printJson({ deleted, ...(kept.length > 0 ? { locksKept: kept } : {}) });
   else if (deleted > 0) print(deleted === 1 ? "deleted" : `deleted ${deleted} keys`);
   else say(prefix === "" ? "there are no keys" : `no key begins with ${printable(prefix)}`);
   if (kept.length > 0) say(keptText(kept));
-  if (deleted > 0 && !json) say(undoText(prefix, " --prefix", before));
+  if (deleted > 0 && !json) say(await undoTextOfMany(context, prefix, result));
   return deleted > 0 ? EXIT.done : EXIT.negative;
 }
 

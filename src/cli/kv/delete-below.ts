@@ -29,6 +29,8 @@ export interface Deleted {
   readonly deleted: number;
   /** The last revision before the deletion began. */
   readonly before: number;
+  /** Set if the keys were read and deleted separately, so they may have changed since `before`. */
+  readonly isGradual?: true;
   /** The names of locks that were not deleted. */
   readonly kept: readonly string[];
 }
@@ -115,7 +117,8 @@ async function inSteps(client: Client, what: DeleteBelow): Promise<Deleted> {
       if (after === undefined && (more || keys.length > STEPS)) what.onSteps();
       if (keys.length > 0) deleted += await deleteAll(client, keys, heldBy);
       after = records.at(-1)?.key;
-      if (!more || after === undefined) return { deleted, before, kept: [...kept] };
+      if (!more || after === undefined)
+        return { deleted, before, isGradual: true, kept: [...kept] };
     } catch (error) {
       throw withCount(error, deleted);
     }

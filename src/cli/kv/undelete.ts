@@ -3,12 +3,14 @@ import { type Client, HoldfastError } from "holdfast-client";
 import { plural, type WireResultOf } from "holdfast-protocol";
 import { type CommonOptions, complain, withContext } from "../context.js";
 import { EXIT } from "../output/exit-codes.js";
+import { textOf } from "../output/table.js";
 import { action, clusterCommand, wholeNumber } from "../program.js";
 
 type KeyRecord = WireResultOf<"kv.range">["records"][number];
 
 interface UndeleteOptions extends CommonOptions {
   readonly prefix?: boolean;
+  readonly all?: boolean;
   readonly revision?: number;
 }
 
@@ -35,6 +37,20 @@ async function recordsAt(
   }
 }
 
+/**
+ * Omits the keys that would have expired, including the contents of an etcd v2 directory with a
+ * TTL. Such a key would return forever, and the key of a lock would block the lock.
+ */
+function permanent(sorted: readonly KeyRecord[]): KeyRecord[] {
+  let directory: string | null = null;
+  return sorted.filter(({ key, lease }) => {
+    const text = textOf(key);
+    if (directory !== null && text.startsWith(directory)) return false;
+    directory = lease !== undefined && /^\/.+\/$/.test(text) ? text : null;
+    return lease === undefined;
+  });
+}
+
 /** Returns false if the key exists. */
 async function putBack(client: Client, { key, value = "" }: KeyRecord): Promise<boolean> {
   try {
@@ -48,19 +64,21 @@ async function putBack(client: Client, { key, value = "" }: KeyRecord): Promise<
 
 export function undelete() {
   const command = clusterCommand("undelete", "Restore deleted keys from the change history.")
-    .argument("<key>")
+    .argument("[key]")
     .option("--prefix", "restore all keys that begin with KEY")
+    .option("--all", "restore all keys")
     .option("--revision <revision>", "a revision before the deletion (required)", wholeNumber)
     .addHelpText("after", HELP);
   return action<UndeleteOptions>(command, async ([key = ""], options) => {
-    const { revision } = options;
+    const { revision, all = false } = options;
+    if (all !== (key === ""))
+      return complain("specify either a KEY that is not empty, or --all for every key", options);
     if (revision === undefined)
       return complain("specify --revision, with a revision at which the keys existed", options);
     return withContext(options, async ({ client, json, print, printJson, say }) => {
-      const span = options.prefix === true ? { prefix: key } : { key };
+      const span = options.prefix === true || all ? { prefix: key } : { key };
       const found = await recordsAt(client, span, revision);
-      // Without its lease, a key would never expire, and the key of a lock would block the lock.
-      const wanted = found.filter(({ lease }) => lease === undefined);
+      const wanted = permanent(found);
       let restored = 0;
       for (let at = 0; at < wanted.length; at += AT_ONCE) {
         const puts = wanted.slice(at, at + AT_ONCE).map(record => putBack(client, record));
