@@ -1,7 +1,9 @@
 /** What clients see while a large delete is applied over many event-loop iterations. */
-import { expect, test, vi } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { Writer } from "../../../src/base/codec.js";
 import { nodeId } from "../../../src/base/ids.js";
+import { Identification } from "../../../src/replica/features/access/identification.js";
+import { LeaseRpc } from "../../../src/replica/features/leases/lease-rpc.js";
 import type { ReplicaLimits } from "../../../src/replica/index.js";
 import { Gate } from "../../../src/replica/kernel/gate/gate.js";
 import { RPC, writeRpc } from "../../../src/replica/kernel/rpc/wire.js";
@@ -66,6 +68,18 @@ test("with access control, an unknown lease does not delay the others in a keep-
   expect(renewed).toHaveProperty("leases.0", { lease: "dead" });
   expect([deletion.outcome, alone.outcome]).toEqual([null, null]);
   expect(s.result(alone)).toMatchObject({ leases: [{ lease: "dead", ended: {} }] });
+});
+
+test("an unknown lease waits for the delete until the node knows its access control mode", () => {
+  const { s, holders, begin } = halfDeleted();
+  const knowsMode = vi.spyOn(Identification.prototype, "knowsMode", "get").mockReturnValue(false);
+  onTestFinished(() => knowsMode.mockRestore());
+  begin();
+  const request = vi.spyOn(LeaseRpc.prototype, "request");
+  onTestFinished(() => request.mockRestore());
+  holders[1]!.call("lease.keepalive", { leases: ["dead"] });
+  s.loop.advance(20);
+  expect(request).not.toHaveBeenCalled();
 });
 
 test("a lease that the delete ends does not delay the other leases of a keep-alive", () => {
