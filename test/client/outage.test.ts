@@ -153,3 +153,26 @@ test("a node without a leader gets one request, and the others when that is serv
   await cluster.settle();
   expect(done).toEqual(Array.from({ length: 50 }, (_, n) => n));
 });
+
+test("calls on a held sequence do not prolong an outage", async () => {
+  cluster = new Cluster();
+  // Responses take different times, so that some call of the sequence is always in flight.
+  let count = 0;
+  const later = (respond: () => void) => void cluster.platform.after(5 + (count++ % 10), respond);
+  let isOut = false;
+  cluster.scripts["sequence.next"] = request =>
+    later(() => request.fail("UNAVAILABLE", { isHeld: true, name: "s" }));
+  cluster.scripts["cluster.status"] = request => later(() => request.ok({ state: "ready" }));
+  cluster.scripts["kv.put"] = request => {
+    const fails = isOut;
+    isOut = false;
+    later(() => (fails ? request.fail("NO_QUORUM") : request.ok({ key: "a", revision: 2 })));
+  };
+  const client = cluster.connect({ timeoutMs: 60_000 });
+  for (let n = 0; n < 100; n++) watchFate(client.sequence("s").next());
+  await cluster.advance(3_000);
+  isOut = true;
+  const put = watchFate(client.kv.put("a", "b"));
+  await cluster.advance(2_000);
+  expect(put.value).toMatchObject({ revision: 2 });
+});

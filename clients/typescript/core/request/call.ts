@@ -166,6 +166,8 @@ export class Call {
   onUnreachable: ((error: HoldfastError, limitMs: number) => void) | null = null;
   /** The last temporary failure, which is included in the error message if the call times out. */
   lastFailure: HoldfastError | null = null;
+  /** True if the last rejection was for a held sequence or a quiet time, which is no outage. */
+  isAlone = false;
 
   /**
    * The pointers to the neighbouring calls in the list of calls in progress, or in the list of

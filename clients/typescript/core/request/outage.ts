@@ -225,7 +225,8 @@ const isHeld = (call: Call): boolean =>
 
 /**
  * Whether a call must stay in order with other calls. Per-connection requests such as keep-alives
- * are exempt. Reads of one node's local state are also exempt.
+ * are exempt. Reads of one node's local state are also exempt, and so are calls that wait for a
+ * recovery, which could not show that an outage has ended.
  */
-export const isOrdered = ({ policy, needsQuorum }: Call): boolean =>
-  policy.overtakes !== true && policy.perConnection !== true && needsQuorum;
+export const isOrdered = ({ policy, needsQuorum, isAlone }: Call): boolean =>
+  policy.overtakes !== true && policy.perConnection !== true && needsQuorum && !isAlone;

@@ -214,6 +214,7 @@ export class Responses {
     // A node that has no room for another stream still serves the client's other requests.
     const isSurplus = call.policy === STREAM && error.code === "OVERLOADED";
     const isAlone = awaitsRecovery(error);
+    call.isAlone = isAlone;
     if (!isSurplus && !isAlone) this.#watcher.onService(false);
     const nowMs = this.#platform.monotonicMs();
     outbox.settled(call);
