@@ -132,7 +132,8 @@ function requestIdentity(
   if (addresses.length === 0) {
     const message =
       "--initial-cluster names no other member; list the existing members, because a node that " +
-      "joins a cluster gets its id from one of them";
+      "joins a cluster gets its id from one of them. If the only member has lost its data, use " +
+      "holdfast backup restore";
     done({ code: LOG_FAILURE.configuration, message });
     return;
   }

@@ -19,7 +19,7 @@ replicas: 3
 membershipChange: ""
 # Lets pods with empty volumes create a cluster. Set it to false once the cluster is running, so
 # that a loss of all volumes cannot start an empty cluster. The change restarts no pods, and lasts
-# until you have deleted the release and its volumes.
+# until you roll the release back, or delete it and its volumes.
 allowNewCluster: true
 # Starts the pods with their volumes but without the nodes, for `holdfast backup restore`.
 restore: false
