@@ -157,8 +157,14 @@ test("a node without a leader gets one request, and the others when that is serv
 test("calls on a held sequence do not prolong an outage", async () => {
   cluster = new Cluster();
   // Responses take different times, so that some call of the sequence is always in flight.
-  let count = 0;
-  const later = (respond: () => void) => void cluster.platform.after(5 + (count++ % 10), respond);
+  let seed = 1;
+  const later = (respond: () => void): void => {
+    seed = (seed * 48_271) % 2_147_483_647;
+    cluster.platform.after(5 + (seed % 10), respond);
+  };
+  const pass = async (ms: number) => {
+    for (let passed = 0; passed < ms; passed += 2) await cluster.advance(2);
+  };
   let isOut = false;
   cluster.scripts["sequence.next"] = request =>
     later(() => request.fail("UNAVAILABLE", { isHeld: true, name: "s" }));
@@ -170,9 +176,9 @@ test("calls on a held sequence do not prolong an outage", async () => {
   };
   const client = cluster.connect({ timeoutMs: 60_000 });
   for (let n = 0; n < 100; n++) watchFate(client.sequence("s").next());
-  await cluster.advance(3_000);
+  await pass(3_000);
   isOut = true;
   const put = watchFate(client.kv.put("a", "b"));
-  await cluster.advance(2_000);
+  await pass(1_000);
   expect(put.value).toMatchObject({ revision: 2 });
 });
