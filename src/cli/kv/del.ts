@@ -48,8 +48,13 @@ function misuse(key: string | undefined, { prefix, all, locks }: DelOptions): st
 }
 
 /** The hint goes to stderr, because scripts read stdout. */
-const undoText = (keys: string, before: number, remark = ""): string =>
-  `to undo${remark}, run: holdfast undelete ${keys} --revision ${before}`;
+function undoText(key: string, flag: "" | " --prefix", before: number, remark = ""): string {
+  const undo =
+    key === ""
+      ? `holdfast undelete --all --revision ${before}`
+      : `holdfast undelete ${nameArgument(key, "KEY")}${flag} --revision ${before}`;
+  return `to undo${remark}, run: ${undo}`;
+}
 
 /** A large deletion can push its own beginning out of the history. */
 async function undoTextOfMany(
@@ -65,8 +70,8 @@ async function undoTextOfMany(
     );
   if (isGone)
     return "the change history no longer covers this deletion, so only a backup can undo it";
-  const keys = prefix === "" ? "--all" : `${nameArgument(prefix, "KEY")} --prefix`;
-  return undoText(keys, before, isGradual ? " with the values from before the deletion began" : "");
+  const remark = isGradual ? " with the values from before the deletion began" : "";
+  return undoText(prefix, " --prefix", before, remark);
 }
 
 async function deleteOne(context: Context, key: string, guard: Conditions): Promise<number> {
@@ -78,8 +83,7 @@ async function deleteOne(context: Context, key: string, guard: Conditions): Prom
   else if (deleted > 0) print("deleted");
   else say(`no such key: ${printable(key)}`);
   // Scripts delete single keys routinely, and cron would mail every hint.
-  if (deleted > 0 && !json && process.stderr.isTTY)
-    say(undoText(nameArgument(key, "KEY"), revision - 1));
+  if (deleted > 0 && !json && process.stderr.isTTY) say(undoText(key, "", revision - 1));
   return deleted > 0 ? EXIT.done : EXIT.negative;
 }
 
