@@ -28,7 +28,9 @@ function upgrade(next: string): void {
 
 /** Runs blocks of the manual, and plays the parts of Helm and of the StatefulSet controller. */
 async function follow(...blocks: string[]): Promise<void> {
-  for (const command of blocks.flatMap(block => block.trim().split(/\n(?=helm|kubectl|for)/))) {
+  for (const command of blocks.flatMap(block =>
+    block.trim().split(/\n(?=helm|kubectl|holdfast)/),
+  )) {
     if (command.startsWith("helm")) {
       const kept = command.includes("--reuse-values") ? values : "replicas=3";
       upgrade(`${kept},${/--set (\S+)/.exec(command)?.[1]}`);
@@ -102,7 +104,10 @@ describe("the containers of the chart, with TLS and access control", () => {
     await pods.exec(0, `${AS_ROOT} put latest round-${round}`);
     await loseVolumes(1, 2);
     pods.start(1, 2);
-    await follow(SAVE, SWITCH, RESTORE, START);
+    await follow(SAVE, SWITCH);
+    // An operator who starts over must not lose the saved state, although the idle pod fails.
+    if (round === 1) await follow(SAVE).catch(() => {});
+    await follow(RESTORE, START);
     expect(await pods.exec(2, `${AS_ROOT} get latest`)).toContain(`round-${round}`);
     const old = readdirSync(pods.volumeOf(0)).filter(name => name.startsWith("data.old-"));
     expect(old).toHaveLength(round);

@@ -39,4 +39,7 @@ test("a lone survivor has everything, before any leader is known", async () => {
   expect(await saved.ended).toMatchObject({ code: 0 });
   const verified = await new Holdfast(["backup", "verify", file]).ended;
   expect(verified).toMatchObject({ code: 0, out: expect.stringContaining(`keys: ${KEYS},`) });
+  const [, savedAt = "", dataAt = ""] =
+    /, (\S+Z)\n.*last log entry: \d+, from (\S+)/s.exec(verified.out) ?? [];
+  expect(Date.parse(dataAt)).toBeLessThan(Date.parse(savedAt));
 });

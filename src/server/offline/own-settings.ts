@@ -26,7 +26,8 @@ export function outdatedListWarning(
   if (listed === saved || etcdRevision !== undefined) return null;
   return (
     `the members in this node's settings (${listed}) differ from the members in the backup ` +
-    `(${saved}). Every member needs the same --initial-cluster, and the cluster starts only when ` +
+    `(${saved}). That is expected for a standby, which is added again later. Every member ` +
+    "needs the same --initial-cluster, and the cluster starts only when " +
     "all listed members are running. If the list is outdated, correct it, move the restored " +
     "directory away and restore again"
   );

@@ -8,6 +8,8 @@ function summaryOf({ header, machine, fileBytes }: Backup) {
   return {
     ...of,
     madeAt: new Date(wallMs).toISOString(),
+    // A local backup of a member that was down is much older than the file.
+    ...(machine.wallTimeMs > 0 ? { dataAt: new Date(machine.wallTimeMs).toISOString() } : {}),
     sizeBytes: fileBytes,
     keys,
     leases,
@@ -25,5 +27,6 @@ export async function verify(file: string, isJson: boolean): Promise<string> {
     `${file} is valid: cluster ${clusterId} at revision ${revision}, from ${node}, ${madeAt}`,
     `keys: ${keys}, leases: ${leases}, items in queues: ${queueItems}, bytes: ${sizeBytes}`,
     `members: ${members.join(", ")}`,
+    ...(summary.dataAt ? [`last log entry: ${summary.index}, from ${summary.dataAt}`] : []),
   ].join("\n");
 }
