@@ -77,8 +77,6 @@ describe("deleting below a prefix", () => {
     const unset = await run("del", "", "--prefix");
     expect(unset).toMatchObject({ code: 2, err: expect.stringContaining("--all") });
     expect((await run("get", "precious")).out).toBe("x");
-    await post("/v1/kv/put", { key: "/expiring/", value: "", ttlMs: 3_600_000 });
-    await post("/v1/kv/put", { key: "/expiring/child", value: "" });
     const { out, err } = await run("del", "--all");
     expect(out).toMatch(/^deleted/);
     expect((await run("get", "precious")).code).toBe(1);
@@ -86,7 +84,6 @@ describe("deleting below a prefix", () => {
     expect((await run("undelete", "", "--prefix", "--revision", revision)).code).toBe(2);
     await run("undelete", "--all", "--revision", revision);
     expect((await run("get", "precious")).out).toBe("x");
-    expect((await post("/v1/kv/range", { prefix: "/expiring/" })).records).toEqual([]);
   });
 
   test("continues in steps if there are more keys than one command may change", async () => {

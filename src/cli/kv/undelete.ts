@@ -3,7 +3,6 @@ import { type Client, HoldfastError } from "holdfast-client";
 import { plural, type WireResultOf } from "holdfast-protocol";
 import { type CommonOptions, complain, withContext } from "../context.js";
 import { EXIT } from "../output/exit-codes.js";
-import { textOf } from "../output/table.js";
 import { action, clusterCommand, wholeNumber } from "../program.js";
 
 type KeyRecord = WireResultOf<"kv.range">["records"][number];
@@ -37,20 +36,6 @@ async function recordsAt(
   }
 }
 
-/**
- * Omits the keys that would have expired, including the contents of an etcd v2 directory with a
- * TTL. Such a key would return forever, and the key of a lock would block the lock.
- */
-function permanent(sorted: readonly KeyRecord[]): KeyRecord[] {
-  let directory: string | null = null;
-  return sorted.filter(({ key, lease }) => {
-    const text = textOf(key);
-    if (directory !== null && text.startsWith(directory)) return false;
-    directory = lease !== undefined && /^\/.+\/$/.test(text) ? text : null;
-    return lease === undefined;
-  });
-}
-
 /** Returns false if the key exists. */
 async function putBack(client: Client, { key, value = "" }: KeyRecord): Promise<boolean> {
   try {
@@ -78,7 +63,8 @@ export function undelete() {
     return withContext(options, async ({ client, json, print, printJson, say }) => {
       const span = options.prefix === true || all ? { prefix: key } : { key };
       const found = await recordsAt(client, span, revision);
-      const wanted = permanent(found);
+      // Without its lease, a key would never expire, and the key of a lock would block the lock.
+      const wanted = found.filter(({ lease }) => lease === undefined);
       let restored = 0;
       for (let at = 0; at < wanted.length; at += AT_ONCE) {
         const puts = wanted.slice(at, at + AT_ONCE).map(record => putBack(client, record));
