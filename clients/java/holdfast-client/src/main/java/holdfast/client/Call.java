@@ -140,7 +140,8 @@ final class Call implements AutoCloseable {
       transport.responded(node);
       return response;
     } catch (HoldfastException e) {
-      // Only the log rejects a number, but a node that is cut off can reject a run by itself.
+      // A rejected sequence number proves that the node has a quorum. A rejected run does not,
+      // because a node that is cut off can report the quiet time from its own state.
       if (e.isTemporary() && !(awaitsRecovery(e) && e.details().containsKey("name"))) {
         transport.nodes.failed(node, timeouts > timeoutsBefore);
       } else if (!e.is("CLOSED")) {
