@@ -1,4 +1,5 @@
 /** `undelete` writes deleted keys again, with their values from the change history. */
+import type { Command } from "commander";
 import { type Client, HoldfastError } from "holdfast-client";
 import { plural, type WireResultOf } from "holdfast-protocol";
 import { type CommonOptions, complain, withContext } from "../context.js";
@@ -47,7 +48,7 @@ async function putBack(client: Client, { key, value = "" }: KeyRecord): Promise<
   }
 }
 
-export function undelete() {
+export function undelete(): Command {
   const command = clusterCommand("undelete", "Restore deleted keys from the change history.")
     .argument("[key]")
     .option("--prefix", "restore all keys that begin with KEY")

@@ -51,7 +51,7 @@ function admit<Name extends OperationName>(call: PendingCall<Name>, run: () => v
  * Whether the call is a write that no other node checks, on a node that may have been down while
  * access control was enabled.
  */
-function isUnconfirmedChange<Name extends OperationName>(call: PendingCall<Name>) {
+function isUnconfirmedChange<Name extends OperationName>(call: PendingCall<Name>): boolean {
   const { core, operation, params } = call;
   const { kind, access } = OPERATION_TABLE[operation];
   const isChange = isKeepAlive(call) || (access === "synced" && kind === "write");
