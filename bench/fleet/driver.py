@@ -3,45 +3,57 @@
 from __future__ import annotations
 
 import asyncio
+import json
 import logging
 import os
 import sys
-from collections import Counter
 from collections.abc import Awaitable, Callable
 
 from holdfast_client import HoldfastError, LockLost, aio
 
 endpoints, count, ttl = sys.argv[1:]
 AT_ONCE = 25
-lost: Counter[str] = Counter()
+RETRY_SECONDS = 0.1
+counts = dict.fromkeys(["holding", "lost", "spared", "lostSpared", "writing", "failedWrites"], 0)
 
 
 class Member:
     def __init__(self, number: int) -> None:
         self.name = f"{os.getpid()}/{number}"
         self.client = aio.connect(endpoints, ttl=int(ttl), timeout=40)
-        self.holding = asyncio.Event()
+        self.has_joined = asyncio.Event()
         self.is_spared = False
 
     async def hold(self) -> None:
         while True:
             try:
                 async with self.client.lock(f"fleet/{self.name}"):
-                    self.holding.set()
+                    self.has_joined.set()
+                    counts["holding"] += 1
                     await asyncio.Event().wait()
             except LockLost:
-                lost["lost"] += 1
-                lost["lost-spared"] += self.is_spared
+                counts["holding"] -= 1
+                counts["lost"] += 1
+                counts["lostSpared"] += self.is_spared
             except HoldfastError:
-                pass
-            self.holding.clear()
+                await asyncio.sleep(RETRY_SECONDS)
 
     async def join(self) -> None:
         self.task = asyncio.create_task(self.hold())
-        await self.holding.wait()
+        await self.has_joined.wait()
 
     async def spare(self, victim: str) -> None:
-        self.is_spared = (await self.client.call("cluster.status"))["nodeId"] != victim
+        try:
+            self.is_spared = (await self.client.call("cluster.status"))["nodeId"] != victim
+        except HoldfastError:
+            self.is_spared = False
+
+    async def write(self) -> None:
+        try:
+            await self.client.kv.put(f"seen/{self.name}", "1")
+        except HoldfastError:
+            counts["failedWrites"] += 1
+        counts["writing"] -= 1
 
 
 async def each(members: list[Member], work: Callable[[Member], Awaitable[None]]) -> None:
@@ -54,27 +66,20 @@ async def each(members: list[Member], work: Callable[[Member], Awaitable[None]])
     await asyncio.gather(*(worker() for _ in range(AT_ONCE)))
 
 
-async def answer(members: list[Member], command: str, node: str = "") -> int:
-    if command == "write":
-        writes = (one.client.kv.put(f"seen/{one.name}", "1") for one in members)
-        results = await asyncio.gather(*writes, return_exceptions=True)
-        return sum(isinstance(result, BaseException) for result in results)
-    if command == "spare":
-        await each(members, lambda one: one.spare(node))
-        return sum(one.is_spared for one in members)
-    if command == "hold":
-        await asyncio.gather(*(one.holding.wait() for one in members))
-        return 0
-    return lost[command]
-
-
 async def main() -> None:
     logging.disable()
     members = [Member(number) for number in range(int(count))]
-    await each(members, Member.join)
-    print(0, flush=True)
+    # The event loop keeps only weak references to its tasks.
+    tasks = [asyncio.create_task(each(members, Member.join))]
     while line := await asyncio.to_thread(sys.stdin.readline):
-        print(await answer(members, *line.split()), flush=True)
+        command, *node = line.split()
+        if command == "write":
+            counts["writing"] += len(members)
+            tasks += [asyncio.create_task(one.write()) for one in members]
+        elif command == "spare":
+            await each(members, lambda one: one.spare(node[0]))
+            counts["spared"] = sum(one.is_spared for one in members)
+        print(json.dumps(counts), flush=True)
     os._exit(0)
 
 

@@ -6,10 +6,11 @@ import { get as getSecure } from "node:https";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { fileURLToPath } from "node:url";
-import { type PlannedNode, planHoldfast } from "../load/cluster.js";
+import { type PlannedNode, PROGRAM, planHoldfast } from "../load/cluster.js";
 import { planEtcd } from "../peers/etcd/cluster.js";
 import { buildEtcdServer, buildFleetDriver } from "../peers/go-programs.js";
 import { until } from "../processes.js";
+import type { Cores } from "./cores.js";
 
 export interface FleetSystem {
   readonly nodes: readonly PlannedNode[];
@@ -21,6 +22,8 @@ export interface FleetSystem {
 }
 
 interface FleetOptions {
+  readonly nodeCount: number;
+  readonly cores: Cores;
   readonly usesTls: boolean;
   readonly usesGo: boolean;
   /** The interpreter for Python clients. */
@@ -36,17 +39,26 @@ async function driverFor({ usesGo, python }: FleetOptions): Promise<FleetSystem[
   return [python, "-B", nearby("../../../bench/fleet/driver.py")];
 }
 
+function started(
+  planned: readonly PlannedNode[],
+  cores: Cores,
+): Pick<FleetSystem, "nodes" | "running"> {
+  const nodes = planned.map(node => ({ ...node, start: () => cores.startNode(node.start) }));
+  return { nodes, running: nodes.map(node => node.start()) };
+}
+
 export async function holdfast(
   directory: string,
   clients: number,
   options: FleetOptions,
 ): Promise<FleetSystem> {
-  const { usesTls } = options;
+  const { usesTls, nodeCount, cores } = options;
   const driver = await driverFor(options);
   const tls = usesTls ? ["--auto-tls", "--peer-auto-tls"] : [];
   const flags = [`--max-connections=${Math.max(2 * clients, 1000)}`, ...tls];
-  const nodes = await planHoldfast(directory, usesTls ? "https" : "http", flags);
-  const system = { nodes, running: nodes.map(node => node.start()), driver };
+  const scheme = usesTls ? "https" : "http";
+  const nodes = await planHoldfast(directory, scheme, flags, PROGRAM, nodeCount);
+  const system = { ...started(nodes, cores), driver };
   if (!usesTls) return system;
   const files = nodes.map(({ name }) => join(directory, name, "tls/ca.crt"));
   await until("the certificates", () => Promise.resolve(files.every(file => existsSync(file))));
@@ -55,10 +67,10 @@ export async function holdfast(
   return { ...system, caFile };
 }
 
-export async function etcd(directory: string): Promise<FleetSystem> {
+export async function etcd(directory: string, options: FleetOptions): Promise<FleetSystem> {
   const driver = await buildFleetDriver();
-  const nodes = await planEtcd((await buildEtcdServer()).program, directory);
-  return { nodes, running: nodes.map(node => node.start()), driver: [driver, "etcd"] };
+  const nodes = await planEtcd((await buildEtcdServer()).program, directory, options.nodeCount);
+  return { ...started(nodes, options.cores), driver: [driver, "etcd"] };
 }
 
 /** Returns the body of a successful response, or "" if the node gives none. */
@@ -84,11 +96,32 @@ export async function untilHealthy(system: FleetSystem): Promise<void> {
     await until(`${url}/health`, async () => (await bodyOf(system, `${url}/health`)) !== "");
 }
 
-/** Returns the number of clients that are connected to a Holdfast node, or null for etcd. */
-export async function clientsAt(system: FleetSystem, url: string): Promise<number | null> {
-  const metrics = await bodyOf(system, `${url}/metrics`);
-  const [, count] = /^holdfast_open_connections{kind="websocket"} (\d+)/m.exec(metrics) ?? [];
-  return count === undefined ? null : Number(count);
+/** A figure is null if the node does not respond, or does not report that figure. */
+export interface NodeState {
+  readonly isLeader: boolean;
+  readonly term: number | null;
+  readonly connections: number | null;
+  readonly queuedHandshakes: number | null;
+  readonly queuedInput: number | null;
+}
+
+export function statesOf(system: FleetSystem): Promise<NodeState[]> {
+  return Promise.all(
+    system.nodes.map(async ({ url }) => {
+      const metrics = await bodyOf(system, `${url}/metrics`);
+      const read = (name: string): number | null => {
+        const [, value] = new RegExp(`^${name} (\\d+)`, "m").exec(metrics) ?? [];
+        return value === undefined ? null : Number(value);
+      };
+      return {
+        isLeader: read("(?:holdfast|etcd_server)_is_leader") === 1,
+        term: read("holdfast_term"),
+        connections: read('holdfast_open_connections{kind="websocket"}'),
+        queuedHandshakes: read("holdfast_handshakes_queued"),
+        queuedInput: read("holdfast_input_queued"),
+      };
+    }),
+  );
 }
 
 export async function nodeIdAt(system: FleetSystem, url: string): Promise<string> {
@@ -99,8 +132,7 @@ export async function nodeIdAt(system: FleetSystem, url: string): Promise<string
 export async function leaderOf(system: FleetSystem): Promise<number> {
   let leader = -1;
   await until("a leader", async () => {
-    const all = await Promise.all(system.nodes.map(({ url }) => bodyOf(system, `${url}/metrics`)));
-    leader = all.findIndex(metrics => /^(holdfast|etcd_server)_is_leader 1/m.test(metrics));
+    leader = (await statesOf(system)).findIndex(({ isLeader }) => isLeader);
     return leader >= 0;
   });
   return leader;

@@ -23,20 +23,20 @@ export interface PlannedNode {
   start(options?: readonly string[]): ChildProcess;
 }
 
-/**
- * The three nodes, not started yet. Data and logs are below `directory`, which the caller removes.
- */
+/** The nodes, not started yet. Data and logs are below `directory`, which the caller removes. */
 export async function planHoldfast(
   directory: string,
   scheme: "http" | "https" = "http",
   more: readonly string[] = [],
   program = PROGRAM,
+  count = 3,
 ): Promise<readonly PlannedNode[]> {
-  const ports = await freePorts(6);
+  const ports = await freePorts(2 * count);
+  const indexes = Array.from({ length: count }, (_, i) => i);
   const url = (at: number) => `${scheme}://127.0.0.1:${ports[at]}`;
-  const initial = [0, 1, 2].map(i => `n${i + 1}=${url(2 * i + 1)}`).join(",");
+  const initial = indexes.map(i => `n${i + 1}=${url(2 * i + 1)}`).join(",");
   mkdirSync(directory, { recursive: true });
-  return [0, 1, 2].map(i => {
+  return indexes.map(i => {
     const name = `n${i + 1}`;
     const flags = [
       `--name=${name}`,

@@ -141,6 +141,7 @@ function mixed({ seconds, phases }: Mixed): string[] {
 }
 
 function fleet({ ttlS, atRest, faults, lostLocks }: Fleet): string[] {
+  if (atRest === null) return ["The fleet never held all of its locks."];
   return [
     `${rate(atRest.clients)} Go clients each hold a lock with a TTL of ${ttlS} s, and lost ` +
       `${lostLocks} locks during the whole run. At rest, the three nodes together used ` +
@@ -153,7 +154,7 @@ function fleet({ ttlS, atRest, faults, lostLocks }: Fleet): string[] {
       ],
       faults.map((fault, at) => [
         ...[at + 1, rate(fault.displaced ?? 0), fault.lostLocks, fault.failedWrites],
-        `${(fault.recoveryMs / 1_000).toFixed(1)} s`,
+        fault.recoveryMs === null ? "never" : `${(fault.recoveryMs / 1_000).toFixed(1)} s`,
         `${fault.nodeCpuMsPerClient.toFixed(2)} ms`,
         `${fault.driverCpuPercent}%`,
       ]),

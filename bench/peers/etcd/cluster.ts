@@ -11,13 +11,18 @@ import {
   until,
 } from "../../processes.js";
 
-/** The three nodes, not started yet. */
-export async function planEtcd(program: string, directory: string): Promise<PlannedNode[]> {
-  const ports = await freePorts(6);
+/** The nodes, not started yet. */
+export async function planEtcd(
+  program: string,
+  directory: string,
+  count = 3,
+): Promise<PlannedNode[]> {
+  const ports = await freePorts(2 * count);
+  const indexes = Array.from({ length: count }, (_, i) => i);
   const url = (at: number) => `http://127.0.0.1:${ports[at]}`;
-  const initial = [0, 1, 2].map(i => `n${i + 1}=${url(2 * i + 1)}`).join(",");
+  const initial = indexes.map(i => `n${i + 1}=${url(2 * i + 1)}`).join(",");
   mkdirSync(directory, { recursive: true });
-  return [0, 1, 2].map(i => {
+  return indexes.map(i => {
     const name = `n${i + 1}`;
     const flags = [
       `--name=${name}`,

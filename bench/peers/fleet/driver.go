@@ -5,23 +5,31 @@ package main
 import (
 	"bufio"
 	"context"
+	"encoding/json"
 	"fmt"
 	"log"
 	"log/slog"
+	"net"
 	"os"
 	"runtime"
 	"runtime/debug"
 	"strconv"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
 	"go.uber.org/zap"
+	"google.golang.org/grpc"
 
 	holdfast "holdfast/clients/go"
+)
+
+const (
+	joinsAtOnce  = 100
+	retryDelay   = 100 * time.Millisecond
+	writeTimeout = 40 * time.Second
 )
 
 // A client is the part of a member that depends on the system.
@@ -30,48 +38,76 @@ type client struct {
 	acquire func() (<-chan struct{}, error)
 	// put retries until it succeeds or its context is done.
 	put func(ctx context.Context, key string) error
-	// node returns the ID of the node that the client is connected to. It is nil for etcd.
-	node func() string
 }
 
 // A member is one client that holds a lock, and acquires it again after a loss.
 type member struct {
 	client
-	// acquiring is locked while the member does not hold its lock.
-	acquiring sync.Mutex
-	isSpared  atomic.Bool
+	host     host
+	isSpared bool
 }
 
-var lost, lostSpared atomic.Int64
+var (
+	// mu guards counts and each member's isSpared.
+	mu     sync.Mutex
+	counts = map[string]int{
+		"holding": 0, "lost": 0, "spared": 0, "lostSpared": 0, "writing": 0, "failedWrites": 0,
+		"dials": 0, "dialsSpared": 0,
+	}
+)
 
-func (m *member) hold() {
-	for {
-		gone, err := m.acquire()
-		if err != nil {
-			continue
-		}
-		m.acquiring.Unlock()
-		<-gone
-		m.acquiring.Lock()
-		lost.Add(1)
-		if m.isSpared.Load() {
-			lostSpared.Add(1)
-		}
+func add(name string, n int) {
+	mu.Lock()
+	defer mu.Unlock()
+	counts[name] += n
+}
+
+// note counts an event for the whole fleet, and for the spared clients if m is among them.
+func (m *member) note(name string) {
+	mu.Lock()
+	defer mu.Unlock()
+	if counts[name]++; m.isSpared {
+		counts[name+"Spared"]++
 	}
 }
 
-func (m *member) untilHolding() {
-	m.acquiring.Lock()
-	defer m.acquiring.Unlock()
+func (m *member) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	m.note("dials")
+	return m.host.dial(ctx, network, address)
 }
 
-func joinHoldfast(endpoints []string, ttl int, name string) client {
+func (m *member) hold(joined func()) {
+	for {
+		gone, err := m.acquire()
+		if err != nil {
+			time.Sleep(retryDelay)
+			continue
+		}
+		add("holding", 1)
+		joined()
+		<-gone
+		add("holding", -1)
+		m.note("lost")
+	}
+}
+
+func (m *member) write(key string) {
+	ctx, cancel := context.WithTimeout(context.Background(), writeTimeout)
+	defer cancel()
+	if m.put(ctx, key) != nil {
+		add("failedWrites", 1)
+	}
+	add("writing", -1)
+}
+
+func (m *member) joinHoldfast(endpoints []string, ttl int, name string) {
 	hf := must(holdfast.Connect(holdfast.Options{
 		Endpoints: endpoints,
 		TTL:       time.Duration(ttl) * time.Second,
 		Logger:    slog.New(slog.DiscardHandler),
+		Dial:      m.dial,
 	}))
-	return client{
+	m.client = client{
 		acquire: func() (<-chan struct{}, error) {
 			held, err := hf.Lock(name).Acquire(context.Background())
 			if err != nil {
@@ -83,36 +119,34 @@ func joinHoldfast(endpoints []string, ttl int, name string) client {
 			_, err := hf.KV.Put(ctx, key, []byte("1"))
 			return err
 		},
-		node: func() string {
-			var status struct {
-				NodeID string `json:"nodeId"`
-			}
-			must(0, hf.Call(context.Background(), "cluster.status", map[string]any{}, &status))
-			return status.NodeID
-		},
 	}
 }
 
-func joinEtcd(endpoints []string, ttl int, name string) client {
-	etcd := must(clientv3.New(clientv3.Config{Endpoints: endpoints, Logger: zap.NewNop()}))
-	return client{
+func (m *member) joinEtcd(endpoints []string, ttl int, name string) {
+	dialer := grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) {
+		return m.dial(ctx, "tcp", address)
+	})
+	etcd := must(clientv3.New(clientv3.Config{
+		Endpoints: endpoints, Logger: zap.NewNop(), DialOptions: []grpc.DialOption{dialer},
+	}))
+	m.client = client{
 		acquire: func() (<-chan struct{}, error) {
 			session, err := concurrency.NewSession(etcd, concurrency.WithTTL(ttl))
-			if err == nil {
-				if err = concurrency.NewMutex(session, name).Lock(context.Background()); err == nil {
-					return session.Done(), nil
-				}
-				session.Orphan()
+			if err != nil {
+				return nil, err
 			}
-			time.Sleep(100 * time.Millisecond)
-			return nil, err
+			if err = concurrency.NewMutex(session, name).Lock(context.Background()); err != nil {
+				session.Orphan()
+				return nil, err
+			}
+			return session.Done(), nil
 		},
 		put: func(ctx context.Context, key string) error {
 			for ctx.Err() == nil {
 				if _, err := etcd.Put(ctx, key, "1"); err == nil {
 					return nil
 				}
-				time.Sleep(100 * time.Millisecond)
+				time.Sleep(retryDelay)
 			}
 			return ctx.Err()
 		},
@@ -126,70 +160,63 @@ func must[T any](value T, err error) T {
 	return value
 }
 
-// each calls work for 0 to count-1, with at most atOnce calls in progress.
-func each(count, atOnce int, work func(n int)) {
-	var group sync.WaitGroup
-	slots := make(chan struct{}, atOnce)
-	for n := range count {
-		slots <- struct{}{}
-		group.Go(func() { work(n); <-slots })
+func spare(members []member, victimURL string) {
+	_, victim, _ := strings.Cut(victimURL, "://")
+	mu.Lock()
+	defer mu.Unlock()
+	counts["spared"] = 0
+	for n := range members {
+		m := &members[n]
+		if m.isSpared = m.host.isOnlyConnectedElsewhere(victim); m.isSpared {
+			counts["spared"]++
+		}
 	}
-	group.Wait()
 }
 
-func answer(members []member, command, node string) int64 {
-	var found atomic.Int64
-	switch command {
-	case "write":
-		each(len(members), len(members), func(n int) {
-			ctx, cancel := context.WithTimeout(context.Background(), 40*time.Second)
-			defer cancel()
-			if members[n].put(ctx, fmt.Sprintf("seen/%d/%d", os.Getpid(), n)) != nil {
-				found.Add(1)
-			}
-		})
-	case "hold":
-		for n := range members {
-			members[n].untilHolding()
-		}
-	case "spare":
-		each(len(members), 25, func(n int) {
-			isSpared := members[n].node() != node
-			members[n].isSpared.Store(isSpared)
-			if isSpared {
-				found.Add(1)
-			}
-		})
-	case "lost-spared":
-		return lostSpared.Load()
-	default:
-		// A collection slows down thousands of clients at once, which cannot happen to a real
-		// fleet. The driver therefore collects its garbage only here, between the faults.
-		debug.SetGCPercent(-1)
-		runtime.GC()
-		return lost.Load()
-	}
-	return found.Load()
+// collect postpones the next garbage collection until the memory in use has tripled. A collection
+// slows down thousands of clients at once, which cannot happen to a real fleet.
+func collect() {
+	const leastBytes = 256 << 20
+	runtime.GC()
+	var stats runtime.MemStats
+	runtime.ReadMemStats(&stats)
+	debug.SetGCPercent(-1)
+	debug.SetMemoryLimit(max(3*int64(stats.HeapInuse+stats.StackInuse), leastBytes))
 }
 
 func main() {
-	join := joinHoldfast
+	join := (*member).joinHoldfast
 	if os.Args[1] == "etcd" {
-		join = joinEtcd
+		join = (*member).joinEtcd
 	}
 	endpoints := strings.Split(os.Args[2], ",")
 	count, ttl := must(strconv.Atoi(os.Args[3])), must(strconv.Atoi(os.Args[4]))
 	members := make([]member, count)
-	each(count, 100, func(n int) {
-		one := &members[n]
-		one.client = join(endpoints, ttl, fmt.Sprintf("fleet/%d/%d", os.Getpid(), n))
-		one.acquiring.Lock()
-		go one.hold()
-		one.untilHolding()
-	})
-	fmt.Println(0)
+	go func() {
+		slots := make(chan struct{}, joinsAtOnce)
+		for n := range members {
+			slots <- struct{}{}
+			m := &members[n]
+			m.host.number = n
+			join(m, endpoints, ttl, fmt.Sprintf("fleet/%d/%d", os.Getpid(), n))
+			go m.hold(sync.OnceFunc(func() { <-slots }))
+		}
+	}()
 	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
-		command, node, _ := strings.Cut(lines.Text(), " ")
-		fmt.Println(answer(members, command, node))
+		switch words := strings.Fields(lines.Text()); words[0] {
+		case "write":
+			add("writing", count)
+			for n := range members {
+				go members[n].write(fmt.Sprintf("seen/%d/%d", os.Getpid(), n))
+			}
+		case "spare":
+			spare(members, words[2])
+		case "collect":
+			collect()
+		}
+		mu.Lock()
+		line := must(json.Marshal(counts))
+		mu.Unlock()
+		fmt.Printf("%s\n", line)
 	}
 }
