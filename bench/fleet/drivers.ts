@@ -1,5 +1,6 @@
 /** Starts the processes that run the clients, and adds up their answers. See driver.ts. */
 import { type ChildProcess, spawn } from "node:child_process";
+import { totalmem } from "node:os";
 import { createInterface } from "node:readline";
 import type { FleetSystem } from "./systems.js";
 
@@ -20,14 +21,34 @@ export interface Counts {
 
 type Command = "count" | "write" | "collect" | `spare ${string} ${string}`;
 
+/** The share of the machine's memory at which the Go drivers begin to collect garbage. */
+const MEMORY_SHARE = 0.6;
+
 export class Drivers {
   readonly processes: ChildProcess[] = [];
   readonly #answers: AsyncIterator<string>[] = [];
+  /**
+   * The longest that a driver has taken to answer `count` since the caller last reset this figure.
+   * A driver that answers late also delays its clients, which real clients would not suffer.
+   */
+  longestDelayMs = 0;
 
-  /** Starts a driver with this many clients, which begin to acquire their locks immediately. */
-  start({ nodes, driver, caFile }: FleetSystem, clients: number, ttlSeconds: number): void {
-    const args = [...driver, nodes.map(({ url }) => url).join(), `${clients}`, `${ttlSeconds}`];
-    const env = { ...process.env, HOLDFAST_CACERT: caFile, GOMAXPROCS: "1" };
+  /** Starts the drivers, whose clients begin to acquire their locks immediately. */
+  start(system: FleetSystem, drivers: number, clients: number, ttlSeconds: number): void {
+    const endpoints = system.nodes.map(({ url }) => url).join();
+    const env = {
+      ...process.env,
+      HOLDFAST_CACERT: system.caFile,
+      GOMAXPROCS: "1",
+      GOMEMLIMIT: `${Math.floor((MEMORY_SHARE * totalmem()) / drivers)}`,
+    };
+    for (let at = 0; at < drivers; at++) {
+      const share = Math.floor((clients + at) / drivers);
+      this.#spawn([...system.driver, endpoints, `${share}`, `${ttlSeconds}`], env);
+    }
+  }
+
+  #spawn(args: readonly string[], env: NodeJS.ProcessEnv): void {
     // In Linux's batch class, a driver does not preempt another process each time that it receives
     // a message. Real clients cannot do that either, because they run on other machines.
     const child = spawn("chrt", ["--batch", "0", ...args], {
@@ -42,6 +63,7 @@ export class Drivers {
   }
 
   async ask(command: Command): Promise<Counts> {
+    const askedMs = performance.now();
     for (const { stdin } of this.processes) stdin?.write(`${command}\n`);
     const total: Record<string, number> = {};
     for (const { done, value } of await Promise.all(this.#answers.map(lines => lines.next()))) {
@@ -49,6 +71,8 @@ export class Drivers {
       for (const [name, count] of Object.entries<number>(JSON.parse(value)))
         total[name] = (total[name] ?? 0) + count;
     }
+    if (command === "count")
+      this.longestDelayMs = Math.max(this.longestDelayMs, Math.round(performance.now() - askedMs));
     return total as unknown as Counts;
   }
 }

@@ -33,6 +33,7 @@ const TTL_SECONDS = positive("ttl-s", flags["ttl-s"]);
 const EVERY_MS = positive("every-s", flags["every-s"] ?? flags["ttl-s"]) * 1000;
 const GIVE_UP_MS = positive("give-up-s", flags["give-up-s"]) * 1000;
 const REST_MS = 5000;
+const CATCH_UP_MS = 2000;
 const POLL_MS = 100;
 const clients = positive("clients", flags.clients);
 const driverCount = positive("drivers", flags.drivers);
@@ -67,6 +68,7 @@ interface Fault {
   readonly nodeCpuMsPerClient: number;
   readonly driverCpuMsPerClient: number;
   readonly driverCpuPercent: number;
+  readonly driverDelayMs: number;
   readonly cpuPercent: CpuPercent;
 }
 
@@ -116,8 +118,7 @@ async function settles(): Promise<boolean> {
 async function startFleet(): Promise<AtRest> {
   const nodesKib = (): number => system.running.reduce((all, { pid }) => all + residentKib(pid), 0);
   const [emptyKib, beganMs] = [nodesKib(), performance.now()];
-  for (let at = 0; at < driverCount; at++)
-    drivers.start(system, Math.floor((clients + at) / driverCount), TTL_SECONDS);
+  drivers.start(system, driverCount, clients, TTL_SECONDS);
   // The run itself notices a driver that has exited.
   printProgress(system, drivers, readCpu).catch(() => {});
   // A large fleet needs minutes to start, so the time limit applies only if it stops growing.
@@ -127,6 +128,7 @@ async function startFleet(): Promise<AtRest> {
     held = holding;
   }
   const connectMs = Math.round(performance.now() - beganMs);
+  await drivers.ask("collect");
   // The nodes of a real fleet have handled writes before, so V8 has compiled that code.
   await drivers.ask("write");
   if (!(await settles())) throw new Error("the fleet did not settle after its first writes");
@@ -147,10 +149,13 @@ async function strike(at: number, isLast: boolean): Promise<Fault> {
   const [node, victim] = [nodes[at], running[at]];
   if (node === undefined || victim === undefined) throw new Error(`there is no node ${at}`);
   await drivers.ask("collect");
+  // The clients catch up on the keep-alives that the collection has delayed.
+  await sleep(CATCH_UP_MS);
   const connected = (await statesOf(system)).map(({ connections }) => connections);
   // etcd's client connects to every node.
   if (!flags.etcd) await drivers.ask(`spare ${await nodeIdAt(system, node.url)} ${node.url}`);
   const [before, cpuBefore] = [await count(), readCpu()];
+  drivers.longestDelayMs = 0;
   console.error(`${flags.fault}: ${node.name}`);
   const isRolling = flags.fault === "rolling";
   if (isRolling) await stopProcess(victim);
@@ -158,6 +163,7 @@ async function strike(at: number, isLast: boolean): Promise<Fault> {
   await drivers.ask("write");
   const hasRecovered = await settles();
   const [cpu, recovered] = [readCpu(), await count()];
+  const driverDelayMs = drivers.longestDelayMs;
   const untilAfter = (ms: number): Promise<void> =>
     sleep(Math.max(cpuBefore.atMs + ms - performance.now(), 0));
   // A lock that was not renewed is lost at the latest one TTL after the fault.
@@ -189,6 +195,7 @@ async function strike(at: number, isLast: boolean): Promise<Fault> {
     nodeCpuMsPerClient: perClient(ofNodes),
     driverCpuMsPerClient: perClient(ofDrivers),
     driverCpuPercent: Math.round((100 * ofDrivers) / (ofNodes + ofDrivers)),
+    driverDelayMs,
     cpuPercent: percentBetween(cpuBefore, cpu),
   };
 }

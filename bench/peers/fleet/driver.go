@@ -28,6 +28,7 @@ import (
 
 const (
 	joinsAtOnce  = 100
+	writesAtOnce = 25
 	retryDelay   = 100 * time.Millisecond
 	writeTimeout = 40 * time.Second
 )
@@ -173,15 +174,15 @@ func spare(members []member, victimURL string) {
 	}
 }
 
-// collect postpones the next garbage collection until the memory in use has tripled. A collection
-// slows down thousands of clients at once, which cannot happen to a real fleet.
-func collect() {
-	const leastBytes = 256 << 20
-	runtime.GC()
-	var stats runtime.MemStats
-	runtime.ReadMemStats(&stats)
-	debug.SetGCPercent(-1)
-	debug.SetMemoryLimit(max(3*int64(stats.HeapInuse+stats.StackInuse), leastBytes))
+// writeAll yields regularly. Real clients have separate processes, so one client's write must not
+// keep another client from reading its socket.
+func writeAll(members []member) {
+	for n := range members {
+		go members[n].write(fmt.Sprintf("seen/%d/%d", os.Getpid(), n))
+		if n%writesAtOnce == 0 {
+			time.Sleep(time.Millisecond)
+		}
+	}
 }
 
 func main() {
@@ -206,13 +207,14 @@ func main() {
 		switch words := strings.Fields(lines.Text()); words[0] {
 		case "write":
 			add("writing", count)
-			for n := range members {
-				go members[n].write(fmt.Sprintf("seen/%d/%d", os.Getpid(), n))
-			}
+			go writeAll(members)
 		case "spare":
 			spare(members, words[2])
 		case "collect":
-			collect()
+			// A collection slows down thousands of clients at once, which cannot happen to a real
+			// fleet. The next collection therefore waits for this command, or for GOMEMLIMIT.
+			runtime.GC()
+			debug.SetGCPercent(-1)
 		}
 		mu.Lock()
 		line := must(json.Marshal(counts))
