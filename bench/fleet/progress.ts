@@ -4,7 +4,8 @@ import { type CpuTimes, percentBetween } from "./cpu.js";
 import type { Drivers } from "./drivers.js";
 import { type FleetSystem, type NodeState, statesOf } from "./systems.js";
 
-const EVERY_MS = 5000;
+/** A node counts its open files for each scrape, which is expensive with a large fleet. */
+const EVERY_MS = 10_000;
 
 function describeNodes(states: readonly NodeState[]): string {
   const list = (name: Exclude<keyof NodeState, "isLeader">): string =>
