@@ -11,7 +11,7 @@ function describeNodes(states: readonly NodeState[]): string {
   const list = (name: Exclude<keyof NodeState, "isLeader">): string =>
     states.map(state => state[name] ?? "-").join("/");
   const leader = states.findIndex(({ isLeader }) => isLeader);
-  const leads = leader < 0 ? "no leader" : `leader n${leader + 1}`;
+  const leads = leader < 0 ? "no leader responds" : `leader n${leader + 1}`;
   if (states.every(({ term }) => term === null)) return leads;
   return (
     `${leads}, term ${list("term")}, connections ${list("connections")}, ` +
