@@ -2,19 +2,21 @@
 import type { Held } from "../../../clients/typescript/core/index.js";
 import { FleetClient } from "./client.js";
 import type { FleetCluster } from "./cluster.js";
-import { TTL_MS } from "./plan.js";
 
 /** Long enough for calls to survive the overload, so that the load does not vanish by itself. */
-const CALL_TIMEOUT_MS = 3 * TTL_MS;
+const CALL_TIMEOUT_TTLS = 3;
 /** The pause before a client acquires its lock again. */
 const RETRY_MS = 1_000;
 
 export class Holder extends FleetClient {
+  readonly #ttlMs: number;
   #held: Held | null = null;
   #openWrites = 0;
 
   constructor(cluster: FleetCluster, name: string) {
-    super(cluster, name, { ttlMs: TTL_MS, timeoutMs: CALL_TIMEOUT_MS });
+    const { ttlMs } = cluster.plan;
+    super(cluster, name, { ttlMs, timeoutMs: CALL_TIMEOUT_TTLS * ttlMs });
+    this.#ttlMs = ttlMs;
   }
 
   /** The client is connected and holds its lock. */
@@ -28,7 +30,7 @@ export class Holder extends FleetClient {
 
   /** Starts at a random time, so that the keep-alives of the fleet are spread evenly. */
   hold(onLoss: (reason: string) => void): void {
-    this.start(TTL_MS / 3, async () => {
+    this.start(this.#ttlMs / 3, async () => {
       for (;;) {
         this.#held = await this.acquire(this.name);
         if (this.#held !== null) onLoss(await lossOf(this.#held));
@@ -40,7 +42,7 @@ export class Holder extends FleetClient {
 
   /** Also waits for the lock of `other`, and releases that lock as soon as it is granted. */
   contend(other: Holder): void {
-    this.start(TTL_MS / 3, async () => {
+    this.start(this.#ttlMs / 3, async () => {
       await (await this.acquire(other.name))?.release().catch(() => {});
     });
   }
@@ -50,9 +52,9 @@ export class Holder extends FleetClient {
   }
 
   writeSteadily(): void {
-    this.start(TTL_MS, async () => {
+    this.start(this.#ttlMs, async () => {
       await this.#write(0);
-      for (;;) await this.#write(TTL_MS);
+      for (;;) await this.#write(this.#ttlMs);
     });
   }
 

@@ -11,7 +11,7 @@ const WRITES = ["burst", "steady", "none"] as const;
 
 export interface FleetPlan {
   readonly fault: (typeof FLEET_FAULTS)[number];
-  /** Selects a run of silent.ts, which ignores `fault`, `load` and `writes`. */
+  /** Selects a run of silent.ts, which ignores `fault`, `load`, `writes` and `ttlMs`. */
   readonly silent?: (typeof SILENT_FAULTS)[number];
   /** The size of the fleet, as a multiple of the capacity. */
   readonly load: number;
@@ -20,9 +20,8 @@ export interface FleetPlan {
   readonly writes: (typeof WRITES)[number];
   /** The factor by which all steps take longer than on a 2 GHz core. */
   readonly slowness: number;
+  readonly ttlMs: number;
 }
-
-export const TTL_MS = 15_000;
 
 /** Milliseconds of a node's main thread. */
 export interface Costs {
@@ -57,7 +56,7 @@ function reconnectMs({ accept, tls, upgrade, frame, hello, keepAlive, request }:
 
 /** The number of real clients. Each of two surviving nodes receives a sixth of them. */
 export const sizeOf = (plan: FleetPlan): number =>
-  Math.round((plan.load * 6 * 0.35 * TTL_MS) / reconnectMs(costsOf(plan)));
+  Math.round((plan.load * 6 * 0.35 * plan.ttlMs) / reconnectMs(costsOf(plan)));
 
 /** Draws the parameters that `given` leaves open. */
 export function drawPlan(random: Random, given: Partial<FleetPlan>): FleetPlan {
@@ -68,6 +67,7 @@ export function drawPlan(random: Random, given: Partial<FleetPlan>): FleetPlan {
     tls: pick([false, true]),
     writes: pick(WRITES),
     slowness: pick([1, 1, 4]),
+    ttlMs: 15_000,
     ...given,
   };
 }
@@ -92,7 +92,7 @@ function parseParameter(text: string): Partial<FleetPlan> {
   if (name === "fault" && fault !== undefined) return { fault };
   if (name === "writes" && writes !== undefined) return { writes };
   if (name === "tls" && (value === "true" || value === "false")) return { tls: value === "true" };
-  if ((name === "load" || name === "slowness") && Number(value) > 0)
+  if ((name === "load" || name === "slowness" || name === "ttlMs") && Number(value) > 0)
     return { [name]: Number(value) };
   throw new Error(`--fleet does not accept ${text}; see --help`);
 }

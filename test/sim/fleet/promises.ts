@@ -5,14 +5,13 @@
  */
 import type { FleetCluster } from "./cluster.js";
 import type { Holder } from "./holder.js";
-import { TTL_MS } from "./plan.js";
 import type { Socket } from "./socket.js";
 
 /** A displaced client may dial both other nodes, and a few clients return to their first node. */
 const MAX_HANDSHAKES_PER_DISPLACED = 2.25;
 /** The clients of a frozen node have less time, because they must first notice its silence. */
 const FROZEN_CAPACITY = 0.8;
-const RECOVERY_MS = 3 * TTL_MS;
+const RECOVERY_TTLS = 3;
 const MAX_LEADERLESS_MS = 2_000;
 /** The greatest share of the fleet on one node, once the fleet has had time to even out. */
 const MAX_SHARE = 0.45;
@@ -58,7 +57,7 @@ export class Promises {
     for (const name of names) {
       this.#displacedAtMs.set(name, nowMs);
       // A lease that is not renewed after the fault is lost within one TTL.
-      this.#exposedUntilMs.set(name, nowMs + TTL_MS);
+      this.#exposedUntilMs.set(name, nowMs + plan.ttlMs);
     }
     this.figures.displaced += names.size;
     this.#handshakesLeft = MAX_HANDSHAKES_PER_DISPLACED * names.size;
@@ -111,12 +110,12 @@ export class Promises {
     // A lease that a client requests while it is disconnected may arrive with little time left.
     for (const [name, untilMs] of this.#exposedUntilMs)
       if (nowMs < untilMs && !connected.has(name))
-        this.#exposedUntilMs.set(name, Math.max(untilMs, nowMs + TTL_MS / 3));
+        this.#exposedUntilMs.set(name, Math.max(untilMs, nowMs + plan.ttlMs / 3));
     const waiting = this.#holders.filter(
       ({ name, isServed, isWriting }) =>
         !isServed || !connected.has(name) || (plan.writes === "burst" && isWriting),
     );
-    if (waiting.length > 0 && sinceMs <= RECOVERY_MS) return;
+    if (waiting.length > 0 && sinceMs <= RECOVERY_TTLS * plan.ttlMs) return;
     this.#isRecovering = false;
     if (waiting.length > 0)
       this.#fail(`the fleet did not recover within three TTLs (${waiting.length} clients wait)`);

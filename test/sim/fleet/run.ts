@@ -4,7 +4,7 @@ import type { Simulation } from "../verdict.js";
 import { CHECK_EVERY_MS, FleetCluster } from "./cluster.js";
 import { Holder } from "./holder.js";
 import type { FleetNode } from "./node.js";
-import { costsOf, drawPlan, type FleetPlan, formatPlan, TTL_MS } from "./plan.js";
+import { costsOf, drawPlan, type FleetPlan, formatPlan } from "./plan.js";
 import { Promises } from "./promises.js";
 import { SilentRun } from "./silent.js";
 
@@ -17,7 +17,7 @@ const BURST_WITHIN_MS = 500;
 const KILLS = 3;
 const DOWN_MS = 5_000;
 /** The time after the recovery in which a fleet must spread over all nodes again. */
-const EVEN_WITHIN_MS = 2 * TTL_MS;
+const EVEN_WITHIN_MS = 30_000;
 
 export function fleetOf(seed: number, wanted: Partial<FleetPlan>): Simulation {
   const plan = drawPlan(randomStream(seed, "fleet plan"), wanted);
@@ -61,7 +61,7 @@ class FleetRun {
         victim.start();
         promises.restarted(victim.name);
       }
-      await this.#watch(TTL_MS - DOWN_MS);
+      await this.#watch(this.#cluster.plan.ttlMs - DOWN_MS);
     }
     while (promises.isRecovering) await this.#watch(CHECK_EVERY_MS);
     if (!isRepeated) return;
@@ -84,7 +84,7 @@ class FleetRun {
       if (at % CONTENDS_ONE_IN === 1) holder.contend(holders[at - 1] as Holder);
       if (plan.writes === "steady") holder.writeSteadily();
     });
-    await cluster.run(TTL_MS / 3 + this.#random.below(1_000));
+    await cluster.run(plan.ttlMs / 3 + this.#random.below(1_000));
   }
 
   async #strike(): Promise<FleetNode> {

@@ -34,7 +34,7 @@ const MAX_FURTHER = 100;
 /** The greatest share of histories that the checker may leave undecided. */
 const MAX_UNKNOWN = 0.01;
 
-function fleet(seed: number, plan: Omit<FleetPlan, "slowness">): Task {
+function fleet(seed: number, plan: Omit<FleetPlan, "slowness" | "ttlMs">): Task {
   return { seed, overrides: { fleet: { ...plan, slowness: 4 } } };
 }
 

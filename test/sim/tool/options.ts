@@ -47,7 +47,7 @@ export const HELP = `The simulator: a whole cluster in one thread, under faults 
   --fleet LIST   run fleets under overload instead: any, or some of
                  silent=${SILENT_FAULTS.join("|")},
                  fault=${FLEET_FAULTS.join("|")},
-                 load=N,slowness=N,tls=true|false,writes=burst|steady|none
+                 load=N,slowness=N,ttlMs=N,tls=true|false,writes=burst|steady|none
   --disaster LIST  lose and recover the cluster instead: any, or some of
                  ${DISASTER_HELP.join(`,\n${" ".repeat(17)}`)}
   --scenario S   run a fixed scenario instead, one of
