@@ -2,9 +2,12 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { connect } from "holdfast-client";
 import { LIMITS } from "holdfast-protocol";
-import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { deleteBelow } from "../../src/cli/kv/delete-below.js";
 import { endAll, Holdfast, holdfast } from "./cli/holdfast.js";
+import { Terminal, typed } from "./cli/terminal.js";
 import { Cluster } from "./harness/cluster.js";
 import { until } from "./harness/until.js";
 
@@ -16,6 +19,13 @@ const post = async (path: string, body: unknown) => {
   const answer = await cluster.nodes[0]?.post(path, body);
   return answer?.body as Record<string, unknown>;
 };
+/** Runs `del` in a terminal, and returns the output and the arguments of the undo command. */
+async function delInTerminal(...args: string[]) {
+  const terminal = new Terminal(typed("del", ...args), cluster.endpoints.join(","));
+  await terminal.ended();
+  const { shown } = terminal;
+  return { shown, undo: /to undo, run: holdfast ([\w /-]*)/.exec(shown)?.[1]?.split(" ") ?? [] };
+}
 const file = (name: string, content: string | Uint8Array): string => {
   const path = join(directory, name);
   writeFileSync(path, content);
@@ -59,17 +69,47 @@ describe("deleting below a prefix", () => {
     await run("put", "undo/bytes", "--file", file("bytes-to-undo", bytes));
     await run("put", "undo/leased", "x", "--ttl", "1h");
     await post("/v1/kv/put", { key: "undo/rewritten", value: "old" });
-    const { out, err } = await run("del", "undo/", "--prefix");
-    expect(out).toBe("deleted 3 keys\n");
+    const { shown, undo } = await delInTerminal("undo/", "--prefix");
+    expect(shown).toContain("deleted 3 keys");
     await post("/v1/kv/put", { key: "undo/rewritten", value: "new" });
-    const undo = /to undo.*, run: holdfast (.*)/.exec(err)?.[1]?.split(" ") ?? [];
     expect((await run(...undo, "--json")).out).toBe('{"restored":1,"existing":1,"leased":1}\n');
     expect((await post("/v1/kv/range", { prefix: "undo/" })).records).toMatchObject([
       { key: "undo/bytes", valueBase64: Buffer.from(bytes).toString("base64") },
       { key: "undo/rewritten", value: "new" },
     ]);
-    const again = /--revision (\d+)/.exec((await run("del", "undo/", "--prefix")).err)?.[1] ?? "";
+    const again = (await delInTerminal("undo/", "--prefix")).undo.at(-1) ?? "";
     expect((await run("undelete", "undo/bytes", "--revision", again)).out).toBe("restored 1 key\n");
+  });
+
+  test("undelete restores the value that a key had when it was deleted", async () => {
+    await post("/v1/kv/put", { key: "last/counter", value: "52" });
+    await post("/v1/kv/put", { key: "last/leased", value: "x" });
+    const { revision } = await post("/v1/kv/range", { prefix: "last/" });
+    await post("/v1/kv/put", { key: "last/counter", value: "92" });
+    await run("put", "last/leased", "y", "--ttl", "1h");
+    await post("/v1/kv/put", { key: "last/newer", value: "x" });
+    await post("/v1/kv/delete", { prefix: "last/" });
+    await run("undelete", "last/", "--prefix", "--revision", String(revision));
+    expect((await post("/v1/kv/range", { prefix: "last/" })).records).toMatchObject([
+      { key: "last/counter", value: "92" },
+    ]);
+  });
+
+  test("in steps leaves the keys that were created after it began", async () => {
+    const put = (step: number) =>
+      Array.from({ length: 128 }, (_, at) => ({ put: { key: `late/${step}-${at}`, value: "" } }));
+    for (let step = 0; step < 9; step++) await post("/v1/kv/txn", { success: put(step) });
+    await run("put", "late/leased", "x", "--ttl", "1h");
+    const client = connect({ endpoints: cluster.endpoints });
+    onTestFinished(() => client.close());
+    // The client sends this write before the first step, and so before it reads the second page.
+    const onSteps = () => void client.kv.put("late/new", "x");
+    expect((await deleteBelow(client, { prefix: "late/", locks: false, onSteps })).deleted).toBe(
+      1_153,
+    );
+    expect((await post("/v1/kv/range", { prefix: "late/" })).records).toMatchObject([
+      { key: "late/new" },
+    ]);
   });
 
   test('refuses "", which is every key, except with --all', async () => {
@@ -77,12 +117,12 @@ describe("deleting below a prefix", () => {
     const unset = await run("del", "", "--prefix");
     expect(unset).toMatchObject({ code: 2, err: expect.stringContaining("--all") });
     expect((await run("get", "precious")).out).toBe("x");
-    const { out, err } = await run("del", "--all");
-    expect(out).toMatch(/^deleted/);
+    const { shown, undo } = await delInTerminal("--all");
+    expect(shown).toMatch(/^deleted/);
     expect((await run("get", "precious")).code).toBe(1);
-    const revision = /undelete --all --revision (\d+)/.exec(err)?.[1] ?? "";
+    const revision = undo.at(-1) ?? "";
     expect((await run("undelete", "", "--prefix", "--revision", revision)).code).toBe(2);
-    await run("undelete", "--all", "--revision", revision);
+    await run(...undo);
     expect((await run("get", "precious")).out).toBe("x");
   });
 
@@ -101,7 +141,7 @@ describe("deleting below a prefix", () => {
     await Promise.all(Array.from({ length: 8 }, putAll));
     const { code, out, err } = await run("del", "many/", "--prefix");
     expect({ code, out }).toEqual({ code: 0, out: `deleted ${count} keys\n` });
-    expect(err).toMatch(/^holdfast: deleting in several steps, not atomically\n.*to undo.*\n$/);
+    expect(err).toBe("holdfast: deleting in several steps, not atomically\n");
   });
 });
 

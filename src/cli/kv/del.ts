@@ -47,20 +47,22 @@ function misuse(key: string | undefined, { prefix, all, locks }: DelOptions): st
   return null;
 }
 
-/** The hint goes to stderr, because scripts read stdout. */
-function undoText(key: string, flag: "" | " --prefix", before: number, remark = ""): string {
+/** Scripts delete keys routinely, and cron would mail every hint. */
+const showsUndo = ({ json }: Context): boolean => !json && process.stderr.isTTY;
+
+function undoText(key: string, flag: "" | " --prefix", before: number): string {
   const undo =
     key === ""
       ? `holdfast undelete --all --revision ${before}`
       : `holdfast undelete ${nameArgument(key, "KEY")}${flag} --revision ${before}`;
-  return `to undo${remark}, run: ${undo}`;
+  return `to undo, run: ${undo}`;
 }
 
 /** A large deletion can push its own beginning out of the history. */
 async function undoTextOfMany(
   { client }: Context,
   prefix: string,
-  { before, isGradual }: Deleted,
+  { before }: Deleted,
 ): Promise<string> {
   const isGone = await client
     .call("kv.range", { prefix, revision: before, limit: 1, keysOnly: true })
@@ -70,8 +72,7 @@ async function undoTextOfMany(
     );
   if (isGone)
     return "the change history no longer covers this deletion, so only a backup can undo it";
-  const remark = isGradual ? " with the values from before the deletion began" : "";
-  return undoText(prefix, " --prefix", before, remark);
+  return undoText(prefix, " --prefix", before);
 }
 
 async function deleteOne(context: Context, key: string, guard: Conditions): Promise<number> {
@@ -82,8 +83,7 @@ async function deleteOne(context: Context, key: string, guard: Conditions): Prom
   if (json) printJson({ deleted });
   else if (deleted > 0) print("deleted");
   else say(`no such key: ${printable(key)}`);
-  // Scripts delete single keys routinely, and cron would mail every hint.
-  if (deleted > 0 && !json && process.stderr.isTTY) say(undoText(key, "", revision - 1));
+  if (deleted > 0 && showsUndo(context)) say(undoText(key, "", revision - 1));
   return deleted > 0 ? EXIT.done : EXIT.negative;
 }
 
@@ -112,7 +112,7 @@ async function deleteMany(
   else if (deleted > 0) print(deleted === 1 ? "deleted" : `deleted ${deleted} keys`);
   else say(prefix === "" ? "there are no keys" : `no key begins with ${printable(prefix)}`);
   if (kept.length > 0) say(keptText(kept));
-  if (deleted > 0 && !json) say(await undoTextOfMany(context, prefix, result));
+  if (deleted > 0 && showsUndo(context)) say(await undoTextOfMany(context, prefix, result));
   return deleted > 0 ? EXIT.done : EXIT.negative;
 }
 

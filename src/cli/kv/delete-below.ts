@@ -1,8 +1,8 @@
 /**
  * Deletes all keys with a prefix, except the keys of locks. One request is enough if none of the
  * keys has a lease and there are not too many keys. Otherwise the keys are deleted individually, in
- * batched transactions. A lock that is requested in the meantime gets a new key and is not
- * affected.
+ * batched transactions. Keys that are created in the meantime, including lock requests, remain as
+ * they would after an atomic deletion.
  */
 import { type Client, HoldfastError } from "holdfast-client";
 import type { WireParamsOf } from "holdfast-protocol";
@@ -29,8 +29,6 @@ export interface Deleted {
   readonly deleted: number;
   /** The last revision before the deletion began. */
   readonly before: number;
-  /** Set if the keys were read and deleted separately, so they may have changed since `before`. */
-  readonly isGradual?: true;
   /** The names of locks that were not deleted. */
   readonly kept: readonly string[];
 }
@@ -111,14 +109,17 @@ async function inSteps(client: Client, what: DeleteBelow): Promise<Deleted> {
       const place = after === undefined ? {} : { after };
       const { records, more, revision } = await client.call("kv.range", { ...page, ...place });
       before ??= revision;
+      const began = before;
       const lockNames = records.map(record => (locks ? null : lockOf(record)));
       for (const name of lockNames) if (name !== null) kept.add(name);
-      const keys = records.filter((_, at) => lockNames[at] === null).map(record => record.key);
+      // `undelete` restores only the keys that existed when the deletion began.
+      const keys = records
+        .filter(({ createRevision }, at) => lockNames[at] === null && createRevision <= began)
+        .map(record => record.key);
       if (after === undefined && (more || keys.length > STEPS)) what.onSteps();
       if (keys.length > 0) deleted += await deleteAll(client, keys, heldBy);
       after = records.at(-1)?.key;
-      if (!more || after === undefined)
-        return { deleted, before, isGradual: true, kept: [...kept] };
+      if (!more || after === undefined) return { deleted, before, kept: [...kept] };
     } catch (error) {
       throw withCount(error, deleted);
     }

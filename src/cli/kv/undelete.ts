@@ -1,12 +1,11 @@
 /** `undelete` writes deleted keys again, with their values from the change history. */
 import type { Command } from "commander";
 import { type Client, HoldfastError } from "holdfast-client";
-import { plural, type WireResultOf } from "holdfast-protocol";
+import { plural } from "holdfast-protocol";
 import { type CommonOptions, complain, withContext } from "../context.js";
 import { EXIT } from "../output/exit-codes.js";
 import { action, clusterCommand, wholeNumber } from "../program.js";
-
-type KeyRecord = WireResultOf<"kv.range">["records"][number];
+import { type DeletedKey, deletedSince } from "./deleted-keys.js";
 
 interface UndeleteOptions extends CommonOptions {
   readonly prefix?: boolean;
@@ -18,27 +17,12 @@ interface UndeleteOptions extends CommonOptions {
 const AT_ONCE = 32;
 
 const HELP = `
-Keys that exist are left unchanged. Keys that had a lease or a TTL, including
-locks, are not restored. The revision must still be in the change history.`;
-
-/** Reads all records before any write, which could push the revision out of the history. */
-async function recordsAt(
-  client: Client,
-  span: { key: string } | { prefix: string },
-  revision: number,
-): Promise<KeyRecord[]> {
-  const all: KeyRecord[] = [];
-  for (;;) {
-    const after = all.at(-1)?.key;
-    const place = after === undefined ? {} : { after };
-    const { records, more } = await client.call("kv.range", { ...span, ...place, revision });
-    all.push(...records);
-    if (!more) return all;
-  }
-}
+Each key that existed at the revision returns with the value that it had when it
+was deleted. Keys that exist are left unchanged. Keys that had a lease or a TTL,
+including locks, are not restored. The revision must still be in the history.`;
 
 /** Returns false if the key exists. */
-async function putBack(client: Client, { key, value = "" }: KeyRecord): Promise<boolean> {
+async function putBack(client: Client, { key, value }: DeletedKey): Promise<boolean> {
   try {
     await client.call("kv.put", { key, value, prevExist: false });
     return true;
@@ -59,23 +43,25 @@ export function undelete(): Command {
     const { revision, all = false } = options;
     if (all !== (key === ""))
       return complain("specify either a KEY that is not empty, or --all for every key", options);
-    if (revision === undefined)
+    if (revision === undefined || revision === 0)
       return complain("specify --revision, with a revision at which the keys existed", options);
     return withContext(options, async ({ client, json, print, printJson, say }) => {
       const span = options.prefix === true || all ? { prefix: key } : { key };
-      const found = await recordsAt(client, span, revision);
+      // Read everything before the first write, which could push the revision out of the history.
+      const found = await deletedSince(client, span, revision);
       // Without its lease, a key would never expire, and the key of a lock would block the lock.
-      const wanted = found.filter(({ lease }) => lease === undefined);
+      const wanted = found.deleted.filter(({ lease }) => lease === undefined);
       let restored = 0;
       for (let at = 0; at < wanted.length; at += AT_ONCE) {
         const puts = wanted.slice(at, at + AT_ONCE).map(record => putBack(client, record));
         restored += (await Promise.all(puts)).filter(Boolean).length;
       }
-      const [existing, leased] = [wanted.length - restored, found.length - wanted.length];
+      const existing = found.existing + wanted.length - restored;
+      const leased = found.deleted.length - wanted.length;
       if (json) printJson({ restored, existing, leased });
       else {
         print(`restored ${plural(restored, "key")}`);
-        if (found.length === 0) say(`no such key existed at revision ${revision}`);
+        if (restored + existing + leased === 0) say(`no such key existed at revision ${revision}`);
         if (existing > 0) say(`left ${plural(existing, "existing key")} unchanged`);
         if (leased > 0) say(`skipped ${plural(leased, "key")} that had a lease or a TTL`);
       }
