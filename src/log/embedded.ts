@@ -139,6 +139,10 @@ class EmbeddedLog implements ReplicatedLog {
     this.#running?.resumeApplying();
   }
 
+  storeCommitIndex(): void {
+    this.#running?.storeCommitIndex();
+  }
+
   beginSnapshot(index: LogIndex): SnapshotSink | null {
     return this.#activeOrReplaying?.beginSnapshot(index) ?? null;
   }

@@ -136,8 +136,8 @@ export class Loop {
     this.wake();
   }
 
-  /** Prepares for a graceful shutdown. Call it before {@link stop}. */
-  finish(): void {
+  /** A graceful shutdown calls this before {@link stop}. */
+  storeCommitIndex(): void {
     if (!this.#stopped && !this.#frozen) this.#persistQueue.noteCommitted();
   }
 

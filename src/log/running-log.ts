@@ -314,6 +314,10 @@ export class RunningLog {
     this.#loop.wake();
   }
 
+  storeCommitIndex(): void {
+    this.#loop.storeCommitIndex();
+  }
+
   resumeApplying(): void {
     this.#loop.wake();
   }
@@ -388,7 +392,7 @@ export class RunningLog {
 
   /** Makes the final write before a graceful {@link halt}. */
   finish(): void {
-    if (!this.#halted) this.#loop.finish();
+    if (!this.#halted) this.#loop.storeCommitIndex();
   }
 
   /** Stops all sending, writing and applying. */

@@ -24,15 +24,19 @@ export const ONLY_METRICS: Failure = {
 export function addMetrics(app: FastifyInstance, context: ApiContext, metrics: Metrics): void {
   const scrapes = new Scrapes(context, () => metrics.render());
   getOn(app)("/metrics", (request, reply) => {
-    identify(context, request, () => {
+    const scrape = (): void => {
       const refused = context.coordinator.refusalOf(callerOf(request).caller ?? null);
-      if (refused !== null) return sendFailure(context, reply, refused);
+      if (refused !== null) {
+        sendFailure(context, reply, refused);
+        return;
+      }
       const isAccepted = scrapes.add(result => {
         if (result instanceof Error) void reply.send(result);
         else void reply.header("content-type", metrics.contentType).send(result);
       });
       if (!isAccepted) sendFailure(context, reply, TOO_MANY_SCRAPES);
-    });
+    };
+    identify(context, request, () => context.coordinator.afterStartup(scrape));
   });
 }
 

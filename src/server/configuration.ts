@@ -76,6 +76,8 @@ export interface Configuration {
   readonly preferredLeader?: boolean;
   /** Whether small writes to the log may block the main thread. */
   readonly blockingWrites?: boolean;
+  /** See `ReplicaOptions.expectsAccessControl`. */
+  readonly expectAccessControl?: boolean;
   /** The directory of zone files that replace the built-in rules, in the whole process. */
   readonly zoneDirectory?: string | null;
   readonly logLevel: string;
@@ -462,6 +464,7 @@ export function configurationFrom(
     ...electionSettings(flags),
     maxConnections: whole("max-connections", flags.maxConnections, CONNECTIONS, "a whole number"),
     socketThreads: whole("socket-threads", flags.socketThreads, SOCKET_THREADS, "a whole number"),
+    expectAccessControl: isOn("expect-access-control", flags.expectAccessControl),
     blockingWrites: isOn("blocking-writes", flags.blockingWrites),
     logLevel: logLevelOf(flags),
     forceNewCluster: isOn("force-new-cluster", flags.forceNewCluster),

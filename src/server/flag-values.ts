@@ -50,6 +50,7 @@ export interface Flags {
   readonly peerClientCertAuth?: boolean | string;
   readonly autoTls?: boolean | string;
   readonly peerAutoTls?: boolean | string;
+  readonly expectAccessControl?: boolean | string;
   readonly blockingWrites?: boolean | string;
   readonly preferredLeader?: boolean | string;
   readonly insecure?: boolean | string;

@@ -178,6 +178,11 @@ const SWITCHES: readonly (readonly [flag: string, says: string])[] = [
     "preferred-leader",
     "take over from a leader without this flag once this member has been healthy for 30 s",
   ],
+  [
+    "expect-access-control",
+    "assume that access control is enabled until a leader is reachable; for a member that was " +
+      "down during holdfast auth enable",
+  ],
   ["insecure", "allow unauthenticated access on addresses other than loopback"],
   [
     "force-new-cluster",

@@ -176,6 +176,10 @@ export class FakeCoordinator implements Coordinator {
     done(null);
   }
 
+  afterStartup(run: () => void): void {
+    run();
+  }
+
   refusalOf(): Failure | null {
     return null;
   }

@@ -26,6 +26,7 @@ export function observed(log: ReplicatedLog, observer: Observer): ReplicatedLog 
     confirmLeadership: done => log.confirmLeadership(done),
     leadership: () => log.leadership(),
     resumeApplying: () => log.resumeApplying?.(),
+    storeCommitIndex: () => log.storeCommitIndex?.(),
     request: (node, question, done) => log.request(node, question, done),
     beginSnapshot: index => {
       const sink = log.beginSnapshot(index);

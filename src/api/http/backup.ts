@@ -85,7 +85,7 @@ export function addBackup(
         // The permission may have just been granted through another node, and this node may not
         // have applied the change yet. Catch up with the leader before rejecting the request.
         if (refusal() !== null && !isLocal) coordinator.probe(() => run(begin));
-        else begin();
+        else coordinator.afterStartup(() => run(begin));
       }),
     );
   });

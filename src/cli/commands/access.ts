@@ -70,23 +70,28 @@ interface EnableOptions extends CommonOptions {
   readonly report?: boolean;
 }
 
+/** Enabling must not wait for these members, because all others would stay open too. */
+const unprotectedText = (members: readonly string[]): string =>
+  `warning: unreachable, and not protected yet: ${members.map(printable).join(", ")}. Until such a ` +
+  "member reaches a leader, it serves its existing data without a login. To prevent that, start " +
+  "or restart it with --expect-access-control";
+
 async function enable(context: Context, options: EnableOptions): Promise<number> {
   const { client } = context;
   const mode = options.report === true ? "report" : "on";
   const configure = () => client.call("auth.configure", { mode });
-  let changed: boolean;
-  try {
-    ({ changed } = await configure());
-  } catch (error) {
+  const { changed, unreachableMembers } = await configure().catch(async error => {
     if (!isAbsent(error)) throw error;
     await makeRoot(context, options);
-    ({ changed } = await configure());
-  }
+    return configure();
+  });
   const done =
     mode === "on"
       ? "access control is enabled; log in with --user or use a token"
       : "all requests are still allowed; the audit log records those that would be denied";
-  return reportChange(context, changed, done);
+  const exitCode = reportChange(context, changed, done);
+  if (unreachableMembers !== undefined) context.say(unprotectedText(unreachableMembers));
+  return exitCode;
 }
 
 const authCommands: readonly MakeCommand[] = [

@@ -39,6 +39,12 @@ export class KeyspaceHashes {
   async #make(revision: number | null, call: RpcCall): Promise<KeyspaceHash> {
     const { coordinator } = this.#backend.context;
     const copy = await settled<KeyspaceCopy>(done => coordinator.copyKeyspace(revision, done));
+    // Taking the copy may have made the node catch up with a change of the permissions.
+    const refused = coordinator.refusalOf(call.caller, true);
+    if (refused !== null) {
+      copy.release();
+      throw errorOf(refused);
+    }
     return this.#hash(copy, call).finally(() => copy.release());
   }
 

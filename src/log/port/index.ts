@@ -293,6 +293,8 @@ export interface ReplicatedLog {
    * wakes a sleeping log, which then calls `idleUntilMs` again.
    */
   resumeApplying?(): void;
+  /** Starts to store the commit index now, so that a restart replays the entries applied so far. */
+  storeCommitIndex?(): void;
   /**
    * Sends a request to `node`, which may be this node. Calls `done` with the response, or with null
    * if the connection is down, breaks or times out. A null result leaves it unknown whether the

@@ -93,6 +93,12 @@ export const AuthConfigureParams = record({ mode: Mode });
 export const AuthConfigureResult = record({
   mode: Mode,
   changed: flag("False if the call had nothing to change."),
+  unreachableMembers: Type.Optional(
+    Type.Array(text("A member's name."), {
+      description:
+        "The members that were unreachable when this call enabled access control. They do not enforce permissions until they reach a leader.",
+    }),
+  ),
 });
 
 export const UserParams = record({ user: User });

@@ -391,6 +391,11 @@ export interface Coordinator {
   /** Calls `done` once the node knows the access control mode, or with a retryable failure. */
   confirmAccessMode(done: (failure: Failure | null) => void): void;
   /**
+   * Calls `run` once a restarted node has had the time to learn the access control mode. A request
+   * for the node's own state must wait for this before it calls `refusalOf`.
+   */
+  afterStartup(run: () => void): void;
+  /**
    * Authorizes a request that is open to any user, or to any administrator if `isForAdmins` is set.
    * Returns the denial or `startingRefusal`, or null if the request is allowed.
    */

@@ -12,6 +12,7 @@ import { BackupTimes } from "../diagnosis/backups/backup-times.js";
 import { Diagnosis } from "../diagnosis/diagnosis.js";
 import { Audit } from "../features/access/audit.js";
 import { Identification } from "../features/access/identification.js";
+import { ModeCheck } from "../features/access/mode-check.js";
 import { Rechecks } from "../features/access/rechecks.js";
 import { Activity } from "../features/activity/activity.js";
 import { RunWaits } from "../features/jobs/run-waits.js";
@@ -210,6 +211,7 @@ function lateParts(core: ReplicaCore, options: ReplicaOptions, scheduler: FlushS
       options.localAdminToken ?? null,
       options.confirmsAccessMode === true,
     ),
+    modeCheck: new ModeCheck(core, options.expectsAccessControl === true),
     fingerprints: new Fingerprints(core),
     diagnosis: new Diagnosis(
       core,

@@ -48,6 +48,8 @@ export interface ReplicaOptions {
    * when a request depends on the mode.
    */
   readonly confirmsAccessMode?: boolean;
+  /** If true, the node does not trust a mode other than "on" before it has heard from a leader. */
+  readonly expectsAccessControl?: boolean;
   /** True if this start ignored `--force-new-cluster`. The advice for a lost quorum says so. */
   readonly ignoredForce?: boolean;
   /** Receives routine messages for the operator. */

@@ -36,6 +36,7 @@ class Running implements Replica, LogHost {
       skipped.started(() => {
         if (core.life.phase === "starting") core.life.phase = "running";
         forwardingServer.leadershipChanged(core.log.leadership());
+        core.modeCheck.started();
         turns.startTicks();
         done(null);
       });
@@ -133,6 +134,7 @@ class Running implements Replica, LogHost {
     const { core, firstLinks } = this.#parts;
     core.serving.leadershipChanged();
     firstLinks.leadershipChanged(now);
+    core.modeCheck.leadershipChanged();
     if (core.gate.isClosed) core.keepAlives.leadershipChanged();
     core.gate.run(() => this.#leadershipChanged(now));
   }

@@ -26,6 +26,7 @@ import type { BackupTimes } from "../diagnosis/backups/backup-times.js";
 import type { Diagnosis } from "../diagnosis/diagnosis.js";
 import type { Audit } from "../features/access/audit.js";
 import type { Identification } from "../features/access/identification.js";
+import type { ModeCheck } from "../features/access/mode-check.js";
 import type { Rechecks } from "../features/access/rechecks.js";
 import type { Activity } from "../features/activity/activity.js";
 import type { RunWaits } from "../features/jobs/run-waits.js";
@@ -106,6 +107,7 @@ class LateParts extends EarlyParts {
   readonly lockMetrics!: LockMetrics;
   readonly watches!: WatchHub;
   readonly identification!: Identification;
+  readonly modeCheck!: ModeCheck;
   readonly fingerprints!: Fingerprints;
   readonly diagnosis!: Diagnosis;
   readonly activity!: Activity;

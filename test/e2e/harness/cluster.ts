@@ -76,10 +76,10 @@ export class Node {
   }
 
   /** `program`: another release of the server. */
-  start(program: string = PROGRAMS.server): void {
+  start(program: string = PROGRAMS.server, moreFlags: readonly string[] = []): void {
     if (this.#child !== null) throw new Error(`${this.name} runs already`);
     const log = openSync(this.logFile, "a");
-    const words = [process.execPath, program, ...this.#flags];
+    const words = [process.execPath, program, ...this.#flags, ...moreFlags];
     // The shell replaces itself by the node, so signals and the process id are the node's.
     if (this.#openFiles !== null)
       words.unshift("sh", "-c", `ulimit -n ${this.#openFiles} && exec "$@"`, "sh");

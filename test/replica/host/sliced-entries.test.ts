@@ -2,7 +2,6 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import { Writer } from "../../../src/base/codec.js";
 import { nodeId } from "../../../src/base/ids.js";
-import { Identification } from "../../../src/replica/features/access/identification.js";
 import { LeaseRpc } from "../../../src/replica/features/leases/lease-rpc.js";
 import type { ReplicaLimits } from "../../../src/replica/index.js";
 import { Gate } from "../../../src/replica/kernel/gate/gate.js";
@@ -70,17 +69,19 @@ test("with access control, an unknown lease does not delay the others in a keep-
   expect(s.result(alone)).toMatchObject({ leases: [{ lease: "dead", ended: {} }] });
 });
 
-test("an unknown lease waits for the delete until the node knows its access control mode", () => {
-  const { s, holders, begin } = halfDeleted();
-  const knowsMode = vi.spyOn(Identification.prototype, "knowsMode", "get").mockReturnValue(false);
-  onTestFinished(() => knowsMode.mockRestore());
-  begin();
-  const request = vi.spyOn(LeaseRpc.prototype, "request");
-  onTestFinished(() => request.mockRestore());
-  holders[1]!.call("lease.keepalive", { leases: ["dead"] });
-  s.loop.advance(20);
-  expect(request).not.toHaveBeenCalled();
-});
+test.each(["deliver", "lose"] as const)(
+  "an unknown lease passes the delete only if the leader confirms the access control mode (%s)",
+  fate => {
+    const { s, holders, begin } = halfDeleted();
+    s.logs.askFate = (_from, _to, [, code]) => (code === RPC.enforcedRevision ? fate : "deliver");
+    begin();
+    const request = vi.spyOn(LeaseRpc.prototype, "request");
+    onTestFinished(() => request.mockRestore());
+    holders[1]!.call("lease.keepalive", { leases: ["dead"] });
+    s.loop.advance(20);
+    expect(request).toHaveBeenCalledTimes(fate === "deliver" ? 1 : 0);
+  },
+);
 
 test("a lease that the delete ends does not delay the other leases of a keep-alive", () => {
   const { s, owner, lease, ended, deletion, begin } = halfDeleted();

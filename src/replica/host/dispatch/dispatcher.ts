@@ -21,8 +21,7 @@ import { OPERATIONS } from "./table.js";
 function admit<Name extends OperationName>(call: PendingCall<Name>, run: () => void): void {
   const { machine } = call.core;
   const { access } = machine;
-  const mayBeStale = access.mode !== "on" && isUnconfirmedChange(call);
-  if (access.mode === "off" && !mayBeStale) {
+  if (access.mode === "off") {
     run();
     return;
   }
@@ -31,7 +30,6 @@ function admit<Name extends OperationName>(call: PendingCall<Name>, run: () => v
   const isEnforced = access.mode === "on";
   if (
     refused === null &&
-    !mayBeStale &&
     !(isEnforced && isCheckedOnlyOnce(call.operation, call.params, machine))
   ) {
     run();
@@ -48,16 +46,16 @@ function admit<Name extends OperationName>(call: PendingCall<Name>, run: () => v
 }
 
 /**
- * Whether the call is a write that no other node checks, on a node that may have been down while
- * access control was enabled.
+ * Whether the call is a write that no other node checks, on a node that may not have learned yet
+ * that access control is enabled.
  */
-function isUnconfirmedChange<Name extends OperationName>(call: PendingCall<Name>): boolean {
+function needsCurrentMode<Name extends OperationName>(call: PendingCall<Name>): boolean {
   const { core, operation, params } = call;
-  const { kind, access } = OPERATION_TABLE[operation];
-  const isChange = isKeepAlive(call) || (access === "synced" && kind === "write");
-  if (!isChange || core.identification.knowsMode) return false;
+  if (core.modeCheck.isCurrent) return false;
   // A lease that this node does not know may have been granted with access control.
   if (operation === "lease.keepalive") return isCheckedOnlyOnce(operation, params, core.machine);
+  const { kind, access } = OPERATION_TABLE[operation];
+  if (access !== "synced" || kind !== "write") return false;
   // Without a link to a leader, such a write fails immediately.
   const { leader } = core.log.leadership();
   const link = core.log.status().peers.find(({ id }) => id === leader);
@@ -84,10 +82,10 @@ const isKeepAlive = (call: { operation: string }): call is PendingCall<"lease.ke
  * that this node does not know may belong to another user, so only the known leases are renewed.
  */
 function passGate(call: PendingCall<"lease.keepalive">): boolean {
-  const { machine, identification } = call.core;
+  const { machine } = call.core;
   if (denialOfCall(call) !== null) return false;
   const { leases } = machine.possiblyHalfApplied;
-  const isOpen = machine.access.mode !== "on" && identification.knowsMode;
+  const isOpen = machine.access.mode !== "on";
   const isChecked = (lease: string): boolean => isOpen || leases.has(lease);
   if (!leasesOf(call.params).some(isChecked)) return false;
   keepAliveOnly(call, isChecked);
@@ -112,8 +110,30 @@ function start<Name extends OperationName>(call: PendingCall<Name>): void {
   const { core, operation, params, connection } = call;
   const { proposals } = core;
   const { nextNumber } = proposals;
+  const unchecked = readsOwnState(call) ? core.modeCheck.refusalOf(call.caller) : null;
+  if (unchecked !== null) {
+    call.fail(unchecked);
+    return;
+  }
   admit(call, () => OPERATIONS[operation].run(call, params));
   if (proposals.nextNumber > nextNumber) connection.lastProposal = proposals.nextNumber - 1;
+}
+
+function enter<Name extends OperationName>(call: PendingCall<Name>, room: WaitingRoom): void {
+  if (!call.core.gate.holdsClients) start(call);
+  else if (!(isKeepAlive(call) && passGate(call))) waitAtGate(call, room);
+}
+
+/** Postpones a call that this node's access control mode may be too old for. */
+function enterWithMode<Name extends OperationName>(call: PendingCall<Name>, room: WaitingRoom) {
+  const { modeCheck } = call.core;
+  const run = (): void => {
+    if (!call.connection.hasLeft) enter(call, room);
+  };
+  if (needsCurrentMode(call))
+    modeCheck.confirm({ run, fail: failure => call.fail(failure), account: call.context.account });
+  else if (!modeCheck.isStartupOver && readsOwnState(call)) modeCheck.afterStartup(run);
+  else enter(call, room);
 }
 
 export const dispatcher = (core: ReplicaCore, room = new WaitingRoom(core.limits)): Dispatcher => ({
@@ -125,8 +145,7 @@ export const dispatcher = (core: ReplicaCore, room = new WaitingRoom(core.limits
     // queueing them.
     if (failure !== null) call.fail(failure);
     else if (isTooEarly(call)) call.fail(starting());
-    else if (!core.gate.holdsClients) start(call);
-    else if (!(isKeepAlive(call) && passGate(call))) waitAtGate(call, room);
+    else enterWithMode(call, room);
     return call;
   },
   leaseStatuses: (leases, done) => reportLeaseStatus(core, leases, done),

@@ -86,7 +86,13 @@ export class NodeCoordinator implements Coordinator {
   }
 
   refusalOf(caller: Caller | null, isForAdmins = false): Failure | null {
-    return this.startingRefusal() ?? denialOfCaller(this.#core, caller ?? UNKNOWN, isForAdmins);
+    const who = caller ?? UNKNOWN;
+    const unchecked = this.startingRefusal() ?? this.#core.modeCheck.refusalOf(who);
+    return unchecked ?? denialOfCaller(this.#core, who, isForAdmins);
+  }
+
+  afterStartup(run: () => void): void {
+    this.#core.modeCheck.afterStartup(run);
   }
 
   startingRefusal(): Failure | null {

@@ -86,6 +86,7 @@ export class Turns {
     const isStarting = this.#tickedMs === Number.POSITIVE_INFINITY && !shutdown.isOver;
     if (isStarting && snapshots.isWanted) snapshots.look(core.time.nowMs());
     entries.turnEnded();
+    core.modeCheck.applied();
     grants.turnEnded();
     // Before answering the callers, append any batch that was held back until earlier entries were
     // committed.
@@ -168,6 +169,7 @@ export class Turns {
     core.remaining.tick(nowMs);
     leader.keepAlives.tick();
     core.reads.tick(nowMs);
+    core.modeCheck.tick();
     core.waits.tick(nowMs);
     core.itemWaits.tick(nowMs);
     core.runWaits.tick(nowMs);

@@ -42,6 +42,7 @@ export const gatedLog = (log: ReplicatedLog, gate: Gate): ReplicatedLog => ({
   confirmLeadership: done => log.confirmLeadership(gate.guard(done)),
   leadership: () => log.leadership(),
   resumeApplying: () => log.resumeApplying?.(),
+  storeCommitIndex: () => log.storeCommitIndex?.(),
   request(node, request, done, isUrgent) {
     const guarded = gate.guard(done);
     // The log may reuse the bytes of a response after the callback has returned.

@@ -19,11 +19,17 @@ type Respond = (bytes: Uint8Array) => void;
 /** Handles an incoming request whose request code has already been read. */
 type RawHandler = (from: Reader, respond: Respond) => void;
 
+const FOR_KEEP_ALIVES: ReadonlySet<number> = new Set([
+  RPC.keepAlive,
+  RPC.keepAliveWithDeadlines,
+  RPC.enforcedRevision,
+]);
+
 export interface PeerRpcPorts {
   readonly log: Pick<ReplicatedLog, "leadership" | "request">;
   readonly bytes: Bytes;
   readonly self: () => NodeId;
-  /** Holds back all requests and replies except keep-alives. `log` must not be gated itself. */
+  /** Holds back all requests and replies that no keep-alive needs. `log` must not be gated. */
   readonly gate?: Pick<Gate, "isClosed" | "run">;
   /** Limits the requests that wait at the gate. */
   readonly room?: WaitingRoom;
@@ -85,7 +91,7 @@ export class PeerRpc {
 
   #mustWait(code: number): boolean {
     const isClosed = this.#ports.gate?.isClosed === true;
-    return isClosed && code !== RPC.keepAlive && code !== RPC.keepAliveWithDeadlines;
+    return isClosed && !FOR_KEEP_ALIVES.has(code);
   }
 
   /** Calls `done` once, with null if the reply was lost or invalid. */

@@ -26,6 +26,8 @@ export const RPC = {
   /** Nodes that run 0.5.0 do not answer the following requests. */
   offerToLead: 70,
   keepLeadership: 71,
+  /** Nodes that run 0.7.0 do not answer the following request. */
+  enforcedRevision: 80,
 } as const;
 
 const VERSION = 1;

@@ -1,13 +1,18 @@
-/** A member that has not learned since its start that access control is enabled. */
-import { expect, test, vi } from "vitest";
-import { Cluster } from "../../cluster.js";
+/** A member that has not learned that access control is enabled. */
+import { expect, onTestFinished, test, vi } from "vitest";
+import { ModeCheck } from "../../../../src/replica/features/access/mode-check.js";
+import { RPC } from "../../../../src/replica/kernel/rpc/wire.js";
+import { ADMIN_TOKEN, Cluster } from "../../cluster.js";
 
 const ROOT = { user: "root", password: "secret of root" };
 
-/** Node 3 has applied nothing. */
-function withStaleMember() {
+const OWN_STATE = { prefix: "", consistency: "serializable" } as const;
+
+/** Node 3 applies nothing after `prepare`. */
+function withStaleMember(prepare: (s: Cluster) => void = () => {}) {
   const s = new Cluster(3);
   const log = s.log(3);
+  prepare(s);
   log.lagging = true;
   s.loop.runUntil(() => s.code(s.client().call("user.add", ROOT)) === "ok", 5_000);
   s.result(s.client().call("auth.configure", { mode: "on" }));
@@ -19,23 +24,134 @@ function withStaleMember() {
   return { s, log, token, catchUp, coordinator: s.replicas[2]!.coordinator };
 }
 
-test("an anonymous caller cannot change the members through it", () => {
-  const { s, catchUp } = withStaleMember();
-  const onChange = vi.spyOn(s.log(1), "onChange");
-  const removal = s.client(3).call("cluster.remove", { member: "2" });
-  s.loop.advance(200);
-  catchUp();
-  expect(s.code(removal)).toBe("NOT_AUTHENTICATED");
-  expect(onChange).not.toHaveBeenCalled();
+const caughtUpOnce = (s: Cluster): void =>
+  void s.result(s.client(3).call("kv.range", { prefix: "" }));
+
+/** A leader that runs 0.7.0 does not answer the question about its mode. */
+function withOldLeader(s: Cluster): void {
+  s.logs.askFate = (_from, _to, [, code]) => (code === RPC.enforcedRevision ? "lose" : "deliver");
+}
+
+const SITUATIONS = [
+  ["after its start", () => {}],
+  ["after it had caught up once", caughtUpOnce],
+  ["with a leader of 0.7.0", withOldLeader],
+] as const;
+
+test.each(SITUATIONS)(
+  "an anonymous caller cannot change the members through it %s",
+  (_, prepare) => {
+    const { s, catchUp } = withStaleMember(prepare);
+    const onChange = vi.spyOn(s.log(1), "onChange");
+    const removal = s.client(3).call("cluster.remove", { member: "2" });
+    s.loop.advance(200);
+    catchUp();
+    expect(s.code(removal)).toBe("NOT_AUTHENTICATED");
+    expect(onChange).not.toHaveBeenCalled();
+  },
+);
+
+test.each(SITUATIONS)(
+  "an anonymous caller cannot renew a user's lease through it %s",
+  (_, prepare) => {
+    const { s, token, catchUp } = withStaleMember(prepare);
+    const { lease } = s.result(s.known({ token }).call("lease.grant", { ttlMs: 60_000 }));
+    const renewal = s.client(3).call("lease.keepalive", { lease });
+    s.loop.advance(200);
+    catchUp();
+    expect(s.code(renewal)).toBe("NOT_AUTHENTICATED");
+  },
+);
+
+test("without access control, a lagging member renews an unknown lease without catching up", () => {
+  const s = new Cluster(3);
+  s.log(3).lagging = true;
+  const { lease } = s.result(s.client().call("lease.grant", { ttlMs: 60_000 }));
+  const renewal = s.client(3).call("lease.keepalive", { lease });
+  s.loop.advance(10);
+  expect(renewal.outcome).toMatchObject({ ok: true });
 });
 
-test("an anonymous caller cannot renew a user's lease through it", () => {
-  const { s, token, catchUp } = withStaleMember();
-  const { lease } = s.result(s.known({ token }).call("lease.grant", { ttlMs: 60_000 }));
+test("an answer of the leader does not cover a call that arrived after the question", () => {
+  const s = new Cluster(3);
+  s.loop.advance(100);
+  s.log(3).lagging = true;
+  const answers: (() => void)[] = [];
+  const request = s.log(3).request.bind(s.log(3));
+  const delayed = vi
+    .spyOn(s.log(3), "request")
+    .mockImplementationOnce((node, question, done) =>
+      request(node, question, answer => answers.push(() => done(answer))),
+    );
+  s.client(3).call("lease.keepalive", { lease: "dead" });
+  s.loop.runUntil(() => answers.length > 0, 100);
+  delayed.mockRestore();
+  s.result(s.client().call("user.add", ROOT));
+  s.result(s.client().call("auth.configure", { mode: "on" }));
+  const admin = s.known({ token: ADMIN_TOKEN });
+  const { lease } = s.result(admin.call("lease.grant", { ttlMs: 60_000 }));
   const renewal = s.client(3).call("lease.keepalive", { lease });
-  s.loop.advance(200);
+  answers[0]?.();
+  expect(s.code(renewal)).toBe("UNAVAILABLE");
+});
+
+test("it hides its own state once a leader has told it of access control", () => {
+  const { s, log, coordinator, catchUp } = withStaleMember(caughtUpOnce);
+  const admin = s.known({ token: ADMIN_TOKEN }, 3);
+  const known = log.leadership();
+  log.see({ ...known, leader: null });
+  log.see(known);
+  s.loop.advance(10);
+  log.see({ ...known, leader: null });
+  expect(s.code(s.client(3).call("kv.range", OWN_STATE))).toBe("UNAVAILABLE");
+  expect(coordinator.refusalOf(null)).toMatchObject({ code: "UNAVAILABLE" });
+  expect(s.code(admin.call("kv.range", OWN_STATE))).toBe("ok");
+  log.see(known);
+  s.result(s.known({ token: ADMIN_TOKEN }).call("auth.configure", { mode: "off" }));
   catchUp();
-  expect(s.code(renewal)).toBe("NOT_AUTHENTICATED");
+  s.loop.advance(10);
+  expect(s.code(s.client(3).call("kv.range", OWN_STATE))).toBe("ok");
+});
+
+/** Node 3 has missed `auth enable`, and has just started with its data, but without a leader. */
+function withRestartedMember() {
+  const started = vi.spyOn(ModeCheck.prototype, "started");
+  onTestFinished(() => started.mockRestore());
+  const asking = vi.spyOn(ModeCheck.prototype, "leadershipChanged").mockReturnValue();
+  const stale = withStaleMember(s =>
+    s.result(s.client(3).call("kv.put", { key: "secret", value: "x" })),
+  );
+  asking.mockRestore();
+  const { s, log } = stale;
+  const known = log.leadership();
+  log.see({ ...known, leader: null });
+  (started.mock.contexts[2] as ModeCheck).started();
+  const read = s.client(3).call("kv.range", OWN_STATE);
+  s.loop.advance(300);
+  return { ...stale, read, findLeader: () => log.see(known) };
+}
+
+test("a restarted member waits for a leader before it serves its own state", () => {
+  const { s, read, findLeader } = withRestartedMember();
+  findLeader();
+  expect(s.code(read)).toBe("UNAVAILABLE");
+});
+
+test("a restarted member that finds no leader serves its own state after a second", () => {
+  const { s, read } = withRestartedMember();
+  s.loop.advance(800);
+  expect(read.outcome).toMatchObject({ ok: true, result: { records: [{ key: "secret" }] } });
+});
+
+test("a member stores the commit index as soon as it has applied the change, and only then", () => {
+  const { s, log, catchUp } = withStaleMember();
+  const storeCommitIndex = vi.fn();
+  Object.assign(log, { storeCommitIndex });
+  s.loop.advance(100);
+  expect(storeCommitIndex).not.toHaveBeenCalled();
+  catchUp();
+  s.loop.advance(100);
+  expect(storeCommitIndex).toHaveBeenCalledOnce();
 });
 
 test("a write whose token could not be checked fails with a retryable error", () => {

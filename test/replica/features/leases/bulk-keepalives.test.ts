@@ -115,9 +115,6 @@ test("a slow leader is sent only a part of a flood, and the rest is dropped with
 test("without a leader, the keep-alives of a client that has gone are dropped", () => {
   const { s, send } = withLease(2);
   const account = new Account();
-  // A real node does this as soon as it knows a leader.
-  for (const { coordinator } of s.replicas) coordinator.confirmAccessMode(() => {});
-  s.loop.advance(100);
   s.logs.depose();
   const [gone, healthy] = [[...send(1, 1, account), ...send(1, 100, account)], send(1, 100)];
   account.close();

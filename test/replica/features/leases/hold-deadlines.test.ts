@@ -1,6 +1,5 @@
 /** Grants, claims and keep-alives state the deadlines at which the cluster will end a hold. */
-import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { Identification } from "../../../../src/replica/features/access/identification.js";
+import { describe, expect, it } from "vitest";
 import { withoutUnreportedBreaks } from "../../../../src/replica/features/leases/methods.js";
 import { SINCE } from "../../../../src/state/index.js";
 import { type Asked, type Client, Cluster } from "../../cluster.js";
@@ -138,9 +137,6 @@ describe("A keep-alive", () => {
   });
 
   it("renews no lease with a break through a node that has not learned the entry format", () => {
-    // The node stands for one that had caught up before the format was raised.
-    const knowsMode = vi.spyOn(Identification.prototype, "knowsMode", "get").mockReturnValue(true);
-    onTestFinished(() => knowsMode.mockRestore());
     const s = new Cluster(3);
     s.log(2).lagging = true;
     s.loop.advance(1_000);

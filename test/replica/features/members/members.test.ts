@@ -1,4 +1,5 @@
 /** Membership changes, from a call on any node to the leader's log and back. */
+
 import fc from "fast-check";
 import { describe, expect, it, test } from "vitest";
 import { Reader, Writer } from "../../../../src/base/codec.js";
@@ -14,6 +15,7 @@ import type {
   MemberReply,
   MemberRequest,
 } from "../../../../src/replica/features/members/request.js";
+import { RPC } from "../../../../src/replica/kernel/rpc/wire.js";
 import { nodeBytes } from "../../../../src/server/ports/index.js";
 import { type Client, Cluster } from "../../cluster.js";
 
@@ -218,14 +220,20 @@ describe("a change", () => {
   // well, the change was made.
   it("that removes the leader is known to the requesting node, and only then", () => {
     const { s } = setting(null);
-    // A node that has caught up forwards a change without waiting for a read.
-    for (const node of [FOLLOWER, 3]) s.result(s.client(node).call("kv.range", { prefix: "" }));
-    s.logs.askFate = () => "lose answer";
     const all = s.log(FOLLOWER).members();
+    /** The node's members change to `after` once the node has forwarded the request. */
+    const losingAnswer = (node: number, after: typeof all) => {
+      s.log(node).members = () => all;
+      s.logs.askFate = (_from, _to, question) => {
+        if (question[1] !== RPC.members) return "deliver";
+        s.log(node).members = () => after;
+        return "lose answer";
+      };
+      return s.client(node);
+    };
+    const without = (gone: number) => all.filter(({ id }) => id !== gone);
     const ask = (gone: number, member: string) => {
-      s.log(FOLLOWER).members = () => all;
-      const call = s.client(FOLLOWER).call("cluster.remove", { member });
-      s.log(FOLLOWER).members = () => all.filter(({ id }) => id !== gone);
+      const call = losingAnswer(FOLLOWER, without(gone)).call("cluster.remove", { member });
       return { code: s.code(call), outcome: call.outcome };
     };
     const known = ask(LEADER, "n1");
@@ -233,16 +241,14 @@ describe("a change", () => {
     expect(ask(0, "n1").code).toBe("OUTCOME_UNKNOWN"); // the leader is a member still
     expect(ask(3, "n3").code).toBe("OUTCOME_UNKNOWN"); // that may be cut from the log again
     expect(ask(LEADER, "n3").code).toBe("OUTCOME_UNKNOWN"); // it went by another change
-    const promote = s.client(3).call("cluster.promote", { member: "n2", replacing: "n1" });
-    s.log(3).members = () => all.filter(({ id }) => id !== LEADER);
+    const replacing = { member: "n2", replacing: "n1" };
+    const promote = losingAnswer(3, without(LEADER)).call("cluster.promote", replacing);
     expect(s.result(promote).member).toBe("2");
     // Another request removed the leader, and the promotion did not happen.
-    s.log(3).members = () => all;
-    const other = s.client(3).call("cluster.promote", { member: "n2", replacing: "n1" });
-    s.log(3).members = () =>
-      all
-        .filter(({ id }) => id !== LEADER)
-        .map(one => (one.id === 2 ? { ...one, role: "learner" } : one));
+    const unpromoted = without(LEADER).map(one =>
+      one.id === 2 ? { ...one, role: "learner" as const } : one,
+    );
+    const other = losingAnswer(3, unpromoted).call("cluster.promote", replacing);
     expect(s.code(other)).toBe("OUTCOME_UNKNOWN");
   });
 

@@ -1,0 +1,192 @@
+/**
+ * Finds out whether access control was enabled by an entry that this node has not applied. Most
+ * calls need no such check, because they pass through the log or a read barrier.
+ *
+ * The node asks the leader, which takes one round trip however far the node lags. Catching up
+ * settles the question too, and is the only way if the leader runs 0.7.0.
+ */
+import type { ReplicatedLog } from "../../../log/port/index.js";
+import { bypassesPermissions, type StateMachine } from "../../../state/index.js";
+import type { Caller, ClientAccount, Failure } from "../../coordinator/index.js";
+import type { NodeTime } from "../../kernel/clock/time.js";
+import type { ReplicaLimits } from "../../kernel/limits.js";
+import type { Reads, ReadTask } from "../../kernel/reads/reads.js";
+import type { Method } from "../../kernel/rpc/method.js";
+import type { PeerRpc } from "../../kernel/rpc/peer-rpc.js";
+import { RPC } from "../../kernel/rpc/wire.js";
+
+/**
+ * Returns the access revision if the node enforces permissions, 0 if the serving leader does not,
+ * and null if the node cannot tell.
+ */
+const ENFORCED_REVISION: Method<true, number | null> = {
+  code: RPC.enforcedRevision,
+  isUrgent: true,
+  writeRequest: () => {},
+  readRequest: () => true,
+  writeReply: (to, revision) => {
+    to.boolean(revision !== null);
+    if (revision !== null) to.count(revision);
+  },
+  readReply: from => (from.boolean("isKnown") ? from.count("revision") : null),
+};
+
+const MAY_BE_ENFORCED: Failure = {
+  code: "UNAVAILABLE",
+  message:
+    "this node cannot check permissions until it has caught up with a leader; nothing was done, " +
+    "so retry on this or another node",
+};
+
+/** For this many election timeouts, a restarted node waits for a leader before it serves. */
+const STARTUP_TIMEOUTS = 2;
+
+export interface ModeCheckCore {
+  readonly machine: StateMachine;
+  readonly time: NodeTime;
+  readonly limits: Pick<ReplicaLimits, "electionTimeoutMs">;
+  readonly log: Pick<ReplicatedLog, "leadership" | "storeCommitIndex">;
+  readonly reads: Pick<Reads, "read" | "hasCaughtUp">;
+  readonly rpc: Pick<PeerRpc, "serve" | "callLeader">;
+}
+
+export interface ModeTask extends ReadTask {
+  readonly account?: ClientAccount | undefined;
+}
+
+export class ModeCheck {
+  readonly #core: ModeCheckCore;
+  /** Whether the operator has said that access control is enabled. */
+  readonly #isExpected: boolean;
+  /** The tasks that wait for an answer, each with the number of questions asked before it. */
+  readonly #waiting = new Map<number, { readonly task: ModeTask; readonly asked: number }>();
+  #nextTask = 0;
+  #asked = 0;
+  #isAsking = false;
+  #wasAnswered = false;
+  /** The highest access revision at which a leader has reported that it enforces permissions. */
+  #enforcedRevision = 0;
+  #startupEndsMs = 0;
+  #held: (() => void)[] = [];
+  #wasEnforcing = false;
+
+  constructor(core: ModeCheckCore, isExpected: boolean) {
+    this.#core = core;
+    this.#isExpected = isExpected;
+    core.rpc.serve(ENFORCED_REVISION, (_request, respond) => {
+      if (this.#isEnforcing) respond(core.machine.access.revision);
+      else respond(core.log.leadership().serving ? 0 : null);
+    });
+  }
+
+  get #isEnforcing(): boolean {
+    return this.#core.machine.access.mode === "on";
+  }
+
+  /** Whether this node's mode is current. A serving leader has applied all earlier terms. */
+  get isCurrent(): boolean {
+    return this.#isEnforcing || this.#core.log.leadership().serving;
+  }
+
+  /** Whether this node has learned the cluster's mode at any time since its start. */
+  get #hasHeard(): boolean {
+    return this.isCurrent || this.#wasAnswered || this.#core.reads.hasCaughtUp;
+  }
+
+  get #isBehind(): boolean {
+    return !this.#isEnforcing && this.#core.machine.access.revision < this.#enforcedRevision;
+  }
+
+  /** Returns a failure if the caller might not be allowed to read this node's own state. */
+  refusalOf(caller: Caller): Failure | null {
+    const mayBeEnforced = this.#isBehind || (this.#isExpected && !this.#hasHeard);
+    return mayBeEnforced && !bypassesPermissions(caller) ? MAY_BE_ENFORCED : null;
+  }
+
+  /**
+   * Runs the task once the leader has said that it does not enforce permissions, or this node has
+   * caught up. The task may run while an entry is half applied.
+   */
+  confirm(task: ModeTask): void {
+    // The read may wait for long after the leader has answered, so it must not refer to the task.
+    const id = this.#nextTask++;
+    this.#waiting.set(id, { task, asked: this.#asked });
+    this.#whenCaughtUp(id);
+    if (!this.#isAsking) this.#ask();
+  }
+
+  /**
+   * Postpones `run` while a restarted node is about to hear from a leader. The wait is limited,
+   * because operators need the node's own state most when there is no quorum.
+   */
+  afterStartup(run: () => void): void {
+    if (this.isStartupOver) run();
+    else this.#held.push(run);
+  }
+
+  get isStartupOver(): boolean {
+    return this.#hasHeard || this.#core.time.nowMs() >= this.#startupEndsMs;
+  }
+
+  started(): void {
+    const { machine, time, limits } = this.#core;
+    if (machine.isHalfApplied || machine.appliedIndex > 0)
+      this.#startupEndsMs = time.nowMs() + STARTUP_TIMEOUTS * limits.electionTimeoutMs;
+  }
+
+  leadershipChanged(): void {
+    this.#isAsking = false;
+    if (!this.#isEnforcing) this.#ask();
+  }
+
+  /** Called after entries were applied. A crash must not make this node forget the mode. */
+  applied(): void {
+    if (this.#isEnforcing && !this.#wasEnforcing) this.#core.log.storeCommitIndex?.();
+    this.#wasEnforcing = this.#isEnforcing;
+  }
+
+  tick(): void {
+    // The requests of a client that has gone no longer count towards the memory budget.
+    for (const [id, { task }] of this.#waiting)
+      if (task.account?.isGone === true) this.#take(id)?.fail(MAY_BE_ENFORCED);
+    if (this.#waiting.size === 0 && this.#isExpected && !this.#hasHeard)
+      this.confirm({ run: () => {}, fail: () => {} });
+    if (!this.#isAsking && (this.#waiting.size > 0 || !this.isStartupOver)) this.#ask();
+    if (this.#held.length === 0 || !this.isStartupOver) return;
+    const held = this.#held;
+    this.#held = [];
+    for (const run of held) run();
+  }
+
+  #whenCaughtUp(id: number): void {
+    this.#core.reads.read({
+      run: () => this.#take(id)?.run(),
+      fail: failure => this.#take(id)?.fail(failure),
+    });
+  }
+
+  #take(id: number): ReadTask | undefined {
+    const waiting = this.#waiting.get(id);
+    this.#waiting.delete(id);
+    return waiting?.task;
+  }
+
+  #ask(): void {
+    const number = ++this.#asked;
+    this.#isAsking = true;
+    const isSent = this.#core.rpc.callLeader(ENFORCED_REVISION, true, revision => {
+      if (number === this.#asked) this.#isAsking = false;
+      if (revision !== null) this.#answered(number, revision);
+    });
+    if (!isSent) this.#isAsking = false;
+  }
+
+  #answered(number: number, revision: number): void {
+    this.#wasAnswered = true;
+    this.#enforcedRevision = Math.max(this.#enforcedRevision, revision);
+    if (revision > 0) return;
+    // The answer says nothing about a task that arrived after the question.
+    for (const [id, { asked }] of this.#waiting) if (asked < number) this.#take(id)?.run();
+    if (!this.#isAsking && this.#waiting.size > 0) this.#ask();
+  }
+}
