@@ -95,6 +95,23 @@ describe("deleting below a prefix", () => {
     ]);
   });
 
+  test("the undo command names the endpoints that the deletion was given", async () => {
+    await run("put", "elsewhere", "x");
+    const url = `${cluster.endpoints[0]}/`;
+    const { shown } = await delInTerminal("elsewhere", "--endpoints", url);
+    expect(shown).toMatch(new RegExp(`undelete elsewhere --revision \\d+ --endpoints '?${url}`));
+  });
+
+  test("undelete reads every page", async () => {
+    const value = "x".repeat(1_400_000);
+    for (const at of [1, 2, 3, 4]) await post("/v1/kv/put", { key: `pages/${at}`, value });
+    const { revision } = await post("/v1/kv/delete", { prefix: "pages/" });
+    const before = String(Number(revision) - 1);
+    const { out } = await run("undelete", "pages/", "--prefix", "--revision", before);
+    expect(out).toBe("restored 4 keys\n");
+    await post("/v1/kv/delete", { prefix: "pages/" });
+  });
+
   test("in steps leaves the keys that were created after it began", async () => {
     const put = (step: number) =>
       Array.from({ length: 128 }, (_, at) => ({ put: { key: `late/${step}-${at}`, value: "" } }));

@@ -29,7 +29,8 @@ const HELP = `
 Locks, elections and job runs are stored as keys too. --prefix and --all skip
 them unless you add --locks, in which case the holders lose their locks and
 holdfast lock stops its CMD.
-More than 100,000 keys are deleted in several steps instead of atomically.`;
+The deletion takes several steps instead of being atomic if there are more than
+100,000 keys, or more than 128 keys of which some have a lease or a TTL.`;
 
 /** Returns an error message if the options conflict, otherwise null. */
 function misuse(key: string | undefined, { prefix, all, locks }: DelOptions): string | null {
@@ -50,12 +51,23 @@ function misuse(key: string | undefined, { prefix, all, locks }: DelOptions): st
 /** Scripts delete keys routinely, and cron would mail every hint. */
 const showsUndo = ({ json }: Context): boolean => !json && process.stderr.isTTY;
 
-function undoText(key: string, flag: "" | " --prefix", before: number): string {
+/** Without this option, the suggested command could reach another cluster. */
+const endpointsOption = ({ endpoints }: CommonOptions): string =>
+  endpoints === undefined || endpoints === process.env["HOLDFAST_ENDPOINTS"]
+    ? ""
+    : ` --endpoints ${nameArgument(endpoints, "URLS")}`;
+
+function undoText(
+  key: string,
+  flag: "" | " --prefix",
+  before: number,
+  options: CommonOptions,
+): string {
   const undo =
     key === ""
       ? `holdfast undelete --all --revision ${before}`
       : `holdfast undelete ${nameArgument(key, "KEY")}${flag} --revision ${before}`;
-  return `to undo, run: ${undo}`;
+  return `to undo, run: ${undo}${endpointsOption(options)}`;
 }
 
 /** A large deletion can push its own beginning out of the history. */
@@ -63,6 +75,7 @@ async function undoTextOfMany(
   { client }: Context,
   prefix: string,
   { before }: Deleted,
+  options: CommonOptions,
 ): Promise<string> {
   const isGone = await client
     .call("kv.range", { prefix, revision: before, limit: 1, keysOnly: true })
@@ -72,10 +85,15 @@ async function undoTextOfMany(
     );
   if (isGone)
     return "the change history no longer covers this deletion, so only a backup can undo it";
-  return undoText(prefix, " --prefix", before);
+  return undoText(prefix, " --prefix", before, options);
 }
 
-async function deleteOne(context: Context, key: string, guard: Conditions): Promise<number> {
+async function deleteOne(
+  context: Context,
+  key: string,
+  options: DelOptions & CommonOptions,
+  guard: Conditions,
+): Promise<number> {
   const { client, json, print, printJson, say } = context;
   const { deleted, revision } = await client.call("kv.delete", { key, ...guard }).catch(error => {
     throw explainFailedCondition(error, key);
@@ -83,7 +101,7 @@ async function deleteOne(context: Context, key: string, guard: Conditions): Prom
   if (json) printJson({ deleted });
   else if (deleted > 0) print("deleted");
   else say(`no such key: ${printable(key)}`);
-  if (deleted > 0 && showsUndo(context)) say(undoText(key, "", revision - 1));
+  if (deleted > 0 && showsUndo(context)) say(undoText(key, "", revision - 1, options));
   return deleted > 0 ? EXIT.done : EXIT.negative;
 }
 
@@ -97,7 +115,7 @@ function keptText(kept: readonly string[]): string {
 async function deleteMany(
   context: Context,
   prefix: string,
-  options: DelOptions,
+  options: DelOptions & CommonOptions,
   { heldBy }: Conditions,
 ): Promise<number> {
   const { client, json, print, printJson, say } = context;
@@ -112,7 +130,8 @@ async function deleteMany(
   else if (deleted > 0) print(deleted === 1 ? "deleted" : `deleted ${deleted} keys`);
   else say(prefix === "" ? "there are no keys" : `no key begins with ${printable(prefix)}`);
   if (kept.length > 0) say(keptText(kept));
-  if (deleted > 0 && showsUndo(context)) say(await undoTextOfMany(context, prefix, result));
+  if (deleted > 0 && showsUndo(context))
+    say(await undoTextOfMany(context, prefix, result, options));
   return deleted > 0 ? EXIT.done : EXIT.negative;
 }
 
@@ -136,7 +155,7 @@ export function del() {
     return withContext(options, context =>
       isMany
         ? deleteMany(context, key ?? "", options, guard)
-        : deleteOne(context, key ?? "", guard),
+        : deleteOne(context, key ?? "", options, guard),
     );
   });
 }

@@ -17,9 +17,9 @@ interface UndeleteOptions extends CommonOptions {
 const AT_ONCE = 32;
 
 const HELP = `
-Each key that existed at the revision returns with the value that it had when it
-was deleted. Keys that exist are left unchanged. Keys that had a lease or a TTL,
-including locks, are not restored. The revision must still be in the history.`;
+Each key that existed at the revision returns with the value that it had at its
+next deletion. Keys that exist are left unchanged. Keys that had a lease or a
+TTL, including locks, are not restored. The revision must be in the history.`;
 
 /** Returns false if the key exists. */
 async function putBack(client: Client, { key, value }: DeletedKey): Promise<boolean> {
