@@ -1,6 +1,6 @@
 /** etcd's large reads: ranges in parts, and hashes of the keyspace. */
 import { crc32 } from "node:zlib";
-import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
+import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import type { Reply } from "../../src/etcd/v3/messages.js";
 import { byteString, bytesOf, numberOf } from "../../src/etcd/v3/values.js";
 import { copyAborted } from "../../src/replica/host/snapshots/held-copies.js";
@@ -154,6 +154,15 @@ test("a hash covers all bytes of the keyspace, and says of which revision", asyn
 
 test("a hash whose copy is aborted fails, and releases the copy", async () => {
   expect(await hashKv(ABORTED)).toMatchObject({ message: "etcdserver: too many requests" });
+  expect(reading.now).toBe(0);
+});
+
+test("a hash is denied if the permission was lost while the keys were copied", async () => {
+  const denied = { code: "UNAVAILABLE", message: "no leader" } as const;
+  const refusal = vi.spyOn(node.coordinator, "refusalOf");
+  onTestFinished(() => refusal.mockRestore());
+  refusal.mockImplementation(() => (reading.now > 0 ? denied : null));
+  expect(await hashKv(0)).toMatchObject({ status: "14" });
   expect(reading.now).toBe(0);
 });
 

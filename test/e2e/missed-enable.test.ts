@@ -27,7 +27,7 @@ test("auth enable names it, and its advice protects the member's data", async ()
   });
   await Promise.all([leader.kill(), witness.kill()]);
   expect(code).toBe(0);
-  expect(err).toMatch(new RegExp(`not protected yet: ${missing.name}\\..*--expect-access-control`));
+  expect(err).toMatch(new RegExp(`not confirmed by ${missing.name}\\..*--expect-access-control`));
 
   missing.start(undefined, ["--expect-access-control"]);
   expect(await anonymousStatuses(missing)).toEqual([503, 503, 503]);

@@ -33,6 +33,18 @@ test("after a power failure of all, each lone survivor has everything when it ha
   }
 });
 
+test("a host can have the commit index stored without waiting for a quiet log", () => {
+  const cluster = new Cluster(NAMES);
+  cluster.startAll();
+  for (const text of texts) cluster.append(text);
+  cluster.untilAllHave(texts.at(-1) ?? "");
+  const leader = cluster.leader();
+  leader.running.storeCommitIndex?.();
+  cluster.advance(50);
+  for (const node of cluster.nodes) node.crash();
+  startAlone(cluster, leader);
+});
+
 test("what was not committed is not applied", () => {
   const cluster = quietCluster();
   const leader = cluster.leader();

@@ -17,6 +17,7 @@ import {
   type NodeHealth,
   type Replica,
   type ReplicaLimits,
+  type ReplicaOptions,
 } from "../../src/replica/index.js";
 import { nodeBytes } from "../../src/server/ports/index.js";
 import {
@@ -89,6 +90,7 @@ export class Cluster {
     limits: Partial<ReplicaLimits> = {},
     stateLimits: Partial<StateLimits> = {},
     health: (zones: ReadonlySet<string>, wallMs: number, node: number) => NodeHealth = () => ({}),
+    options: Partial<ReplicaOptions> = {},
   ) {
     this.logs = new FakeCluster(this.loop, nodes);
     this.machines = this.logs.logs.map(
@@ -96,6 +98,7 @@ export class Cluster {
     );
     this.replicas = this.logs.logs.map((log, i) =>
       createReplica({
+        ...options,
         log,
         clock: {
           monotonicMs: () => this.loop.monotonicMs(),

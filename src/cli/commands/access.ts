@@ -30,8 +30,13 @@ const hashing = ({ timeout }: CommonOptions): { readonly timeoutMs: number } => 
 /**
  * Prints the result of a change and returns the exit code. The exit code is 1 if nothing changed.
  */
-function reportChange({ json, print, printJson, say }: Context, changed: boolean, done: string) {
-  if (json) printJson({ changed });
+function reportChange(
+  { json, print, printJson, say }: Context,
+  changed: boolean,
+  done: string,
+  details: object = {},
+): number {
+  if (json) printJson({ changed, ...details });
   else if (changed) print(done);
   else say("nothing changed");
   return changed ? EXIT.done : EXIT.negative;
@@ -72,7 +77,7 @@ interface EnableOptions extends CommonOptions {
 
 /** Enabling must not wait for these members, because all others would stay open too. */
 const unprotectedText = (members: readonly string[]): string =>
-  `warning: unreachable, and not protected yet: ${members.map(printable).join(", ")}. Until such a ` +
+  `warning: not confirmed by ${members.map(printable).join(", ")}. Until such a ` +
   "member reaches a leader, it serves its existing data without a login. To prevent that, start " +
   "or restart it with --expect-access-control";
 
@@ -80,7 +85,7 @@ async function enable(context: Context, options: EnableOptions): Promise<number>
   const { client } = context;
   const mode = options.report === true ? "report" : "on";
   const configure = () => client.call("auth.configure", { mode });
-  const { changed, unreachableMembers } = await configure().catch(async error => {
+  const { changed, unconfirmedMembers } = await configure().catch(async error => {
     if (!isAbsent(error)) throw error;
     await makeRoot(context, options);
     return configure();
@@ -89,8 +94,8 @@ async function enable(context: Context, options: EnableOptions): Promise<number>
     mode === "on"
       ? "access control is enabled; log in with --user or use a token"
       : "all requests are still allowed; the audit log records those that would be denied";
-  const exitCode = reportChange(context, changed, done);
-  if (unreachableMembers !== undefined) context.say(unprotectedText(unreachableMembers));
+  const exitCode = reportChange(context, changed, done, { unconfirmedMembers });
+  if (unconfirmedMembers !== undefined) context.say(unprotectedText(unconfirmedMembers));
   return exitCode;
 }
 

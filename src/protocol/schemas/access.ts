@@ -93,10 +93,10 @@ export const AuthConfigureParams = record({ mode: Mode });
 export const AuthConfigureResult = record({
   mode: Mode,
   changed: flag("False if the call had nothing to change."),
-  unreachableMembers: Type.Optional(
+  unconfirmedMembers: Type.Optional(
     Type.Array(text("A member's name."), {
       description:
-        "The members that were unreachable when this call enabled access control. They do not enforce permissions until they reach a leader.",
+        "The members that did not confirm within a second that access control is enabled. They may not enforce permissions until they reach a leader.",
     }),
   ),
 });

@@ -27,6 +27,7 @@ import { GrantEndWaiters } from "../features/locks/grant-end-waiters.js";
 import { LockMetrics } from "../features/locks/metrics.js";
 import { PendingWaits } from "../features/locks/pending-waits.js";
 import { PostponedGrants } from "../features/locks/postponed-grants.js";
+import { EnforcementSurveys } from "../features/members/enforcement-survey.js";
 import { MemberNotices } from "../features/members/member-notices.js";
 import { STATUS } from "../features/members/member-status.js";
 import { MembershipService } from "../features/members/membership-service.js";
@@ -199,6 +200,7 @@ function assembleCore(options: ReplicaOptions, life: Life, scheduler: FlushSched
 
 function lateParts(core: ReplicaCore, options: ReplicaOptions, scheduler: FlushScheduler) {
   const schedule = (): void => scheduler.schedule();
+  const warn = options.onWarning ?? (() => {});
   return {
     waits: new PendingWaits(core),
     itemWaits: new ItemWaits(core, claimableItems, schedule),
@@ -211,12 +213,13 @@ function lateParts(core: ReplicaCore, options: ReplicaOptions, scheduler: FlushS
       options.localAdminToken ?? null,
       options.confirmsAccessMode === true,
     ),
-    modeCheck: new ModeCheck(core, options.expectsAccessControl === true),
+    modeCheck: new ModeCheck(core, options.expectsAccessControl === true, warn),
+    enforcementSurveys: new EnforcementSurveys(core),
     fingerprints: new Fingerprints(core),
     diagnosis: new Diagnosis(
       core,
       core.rpc,
-      options.onWarning ?? (() => {}),
+      warn,
       options.health,
       options.measureDisk,
       options.ignoredForce,

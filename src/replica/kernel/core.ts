@@ -38,6 +38,7 @@ import type { LongPolls } from "../features/live/long-polls.js";
 import type { GrantEndWaiters } from "../features/locks/grant-end-waiters.js";
 import type { LockMetrics } from "../features/locks/metrics.js";
 import type { PendingWaits } from "../features/locks/pending-waits.js";
+import type { EnforcementSurveys } from "../features/members/enforcement-survey.js";
 import type { MemberNotices } from "../features/members/member-notices.js";
 import type { MembershipService } from "../features/members/membership-service.js";
 import type { Serving } from "../features/monitoring/serving.js";
@@ -108,6 +109,7 @@ class LateParts extends EarlyParts {
   readonly watches!: WatchHub;
   readonly identification!: Identification;
   readonly modeCheck!: ModeCheck;
+  readonly enforcementSurveys!: EnforcementSurveys;
   readonly fingerprints!: Fingerprints;
   readonly diagnosis!: Diagnosis;
   readonly activity!: Activity;

@@ -83,6 +83,18 @@ test.each(["deliver", "lose"] as const)(
   },
 );
 
+test("an unknown lease does not delay the others if the leader does not confirm the mode", () => {
+  const { s, holders, lease, deletion, begin } = halfDeleted();
+  s.logs.askFate = (_from, _to, [, code]) => (code === RPC.enforcedRevision ? "lose" : "deliver");
+  begin();
+  const renewed = s.result(holders[1]!.call("lease.keepalive", { leases: ["dead", lease] }));
+  expect((renewed as { leases: unknown }).leases).toEqual([
+    { lease: "dead" },
+    expect.objectContaining({ ttlMs: 1_000 }),
+  ]);
+  expect(deletion.outcome).toBeNull();
+});
+
 test("a lease that the delete ends does not delay the other leases of a keep-alive", () => {
   const { s, owner, lease, ended, deletion, begin } = halfDeleted();
   begin();

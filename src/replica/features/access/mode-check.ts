@@ -38,8 +38,21 @@ const MAY_BE_ENFORCED: Failure = {
     "so retry on this or another node",
 };
 
+const EXPECTED: Failure = {
+  code: "UNAVAILABLE",
+  message:
+    "this node runs with --expect-access-control and has not reached a leader; nothing was done, " +
+    "so retry on another node, or use the admin-token in this node's data directory",
+};
+
+const NOT_AS_EXPECTED =
+  "access control is not enabled in this cluster, despite --expect-access-control; run holdfast " +
+  "auth enable";
+
 /** For this many election timeouts, a restarted node waits for a leader before it serves. */
 const STARTUP_TIMEOUTS = 2;
+/** The wait must end before the timeouts of scrapers and of `holdfast status` expire. */
+const LONGEST_STARTUP_MS = 2_000;
 
 export interface ModeCheckCore {
   readonly machine: StateMachine;
@@ -56,8 +69,9 @@ export interface ModeTask extends ReadTask {
 
 export class ModeCheck {
   readonly #core: ModeCheckCore;
-  /** Whether the operator has said that access control is enabled. */
-  readonly #isExpected: boolean;
+  /** Whether the operator has said that access control is enabled, and no leader has replied. */
+  #isExpected: boolean;
+  readonly #warn: (message: string) => void;
   /** The tasks that wait for an answer, each with the number of questions asked before it. */
   readonly #waiting = new Map<number, { readonly task: ModeTask; readonly asked: number }>();
   #nextTask = 0;
@@ -70,7 +84,8 @@ export class ModeCheck {
   #held: (() => void)[] = [];
   #wasEnforcing = false;
 
-  constructor(core: ModeCheckCore, isExpected: boolean) {
+  constructor(core: ModeCheckCore, isExpected: boolean, warn: (message: string) => void) {
+    this.#warn = warn;
     this.#core = core;
     this.#isExpected = isExpected;
     core.rpc.serve(ENFORCED_REVISION, (_request, respond) => {
@@ -97,10 +112,11 @@ export class ModeCheck {
     return !this.#isEnforcing && this.#core.machine.access.revision < this.#enforcedRevision;
   }
 
-  /** Returns a failure if the caller might not be allowed to read this node's own state. */
+  /** Returns a failure if this node cannot tell whether the caller needs a login. */
   refusalOf(caller: Caller): Failure | null {
-    const mayBeEnforced = this.#isBehind || (this.#isExpected && !this.#hasHeard);
-    return mayBeEnforced && !bypassesPermissions(caller) ? MAY_BE_ENFORCED : null;
+    if (bypassesPermissions(caller)) return null;
+    if (this.#isBehind) return MAY_BE_ENFORCED;
+    return this.#isExpected && !this.#hasHeard ? EXPECTED : null;
   }
 
   /**
@@ -130,8 +146,9 @@ export class ModeCheck {
 
   started(): void {
     const { machine, time, limits } = this.#core;
+    const waitMs = Math.min(STARTUP_TIMEOUTS * limits.electionTimeoutMs, LONGEST_STARTUP_MS);
     if (machine.isHalfApplied || machine.appliedIndex > 0)
-      this.#startupEndsMs = time.nowMs() + STARTUP_TIMEOUTS * limits.electionTimeoutMs;
+      this.#startupEndsMs = time.nowMs() + waitMs;
   }
 
   leadershipChanged(): void {
@@ -149,13 +166,19 @@ export class ModeCheck {
     // The requests of a client that has gone no longer count towards the memory budget.
     for (const [id, { task }] of this.#waiting)
       if (task.account?.isGone === true) this.#take(id)?.fail(MAY_BE_ENFORCED);
-    if (this.#waiting.size === 0 && this.#isExpected && !this.#hasHeard)
-      this.confirm({ run: () => {}, fail: () => {} });
+    if (this.#isExpected) this.#checkExpectation();
     if (!this.#isAsking && (this.#waiting.size > 0 || !this.isStartupOver)) this.#ask();
     if (this.#held.length === 0 || !this.isStartupOver) return;
     const held = this.#held;
     this.#held = [];
     for (const run of held) run();
+  }
+
+  #checkExpectation(): void {
+    if (this.#hasHeard) {
+      this.#isExpected = false;
+      if (!this.#isEnforcing && !this.#isBehind) this.#warn(NOT_AS_EXPECTED);
+    } else if (this.#waiting.size === 0) this.confirm({ run: () => {}, fail: () => {} });
   }
 
   #whenCaughtUp(id: number): void {

@@ -81,17 +81,16 @@ const changing =
       );
   };
 
-/** Returns the names of the members to which this node has no link. */
-function unreachableMembers({ log }: AnyCall["core"]): string[] {
-  const unlinked = log.status().peers.filter(({ connected }) => !connected);
-  const members = log.members().filter(member => unlinked.some(({ id }) => id === member.id));
-  return members.map(({ name }) => name);
-}
-
 export const configure: Handler<"auth.configure"> = (call, { mode }) =>
   change(call, { kind: "auth.configure", mode }, true, ({ changed }) => {
-    const missing = mode === "on" && changed ? unreachableMembers(call.core) : [];
-    call.succeed({ mode, changed, ...(missing.length > 0 ? { unreachableMembers: missing } : {}) });
+    const respond = (missing: readonly string[]): void =>
+      call.succeed({
+        mode,
+        changed,
+        ...(missing.length > 0 ? { unconfirmedMembers: missing } : {}),
+      });
+    if (mode === "on") call.core.enforcementSurveys.start(respond);
+    else respond([]);
   });
 
 /** The password is hashed here, so that the log never contains the plain password. */

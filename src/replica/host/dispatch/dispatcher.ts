@@ -74,18 +74,23 @@ function readsOwnState<Name extends OperationName>({ operation, params }: Pendin
   return kind === "read" && (needs !== "quorum" || consistency === "serializable");
 }
 
+/** A stream that starts at a past revision passes no read barrier. */
+const revealsOwnState = <Name extends OperationName>(call: PendingCall<Name>): boolean =>
+  readsOwnState(call) || OPERATION_TABLE[call.operation].kind === "stream";
+
 const isKeepAlive = (call: { operation: string }): call is PendingCall<"lease.keepalive"> =>
   call.operation === "lease.keepalive";
 
 /**
- * Starts a keep-alive without waiting for the gate, or returns false. With access control, a lease
- * that this node does not know may belong to another user, so only the known leases are renewed.
+ * Starts a keep-alive without waiting for the gate, or returns false. Unless access control is
+ * known to be off, a lease that this node does not know may belong to another user, so only the
+ * known leases are renewed.
  */
-function passGate(call: PendingCall<"lease.keepalive">): boolean {
+function passGate(call: PendingCall<"lease.keepalive">, isModeCurrent = true): boolean {
   const { machine } = call.core;
   if (denialOfCall(call) !== null) return false;
   const { leases } = machine.possiblyHalfApplied;
-  const isOpen = machine.access.mode !== "on";
+  const isOpen = isModeCurrent && machine.access.mode !== "on";
   const isChecked = (lease: string): boolean => isOpen || leases.has(lease);
   if (!leasesOf(call.params).some(isChecked)) return false;
   keepAliveOnly(call, isChecked);
@@ -106,11 +111,20 @@ function waitAtGate<Name extends OperationName>(call: PendingCall<Name>, room: W
   });
 }
 
+/**
+ * Whether the call is served even if access control may have been enabled. A keep-alive has its own
+ * check, and the status of a node without data shows only what the node is waiting for.
+ */
+function isExempt<Name extends OperationName>({ core, operation }: PendingCall<Name>): boolean {
+  if (operation === "cluster.status") return core.isJoining || core.isForming;
+  return operation === "lease.keepalive" || OPERATION_TABLE[operation].access === "open";
+}
+
 function start<Name extends OperationName>(call: PendingCall<Name>): void {
   const { core, operation, params, connection } = call;
   const { proposals } = core;
   const { nextNumber } = proposals;
-  const unchecked = readsOwnState(call) ? core.modeCheck.refusalOf(call.caller) : null;
+  const unchecked = isExempt(call) ? null : core.modeCheck.refusalOf(call.caller);
   if (unchecked !== null) {
     call.fail(unchecked);
     return;
@@ -126,13 +140,15 @@ function enter<Name extends OperationName>(call: PendingCall<Name>, room: Waitin
 
 /** Postpones a call that this node's access control mode may be too old for. */
 function enterWithMode<Name extends OperationName>(call: PendingCall<Name>, room: WaitingRoom) {
-  const { modeCheck } = call.core;
+  const { modeCheck, gate } = call.core;
   const run = (): void => {
     if (!call.connection.hasLeft) enter(call, room);
   };
-  if (needsCurrentMode(call))
+  if (needsCurrentMode(call)) {
+    // If the leader does not answer, the wait would last as long as the gate is closed.
+    if (gate.holdsClients && isKeepAlive(call) && passGate(call, false)) return;
     modeCheck.confirm({ run, fail: failure => call.fail(failure), account: call.context.account });
-  else if (!modeCheck.isStartupOver && readsOwnState(call)) modeCheck.afterStartup(run);
+  } else if (!modeCheck.isStartupOver && revealsOwnState(call)) modeCheck.afterStartup(run);
   else enter(call, room);
 }
 

@@ -170,6 +170,7 @@ export class Turns {
     leader.keepAlives.tick();
     core.reads.tick(nowMs);
     core.modeCheck.tick();
+    core.enforcementSurveys.tick();
     core.waits.tick(nowMs);
     core.itemWaits.tick(nowMs);
     core.runWaits.tick(nowMs);

@@ -1,12 +1,14 @@
 /** A member that has not learned that access control is enabled. */
 import { expect, onTestFinished, test, vi } from "vitest";
 import { ModeCheck } from "../../../../src/replica/features/access/mode-check.js";
+import { LeaseRpc } from "../../../../src/replica/features/leases/lease-rpc.js";
 import { RPC } from "../../../../src/replica/kernel/rpc/wire.js";
 import { ADMIN_TOKEN, Cluster } from "../../cluster.js";
 
 const ROOT = { user: "root", password: "secret of root" };
 
 const OWN_STATE = { prefix: "", consistency: "serializable" } as const;
+const HISTORY = { prefix: "", from: 1 };
 
 /** Node 3 applies nothing after `prepare`. */
 function withStaleMember(prepare: (s: Cluster) => void = () => {}) {
@@ -96,7 +98,9 @@ test("an answer of the leader does not cover a call that arrived after the quest
 });
 
 test("it hides its own state once a leader has told it of access control", () => {
-  const { s, log, coordinator, catchUp } = withStaleMember(caughtUpOnce);
+  const { s, log, coordinator, catchUp } = withStaleMember(s =>
+    s.result(s.client(3).call("kv.put", { key: "secret", value: "x" })),
+  );
   const admin = s.known({ token: ADMIN_TOKEN }, 3);
   const known = log.leadership();
   log.see({ ...known, leader: null });
@@ -104,6 +108,7 @@ test("it hides its own state once a leader has told it of access control", () =>
   s.loop.advance(10);
   log.see({ ...known, leader: null });
   expect(s.code(s.client(3).call("kv.range", OWN_STATE))).toBe("UNAVAILABLE");
+  expect(s.code(s.client(3).call("watch.start", HISTORY))).toBe("UNAVAILABLE");
   expect(coordinator.refusalOf(null)).toMatchObject({ code: "UNAVAILABLE" });
   expect(s.code(admin.call("kv.range", OWN_STATE))).toBe("ok");
   log.see(known);
@@ -127,14 +132,47 @@ function withRestartedMember() {
   log.see({ ...known, leader: null });
   (started.mock.contexts[2] as ModeCheck).started();
   const read = s.client(3).call("kv.range", OWN_STATE);
+  const watch = s.client(3).call("watch.start", HISTORY);
+  const refusals: unknown[] = [];
+  stale.coordinator.afterStartup(() => refusals.push(stale.coordinator.refusalOf(null)?.code));
   s.loop.advance(300);
-  return { ...stale, read, findLeader: () => log.see(known) };
+  return { ...stale, read, watch, refusals, findLeader: () => log.see(known) };
 }
 
 test("a restarted member waits for a leader before it serves its own state", () => {
-  const { s, read, findLeader } = withRestartedMember();
+  const { s, read, watch, refusals, findLeader } = withRestartedMember();
   findLeader();
-  expect(s.code(read)).toBe("UNAVAILABLE");
+  expect([s.code(read), s.code(watch), ...refusals]).toEqual(Array(3).fill("UNAVAILABLE"));
+});
+
+test("the question is repeated if the leader was not serving yet", () => {
+  const s = new Cluster(3);
+  s.log(3).lagging = true;
+  const { lease } = s.result(s.client().call("lease.grant", { ttlMs: 60_000 }));
+  const known = s.log(1).leadership();
+  const unready = vi.spyOn(s.log(1), "leadership").mockReturnValue({ ...known, serving: false });
+  const request = vi.spyOn(LeaseRpc.prototype, "request");
+  onTestFinished(() => request.mockRestore());
+  const renewal = s.client(3).call("lease.keepalive", { lease });
+  s.loop.advance(10);
+  expect(request).not.toHaveBeenCalled();
+  unready.mockRestore();
+  expect(s.code(renewal)).toBe("ok");
+});
+
+test.each([
+  ["catches up if the leader runs 0.7.0", withOldLeader],
+  ["asks the leader", () => {}],
+])("a member that expects access control in vain %s, and warns once", (_, prepare) => {
+  const asking = vi.spyOn(ModeCheck.prototype, "leadershipChanged").mockReturnValue();
+  onTestFinished(() => asking.mockRestore());
+  const s = new Cluster(3, {}, {}, undefined, { expectsAccessControl: true });
+  prepare(s);
+  const { coordinator } = s.replicas[2]!;
+  expect(coordinator.refusalOf(null)).toMatchObject({ code: "UNAVAILABLE" });
+  s.loop.advance(1_000);
+  expect(coordinator.refusalOf(null)).toBeNull();
+  expect(s.warnings.filter(one => /^n3.*--expect-access-control/.test(one))).toHaveLength(1);
 });
 
 test("a restarted member that finds no leader serves its own state after a second", () => {
@@ -152,6 +190,15 @@ test("a member stores the commit index as soon as it has applied the change, and
   catchUp();
   s.loop.advance(100);
   expect(storeCommitIndex).toHaveBeenCalledOnce();
+});
+
+test("enabling names the members that have not applied the change, also when it is repeated", () => {
+  const { s, catchUp } = withStaleMember();
+  const enable = () =>
+    s.result(s.known({ token: ADMIN_TOKEN }).call("auth.configure", { mode: "on" }));
+  expect(enable()).toEqual({ mode: "on", changed: false, unconfirmedMembers: ["n3"] });
+  s.loop.after(300, catchUp);
+  expect(enable()).toEqual({ mode: "on", changed: false });
 });
 
 test("a write whose token could not be checked fails with a retryable error", () => {

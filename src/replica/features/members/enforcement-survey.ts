@@ -1,0 +1,77 @@
+/**
+ * Finds the members that have not applied the entry that enabled access control. An open link is no
+ * proof, because a member may have just frozen or may lag.
+ */
+import type { NodeId } from "../../../base/ids.js";
+import type { ReplicatedLog } from "../../../log/port/index.js";
+import type { StateMachine } from "../../../state/index.js";
+import type { NodeTime } from "../../kernel/clock/time.js";
+import type { PeerRpc } from "../../kernel/rpc/peer-rpc.js";
+import { STATUS } from "./member-status.js";
+
+interface SurveyCore {
+  readonly log: Pick<ReplicatedLog, "status" | "members">;
+  readonly machine: Pick<StateMachine, "appliedIndex">;
+  readonly rpc: Pick<PeerRpc, "call">;
+  readonly time: NodeTime;
+}
+
+/** Healthy members need a round trip, and the caller's own timeout must not expire. */
+const PATIENCE_MS = 1_000;
+
+interface Survey {
+  readonly index: number;
+  readonly deadlineMs: number;
+  /** The names of the members that have not confirmed the entry. */
+  readonly missing: Map<NodeId, string>;
+  readonly asked: Set<NodeId>;
+  done(missing: readonly string[]): void;
+}
+
+export class EnforcementSurveys {
+  readonly #core: SurveyCore;
+  readonly #running = new Set<Survey>();
+
+  constructor(core: SurveyCore) {
+    this.#core = core;
+  }
+
+  /** Reports the other members that do not confirm in time what this node has applied so far. */
+  start(done: Survey["done"]): void {
+    const { log, machine, time } = this.#core;
+    const { nodeId } = log.status();
+    const others = log.members().filter(({ id }) => id !== nodeId);
+    const survey: Survey = {
+      index: machine.appliedIndex,
+      deadlineMs: time.nowMs() + PATIENCE_MS,
+      missing: new Map(others.map(({ id, name }) => [id, name])),
+      asked: new Set(),
+      done,
+    };
+    this.#running.add(survey);
+    this.#continue(survey);
+  }
+
+  tick(): void {
+    for (const survey of this.#running) this.#continue(survey);
+  }
+
+  #continue(survey: Survey): void {
+    const { missing, asked, deadlineMs } = survey;
+    if (missing.size === 0 || this.#core.time.nowMs() >= deadlineMs) this.#finish(survey);
+    else for (const id of missing.keys()) if (!asked.has(id)) this.#ask(survey, id);
+  }
+
+  #ask(survey: Survey, id: NodeId): void {
+    survey.asked.add(id);
+    this.#core.rpc.call(id, STATUS, {}, status => {
+      survey.asked.delete(id);
+      if (status !== null && status.appliedIndex >= survey.index) survey.missing.delete(id);
+      if (survey.missing.size === 0) this.#finish(survey);
+    });
+  }
+
+  #finish(survey: Survey): void {
+    if (this.#running.delete(survey)) survey.done([...survey.missing.values()]);
+  }
+}
