@@ -45,6 +45,7 @@ class Running implements Replica, LogHost {
 
   prepareStop(done: () => void): void {
     this.#parts.preferred.stop();
+    this.#parts.core.enforcementSurveys.finishAll();
     this.#parts.shutdown.prepareStop(done);
   }
 

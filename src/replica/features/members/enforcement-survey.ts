@@ -56,6 +56,11 @@ export class EnforcementSurveys {
     for (const survey of this.#running) this.#continue(survey);
   }
 
+  /** The change has been applied, so a shutdown must not leave its outcome unknown. */
+  finishAll(): void {
+    for (const survey of this.#running) this.#finish(survey);
+  }
+
   #continue(survey: Survey): void {
     const { missing, asked, deadlineMs } = survey;
     if (missing.size === 0 || this.#core.time.nowMs() >= deadlineMs) this.#finish(survey);

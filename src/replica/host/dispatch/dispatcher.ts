@@ -148,8 +148,13 @@ function enterWithMode<Name extends OperationName>(call: PendingCall<Name>, room
     // If the leader does not answer, the wait would last as long as the gate is closed.
     if (gate.holdsClients && isKeepAlive(call) && passGate(call, false)) return;
     modeCheck.confirm({ run, fail: failure => call.fail(failure), account: call.context.account });
-  } else if (!modeCheck.isStartupOver && revealsOwnState(call)) modeCheck.afterStartup(run);
-  else enter(call, room);
+  } else if (!modeCheck.isStartupOver && revealsOwnState(call)) {
+    call.onCancel = () => call.fail({ code: "CANCELLED", message: "the call was cancelled" });
+    modeCheck.afterStartup(() => {
+      call.onCancel = null;
+      if (!call.answered) run();
+    });
+  } else enter(call, room);
 }
 
 export const dispatcher = (core: ReplicaCore, room = new WaitingRoom(core.limits)): Dispatcher => ({

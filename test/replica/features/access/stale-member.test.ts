@@ -145,6 +145,24 @@ test("a restarted member waits for a leader before it serves its own state", () 
   expect([s.code(read), s.code(watch), ...refusals]).toEqual(Array(3).fill("UNAVAILABLE"));
 });
 
+test("a watch that is cancelled during that second never starts", () => {
+  const { s } = withRestartedMember();
+  const client = s.client(3);
+  const watch = client.call("watch.start", HISTORY);
+  watch.call.cancel();
+  s.loop.advance(800);
+  expect([s.code(watch), client.events]).toEqual(["CANCELLED", []]);
+});
+
+test("a node that stops while it waits for confirmations reports the change", () => {
+  const { s } = withStaleMember();
+  const enabling = s.known({ token: ADMIN_TOKEN }, 2).call("auth.configure", { mode: "on" });
+  s.loop.advance(100);
+  s.replicas[1]!.prepareStop(() => {});
+  s.loop.advance(10);
+  expect(enabling.outcome).toMatchObject({ result: { unconfirmedMembers: ["n3"] } });
+});
+
 test("the question is repeated if the leader was not serving yet", () => {
   const s = new Cluster(3);
   s.log(3).lagging = true;
