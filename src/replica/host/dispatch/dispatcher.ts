@@ -51,11 +51,11 @@ function admit<Name extends OperationName>(call: PendingCall<Name>, run: () => v
  */
 function needsCurrentMode<Name extends OperationName>(call: PendingCall<Name>): boolean {
   const { core, operation, params } = call;
-  if (core.modeCheck.isCurrent) return false;
   // A lease that this node does not know may have been granted with access control.
-  if (operation === "lease.keepalive") return isCheckedOnlyOnce(operation, params, core.machine);
+  if (operation === "lease.keepalive")
+    return !core.modeCheck.isCurrent && isCheckedOnlyOnce(operation, params, core.machine);
   const { kind, access } = OPERATION_TABLE[operation];
-  if (access !== "synced" || kind !== "write") return false;
+  if (access !== "synced" || kind !== "write" || core.modeCheck.isCurrent) return false;
   // Without a link to a leader, such a write fails immediately.
   const { leader } = core.log.leadership();
   const link = core.log.status().peers.find(({ id }) => id === leader);
@@ -138,23 +138,28 @@ function enter<Name extends OperationName>(call: PendingCall<Name>, room: Waitin
   else if (!(isKeepAlive(call) && passGate(call))) waitAtGate(call, room);
 }
 
-/** Postpones a call that this node's access control mode may be too old for. */
-function enterWithMode<Name extends OperationName>(call: PendingCall<Name>, room: WaitingRoom) {
+function enterWithCurrentMode<Name extends OperationName>(
+  call: PendingCall<Name>,
+  room: WaitingRoom,
+): void {
   const { modeCheck, gate } = call.core;
+  // If the leader does not answer, the wait would last as long as the gate is closed.
+  if (gate.holdsClients && isKeepAlive(call) && passGate(call, false)) return;
   const run = (): void => {
     if (!call.connection.hasLeft) enter(call, room);
   };
-  if (needsCurrentMode(call)) {
-    // If the leader does not answer, the wait would last as long as the gate is closed.
-    if (gate.holdsClients && isKeepAlive(call) && passGate(call, false)) return;
-    modeCheck.confirm({ run, fail: failure => call.fail(failure), account: call.context.account });
-  } else if (!modeCheck.isStartupOver && revealsOwnState(call)) {
-    call.onCancel = () => call.fail({ code: "CANCELLED", message: "the call was cancelled" });
-    modeCheck.afterStartup(() => {
-      call.onCancel = null;
-      if (!call.answered) run();
-    });
-  } else enter(call, room);
+  modeCheck.confirm({ run, fail: failure => call.fail(failure), account: call.context.account });
+}
+
+function enterAfterStartup<Name extends OperationName>(
+  call: PendingCall<Name>,
+  room: WaitingRoom,
+): void {
+  call.onCancel = () => call.fail({ code: "CANCELLED", message: "the call was cancelled" });
+  call.core.modeCheck.afterStartup(() => {
+    call.onCancel = null;
+    if (!call.answered && !call.connection.hasLeft) enter(call, room);
+  });
 }
 
 export const dispatcher = (core: ReplicaCore, room = new WaitingRoom(core.limits)): Dispatcher => ({
@@ -166,7 +171,9 @@ export const dispatcher = (core: ReplicaCore, room = new WaitingRoom(core.limits
     // queueing them.
     if (failure !== null) call.fail(failure);
     else if (isTooEarly(call)) call.fail(starting());
-    else enterWithMode(call, room);
+    else if (needsCurrentMode(call)) enterWithCurrentMode(call, room);
+    else if (revealsOwnState(call) && !core.modeCheck.isStartupOver) enterAfterStartup(call, room);
+    else enter(call, room);
     return call;
   },
   leaseStatuses: (leases, done) => reportLeaseStatus(core, leases, done),
