@@ -30,8 +30,13 @@ const hashing = ({ timeout }: CommonOptions): { readonly timeoutMs: number } => 
 /**
  * Prints the result of a change and returns the exit code. The exit code is 1 if nothing changed.
  */
-function reportChange({ json, print, printJson, say }: Context, changed: boolean, done: string) {
-  if (json) printJson({ changed });
+function reportChange(
+  { json, print, printJson, say }: Context,
+  changed: boolean,
+  done: string,
+  details: object = {},
+): number {
+  if (json) printJson({ changed, ...details });
   else if (changed) print(done);
   else say("nothing changed");
   return changed ? EXIT.done : EXIT.negative;
@@ -70,23 +75,28 @@ interface EnableOptions extends CommonOptions {
   readonly report?: boolean;
 }
 
+/** Enabling must not wait for these members, because all others would stay open too. */
+const unprotectedText = (members: readonly string[]): string =>
+  `warning: not confirmed by ${members.map(printable).join(", ")}. Until such a ` +
+  "member reaches a leader, it serves any data it has without a login. To prevent that, start " +
+  "or restart it with --expect-access-control";
+
 async function enable(context: Context, options: EnableOptions): Promise<number> {
   const { client } = context;
   const mode = options.report === true ? "report" : "on";
   const configure = () => client.call("auth.configure", { mode });
-  let changed: boolean;
-  try {
-    ({ changed } = await configure());
-  } catch (error) {
+  const { changed, unconfirmedMembers } = await configure().catch(async error => {
     if (!isAbsent(error)) throw error;
     await makeRoot(context, options);
-    ({ changed } = await configure());
-  }
+    return configure();
+  });
   const done =
     mode === "on"
       ? "access control is enabled; log in with --user or use a token"
       : "all requests are still allowed; the audit log records those that would be denied";
-  return reportChange(context, changed, done);
+  const exitCode = reportChange(context, changed, done, { unconfirmedMembers });
+  if (unconfirmedMembers !== undefined) context.say(unprotectedText(unconfirmedMembers));
+  return exitCode;
 }
 
 const authCommands: readonly MakeCommand[] = [

@@ -82,9 +82,16 @@ const changing =
   };
 
 export const configure: Handler<"auth.configure"> = (call, { mode }) =>
-  change(call, { kind: "auth.configure", mode }, true, ({ changed }) =>
-    call.succeed({ mode, changed }),
-  );
+  change(call, { kind: "auth.configure", mode }, true, ({ changed }) => {
+    const respond = (missing: readonly string[]): void =>
+      call.succeed({
+        mode,
+        changed,
+        ...(missing.length > 0 ? { unconfirmedMembers: missing } : {}),
+      });
+    if (mode === "on") call.core.enforcementSurveys.start(respond);
+    else respond([]);
+  });
 
 /** The password is hashed here, so that the log never contains the plain password. */
 const withPassword =

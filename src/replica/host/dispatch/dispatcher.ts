@@ -21,8 +21,7 @@ import { OPERATIONS } from "./table.js";
 function admit<Name extends OperationName>(call: PendingCall<Name>, run: () => void): void {
   const { machine } = call.core;
   const { access } = machine;
-  const mayBeStale = access.mode !== "on" && isUnconfirmedChange(call);
-  if (access.mode === "off" && !mayBeStale) {
+  if (access.mode === "off") {
     run();
     return;
   }
@@ -31,7 +30,6 @@ function admit<Name extends OperationName>(call: PendingCall<Name>, run: () => v
   const isEnforced = access.mode === "on";
   if (
     refused === null &&
-    !mayBeStale &&
     !(isEnforced && isCheckedOnlyOnce(call.operation, call.params, machine))
   ) {
     run();
@@ -48,16 +46,16 @@ function admit<Name extends OperationName>(call: PendingCall<Name>, run: () => v
 }
 
 /**
- * Whether the call is a write that no other node checks, on a node that may have been down while
- * access control was enabled.
+ * Whether the call is a write that no other node checks, on a node that may not have learned yet
+ * that access control is enabled.
  */
-function isUnconfirmedChange<Name extends OperationName>(call: PendingCall<Name>): boolean {
+function needsCurrentMode<Name extends OperationName>(call: PendingCall<Name>): boolean {
   const { core, operation, params } = call;
-  const { kind, access } = OPERATION_TABLE[operation];
-  const isChange = isKeepAlive(call) || (access === "synced" && kind === "write");
-  if (!isChange || core.identification.knowsMode) return false;
   // A lease that this node does not know may have been granted with access control.
-  if (operation === "lease.keepalive") return isCheckedOnlyOnce(operation, params, core.machine);
+  if (operation === "lease.keepalive")
+    return !core.modeCheck.isCurrent && isCheckedOnlyOnce(operation, params, core.machine);
+  const { kind, access } = OPERATION_TABLE[operation];
+  if (access !== "synced" || kind !== "write" || core.modeCheck.isCurrent) return false;
   // Without a link to a leader, such a write fails immediately.
   const { leader } = core.log.leadership();
   const link = core.log.status().peers.find(({ id }) => id === leader);
@@ -76,18 +74,23 @@ function readsOwnState<Name extends OperationName>({ operation, params }: Pendin
   return kind === "read" && (needs !== "quorum" || consistency === "serializable");
 }
 
+/** A stream that starts at a past revision passes no read barrier. */
+const revealsOwnState = <Name extends OperationName>(call: PendingCall<Name>): boolean =>
+  readsOwnState(call) || OPERATION_TABLE[call.operation].kind === "stream";
+
 const isKeepAlive = (call: { operation: string }): call is PendingCall<"lease.keepalive"> =>
   call.operation === "lease.keepalive";
 
 /**
- * Starts a keep-alive without waiting for the gate, or returns false. With access control, a lease
- * that this node does not know may belong to another user, so only the known leases are renewed.
+ * Starts a keep-alive without waiting for the gate, or returns false. Unless access control is
+ * known to be off, a lease that this node does not know may belong to another user, so only the
+ * known leases are renewed.
  */
-function passGate(call: PendingCall<"lease.keepalive">): boolean {
-  const { machine, identification } = call.core;
+function passGate(call: PendingCall<"lease.keepalive">, isModeCurrent = true): boolean {
+  const { machine } = call.core;
   if (denialOfCall(call) !== null) return false;
   const { leases } = machine.possiblyHalfApplied;
-  const isOpen = machine.access.mode !== "on" && identification.knowsMode;
+  const isOpen = isModeCurrent && machine.access.mode !== "on";
   const isChecked = (lease: string): boolean => isOpen || leases.has(lease);
   if (!leasesOf(call.params).some(isChecked)) return false;
   keepAliveOnly(call, isChecked);
@@ -108,12 +111,55 @@ function waitAtGate<Name extends OperationName>(call: PendingCall<Name>, room: W
   });
 }
 
+/**
+ * Whether the call is served even if access control may have been enabled. A keep-alive has its own
+ * check, and the status of a node without data shows only what the node is waiting for.
+ */
+function isExempt<Name extends OperationName>({ core, operation }: PendingCall<Name>): boolean {
+  if (operation === "cluster.status") return core.isJoining || core.isForming;
+  return operation === "lease.keepalive" || OPERATION_TABLE[operation].access === "open";
+}
+
 function start<Name extends OperationName>(call: PendingCall<Name>): void {
   const { core, operation, params, connection } = call;
   const { proposals } = core;
   const { nextNumber } = proposals;
+  const unchecked = isExempt(call) ? null : core.modeCheck.refusalOf(call.caller);
+  if (unchecked !== null) {
+    call.fail(unchecked);
+    return;
+  }
   admit(call, () => OPERATIONS[operation].run(call, params));
   if (proposals.nextNumber > nextNumber) connection.lastProposal = proposals.nextNumber - 1;
+}
+
+function enter<Name extends OperationName>(call: PendingCall<Name>, room: WaitingRoom): void {
+  if (!call.core.gate.holdsClients) start(call);
+  else if (!(isKeepAlive(call) && passGate(call))) waitAtGate(call, room);
+}
+
+function enterWithCurrentMode<Name extends OperationName>(
+  call: PendingCall<Name>,
+  room: WaitingRoom,
+): void {
+  const { modeCheck, gate } = call.core;
+  // If the leader does not answer, the wait would last as long as the gate is closed.
+  if (gate.holdsClients && isKeepAlive(call) && passGate(call, false)) return;
+  const run = (): void => {
+    if (!call.connection.hasLeft) enter(call, room);
+  };
+  modeCheck.confirm({ run, fail: failure => call.fail(failure), account: call.context.account });
+}
+
+function enterAfterStartup<Name extends OperationName>(
+  call: PendingCall<Name>,
+  room: WaitingRoom,
+): void {
+  call.onCancel = () => call.fail({ code: "CANCELLED", message: "the call was cancelled" });
+  call.core.modeCheck.afterStartup(() => {
+    call.onCancel = null;
+    if (!call.answered && !call.connection.hasLeft) enter(call, room);
+  });
 }
 
 export const dispatcher = (core: ReplicaCore, room = new WaitingRoom(core.limits)): Dispatcher => ({
@@ -125,8 +171,9 @@ export const dispatcher = (core: ReplicaCore, room = new WaitingRoom(core.limits
     // queueing them.
     if (failure !== null) call.fail(failure);
     else if (isTooEarly(call)) call.fail(starting());
-    else if (!core.gate.holdsClients) start(call);
-    else if (!(isKeepAlive(call) && passGate(call))) waitAtGate(call, room);
+    else if (needsCurrentMode(call)) enterWithCurrentMode(call, room);
+    else if (revealsOwnState(call) && !core.modeCheck.isStartupOver) enterAfterStartup(call, room);
+    else enter(call, room);
     return call;
   },
   leaseStatuses: (leases, done) => reportLeaseStatus(core, leases, done),
