@@ -211,6 +211,7 @@ try {
   const isRolling = flags.fault === "rolling";
   const total = isRolling ? repeat * nodeCount : repeat;
   for (let done = 0; done < total; done++) {
+    if (!(await settles())) throw new Error("the fleet did not settle before the next fault");
     const at = isRolling ? done % nodeCount : await leaderOf(system);
     const fault = await strike(at, done === total - 1);
     faults.push(fault);
@@ -221,6 +222,8 @@ try {
 } catch (error) {
   failure = (error as Error).message;
   console.error(failure);
+  // If a driver has exited, the last count stands.
+  await count().catch(() => {});
 }
 const result: Fleet = {
   ...about,

@@ -125,8 +125,12 @@ export function statesOf(system: FleetSystem): Promise<NodeState[]> {
 }
 
 export async function nodeIdAt(system: FleetSystem, url: string): Promise<string> {
-  return (JSON.parse(await bodyOf(system, `${url}/v1/cluster/status`)) as { nodeId: string })
-    .nodeId;
+  let status = "";
+  await until(`the status of ${url}`, async () => {
+    status = await bodyOf(system, `${url}/v1/cluster/status`);
+    return status !== "";
+  });
+  return (JSON.parse(status) as { nodeId: string }).nodeId;
 }
 
 export async function leaderOf(system: FleetSystem): Promise<number> {
