@@ -172,16 +172,25 @@ describe("a preferred leader", () => {
   );
 
   test("takes over less and less often if leading crashes it", async () => {
-    const { cluster, followers, prefer } = await started();
+    const { cluster, leader, followers, prefer } = await started();
     const node = await prefer(followers()[0]);
     const endMs = cluster.nowMs + 8 * MINUTE;
-    let crashes = 0;
-    for (; await cluster.run(endMs - cluster.nowMs, () => node.serves); crashes++) {
+    // Each leader keeps its own backoff, and chance decides which member leads after a crash.
+    const transfers = new Map<string, number[]>();
+    for (;;) {
+      await cluster.run(MINUTE, () => leader() !== undefined);
+      const { name } = leader();
+      if (!(await cluster.run(endMs - cluster.nowMs, () => node.serves))) break;
+      transfers.set(name, [...(transfers.get(name) ?? []), cluster.nowMs]);
       node.kill();
       await cluster.run(1_000);
       node.start();
     }
-    expect(crashes).toBe(4);
+    const gaps = [...transfers.values()].map(times =>
+      times.slice(1).map((ms, at) => Math.round((ms - times[at]!) / MINUTE)),
+    );
+    expect(Math.max(...gaps.map(({ length }) => length))).toBeGreaterThanOrEqual(2);
+    expect(gaps).toEqual(gaps.map(({ length }) => [1, 2, 4].slice(0, length)));
   });
 
   test("yields to move-leader until the leader changes again", async () => {
