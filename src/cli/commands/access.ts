@@ -78,7 +78,7 @@ interface EnableOptions extends CommonOptions {
 /** Enabling must not wait for these members, because all others would stay open too. */
 const unprotectedText = (members: readonly string[]): string =>
   `warning: not confirmed by ${members.map(printable).join(", ")}. Until such a ` +
-  "member reaches a leader, it serves any data it has without a login. To prevent that, start " +
+  "member has caught up, it may serve its old data without a login. To prevent that, start " +
   "or restart it with --expect-access-control";
 
 async function enable(context: Context, options: EnableOptions): Promise<number> {

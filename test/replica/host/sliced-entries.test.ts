@@ -2,6 +2,7 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import { Writer } from "../../../src/base/codec.js";
 import { nodeId } from "../../../src/base/ids.js";
+import { ModeCheck } from "../../../src/replica/features/access/mode-check.js";
 import { LeaseRpc } from "../../../src/replica/features/leases/lease-rpc.js";
 import type { ReplicaLimits } from "../../../src/replica/index.js";
 import { Gate } from "../../../src/replica/kernel/gate/gate.js";
@@ -93,6 +94,15 @@ test("an unknown lease does not delay the others if the leader does not confirm 
     expect.objectContaining({ ttlMs: 1_000 }),
   ]);
   expect(deletion.outcome).toBeNull();
+});
+
+test("a keep-alive does not pass the delete on a node that cannot check permissions", () => {
+  const { s, holders, lease, begin } = halfDeleted();
+  begin();
+  const refusal = vi.spyOn(ModeCheck.prototype, "refusalOf");
+  onTestFinished(() => refusal.mockRestore());
+  refusal.mockReturnValue({ code: "UNAVAILABLE", message: "behind" });
+  expect(s.code(holders[1]!.call("lease.keepalive", { lease }))).toBe("UNAVAILABLE");
 });
 
 test("a lease that the delete ends does not delay the other leases of a keep-alive", () => {

@@ -87,8 +87,8 @@ const isKeepAlive = (call: { operation: string }): call is PendingCall<"lease.ke
  * known leases are renewed.
  */
 function passGate(call: PendingCall<"lease.keepalive">, isModeCurrent = true): boolean {
-  const { machine } = call.core;
-  if (denialOfCall(call) !== null) return false;
+  const { machine, modeCheck } = call.core;
+  if ((modeCheck.refusalOf(call.caller) ?? denialOfCall(call)) !== null) return false;
   const { leases } = machine.possiblyHalfApplied;
   const isOpen = isModeCurrent && machine.access.mode !== "on";
   const isChecked = (lease: string): boolean => isOpen || leases.has(lease);
@@ -112,12 +112,12 @@ function waitAtGate<Name extends OperationName>(call: PendingCall<Name>, room: W
 }
 
 /**
- * Whether the call is served even if access control may have been enabled. A keep-alive has its own
- * check, and the status of a node without data shows only what the node is waiting for.
+ * Whether the call is served even if access control may have been enabled. The status of a node
+ * without data shows only what the node is waiting for.
  */
 function isExempt<Name extends OperationName>({ core, operation }: PendingCall<Name>): boolean {
   if (operation === "cluster.status") return core.isJoining || core.isForming;
-  return operation === "lease.keepalive" || OPERATION_TABLE[operation].access === "open";
+  return OPERATION_TABLE[operation].access === "open";
 }
 
 function start<Name extends OperationName>(call: PendingCall<Name>): void {

@@ -118,6 +118,21 @@ test("it hides its own state once a leader has told it of access control", () =>
   expect(s.code(s.client(3).call("kv.range", OWN_STATE))).toBe("ok");
 });
 
+test("it renews no known lease for an anonymous caller once it has been told", () => {
+  let lease = "";
+  const { s, log } = withStaleMember(s => {
+    const owner = { user: "owner", password: "secret of owner" };
+    s.result(s.client().call("user.add", owner));
+    ({ lease } = s.result(s.known(owner, 3).call("lease.grant", { ttlMs: 60_000 })));
+  });
+  const known = log.leadership();
+  log.see({ ...known, leader: null });
+  log.see(known);
+  s.loop.advance(10);
+  const codes = [1, 3].map(node => s.code(s.client(node).call("lease.keepalive", { lease })));
+  expect(codes).toEqual(["NOT_AUTHENTICATED", "UNAVAILABLE"]);
+});
+
 /** Node 3 has missed `auth enable`, and has just started with its data, but without a leader. */
 function withRestartedMember() {
   const started = vi.spyOn(ModeCheck.prototype, "started");
