@@ -356,7 +356,6 @@ function replicaSettings(
   return {
     electionTimeoutMs: (configuration.timing ?? DEFAULT_ELECTION_TIMING).electionTimeoutMs,
     onInfo: message => logger.info(message),
-    confirmsAccessMode: configuration.listenClient.some(one => one.requiresAccessControl === true),
     expectsAccessControl: configuration.expectAccessControl === true,
     ignoredForce: configuration.forceNewCluster && wasForced(configuration.dataDirectory),
     isPreferredLeader: configuration.preferredLeader === true,

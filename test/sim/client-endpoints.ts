@@ -38,6 +38,7 @@ export interface PlainCall {
   readonly numbered?: boolean;
   /** Who calls, in a cluster that has users. Absent: somebody who may do everything. */
   readonly user?: string;
+  readonly isAnonymous?: boolean;
 }
 
 export function sessionContext(loop: Clock & EndOfTurn, coordinator: Coordinator): SessionContext {
@@ -105,7 +106,7 @@ export function serveCall(connection: Connection, replica: Replica, hasUsers: bo
         return;
       }
       const proof = call.user === undefined ? { token: ADMIN_TOKEN } : { certificate: call.user };
-      replica.coordinator.identify(proof, "", caller => {
+      replica.coordinator.identify(call.isAnonymous === true ? null : proof, "", caller => {
         if (calls === null || isClosed) return;
         calls.caller = caller;
         serve();

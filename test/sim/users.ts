@@ -37,7 +37,7 @@ export const users: Workload = async (me, work) => {
 };
 
 /** Asks until it is so; false: work is over. */
-async function isDone<Name extends OperationName>(
+export async function isDone<Name extends OperationName>(
   me: SimClient,
   work: Work,
   name: Name,

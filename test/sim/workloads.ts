@@ -21,6 +21,7 @@ import { lockCycles } from "./holders.js";
 import { invoices } from "./invoices.js";
 import { jobOperators } from "./job-operators.js";
 import { jobAdministrators, jobWorkers } from "./job-workers.js";
+import { lateEnabling } from "./late-enabling.js";
 import { multiLocks } from "./multi-locks.js";
 import { oneLease } from "./one-lease.js";
 import { partitionWorkers } from "./partition-workers.js";
@@ -84,6 +85,7 @@ const RARE = {
   oneLease: { oneIn: 8, parts: times(2, "one", oneLease) },
   /** The other clients may do everything there. */
   users: { oneIn: 8, parts: times(2, "user", users) },
+  lateEnabling: { oneIn: 16, parts: times(1, "enabler", lateEnabling) },
   directories: { oneIn: 8, parts: times(2, "tree", directories) },
   poisonings: { oneIn: 16, parts: times(1, "poison", poisonings) },
   suspended: { oneIn: 8, parts: times(2, "suspended", suspendedHolders) },
@@ -166,7 +168,8 @@ export function clientsOf(
 }
 
 export const hasUsers = (seed: number, { workloads }: Overrides): boolean =>
-  workloads?.includes("user") ?? runs(seed, "users");
+  workloads?.some(name => name === "user" || name === "enabler") ??
+  (runs(seed, "users") || runs(seed, "lateEnabling"));
 
 function partNamed(wanted: string): Part {
   const rare = Object.values(RARE).flatMap(({ parts }) => parts);

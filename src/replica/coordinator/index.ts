@@ -384,8 +384,8 @@ export interface Coordinator {
   /** Returns the retryable failure for any request while the node has no state, otherwise null. */
   startingRefusal(): Failure | null;
   /**
-   * Returns false, and starts to catch up, if access control may have been enabled by an entry that
-   * this node has not applied since its start.
+   * Returns false if this node has not heard the mode from a leader since its start, or has not
+   * applied the entry that enabled access control.
    */
   knowsAccessMode(): boolean;
   /** Calls `done` once the node knows the access control mode, or with a retryable failure. */

@@ -17,10 +17,11 @@ import { Rechecks } from "../features/access/rechecks.js";
 import { Activity } from "../features/activity/activity.js";
 import { RunWaits } from "../features/jobs/run-waits.js";
 import { FleetLoad } from "../features/leases/fleet-load.js";
+import { keepAliveRoute } from "../features/leases/keepalive-route.js";
 import { LastKeepAlives } from "../features/leases/last-keepalives.js";
 import { LeaseRpc, type LocalLeases } from "../features/leases/lease-rpc.js";
 import { LeaseSubscriptions } from "../features/leases/lease-subscriptions.js";
-import { keepAliveMethod, type LeaseMethod, REMAINING } from "../features/leases/methods.js";
+import { REMAINING } from "../features/leases/methods.js";
 import { UnappliedBreaks } from "../features/leases/unapplied-breaks.js";
 import { LongPolls } from "../features/live/long-polls.js";
 import { GrantEndWaiters } from "../features/locks/grant-end-waiters.js";
@@ -177,8 +178,8 @@ function assembleCore(options: ReplicaOptions, life: Life, scheduler: FlushSched
     gate,
     proposals,
     reads: new Reads(log, limits, time, scheduler, awaitsJump),
-    keepAlives: new LeaseRpc((): LeaseMethod => keepAliveMethod(core.machine), toLeader),
-    remaining: new LeaseRpc(() => REMAINING, toLeader),
+    keepAlives: new LeaseRpc(keepAliveRoute(forLeases.core), toLeader),
+    remaining: new LeaseRpc({ isOpen: () => true, method: () => REMAINING }, toLeader),
     lastKeepAlives: new LastKeepAlives({ ...forLeases, leases: leader.leaseClock }),
     subscriptions: new LeaseSubscriptions(time),
     fleet: new FleetLoad(limits.reconnectMs),
@@ -208,12 +209,8 @@ function lateParts(core: ReplicaCore, options: ReplicaOptions, scheduler: FlushS
     grantEnds: new GrantEndWaiters(core),
     lockMetrics: new LockMetrics(() => core.log.leadership().serving),
     watches: new WatchHub(core, schedule),
-    identification: new Identification(
-      core,
-      options.localAdminToken ?? null,
-      options.confirmsAccessMode === true,
-    ),
-    modeCheck: new ModeCheck(core, options.expectsAccessControl === true, warn),
+    identification: new Identification(core, options.localAdminToken ?? null),
+    modeCheck: new ModeCheck(core, options.expectsAccessControl === true, warn, schedule),
     enforcementSurveys: new EnforcementSurveys(core),
     fingerprints: new Fingerprints(core),
     diagnosis: new Diagnosis(

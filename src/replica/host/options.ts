@@ -43,11 +43,6 @@ export interface ReplicaOptions {
   readonly backupTimes?: BackupTimesStore;
   /** Whether this member takes over from a leader that is not preferred. Default: false. */
   readonly isPreferredLeader?: boolean;
-  /**
-   * If true, the node confirms its access control mode as soon as it knows a leader, instead of
-   * when a request depends on the mode.
-   */
-  readonly confirmsAccessMode?: boolean;
   /** If true, the node does not trust a mode other than "on" before it has heard from a leader. */
   readonly expectsAccessControl?: boolean;
   /** True if this start ignored `--force-new-cluster`. The advice for a lost quorum says so. */

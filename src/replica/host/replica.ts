@@ -152,7 +152,6 @@ class Running implements Replica, LogHost {
     core.keepAlives.leadershipChanged();
     core.remaining.leadershipChanged();
     core.reads.leadershipChanged();
-    core.identification.leadershipChanged();
     if (begins) stateLimits.begin(now.term);
   }
 

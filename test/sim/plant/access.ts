@@ -62,4 +62,14 @@ export const ACCESS: readonly Bug[] = [
     why: "a right that was just given is missing where a node lags",
     overrides: SLOW_LINKS,
   },
+  {
+    name: "a member that missed access control renews any lease that it knows",
+    file: "dist/replica/features/leases/keepalive-route.js",
+    find: "method(hasUnchecked) {",
+    replace: "method(_, hasUnchecked = false) {",
+    withinSeeds: 20,
+    why: "an anonymous keep-alive waits at a member that is cut off while access control is enabled",
+    by: /for an anonymous caller/,
+    overrides: { workloads: ["enabler", "register"], calm: false },
+  },
 ];

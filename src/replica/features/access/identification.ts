@@ -32,7 +32,7 @@ export interface IdentificationCore {
   readonly secrets: Secrets;
   readonly time: NodeTime;
   readonly log: Pick<ReplicatedLog, "leadership">;
-  readonly reads: Pick<Reads, "read" | "hasCaughtUp">;
+  readonly reads: Pick<Reads, "read">;
   clusterNowMs(): number;
   propose(command: Command, identity: null, proposer: Proposer, repeatable: true): Failure | null;
 }
@@ -60,18 +60,14 @@ export class Identification {
    * be stale.
    */
   #hasCaughtUp = false;
-  /** True while the node itself is waiting to catch up. */
-  #isCatchingUp = false;
-  readonly #confirmsMode: boolean;
   /** Sessions whose renewal is in progress. */
   readonly #renewing = new Set<number>();
   readonly expiringTokens = new ExpiringTokens();
   readonly passwords: Passwords;
   readonly sessions: Sessions;
 
-  constructor(core: IdentificationCore, localAdminToken: string | null, confirmsMode: boolean) {
+  constructor(core: IdentificationCore, localAdminToken: string | null) {
     const { secrets, time } = core;
-    this.#confirmsMode = confirmsMode;
     this.#core = core;
     this.#localAdmin = localAdminToken === null ? "" : secrets.digest(localAdminToken);
     const access = () => core.machine.access;
@@ -82,32 +78,6 @@ export class Identification {
       access,
       barrier: (run, fail) => this.#whenCaughtUp(run, fail),
     });
-  }
-
-  /** See `Coordinator.knowsAccessMode`. A serving leader has applied all earlier terms. */
-  get knowsMode(): boolean {
-    const { machine, log, reads } = this.#core;
-    return reads.hasCaughtUp || machine.access.mode === "on" || log.leadership().serving;
-  }
-
-  /** See `Coordinator.confirmAccessMode`. */
-  confirmMode(done: (failure: Failure | null) => void): void {
-    if (this.knowsMode) done(null);
-    else this.#whenCaughtUp(() => done(null), done);
-  }
-
-  leadershipChanged(): void {
-    if (this.#confirmsMode) this.catchUp();
-  }
-
-  /** Catches up in the background, unless this node knows the mode. */
-  catchUp(): void {
-    if (this.knowsMode || this.#isCatchingUp) return;
-    this.#isCatchingUp = true;
-    const ended = (): void => {
-      this.#isCatchingUp = false;
-    };
-    this.#whenCaughtUp(ended, ended);
   }
 
   /** See `Coordinator.identify`. */

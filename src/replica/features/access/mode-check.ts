@@ -3,7 +3,8 @@
  * calls need no such check, because they pass through the log or a read barrier.
  *
  * The node asks the leader, which takes one round trip however far the node lags. Catching up
- * settles the question too, and is the only way if the leader runs 0.7.0.
+ * settles the question too, and is the only way if the leader runs 0.7.0. The node checks
+ * whenever it finds a leader, and for each call that needs the current mode.
  */
 import type { ReplicatedLog } from "../../../log/port/index.js";
 import { bypassesPermissions, type StateMachine } from "../../../state/index.js";
@@ -11,25 +12,9 @@ import type { Caller, ClientAccount, Failure } from "../../coordinator/index.js"
 import type { NodeTime } from "../../kernel/clock/time.js";
 import type { ReplicaLimits } from "../../kernel/limits.js";
 import type { Reads, ReadTask } from "../../kernel/reads/reads.js";
-import type { Method } from "../../kernel/rpc/method.js";
+import { unavailable } from "../../kernel/results/failure.js";
 import type { PeerRpc } from "../../kernel/rpc/peer-rpc.js";
-import { RPC } from "../../kernel/rpc/wire.js";
-
-/**
- * Returns the access revision if the node enforces permissions, 0 if the serving leader does not,
- * and null if the node cannot tell.
- */
-const ENFORCED_REVISION: Method<true, number | null> = {
-  code: RPC.enforcedRevision,
-  isUrgent: true,
-  writeRequest: () => {},
-  readRequest: () => true,
-  writeReply: (to, revision) => {
-    to.boolean(revision !== null);
-    if (revision !== null) to.count(revision);
-  },
-  readReply: from => (from.boolean("isKnown") ? from.count("revision") : null),
-};
+import { ENFORCED_REVISION, ENFORCEMENT_BEGAN } from "./methods.js";
 
 const MAY_BE_ENFORCED: Failure = {
   code: "UNAVAILABLE",
@@ -53,6 +38,8 @@ const NOT_AS_EXPECTED =
 const STARTUP_TIMEOUTS = 2;
 /** The wait must end before the timeouts of scrapers and of `holdfast status` expire. */
 const LONGEST_STARTUP_MS = 2_000;
+/** A new leader that has not replied in this time may run 0.7.0, so the node also catches up. */
+const SILENCE_MS = 10;
 
 export interface ModeCheckCore {
   readonly machine: StateMachine;
@@ -67,30 +54,51 @@ export interface ModeTask extends ReadTask {
   readonly account?: ClientAccount | undefined;
 }
 
+/** What this node has learned since it last found a leader. */
+class Contact {
+  askedMs: number | null = null;
+  /** Any reply shows that the leader is newer than 0.7.0. */
+  reply: "none" | "unknown" | "mode" = "none";
+  confirmation: "none" | "pending" | "done" = "none";
+}
+
 export class ModeCheck {
   readonly #core: ModeCheckCore;
   /** Whether the operator has said that access control is enabled, and no leader has replied. */
   #isExpected: boolean;
   readonly #warn: (message: string) => void;
+  /** Causes a turn, in which the keep-alives that have waited for `awaitsLeader` are sent. */
+  readonly #schedule: () => void;
   /** The tasks that wait for an answer, each with the number of questions asked before it. */
   readonly #waiting = new Map<number, { readonly task: ModeTask; readonly asked: number }>();
   #nextTask = 0;
   #asked = 0;
   #isAsking = false;
   #wasAnswered = false;
-  /** The highest access revision at which a leader has reported that it enforces permissions. */
+  #contact = new Contact();
+  /** The highest access revision at which a member has reported that it enforces permissions. */
   #enforcedRevision = 0;
   #startupEndsMs = 0;
   #held: (() => void)[] = [];
   #wasEnforcing = false;
 
-  constructor(core: ModeCheckCore, isExpected: boolean, warn: (message: string) => void) {
+  constructor(
+    core: ModeCheckCore,
+    isExpected: boolean,
+    warn: (message: string) => void,
+    schedule: () => void,
+  ) {
     this.#warn = warn;
+    this.#schedule = schedule;
     this.#core = core;
     this.#isExpected = isExpected;
     core.rpc.serve(ENFORCED_REVISION, (_request, respond) => {
       if (this.#isEnforcing) respond(core.machine.access.revision);
-      else respond(core.log.leadership().serving ? 0 : null);
+      else respond(core.log.leadership().serving && !this.#isBehind ? 0 : "unknown");
+    });
+    core.rpc.serve(ENFORCEMENT_BEGAN, (revision, respond) => {
+      this.#enforcedRevision = Math.max(this.#enforcedRevision, revision);
+      respond(true);
     });
   }
 
@@ -110,6 +118,34 @@ export class ModeCheck {
 
   get #isBehind(): boolean {
     return !this.#isEnforcing && this.#core.machine.access.revision < this.#enforcedRevision;
+  }
+
+  /** Whether access control is enabled, even if this node has not applied the change. */
+  get isEnabled(): boolean {
+    return this.#isEnforcing || this.#isBehind;
+  }
+
+  /** See `Coordinator.knowsAccessMode`. */
+  get isKnown(): boolean {
+    return this.#hasHeard && !this.#isBehind;
+  }
+
+  get leaderRejectsUnchecked(): boolean {
+    return this.#contact.reply !== "none";
+  }
+
+  /** Whether neither this node nor its leader is known to stop an unchecked keep-alive. */
+  get awaitsLeader(): boolean {
+    const { reply, confirmation } = this.#contact;
+    return reply === "none" && confirmation !== "done" && !this.isEnabled;
+  }
+
+  /** See `Coordinator.confirmAccessMode`. Without a leader, the wait could last forever. */
+  whenKnown(done: (failure: Failure | null) => void): void {
+    if (this.isKnown) done(null);
+    else if (this.#core.log.leadership().leader === null)
+      done(unavailable("the login could not be checked", null));
+    else this.confirm({ run: () => done(null), fail: done });
   }
 
   /** Returns a failure if this node cannot tell whether the caller needs a login. */
@@ -153,7 +189,28 @@ export class ModeCheck {
 
   leadershipChanged(): void {
     this.#isAsking = false;
-    if (!this.#isEnforcing) this.#ask();
+    this.#contact = new Contact();
+    this.#askNewLeader();
+  }
+
+  /** The question is repeated until it is answered, because a lost one looks like an old leader. */
+  #askNewLeader(): void {
+    const contact = this.#contact;
+    const { log, time } = this.#core;
+    if (contact.reply === "mode" || this.#isEnforcing || log.leadership().leader === null) return;
+    contact.askedMs ??= time.nowMs();
+    const isSilent = contact.reply === "none" && time.nowMs() - contact.askedMs >= SILENCE_MS;
+    if (isSilent && contact.confirmation === "none") {
+      contact.confirmation = "pending";
+      const run = (): void => {
+        contact.confirmation = "done";
+        this.#schedule();
+      };
+      const fail = (): void => {
+        contact.confirmation = "none";
+      };
+      this.confirm({ run, fail });
+    } else if (!this.#isAsking) this.#ask();
   }
 
   /** Called after entries were applied. A crash must not make this node forget the mode. */
@@ -166,19 +223,16 @@ export class ModeCheck {
     // The requests of a client that has gone no longer count towards the memory budget.
     for (const [id, { task }] of this.#waiting)
       if (task.account?.isGone === true) this.#take(id)?.fail(MAY_BE_ENFORCED);
-    if (this.#isExpected) this.#checkExpectation();
-    if (!this.#isAsking && (this.#waiting.size > 0 || !this.isStartupOver)) this.#ask();
+    if (this.#isExpected && this.#hasHeard) {
+      this.#isExpected = false;
+      if (!this.isEnabled) this.#warn(NOT_AS_EXPECTED);
+    }
+    this.#askNewLeader();
+    if (!this.#isAsking && this.#waiting.size > 0) this.#ask();
     if (this.#held.length === 0 || !this.isStartupOver) return;
     const held = this.#held;
     this.#held = [];
     for (const run of held) run();
-  }
-
-  #checkExpectation(): void {
-    if (this.#hasHeard) {
-      this.#isExpected = false;
-      if (!this.#isEnforcing && !this.#isBehind) this.#warn(NOT_AS_EXPECTED);
-    } else if (this.#waiting.size === 0) this.confirm({ run: () => {}, fail: () => {} });
   }
 
   #whenCaughtUp(id: number): void {
@@ -196,10 +250,14 @@ export class ModeCheck {
 
   #ask(): void {
     const number = ++this.#asked;
+    const contact = this.#contact;
     this.#isAsking = true;
     const isSent = this.#core.rpc.callLeader(ENFORCED_REVISION, true, revision => {
       if (number === this.#asked) this.#isAsking = false;
-      if (revision !== null) this.#answered(number, revision);
+      if (revision === null) return;
+      if (contact.reply === "none") this.#schedule();
+      if (contact.reply !== "mode") contact.reply = revision === "unknown" ? "unknown" : "mode";
+      if (revision !== "unknown") this.#answered(number, revision);
     });
     if (!isSent) this.#isAsking = false;
   }

@@ -58,6 +58,13 @@ export interface LocalLeases {
   lives(lease: string): boolean;
 }
 
+export interface LeaseRoute {
+  /** Returns false while requests must wait although a leader is known. */
+  isOpen(): boolean;
+  /** Returns null if the unchecked requests must not be sent. */
+  method(hasUnchecked: boolean): LeaseMethod | null;
+}
+
 export interface LeaseRpcOptions {
   readonly rpc: PeerRpc;
   readonly limits: ReplicaLimits;
@@ -82,6 +89,11 @@ export interface LeaseWaiter {
   readonly account?: ClientAccount | undefined;
   /** True if `replied` may be called while an entry is half applied. */
   readonly passesGate?: boolean;
+  /**
+   * Set if the request was admitted without a permission check. Called instead of `replied` if
+   * access control turns out to be enabled.
+   */
+  readonly check?: (() => void) | undefined;
   /** Called once. `deadlines` has an element at the position of each lease that has deadlines. */
   replied(replies: LeaseOutcomes, deadlines?: LeaseDeadlines): void;
 }
@@ -130,6 +142,8 @@ interface SentCall {
 
 const isBulk = ({ size }: Group): boolean => size > FEW_LEASES;
 
+const isUnchecked = ({ waiter }: Group): boolean => waiter?.check !== undefined;
+
 function noticeBytes(replies: readonly LeaseReply[]): number {
   let bytes = 0;
   for (const reply of replies)
@@ -138,7 +152,7 @@ function noticeBytes(replies: readonly LeaseReply[]): number {
 }
 
 export class LeaseRpc {
-  readonly #method: () => LeaseMethod;
+  readonly #route: LeaseRoute;
   readonly #rpc: PeerRpc;
   readonly #limits: ReplicaLimits;
   readonly #time: NodeTime;
@@ -161,8 +175,8 @@ export class LeaseRpc {
   #counts = { sinceMs: 0, current: 0, previous: 0 };
   #stopped = false;
 
-  constructor(method: () => LeaseMethod, options: LeaseRpcOptions) {
-    this.#method = method;
+  constructor(route: LeaseRoute, options: LeaseRpcOptions) {
+    this.#route = route;
     this.#rpc = options.rpc;
     this.#limits = options.limits;
     this.#time = options.time;
@@ -218,13 +232,17 @@ export class LeaseRpc {
     return this.#waiting.length > 0 || !this.#bulk.isEmpty;
   }
 
+  get #canSend(): boolean {
+    return this.#rpc.hasServingLeader && this.#route.isOpen();
+  }
+
   /** Called at the end of an event-loop iteration. */
   flush(): void {
     if (!this.#hasWaiting) return;
     const nowMs = this.#time.nowMs();
     this.#tellDue(nowMs);
     const isDue = nowMs >= this.#retryAtMs && nowMs >= this.#gatherUntilMs;
-    if (isDue && this.#rpc.hasServingLeader) this.#sendWaiting(nowMs);
+    if (isDue && this.#canSend) this.#sendWaiting(nowMs);
     this.#bulk.dropAbandoned();
   }
 
@@ -252,7 +270,7 @@ export class LeaseRpc {
   tick(nowMs: number): void {
     this.#tellDue(nowMs);
     if (!this.#hasWaiting) return;
-    if (!this.#rpc.hasServingLeader) this.#dropAbandoned();
+    if (!this.#canSend) this.#dropAbandoned();
     this.#scheduler.schedule();
   }
 
@@ -299,6 +317,11 @@ export class LeaseRpc {
   }
 
   #send(groups: readonly Group[]): void {
+    const method = this.#route.method(groups.some(isUnchecked));
+    if (method === null) {
+      this.#returnUnchecked(groups);
+      return;
+    }
     const leases: string[] = [];
     for (const group of groups) for (const lease of group.leases) leases.push(lease);
     const bulkLeases = groups.reduce((sum, group) => sum + (isBulk(group) ? group.size : 0), 0);
@@ -306,12 +329,22 @@ export class LeaseRpc {
     this.#sent.add(call);
     this.#sentBulkLeases += bulkLeases;
     const count = leases.length;
-    this.#rpc.callLeader(this.#method(), leases, replies => {
+    this.#rpc.callLeader(method, leases, replies => {
       if (!this.#sent.has(call)) return;
       this.#forget(call);
-      this.#answered(groups, count, replies);
+      if (count > 0 && replies?.length === 0) this.#returnUnchecked(groups);
+      else this.#answered(groups, count, replies);
       if (!this.#bulk.isEmpty) this.#scheduler.schedule();
     });
+  }
+
+  /** The other requests of the call are sent again without the unchecked ones. */
+  #returnUnchecked(groups: readonly Group[]): void {
+    for (const group of groups) {
+      if (isUnchecked(group)) this.#finish(group)?.check?.();
+      else if (!group.answered) this.#enqueue(group);
+    }
+    this.#scheduler.schedule();
   }
 
   #forget(call: SentCall): void {
@@ -356,7 +389,7 @@ export class LeaseRpc {
   #sendDisplaced(displaced: readonly Group[]): void {
     for (const group of displaced) if (group.account?.isGone) this.#reply(group, null);
     const groups = displaced.filter(group => !group.answered).sort((a, b) => a.size - b.size);
-    if (!this.#rpc.hasServingLeader) for (const group of groups) this.#enqueue(group);
+    if (!this.#canSend) for (const group of groups) this.#enqueue(group);
     else if (groups.length > 0) this.#send(groups);
   }
 
@@ -406,14 +439,22 @@ export class LeaseRpc {
     else if (!group.answered) this.#waiting.push(group);
   }
 
-  #reply(group: Group, replies: LeaseOutcomes): void {
-    const { waiter, deadlines } = group;
-    if (waiter === null) return;
+  /** Returns the group's waiter, or null if the group has been answered already. */
+  #finish(group: Group): LeaseWaiter | null {
+    const { waiter } = group;
+    if (waiter === null) return null;
     group.waiter = null;
     group.leases = [];
     group.deadlines = [];
     this.#pending--;
     if (!isBulk(group)) this.#fewLeases -= group.size;
+    return waiter;
+  }
+
+  #reply(group: Group, replies: LeaseOutcomes): void {
+    const { deadlines } = group;
+    const waiter = this.#finish(group);
+    if (waiter === null) return;
     if (this.#gate.isClosed && waiter.passesGate !== true)
       this.#gate.run(() => waiter.replied(replies, deadlines));
     else waiter.replied(replies, deadlines);

@@ -171,8 +171,14 @@ export const KEEP_ALIVE_WITH_DEADLINES: LeaseMethod = {
   writeReply: writeRenewals,
   readReply: readRenewals,
 };
-export const keepAliveMethod = (machine: { readonly entryFormat: number }): LeaseMethod =>
-  knowsDeadlines(machine) ? KEEP_ALIVE_WITH_DEADLINES : KEEP_ALIVE;
+/**
+ * Like `KEEP_ALIVE_WITH_DEADLINES`, for a call whose sender has not checked all permissions. If
+ * access control is enabled, the leader renews nothing and replies with an empty list.
+ */
+export const UNCHECKED_KEEP_ALIVE: LeaseMethod = {
+  ...KEEP_ALIVE_WITH_DEADLINES,
+  code: RPC.uncheckedKeepAlive,
+};
 /** Returns the leader's cluster time, or null if the node is not the serving leader. */
 export const CLUSTER_TIME: Method<true, number | null> = {
   code: RPC.clusterTime,

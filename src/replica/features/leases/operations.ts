@@ -26,6 +26,7 @@ import {
 import { identityOf } from "../../kernel/calls/identity.js";
 import { inLog, needing, type Operations } from "../../kernel/calls/operation.js";
 import type { ReplicaCore } from "../../kernel/core.js";
+import { denialOfCall } from "../../kernel/permissions/authorize.js";
 import { admin, eachLease, leasesOf } from "../../kernel/permissions/operation-permissions.js";
 import type { Proposer } from "../../kernel/proposals/proposal.js";
 import { overloaded, unavailable } from "../../kernel/results/failure.js";
@@ -112,6 +113,7 @@ export const grant: Handler<"lease.grant"> = (call, params) => new LeaseGrant(ca
 
 class KeepAlive implements LeaseWaiter {
   readonly passesGate = true;
+  check: (() => void) | undefined;
   readonly #call: PendingCall<"lease.keepalive">;
   readonly #params: ParamsOf<"lease.keepalive">;
   readonly #leases: readonly string[];
@@ -134,23 +136,40 @@ class KeepAlive implements LeaseWaiter {
   /** `leases` are the leases to renew, in the order of the request. */
   start(leases = this.#leases): void {
     this.#asked = leases;
-    const { keepAlives, limits, machine } = this.#call.core;
+    const { keepAlives, limits } = this.#call.core;
     const { connection } = this.#call;
-    if (machine.access.mode === "on")
-      for (const lease of leases) {
-        if (machine.possiblyHalfApplied.leases.has(lease)) continue;
-        this.#unknown ??= new Set();
-        this.#unknown.add(lease);
-      }
     const isRoutine =
       connection.lastKeepAliveMs === null
         ? keepAlives.isCrowded
         : this.#arrivedMs - connection.lastKeepAliveMs >= limits.routineKeepAliveMs;
     connection.lastKeepAliveMs = this.#arrivedMs;
     connection.stamped(this.#params.stamp, this.#arrivedMs);
-    if (!keepAlives.request(leases, this, isRoutine)) {
+    this.#request(isRoutine);
+  }
+
+  #request(isRoutine: boolean): void {
+    const { keepAlives, limits, machine } = this.#call.core;
+    const isChecked = machine.access.mode === "on";
+    this.check = isChecked ? undefined : this.#checkAgain;
+    if (isChecked)
+      for (const lease of this.#asked) {
+        if (machine.possiblyHalfApplied.leases.has(lease)) continue;
+        this.#unknown ??= new Set();
+        this.#unknown.add(lease);
+      }
+    if (!keepAlives.request(this.#asked, this, isRoutine)) {
       this.#call.fail(overloaded("keep-alives", limits.maxPendingKeepAlives));
     }
+  }
+
+  /** A denial is retryable, because the caller was identified in an outdated state. */
+  #checkAgain(): void {
+    const call = this.#call;
+    const run = (): void => {
+      if (denialOfCall(call) === null) this.#request(false);
+      else call.fail(unavailable("access control was enabled during the keep-alive", null));
+    };
+    call.core.modeCheck.confirm({ run, fail: why => call.fail(why), account: this.account });
   }
 
   replied(replies: LeaseOutcomes, deadlines: LeaseDeadlines = []): void {

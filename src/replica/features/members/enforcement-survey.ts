@@ -1,30 +1,36 @@
 /**
  * Finds the members that have not applied the entry that enabled access control. An open link is no
- * proof, because a member may have just frozen or may lag.
+ * proof, because a member may have just frozen or may lag. A member that lags is told of the change,
+ * so that it stops serving its outdated state. It stays unconfirmed, because a restart forgets that.
  */
 import type { NodeId } from "../../../base/ids.js";
 import type { ReplicatedLog } from "../../../log/port/index.js";
 import type { StateMachine } from "../../../state/index.js";
 import type { NodeTime } from "../../kernel/clock/time.js";
 import type { PeerRpc } from "../../kernel/rpc/peer-rpc.js";
+import { ENFORCEMENT_BEGAN } from "../access/methods.js";
 import { STATUS } from "./member-status.js";
 
 interface SurveyCore {
   readonly log: Pick<ReplicatedLog, "status" | "members">;
-  readonly machine: Pick<StateMachine, "appliedIndex">;
+  readonly machine: Pick<StateMachine, "appliedIndex" | "access">;
   readonly rpc: Pick<PeerRpc, "call">;
   readonly time: NodeTime;
 }
 
 /** Healthy members need a round trip, and the caller's own timeout must not expire. */
 const PATIENCE_MS = 1_000;
+/** A member that has been told rejects requests, so healthy members get time to apply the entry. */
+const TELL_AFTER_MS = PATIENCE_MS / 2;
 
 interface Survey {
   readonly index: number;
-  readonly deadlineMs: number;
+  readonly accessRevision: number;
+  readonly startMs: number;
   /** The names of the members that have not confirmed the entry. */
   readonly missing: Map<NodeId, string>;
   readonly asked: Set<NodeId>;
+  hasTold: boolean;
   done(missing: readonly string[]): void;
 }
 
@@ -43,9 +49,11 @@ export class EnforcementSurveys {
     const others = log.members().filter(({ id }) => id !== nodeId);
     const survey: Survey = {
       index: machine.appliedIndex,
-      deadlineMs: time.nowMs() + PATIENCE_MS,
+      accessRevision: machine.access.revision,
+      startMs: time.nowMs(),
       missing: new Map(others.map(({ id, name }) => [id, name])),
       asked: new Set(),
+      hasTold: false,
       done,
     };
     this.#running.add(survey);
@@ -62,9 +70,17 @@ export class EnforcementSurveys {
   }
 
   #continue(survey: Survey): void {
-    const { missing, asked, deadlineMs } = survey;
-    if (missing.size === 0 || this.#core.time.nowMs() >= deadlineMs) this.#finish(survey);
+    const { missing, asked } = survey;
+    const ageMs = this.#core.time.nowMs() - survey.startMs;
+    if (ageMs >= TELL_AFTER_MS && !survey.hasTold) this.#tell(survey);
+    if (missing.size === 0 || ageMs >= PATIENCE_MS) this.#finish(survey);
     else for (const id of missing.keys()) if (!asked.has(id)) this.#ask(survey, id);
+  }
+
+  #tell(survey: Survey): void {
+    survey.hasTold = true;
+    for (const id of survey.missing.keys())
+      this.#core.rpc.call(id, ENFORCEMENT_BEGAN, survey.accessRevision, () => {});
   }
 
   #ask(survey: Survey, id: NodeId): void {

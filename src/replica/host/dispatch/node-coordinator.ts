@@ -100,14 +100,11 @@ export class NodeCoordinator implements Coordinator {
   }
 
   knowsAccessMode(): boolean {
-    const { identification } = this.#core;
-    if (identification.knowsMode) return true;
-    identification.catchUp();
-    return false;
+    return this.#core.modeCheck.isKnown;
   }
 
   confirmAccessMode(done: (failure: Failure | null) => void): void {
-    this.#core.identification.confirmMode(done);
+    this.#core.modeCheck.whenKnown(done);
   }
 
   status(): CoordinatorStatus {

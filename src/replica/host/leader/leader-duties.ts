@@ -23,6 +23,7 @@ import {
   KEEP_ALIVE,
   KEEP_ALIVE_WITH_DEADLINES,
   REMAINING,
+  UNCHECKED_KEEP_ALIVE,
   withoutUnreportedBreaks,
 } from "../../features/leases/methods.js";
 import type { UnappliedBreaks } from "../../features/leases/unapplied-breaks.js";
@@ -116,6 +117,9 @@ export class LeaderDuties {
     this.jobs = new JobScheduler({ ...parts, schedule: () => scheduler.schedule() });
     this.planner = new PartitionPlanner(core, this.leaseClock);
     rpc.serve(KEEP_ALIVE_WITH_DEADLINES, (leases, respond) => service.keepAlive(leases, respond));
+    rpc.serve(UNCHECKED_KEEP_ALIVE, (leases, respond) =>
+      core().modeCheck.isEnabled ? respond([]) : service.keepAlive(leases, respond),
+    );
     rpc.serve(KEEP_ALIVE, (leases, respond) =>
       service.keepAlive(leases, replies => respond(withoutUnreportedBreaks(replies))),
     );

@@ -22,7 +22,9 @@ type RawHandler = (from: Reader, respond: Respond) => void;
 const FOR_KEEP_ALIVES: ReadonlySet<number> = new Set([
   RPC.keepAlive,
   RPC.keepAliveWithDeadlines,
+  RPC.uncheckedKeepAlive,
   RPC.enforcedRevision,
+  RPC.enforcementBegan,
 ]);
 
 export interface PeerRpcPorts {

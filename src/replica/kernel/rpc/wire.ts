@@ -26,8 +26,10 @@ export const RPC = {
   /** Nodes that run 0.5.0 do not answer the following requests. */
   offerToLead: 70,
   keepLeadership: 71,
-  /** Nodes that run 0.7.0 do not answer the following request. */
+  /** Nodes that run 0.7.0 do not answer the following requests. */
   enforcedRevision: 80,
+  uncheckedKeepAlive: 81,
+  enforcementBegan: 82,
 } as const;
 
 const VERSION = 1;

@@ -14,6 +14,7 @@ const HISTORY = { prefix: "", from: 1 };
 function withStaleMember(prepare: (s: Cluster) => void = () => {}) {
   const s = new Cluster(3);
   const log = s.log(3);
+  untold(s);
   prepare(s);
   log.lagging = true;
   s.loop.runUntil(() => s.code(s.client().call("user.add", ROOT)) === "ok", 5_000);
@@ -29,9 +30,27 @@ function withStaleMember(prepare: (s: Cluster) => void = () => {}) {
 const caughtUpOnce = (s: Cluster): void =>
   void s.result(s.client(3).call("kv.range", { prefix: "" }));
 
-/** A leader that runs 0.7.0 does not answer the question about its mode. */
+/** Loses the requests with these codes. */
+const losing =
+  (...codes: number[]) =>
+  (s: Cluster): void => {
+    s.logs.askFate = (_from, _to, [, code]) => (codes.includes(code!) ? "lose" : "deliver");
+  };
+
+/** Node 3 is not told of the change, as if the node that made it could not reach node 3. */
+const untold = losing(RPC.enforcementBegan);
+
+/** A leader that runs 0.7.0 ignores these requests, and tells no member of the change. */
 function withOldLeader(s: Cluster): void {
-  s.logs.askFate = (_from, _to, [, code]) => (code === RPC.enforcedRevision ? "lose" : "deliver");
+  losing(RPC.enforcedRevision, RPC.uncheckedKeepAlive, RPC.enforcementBegan)(s);
+  for (const node of [2, 3]) findLeaderAgain(s, node);
+}
+
+function findLeaderAgain(s: Cluster, node = 3): void {
+  const log = s.log(node);
+  const known = log.leadership();
+  log.see({ ...known, leader: null });
+  log.see(known);
 }
 
 const SITUATIONS = [
@@ -118,30 +137,112 @@ test("it hides its own state once a leader has told it of access control", () =>
   expect(s.code(s.client(3).call("kv.range", OWN_STATE))).toBe("ok");
 });
 
-test("it renews no known lease for an anonymous caller once it has been told", () => {
+const OWNER = { user: "owner", password: "secret of owner" };
+
+/** Node 3 knows a user's lease from before the change. */
+function withKnownLease(prepare: (s: Cluster) => void = () => {}) {
   let lease = "";
-  const { s, log } = withStaleMember(s => {
-    const owner = { user: "owner", password: "secret of owner" };
-    s.result(s.client().call("user.add", owner));
-    ({ lease } = s.result(s.known(owner, 3).call("lease.grant", { ttlMs: 60_000 })));
+  const stale = withStaleMember(s => {
+    prepare(s);
+    s.result(s.client().call("user.add", OWNER));
+    ({ lease } = s.result(s.known(OWNER, 3).call("lease.grant", { ttlMs: 60_000 })));
   });
+  const { s } = stale;
+  const owner = s.known(OWNER, 3);
+  s.loop.advance(2_000);
+  const wasRenewed = (): boolean =>
+    s.result(s.known({ token: ADMIN_TOKEN }).call("lease.get", { lease })).remainingMs! > 58_000;
+  return { ...stale, lease, owner, wasRenewed };
+}
+
+test("it renews no known lease for an anonymous caller, although it has only lagged", () => {
+  const { s, lease, wasRenewed } = withKnownLease();
+  const renewal = s.client(3).call("lease.keepalive", { lease });
+  s.loop.advance(100);
+  expect(wasRenewed()).toBe(false);
+  // The rejection has told the member of the change.
+  expect(s.code(s.client(3).call("kv.range", OWN_STATE))).toBe("UNAVAILABLE");
+  expect(s.code(renewal)).toBe("UNAVAILABLE");
+});
+
+test.each([
+  ["the current version", () => {}],
+  ["0.7.0", withOldLeader],
+])("a keep-alive that has waited for a leader of %s is checked", (_, prepare) => {
+  const { s, log, lease, owner, wasRenewed, catchUp } = withKnownLease(prepare);
   const known = log.leadership();
   log.see({ ...known, leader: null });
-  log.see(known);
+  const anonymous = s.client(3).call("lease.keepalive", { lease });
   s.loop.advance(10);
-  const codes = [1, 3].map(node => s.code(s.client(node).call("lease.keepalive", { lease })));
-  expect(codes).toEqual(["NOT_AUTHENTICATED", "UNAVAILABLE"]);
+  log.see(known);
+  s.loop.advance(100);
+  catchUp();
+  expect(s.code(anonymous)).toBe("UNAVAILABLE");
+  expect(wasRenewed()).toBe(false);
+  expect(s.code(owner.call("lease.keepalive", { lease }))).toBe("ok");
+});
+
+test("the owner's keep-alive succeeds once the member has caught up", () => {
+  const { s, lease, owner, wasRenewed, catchUp } = withKnownLease();
+  const renewal = owner.call("lease.keepalive", { lease });
+  s.loop.after(100, catchUp);
+  expect(s.code(renewal)).toBe("ok");
+  expect(wasRenewed()).toBe(true);
+});
+
+test("a question that was lost is repeated, so that the leader is not taken for 0.7.0", () => {
+  const { s, lease, wasRenewed } = withKnownLease(s => {
+    withOldLeader(s);
+    s.loop.advance(100);
+    untold(s);
+    s.loop.advance(10_000);
+  });
+  s.client(3).call("lease.keepalive", { lease });
+  s.loop.advance(100);
+  expect(wasRenewed()).toBe(false);
+});
+
+test("a member that lags is told of the change before the change is acknowledged", () => {
+  const { s } = withStaleMember(losing(RPC.enforcedRevision));
+  const read = s.client(3).call("kv.range", OWN_STATE);
+  expect([s.code(read), s.replicas[2]!.coordinator.knowsAccessMode()]).toEqual([
+    "UNAVAILABLE",
+    false,
+  ]);
+});
+
+test("a member that applies the change a moment later rejects nothing in between", () => {
+  const s = new Cluster(3);
+  s.result(s.client().call("user.add", ROOT));
+  s.loop.advance(100);
+  s.log(3).lagging = true;
+  s.client().call("auth.configure", { mode: "on" });
+  s.loop.advance(300);
+  expect(s.code(s.client(3).call("kv.range", OWN_STATE))).toBe("ok");
+});
+
+test("without access control, a lagging member renews as soon as a new leader replies", () => {
+  const s = new Cluster(3);
+  const { lease } = s.result(s.client(3).call("lease.grant", { ttlMs: 60_000 }));
+  s.log(3).lagging = true;
+  s.result(s.client().call("kv.put", { key: "a", value: "b" }));
+  findLeaderAgain(s);
+  const renewal = s.client(3).call("lease.keepalive", { lease });
+  s.loop.advance(8);
+  expect(renewal.outcome).toMatchObject({ ok: true });
 });
 
 /** Node 3 has missed `auth enable`, and has just started with its data, but without a leader. */
 function withRestartedMember() {
   const started = vi.spyOn(ModeCheck.prototype, "started");
   onTestFinished(() => started.mockRestore());
-  const asking = vi.spyOn(ModeCheck.prototype, "leadershipChanged").mockReturnValue();
+  const asking = (["leadershipChanged", "tick"] as const).map(method =>
+    vi.spyOn(ModeCheck.prototype, method).mockReturnValue(),
+  );
   const stale = withStaleMember(s =>
     s.result(s.client(3).call("kv.put", { key: "secret", value: "x" })),
   );
-  asking.mockRestore();
+  for (const spy of asking) spy.mockRestore();
   const { s, log } = stale;
   const known = log.leadership();
   log.see({ ...known, leader: null });
@@ -246,8 +347,14 @@ test("a write whose token could not be checked fails with a retryable error", ()
   expect(s.code(put)).toBe("UNAVAILABLE");
 });
 
-test("it does not know the mode until it has caught up", () => {
+test.each([
+  ["the leader has answered", () => {}],
+  ["it has caught up with a leader of 0.7.0", withOldLeader],
+])("it does not know the mode until %s", (_, prepare) => {
+  const asking = vi.spyOn(ModeCheck.prototype, "leadershipChanged").mockReturnValue();
   const s = new Cluster(3);
+  asking.mockRestore();
+  prepare(s);
   const { coordinator } = s.replicas[2]!;
   expect(coordinator.knowsAccessMode()).toBe(false);
   s.loop.advance(200);

@@ -1,5 +1,6 @@
 /** Grants, claims and keep-alives state the deadlines at which the cluster will end a hold. */
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { ModeCheck } from "../../../../src/replica/features/access/mode-check.js";
 import { withoutUnreportedBreaks } from "../../../../src/replica/features/leases/methods.js";
 import { SINCE } from "../../../../src/state/index.js";
 import { type Asked, type Client, Cluster } from "../../cluster.js";
@@ -149,6 +150,11 @@ describe("A keep-alive", () => {
     const { key } = granted(s, s.client(1).call("lock.acquire", { name: NAME, lease }));
     s.client(3).call("lock.break", { key });
     s.loop.advance(1_000);
+    expect(deadlinesOf(s, s.client(2), lease)).toMatchObject([{ key, reason: "broken" }]);
+    // A follower that runs 0.7.0 chooses the method by the entry format alone.
+    const old = vi.spyOn(ModeCheck.prototype, "leaderRejectsUnchecked", "get");
+    old.mockReturnValue(false);
+    onTestFinished(() => old.mockRestore());
     expect(deadlinesOf(s, s.client(2), other)).toBeUndefined();
     const renewal = s.client(2).call("lease.keepalive", { lease });
     s.loop.advance(100);

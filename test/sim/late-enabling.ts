@@ -1,0 +1,43 @@
+/**
+ * A workload that enables access control in the middle of a run, when a member may be cut off or
+ * lag. Once the change is acknowledged, no node may renew a user's lease for an anonymous caller.
+ */
+import type { SimClient } from "./client.js";
+import { isDone } from "./users.js";
+import { pick, resultOf, type Work, type Workload } from "./work.js";
+
+const ENDED = ["LEASE_ENDED", "NO_SUCH_LEASE"] as const;
+
+export const lateEnabling: Workload = async (me, work) => {
+  const user = me.name;
+  if (!(await isDone(me, work, "user.add", { user: "root" }))) return;
+  if (!(await isDone(me, work, "user.add", { user }))) return;
+  const lease = await leaseOf(me, work, user);
+  if (lease === null) return;
+  for (let left = me.random.below(100); left > 0 && !work.isOver(); left--) await me.sleep(100);
+  if (!(await isDone(me, work, "auth.configure", { mode: "on" }))) return;
+  await Promise.all(me.cluster.names.map(node => renewAnonymously(me, work, node, lease)));
+};
+
+/** Returns null if work is over. */
+async function leaseOf(me: SimClient, work: Work, user: string): Promise<string | null> {
+  while (!work.isOver()) {
+    const call = { op: "lease.grant", params: { ttlMs: 20_000 }, user } as const;
+    const outcome = await me.plainCall(pick(me, me.cluster.names), call, 5_000);
+    const lease = resultOf(outcome, work, ["PERMISSION_DENIED"])?.["lease"];
+    // A node that does not know the user yet grants an anonymous lease.
+    const { leases } = me.cluster.truth.machine.state;
+    if (typeof lease === "string" && (leases.get(lease)?.user ?? 0) !== 0) return lease;
+    await me.sleep(100);
+  }
+  return null;
+}
+
+async function renewAnonymously(me: SimClient, work: Work, node: string, lease: string) {
+  const call = { op: "lease.keepalive", params: { lease }, isAnonymous: true } as const;
+  while (!work.isOver()) {
+    if (resultOf(await me.plainCall(node, call, 5_000), work, ENDED) !== null)
+      me.cluster.truth.fail(`${node} renewed the lease of ${me.name} for an anonymous caller`);
+    await me.sleep(200);
+  }
+}
