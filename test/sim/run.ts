@@ -366,7 +366,7 @@ class Run implements Simulation {
     await this.#mustCome("nothing leaks", CLEAN_MS, () => leaksOf(cluster));
     // A diagnosis compares the members' fingerprints, and the nodes check their own warnings.
     for (const { process, replica } of cluster.members)
-      process.enter(() => replica?.coordinator.findings());
+      process.enter(() => replica?.coordinator.whenReadable(() => replica.coordinator.findings()));
     await cluster.run(DIAGNOSIS_MS);
   }
 
