@@ -77,9 +77,10 @@ interface EnableOptions extends CommonOptions {
 
 /** Enabling must not wait for these members, because all others would stay open too. */
 const unprotectedText = (members: readonly string[]): string =>
-  `warning: not confirmed by ${members.map(printable).join(", ")}. Until such a ` +
-  "member has caught up, it may serve its old data without a login. To prevent that, start " +
-  "or restart it with --expect-access-control";
+  `warning: not confirmed by ${members.map(printable).join(", ")}. A member that ` +
+  "is down or cut off may serve its old data without a login until it finds a leader. Repeat " +
+  "this command as root to check again. If the warning stays, start or restart the member with " +
+  "--expect-access-control";
 
 async function enable(context: Context, options: EnableOptions): Promise<number> {
   const { client } = context;

@@ -17,7 +17,7 @@ import { Rechecks } from "../features/access/rechecks.js";
 import { Activity } from "../features/activity/activity.js";
 import { RunWaits } from "../features/jobs/run-waits.js";
 import { FleetLoad } from "../features/leases/fleet-load.js";
-import { keepAliveRoute } from "../features/leases/keepalive-route.js";
+import { KeepAliveRoute } from "../features/leases/keepalive-route.js";
 import { LastKeepAlives } from "../features/leases/last-keepalives.js";
 import { LeaseRpc, type LocalLeases } from "../features/leases/lease-rpc.js";
 import { LeaseSubscriptions } from "../features/leases/lease-subscriptions.js";
@@ -178,8 +178,8 @@ function assembleCore(options: ReplicaOptions, life: Life, scheduler: FlushSched
     gate,
     proposals,
     reads: new Reads(log, limits, time, scheduler, awaitsJump),
-    keepAlives: new LeaseRpc(keepAliveRoute(forLeases.core), toLeader),
-    remaining: new LeaseRpc({ isOpen: () => true, method: () => REMAINING }, toLeader),
+    keepAlives: new LeaseRpc(new KeepAliveRoute(forLeases.core, scheduler), toLeader),
+    remaining: new LeaseRpc({ open: () => true, method: () => REMAINING }, toLeader),
     lastKeepAlives: new LastKeepAlives({ ...forLeases, leases: leader.leaseClock }),
     subscriptions: new LeaseSubscriptions(time),
     fleet: new FleetLoad(limits.reconnectMs),
@@ -210,7 +210,7 @@ function lateParts(core: ReplicaCore, options: ReplicaOptions, scheduler: FlushS
     lockMetrics: new LockMetrics(() => core.log.leadership().serving),
     watches: new WatchHub(core, schedule),
     identification: new Identification(core, options.localAdminToken ?? null),
-    modeCheck: new ModeCheck(core, options.expectsAccessControl === true, warn, schedule),
+    modeCheck: new ModeCheck(core, options.expectsAccessControl === true, warn),
     enforcementSurveys: new EnforcementSurveys(core),
     fingerprints: new Fingerprints(core),
     diagnosis: new Diagnosis(

@@ -65,8 +65,8 @@ export const ACCESS: readonly Bug[] = [
   {
     name: "a member that missed access control renews any lease that it knows",
     file: "dist/replica/features/leases/keepalive-route.js",
-    find: "method(hasUnchecked) {",
-    replace: "method(_, hasUnchecked = false) {",
+    find: "if (hasUnchecked && this.#leader.readsMark === true)",
+    replace: "if (false)",
     withinSeeds: 20,
     why: "an anonymous keep-alive waits at a member that is cut off while access control is enabled",
     by: /for an anonymous caller/,

@@ -6,6 +6,7 @@
  * settles the question too, and is the only way if the leader runs 0.7.0. The node checks
  * whenever it finds a leader, and for each call that needs the current mode.
  */
+import type { Term } from "../../../base/ids.js";
 import type { ReplicatedLog } from "../../../log/port/index.js";
 import { bypassesPermissions, type StateMachine } from "../../../state/index.js";
 import type { Caller, ClientAccount, Failure } from "../../coordinator/index.js";
@@ -38,8 +39,6 @@ const NOT_AS_EXPECTED =
 const STARTUP_TIMEOUTS = 2;
 /** The wait must end before the timeouts of scrapers and of `holdfast status` expire. */
 const LONGEST_STARTUP_MS = 2_000;
-/** A new leader that has not replied in this time may run 0.7.0, so the node also catches up. */
-const SILENCE_MS = 10;
 
 export interface ModeCheckCore {
   readonly machine: StateMachine;
@@ -54,42 +53,29 @@ export interface ModeTask extends ReadTask {
   readonly account?: ClientAccount | undefined;
 }
 
-/** What this node has learned since it last found a leader. */
-class Contact {
-  askedMs: number | null = null;
-  /** Any reply shows that the leader is newer than 0.7.0. */
-  reply: "none" | "unknown" | "mode" = "none";
-  confirmation: "none" | "pending" | "done" = "none";
-}
-
 export class ModeCheck {
   readonly #core: ModeCheckCore;
   /** Whether the operator has said that access control is enabled, and no leader has replied. */
   #isExpected: boolean;
   readonly #warn: (message: string) => void;
-  /** Causes a turn, in which the keep-alives that have waited for `awaitsLeader` are sent. */
-  readonly #schedule: () => void;
   /** The tasks that wait for an answer, each with the number of questions asked before it. */
   readonly #waiting = new Map<number, { readonly task: ModeTask; readonly asked: number }>();
   #nextTask = 0;
   #asked = 0;
   #isAsking = false;
-  #wasAnswered = false;
-  #contact = new Contact();
+  /** The number of the latest question that a leader has answered. */
+  #lastAnswered = 0;
+  #askedBeforeChange = 0;
+  /** The last term whose leader has answered, and is therefore newer than 0.7.0. */
+  answeredTerm: Term | null = null;
   /** The highest access revision at which a member has reported that it enforces permissions. */
   #enforcedRevision = 0;
   #startupEndsMs = 0;
   #held: (() => void)[] = [];
   #wasEnforcing = false;
 
-  constructor(
-    core: ModeCheckCore,
-    isExpected: boolean,
-    warn: (message: string) => void,
-    schedule: () => void,
-  ) {
+  constructor(core: ModeCheckCore, isExpected: boolean, warn: (message: string) => void) {
     this.#warn = warn;
-    this.#schedule = schedule;
     this.#core = core;
     this.#isExpected = isExpected;
     core.rpc.serve(ENFORCED_REVISION, (_request, respond) => {
@@ -113,7 +99,7 @@ export class ModeCheck {
 
   /** Whether this node has learned the cluster's mode at any time since its start. */
   get #hasHeard(): boolean {
-    return this.isCurrent || this.#wasAnswered || this.#core.reads.hasCaughtUp;
+    return this.isCurrent || this.#lastAnswered > 0 || this.#core.reads.hasCaughtUp;
   }
 
   get #isBehind(): boolean {
@@ -128,16 +114,6 @@ export class ModeCheck {
   /** See `Coordinator.knowsAccessMode`. */
   get isKnown(): boolean {
     return this.#hasHeard && !this.#isBehind;
-  }
-
-  get leaderRejectsUnchecked(): boolean {
-    return this.#contact.reply !== "none";
-  }
-
-  /** Whether neither this node nor its leader is known to stop an unchecked keep-alive. */
-  get awaitsLeader(): boolean {
-    const { reply, confirmation } = this.#contact;
-    return reply === "none" && confirmation !== "done" && !this.isEnabled;
   }
 
   /** See `Coordinator.confirmAccessMode`. Without a leader, the wait could last forever. */
@@ -189,28 +165,8 @@ export class ModeCheck {
 
   leadershipChanged(): void {
     this.#isAsking = false;
-    this.#contact = new Contact();
-    this.#askNewLeader();
-  }
-
-  /** The question is repeated until it is answered, because a lost one looks like an old leader. */
-  #askNewLeader(): void {
-    const contact = this.#contact;
-    const { log, time } = this.#core;
-    if (contact.reply === "mode" || this.#isEnforcing || log.leadership().leader === null) return;
-    contact.askedMs ??= time.nowMs();
-    const isSilent = contact.reply === "none" && time.nowMs() - contact.askedMs >= SILENCE_MS;
-    if (isSilent && contact.confirmation === "none") {
-      contact.confirmation = "pending";
-      const run = (): void => {
-        contact.confirmation = "done";
-        this.#schedule();
-      };
-      const fail = (): void => {
-        contact.confirmation = "none";
-      };
-      this.confirm({ run, fail });
-    } else if (!this.#isAsking) this.#ask();
+    this.#askedBeforeChange = this.#asked;
+    if (!this.#isEnforcing) this.#ask();
   }
 
   /** Called after entries were applied. A crash must not make this node forget the mode. */
@@ -227,12 +183,20 @@ export class ModeCheck {
       this.#isExpected = false;
       if (!this.isEnabled) this.#warn(NOT_AS_EXPECTED);
     }
-    this.#askNewLeader();
-    if (!this.#isAsking && this.#waiting.size > 0) this.#ask();
+    if (!this.#isEnforcing && this.#core.log.leadership().leader !== null) this.#keepAsking();
+    else if (!this.#isAsking && this.#waiting.size > 0) this.#ask();
     if (this.#held.length === 0 || !this.isStartupOver) return;
     const held = this.#held;
     this.#held = [];
     for (const run of held) run();
+  }
+
+  #keepAsking(): void {
+    const isNeeded = this.#waiting.size > 0 || this.#lastAnswered <= this.#askedBeforeChange;
+    if (isNeeded && !this.#isAsking) this.#ask();
+    // A leader that runs 0.7.0 never answers.
+    if (!this.#hasHeard && this.#waiting.size === 0)
+      this.confirm({ run: () => {}, fail: () => {} });
   }
 
   #whenCaughtUp(id: number): void {
@@ -250,20 +214,18 @@ export class ModeCheck {
 
   #ask(): void {
     const number = ++this.#asked;
-    const contact = this.#contact;
+    const { term } = this.#core.log.leadership();
     this.#isAsking = true;
     const isSent = this.#core.rpc.callLeader(ENFORCED_REVISION, true, revision => {
       if (number === this.#asked) this.#isAsking = false;
-      if (revision === null) return;
-      if (contact.reply === "none") this.#schedule();
-      if (contact.reply !== "mode") contact.reply = revision === "unknown" ? "unknown" : "mode";
-      if (revision !== "unknown") this.#answered(number, revision);
+      if (revision !== null) this.answeredTerm = term;
+      if (typeof revision === "number") this.#answered(number, revision);
     });
     if (!isSent) this.#isAsking = false;
   }
 
   #answered(number: number, revision: number): void {
-    this.#wasAnswered = true;
+    this.#lastAnswered = Math.max(this.#lastAnswered, number);
     this.#enforcedRevision = Math.max(this.#enforcedRevision, revision);
     if (revision > 0) return;
     // The answer says nothing about a task that arrived after the question.

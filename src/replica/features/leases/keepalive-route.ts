@@ -3,22 +3,83 @@
  * receives one can check the caller's permission. A node without access control skips that check,
  * but it may have missed the entry that enabled access control. It therefore marks such keep-alives
  * as unchecked, and a leader that knows better rejects them.
+ *
+ * A leader that runs 0.7.0 silently ignores the marked request. If the leader's version is unknown,
+ * the node therefore sends two empty keep-alives, first a marked one and then a plain one. Replies
+ * keep their order, so the first reply shows the version after one round trip, without a timeout.
  */
+import type { Term } from "../../../base/ids.js";
+import type { FlushScheduler } from "../../host/turns/flush-scheduler.js";
 import type { ReplicaCore } from "../../kernel/core.js";
+import type { Method } from "../../kernel/rpc/method.js";
 import type { LeaseRoute } from "./lease-rpc.js";
 import {
   KEEP_ALIVE,
   KEEP_ALIVE_WITH_DEADLINES,
   knowsDeadlines,
+  type LeaseMethod,
   UNCHECKED_KEEP_ALIVE,
 } from "./methods.js";
 
-export const keepAliveRoute = (core: () => ReplicaCore): LeaseRoute => ({
-  isOpen: () => !core().modeCheck.awaitsLeader,
-  method(hasUnchecked) {
-    const { machine, modeCheck } = core();
-    if (hasUnchecked && modeCheck.isEnabled) return null;
-    if (hasUnchecked && modeCheck.leaderRejectsUnchecked) return UNCHECKED_KEEP_ALIVE;
-    return knowsDeadlines(machine) ? KEEP_ALIVE_WITH_DEADLINES : KEEP_ALIVE;
-  },
+/** Any reply counts, including that of a leader that is not serving yet. */
+const probeOf = (method: LeaseMethod): Method<readonly string[], true> => ({
+  ...method,
+  writeReply: () => {},
+  readReply: () => true,
 });
+const MARKED_PROBE = probeOf(UNCHECKED_KEEP_ALIVE);
+const PLAIN_PROBE = probeOf(KEEP_ALIVE);
+
+/** What this node knows about the leader of one term. */
+interface Leader {
+  readonly term: Term | null;
+  readsMark: boolean | null;
+  isProbed: boolean;
+}
+
+export class KeepAliveRoute implements LeaseRoute {
+  readonly #core: () => ReplicaCore;
+  readonly #scheduler: FlushScheduler;
+  #leader: Leader = { term: null, readsMark: null, isProbed: false };
+
+  constructor(core: () => ReplicaCore, scheduler: FlushScheduler) {
+    this.#core = core;
+    this.#scheduler = scheduler;
+  }
+
+  open(): boolean {
+    const { modeCheck, rpc, log } = this.#core();
+    if (modeCheck.isEnabled) return true;
+    const term = rpc.leaderTerm;
+    if (term !== this.#leader.term) this.#leader = { term, readsMark: null, isProbed: false };
+    const leader = this.#leader;
+    if (modeCheck.answeredTerm === term || log.leadership().serving) leader.readsMark = true;
+    if (leader.readsMark === null && !leader.isProbed) this.#probe(leader);
+    return leader.readsMark !== null;
+  }
+
+  method(hasUnchecked: boolean): LeaseMethod | null {
+    const { machine, modeCheck } = this.#core();
+    if (hasUnchecked && modeCheck.isEnabled) return null;
+    if (hasUnchecked && this.#leader.readsMark === true) return UNCHECKED_KEEP_ALIVE;
+    return knowsDeadlines(machine) ? KEEP_ALIVE_WITH_DEADLINES : KEEP_ALIVE;
+  }
+
+  #probe(leader: Leader): void {
+    const { rpc } = this.#core();
+    let wasLost = false;
+    const learn = (readsMark: boolean): void => {
+      leader.readsMark ||= readsMark;
+      this.#scheduler.schedule();
+    };
+    leader.isProbed = true;
+    rpc.callLeader(MARKED_PROBE, [], reply => {
+      if (reply === null) wasLost = true;
+      else learn(true);
+    });
+    rpc.callLeader(PLAIN_PROBE, [], reply => {
+      leader.isProbed = false;
+      if (reply !== null && !wasLost) learn(false);
+    });
+  }
+}

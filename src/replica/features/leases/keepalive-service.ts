@@ -101,6 +101,11 @@ export class KeepAliveService {
       done(null);
       return;
     }
+    // The probes of keepalive-route.ts must be answered in order, and need no heartbeat round.
+    if (leases.length === 0) {
+      done([]);
+      return;
+    }
     this.#arrived.push({
       leases,
       done,

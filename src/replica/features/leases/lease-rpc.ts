@@ -59,8 +59,8 @@ export interface LocalLeases {
 }
 
 export interface LeaseRoute {
-  /** Returns false while requests must wait although a leader is known. */
-  isOpen(): boolean;
+  /** Prepares the route to the current leader. Returns false while requests must wait for that. */
+  open(): boolean;
   /** Returns null if the unchecked requests must not be sent. */
   method(hasUnchecked: boolean): LeaseMethod | null;
 }
@@ -232,8 +232,8 @@ export class LeaseRpc {
     return this.#waiting.length > 0 || !this.#bulk.isEmpty;
   }
 
-  get #canSend(): boolean {
-    return this.#rpc.hasServingLeader && this.#route.isOpen();
+  #canSend(): boolean {
+    return this.#rpc.hasServingLeader && this.#route.open();
   }
 
   /** Called at the end of an event-loop iteration. */
@@ -242,7 +242,7 @@ export class LeaseRpc {
     const nowMs = this.#time.nowMs();
     this.#tellDue(nowMs);
     const isDue = nowMs >= this.#retryAtMs && nowMs >= this.#gatherUntilMs;
-    if (isDue && this.#canSend) this.#sendWaiting(nowMs);
+    if (isDue && this.#canSend()) this.#sendWaiting(nowMs);
     this.#bulk.dropAbandoned();
   }
 
@@ -270,7 +270,7 @@ export class LeaseRpc {
   tick(nowMs: number): void {
     this.#tellDue(nowMs);
     if (!this.#hasWaiting) return;
-    if (!this.#canSend) this.#dropAbandoned();
+    if (!this.#canSend()) this.#dropAbandoned();
     this.#scheduler.schedule();
   }
 
@@ -389,7 +389,7 @@ export class LeaseRpc {
   #sendDisplaced(displaced: readonly Group[]): void {
     for (const group of displaced) if (group.account?.isGone) this.#reply(group, null);
     const groups = displaced.filter(group => !group.answered).sort((a, b) => a.size - b.size);
-    if (!this.#canSend) for (const group of groups) this.#enqueue(group);
+    if (!this.#canSend()) for (const group of groups) this.#enqueue(group);
     else if (groups.length > 0) this.#send(groups);
   }
 

@@ -111,6 +111,13 @@ class LeaseGrant implements Proposer {
 
 export const grant: Handler<"lease.grant"> = (call, params) => new LeaseGrant(call, params).start();
 
+const NOT_CHECKED: Failure = {
+  code: "UNAVAILABLE",
+  message:
+    "this node learned only during the keep-alive that access control is enabled; nothing was " +
+    "renewed, so retry",
+};
+
 class KeepAlive implements LeaseWaiter {
   readonly passesGate = true;
   check: (() => void) | undefined;
@@ -166,8 +173,9 @@ class KeepAlive implements LeaseWaiter {
   #checkAgain(): void {
     const call = this.#call;
     const run = (): void => {
-      if (denialOfCall(call) === null) this.#request(false);
-      else call.fail(unavailable("access control was enabled during the keep-alive", null));
+      const isChecked = call.core.machine.access.mode === "on";
+      if (isChecked && denialOfCall(call) === null) this.#request(false);
+      else call.fail(NOT_CHECKED);
     };
     call.core.modeCheck.confirm({ run, fail: why => call.fail(why), account: this.account });
   }

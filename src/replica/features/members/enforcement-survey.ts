@@ -66,7 +66,10 @@ export class EnforcementSurveys {
 
   /** The change has been applied, so a shutdown must not leave its outcome unknown. */
   finishAll(): void {
-    for (const survey of this.#running) this.#finish(survey);
+    for (const survey of this.#running) {
+      this.#tell(survey);
+      this.#finish(survey);
+    }
   }
 
   #continue(survey: Survey): void {

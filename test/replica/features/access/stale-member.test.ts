@@ -1,6 +1,7 @@
 /** A member that has not learned that access control is enabled. */
 import { expect, onTestFinished, test, vi } from "vitest";
 import { ModeCheck } from "../../../../src/replica/features/access/mode-check.js";
+import { KeepAliveService } from "../../../../src/replica/features/leases/keepalive-service.js";
 import { LeaseRpc } from "../../../../src/replica/features/leases/lease-rpc.js";
 import { RPC } from "../../../../src/replica/kernel/rpc/wire.js";
 import { ADMIN_TOKEN, Cluster } from "../../cluster.js";
@@ -40,9 +41,15 @@ const losing =
 /** Node 3 is not told of the change, as if the node that made it could not reach node 3. */
 const untold = losing(RPC.enforcementBegan);
 
-/** A leader that runs 0.7.0 ignores these requests, and tells no member of the change. */
+/** A leader that runs 0.7.0 ignores the newer requests, which time out. */
 function withOldLeader(s: Cluster): void {
-  losing(RPC.enforcedRevision, RPC.uncheckedKeepAlive, RPC.enforcementBegan)(s);
+  for (const log of s.logs.logs) {
+    const request = log.request.bind(log);
+    log.request = (node, question, done) => {
+      if (question[1]! < RPC.enforcedRevision) request(node, question, done);
+      else s.loop.after(5_000, () => done(null));
+    };
+  }
   for (const node of [2, 3]) findLeaderAgain(s, node);
 }
 
@@ -165,11 +172,8 @@ test("it renews no known lease for an anonymous caller, although it has only lag
   expect(s.code(renewal)).toBe("UNAVAILABLE");
 });
 
-test.each([
-  ["the current version", () => {}],
-  ["0.7.0", withOldLeader],
-])("a keep-alive that has waited for a leader of %s is checked", (_, prepare) => {
-  const { s, log, lease, owner, wasRenewed, catchUp } = withKnownLease(prepare);
+test("a keep-alive that has waited for a leader is checked", () => {
+  const { s, log, lease, owner, wasRenewed, catchUp } = withKnownLease();
   const known = log.leadership();
   log.see({ ...known, leader: null });
   const anonymous = s.client(3).call("lease.keepalive", { lease });
@@ -182,6 +186,18 @@ test.each([
   expect(s.code(owner.call("lease.keepalive", { lease }))).toBe("ok");
 });
 
+test("a waiting keep-alive is checked if the member catches up first, under a leader of 0.7.0", () => {
+  const { s, log, lease, wasRenewed, catchUp } = withKnownLease(withOldLeader);
+  const known = log.leadership();
+  log.see({ ...known, leader: null });
+  const anonymous = s.client(3).call("lease.keepalive", { lease });
+  s.loop.advance(10);
+  catchUp();
+  s.loop.advance(10);
+  log.see(known);
+  expect([s.code(anonymous), wasRenewed()]).toEqual(["UNAVAILABLE", false]);
+});
+
 test("the owner's keep-alive succeeds once the member has caught up", () => {
   const { s, lease, owner, wasRenewed, catchUp } = withKnownLease();
   const renewal = owner.call("lease.keepalive", { lease });
@@ -190,16 +206,49 @@ test("the owner's keep-alive succeeds once the member has caught up", () => {
   expect(wasRenewed()).toBe(true);
 });
 
-test("a question that was lost is repeated, so that the leader is not taken for 0.7.0", () => {
-  const { s, lease, wasRenewed } = withKnownLease(s => {
-    withOldLeader(s);
-    s.loop.advance(100);
-    untold(s);
-    s.loop.advance(10_000);
-  });
+test("a leader is not taken for 0.7.0 because a probe was lost", () => {
+  const { s, lease } = withKnownLease();
+  losing(RPC.enforcedRevision, RPC.uncheckedKeepAlive)(s);
+  s.logs.elect(s.log(2));
   s.client(3).call("lease.keepalive", { lease });
+  const served = vi.spyOn(KeepAliveService.prototype, "keepAlive");
+  onTestFinished(() => served.mockRestore());
   s.loop.advance(100);
-  expect(wasRenewed()).toBe(false);
+  losing(RPC.enforcedRevision)(s);
+  s.loop.advance(100);
+  expect(served.mock.calls.flatMap(([leases]) => leases)).toEqual([]);
+});
+
+test("a renewal by the node itself neither removes the mark from a call nor fails with it", () => {
+  const request = vi.spyOn(LeaseRpc.prototype, "request");
+  onTestFinished(() => request.mockRestore());
+  const { s, lease, wasRenewed } = withKnownLease();
+  const admin = s.known({ token: ADMIN_TOKEN });
+  const other = s.result(admin.call("lease.grant", { ttlMs: 60_000 })).lease;
+  s.client(3).call("lease.keepalive", { lease });
+  s.loop.runUntil(() => request.mock.lastCall?.[1].check !== undefined, 10);
+  const replied = vi.fn();
+  (request.mock.contexts.at(-1) as LeaseRpc).request([other], { replied });
+  s.loop.advance(100);
+  expect([wasRenewed(), replied.mock.lastCall?.[0]]).toEqual([false, [60_000]]);
+});
+
+test("a leader that has been told of the change rejects unchecked keep-alives", () => {
+  const s = new Cluster(3);
+  const { lease } = s.result(s.client(3).call("lease.grant", { ttlMs: 60_000 }));
+  // The version, the request's code, and an access revision that the leader has not reached.
+  s.log(2).request(s.log(1).status().nodeId, Uint8Array.of(1, RPC.enforcementBegan, 99), () => {});
+  s.loop.advance(10);
+  expect(s.code(s.client(3).call("lease.keepalive", { lease }))).toBe("UNAVAILABLE");
+});
+
+test("a keep-alive is answered if access control is disabled again while the member lags", () => {
+  const { s, lease } = withKnownLease();
+  const renewal = s.client(3).call("lease.keepalive", { lease });
+  s.loop.advance(100);
+  s.result(s.known({ token: ADMIN_TOKEN }).call("auth.configure", { mode: "off" }));
+  s.loop.advance(100);
+  expect(renewal.outcome).toMatchObject({ failure: { code: "UNAVAILABLE" } });
 });
 
 test("a member that lags is told of the change before the change is acknowledged", () => {
@@ -221,15 +270,49 @@ test("a member that applies the change a moment later rejects nothing in between
   expect(s.code(s.client(3).call("kv.range", OWN_STATE))).toBe("ok");
 });
 
-test("without access control, a lagging member renews as soon as a new leader replies", () => {
+test.each([
+  ["the current version", () => {}],
+  ["0.7.0", withOldLeader],
+])(
+  "without access control, a lagging member renews at once under a new leader of %s",
+  (_, prepare) => {
+    const s = new Cluster(3);
+    prepare(s);
+    const { lease } = s.result(s.client(3).call("lease.grant", { ttlMs: 60_000 }));
+    s.log(3).lagging = true;
+    s.logs.elect(s.log(2));
+    const renewal = s.client(3).call("lease.keepalive", { lease });
+    s.loop.advance(10);
+    expect(renewal.outcome).toMatchObject({ ok: true });
+  },
+);
+
+test("a leader of 0.7.0 is recognized although its predecessor was newer", () => {
   const s = new Cluster(3);
   const { lease } = s.result(s.client(3).call("lease.grant", { ttlMs: 60_000 }));
-  s.log(3).lagging = true;
-  s.result(s.client().call("kv.put", { key: "a", value: "b" }));
-  findLeaderAgain(s);
+  s.result(s.client(3).call("lease.keepalive", { lease }));
+  withOldLeader(s);
+  s.logs.elect(s.log(2));
   const renewal = s.client(3).call("lease.keepalive", { lease });
-  s.loop.advance(8);
+  s.loop.advance(10);
   expect(renewal.outcome).toMatchObject({ ok: true });
+});
+
+test("a lost probe is repeated during a large delete", () => {
+  const s = new Cluster(3, { commandSliceSteps: 1 });
+  withOldLeader(s);
+  s.logs.elect(s.log(2));
+  const owner = s.client();
+  const acquire = (n: number) => owner.call("lock.acquire", { name: `a/${n}`, ttlMs: 60_000 });
+  s.results(...Array.from({ length: 600 }, (_, n) => acquire(n)));
+  const { lease } = s.result(s.client(3).call("lease.grant", { ttlMs: 60_000 }));
+  const deletion = owner.call("kv.delete", { prefix: "a/" });
+  s.loop.advance(30);
+  losing(RPC.keepAlive)(s);
+  const renewal = s.client(3).call("lease.keepalive", { lease });
+  s.loop.advance(10);
+  losing()(s);
+  expect([s.code(renewal), deletion.outcome]).toEqual(["ok", null]);
 });
 
 /** Node 3 has missed `auth enable`, and has just started with its data, but without a leader. */
@@ -271,12 +354,14 @@ test("a watch that is cancelled during that second never starts", () => {
 });
 
 test("a node that stops while it waits for confirmations reports the change", () => {
-  const { s } = withStaleMember();
+  const { s } = withStaleMember(s => s.loop.advance(100));
+  losing()(s);
   const enabling = s.known({ token: ADMIN_TOKEN }, 2).call("auth.configure", { mode: "on" });
   s.loop.advance(100);
   s.replicas[1]!.prepareStop(() => {});
   s.loop.advance(10);
   expect(enabling.outcome).toMatchObject({ result: { unconfirmedMembers: ["n3"] } });
+  expect(s.code(s.client(3).call("kv.range", OWN_STATE))).toBe("UNAVAILABLE");
 });
 
 test("the question is repeated if the leader was not serving yet", () => {

@@ -1,7 +1,10 @@
 /** Grants, claims and keep-alives state the deadlines at which the cluster will end a hold. */
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { ModeCheck } from "../../../../src/replica/features/access/mode-check.js";
-import { withoutUnreportedBreaks } from "../../../../src/replica/features/leases/methods.js";
+import { KeepAliveRoute } from "../../../../src/replica/features/leases/keepalive-route.js";
+import {
+  KEEP_ALIVE,
+  withoutUnreportedBreaks,
+} from "../../../../src/replica/features/leases/methods.js";
 import { SINCE } from "../../../../src/state/index.js";
 import { type Asked, type Client, Cluster } from "../../cluster.js";
 
@@ -152,13 +155,13 @@ describe("A keep-alive", () => {
     s.loop.advance(1_000);
     expect(deadlinesOf(s, s.client(2), lease)).toMatchObject([{ key, reason: "broken" }]);
     // A follower that runs 0.7.0 chooses the method by the entry format alone.
-    const old = vi.spyOn(ModeCheck.prototype, "leaderRejectsUnchecked", "get");
-    old.mockReturnValue(false);
+    const old = vi.spyOn(KeepAliveRoute.prototype, "method").mockReturnValue(KEEP_ALIVE);
     onTestFinished(() => old.mockRestore());
     expect(deadlinesOf(s, s.client(2), other)).toBeUndefined();
     const renewal = s.client(2).call("lease.keepalive", { lease });
     s.loop.advance(100);
     expect(renewal.outcome).toBeNull();
+    old.mockRestore();
     s.log(2).lagging = false;
     s.log(2).catchUp();
     s.loop.advance(500);

@@ -43,6 +43,8 @@ describe("keep-alives", () => {
     const client = s.client(2);
     const leases = Array.from({ length: 10 }, () => client.call("lease.grant", { ttlMs: TTL }));
     const ids = s.results(...leases).map(({ lease }) => lease);
+    // The follower first learns which version its leader runs.
+    s.loop.advance(50);
     let asks = 0;
     s.logs.askFate = () => {
       asks++;
