@@ -4,7 +4,7 @@
  * but it may have missed the entry that enabled access control. It therefore marks such keep-alives
  * as unchecked, and a leader that knows better rejects them.
  *
- * A leader that runs 0.7.0 silently ignores the marked request. If the leader's version is unknown,
+ * A leader that runs 0.7.0 does not serve the marked request. If the leader's version is unknown,
  * the node therefore sends two empty keep-alives, first a marked one and then a plain one. Replies
  * keep their order, so the first reply shows the version after one round trip, without a timeout.
  */
@@ -21,11 +21,14 @@ import {
   UNCHECKED_KEEP_ALIVE,
 } from "./methods.js";
 
-/** Any reply counts, including that of a leader that is not serving yet. */
-const probeOf = (method: LeaseMethod): Method<readonly string[], true> => ({
+/**
+ * Returns whether the leader has read the request, even if it is not serving yet. During a large
+ * command, an overloaded leader sends an empty reply to a request that it does not know.
+ */
+const probeOf = (method: LeaseMethod): Method<readonly string[], boolean> => ({
   ...method,
   writeReply: () => {},
-  readReply: () => true,
+  readReply: from => from.remaining > 0,
 });
 const MARKED_PROBE = probeOf(UNCHECKED_KEEP_ALIVE);
 const PLAIN_PROBE = probeOf(KEEP_ALIVE);
@@ -75,7 +78,7 @@ export class KeepAliveRoute implements LeaseRoute {
     leader.isProbed = true;
     rpc.callLeader(MARKED_PROBE, [], reply => {
       if (reply === null) wasLost = true;
-      else learn(true);
+      else learn(reply);
     });
     rpc.callLeader(PLAIN_PROBE, [], reply => {
       leader.isProbed = false;

@@ -298,6 +298,19 @@ test("a leader of 0.7.0 is recognized although its predecessor was newer", () =>
   expect(renewal.outcome).toMatchObject({ ok: true });
 });
 
+test("a leader of 0.7.0 is recognized if its full waiting room rejects the probe", () => {
+  const s = new Cluster(3);
+  withOldLeader(s);
+  s.logs.elect(s.log(2));
+  const { lease } = s.result(s.client(3).call("lease.grant", { ttlMs: 60_000 }));
+  const request = s.log(3).request.bind(s.log(3));
+  s.log(3).request = (node, question, done) => {
+    if (question[1] === RPC.uncheckedKeepAlive) s.loop.after(1, () => done(new Uint8Array(0)));
+    else request(node, question, done);
+  };
+  expect(s.code(s.client(3).call("lease.keepalive", { lease }))).toBe("ok");
+});
+
 test("a lost probe is repeated during a large delete", () => {
   const s = new Cluster(3, { commandSliceSteps: 1 });
   withOldLeader(s);
