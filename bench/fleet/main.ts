@@ -1,9 +1,10 @@
 /** `npm run bench -- fleet`: many quiet lock holders, and what happens to them when nodes fail. */
+import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { positive } from "../arguments.js";
 import { goVersion } from "../peers/versions.js";
-import { residentKib, stopProcess, workFolder } from "../processes.js";
+import { residentKib, startProcess, stopProcess, workFolder } from "../processes.js";
 import { commandOf, type Measured, measured, writeResult } from "../result-file.js";
 import { Cores } from "./cores.js";
 import { type CpuPercent, cpuMeter, percentBetween } from "./cpu.js";
@@ -22,6 +23,7 @@ const { values: flags } = parseArgs({
     "ttl-s": { type: "string", default: "15" },
     "give-up-s": { type: "string", default: "180" },
     "shared-cores": { type: "boolean", default: false },
+    rivals: { type: "string" },
     tls: { type: "boolean", default: false },
     go: { type: "boolean", default: false },
     python: { type: "string" },
@@ -38,6 +40,7 @@ const POLL_MS = 100;
 const clients = positive("clients", flags.clients);
 const driverCount = positive("drivers", flags.drivers);
 const nodeCount = positive("nodes", flags.nodes);
+const rivals = flags.rivals === undefined ? 0 : positive("rivals", flags.rivals);
 const repeat = flags.fault === "none" ? 0 : positive("repeat", flags.repeat);
 if (!["kill", "freeze", "rolling", "none"].includes(flags.fault))
   throw new Error("--fault must be kill, freeze, rolling or none");
@@ -115,6 +118,10 @@ async function settles(): Promise<boolean> {
   return false;
 }
 
+/** A busy loop on the nodes' cores overloads the nodes with a fleet that the drivers can carry. */
+const startRival = (): unknown =>
+  startProcess("sh", ["-c", "while :; do :; done"], join(directory, "rivals.log"));
+
 async function startFleet(): Promise<AtRest> {
   const nodesKib = (): number => system.running.reduce((all, { pid }) => all + residentKib(pid), 0);
   const [emptyKib, beganMs] = [nodesKib(), performance.now()];
@@ -132,6 +139,7 @@ async function startFleet(): Promise<AtRest> {
   // The nodes of a real fleet have handled writes before, so V8 has compiled that code.
   await drivers.ask("write");
   if (!(await settles())) throw new Error("the fleet did not settle after its first writes");
+  for (let started = 0; started < rivals; started++) cores.startNode(startRival);
   const before = readCpu();
   await sleep(repeat === 0 ? TTL_SECONDS * 1000 : REST_MS);
   return {
