@@ -3,6 +3,7 @@ import { EventEmitter } from "node:events";
 import { expect, test } from "vitest";
 import type { WebSocket } from "ws";
 import { Liveness } from "../../src/api/websocket/liveness.js";
+import type { Clock } from "../../src/base/ports.js";
 import { VirtualEventLoop } from "../../src/testing/virtual-loop.js";
 import { CLIENT, makeSession } from "./session-under-test.js";
 
@@ -53,4 +54,44 @@ test("only a silent client is pinged, and it is disconnected if it stays silent"
   }
   liveness.stop();
   expect(events).toEqual(["ping silent", "end silent"]);
+});
+
+/** Returns the times at which 10,000 silent clients are pinged and disconnected. */
+function silentFleet(clock: Clock) {
+  const liveness = new Liveness(clock);
+  const [pings, ends]: [number[], number[]] = [[], []];
+  const clients = Array.from({ length: 10_000 }, () => {
+    const socket = Object.assign(new EventEmitter(), {
+      ping: () => pings.push(clock.monotonicMs()),
+      terminate: () => ends.push(clock.monotonicMs()) && socket.emit("close"),
+    });
+    return liveness.add(socket as unknown as WebSocket);
+  });
+  return { liveness, pings, ends, clients };
+}
+
+test("the pings of a large fleet are spread out, and skip clients that have spoken meanwhile", () => {
+  const clock = new VirtualEventLoop();
+  const { liveness, pings, ends, clients } = silentFleet(clock);
+  clock.advance(20_000);
+  expect(pings.length).toBe(50);
+  clients.at(-1)!.isAlive = true;
+  clock.advance(4_000);
+  expect(pings.length).toBe(9_999);
+  clock.advance(16_000);
+  expect(ends.length).toBe(50);
+  clock.advance(4_000);
+  expect(ends.length).toBe(9_999);
+  liveness.stop();
+});
+
+test("a node whose timers are late disconnects no client before it has pinged all", () => {
+  const loop = new VirtualEventLoop();
+  const after = (ms: number, run: () => void) => loop.after(Math.max(ms, 500), run);
+  const clock = { after, monotonicMs: () => loop.monotonicMs() } as Clock;
+  const { liveness, pings, ends } = silentFleet(clock);
+  loop.advance(200_000);
+  liveness.stop();
+  expect(ends[0]! - pings.at(-1)!).toBeGreaterThanOrEqual(10_000);
+  expect(pings.length).toBe(10_000);
 });
