@@ -417,6 +417,9 @@ describe("the cluster", () => {
     expect(used()).toBe(0);
     for (let n = 0; n < 6; n++) join(20_000);
     expect([findings(s), used()]).toEqual([[], expect.closeTo(0.3)]);
+    // A TTL counts only up to 40 s.
+    for (let n = 0; n < 4; n++) join(600_000);
+    expect(used()).toBeCloseTo(0.4);
   });
 
   it("a lost majority, with what to start and the last known state below it", () => {

@@ -47,7 +47,7 @@ export class FleetClient {
   }
 
   start(withinMs: number, work: () => Promise<void>): void {
-    this.sleep(this.random.below(withinMs + 1))
+    this.sleep(this.random.below(Math.floor(withinMs) + 1))
       .then(work)
       .catch(error => {
         this.#cluster.failure ??= error;

@@ -56,7 +56,7 @@ function reconnectMs({ accept, tls, upgrade, frame, hello, keepAlive, request }:
 
 /** The number of real clients. Each of two surviving nodes receives a sixth of them. */
 export const sizeOf = (plan: FleetPlan): number =>
-  Math.round((plan.load * 6 * 0.35 * plan.ttlMs) / reconnectMs(costsOf(plan)));
+  Math.round((plan.load * 6 * 0.35 * Math.min(plan.ttlMs, 40_000)) / reconnectMs(costsOf(plan)));
 
 /** Draws the parameters that `given` leaves open. */
 export function drawPlan(random: Random, given: Partial<FleetPlan>): FleetPlan {

@@ -4,6 +4,7 @@ import { formatDuration, plural } from "holdfast-protocol";
 import { allowingForElection } from "../../../base/election-timing.js";
 import { formatNodeId, type NodeId } from "../../../base/ids.js";
 import type { LogMember } from "../../../log/port/index.js";
+import { LONGEST_USEFUL_TTL_MS } from "../../features/leases/fleet-load.js";
 import { type ClockView, skewText } from "../../kernel/clock/trusted-clock.js";
 import {
   command,
@@ -270,7 +271,8 @@ function crowded(moment: Moment, member: MemberView): Finding | null {
       `The member's ${plural(holders, "client")} with leases would need about ${percent} % of the other members' ` +
       "capacity to reconnect in time. Above 100 %, they can lose their locks if this member fails.",
     advice:
-      `Make the clients' TTL ${factor} times as long, or let the holders in one process share a client. ` +
+      `Make the clients' TTL ${factor} times as long, but more than ${LONGEST_USEFUL_TTL_MS / 1000} s adds no capacity. ` +
+      "You can also add members, or let the holders in one process share a client. " +
       "If the other members have fewer clients, give every client all endpoints.",
   };
 }

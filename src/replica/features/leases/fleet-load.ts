@@ -8,10 +8,16 @@
  * left when its node fails, and the member also has an election and its own clients to serve.
  */
 const USABLE_TTL = 0.35;
+/**
+ * A longer TTL adds no capacity. While clients wait for that long, most of them dial a second node,
+ * and the most urgent leases no longer go first.
+ */
+export const LONGEST_USEFUL_TTL_MS = 40_000;
 /** Weights are integers, so that adding and removing them leaves no rounding error. */
 const SCALE = 1e9;
 
-const weightOf = (ttlMs: number | null): number => (ttlMs === null ? 0 : Math.ceil(SCALE / ttlMs));
+const weightOf = (ttlMs: number | null): number =>
+  ttlMs === null ? 0 : Math.ceil(SCALE / Math.min(ttlMs, LONGEST_USEFUL_TTL_MS));
 
 export class FleetLoad {
   readonly #reconnectMs: number;
