@@ -15,6 +15,7 @@ export const SHARES_MS = {
   /**
    * Keep-alives beyond the share of `input`. The share must outweigh the other work that
    * connections cause, or else the keep-alives of a large fleet fall behind while it reconnects.
+   * On a slow node, `FairInput` therefore extends it.
    */
   keepAlives: 50,
   /** TLS and WebSocket handshakes. */
@@ -114,6 +115,11 @@ export class TimeBudget {
   stop(): void {
     if (this.#sinceMs !== null) this.charge(this.#clock.monotonicMs() - this.#sinceMs);
     this.#sinceMs = null;
+  }
+
+  /** Lengthens the current slice, unless it is over. */
+  extend(ms: number): void {
+    this.#tookMs -= ms;
   }
 
   /** Counts time that the owner has measured or estimated. */

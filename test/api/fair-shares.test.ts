@@ -215,6 +215,23 @@ describe("input", () => {
       while (iterationEnd.length > 0) iterate();
       expect(order).toHaveLength(150);
     });
+
+    test.each([
+      { otherMs: 10, share: 50 },
+      { otherMs: 60, share: 120 },
+      { otherMs: 150, share: 100 },
+      { otherMs: 1_000, share: 50 },
+    ])("gets $share ms if the rest of an iteration takes $otherMs ms", ({ otherMs, share }) => {
+      const { order, send } = busyInput();
+      const keepAlives = (): number => order.filter(name => name === "keep-alive").length;
+      for (let n = 0; n < 500; n++) send(source("b"), "keep-alive", 100, 1);
+      iterate();
+      const before = keepAlives();
+      nowMs += otherMs;
+      iterate();
+      expect(keepAlives() - before).toBeGreaterThanOrEqual(share);
+      expect(keepAlives() - before).toBeLessThanOrEqual(share + 5);
+    });
   });
 });
 

@@ -20,16 +20,19 @@ test.each([{ probe: 0 }, { probe: "1" }, { probe: 1, op: "kv.get" }])(
   },
 );
 
-test("a probe skips the queue in both encodings, but a request that contains the word does not", () => {
-  const frames = [
-    { probe: 2 ** 53 - 1 },
-    { id: 1, op: "kv.get", params: { key: "probe" } },
-  ].flatMap(message => [
-    Buffer.from(JSON.stringify([message])),
-    Buffer.from(encodeMsgpack([message])),
-  ]);
-  expect(frames.map(looksUrgent)).toEqual([true, true, false, false]);
-});
+test.each([
+  ["probe", { probe: 2 ** 53 - 1 }],
+  ["hello", { hello: { v: 1, client: "c0ffee" } }],
+])(
+  "a %s skips the queue in both encodings, but a request that contains the word does not",
+  (key, urgent) => {
+    const frames = [urgent, { id: 1, op: "kv.get", params: { key } }].flatMap(message => [
+      Buffer.from(JSON.stringify([message])),
+      Buffer.from(encodeMsgpack([message])),
+    ]);
+    expect(frames.map(looksUrgent)).toEqual([true, true, false, false]);
+  },
+);
 
 test.each([
   { probes: false, serving: [false, false], closed: [1013, "UNAVAILABLE"] },

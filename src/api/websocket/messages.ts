@@ -115,10 +115,16 @@ export function readProbe(message: Fields): number {
 
 /** The size of a frame with one probe in JSON, with room for spaces. */
 const PROBE_BYTES = 32;
+/** The name of a frame's first field begins within this many bytes. */
+const FIRST_FIELD_BYTES = 12;
 
 /**
- * Guesses from the undecoded bytes, in either encoding, whether a frame contains a keep-alive or a
- * probe. A wrong guess only lets a few small frames skip the queue.
+ * Guesses from the undecoded bytes, in either encoding, whether a frame contains a keep-alive, a
+ * probe or a hello. A wrong guess only lets a few small frames skip the queue.
+ *
+ * A hello completes a handshake that the node has already paid for. If new handshakes overtook it,
+ * its client would give up and dial again, and an overload would sustain itself.
  */
 export const looksUrgent = (frame: Buffer): boolean =>
+  frame.lastIndexOf("hello", FIRST_FIELD_BYTES) >= 0 ||
   frame.includes(frame.length <= PROBE_BYTES ? "probe" : "lease.keepalive");

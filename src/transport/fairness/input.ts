@@ -8,7 +8,7 @@
  * anything else for its clients. The input of one connection is never reordered.
  */
 import type { Clock, EndOfTurn } from "../../base/ports.js";
-import { TimeBudget } from "../../base/time-budget.js";
+import { SHARES_MS, TimeBudget } from "../../base/time-budget.js";
 import { FairQueue } from "./queue.js";
 import type { ClientSource, Source } from "./source.js";
 
@@ -21,6 +21,14 @@ const SHARE = 32;
 const SMALL_BYTES = 1024;
 /** The number of small messages that a keep-alive takes with it. */
 const MAX_MESSAGES_AHEAD = 4;
+
+/**
+ * Accepting and reading sockets has no time budget, and takes most of a slow node's iteration while
+ * a fleet reconnects. Waiting keep-alives get this multiple of the time of all other work.
+ */
+const KEEP_ALIVE_WEIGHT = 2;
+/** Keep-alives lengthen an iteration to at most half of the default election timeout. */
+const LONGEST_ITERATION_MS = 250;
 
 interface Share {
   count: number;
@@ -48,6 +56,8 @@ export class FairInput {
   readonly #budget: TimeBudget;
   /** Limited too, so that Raft still runs when other requests pose as keep-alives. */
   readonly #keepAliveBudget: TimeBudget;
+  /** When the last iteration ended, if it left keep-alives waiting. */
+  #behindSinceMs: number | null = null;
   #isScheduled = false;
 
   constructor({ clock, endOfTurn }: { clock: Clock; endOfTurn: EndOfTurn }) {
@@ -172,6 +182,11 @@ export class FairInput {
   #iterate(): void {
     this.#isScheduled = false;
     this.#shares = new Map();
+    if (this.#behindSinceMs !== null) {
+      const otherMs = this.#clock.monotonicMs() - this.#behindSinceMs;
+      const shareMs = Math.min(KEEP_ALIVE_WEIGHT * otherMs, LONGEST_ITERATION_MS - otherMs);
+      this.#keepAliveBudget.extend(Math.max(shareMs - SHARES_MS.keepAlives, 0));
+    }
     while (!this.#keepAliveBudget.isSpent) {
       const keepAlive = this.#keepAlives.take();
       if (keepAlive === undefined) break;
@@ -188,6 +203,7 @@ export class FairInput {
     // be queued too, instead of being served immediately.
     this.#budget.renew();
     this.#keepAliveBudget.renew();
+    this.#behindSinceMs = this.#keepAlives.size > 0 ? this.#clock.monotonicMs() : null;
     if (this.#queue.size + this.#keepAlives.size > 0) this.#schedule();
   }
 }
