@@ -393,8 +393,8 @@ describe("the cluster", () => {
   });
 
   it("a member with too many clients for a failover, until they follow the advice", () => {
-    // Two other members can take over 2 × 0.35 × 10 s ÷ 700 ms = 10 clients with a TTL of 10 s.
-    const s = new Cluster(3, { reconnectMs: 700 });
+    // Two other members can take over 2 × 0.3 × 10 s ÷ 600 ms = 10 clients with a TTL of 10 s.
+    const s = new Cluster(3, { reconnectMs: 600 });
     s.loop.advance(3_000);
     const join = (ttlMs: number) => {
       const client = s.client(2);

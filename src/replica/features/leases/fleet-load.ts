@@ -6,8 +6,9 @@
 /**
  * The part of a TTL that a member may spend on reconnects. A client has at least 45% of its TTL
  * left when its node fails, and the member also has an election and its own clients to serve.
+ * Real fleets have lost locks from about this share (bench/fleet/RUNS.md).
  */
-const USABLE_TTL = 0.35;
+const USABLE_TTL = 0.3;
 /**
  * A longer TTL adds no capacity. While clients wait for that long, most of them dial a second node,
  * and the most urgent leases no longer go first.
