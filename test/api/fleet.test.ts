@@ -60,14 +60,16 @@ test("only a silent client is pinged, and it is disconnected if it stays silent"
 function silentFleet(clock: Clock) {
   const liveness = new Liveness(clock);
   const [pings, ends]: [number[], number[]] = [[], []];
+  const sockets: EventEmitter[] = [];
   const clients = Array.from({ length: 10_000 }, () => {
     const socket = Object.assign(new EventEmitter(), {
       ping: () => pings.push(clock.monotonicMs()),
       terminate: () => ends.push(clock.monotonicMs()) && socket.emit("close"),
     });
+    sockets.push(socket);
     return liveness.add(socket as unknown as WebSocket);
   });
-  return { liveness, pings, ends, clients };
+  return { liveness, pings, ends, clients, sockets };
 }
 
 test("the pings of a large fleet are spread out, and skip clients that have spoken meanwhile", () => {
@@ -83,6 +85,17 @@ test("the pings of a large fleet are spread out, and skip clients that have spok
   clock.advance(4_000);
   expect(ends.length).toBe(9_999);
   liveness.stop();
+});
+
+test("a socket that closes before its step is not pinged, and a stop ends the steps", () => {
+  const clock = new VirtualEventLoop();
+  const { liveness, pings, sockets } = silentFleet(clock);
+  clock.advance(20_000);
+  sockets[50]!.emit("close");
+  clock.advance(20);
+  liveness.stop();
+  clock.advance(4_000);
+  expect(pings.length).toBe(99);
 });
 
 test("a node whose timers are late disconnects no client before it has pinged all", () => {

@@ -409,7 +409,7 @@ describe("the cluster", () => {
     expect(found(s)).toMatchObject({
       code: "member-crowded",
       cause: expect.stringContaining("6 clients with leases would need about 60 %"),
-      advice: expect.stringContaining("TTL 2 times as long"),
+      advice: expect.stringContaining("Raise TTLs that are below 40 s"),
     });
     for (const [at, { client, lease }] of first.entries())
       if (at % 2 === 0) client.connection.close(false);

@@ -264,15 +264,13 @@ function blocked(moment: Moment, member: MemberView): Finding | null {
 function crowded(moment: Moment, member: MemberView): Finding | null {
   const { holders = 0, capacityPercent: percent = 0 } = member.report ?? {};
   if (percent < CROWDED_PERCENT) return null;
-  const factor = Math.floor(percent / CROWDED_PERCENT) + 1;
   return {
     ...about(moment, member, "member-crowded", "warning"),
     cause:
       `The member's ${plural(holders, "client")} with leases would need about ${percent} % of the other members' ` +
       "capacity to reconnect in time. Above 100 %, they can lose their locks if this member fails.",
     advice:
-      `Make the clients' TTL ${factor} times as long, but more than ${LONGEST_USEFUL_TTL_MS / 1000} s adds no capacity. ` +
-      "You can also add members, or let the holders in one process share a client. " +
+      `Raise TTLs that are below ${LONGEST_USEFUL_TTL_MS / 1000} s, add members, or let the holders in one process share a client. ` +
       "If the other members have fewer clients, give every client all endpoints.",
   };
 }

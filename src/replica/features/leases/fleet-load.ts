@@ -10,8 +10,8 @@
  */
 const USABLE_TTL = 0.3;
 /**
- * A longer TTL adds no capacity. While clients wait for that long, most of them dial a second node,
- * and the most urgent leases no longer go first.
+ * In the simulation, a longer TTL adds little capacity. Most clients dial a second node during such
+ * a long wait, and the most urgent leases no longer go first.
  */
 export const LONGEST_USEFUL_TTL_MS = 40_000;
 /** Weights are integers, so that adding and removing them leaves no rounding error. */
