@@ -1,9 +1,11 @@
 /**
  * The flags of `holdfast serve`, which use etcd's names. Each flag also has an environment
  * variable, such as `HOLDFAST_DATA_DIR` for `--data-dir`. configuration.ts validates the values.
+ * Every flag also needs a place in flag-groups.ts.
  */
 import { Command, Option } from "commander";
 import { etcdOnlyIn, withTwoDashes } from "./etcd-flags.js";
+import { FLAG_GROUPS } from "./flag-groups.js";
 import type { Flags } from "./flag-values.js";
 
 export type { Flags };
@@ -201,6 +203,7 @@ export function environmentName(flag: string): string {
 
 export const isSwitch = (name: string): boolean => SWITCHES.some(([flag]) => flag === name);
 
+/** The flags, in the order in which `config check` prints the settings. */
 export const FLAG_NAMES: readonly string[] = [...VALUE_FLAGS, ...SWITCHES].map(([flag]) => flag);
 
 /** Converts a flag name such as `data-dir` to its field in {@link Flags}, `dataDir`. */
@@ -215,6 +218,9 @@ export const environmentNames = (): readonly string[] => FLAG_NAMES.map(environm
  * also use this function.
  */
 export function optionOf(name: string): Option {
+  const [, switchSays] = SWITCHES.find(([flag]) => flag === name) ?? [];
+  if (switchSays !== undefined)
+    return new Option(`--${name} [bool]`, switchSays).env(environmentName(name));
   const found = VALUE_FLAGS.find(([flag]) => flag === name);
   if (found === undefined) throw new Error(`there is no flag ${name}`);
   const [flag, value, says] = found;
@@ -249,9 +255,10 @@ export function serveCommand(act: (flags: Flags) => void): Command {
     .allowExcessArguments(false)
     .exitOverride(error => process.exit(error.exitCode === 0 ? 0 : 2))
     .showHelpAfterError("(holdfast serve --help lists the flags)");
-  for (const [flag] of VALUE_FLAGS) command.addOption(optionOf(flag));
-  for (const [flag, says] of SWITCHES)
-    command.addOption(new Option(`--${flag} [bool]`, says).env(environmentName(flag)));
+  for (const { subject, flags } of FLAG_GROUPS)
+    for (const flag of flags) command.addOption(optionOf(flag).helpGroup(`${subject}:`));
+  // Commander would list --help in a group of its own, below the dangerous flags.
+  command.addHelpOption(new Option("-h, --help", "display help for command").helpGroup("Member:"));
   command.addOption(new Option("--supervised").hideHelp());
   return command.action((flags: Flags) => act(flags));
 }

@@ -12,6 +12,7 @@ import { EXIT, HELD_EXIT } from "../../src/cli/output/exit-codes.js";
 import { LOG_FAILURE } from "../../src/log/failure.js";
 import { REPLICA_LIMITS } from "../../src/replica/kernel/limits.js";
 import { RESERVED } from "../../src/server/descriptors.js";
+import { FLAG_GROUPS } from "../../src/server/flag-groups.js";
 import { serveCommand } from "../../src/server/flags.js";
 import { raised, STATE_LIMITS } from "../../src/state/limits.js";
 import { PATHS, ROOT, read } from "../tidy/repository.js";
@@ -22,13 +23,18 @@ const BEGIN = "<!-- flags: REWRITE=1 npx vitest run test/docs/operations -->\n";
 const END = "<!-- end of the flags -->";
 
 function flagTable(): string {
-  const rows = serveCommand(() => {})
-    .options.filter(({ hidden }) => !hidden)
-    .map(({ flags, envVar, description }) => {
-      const says = description.replace(/</g, "&lt;").replaceAll("|", "\\|");
-      return `| \`${flags.replaceAll("|", "\\|")}\` | \`${envVar}\` | ${says} |`;
-    });
-  return ["| Flag | Variable | Description |", "|---|---|---|", ...rows, ""].join("\n");
+  const { options } = serveCommand(() => {});
+  const tables = FLAG_GROUPS.map(({ subject }) => {
+    const rows = options
+      .filter(({ helpGroupHeading }) => helpGroupHeading === `${subject}:`)
+      .map(({ flags, envVar, description }) => {
+        const says = description.replace(/</g, "&lt;").replaceAll("|", "\\|");
+        return `| \`${flags.replaceAll("|", "\\|")}\` | \`${envVar}\` | ${says} |`;
+      });
+    const head = ["", `### ${subject}`, "", "| Flag | Variable | Description |", "|---|---|---|"];
+    return [...head, ...rows, ""].join("\n");
+  });
+  return tables.join("");
 }
 
 describe("the operator's pages", () => {
