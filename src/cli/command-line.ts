@@ -5,7 +5,7 @@
 import { COMMAND_FAMILIES } from "holdfast-protocol";
 
 /** The options that all commands share. The value says whether the option takes an argument. */
-const COMMON: ReadonlyMap<string, boolean> = new Map([
+export const COMMON_OPTIONS: ReadonlyMap<string, boolean> = new Map([
   ["--endpoints", true],
   ["--timeout", true],
   ["--user", true],
@@ -18,7 +18,7 @@ const COMMON: ReadonlyMap<string, boolean> = new Map([
 ]);
 /** The options of `watch` that take a value. */
 const WATCH_VALUES: ReadonlySet<string> = new Set([
-  ...[...COMMON].flatMap(([option, hasValue]) => (hasValue ? [option] : [])),
+  ...[...COMMON_OPTIONS].flatMap(([option, hasValue]) => (hasValue ? [option] : [])),
   "--from",
 ]);
 /**
@@ -42,7 +42,7 @@ export function withOptionsLast(argv: readonly string[]): readonly string[] {
   let at = 0;
   for (; at < argv.length; at += 1) {
     const word = argv[at] ?? "";
-    const hasValue = COMMON.get(word.replace(/=.*$/s, ""));
+    const hasValue = COMMON_OPTIONS.get(word.replace(/=.*$/s, ""));
     if (hasValue !== undefined) {
       options.push(word);
       if (!hasValue || word.includes("=")) continue;

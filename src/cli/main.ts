@@ -9,10 +9,11 @@ import { enableCompileCache } from "./compile-cache.js";
 import { exitOnUnhandledSignals } from "./first-process.js";
 import { becomeOffline, becomeServer, isOffline } from "./server-program.js";
 import { refuseOldNode } from "./supported-node.js";
+import { withVerbTranslated } from "./verbs.js";
 
 refuseOldNode(process.versions.node);
 enableCompileCache();
-const argv = withOptionsLast(process.argv.slice(2));
+const argv = withVerbTranslated(withOptionsLast(process.argv.slice(2)));
 const [name, ...rest] = argv;
 if (name !== "serve" && process.pid === 1) exitOnUnhandledSignals();
 if (name === "serve") becomeServer(rest);

@@ -1,6 +1,6 @@
 /**
- * Advice for options that users of etcdctl and flock may type out of habit. docs/reference/cli.md
- * lists the Holdfast equivalents of those tools' commands.
+ * Advice for guessed subcommands, and for options that users of etcdctl and flock may type out of
+ * habit. docs/reference/cli.md lists the Holdfast equivalents of those tools' commands.
  */
 
 const ETCDCTL = "use etcdctl with the same endpoints for this";
@@ -43,16 +43,37 @@ const FLOCK_OPTIONS: Readonly<Record<string, string>> = {
   "-c": "put the command to run after --, as in -- sh -c 'one; two'",
 };
 
+/** Advice for a guessed subcommand that a command lacks, by the command's name. */
+const GUESSES: ReadonlyMap<string, readonly [error: string, advice: string]> = new Map([
+  [
+    "auth",
+    ["unknown command 'list'", "use holdfast user list, holdfast role list or holdfast token list"],
+  ],
+  [
+    "backup",
+    [
+      "unknown command 'list'",
+      "backups are your own files; to inspect a backup, run holdfast backup show FILE",
+    ],
+  ],
+  ["seq", ["too many arguments", "seq has no subcommands; see holdfast sequence --help"]],
+]);
+
 /** Omits the value of an unknown option from commander's message, because it may be a secret. */
 export const withoutValue = (message: string): string =>
   message.replace(/(unknown option '[^=']*)=.*'/s, "$1'");
 
+const appended = (message: string, advice: string): string =>
+  `${message.trimEnd().replace(/\.$/, "")}: ${advice}\n`;
+
 /** Appends advice to commander's message. `isRunner` is true for commands that run CMD. */
-export function withAdvice(original: string, isRunner: boolean): string {
+export function withAdvice(original: string, isRunner: boolean, commandName = ""): string {
   const message = withoutValue(original);
+  const guess = GUESSES.get(commandName);
+  if (guess !== undefined && message.includes(guess[0])) return appended(message, guess[1]);
   const [, option = ""] = /unknown option '(--?[\w-]+)/.exec(message) ?? [];
   const options = isRunner && Object.hasOwn(FLOCK_OPTIONS, option) ? FLOCK_OPTIONS : OPTIONS;
   const isUnmarked = UNMARKED.test(message);
   const advice = isUnmarked ? BEHIND : Object.hasOwn(options, option) ? options[option] : undefined;
-  return advice === undefined ? message : `${message.trimEnd().replace(/\.$/, "")}: ${advice}\n`;
+  return advice === undefined ? message : appended(message, advice);
 }

@@ -89,7 +89,7 @@ export function withUsageCode(command: Command, isRunner = false): Command {
   const isJson = isJsonAsked();
   command.configureOutput({
     outputError: (message, write) =>
-      write(wrap(withAdvice(message, isRunner), columnsOf(process.stderr))),
+      write(wrap(withAdvice(message, isRunner, command.name()), columnsOf(process.stderr))),
   });
   if (isJson && isRunner) command.configureOutput({ writeErr: () => {} });
   return command.exitOverride(error => {

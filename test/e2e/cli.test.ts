@@ -183,6 +183,10 @@ test("bash completes commands and options, and not those of CMD", async () => {
   };
   expect(complete("mem")).toBe("member");
   expect(complete("--endpoints", "lock", "member", "pro")).toBe("promote");
+  for (const family of ["queue", "sequence", "lock", "config"])
+    expect(complete(family, "sh")).toBe("show");
+  expect(complete("lock", "list", "--pre")).toBe("--prefix");
+  expect(complete("lease", "keep")).toBe("keepalive");
   expect(complete("lock", "jobs/42", "--sha")).toBe("--shared");
   expect(complete("lock", "jobs/42", "--", "x", "--sha")).toBe("");
   const fish = await run("completion", "fish");

@@ -6,7 +6,7 @@ import { type CommonOptions, type Context, withContext } from "../context.js";
 import { EXIT } from "../output/exit-codes.js";
 import { printable, table } from "../output/table.js";
 import { hintOfLogin, newPassword } from "../password.js";
-import { action, clusterCommand, durationMs, familyCommand } from "../program.js";
+import { action, clusterCommand, durationMs, familyCommand, wholeNumber } from "../program.js";
 import type { MakeCommand } from "./table.js";
 
 type Run<Options> = (
@@ -123,7 +123,7 @@ const authCommands: readonly MakeCommand[] = [
     ),
   () =>
     onCluster(
-      clusterCommand("status", "Show whether access control is enabled."),
+      clusterCommand("status", "Show whether access control is enabled.").alias("show"),
       async ({ client, json, print, printJson }) => {
         const status = await client.call("auth.status", {});
         const { mode, users, roles, tokens } = status;
@@ -251,7 +251,7 @@ const userCommands: readonly MakeCommand[] = [
     ),
   () =>
     onCluster(
-      clusterCommand("get", "Show a user.").argument("<name>"),
+      clusterCommand("get", "Show a user.").alias("show").argument("<name>"),
       async ({ client, json, print, printJson }, [name = ""]) => {
         const user = await client.call("user.get", { user: name });
         if (json) printJson(user);
@@ -367,7 +367,7 @@ const roleCommands: readonly MakeCommand[] = [
     ),
   () =>
     onCluster(
-      clusterCommand("get", "Show the permissions of a role.").argument("<name>"),
+      clusterCommand("get", "Show the permissions of a role.").alias("show").argument("<name>"),
       async ({ client, json, print, printJson }, [name = ""]) => {
         const role = await client.call("role.get", { role: name });
         const rows = role.permissions.map(one => [rangeText(one), one.verbs.join(", ")]);
@@ -396,6 +396,16 @@ interface TokenOptions extends CommonOptions {
 
 const FOR_USER = ["--for <name>", "the user who owns the token (default: you)"] as const;
 const ofUser = (user: string | undefined) => (user === undefined ? {} : { user });
+
+const tokensTable = (tokens: WireResultOf<"token.list">["tokens"]): string =>
+  table(
+    ["ID", "LABEL", "VALID FOR"],
+    tokens.map(({ id, label = "", isSession, endsInMs }) => [
+      String(id),
+      isSession === true ? "(login)" : printable(label),
+      formatDuration(endsInMs),
+    ]),
+  );
 
 const tokenCommands: readonly MakeCommand[] = [
   () =>
@@ -428,14 +438,24 @@ const tokenCommands: readonly MakeCommand[] = [
         .option(...FOR_USER),
       async ({ client, json, print, printJson }, _args, { for: user }) => {
         const found = await client.call("token.list", ofUser(user));
-        const rows = found.tokens.map(({ id, label = "", isSession, endsInMs }) => [
-          String(id),
-          isSession === true ? "(login)" : printable(label),
-          formatDuration(endsInMs),
-        ]);
         if (json) printJson(found);
-        else if (rows.length > 0) print(table(["ID", "LABEL", "VALID FOR"], rows));
+        else if (found.tokens.length > 0) print(tokensTable(found.tokens));
         return EXIT.done;
+      },
+    ),
+  () =>
+    onCluster<TokenOptions>(
+      clusterCommand("show", "Show one token of a user, without its secret.")
+        .argument("<id>", "the ID that token list shows", wholeNumber)
+        .option(...FOR_USER),
+      async ({ client, json, print, printJson, say }, [id = ""], options) => {
+        const { user, tokens } = await client.call("token.list", ofUser(options.for));
+        const token = tokens.find(one => one.id === Number(id));
+        if (json) printJson(token === undefined ? null : { user, ...token });
+        else if (token !== undefined) print(tokensTable([token]));
+        if (token !== undefined) return EXIT.done;
+        say(`${printable(user)} has no token ${id}; for another user's token, add --for NAME`);
+        return EXIT.negative;
       },
     ),
   () =>

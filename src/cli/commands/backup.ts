@@ -1,7 +1,7 @@
 /**
  * `backup save` writes the cluster's state to a file. The other backup commands need no Holdfast
  * cluster and are implemented by the server (see server-program.ts). They are declared here only so
- * that they appear in the help.
+ * that they appear in the help, and verbs.ts translates their aliases.
  */
 import { Command } from "commander";
 import { saveBackup } from "../backup/save.js";
@@ -53,12 +53,17 @@ const offline = (name: string, description: string): Command =>
 export const backupCommand = (): Command =>
   familyCommand("backup", "Back up a cluster, and restore it.", [
     save(),
-    offline("verify", "Verify a backup by reading it completely, as a restore would."),
+    offline("verify", "Verify a backup by reading it completely, as a restore would.").alias(
+      "show",
+    ),
     offline("restore", "Restore a backup into the data directory of one member of a new cluster."),
     offline("from-etcd", "Copy the keys and leases of a running etcd cluster into a backup."),
   ]);
 
 export const configCommand = (): Command =>
   familyCommand("config", "Inspect a node's configuration file.", [
-    offline("check", "Check a node's configuration file and show the resulting settings."),
+    offline("check", "Check a node's configuration file and show the resulting settings.").aliases([
+      "show",
+      "list",
+    ]),
   ]);

@@ -1,6 +1,7 @@
 /** `completion`: prints a shell script that completes commands and options. */
 import { Argument, Command } from "commander";
 import { withUsageCode } from "../program.js";
+import { VERBS } from "../verbs.js";
 
 const SHELLS = ["bash", "zsh", "fish"] as const;
 
@@ -15,14 +16,41 @@ interface Completed {
   readonly valued: readonly string[];
 }
 
+const COMMON_VERBS: ReadonlySet<string> = new Set(["list", "show"]);
+
+/** Maps the words that can follow `command` to the commands that these words run. */
+function subcommandsOf(command: Command): Map<string, Command> {
+  const found = new Map<string, Command>();
+  const { parent } = command;
+  for (const one of command.createHelp().visibleCommands(command)) {
+    // Other aliases are left out, because near-duplicates would make most prefixes ambiguous.
+    const verbs = parent === null ? [] : one.aliases().filter(alias => COMMON_VERBS.has(alias));
+    if (one.name() !== "help") for (const word of [one.name(), ...verbs]) found.set(word, one);
+  }
+  return found;
+}
+
+/** Describes the verbs, such as `lock list`, that are translated to another top-level command. */
+function translatedVerbs(root: Command | null, path: string): Completed[] {
+  return VERBS.filter(({ command }) => command === path).flatMap(({ verb, means }) => {
+    const target = root?.commands.find(one => one.name() === means[0]);
+    if (target === undefined || target.commands.length > 0) return [];
+    const flag = target.options.find(({ long }) => long === means[1]);
+    const description = flag?.description ?? target.description();
+    return [{ ...completed(target, `${path} ${verb}`), description }];
+  });
+}
+
 function completed(command: Command, path: string): Completed {
   const shown = command.createHelp();
   const options = shown.visibleOptions(command).filter(option => option.long !== undefined);
-  const inner = shown.visibleCommands(command).filter(one => one.name() !== "help");
+  const inner = [...subcommandsOf(command)].map(([word, one]) =>
+    completed(one, `${path} ${word}`.trim()),
+  );
   return {
     path,
     description: command.description(),
-    commands: inner.map(one => completed(one, `${path} ${one.name()}`.trim())),
+    commands: [...inner, ...translatedVerbs(command.parent, path)],
     options: options.map(({ long, description }) => ({ flag: long ?? "", description })),
     valued: options.filter(option => option.required).map(option => option.long ?? ""),
   };

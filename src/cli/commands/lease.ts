@@ -49,7 +49,7 @@ function describe(found: LeaseDetails): string {
 
 function get(): Command {
   const command = clusterCommand("get", "Show a lease and its keys.")
-    .alias("timetolive")
+    .aliases(["show", "timetolive"])
     .argument("<lease>");
   return action<CommonOptions>(command, ([lease = ""], options) =>
     withContext(options, async ({ client, json, print, printJson, say }) => {

@@ -51,7 +51,8 @@ export function lockCommand(command: readonly string[]): Command {
     )
     .addHelpText(
       "after",
-      "With several names, HOLDFAST_LOCK_NAME and HOLDFAST_LOCK_KEY refer to the first.",
+      "With several names, HOLDFAST_LOCK_NAME and HOLDFAST_LOCK_KEY refer to the first.\n\n" +
+        "Without -- CMD, lock list [PREFIX] lists the locks, and lock show NAME shows one.",
     );
   return action<LockOptions>(lock, (names, options) => {
     const complaint = misuse(names, options);

@@ -61,6 +61,8 @@ export function locksTable(locks: readonly LockSummary[], columns?: number): str
   });
 }
 
+const LIST_IS_A_PREFIX = '"list" was read as a prefix; to list all locks, run holdfast locks';
+
 export function locks(): Command {
   const command = clusterCommand("locks", "List the locks that are held.")
     .argument("[prefix]", "list only names that begin with this prefix")
@@ -76,6 +78,7 @@ export function locks(): Command {
         if (json) printJson(found);
         else if (found.length > 0) print(locksTable(found));
         else say("no locks");
+        if (place === "list" && found.length === 0) say(LIST_IS_A_PREFIX);
         return EXIT.done;
       },
       LAST_KNOWN,

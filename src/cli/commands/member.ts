@@ -236,30 +236,60 @@ async function addMember(context: Context, name: string, options: AddOptions): P
   return EXIT.done;
 }
 
+type ListedMember = ClusterMember & { readonly leads: boolean };
+
+async function listedMembers(client: Client): Promise<ListedMember[]> {
+  const { members, leader } = await client.cluster.status();
+  return sorted(members).map(one => ({ ...one, leads: one.id === leader }));
+}
+
+function membersTable(members: readonly ListedMember[]): string {
+  const rows = members.map(one => [
+    one.name,
+    one.id,
+    roleOf(one),
+    one.leads ? "yes" : "",
+    one.clientUrls.join(",") || "not started yet",
+    one.peerUrls.join(","),
+  ]);
+  const head = ["NAME", "ID", "ROLE", "LEADER", "CLIENT URLS", "PEER URLS"];
+  return table(head, rows, { isWhole: true });
+}
+
+/** Operators look up members during an outage, so `list` and `show` need no quorum. */
+const FROM_ANY_NODE = { asksNodes: true, inspects: true } as const;
+
 function list(): Command {
   const command = clusterCommand("list", "List the members of the cluster.").alias("ls");
   const act = async ({ client, json, print, printJson }: Context): Promise<number> => {
-    const { members, leader } = await client.cluster.status();
-    const all = sorted(members);
-    const rows = all.map(one => [
-      one.name,
-      one.id,
-      roleOf(one),
-      one.id === leader ? "yes" : "",
-      one.clientUrls.join(",") || "not started yet",
-      one.peerUrls.join(","),
-    ]);
-    if (json) printJson(all.map(one => ({ ...one, leads: one.id === leader })));
-    else
-      print(
-        table(["NAME", "ID", "ROLE", "LEADER", "CLIENT URLS", "PEER URLS"], rows, {
-          isWhole: true,
-        }),
-      );
+    const members = await listedMembers(client);
+    if (json) printJson(members);
+    else print(membersTable(members));
     return EXIT.done;
   };
   return action<CommonOptions>(command, (_args, options) =>
-    withContext(options, act, { asksNodes: true, inspects: true }),
+    withContext(options, act, FROM_ANY_NODE),
+  );
+}
+
+async function showMember(context: Context, name: string): Promise<number> {
+  const members = await listedMembers(context.client);
+  const found = members.find(one => one.id === name) ?? members.find(one => one.name === name);
+  if (found === undefined)
+    throw new HoldfastError({
+      code: "NO_SUCH_MEMBER",
+      message: `there is no member ${printable(name)}; see holdfast member list`,
+    });
+  if (context.json) context.printJson(found);
+  else context.print(membersTable([found]));
+  return EXIT.done;
+}
+
+function show(): Command {
+  const command = clusterCommand("show", "Show a member's role and URLs.");
+  command.argument("<member>", "name or ID of the member");
+  return action<CommonOptions>(command, ([name = ""], options) =>
+    withContext(options, context => showMember(context, name), FROM_ANY_NODE),
   );
 }
 
@@ -350,8 +380,9 @@ function remove(): Command {
 }
 
 const member = (): Command =>
-  familyCommand("member", "List, add, promote and remove members.", [
+  familyCommand("member", "List, show, add, promote and remove members.", [
     list(),
+    show(),
     add(),
     promote(),
     standby(),

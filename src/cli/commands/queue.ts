@@ -10,12 +10,13 @@ import { printable, table, tableRows, terminalColumns, textOf } from "../output/
 import { painted, wrap } from "../output/terminal.js";
 import { allPages } from "../pages.js";
 import { action, clusterCommand, durationMs, familyCommand, wholeNumber } from "../program.js";
-import { dropQueueKeys, dropSequenceKeys } from "./drop-keys.js";
+import { dropQueueKeys } from "./drop-keys.js";
 import { groups, items, purge, requeue } from "./queue-contents.js";
 import { push } from "./queue-push.js";
 import { type Rate, rate } from "./queue-values.js";
 import { work } from "./queue-work.js";
 import { seq } from "./seq.js";
+import { sequence } from "./sequence.js";
 import type { MakeCommand } from "./table.js";
 
 type Shown = WireResultOf<"queue.list">["queues"][number];
@@ -122,7 +123,9 @@ function attemptsTable(workers: RecentWorkers): string {
 }
 
 function inspect(): Command {
-  const command = clusterCommand("inspect", "Show one queue with its workers.").argument("<name>");
+  const command = clusterCommand("inspect", "Show one queue with its workers.")
+    .alias("show")
+    .argument("<name>");
   return action<CommonOptions>(command, ([name = ""], options) =>
     withContext(
       options,
@@ -290,9 +293,5 @@ const queue: MakeCommand = command =>
     dropQueueKeys(),
     configure(),
   ]);
-
-/** `seq` cannot have subcommands, because its first argument is the name of a sequence. */
-const sequence = (): Command =>
-  familyCommand("sequence", "Delete the keys of a sequence; see also seq.", [dropSequenceKeys()]);
 
 export const queueCommands: readonly MakeCommand[] = [queue, seq, sequence];

@@ -14,7 +14,7 @@ import { EXIT } from "../output/exit-codes.js";
 import { table, terminalColumns, textOf } from "../output/table.js";
 import { wrap } from "../output/terminal.js";
 import { action, clusterCommand, durationWithin, familyCommand } from "../program.js";
-import { allSequences, type ListedSequence } from "./seq.js";
+import { allSequences, type ListedSequence } from "../sequence/read.js";
 
 type Restore = NonNullable<WireResultOf<"recovery.get">["restore"]>;
 
@@ -78,7 +78,10 @@ async function showStatus({ client, json, print, printJson }: Context): Promise<
 
 const status = (): Command =>
   action<CommonOptions>(
-    clusterCommand("status", "Show the last restore, the quiet time and the unused sequences."),
+    clusterCommand(
+      "status",
+      "Show the last restore, the quiet time and the unused sequences.",
+    ).aliases(["show", "list"]),
     (_, options) => withContext(options, showStatus),
   );
 

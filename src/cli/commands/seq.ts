@@ -1,19 +1,20 @@
-/** `seq` allocates numbers, and shows, sets, deletes and lists sequences. */
-import { statSync } from "node:fs";
+/** `seq` is the short form of `sequence`. Flags select the action. */
 import type { Command } from "commander";
-import { type Client, HoldfastError } from "holdfast-client";
-import type { WireResultOf } from "holdfast-protocol";
-import { type CommonOptions, type Context, complain, withContext } from "../context.js";
+import { type Context, complain, withContext } from "../context.js";
 import { EXIT } from "../output/exit-codes.js";
-import { printable, table, textOf } from "../output/table.js";
-import { allPages } from "../pages.js";
-import { readPem } from "../password.js";
-import { action, clusterCommand, durationWithin, wholeNumber } from "../program.js";
+import { nameArgument } from "../output/name-argument.js";
+import { action, clusterCommand, wholeNumber } from "../program.js";
+import {
+  type AllocateOptions,
+  allocate,
+  keyProblem,
+  takeKeyOption,
+  withAllocateOptions,
+} from "../sequence/allocate.js";
+import { dropSequence, setSequence } from "../sequence/change.js";
+import { listSequences } from "../sequence/read.js";
 
-interface SeqOptions extends CommonOptions {
-  readonly count?: number;
-  readonly forKey?: string;
-  readonly keep?: number;
+interface SeqOptions extends AllocateOptions {
   readonly peek?: boolean;
   readonly set?: number;
   readonly afterRestore?: boolean;
@@ -21,117 +22,52 @@ interface SeqOptions extends CommonOptions {
   readonly list?: boolean;
 }
 
-export type ListedSequence = WireResultOf<"sequence.list">["sequences"][number];
-
-export const allSequences = (client: Client): Promise<ListedSequence[]> =>
-  allPages(
-    async place => {
-      const { sequences: items, more } = await client.call("sequence.list", place);
-      return { items, more };
-    },
-    ({ name }) => name,
-  );
-
-async function listSequences({ client, json, print, printJson, say }: Context): Promise<number> {
-  const sequences = await allSequences(client);
-  const hasKeys = sequences.some(({ keyCount }) => keyCount !== undefined);
-  const hasHeld = sequences.some(({ isHeld }) => isHeld === true);
-  const header = ["SEQUENCE", "NEXT", ...(hasKeys ? ["KEYS"] : []), ...(hasHeld ? ["HELD"] : [])];
-  const rows = sequences.map(({ name, nextNumber, keyCount = 0, isHeld }) => [
-    textOf(name),
-    String(nextNumber),
-    ...(hasKeys ? [String(keyCount)] : []),
-    ...(hasHeld ? [isHeld === true ? "yes" : "no"] : []),
-  ]);
-  if (json) printJson(sequences);
-  else if (rows.length > 0) print(table(header, rows));
-  else say("there are no sequences");
-  return EXIT.done;
-}
-
-const MOVING_BACK =
-  "; after a restore, --after-restore can move it back to one more than the highest number that " +
-  "you have stored, but in a start script that flag would repeat numbers";
-
-/**
- * Start scripts set their sequence to a fixed number and ignore the error. After a restore, such a
- * script must not undo the jump, because the sequence would then repeat numbers.
- */
-async function setSequence(
-  { client, say }: Context,
-  name: string,
-  nextNumber: number,
-  afterRestore: boolean,
-): Promise<void> {
-  if (afterRestore || (await client.call("sequence.get", { name })).isHeld === true) {
-    await client.call("sequence.set", { name, nextNumber, afterRestore: true });
-    say(`the next number of ${printable(name)} is ${nextNumber}`);
-    return;
-  }
-  await client.call("sequence.set", { name, nextNumber }).catch((error: unknown) => {
-    if (error instanceof HoldfastError && error.code === "SEQUENCE_MISMATCH")
-      error.message += MOVING_BACK;
-    throw error;
-  });
-}
-
-function isPrivateKeyFile(path: string): boolean {
-  try {
-    return statSync(path).isFile() && readPem(path).includes("PRIVATE KEY-----");
-  } catch {
-    return false;
-  }
-}
-
-/**
- * Returns the value of `--key` if it is a sequence key. With a client certificate, `--key` names
- * the private key, as in every other command.
- */
-function takeKeyOption(command: Command): string | undefined {
-  const hasCertificate =
-    command.getOptionValueSource("cert") === "cli" || Boolean(process.env.HOLDFAST_CERT);
-  if (hasCertificate || command.getOptionValueSource("key") !== "cli") return undefined;
-  const key: string = command.getOptionValue("key");
-  // A script that passes an unused private key would receive the same number on every call.
-  if (isPrivateKeyFile(key)) return undefined;
-  delete process.env.HOLDFAST_KEY;
-  return key;
-}
-
 function problemOf(
   name: string | undefined,
   key: string | undefined,
-  { count, peek, set, afterRestore, drop, list, keep }: SeqOptions,
+  options: SeqOptions,
 ): string | null {
+  const { count, peek, set, afterRestore, drop, list } = options;
   // Listing requires --list, so that a script that accidentally omits the name fails instead of
   // receiving a table as its result.
   if ((name === undefined) !== (list === true)) return "specify either a sequence name or --list";
   if ([count, peek, set, drop, list].filter(one => one !== undefined).length > 1)
     return "only one of --count, --peek, --set, --drop and --list can be used";
   if (afterRestore === true && set === undefined) return "--after-restore needs --set NUMBER";
-  if (key === undefined) return keep === undefined ? null : "--keep needs --for-key KEY";
-  if (key === "") return "the key must not be empty";
-  // Node replaces invalid bytes in arguments, so different keys would share a number.
-  if (key.includes("\ufffd"))
-    return "the key is not valid UTF-8; convert it, for example with iconv";
+  const problem = keyProblem(key, options);
+  if (problem !== null || key === undefined) return problem;
   return (peek ?? set ?? drop ?? list) === undefined
     ? null
     : "a key cannot be used with --peek, --set, --drop or --list";
 }
 
+/** The names that a user probably meant as a subcommand, and what to run instead. */
+const MISTAKEN_NAMES: ReadonlyMap<string, string> = new Map([
+  ["list", "to list the sequences, run holdfast sequence list"],
+  ["ls", "to list the sequences, run holdfast sequence list"],
+  ["show", "to show a sequence, run holdfast sequence show NAME"],
+]);
+
+/** A script may use a sequence with such a name, so the number is allocated regardless. */
+function hintAtSubcommand({ say }: Context, name: string, allocated: number): void {
+  const advice = MISTAKEN_NAMES.get(name);
+  if (advice === undefined) return;
+  say(`allocated a number from the sequence called "${name}"; ${advice}`);
+  // Deleting a sequence that was already in use would make the sequence repeat its numbers.
+  if (allocated === 1)
+    say(`if you created it by mistake, run holdfast sequence drop ${nameArgument(name)} 2`);
+}
+
+async function peekAt({ client, json, print, printJson }: Context, name: string): Promise<number> {
+  const found = await client.call("sequence.get", { name });
+  if (json) printJson(found);
+  else print(String(found.nextNumber));
+  return EXIT.done;
+}
+
 export function seq(): Command {
-  const command = clusterCommand("seq", "Print the next number of a sequence.")
+  const command = withAllocateOptions(clusterCommand("seq", "Print the next number of a sequence."))
     .argument("[name]")
-    .option("--count <n>", "allocate this many numbers and print one per line", wholeNumber)
-    .option(
-      "--for-key <key>",
-      "print the same number each time for this key; without a client certificate, --key does the same",
-    )
-    .option(
-      "--keep <duration>",
-      "how long the key is remembered (default 30d)",
-      durationWithin("1s", "366d"),
-    )
     .option("--peek", "print the next number without allocating it")
     .option(
       "--set <n>",
@@ -142,34 +78,17 @@ export function seq(): Command {
     .option("--drop <n>", "delete the sequence if this is its next number", wholeNumber)
     .option("--list", "list all sequences");
   return action<SeqOptions>(command, async ([name], options) => {
-    const { count, peek, set, afterRestore = false, drop, keep } = options;
+    const { count, peek, set, afterRestore = false, drop } = options;
     const key = options.forKey ?? takeKeyOption(command);
     const problem = problemOf(name, key, options);
     if (problem !== null) return complain(problem, options);
-    if (name === undefined) return withContext(options, listSequences);
     return withContext(options, async context => {
-      const { client, json, print, printJson } = context;
-      const sequence = client.sequence(name);
-      if (set !== undefined || drop !== undefined) {
-        if (set !== undefined) await setSequence(context, name, set, afterRestore);
-        else if (drop !== undefined) await sequence.drop(drop);
-        if (json) printJson({});
-        return EXIT.done;
-      }
-      if (peek === true) {
-        const found = await client.call("sequence.get", { name });
-        if (json) printJson(found);
-        else print(String(found.nextNumber));
-        return EXIT.done;
-      }
-      const { first, last } = await client.call("sequence.next", {
-        name,
-        count: count ?? 1,
-        ...(key === undefined ? {} : { key }),
-        ...(keep === undefined ? {} : { keepMs: keep }),
-      });
-      if (json) printJson({ first, last });
-      else for (let number = first; number <= last; number++) print(String(number));
+      if (name === undefined) return listSequences(context);
+      if (set !== undefined) return setSequence(context, name, set, afterRestore);
+      if (drop !== undefined) return dropSequence(context, name, drop);
+      if (peek === true) return peekAt(context, name);
+      const first = await allocate(context, name, key, options);
+      if (count === undefined && key === undefined) hintAtSubcommand(context, name, first);
       return EXIT.done;
     });
   });
