@@ -3,15 +3,13 @@
  * wall clock, expressed in milliseconds as if the clock showed UTC.
  */
 
+import { matchingDays } from "./days.js";
 import type { Cron } from "./expression.js";
 import { lowestBit } from "./value-set.js";
 
 export const SECOND_MS = 1_000;
 export const HOUR_MS = 3_600_000;
 export const DAY_MS = 86_400_000;
-
-/** One bit for each week of a month. Multiplying by it repeats a pattern of seven days. */
-const EVERY_WEEK = 0x1020_4081;
 
 /**
  * Returns the first local time at or after `localMs` that matches. A valid `Cron` has one. The
@@ -25,7 +23,7 @@ export function nextMatch(cron: Cron, localMs: number): number {
   const secondToday = nextSecondOfDay(cron, Math.ceil((localMs - todayMs) / SECOND_MS));
   let pastDays = today.getUTCDate() - (secondToday === null ? 0 : 1);
   for (; ; pastDays = 0) {
-    const days = cron.months.from(month) === month ? matchingDays(cron, year, month) : 0;
+    const days = cron.months.from(month) === month ? daysIn(cron, year, month) : 0;
     const remaining = days & (-1 << pastDays);
     if (remaining !== 0) {
       const dayMs = Date.UTC(year, month - 1, 1 + lowestBit(remaining));
@@ -39,15 +37,10 @@ export function nextMatch(cron: Cron, localMs: number): number {
 }
 
 /** Returns the matching days of a month as bits, with the first day as the lowest bit. */
-function matchingDays(cron: Cron, year: number, month: number): number {
+function daysIn(cron: Cron, year: number, month: number): number {
   const firstMs = Date.UTC(year, month - 1);
   const length = (Date.UTC(year, month) - firstMs) / DAY_MS;
-  const firstWeekday = new Date(firstMs).getUTCDay();
-  const week = cron.weekdays.bitsFrom(0) & 0x7f;
-  const firstWeek = ((week >> firstWeekday) | (week << (7 - firstWeekday))) & 0x7f;
-  const byWeekday = Math.imul(firstWeek, EVERY_WEEK);
-  const byDate = cron.days.bitsFrom(1);
-  return (cron.eitherDay ? byDate | byWeekday : byDate & byWeekday) & ~(-1 << length);
+  return matchingDays(cron, length, new Date(firstMs).getUTCDay());
 }
 
 function nextSecondOfDay({ hours, minutes, seconds }: Cron, from: number): number | null {

@@ -1,25 +1,22 @@
-/** Parses cron expressions with the meaning of Debian's cron, and with Spring's `?` and `0/5`. */
+/** Parses the expressions of Debian's cron, extended by Spring's `?`, `0/5`, `L` and `#`. */
 
+import { type DayFields, everMatches, hasRelativeDays, LAST, MAX_NTH, nthWeekday } from "./days.js";
 import { CronError, quoted } from "./error.js";
 import { ValueSet } from "./value-set.js";
 
 /** A parsed expression. No field is empty. */
-export interface Cron {
+export interface Cron extends DayFields {
   /**
    * The expression in lower case, with single spaces between the fields, and without `?` and `0/5`.
    * This spelling is stored, because any member may lead, and version 0.4.0 rejects those forms.
+   * Only `L` is in upper case, because `l` looks like 1 in a list of jobs.
    */
   readonly text: string;
   readonly seconds: ValueSet;
   readonly minutes: ValueSet;
   readonly hours: ValueSet;
-  readonly days: ValueSet;
   /** January is 1. */
   readonly months: ValueSet;
-  /** Sunday is 0, and may also be present as 7. */
-  readonly weekdays: ValueSet;
-  /** Whether a date needs to match only one of `days` and `weekdays`, rather than both. */
-  readonly eitherDay: boolean;
   /** Whether the minute or hour begins with `*`, so that clock changes get no special handling. */
   readonly followsClock: boolean;
 }
@@ -67,8 +64,6 @@ const WEEKDAY: Field = {
 
 const FIELDS = [SECOND, MINUTE, HOUR, DAY, MONTH, WEEKDAY];
 
-const LONGEST_MONTHS = [31, 29, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31];
-
 const SHORTHANDS: ReadonlyMap<string, string> = new Map([
   ["@hourly", "0 * * * *"],
   ["@daily", "0 0 * * *"],
@@ -101,21 +96,22 @@ export function parseCron(text: string, options: { readonly seconds?: boolean } 
     reject,
   );
   const cron: Cron = {
-    text: normalised,
+    text: normalised.replace(LETTER_L, "L"),
     seconds: parseField(second, SECOND, reject),
     minutes: parseField(minute, MINUTE, reject),
     hours: parseField(hour, HOUR, reject),
-    days: parseField(day, DAY, reject),
+    ...parseDays(day, reject),
     months: parseField(month, MONTH, reject),
-    weekdays: parseField(weekday, WEEKDAY, reject),
+    ...parseWeekdays(weekday, reject),
     eitherDay: !day.startsWith("*") && !weekday.startsWith("*"),
     followsClock: minute.startsWith("*") || hour.startsWith("*"),
   };
-  if (cron.weekdays.from(7) !== null) cron.weekdays.addRange(0, 0, 1);
-  // Every date falls on each day of the week in some year, so only the date can be impossible.
-  const firstDay = cron.days.from(0) ?? 0;
-  if (!cron.eitherDay && [...cron.months].every(each => firstDay > (LONGEST_MONTHS[each - 1] ?? 0)))
-    reject(`it never matches, because none of its months has a day ${firstDay}`);
+  if (![...cron.months].some(each => everMatches(cron, each)))
+    reject(
+      cron.nthWeekdays.from(0) === null || weekday.startsWith("*")
+        ? `it never matches, because none of its months has a day ${cron.days.from(0)}`
+        : `it never matches, because ${quoted(weekday)} never falls on the days ${quoted(day)}`,
+    );
   return cron;
 }
 
@@ -136,14 +132,14 @@ export function cronWarnings(text: string): string[] {
           `only its first value; for a longer interval, use --every or the "every" setting`,
       );
   });
-  const weekday = words.at(-1) ?? "";
+  const weekday = (words.at(-1) ?? "").replace(LETTER_L, "L");
   if (words.includes("?") && /(^|,)\d/.test(weekday))
     warnings.push(
       `in the day of week ${quoted(weekday)}, 1 means Monday, as in cron and Spring, but Quartz ` +
         'counts from Sunday; write names such as "mon-fri"',
     );
-  const mayBeFromSpring = words.length === 6 || cron.text !== words.join(" ");
-  if (mayBeFromSpring && cron.eitherDay)
+  const mayBeFromSpring = words.length === 6 || cron.text.toLowerCase() !== words.join(" ");
+  if ((mayBeFromSpring || hasRelativeDays(cron)) && cron.eitherDay)
     warnings.push(
       "as in cron, a date needs to match only the day of month or the day of week, whereas " +
         "Spring requires both",
@@ -163,7 +159,7 @@ const fieldAt = ({ length }: readonly string[], at: number): Field | undefined =
   length === 5 || length === 6 ? FIELDS[at + 6 - length] : undefined;
 
 /** Matches a step that has a first value but no range. */
-const OPEN_STEP = /(?<=^|,)(\w+)(?=\/\d+(?:,|$))/g;
+const OPEN_STEP = /(?<=^|,)(?!l\/)(\w+)(?=\/\d+(?:,|$))/g;
 
 /**
  * Rewrites `?` and `0/5`. A leading `*` has a meaning of its own, so the spelling matters.
@@ -197,20 +193,66 @@ function sixFields(text: string, allowsSeconds: boolean, reject: Reject): string
   );
 }
 
-function parseField(text: string, field: Field, reject: Reject): ValueSet {
+/** `take` sees each item of the list first, and returns true if it has handled the item. */
+function parseField(
+  text: string,
+  field: Field,
+  reject: Reject,
+  take: (item: string, reject: Reject) => boolean = () => false,
+): ValueSet {
   const rejectField: Reject = reason => reject(`in the ${field.name} field, ${reason}`);
   const values = new ValueSet();
   for (const item of new Set(text.split(",")))
-    values.addRange(...parseItem(item, field, rejectField));
+    if (!take(item, rejectField)) values.addRange(...parseItem(item, field, rejectField));
   return values;
+}
+
+function parseDays(text: string, reject: Reject): Pick<Cron, "days" | "lastDay"> {
+  const days = parseField(text, DAY, reject, item => item === "l");
+  return { days, lastDay: text.split(",").includes("l") };
+}
+
+function parseWeekdays(text: string, reject: Reject): Pick<Cron, "weekdays" | "nthWeekdays"> {
+  const nthWeekdays = new ValueSet();
+  const weekdays = parseField(text, WEEKDAY, reject, (item, rejectField) => {
+    const [, weekday, nth] = /^(\d+|[a-z]+)(?:l|#(\d+))$/.exec(item) ?? [];
+    if (weekday === undefined) return false;
+    if (nth !== undefined && (Number(nth) < 1 || Number(nth) > MAX_NTH))
+      rejectField(`the number after "#" in ${quoted(item)} must be from 1 to ${MAX_NTH}`);
+    const value = nthWeekday(parseValue(weekday, WEEKDAY, rejectField), Number(nth ?? LAST));
+    nthWeekdays.addRange(value, value, 1);
+    return true;
+  });
+  if (weekdays.from(7) !== null) weekdays.addRange(0, 0, 1);
+  return { weekdays, nthWeekdays };
+}
+
+/** Matches an `L` that is not part of a name such as "jul". */
+const LETTER_L = /(?<=^|[^a-z]|sun|mon|tue|wed|thu|fri|sat|day)l(?![a-z])/g;
+
+/** Explains a use of `L`, `W` or `#` that is not supported. Returns null for any other item. */
+function unsupportedForm(item: string, field: Field): string | null {
+  if (/^(\d*|l)w$/.test(item))
+    return (
+      '"W" (nearest weekday) is not supported; run the job on each possible day, and check ' +
+      "the date in the job"
+    );
+  const shown = item.replace(LETTER_L, "L");
+  if (!/[L#]/.test(shown)) return null;
+  if (field !== DAY && field !== WEEKDAY)
+    return '"L" and "#" are valid only in the day of month or the day of week';
+  const advice =
+    field === DAY
+      ? 'write "L" for the last day, without a weekday, offset, range or step'
+      : 'write one weekday, as in "friL" for the last Friday or "fri#2" for the second Friday';
+  return `${quoted(shown)} is not supported; ${advice}`;
 }
 
 /** Parses one item of a list: a value, or `*` or a range with an optional step. */
 function parseItem(item: string, field: Field, reject: Reject): Range {
   if (item === "?") reject('"?" can only replace a whole day of month or day of week; write "*"');
-  if (item.includes("#")) reject('"#" (the nth weekday of a month) is not supported');
-  if (/^(\d*l|lw|l-\d+|\d+w)$/.test(item))
-    reject('"L" (last) and "W" (nearest weekday) are not supported');
+  const unsupported = unsupportedForm(item, field);
+  if (unsupported !== null) reject(unsupported);
   const match = /^(?:\*|(\w+)(?:-(\w+))?)(?:\/(\d+))?$/.exec(item);
   if (match === null) reject(`${quoted(item)} is not a value, a range or "*"`);
   const [, from, to, stepText] = match;

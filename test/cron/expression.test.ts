@@ -26,10 +26,24 @@ test("spelling does not matter", () => {
 test.each([
   ["0 0 * * 1/2", 'day of week field, a step needs a range; write "1-7/2"'],
   ["60/5 * * * *", '"60" is not a number from 0 to 59'],
-  ["0 0 L * *", '"L" (last)'],
+  ["0 0 L-3 * *", '"L-3" is not supported; write "L" for the last day'],
+  ["0 0 L/2 * *", '"L/2" is not supported; write "L"'],
+  ["0 0 25-L * *", '"25-L" is not supported; write "L"'],
+  ["0 0 5L * *", 'day of month field, "5L" is not supported'],
+  ["0 0 5#2 * *", 'day of month field, "5#2" is not supported'],
+  ["0 L * * *", "valid only in the day of month or the day of week"],
+  ["0 0 LW * *", '"W" (nearest weekday)'],
+  ["0 0 * * L", 'write one weekday, as in "friL"'],
+  ["0 0 * * L5", 'write one weekday, as in "friL"'],
+  ["0 0 * * mon-friL", "write one weekday"],
+  ["0 0 * * 1-5#2", "write one weekday"],
+  ["0 0 * * 5#-1", "write one weekday"],
+  ["0 0 * * 8L", '"8" is not a number from 0 to 7'],
+  ["0 0 * * 5#0", "must be from 1 to 5"],
+  ["0 0 */31 * 5#2", 'never matches, because "5#2" never falls on the days "*/31"'],
   ["0 0 15W * *", '"W" (nearest weekday)'],
   ["? 0 * * 1", '"?" can only replace a whole day'],
-  ["0 0 * * 5#2", '"#" (the nth weekday'],
+  ["0 0 * * 5#6", "must be from 1 to 5"],
   ["0 0 * * fri-sun", 'runs backwards; write "5-7"'],
   ["0 22-2 * * *", "write two ranges"],
   ["0 0 30 2 *", "never matches"],
@@ -50,6 +64,8 @@ test.each([
 
 test.each([
   ["0 0 3 ? * MON", "0 0 3 * * mon"],
+  ["0 3 15,l APRIL,JUL ?", "0 3 15,L april,jul *"],
+  ["0 3 ? * FRIL,0l,MON#2", "0 3 * * friL,0L,mon#2"],
   ["0 3 13 * ?", "0 3 13 * *"],
   ["0/10 00/5 0/2 * * ?", "*/10 */5 */2 * * *"],
   ["5/15 1/2 1/2 feb/3 *", "5-59/15 1-23/2 1-31/2 feb-12/3 *"],
@@ -66,6 +82,9 @@ test.each([
   ["*/90 * * * *", /"\*\/90" is larger than the minute field/],
   ["0 0 0/48 * * *", /"0\/48" is larger than the hour field/],
   ["0 0 12 ? * 2-6", /Quartz counts from Sunday/],
+  ["0 0 12 ? * 6L", /"6L".*Quartz counts from Sunday/],
+  ["0 0 12 ? * 6#3", /Quartz counts from Sunday/],
+  ["0 0 L * fri", /needs to match only the day of month or the day of week/],
   ["0 0 1/2 * mon", /Spring requires both/],
   ["0 0 9 1-7 * MON", /Spring requires both/],
   ["0 0 0 * * */2", /Spring counts from Monday/],
@@ -77,6 +96,7 @@ test.each([
 test("expressions that mean what they say cause no warning", () => {
   const texts = ["*/60 */24 */31 */12 */7", "0 0 12 ? * mon-fri", "0 3 1 * 1", "@daily"];
   texts.push("0 0 0 * * */1", "0 0 0 * * 1-5/2", "0 0 0 */2 * mon");
+  texts.push("0 0 L april,jul *", "0 0 * * 5L", "0 0 * * 5L,*/2", "0 0 0 ? * FRI#2");
   expect(texts.flatMap(cronWarnings)).toEqual([]);
 });
 

@@ -10,7 +10,8 @@ const THREE_HOURS_MS = 180 * MINUTE_MS;
 
 export interface ModelField {
   readonly text: string;
-  matches(value: number): boolean;
+  /** `wall` is the whole reading of the clock, which `L` and `#` need. */
+  matches(value: number, wall: Date): boolean;
 }
 
 /** Minute, hour, day of month, month, day of week. */
@@ -33,14 +34,18 @@ export function readingsOf(timeZone: string, fromMs: number, untilMs: number): R
 
 const isStar = (field: ModelField): boolean => field.text.startsWith("*");
 
-function matches([minute, hour, day, month, weekday]: ModelCron, wall: Date): boolean {
-  if (!minute.matches(wall.getUTCMinutes()) || !hour.matches(wall.getUTCHours())) return false;
-  const onDay = day.matches(wall.getUTCDate());
+export function matchesDate(day: ModelField, month: ModelField, weekday: ModelField, wall: Date) {
+  if (!month.matches(wall.getUTCMonth() + 1, wall)) return false;
+  const onDay = day.matches(wall.getUTCDate(), wall);
   const onWeekday =
-    weekday.matches(wall.getUTCDay()) || (wall.getUTCDay() === 0 && weekday.matches(7));
-  const onDate = isStar(day) || isStar(weekday) ? onDay && onWeekday : onDay || onWeekday;
-  return onDate && month.matches(wall.getUTCMonth() + 1);
+    weekday.matches(wall.getUTCDay(), wall) || (wall.getUTCDay() === 0 && weekday.matches(7, wall));
+  return isStar(day) || isStar(weekday) ? onDay && onWeekday : onDay || onWeekday;
 }
+
+const matches = ([minute, hour, day, month, weekday]: ModelCron, wall: Date): boolean =>
+  minute.matches(wall.getUTCMinutes(), wall) &&
+  hour.matches(wall.getUTCHours(), wall) &&
+  matchesDate(day, month, weekday, wall);
 
 /** Returns the instants at which cron starts the job. */
 export function startsOf(cron: ModelCron, readings: Readings): number[] {

@@ -3,9 +3,10 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { tickAt } from "../../clients/typescript/core/lock/ticks.js";
-import { cronTimetable, everyTimetable, type Timetable } from "../../src/cron/index.js";
+import { cronTimetable, everyTimetable, parseCron, type Timetable } from "../../src/cron/index.js";
 import { cases } from "../effort.js";
 import { DAY_MS, MINUTE_MS, type ModelField, readingsOf, startsOf } from "./model.js";
+import { ANY, fields, RELATIVE_DAY, relativeWeekdays } from "./model-fields.js";
 
 /** Past changes, which later time zone data does not alter. */
 const CHANGES = [
@@ -23,31 +24,16 @@ const CHANGES = [
   ["UTC", "2024-02-29", "not at all"],
 ] as const;
 
-/** Generates a field. `likely` are the values near the change, which are chosen more often. */
-function fields(min: number, max: number, likely: readonly number[]): fc.Arbitrary<ModelField> {
-  const value = fc.oneof(fc.integer({ min, max }), fc.constantFrom(...likely));
-  const step = fc.integer({ min: 1, max: Math.ceil(max / 2) });
-  const stepped = (text: string, from: number, to: number, by: number): ModelField => ({
-    text,
-    matches: n => n >= from && n <= to && (n - from) % by === 0,
-  });
-  const item = fc.oneof(
-    value.map(n => stepped(`${n}`, n, n, 1)),
-    fc.constant(stepped("*", min, max, 1)),
-    value.map(n => stepped(`${n}`, n, n, 1)),
-    step.map(by => stepped(`*/${by}`, min, max, by)),
-    fc.tuple(value, value, step).map(([a, b, by]) => {
-      const [from, to] = [Math.min(a, b), Math.max(a, b)];
-      return stepped(`${from}-${to}/${by}`, from, to, by);
-    }),
-  );
-  return fc.array(item, { minLength: 1, maxLength: 3 }).map(items => ({
-    text: items.map(({ text }) => text).join(),
-    matches: n => items.some(each => each.matches(n)),
-  }));
+/** `relative-days.test.ts` checks that this rejection is right. */
+function everMatches(text: string): boolean {
+  try {
+    parseCron(text);
+    return true;
+  } catch (error) {
+    if (String(error).includes("never matches")) return false;
+    throw error;
+  }
 }
-
-const ANY: ModelField = { text: "*", matches: () => true };
 
 /** Checks `next` along the whole period, and both methods at the probes. */
 function expectTimes(
@@ -80,14 +66,14 @@ describe.each(CHANGES)("in %s on %s, when the clocks go %s", (zone, date) => {
     const crons = fc.tuple(
       fields(0, 59, [0, 15, 30, 45]),
       fields(0, 23, [23, 0, 1, 2, 3]),
-      orAny(fields(1, 31, [day.getUTCDate()])),
+      orAny(fields(1, 31, [day.getUTCDate()], RELATIVE_DAY)),
       orAny(fields(1, 12, [day.getUTCMonth() + 1])),
-      orAny(fields(0, 7, [day.getUTCDay(), 7])),
+      orAny(fields(0, 7, [day.getUTCDay(), 7], relativeWeekdays([day.getUTCDay()]))),
     );
     const property = fc.property(crons, probes, (cron, at) => {
-      // The parser rejects dates that never occur, such as April 31.
-      fc.pre(cron[3].matches(1) || Array.from({ length: 30 }).some((_, n) => cron[2].matches(n)));
-      const timetable = cronTimetable(cron.map(({ text }) => text).join(" "), zone);
+      const text = cron.map(field => field.text).join(" ");
+      fc.pre(everMatches(text));
+      const timetable = cronTimetable(text, zone);
       expectTimes(timetable, startsOf(cron, readings), period, at);
     });
     fc.assert(property, { numRuns: cases(100) });

@@ -97,7 +97,7 @@ test("once --cron runs the latest scheduled time on one host", async () => {
   const once = () => run(...args, "--", "sh", "-c", "echo $HOLDFAST_SLOT");
   expect(await once()).toMatchObject({ code: 0, out: `${Date.UTC(2024, 1, 29)}\n`, err: "" });
   expect(await once()).toMatchObject({ code: 0, out: "", err: "" });
-  expect((await run("once", "x", "--cron", "0 0 L * *", "--", "true")).code).toBe(125);
+  expect((await run("once", "x", "--cron", "0 0 15W * *", "--", "true")).code).toBe(125);
 });
 
 test("once --cron keeps the definition of a job that has a worker", async () => {

@@ -30,7 +30,7 @@ export const withoutZeroWidth = (text: string): string =>
   text.replace(/\p{Default_Ignorable_Code_Point}/gu, "");
 
 /** A further field of a longer expression, as in Spring and Quartz. */
-const FIELD = /^(?:[\d*?][\d*?,/#LW-]*|(?:sun|mon|tue|wed|thu|fri|sat)(?:[,/#-]\S*)?)$/i;
+const FIELD = /^(?:[\d*?][\d*?,/#LW-]*|(?:sun|mon|tue|wed|thu|fri|sat)L?(?:[,/#-]\S*)?)$/i;
 
 function isSchedule(text: string): boolean {
   if (text.toLowerCase() === "@reboot") return true;

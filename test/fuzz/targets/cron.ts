@@ -13,6 +13,7 @@ const joined = (parts: readonly string[], maxLength: number): fc.Arbitrary<strin
 
 const field = fc.oneof(
   { weight: 8, arbitrary: fc.constantFrom("*", "*/7", "2", "1-5", "4,6", "29", "31", "1-7/3") },
+  fc.constantFrom("L", "15,l", "5L", "sunL", "5#2", "0#5", "*/31"),
   joined(["*", "/", "-", ",", "0", "7", "60", "1e3", "9".repeat(400), "Feb", "sun", "L", "#"], 4),
 );
 const expression = fc.array(field, { minLength: 5, maxLength: 6 }).map(all => all.join(" "));
@@ -22,7 +23,11 @@ export const cronExpression: FuzzTarget<string> = {
   promise: "an expression is rejected with a reason, or has times that both directions find",
   reaches: ["rejected", "accepted"],
   shortRuns: 300,
-  samples: () => ({ weekdays: "0 3 * * mon-fri", seconds: "*/20 30 2 29 2 *" }),
+  samples: () => ({
+    weekdays: "0 3 * * mon-fri",
+    seconds: "*/20 30 2 29 2 *",
+    relative: "0 3 15,L * 5L,mon#2",
+  }),
   inputs: corpus =>
     fc.oneof(
       expression,
