@@ -4,7 +4,6 @@ import type { ParamsOf, ResultOf } from "holdfast-protocol";
 import { cronWarnings } from "../../../cron/index.js";
 import {
   ByteBudget,
-  type Command,
   type CommandResult,
   listJobNames,
   NEED,
@@ -12,7 +11,7 @@ import {
   refuse,
 } from "../../../state/index.js";
 import type { Failure } from "../../coordinator/index.js";
-import { reading, writing } from "../../kernel/calls/call.js";
+import { type Handler, reading, writing } from "../../kernel/calls/call.js";
 import { inLog, needing, type Operations } from "../../kernel/calls/operation.js";
 import { pageFor } from "../../kernel/calls/visibility.js";
 import { seeingList } from "../../kernel/permissions/operation-permissions.js";
@@ -22,12 +21,13 @@ import { storedDefinition } from "./definition.js";
 import { JOB_OUTPUT_OPERATIONS } from "./output-operations.js";
 import { reportDeclaration } from "./reports.js";
 import { JOB_REQUEST_OPERATIONS } from "./request-operations.js";
+import { type DefineCommand, whenSupported } from "./schedule-support.js";
 import { jobRuns, jobStatus, MIN_DESCRIBED } from "./status.js";
 
 const DEFAULT_LIMIT = 100;
 const DEFAULT_RUNS = 5;
 
-function defineCommand(params: ParamsOf<"job.define">): Command | Failure {
+function defineCommand(params: ParamsOf<"job.define">): DefineCommand | Failure {
   const { job, ifAbsent = false, by = "" } = params;
   const definition = storedDefinition(params);
   return "code" in definition ? definition : { kind: "job.define", job, ifAbsent, by, definition };
@@ -36,11 +36,17 @@ function defineCommand(params: ParamsOf<"job.define">): Command | Failure {
 const changed = (result: CommandResult): { changed: boolean } | null =>
   result.kind === "jobChanged" ? { changed: result.changed } : null;
 
-const define = writing<"job.define">(defineCommand, (result, _call, { cron }) => {
+const proposeDefinition = writing<"job.define">(defineCommand, (result, _call, { cron }) => {
   const response = changed(result);
   const warnings = cron === undefined ? [] : cronWarnings(cron);
   return response === null || warnings.length === 0 ? response : { ...response, warnings };
 });
+
+const define: Handler<"job.define"> = (call, params) => {
+  const command = defineCommand(params);
+  if ("code" in command) call.fail(command);
+  else whenSupported(call, command, () => proposeDefinition(call, params));
+};
 
 const get = reading<"job.get">(({ core }, { job, runs = DEFAULT_RUNS }) => {
   const { jobs, slots } = core.machine.state;

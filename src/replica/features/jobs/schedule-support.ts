@@ -1,0 +1,100 @@
+/**
+ * Accepts a schedule with `L` or `#` only if every member can evaluate it. An older member applies
+ * the definition like any other text, so the log needs no new format. As the leader, however, that
+ * member would make no run due. Learners and standbys count too, because they can be promoted.
+ */
+import { formatNodeId } from "../../../base/ids.js";
+import { CronError, hasRelativeDays, parseCron } from "../../../cron/index.js";
+import type { LogMember } from "../../../log/port/index.js";
+import type { Command } from "../../../state/index.js";
+import type { Failure } from "../../coordinator/index.js";
+import { isFailure, linearizable, type PendingCall } from "../../kernel/calls/call.js";
+import type { ReplicaCore } from "../../kernel/core.js";
+import { denialOfCommand } from "../../kernel/permissions/authorize.js";
+import { askMember } from "../members/member-status.js";
+
+export type DefineCommand = Extract<Command, { kind: "job.define" }>;
+
+const OLDER_RELEASE = /^0\.[1-7]\./;
+const REQUIREMENT = '"L" and "#" in a cron expression require 0.8.0 or later on every member';
+
+function needsSupport(cron: string): boolean {
+  try {
+    return cron !== "" && hasRelativeDays(parseCron(cron));
+  } catch (error) {
+    // A later release may have stored the expression.
+    if (error instanceof CronError) return false;
+    throw error;
+  }
+}
+
+/** Calls `define` if the definition may be proposed, and otherwise fails the call. */
+export function whenSupported(
+  call: PendingCall<"job.define">,
+  command: DefineCommand,
+  define: () => void,
+): void {
+  if (!needsSupport(command.definition.cron)) {
+    define();
+    return;
+  }
+  const { core } = call;
+  const finish = (failure: Failure | null): void => {
+    // The client may already have sent a newer definition through another node.
+    if (call.connection.closed) call.fail({ code: "CANCELLED", message: "the call was cancelled" });
+    else if (failure === null) define();
+    else call.fail(failure);
+  };
+  linearizable(call, () => {
+    // The failures below would show a caller without permission whether the job exists.
+    const denial = core.machine.access.mode === "on" ? denialOfCommand(call, command) : null;
+    const stored = core.machine.state.jobs.get(command.job)?.definition;
+    // Workers declare their job at every start, which must also work while a member is down or old.
+    const isHarmless = stored !== undefined && (command.ifAbsent || needsSupport(stored.cron));
+    if (denial !== null || isHarmless) finish(denial);
+    else checkMembers(core, doubts => finish(failureFor(doubts, command.ifAbsent)));
+  });
+}
+
+/** The names of the members that run an older release, and of those that did not reply. */
+interface Doubts {
+  readonly older: readonly string[];
+  readonly silent: readonly string[];
+}
+
+/** Remembers no replies, because a member can be rolled back at any time. */
+function checkMembers(core: ReplicaCore, done: (doubts: Doubts) => void): void {
+  const { nodeId } = core.log.status();
+  const others = core.log.members().filter(({ id }) => id !== nodeId);
+  const older: string[] = [];
+  const silent: string[] = [];
+  const nameOf = ({ id, name }: LogMember): string =>
+    name === "" ? formatNodeId(id) : core.bytes.utf8Encode(name);
+  let missing = others.length;
+  if (missing === 0) done({ older, silent });
+  for (const member of others)
+    askMember(core, member, status => {
+      if (isFailure(status)) silent.push(nameOf(member));
+      else if (OLDER_RELEASE.test(status.version)) older.push(nameOf(member));
+      if (--missing === 0) done({ older: older.sort(), silent: silent.sort() });
+    });
+}
+
+/**
+ * Workers retry after `UNAVAILABLE`, so a member's restart only delays a new job. A running worker
+ * sends `ifAbsent` if its job was forgotten, and must not exit because of an older member either.
+ */
+function failureFor({ older, silent }: Doubts, ifAbsent: boolean): Failure | null {
+  if (older.length > 0) {
+    const message = `${REQUIREMENT}; nothing was done, so upgrade ${older.join(", ")} first`;
+    if (ifAbsent) return { code: "UNAVAILABLE", message };
+    return { code: "INVALID_PARAMETER", message, details: { parameter: "cron" } };
+  }
+  if (silent.length === 0) return null;
+  return {
+    code: "UNAVAILABLE",
+    message:
+      `${REQUIREMENT}, but ${silent.join(", ")} did not reply; ` +
+      "start or remove each member that is down, and retry",
+  };
+}
