@@ -50,6 +50,8 @@ test.each([
   ["0 0 0 ? * 5#2", "UTC", "2024-03-01", "2024-03-08T00:00Z", "2024-04-12T00:00Z"],
   ["0 0 * 2 thu#5", "UTC", "2024-01-01", "2024-02-29T00:00Z", "2052-02-29T00:00Z"],
   ["0 0 L * 1#1", "UTC", "2024-01-02", "2024-01-31T00:00Z", "2024-02-05T00:00Z"],
+  // The 22nd is among the last seven days only in a month with 28 days.
+  ["0 0 */21 * 5L", "UTC", "2009-01-01", "2013-02-22T00:00Z", "2019-02-22T00:00Z"],
   // These are the days on which the clocks change. 02:30 is skipped, and then repeated.
   ["30 2 * 3,10 7L", "Europe/Berlin", "2024-01-01", "2024-03-31T01:00Z", "2024-10-27T00:30Z"],
   ["30 2 * 3 0#2", "America/New_York", "2023-01-01", "2023-03-12T07:00Z", "2024-03-10T07:00Z"],
