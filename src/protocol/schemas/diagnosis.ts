@@ -263,6 +263,20 @@ const Match = record({ kind: Kind, name: Subject, description: Type.Optional(Des
 export const DiagnosisExplainParams = record({
   name: bytes("A lock, election, work queue, job or partition set.", LIMITS.nameBytes, 1),
 });
+const Blocker = record({
+  name: bytes("The name of the lock."),
+  owner: Type.Optional(text("The owner of the lock's first holder.")),
+  waitsFor: Type.Optional(
+    record(
+      {
+        kind: Type.Union([Type.Literal("lock"), Type.Literal("job")]),
+        name: bytes("The name of the lock or job."),
+        waitingMs: count("How long the holder has waited."),
+      },
+      "What the holder is waiting for. Absent if the caller does not have permission to see it.",
+    ),
+  ),
+});
 export const DiagnosisExplainResult = record({
   name: Subject,
   answer: remark(
@@ -280,6 +294,12 @@ export const DiagnosisExplainResult = record({
     description: "The findings for this name and for the cluster, most severe first.",
   }),
   similar: Type.Array(Match, { description: "Similar names, if nothing has this name." }),
+  blockers: Type.Optional(
+    Type.Array(Blocker, {
+      description:
+        "Present if the lock has waiters and its first holder is itself waiting. The chain starts with this lock, and has up to five steps. It omits waits for elections, partitions and permanent locks.",
+    }),
+  ),
   lastKnown: Type.Optional(LastKnown),
 });
 

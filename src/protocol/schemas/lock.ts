@@ -224,6 +224,9 @@ export const LockListParams = record({
       1_000_000,
     ),
   ),
+  foldSets: Type.Optional(
+    flag("With `orderBy: wait`, list only the first lock of each partition set, with `set`."),
+  ),
   onlyVisible: Type.Optional(OnlyVisible),
   consistency: Type.Optional(Consistency),
 });
@@ -238,6 +241,16 @@ export const LockListResult = record({
       holderCount: count("The number of holders."),
       waiterCount: count("The number of waiting requests."),
       waitingMs: Type.Optional(count("How long the first waiting request has waited.")),
+      set: Type.Optional(
+        record(
+          {
+            name: Name,
+            lockCount: count("The number of the set's locks that match the request."),
+            awaitedCount: count("The number of those locks that have waiters."),
+          },
+          "With `foldSets`, present if this lock represents several locks of a partition set.",
+        ),
+      ),
     }),
     {
       description:
@@ -246,7 +259,7 @@ export const LockListResult = record({
   ),
   more: flag("Whether more results are available."),
   next: Type.Optional(bytes("If `more` is true, pass this name as `after` to get the next page.")),
-  total: Type.Optional(count("With `orderBy: wait`, the total number of locks.")),
+  total: Type.Optional(count("With `orderBy: wait`, the total number of entries.")),
   lastKnown: Type.Optional(LastKnown),
   revision: Revision,
 });

@@ -6,7 +6,6 @@
 
 import { formatDuration, jobOfLock, type ResultOf } from "holdfast-protocol";
 import {
-  holdingsOf,
   lockFacts,
   type ReadonlyState,
   type StateMachine,
@@ -14,6 +13,7 @@ import {
   viewWorkQueue,
 } from "../../state/index.js";
 import type { LastKeepAlive } from "../features/leases/lease-clock.js";
+import { type Blocker, findBlockers } from "./blockers.js";
 import {
   byUrgency,
   command,
@@ -27,7 +27,7 @@ import { shownText } from "./findings/words.js";
 import { examineJob } from "./jobs/examine-job.js";
 import { jobUse } from "./jobs/job-use.js";
 import { crashLoop } from "./locks/crash-loop.js";
-import { deadlockFinding, hasStandbys } from "./locks/deadlocks.js";
+import { deadlockFinding } from "./locks/deadlocks.js";
 import { lockFinding, missingHolder, restoredHolder, silentHolder } from "./locks/lock-findings.js";
 import { similarNames } from "./names.js";
 import { examineSet, isJudgedAsSet } from "./partitions/set-findings.js";
@@ -72,9 +72,10 @@ export function explain(core: ExplainSources, question: Question): Explained {
   const quietForMs = core.quietForMs();
   const similar = uses.length === 0 ? similarNames(diagnosed, name, sees) : [];
   const [worst] = lost === undefined ? own : [lost];
+  const blockers = findBlockers(machine.state, moment.nowMs, name, sees);
   const chain =
-    worst === undefined || worst.code === "wait-long"
-      ? waitsItself(machine, moment, question)
+    blockers[0] !== undefined && (worst === undefined || worst.code === "wait-long")
+      ? waitsItself(moment, blockers[0])
       : null;
   const said = [
     quietForMs === 0
@@ -104,6 +105,7 @@ export function explain(core: ExplainSources, question: Question): Explained {
     uses,
     findings,
     similar,
+    ...(blockers.length === 0 ? {} : { blockers }),
   };
 }
 
@@ -202,31 +204,17 @@ function setFindings(
 }
 
 /**
- * Detects a holder that is itself waiting for a second lock. The second lock is then the reason why
- * the holder is not making progress.
+ * Describes a holder that is itself waiting for a second lock. The second lock is then the reason
+ * why the holder is not making progress.
  */
-function waitsItself(
-  machine: StateMachine,
-  moment: Moment,
-  { name, sees }: Question,
-): Pick<Finding, "cause" | "command"> | null {
-  const { holder, waiterCount } = lockFacts(machine.state, name);
-  if (holder === undefined || waiterCount === 0) return null;
-  const actor = holder.request.actor;
-  const awaited = holdingsOf(machine.state, holder.lease, 100)
-    // Tasks that share a lease may take turns at this lock itself.
-    .filter(one => !one.isHeld && one.name !== name && one.request?.request.actor === actor)
-    .filter(one => !isJudgedAsSet(machine.state, one.name))
-    .filter(one => !hasStandbys(machine.state, lockFacts(machine.state, one.name)));
-  if (awaited.length === 0) return null;
-  const waits = awaited.find(one => sees({ kind: "lock", name: one.name }));
-  if (waits === undefined)
+function waitsItself(moment: Moment, { waitsFor }: Blocker): Pick<Finding, "cause" | "command"> {
+  if (waitsFor === undefined)
     return {
       cause: "The holder is itself waiting for a lock that you do not have permission to see.",
     };
-  const { bytes } = moment;
-  const cause = `The holder has itself been waiting for ${shownText(bytes, waits.name)} for ${formatDuration(moment.nowMs - waits.sinceMs)}.`;
-  return { cause, ...command(moment, "why", waits.name) };
+  const { name, waitingMs } = waitsFor;
+  const cause = `The holder has itself been waiting for ${shownText(moment.bytes, name)} for ${formatDuration(waitingMs)}.`;
+  return { cause, ...command(moment, "why", name) };
 }
 
 function unusedText({ bytes }: Moment, similar: Explained["similar"]): string {

@@ -51,6 +51,7 @@ import type { LastKeepAlive } from "../leases/lease-clock.js";
 import { withRemaining } from "../leases/operations.js";
 import { acquire, awaitRequest } from "./acquire-operations.js";
 import { breakGrant } from "./break.js";
+import { currentLock, foldSets, type ListEntry, summarizeSet } from "./folded-sets.js";
 
 export const release = writing<"lock.release">(releaseCommand, result =>
   result.kind === "released" ? releasedResult(result) : null,
@@ -223,7 +224,9 @@ function listVisible(call: PendingCall<"lock.list">, params: ParamsOf<"lock.list
   return page.more ? page : { ...page, ...rest };
 }
 
-type ListedQueue = LockQueueList["queues"][number];
+type ListedQueue = LockQueueList["queues"][number] & {
+  readonly set?: ReturnType<typeof summarizeSet>;
+};
 type Page = Pick<ResultOf<"lock.list">, "more" | "next" | "total">;
 
 function answerList(
@@ -242,6 +245,7 @@ function answerList(
       holderCount: queue.holderCount,
       waiterCount: queue.waiterCount,
       ...waitingOf(core, queue),
+      ...(queue.set === undefined ? {} : { set: queue.set }),
     }));
     call.succeed({ locks, ...page, ...core.diagnosis.lastKnown(), revision });
   };
@@ -279,21 +283,26 @@ function listByWait(call: PendingCall<"lock.list">, params: ParamsOf<"lock.list"
       return;
     }
     const names = owned && new Set(owned.queues.map(({ name }) => name));
-    const found = locks.filter(
+    const matching = locks.filter(
       ({ name, kind }) =>
         (names?.has(name) ?? name.startsWith(prefix)) &&
         name.toLowerCase().includes(wanted) &&
         sees({ kind, name }),
     );
+    const found: readonly ListEntry[] =
+      params.foldSets === true
+        ? foldSets(state, matching, name => sees({ kind: "partitions", name }))
+        : matching;
     const shown = found.slice(skip, skip + Math.min(limit, DEFAULT_SHOWN));
     const budget = new ByteBudget(state.limits.maxRangeBytes);
     const queues: ListedQueue[] = [];
     let more = found.length > skip + shown.length;
-    for (const { name } of shown) {
+    for (const entry of shown) {
+      const name = currentLock(state, entry);
       // The name serves as a prefix. If the lock still exists, it is the first match.
       const page = listLocks(state, name, "", 1, null, budget);
       const [first] = page.queues;
-      if (first?.name === name) queues.push(first);
+      if (first?.name === name) queues.push({ ...first, set: summarizeSet(entry) });
       else if (first === undefined && page.more) {
         more = true;
         break;
