@@ -3,6 +3,7 @@ import { type Place, urlOf } from "./route.js";
 import { ClientsView } from "./views/clients.js";
 import { ElectionsView } from "./views/elections.js";
 import { GroupView } from "./views/groups.js";
+import { ItemView } from "./views/item.js";
 import { JobView } from "./views/job.js";
 import { JobsView } from "./views/jobs.js";
 import { KeysView } from "./views/keys.js";
@@ -24,6 +25,8 @@ export function View({ place }: { readonly place: Place }) {
     case "lock":
       return <LockView key={shown(place.name)} name={place.name} />;
     case "queue":
+      if (place.item !== undefined)
+        return <ItemView key={urlOf(place)} name={place.name} id={place.item} />;
       if (place.group)
         return <GroupView key={urlOf(place)} name={place.name} group={place.group} />;
       return <QueueView key={shown(place.name)} name={place.name} />;

@@ -40,15 +40,17 @@ const TERMINAL_CODE =
 // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is looked for.
 const CONTROL = /[\u0000-\u0008\u000b-\u001f\u007f-\u009f]/g;
 
+const escapeControl = (one: string): string => `\\x${hex(one.charCodeAt(0))}`;
+
+/** Escapes all control characters except tabs and line feeds, and removes nothing. */
+export const plainText = (text: string): string => shown(text).replace(CONTROL, escapeControl);
+
 /**
  * Converts a program's output to plain text. Colors are removed, and other control characters are
  * escaped. A carriage return starts a new line, so that it hides nothing.
  */
 export const outputText = (output: string): string =>
-  shown(output)
-    .replace(TERMINAL_CODE, "")
-    .replace(/\r\n?/g, "\n")
-    .replace(CONTROL, one => `\\x${hex(one.charCodeAt(0))}`);
+  shown(output).replace(TERMINAL_CODE, "").replace(/\r\n?/g, "\n").replace(CONTROL, escapeControl);
 
 /** Formats the optional author and reason of a change, for the end of a sentence. */
 export const byText = (by: Text | undefined): string =>

@@ -1,6 +1,7 @@
-/** The web UI's conversions of times and output, which need no browser. */
+/** The web UI's conversions of times, output and values, which need no browser. */
 import { expect, test } from "vitest";
 import { jobTime, runText, spanOfField, withJobTimes } from "../../src/ui/job-times.js";
+import { formatBytes, formatText } from "../../src/ui/value-text.js";
 import { outputText } from "../../src/ui/words.js";
 
 const JOB = { name: "report", tz: "Europe/Berlin" };
@@ -31,4 +32,22 @@ test.each([
 test("output loses its colors, and control characters hide nothing", () => {
   const output = "\u001b[1;31mred\u001b[0m\r\n10%\r99%\tx\b\u202e\u001b]0;title\u0007\u001b";
   expect(outputText(output)).toBe("red\n10%\n99%\tx\\x08\\u{202e}\\x1b");
+});
+
+test("JSON is indented without changing its numbers or strings", () => {
+  expect(formatText('{"id":9007199254740993,"a":[1.0,{}],"s":"x\\",{:"}')).toBe(
+    '{\n  "id": 9007199254740993,\n  "a": [\n    1.0,\n    {}\n  ],\n  "s": "x\\",{:"\n}',
+  );
+  const long = JSON.stringify(["x".repeat(100_000)]);
+  expect(formatText(long)).toBe(long);
+  expect(formatText("[".repeat(1_000) + "]".repeat(1_000)).length).toBeLessThan(100_000);
+});
+
+test("other values keep every character, with escapes for the invisible characters", () => {
+  expect(formatText("{a, b}\r\n\u001b[31m\u202e")).toBe("{a, b}\\x0d\n\\x1b[31m\\u{202e}");
+  const bytes = Uint8Array.from([...Buffer.from("0123456789abcdef"), 0xff, 0x41]);
+  expect(formatBytes(bytes).split("\n")).toEqual([
+    "0000  30 31 32 33 34 35 36 37 38 39 61 62 63 64 65 66  0123456789abcdef",
+    `0010  ${"ff 41".padEnd(48)} .A`,
+  ]);
 });

@@ -93,7 +93,8 @@ test("the actions in the view of a group leave the other groups unchanged", asyn
   await queue.pushAll(["other", "a&b", "a&b"].map(group => ({ value: 0, group })));
   for (const item of await queue.claim({ limit: 2 })) await item.nack({ outcome: "dead" });
   await open("");
-  await shows("[data-label=Blocked]", "1");
+  await shows("[data-label='Waiting in group']", "1");
+  await shows("main", "2 blocked groups");
   expect(await page.evaluate(text("[data-label=Ready]"))).toBe("0");
   await open("?queue=events");
   await shows("main", "Workers in the last 15 minutes");
@@ -329,6 +330,9 @@ test("with access control it requires a login and offers only permitted actions"
   const node = await cluster.leader();
   await holder.lock("jobs/night").acquire();
   await holder.lock("secret").acquire();
+  const push = async (name: string, value: string) =>
+    (await holder.queue(name).push(value, { delayMs: 600_000 })).id;
+  const [readable, hidden] = [await push("jobs/mails", "for ada"), await push("secret", "x")];
   const users = ["root", "ada"];
   // Hashing a password takes several seconds on a busy machine.
   for (const user of users)
@@ -351,6 +355,11 @@ test("with access control it requires a login and offers only permitted actions"
   await open("?job=jobs/bash-4f8aeb51", node);
   await shows("table", "Output");
   expect(await page.evaluate(text("main"))).not.toMatch(/(again|Backfill|Pause|Stop)…/);
+  await open(`?queue=jobs/mails&item=${readable}`, node);
+  await shows(".value", "for ada");
+  expect(await page.evaluate(text("main"))).not.toMatch(/(Retry|Delete)…/);
+  await open(`?queue=secret&item=${hidden}`, node);
+  await shows("main", "You do not have permission");
   await open("?list=locks", node);
   await shows("table", "jobs/night");
   expect(await page.evaluate(text("main"))).not.toContain("secret");

@@ -1,55 +1,44 @@
 /**
- * Shows a chain of blocked locks. For example, the holder of this lock may be waiting for a second
+ * Shows the node's chain of waits. For example, the holder of this lock may be waiting for a second
  * lock, and the holder of the second lock may be waiting for a third.
  */
 import type { WireResultOf } from "holdfast-protocol";
 import { useRead } from "../live.js";
-import { Age, Card, Named, Owner } from "../parts.js";
+import { Age, Card, Named, Owner, Shown } from "../parts.js";
 import { shown, type Text } from "../words.js";
 
-type Client = WireResultOf<"client.list">["clients"][number];
+type Blocker = NonNullable<WireResultOf<"diagnosis.explain">["blockers"]>[number];
 
-const LONGEST = 5;
+const Step = ({ name, owner, waitsFor }: Blocker) => (
+  <li>
+    <Named kind="lock" name={name} /> is held by <Owner owner={owner} />, which waits for{" "}
+    {waitsFor === undefined ? (
+      "a lock that you do not have permission to see"
+    ) : (
+      <>
+        <Named kind={waitsFor.kind} name={waitsFor.name} />{" "}
+        <span class="soft">
+          for <Age ms={waitsFor.waitingMs} />
+        </span>
+      </>
+    )}
+  </li>
+);
 
-interface Props {
-  readonly name: Text;
-  /** The earlier locks in the chain, used to detect a cycle. */
-  readonly before?: readonly string[];
-}
-
-const holds = (client: Client, name: Text): boolean =>
-  client.holds.some(one => shown(one.name) === shown(name));
-
-export function Blocking({ name, before = [] }: Props) {
-  const { result } = useRead("client.list", { name, limit: 20 });
-  const holder = result?.clients.find(one => holds(one, name) && one.waits.length > 0);
-  // Tasks that share a lease may take turns at a lock, so a wait for the same lock blocks nothing.
-  const next = holder?.waits.find(
-    one => (one.kind === "lock" || one.kind === "election") && shown(one.name) !== shown(name),
-  );
-  if (holder === undefined || next === undefined) return null;
-  const passed = [...before, shown(name)];
-  const isCircle = passed.includes(shown(next.name));
-  const step = (
-    <>
-      <li>
-        <Named kind="lock" name={name} /> is held by <Owner owner={holder.owner} />, which waits for{" "}
-        <Named kind={next.kind} name={next.name} />
-        {next.sinceMs !== undefined && (
-          <span class="soft">
-            {" "}
-            for <Age ms={next.sinceMs} />
-          </span>
+export function Blocking({ name }: { readonly name: Text }) {
+  const reading = useRead("diagnosis.explain", { name });
+  if (reading.result?.blockers === undefined) return null;
+  return (
+    <Card title="The holder is also waiting">
+      <Shown of={reading}>
+        {({ blockers = [] }) => (
+          <ol class="chain">
+            {blockers.map(step => (
+              <Step key={shown(step.name)} {...step} />
+            ))}
+          </ol>
         )}
-      </li>
-      {!isCircle && passed.length < LONGEST && <Blocking name={next.name} before={passed} />}
-    </>
-  );
-  return before.length > 0 ? (
-    step
-  ) : (
-    <Card title="Blocked by">
-      <ol class="chain">{step}</ol>
+      </Shown>
     </Card>
   );
 }

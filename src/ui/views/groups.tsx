@@ -7,7 +7,7 @@ import { Age, Card, Empty, Named, Owner, Rest, Shown, UserText } from "../parts.
 import { go } from "../route.js";
 import { useSlowRead } from "../slow-read.js";
 import { asText, countText, numberText, type Text } from "../words.js";
-import { GroupLink, Items } from "./items.js";
+import { GroupLink, ItemLink, Items } from "./items.js";
 
 const FEW = 10;
 const MANY = 200;
@@ -42,6 +42,11 @@ function GroupRow({ name, group }: { readonly name: string; readonly group: Queu
             </>
           )}
         </span>
+        {group.itemId !== undefined && (
+          <span class="soft">
+            , item <ItemLink name={name} id={group.itemId} />
+          </span>
+        )}
         {group.owner !== undefined && (
           <div class="soft">
             <Owner owner={group.owner} />

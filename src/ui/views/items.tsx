@@ -9,19 +9,37 @@ import { Age, Card, Empty, Link, Owner, Rest, Shown, UserText } from "../parts.j
 import { useSlowRead } from "../slow-read.js";
 import { shown } from "../words.js";
 
-type Item = WireResultOf<"queue.items">["items"][number];
+export type Item = WireResultOf<"queue.items">["items"][number];
 
 const PAGE = 15;
 const MAX_LETTERS = 300;
 
+/**
+ * The protocol calls an item `blocked` while it waits for an earlier item of its group, which is
+ * normal. The web UI reserves that word for a group that a dead item has stopped.
+ */
+export const ITEM_STATES: Readonly<Record<Item["state"], string>> = {
+  ready: "ready",
+  blocked: "waiting in group",
+  claimed: "in progress",
+  delayed: "delayed",
+  dead: "dead",
+};
+
 function valueText({ value }: Item): string {
-  const text = shown(value);
+  const text = shown(value.slice(0, MAX_LETTERS + 1));
   return text.length > MAX_LETTERS ? `${text.slice(0, MAX_LETTERS)}…` : text;
 }
 
 export const GroupLink = ({ name, group }: { readonly name: string; readonly group: string }) => (
   <Link to={{ view: "queue", name, group }} class="name">
     <UserText text={group} />
+  </Link>
+);
+
+export const ItemLink = ({ name, id }: { readonly name: string; readonly id: number }) => (
+  <Link to={{ view: "queue", name, item: id }} class="name" title={`Show item ${id}`}>
+    {id}
   </Link>
 );
 
@@ -35,8 +53,8 @@ const ItemRow = ({
   readonly children: ComponentChildren;
 }) => (
   <tr>
-    <td data-label="">
-      {children} {item.id}
+    <td data-label="" class="id">
+      {children} <ItemLink name={name} id={item.id} />
     </td>
     <td data-label="">
       <code>
@@ -61,7 +79,7 @@ const ItemRow = ({
       )}
     </td>
     <td data-label="State">
-      {item.state}
+      {ITEM_STATES[item.state]}
       {item.state === "delayed" && item.dueInMs !== undefined && (
         <>
           , due in <Rest ms={item.dueInMs} />

@@ -1,117 +1,129 @@
-/** Lists keys by prefix. Values are loaded on demand. */
-import type { WireResultOf } from "holdfast-protocol";
-import { useEffect, useRef, useState } from "preact/hooks";
-import { hf, logins, messageOf } from "../connection.js";
-import { useRead } from "../live.js";
+/** Lists keys by prefix. The keys of locks and all values are shown on request. */
+import { useEffect, useState } from "preact/hooks";
+import { hf, messageOf } from "../connection.js";
+import { type ListedKey, readKeyPage } from "../key-pages.js";
 import { Empty, UserText } from "../parts.js";
-import { shown, type Text } from "../words.js";
-import { ListHead, More } from "./list.js";
+import { useRepeated } from "../slow-read.js";
+import { countText, type Text } from "../words.js";
+import { ListHead } from "./list.js";
+import { Value } from "./value.js";
 
-type Range = WireResultOf<"kv.range">;
+/** Each denied read is audited, so a prefix is read only after the user has stopped typing. */
+const TYPING_MS = 300;
 
-const SHOWN = 100;
-const SHOWN_LETTERS = 4_000;
-/**
- * The minimum interval between reads. Reads must be rate-limited, because any write in the cluster
- * changes the revision and triggers a new read.
- */
-const AGAIN_MS = 2_000;
-
-/** Reads the keys, and reads them again when the revision changes, at most every `AGAIN_MS`. */
-function useKeys(prefix: string): { readonly range: Range | null; readonly failure: string } {
-  const revision = useRead("cluster.status", {}).result?.revision;
-  const [state, setState] = useState<{ range: Range | null; failure: string }>({
-    range: null,
-    failure: "",
-  });
-  const readMs = useRef(0);
-  const login = logins.value;
-  // Discard a response only if the login or the prefix has changed. On a busy cluster the revision
-  // changes during almost every read, so discarding on a new revision would mean that the keys are
-  // never shown.
-  const wanted = useRef("");
-  wanted.current = `${login} ${prefix}`;
-  useEffect(() => {
-    const mine = wanted.current;
-    const read = async (): Promise<void> => {
-      readMs.current = performance.now();
-      const params = { prefix, limit: SHOWN, keysOnly: true, consistency: "serializable" } as const;
-      try {
-        const range = await hf().call("kv.range", params);
-        if (mine === wanted.current) setState({ range, failure: "" });
-      } catch (error) {
-        if (mine === wanted.current) setState({ range: null, failure: messageOf(error) });
-      }
-    };
-    const timer = setTimeout(
-      () => void read(),
-      Math.max(200, readMs.current + AGAIN_MS - performance.now()),
-    );
-    return () => clearTimeout(timer);
-  }, [prefix, revision, login]);
-  return state;
-}
-
-function Value({ name }: { readonly name: Text }) {
-  const [value, setValue] = useState<string | null>(null);
+function KeyValue({ name }: { readonly name: Text }) {
+  const [value, setValue] = useState<Text | null>(null);
+  const [failure, setFailure] = useState("");
   const show = async (): Promise<void> => {
     try {
-      const record = await hf().call("kv.get", { key: name });
-      setValue(shown(record.value ?? "").slice(0, SHOWN_LETTERS));
+      setValue((await hf().call("kv.get", { key: name })).value ?? "");
     } catch (error) {
-      setValue(messageOf(error));
+      setFailure(messageOf(error));
     }
   };
-  if (value === null)
-    return (
-      <button type="button" class="quiet" onClick={() => void show()}>
-        show
-      </button>
-    );
+  if (value !== null) return <Value value={value} fileName="value" />;
+  if (failure !== "") return <span class="bad">{failure}</span>;
   return (
-    <pre>
-      <UserText text={value === "" ? "(empty)" : value} />
-    </pre>
+    <button type="button" class="quiet" onClick={() => void show()}>
+      show
+    </button>
   );
 }
 
+const KeyTable = ({ records }: { readonly records: readonly ListedKey[] }) => (
+  <table class="keys">
+    <thead>
+      <tr>
+        <th>Key</th>
+        <th>Value</th>
+        <th class="n">Revision</th>
+      </tr>
+    </thead>
+    <tbody>
+      {records.map(({ key, modRevision }) => (
+        <tr key={String(key)}>
+          <td data-label="" class="name">
+            <UserText text={key} />
+          </td>
+          <td data-label="Value">
+            <KeyValue name={key} />
+          </td>
+          <td class="n" data-label="Revision">
+            {modRevision}
+          </td>
+        </tr>
+      ))}
+    </tbody>
+  </table>
+);
+
+interface PageProps {
+  readonly prefix: string;
+  readonly showsLocks: boolean;
+  /** The last key of each earlier page. */
+  readonly pages: readonly Text[];
+  readonly turn: (pages: readonly Text[]) => void;
+}
+
+function Page({ prefix, showsLocks, pages, turn }: PageProps) {
+  const { result, error } = useRepeated(null, signal => {
+    const range = { prefix, keysOnly: true, consistency: "serializable" } as const;
+    const read = (after: Text | undefined, limit: number) =>
+      hf().call("kv.range", { ...range, limit, ...(after && { after }) }, { signal });
+    return readKeyPage(read, pages.at(-1), showsLocks);
+  });
+  if (error !== null) return <p class="bad">{error.message}</p>;
+  if (result === null) return <p class="soft">Loading …</p>;
+  const { records, hidden, next } = result;
+  return (
+    <>
+      {records.length > 0 && <KeyTable records={records} />}
+      {records.length + hidden === 0 && (
+        <Empty>{prefix === "" ? "There are no keys." : "No matching keys."}</Empty>
+      )}
+      <div class="row pager">
+        <span class="soft">
+          {hidden > 0 &&
+            `${countText(hidden, "lock key is", "lock keys are")} hidden on this page.`}
+        </span>
+        <span class="buttons">
+          {pages.length > 0 && (
+            <button type="button" onClick={() => turn(pages.slice(0, -1))}>
+              Back
+            </button>
+          )}
+          {next !== undefined && (
+            <button type="button" onClick={() => turn([...pages, next])}>
+              Next
+            </button>
+          )}
+        </span>
+      </div>
+    </>
+  );
+}
+
+function Pages(props: Pick<PageProps, "prefix" | "showsLocks">) {
+  const [pages, turn] = useState<readonly Text[]>([]);
+  return <Page key={pages.length} {...props} pages={pages} turn={turn} />;
+}
+
 export function KeysView({ search }: { readonly search: string }) {
-  const { range, failure } = useKeys(search);
+  const [showsLocks, setShowsLocks] = useState(false);
+  const [prefix, setPrefix] = useState(search);
+  useEffect(() => {
+    const timer = setTimeout(() => setPrefix(search), TYPING_MS);
+    return () => clearTimeout(timer);
+  }, [search]);
   return (
     <>
       <ListHead view="keys" title="Keys" search={search} filter="Filter by prefix" />
       <div class="card">
-        {failure !== "" && <p class="bad">{failure}</p>}
-        {range?.records.length === 0 && (
-          <Empty>{search === "" ? "There are no keys." : "No matching keys."}</Empty>
-        )}
-        {range !== null && range.records.length > 0 && (
-          <table>
-            <thead>
-              <tr>
-                <th>Key</th>
-                <th>Value</th>
-                <th class="n">Revision</th>
-              </tr>
-            </thead>
-            <tbody>
-              {range.records.map(({ key, modRevision }) => (
-                <tr key={String(key)}>
-                  <td data-label="" class="name">
-                    <UserText text={key} />
-                  </td>
-                  <td data-label="Value">
-                    <Value name={key} />
-                  </td>
-                  <td class="n" data-label="Revision">
-                    {modRevision}
-                  </td>
-                </tr>
-              ))}
-            </tbody>
-          </table>
-        )}
-        <More more={range?.more === true} />
+        <label class="flag">
+          <input type="checkbox" checked={showsLocks} onChange={() => setShowsLocks(!showsLocks)} />
+          Show the keys of locks
+        </label>
+        <Pages key={`${showsLocks} ${prefix}`} prefix={prefix} showsLocks={showsLocks} />
       </div>
     </>
   );

@@ -6,7 +6,7 @@ import { type List, listOf } from "../route.js";
 import { shown } from "../words.js";
 import { ElectionTable } from "./elections.js";
 import { JobTable } from "./jobs.js";
-import { LockTable } from "./locks.js";
+import { LockTable, useLocks } from "./locks.js";
 import { PastProblems, Problems } from "./problems.js";
 import { QueueTable } from "./queues.js";
 import { SetTable } from "./sets.js";
@@ -43,7 +43,7 @@ const First = () => (
 );
 
 export function Overview() {
-  const locks = useRead("lock.list", { orderBy: "wait", limit: FEW });
+  const locks = useLocks({ limit: FEW });
   const queues = useRead("queue.list", { limit: FEW, workers: true, onlyVisible: true });
   const jobs = useRead("job.list", { limit: FEW, runs: 12, onlyVisible: true });
   const elections = useRead("election.list", { limit: FEW });

@@ -16,7 +16,7 @@ type Queue = WireResultOf<"queue.inspect">;
 const PARTS = [
   ["claimed", "in progress", "accent"],
   ["ready", "ready", "ready"],
-  ["blocked", "blocked by their group", "blocked"],
+  ["blocked", "waiting in group", "blocked"],
   ["delayed", "delayed", "delayed"],
   ["dead", "dead", "bad"],
 ] as const;

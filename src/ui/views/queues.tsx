@@ -2,7 +2,7 @@
 import type { WireResultOf } from "holdfast-protocol";
 import { useRead } from "../live.js";
 import { Age, Empty, Named, Shown } from "../parts.js";
-import { numberText, shown } from "../words.js";
+import { countText, numberText, shown } from "../words.js";
 import { ListHead, More } from "./list.js";
 
 type Queues = WireResultOf<"queue.list">["queues"];
@@ -14,7 +14,7 @@ export const QueueTable = ({ queues }: { readonly queues: Queues }) => (
         <th>Queue</th>
         <th>Workers</th>
         <th class="n">Ready</th>
-        <th class="n">Blocked</th>
+        <th class="n">Waiting in group</th>
         <th class="n">In progress</th>
         <th class="n">Delayed</th>
         <th class="n">Dead</th>
@@ -27,6 +27,9 @@ export const QueueTable = ({ queues }: { readonly queues: Queues }) => (
           <td data-label="">
             <Named kind="queue" name={name} />
             {settings.paused && <span class="warn"> paused</span>}
+            {queue.blockedGroups !== undefined && (
+              <span class="bad"> {countText(queue.blockedGroups, "blocked group")}</span>
+            )}
           </td>
           <td data-label="Workers">
             {workerCount === 0 ? (
@@ -38,7 +41,7 @@ export const QueueTable = ({ queues }: { readonly queues: Queues }) => (
           <td class="n" data-label="Ready">
             {numberText(ready)}
           </td>
-          <td class="n" data-label="Blocked">
+          <td class="n" data-label="Waiting in group">
             {numberText(blocked)}
           </td>
           <td class="n" data-label="In progress">

@@ -9,6 +9,12 @@ import { Description, Link, Shown, UserText } from "../parts.js";
 import { type List, listOf } from "../route.js";
 import type { Text } from "../words.js";
 import { Findings } from "./findings.js";
+import { ITEM_STATES } from "./items.js";
+
+/** The node's sentence about a queue uses the protocol's names of the item states. */
+const BLOCKED_ITEMS = /(The queue has [^()]* items? \([\w, ]*\d) blocked/;
+const withItemStates = (answer: string): string =>
+  answer.replace(BLOCKED_ITEMS, `$1 ${ITEM_STATES.blocked}`);
 
 interface TitleProps {
   readonly kind: string;
@@ -58,7 +64,7 @@ export function Explained({ name, tz }: { readonly name: Text; readonly tz?: str
           </div>
         ) : (
           <p class={uses.length === 0 ? "soft lead" : "lead"}>
-            <UserText text={withJobTimes({ name, tz }, answer)} />
+            <UserText text={withJobTimes({ name, tz }, withItemStates(answer))} />
           </p>
         );
       }}
