@@ -38,6 +38,8 @@ const HIDDEN_EVERY_MS = 60_000;
 /** The node's limit on reads per call. */
 const MAX_READS = 16;
 
+const INVALID_READ = new Set(["INVALID_PARAMETER", "UNKNOWN_FIELD"]);
+
 const MAX_KEPT = 40;
 
 const entries = new Map<string, Entry>();
@@ -121,7 +123,7 @@ async function poll(used: readonly Entry[], signal: AbortSignal): Promise<void> 
     await send(used, signal);
   } catch (error) {
     const [only] = used;
-    if (codeOf(error) !== "INVALID_PARAMETER" || only === undefined) throw error;
+    if (!INVALID_READ.has(codeOf(error)) || only === undefined) throw error;
     if (used.length > 1) {
       await Promise.all(used.map(entry => poll([entry], signal)));
       return;

@@ -66,7 +66,7 @@ export function useLocks(params: WireParamsOf<"lock.list">): Reading<"lock.list"
   const [canFold, setCanFold] = useState(true);
   const folding = canFold ? { foldSets: true } : {};
   const reading = useRead("lock.list", { ...params, orderBy: "wait", ...folding });
-  if (canFold && reading.error?.code === "INVALID_PARAMETER") setCanFold(false);
+  if (canFold && reading.error?.code === "UNKNOWN_FIELD") setCanFold(false);
   return reading;
 }
 
