@@ -21,6 +21,7 @@ import { builtinModules } from "node:module";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { ASCII_OUTPUT } from "./bundle-ascii.js";
+import { MANUAL_SOURCES, makeManual, manualSources } from "./bundle-manual.js";
 import { makePage } from "./bundle-page.js";
 import { STUBBED } from "./bundle-stubs.js";
 import { declare } from "./declarations.js";
@@ -211,7 +212,7 @@ function linkCommand() {
 async function makePrograms() {
   const watchdog = await bundle(WATCHDOG, "dist/cjs", { format: "cjs" });
   const names = await bundle(PROGRAMS, "dist/cjs", { format: "cjs" });
-  keepOnly("dist/cjs", [...watchdog, ...names, "types", "ui"]);
+  keepOnly("dist/cjs", [...watchdog, ...names, "types", "ui", "docs"]);
   writeKind("dist/cjs");
   chmodSync(join(ROOT, COMMAND), 0o755);
   linkCommand();
@@ -260,6 +261,7 @@ await unlessFresh(COMMAND, ["src", CLIENT], makePrograms);
 await unlessFresh("dist/cjs/ui/icon.svg.gz", ["src/ui", "src/protocol", CLIENT], () =>
   makePage(ROOT),
 );
+await unlessFresh(MANUAL_SOURCES, manualSources(ROOT), () => makeManual(ROOT));
 if (process.argv[2] !== "command") {
   await unlessFresh("dist/cjs/types/globals.d.ts", ["src", CLIENT], makeTypes);
   await unlessFresh("dist/client/standalone", ["src/protocol", CLIENT], makeClient);

@@ -10,7 +10,11 @@ function assetsOf(root, runtime) {
     readdirSync(join(root, folder), { withFileTypes: true })
       .filter(entry => entry.isFile())
       .map(({ name }) => `${folder}/${name}`);
-  const names = ["package.json", "LICENSE", ...filesIn("dist/cjs"), ...filesIn("dist/cjs/ui")];
+  const manual = readdirSync(join(root, "dist/cjs/docs"), { recursive: true })
+    .filter(name => name.endsWith(".gz"))
+    .map(name => `dist/cjs/docs/${name}`);
+  const built = [...filesIn("dist/cjs"), ...filesIn("dist/cjs/ui"), ...manual];
+  const names = ["package.json", "LICENSE", ...built];
   const own = Object.fromEntries(names.map(name => [name, join(root, name)]));
   return { ...own, "LICENSE-node": runtime.licence };
 }

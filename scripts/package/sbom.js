@@ -29,6 +29,7 @@ function bundledLibraries(root) {
   const lists = [
     readFileSync(join(root, "dist/cjs/LICENSES-node.md")),
     gunzipSync(readFileSync(join(root, "dist/cjs/ui/LICENSES.md.gz"))),
+    gunzipSync(readFileSync(join(root, "dist/cjs/docs/licenses.txt.gz"))),
   ];
   const libraries = new Map();
   for (const list of lists) {

@@ -222,6 +222,7 @@ export const SUITES = [
     covers: [
       ...src("ui", "protocol", "api", "replica/diagnosis", "replica/features/live"),
       "clients/typescript/",
+      "scripts/manual/",
       "test/browser/",
     ],
   },

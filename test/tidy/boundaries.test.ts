@@ -42,6 +42,7 @@ const ENTRIES = [
   "src/server/socket-thread.ts",
   "src/testing/index.ts",
   "src/ui/main.tsx",
+  "src/ui/manual/main.ts",
 ];
 
 describe("imports", () => {

@@ -18,6 +18,7 @@ function licenses(): string {
     ["Holdfast", read("../../LICENSE").toString()],
     ["Packages in the server and the command-line tool", packagesIn(read("./LICENSES-node.md"))],
     ["Packages in the web UI", packagesIn(gunzipSync(read("./ui/LICENSES.md.gz")))],
+    ["Packages in the manual", packagesIn(gunzipSync(read("./docs/licenses.txt.gz")))],
   ];
   if (existsSync(new URL(NODE_LICENSE, import.meta.url)))
     parts.push([`Node.js ${process.versions.node}`, read(NODE_LICENSE).toString()]);

@@ -1,0 +1,85 @@
+// Builds all files of the manual: the pages, their images, the styles, the script and the passages
+// that the script searches.
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { addressOf, CONTENTS } from "./addresses.js";
+import { chaptersOf, layOut } from "./layout.js";
+import { collectPages } from "./pages.js";
+
+/** These pages describe the code or the past. The search ranks them below the others. */
+const BACKGROUND = [
+  /^(src\/(?!testing)|test|bench|scripts|clients\/conformance|CONTRIBUTING)/,
+  /^docs\/(internals|ARCHITECTURE|CHANGELOG|.*\/older-)/,
+];
+
+/**
+ * Returns the script, and the licences of the libraries in it.
+ * @param {string} root
+ * @returns {Promise<[address: string, content: string | Uint8Array][]>}
+ */
+async function bundleScript(root) {
+  const { build } = await import("vite");
+  const entry = join(root, "src/ui/manual/main.ts");
+  const results = await build({
+    root,
+    configFile: false,
+    logLevel: "warn",
+    build: {
+      write: false,
+      lib: { entry, formats: ["es"], fileName: () => "manual.js" },
+      license: { fileName: "licenses.txt" },
+      target: "es2022",
+      rolldownOptions: { output: { minify: true, comments: false } },
+      copyPublicDir: false,
+    },
+  });
+  return [results]
+    .flat()
+    .flatMap(result => ("output" in result ? result.output : []))
+    .map(file => [file.fileName, file.type === "chunk" ? file.code : file.source]);
+}
+
+/**
+ * Returns the files by address, and the paths of the sources from which the pages were made.
+ * @param {string} root
+ * @param {{ hasWebUi: boolean }} options Only a node has a web UI to link to.
+ */
+export async function buildSite(root, { hasWebUi }) {
+  /** @param {string} path */
+  const read = path => readFileSync(join(root, path), "utf8");
+  const { pages, images } = collectPages(root);
+  const { version } = JSON.parse(read("package.json"));
+  const site = { chapters: chaptersOf(pages), version, hasWebUi };
+  const passages = pages
+    .filter(({ path }) => path !== CONTENTS)
+    .flatMap(page =>
+      page.passages.map(({ anchor, title, text }) => ({
+        link: `${page.address}#${anchor}`,
+        page: page.title,
+        title,
+        text: text.trim(),
+        isBackground: BACKGROUND.some(pattern => pattern.test(page.path)),
+      })),
+    );
+  const colours = /^:root \{.*?^\}\n/ms.exec(read("src/ui/page.css"))?.[0] ?? "";
+  const files = new Map(await bundleScript(root));
+  files.set("manual.css", colours + read("src/ui/manual/manual.css"));
+  files.set("icon.svg", read("src/ui/icon.svg"));
+  files.set("passages.json", JSON.stringify(passages));
+  for (const path of images) files.set(addressOf(path), readFileSync(join(root, path)));
+  for (const page of pages) {
+    if (files.has(page.address)) throw new Error(`two pages have the address ${page.address}`);
+    files.set(page.address, layOut(page, site));
+  }
+  return { files, sources: [...pages.map(({ path }) => path), ...images] };
+}
+
+/**
+ * Writes a file, and creates its folder if necessary.
+ * @param {string} path
+ * @param {string | Uint8Array} content
+ */
+export function writeCreatingFolder(path, content) {
+  mkdirSync(dirname(path), { recursive: true });
+  writeFileSync(path, content);
+}
