@@ -14,6 +14,7 @@ export {
   type WireError,
 } from "./errors.js";
 export { failedHoldProgress, failingProgress, failureIn, holdErrorIn } from "./failing-progress.js";
+export { findingPage } from "./finding-pages.js";
 export * from "./frames.js";
 export { LIMITS } from "./limits.js";
 export { msgpackProblem } from "./msgpack.js";

@@ -69,6 +69,8 @@ describe.skipIf(!canEmbed)("the package (needs Linux and a Node without libnode)
     await until("the node to serve", async () => (await fetch(`${client}/readyz`)).ok);
     expect(node.out + node.err).toContain("the heap of 300 MiB");
     expect(await (await fetch(`${client}/ui`)).text()).toContain("page.js");
+    const findings = await fetch(`${client}/docs/reference/findings.html`);
+    expect(await findings.text()).toContain('id="no-majority"');
 
     const endpoints = `HOLDFAST_ENDPOINTS=${client}`;
     const { out } = await start(["lock", "a", "--", "/usr/bin/env"], endpoints).ended;
@@ -125,8 +127,8 @@ describe.skipIf(!canEmbed)("the package (needs Linux and a Node without libnode)
         .filter(name => name.endsWith(".cjs"))
         .flatMap(name => [...read(`${dist}/${name}`).matchAll(MODULE)].map(([, path]) => path)),
     );
-    // The web UI is minified, and has no such comments.
-    const ofUi = ["preact", "@preact/signals", "@preact/signals-core"];
+    // The scripts of the web UI and the manual are minified, and have no such comments.
+    const ofUi = ["preact", "@preact/signals", "@preact/signals-core", "minisearch"];
     const urls = [...new Set(folders), ...ofUi.map(name => `node_modules/${name}`)].map(path => {
       const { name, version } = readJson(`${path}/package.json`) as Record<string, string>;
       return `pkg:npm/${name?.replace("@", "%40")}@${version}`;

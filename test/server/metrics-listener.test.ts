@@ -44,6 +44,7 @@ test.each([
   ["/health?serializable=false", 503],
   ["/readyz", 503],
   ["/", 404],
+  ["/docs/", 404],
   ["/v1/kv/a", 404],
   ["/v2/keys/a", 404],
   ["/v1/backup?local=true", 404],

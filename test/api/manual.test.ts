@@ -1,0 +1,114 @@
+/** How a node serves the manual, and where the manual's links lead. */
+import { get } from "node:http";
+import { findingPage } from "holdfast-protocol";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { FINDING_CODES } from "../../src/replica/diagnosis/findings/finding.js";
+import { filesLike, readJson } from "../tidy/repository.js";
+import { type Answer, type NodeUnderTest, startNode } from "./node-under-test.js";
+
+/** Links are resolved as under a proxy's path prefix, so that an absolute path is noticed. */
+const PREFIX = "http://proxy.invalid/holdfast/";
+
+let node: NodeUnderTest;
+beforeAll(async () => {
+  node = await startNode();
+});
+afterAll(() => node.stop());
+
+const answers = new Map<string, Answer>();
+
+/** Returns the answer for a path without its leading slash, and asks the node only once. */
+async function answerTo(path: string): Promise<Answer> {
+  const answer = answers.get(path) ?? (await node.ask("GET", `/${path}`));
+  answers.set(path, answer);
+  return answer;
+}
+
+async function exists(link: string): Promise<boolean> {
+  const [path = "", anchor] = link.split("#");
+  const { status, text } = await answerTo(path);
+  return status === 200 && (anchor === undefined || text.includes(` id="${decodeURI(anchor)}"`));
+}
+
+describe("the manual's links", () => {
+  test("all lead to a file and an anchor on the node, and reach every page", async () => {
+    const pages = new Set(["docs/"]);
+    const broken: string[] = [];
+    for (const page of pages) {
+      const { text } = await answerTo(page);
+      for (const [, tag, href = ""] of text.matchAll(/<(\w+) [^>]*?(?:href|src)="([^"]*)"/g)) {
+        // The reader may follow a link to another site, but the page must load nothing from there.
+        if (tag === "a" && /^(https?|mailto):/.test(href)) continue;
+        const url = new URL(href, PREFIX + page).href;
+        const link = url.slice(PREFIX.length);
+        if (!url.startsWith(PREFIX) || !(await exists(link))) broken.push(`${page}: ${href}`);
+        else if (/\.html(#|$)/.test(link)) pages.add(link.replace(/#.*/, ""));
+      }
+    }
+    expect(broken).toEqual([]);
+    const written = filesLike(/^(docs\/.*|clients\/\w+\/README)\.md$/).map(({ path }) =>
+      `docs/${path.replace(/^docs\//, "")}`
+        .replace("README.md", "index.md")
+        .replace(/md$/, "html")
+        .toLowerCase(),
+    );
+    expect(written.filter(page => !pages.has(page))).toEqual([]);
+  });
+
+  test("from the search results all lead to different anchors", async () => {
+    const passages: { link: string }[] = (await answerTo("docs/passages.json")).json;
+    expect(passages.length).toBeGreaterThan(1_000);
+    expect(new Set(passages.map(({ link }) => link)).size).toBe(passages.length);
+    for (const { link } of passages) expect(await exists(`docs/${link}`), link).toBe(true);
+  });
+
+  test("from the findings all lead to an explanation", async () => {
+    for (const kind of ["lock", "job", "partitions"])
+      for (const code of FINDING_CODES)
+        expect(await exists(findingPage({ kind, code })), `${kind} ${code}`).toBe(true);
+  });
+
+  test.each([
+    ["queue", "no-worker", "Items are ready"],
+    ["job", "no-worker", "no worker for"],
+    ["lock", "wait-long", "A lock with waiters"],
+    ["partitions", "wait-long", "next owner"],
+    ["partitions", "holder-silent", "Owners have not"],
+  ])("from a %s's %s lead to the meaning for that kind", async (kind, code, words) => {
+    const [path = "", anchor] = findingPage({ kind, code }).split("#");
+    const { text } = await answerTo(path);
+    expect(text.split(` id="${anchor}"`)[1]?.split("</tr>")[0]).toContain(words);
+  });
+});
+
+test("the manual names the node's version, and has the web UI's policy", async () => {
+  const { text, headers } = await answerTo("docs/");
+  expect(text).toContain(`<small>${(readJson("package.json") as { version: string }).version}<`);
+  const policy = (await answerTo("ui")).headers["content-security-policy"];
+  expect(headers["content-security-policy"]).toBe(policy);
+});
+
+test("/docs redirects with a relative URL", async () => {
+  const { status, headers } = await answerTo("docs");
+  expect([status, headers["location"]]).toEqual([302, "docs/"]);
+});
+
+test("the manual is subject to the check of the host name", async () => {
+  const { status } = await node.ask("GET", "/docs/", { headers: { host: "other.example" } });
+  expect(status).toBe(403);
+});
+
+test.each([
+  "/docs/missing.html",
+  "/docs/../ui/page.js",
+  "/docs/%2e%2e/ui/page.js",
+  "/docs/reference%2Fhttp.html",
+  "/docs//index.html",
+])("%s is not found", async path => {
+  // Other clients would resolve the dots before they send the path.
+  const status = await new Promise((resolve, reject) => {
+    const target = { host: "127.0.0.1", port: node.port, path, agent: false };
+    get(target, response => resolve(response.resume().statusCode)).on("error", reject);
+  });
+  expect(status).toBe(404);
+});
