@@ -108,6 +108,7 @@ const Lists = ({ view }: { readonly view: string }) => (
         {LABELS[list]}
       </Link>
     ))}
+    <a href="docs/">Manual</a>
   </nav>
 );
 

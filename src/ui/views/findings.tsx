@@ -1,7 +1,7 @@
 /**
  * Problems that need attention, each with its cause, advice and a button for the suggested action.
  */
-import { COMMAND_FAMILIES } from "holdfast-protocol";
+import { COMMAND_FAMILIES, findingPage } from "holdfast-protocol";
 import type { Offer } from "../actions/action.js";
 import { type Finding, mayMute, mute, unmute } from "../actions/diagnosis-actions.js";
 import { ActionButton } from "../actions/dialog.js";
@@ -103,6 +103,15 @@ export const Subject = ({
   </>
 );
 
+/** Opens a new tab, so that the finding stays in view while the user reads about it. */
+export const Explanation = ({ kind, code }: Pick<Finding, "kind" | "code">) => (
+  <p class="soft">
+    <a class="underlined" href={findingPage({ kind, code })} target="_blank" rel="noreferrer">
+      Read about {code} in the manual
+    </a>
+  </p>
+);
+
 /** Whether the web UI shows the same information as the command. */
 function isShownInUi(command: string): boolean {
   const [, family = "", subcommand = ""] = command.split(" ");
@@ -158,6 +167,7 @@ export const FindingBody = ({
         <Details finding={finding} />
         <Pending finding={finding} />
         {isCommandShown && <Command text={command} />}
+        <Explanation {...finding} />
       </div>
       <div class="buttons">
         <FailureOutput finding={finding} />

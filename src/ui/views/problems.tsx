@@ -6,7 +6,7 @@ import { jobTime, withJobTimes } from "../job-times.js";
 import { useRead } from "../live.js";
 import { Age, Card, Shown, UserText } from "../parts.js";
 import { countText, shown, timeText } from "../words.js";
-import { FindingBody, KINDS, keyOf, SEVERITIES, Subject } from "./findings.js";
+import { Explanation, FindingBody, KINDS, keyOf, SEVERITIES, Subject } from "./findings.js";
 
 type PastFinding = WireResultOf<"diagnosis.history">["findings"][number];
 
@@ -136,6 +136,7 @@ function PastLine({ finding }: { readonly finding: PastFinding }) {
             {time(startedWallMs)} to {time(endedWallMs)}
             {wasMuted === true && ", muted"}
           </p>
+          <Explanation {...finding} />
         </div>
       </div>
     </Line>
