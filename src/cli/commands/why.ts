@@ -6,8 +6,10 @@ import { isoTime, wholeSecond } from "../../cron/index.js";
 import { type CommonOptions, type Context, withContext } from "../context.js";
 import { EXIT } from "../output/exit-codes.js";
 import { describeQuiet } from "../output/holders.js";
+import { answeringUrl, manualLinks } from "../output/manual-links.js";
 import { printable, terminalColumns, textOf } from "../output/table.js";
 import { type Colour, painted, wrap } from "../output/terminal.js";
+import { hasTlsOptions } from "../password.js";
 import { preferringQuorum } from "../prefer-quorum.js";
 import { action, clusterCommand } from "../program.js";
 
@@ -109,10 +111,26 @@ const needsPerson = ({ severity }: Finding): boolean => severity !== "notice";
 export const hasProblem = ({ cluster, findings }: List): boolean =>
   findings.some(needsPerson) || !reachesMajority(cluster);
 
-async function listAll({ client, json, print, printJson }: Context): Promise<number> {
+/** Prints the links only on a terminal, because scripts may parse the output. */
+async function referToManual(
+  { client, json, print }: Context,
+  { endpoints }: CommonOptions,
+  findings: readonly Pick<Finding, "kind" | "code">[],
+): Promise<void> {
+  if (json || !process.stdout.isTTY) return;
+  // The diagnosis is already printed, so a failure here must not change the exit code.
+  const status = await client.cluster.status().catch(() => null);
+  const advertised = status?.members.find(({ name }) => name === status.name)?.clientUrls ?? [];
+  const url = answeringUrl(endpoints, advertised, hasTlsOptions(process.env));
+  print(`\n${manualLinks(url, findings)}`);
+}
+
+async function listAll(context: Context, options: CommonOptions): Promise<number> {
+  const { client, json, print, printJson } = context;
   const list = await client.call("diagnosis.list", { limit: MOST });
   if (json) printJson(list);
   else print(describeFindings(list));
+  await referToManual(context, options, list.findings.slice(0, SHOWN));
   return hasProblem(list) ? EXIT.negative : EXIT.done;
 }
 
@@ -127,7 +145,8 @@ export function expectedText({ holdMs, waitMs, permanent }: Expected): string {
   return `expected to have ${parts.filter(part => part !== "").join(" and ")}`;
 }
 
-async function explain({ client, json, print, printJson }: Context, name: string): Promise<number> {
+async function explain(context: Context, options: CommonOptions, name: string): Promise<number> {
+  const { client, json, print, printJson } = context;
   const found = await client.call("diagnosis.explain", { name });
   const declared = found.uses.map(({ kind, expected }) =>
     expected === undefined ? "" : ` The ${kind} is ${expectedText(expected)}.`,
@@ -139,6 +158,7 @@ async function explain({ client, json, print, printJson }: Context, name: string
   );
   if (json) printJson(found);
   else print(text + found.findings.map(drawCycle).join("") + commandLine(found.command));
+  await referToManual(context, options, found.findings);
   return found.needsPerson || found.uses.length === 0 ? EXIT.negative : EXIT.done;
 }
 
@@ -159,12 +179,13 @@ async function listPast(context: Context, name: string | undefined): Promise<num
 
 const HELP = `
 NAME is a lock, an election, a work queue, a scheduled job or a partition set.
-The output ends with a suggested next command. If no endpoint has a quorum, the
+The output suggests which command to run next. If no endpoint has a quorum, the
 diagnosis is based on the last known state of one node.
 Exit codes: 0 no problem was found; 1 there is a problem or the name is unknown.
 Notices do not count as problems, because they may be temporary or intended.
 Neither do muted findings; see holdfast mute and holdfast expect.
-The web UI shows the same findings at /ui on any client URL.`;
+The web UI shows the same findings at /ui on any client URL, and the manual
+explains them at /docs/reference/findings.html.`;
 
 export function why(): Command {
   const command = clusterCommand(
@@ -180,7 +201,7 @@ export function why(): Command {
       first =>
         preferringQuorum(first, options, context => {
           if (options.history === true) return listPast(context, name);
-          return name === undefined ? listAll(context) : explain(context, name);
+          return name === undefined ? listAll(context, options) : explain(context, options, name);
         }),
       { asksNodes: true, inspects: true },
     ),
