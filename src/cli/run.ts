@@ -14,7 +14,8 @@ const HELP = `
 Commands that connect to a cluster accept --endpoints, --timeout and --json,
 before or after the command name.
 Durations require a unit, as in 500ms, 30s, 5m, 1h30m or 1d.
-Every node serves a web UI at /ui, by default http://127.0.0.1:2379/ui.`;
+Every node serves a web UI at /ui, by default http://127.0.0.1:2379/ui.
+The manual is at /docs/, by default http://127.0.0.1:2379/docs/.`;
 
 /**
  * Commands that users of other tools may try. Without special handling, commander would suggest

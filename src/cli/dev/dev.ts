@@ -108,6 +108,7 @@ function greeting(all: readonly Layout[], directory: string, cluster: readonly N
     ...lines,
     "",
     `Web UI: http://${hosts[0]}/ui`,
+    `Manual: http://${hosts[0]}/docs/`,
     "",
     "In another terminal, try:",
     ...(isUsual(all) ? [] : [`  export HOLDFAST_ENDPOINTS=${hosts.join(",")}`]),
