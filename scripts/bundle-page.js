@@ -25,7 +25,7 @@ const withoutErrorTexts = {
 
 /** Workers, and the other parts that the type `PageClient` in src/ui/connection.ts does not offer. */
 const UNUSED =
-  /\/clients\/typescript\/core\/(hook\/hook|kv\/kv|kv\/registry|job\/schedule|lock\/election|partition\/partitions|queue\/queue-worker)\.ts$/;
+  /\/clients\/typescript\/core\/(hook\/hook|kv\/kv|kv\/registry|job\/schedule|lock\/election|partition\/partitions|queue\/queue-(claims|pushes|worker))\.ts$/;
 
 /** Empties those classes, because a bundler keeps whatever any method of the client refers to. */
 const withoutUnusedClasses = {

@@ -15,7 +15,9 @@ import { ALLOW_STANDBY } from "holdfast-protocol";
 import { clusterIdAt, mayDial } from "./failover.js";
 
 /** The rest of the client is left out of the bundle; see scripts/bundle-page.js. */
-type PageClient = Pick<Client, "call" | "lock" | "queue" | "state" | "onState" | "close">;
+type PageClient = Pick<Client, "call" | "lock" | "state" | "onState" | "close"> & {
+  queue(name: string): Pick<ReturnType<Client["queue"]>, "purge" | "requeue">;
+};
 
 export type Credentials =
   | { readonly token: string }
