@@ -140,7 +140,7 @@ test.each([
   "SPRING_CRON=0 0 3 * * *",
   "SPRING_CRON=0 0 3 * * MON-FRI",
   "SPRING_CRON=0 0 3 * * FRIL",
-  "0 3 L * * a\n0 3 * * 5#2 b\n0 3 * * friL 7zl",
+  "0 3 L * * a\n0 3 * * 5#2 b\n0 3 * * friL 7zl\n0 3 * * * sunl",
   "QUARTZ=0 0 3 * * ? 2030",
   "PORTS=1 2 3 4 5 6 7",
   'LINE="0 3 * * * a"',

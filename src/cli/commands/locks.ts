@@ -78,7 +78,7 @@ export function locks(): Command {
         if (json) printJson(found);
         else if (found.length > 0) print(locksTable(found));
         else say("no locks");
-        if (place === "list" && found.length === 0) say(LIST_IS_A_PREFIX);
+        if (!json && place === "list" && found.length === 0) say(LIST_IS_A_PREFIX);
         return EXIT.done;
       },
       LAST_KNOWN,

@@ -88,7 +88,8 @@ export function seq(): Command {
       if (drop !== undefined) return dropSequence(context, name, drop);
       if (peek === true) return peekAt(context, name);
       const first = await allocate(context, name, key, options);
-      if (count === undefined && key === undefined) hintAtSubcommand(context, name, first);
+      if (!context.json && count === undefined && key === undefined)
+        hintAtSubcommand(context, name, first);
       return EXIT.done;
     });
   });

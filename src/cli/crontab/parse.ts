@@ -64,8 +64,9 @@ const ASSIGNMENT = /^([^\s=\d*@][^\s=]*)\s*=\s*(.*)$/s;
  */
 const NEVER_A_SCHEDULE = /^(?:TZ|CRON_TZ|PATH|SHELL|HOME|MAILTO)$/;
 const JOB_LINE = /^(@\S*|\S+(?:\s+\S+){0,4})\s*(.*)$/s;
-/** A first word that lists a day of week such as `5L` or `fri#2`. */
-const RELATIVE_WEEKDAY = /^(?:[\w#-]+,)*(?:[0-7]|sun|mon|tue|wed|thu|fri|sat)(?:l|#\d)(?:[,\s]|$)/i;
+/** A first word that lists a day of week such as `5L` or `fri#2`. `sunl` can be a user's name. */
+const RELATIVE_WEEKDAY =
+  /^(?:[\w#-]+,)*(?:[0-7]l|(?:[0-7]|sun|mon|tue|wed|thu|fri|sat)#\d)(?:[,\s]|$)/i;
 const USER_AND_COMMAND = /^([\w.][\w.@\\$-]*)\s+(.+)$/s;
 /** A first word that is a field of a cron expression, rather than a program or a user. */
 const SIXTH_FIELD = /^(?:[\d*?][\d*,/-]*|(?:(?:sun|mon|tue|wed|thu|fri|sat)[,-]?)+)(?:\s|$)/i;

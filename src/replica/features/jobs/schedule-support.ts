@@ -2,6 +2,9 @@
  * Accepts a schedule with `L` or `#` only if every member can evaluate it. An older member applies
  * the definition like any other text, so the log needs no new format. As the leader, however, that
  * member would make no run due. Learners and standbys count too, because they can be promoted.
+ *
+ * An external job is exempt, because its hosts start the runs. `holdfast once` declares the job at
+ * the time of its first run, which a member that is down must not prevent.
  */
 import { formatNodeId } from "../../../base/ids.js";
 import { CronError, hasRelativeDays, parseCron } from "../../../cron/index.js";
@@ -18,9 +21,9 @@ export type DefineCommand = Extract<Command, { kind: "job.define" }>;
 const OLDER_RELEASE = /^0\.[1-7]\./;
 const REQUIREMENT = '"L" and "#" in a cron expression require 0.8.0 or later on every member';
 
-function needsSupport(cron: string): boolean {
+function needsSupport({ cron, isExternal }: DefineCommand["definition"]): boolean {
   try {
-    return cron !== "" && hasRelativeDays(parseCron(cron));
+    return !isExternal && cron !== "" && hasRelativeDays(parseCron(cron));
   } catch (error) {
     // A later release may have stored the expression.
     if (error instanceof CronError) return false;
@@ -34,14 +37,18 @@ export function whenSupported(
   command: DefineCommand,
   define: () => void,
 ): void {
-  if (!needsSupport(command.definition.cron)) {
+  if (!needsSupport(command.definition)) {
     define();
     return;
   }
   const { core } = call;
+  const cancel = (): void => call.fail({ code: "CANCELLED", message: "the call was cancelled" });
+  call.onCancel = cancel;
   const finish = (failure: Failure | null): void => {
+    call.onCancel = null;
+    if (call.answered) return;
     // The client may already have sent a newer definition through another node.
-    if (call.connection.closed) call.fail({ code: "CANCELLED", message: "the call was cancelled" });
+    if (call.connection.closed) cancel();
     else if (failure === null) define();
     else call.fail(failure);
   };
@@ -50,9 +57,9 @@ export function whenSupported(
     const denial = core.machine.access.mode === "on" ? denialOfCommand(call, command) : null;
     const stored = core.machine.state.jobs.get(command.job)?.definition;
     // Workers declare their job at every start, which must also work while a member is down or old.
-    const isHarmless = stored !== undefined && (command.ifAbsent || needsSupport(stored.cron));
+    const isHarmless = stored !== undefined && (command.ifAbsent || needsSupport(stored));
     if (denial !== null || isHarmless) finish(denial);
-    else checkMembers(core, doubts => finish(failureFor(doubts, command.ifAbsent)));
+    else checkMembers(core, doubts => finish(failureFor(doubts)));
   });
 }
 
@@ -81,14 +88,13 @@ function checkMembers(core: ReplicaCore, done: (doubts: Doubts) => void): void {
 }
 
 /**
- * Workers retry after `UNAVAILABLE`, so a member's restart only delays a new job. A running worker
- * sends `ifAbsent` if its job was forgotten, and must not exit because of an older member either.
+ * Workers retry after `UNAVAILABLE`, so a member's restart or upgrade only delays the job. A final
+ * error would end the worker, and with it the other jobs of a crontab.
  */
-function failureFor({ older, silent }: Doubts, ifAbsent: boolean): Failure | null {
+function failureFor({ older, silent }: Doubts): Failure | null {
   if (older.length > 0) {
     const message = `${REQUIREMENT}; nothing was done, so upgrade ${older.join(", ")} first`;
-    if (ifAbsent) return { code: "UNAVAILABLE", message };
-    return { code: "INVALID_PARAMETER", message, details: { parameter: "cron" } };
+    return { code: "UNAVAILABLE", message };
   }
   if (silent.length === 0) return null;
   return {

@@ -39,9 +39,9 @@ test.each([1, 3])("a cluster of %i makes a run due on the last day of the month"
 test.each([LAST_DAY, "0 3 * * 5L", "0 3 * * mon,fri#2"])("%j waits for an upgrade", cron => {
   const s = new World();
   s.setVersion(3, "0.7.1");
-  expect(s.define({ cron })).toMatch(/^INVALID_PARAMETER: .* upgrade n3 first$/);
+  expect(s.define({ cron })).toMatch(/^UNAVAILABLE: .* upgrade n3 first$/);
   expect(s.define({ cron: "0 3 * jul *" })).toBe("ok");
-  expect(s.define({ cron })).toMatch(/^INVALID_PARAMETER/);
+  expect(s.define({ cron })).toMatch(/^UNAVAILABLE/);
   expect(s.stored).toBe("0 3 * jul *");
   s.setVersion(3, "0.10.0");
   expect(s.define({ cron })).toBe("ok");
@@ -55,6 +55,21 @@ test("a member that is down delays a new schedule", () => {
   expect(s.stored).toBeUndefined();
   s.logs.rejoin(s.log(3));
   expect(s.define({ cron: LAST_DAY })).toBe("ok");
+});
+
+test("an external job needs no other member, until workers are to run it", () => {
+  const s = new World();
+  s.logs.isolate(s.log(3));
+  expect(s.define({ cron: LAST_DAY, external: true })).toBe("ok");
+  expect(s.define({ cron: LAST_DAY })).toMatch(/^UNAVAILABLE/);
+});
+
+test("a definition that is cancelled during the check is dropped", () => {
+  const s = new World();
+  const asked = s.client(2).call("job.define", { job: "report", cron: LAST_DAY });
+  s.loop.after(1, () => asked.call.cancel());
+  s.loop.advance(1_000);
+  expect([s.code(asked), s.stored]).toEqual(["CANCELLED", undefined]);
 });
 
 test("a standby counts as a member", () => {
