@@ -25,7 +25,8 @@ test.each(WITHOUT_SUPPORT)("$version keeps a job that it cannot evaluate", async
   const defined = (node: Node, job = JOB) =>
     cluster.until("a decision about the definition", async () => {
       const response = await define(node, job);
-      return response.status === 503 ? undefined : response;
+      const needsUpgrade = JSON.stringify(response.body).includes(`upgrade ${second.name} first`);
+      return response.status === 503 && !needsUpgrade ? undefined : response;
     });
   const latestSlot = async (): Promise<number> => {
     const { body } = await first.post("/v1/job/runs", { job: JOB, limit: 1 });
@@ -37,14 +38,14 @@ test.each(WITHOUT_SUPPORT)("$version keeps a job that it cannot evaluate", async
   first.start();
   second.start(released);
   await cluster.ready();
-  expect(JSON.stringify((await defined(first)).body)).toContain(`upgrade ${second.name} first`);
+  expect((await defined(first)).status).toBe(503);
   await restart(PROGRAMS.server, second);
   expect((await defined(first)).body).toMatchObject({ changed: true });
   await untilNewRun();
 
   await restart(released, second);
   expect((await defined(first)).body).toMatchObject({ changed: false });
-  expect((await defined(first, "another")).status).toBe(400);
+  expect((await defined(first, "another")).status).toBe(503);
 
   await restart(released, first);
   await cluster.until("the finding", async () => {
