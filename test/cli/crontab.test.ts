@@ -100,8 +100,6 @@ test.each([
   ["0 3 * * *", "the command is missing"],
   ["0 3 * * * # a", "the command is missing"],
   ["0 0 3 * * * a", "no field for seconds"],
-  ["0 0 3 * * 5L a", "no field for seconds"],
-  ["0 0 3 * * mon,FRI#2 a", "no field for seconds"],
   ["0 0 3 * * mon-fri a", "no field for seconds"],
   ["@reboot a", "@reboot is an event on one host"],
   ["export A=b", "expected a schedule and a command"],
@@ -131,6 +129,8 @@ test.each([
   ["@daily a.sh*/5 * * * * b.sh", "the command contains another schedule"],
   ["TASK=0 3 * * * backup", "contains a schedule and a command"],
   ["LOGNAME=other", "cannot set LOGNAME"],
+  ["0 0 3 * * 5L a", "no field for seconds"],
+  ["0 0 3 * * mon,FRI#2 a", "no field for seconds"],
 ])("the text %j causes a warning", (text, cause) => {
   expect(parse(text).warnings).toEqual([expect.stringContaining(cause)]);
 });

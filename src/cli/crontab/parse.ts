@@ -67,6 +67,7 @@ const JOB_LINE = /^(@\S*|\S+(?:\s+\S+){0,4})\s*(.*)$/s;
 /** A first word that lists a day of week such as `5L` or `fri#2`. `sunl` can be a user's name. */
 const RELATIVE_WEEKDAY =
   /^(?:[\w#-]+,)*(?:[0-7]l|(?:[0-7]|sun|mon|tue|wed|thu|fri|sat)#\d)(?:[,\s]|$)/i;
+const SIX_FIELDS = "the schedule has six fields, but a crontab has no field for seconds";
 const USER_AND_COMMAND = /^([\w.][\w.@\\$-]*)\s+(.+)$/s;
 /** A first word that is a field of a cron expression, rather than a program or a user. */
 const SIXTH_FIELD = /^(?:[\d*?][\d*,/-]*|(?:(?:sun|mon|tue|wed|thu|fri|sat)[,-]?)+)(?:\s|$)/i;
@@ -271,8 +272,9 @@ class Parser {
   }
 
   #userAndCommand(text: string): { user?: string; commandText: string } {
-    if (SIXTH_FIELD.test(text) || RELATIVE_WEEKDAY.test(text))
-      throw new CrontabError("the schedule has six fields, but a crontab has no field for seconds");
+    if (SIXTH_FIELD.test(text)) throw new CrontabError(SIX_FIELDS);
+    // Release 0.7.0 accepts such a line, and an error would stop the crontab's other jobs.
+    if (RELATIVE_WEEKDAY.test(text)) this.#warn(`${SIX_FIELDS}, so the command will fail`);
     if (!this.#options.system) {
       if (/^root\s/.test(text)) this.#warn('if "root" is a user and not a command, add --system');
       return { commandText: text };
