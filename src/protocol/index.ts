@@ -17,6 +17,7 @@ export { failedHoldProgress, failingProgress, failureIn, holdErrorIn } from "./f
 export { findingPage } from "./finding-pages.js";
 export * from "./frames.js";
 export { LIMITS } from "./limits.js";
+export { lockOfKey } from "./lock-keys.js";
 export { msgpackProblem } from "./msgpack.js";
 export {
   OPERATION_TABLE,

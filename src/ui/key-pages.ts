@@ -1,5 +1,5 @@
 /** Reads a page of keys, optionally without the keys of lock requests. */
-import type { WireResultOf } from "holdfast-protocol";
+import { lockOfKey, type WireResultOf } from "holdfast-protocol";
 import { shown, type Text } from "./words.js";
 
 type Range = Pick<WireResultOf<"kv.range">, "records" | "more">;
@@ -17,17 +17,9 @@ const PAGE = 100;
 const BATCH = 1_000;
 /** An open tab keeps repeating the read, so a page stops after this many lock keys. */
 const MAX_HIDDEN = 10_000;
-const REVISION_DIGITS = 20;
 
-/** A lock request has a lease, and its key ends in its create revision or, for etcd, the lease. */
-function isLockKey({ key, createRevision, lease }: ListedKey): boolean {
-  if (lease === undefined) return false;
-  const text = shown(key);
-  const slash = text.lastIndexOf("/");
-  const last = text.slice(slash + 1);
-  const revision = String(createRevision).padStart(REVISION_DIGITS, "0");
-  return slash > 0 && (last === revision || last === lease);
-}
+const isLockKey = ({ key, createRevision, lease }: ListedKey): boolean =>
+  lockOfKey(shown(key), createRevision, lease) !== null;
 
 export async function readKeyPage(
   read: (after: Text | undefined, limit: number) => Promise<Range>,
