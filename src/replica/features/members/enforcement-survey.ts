@@ -1,8 +1,8 @@
 /**
  * Finds the members that have not applied the entry that enabled access control. An open link is no
- * proof, because a member may have just frozen or may lag. A member that lags is told of the
- * change, so that it stops serving its outdated state. It stays unconfirmed, because a restart
- * would make it forget the message.
+ * proof, because a member may have just frozen or may lag. The survey notifies a lagging member,
+ * which then stops serving its outdated state. That member stays unconfirmed, because it would lose
+ * the notification in a restart.
  */
 import type { NodeId } from "../../../base/ids.js";
 import type { ReplicatedLog } from "../../../log/port/index.js";

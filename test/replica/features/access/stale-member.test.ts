@@ -251,7 +251,7 @@ test("a keep-alive is answered if access control is disabled again while the mem
   expect(renewal.outcome).toMatchObject({ failure: { code: "UNAVAILABLE" } });
 });
 
-test("a member that lags is told of the change before the change is acknowledged", () => {
+test("a lagging member is notified before the change is acknowledged", () => {
   const { s } = withStaleMember(losing(RPC.enforcedRevision));
   const read = s.client(3).call("kv.range", OWN_STATE);
   expect([s.code(read), s.replicas[2]!.coordinator.knowsAccessMode()]).toEqual([
@@ -405,6 +405,24 @@ test.each([
   s.loop.advance(1_000);
   expect(coordinator.refusalOf(null)).toBeNull();
   expect(s.warnings.filter(one => /^n3.*--expect-access-control/.test(one))).toHaveLength(1);
+});
+
+test("a member that expects access control renews nothing while it lags behind a leader of 0.7.0", () => {
+  // Node 3 has not heard from a leader since its start.
+  const asking = (["leadershipChanged", "tick"] as const).map(method =>
+    vi.spyOn(ModeCheck.prototype, method).mockReturnValue(),
+  );
+  const s = new Cluster(3, {}, {}, undefined, { expectsAccessControl: true });
+  s.result(s.client().call("user.add", ROOT));
+  const { lease } = s.result(s.known(ROOT).call("lease.grant", { ttlMs: 60_000 }));
+  s.loop.advance(100);
+  withOldLeader(s);
+  s.log(3).lagging = true;
+  s.result(s.client().call("auth.configure", { mode: "on" }));
+  for (const spy of asking) spy.mockRestore();
+  s.loop.advance(3_000);
+  expect(s.machines[2]!.state.leases.has(lease)).toBe(true);
+  expect(s.code(s.client(3).call("lease.keepalive", { lease }))).toBe("UNAVAILABLE");
 });
 
 test("a restarted member that finds no leader serves its own state after a second", () => {
