@@ -23,6 +23,7 @@ import { reportDeclaration } from "./reports.js";
 import { JOB_REQUEST_OPERATIONS } from "./request-operations.js";
 import { type DefineCommand, whenSupported } from "./schedule-support.js";
 import { jobRuns, jobStatus, MIN_DESCRIBED } from "./status.js";
+import { inLogInOrder } from "./write-order.js";
 
 const DEFAULT_LIMIT = 100;
 const DEFAULT_RUNS = 5;
@@ -88,13 +89,13 @@ const seeing = ({ job }: { readonly job: string }, permissions: Permissions) =>
 export const JOB_OPERATIONS: Operations<"job"> = {
   ...JOB_OUTPUT_OPERATIONS,
   ...JOB_REQUEST_OPERATIONS,
-  "job.define": inLog(define),
+  "job.define": inLogInOrder(define),
   "job.report": inLog(reportDeclaration),
-  "job.claim": inLog(claimRun),
+  "job.claim": inLogInOrder(claimRun),
   "job.get": needing(seeing, get),
   "job.list": needing(seeingList, list),
   "job.runs": needing(seeing, runs),
-  "job.pause": inLog(
+  "job.pause": inLogInOrder(
     writing<"job.pause">(
       ({ job, by = "", why = "", ifNoWorker = false, forMs }) => ({
         kind: "job.pause",
@@ -107,14 +108,16 @@ export const JOB_OPERATIONS: Operations<"job"> = {
       changed,
     ),
   ),
-  "job.resume": inLog(writing<"job.resume">(({ job }) => ({ kind: "job.resume", job }), changed)),
-  "job.run": inLog(
+  "job.resume": inLogInOrder(
+    writing<"job.resume">(({ job }) => ({ kind: "job.resume", job }), changed),
+  ),
+  "job.run": inLogInOrder(
     writing<"job.run">(
       ({ job }) => ({ kind: "job.run", job }),
       result => (result.kind === "jobStarted" ? { slot: result.slot, state: result.state } : null),
     ),
   ),
-  "job.forget": inLog(
+  "job.forget": inLogInOrder(
     writing<"job.forget">(
       ({ job }) => ({ kind: "job.forget", job }),
       result => (result.kind === "itemsChanged" ? { forgotten: result.count } : null),

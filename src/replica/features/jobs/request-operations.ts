@@ -18,12 +18,13 @@ import {
   writing,
 } from "../../kernel/calls/call.js";
 import { identityOf } from "../../kernel/calls/identity.js";
-import { inLog, needing } from "../../kernel/calls/operation.js";
+import { needing } from "../../kernel/calls/operation.js";
 import type { ReplicaCore } from "../../kernel/core.js";
 import type { Proposer } from "../../kernel/proposals/proposal.js";
 import { given } from "../../kernel/results/given.js";
 import { RepeatableTimes } from "./repeatable.js";
 import { timeText } from "./run-texts.js";
+import { inLogInOrder } from "./write-order.js";
 
 const shownTime = (slot: number): string =>
   isSlotTime(slot) && !isManual(slot) ? timeText(slot) : `slot ${slot}`;
@@ -124,10 +125,10 @@ const stop = writing<"job.stop">(
 );
 
 export const JOB_REQUEST_OPERATIONS = {
-  "job.request": inLog(request),
+  "job.request": inLogInOrder(request),
   "job.preview": needing<"job.preview">(
     ({ job }, permissions) => permissions.name(NEED.see, job),
     preview,
   ),
-  "job.stop": inLog(stop),
+  "job.stop": inLogInOrder(stop),
 };

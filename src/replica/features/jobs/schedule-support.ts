@@ -15,6 +15,7 @@ import { isFailure, linearizable, type PendingCall } from "../../kernel/calls/ca
 import type { ReplicaCore } from "../../kernel/core.js";
 import { denialOfCommand } from "../../kernel/permissions/authorize.js";
 import { askMember } from "../members/member-status.js";
+import { CANCELLED, holdLaterWrites } from "./write-order.js";
 
 export type DefineCommand = Extract<Command, { kind: "job.define" }>;
 
@@ -42,17 +43,20 @@ export function whenSupported(
     return;
   }
   const { core } = call;
-  const cancel = (): void => call.fail({ code: "CANCELLED", message: "the call was cancelled" });
-  call.onCancel = cancel;
+  const release = holdLaterWrites(call.connection, command.job);
+  let isOver = false;
   const finish = (failure: Failure | null): void => {
+    if (isOver) return;
+    isOver = true;
     call.onCancel = null;
-    if (call.answered) return;
     // The client may already have sent a newer definition through another node.
-    if (call.connection.closed) cancel();
+    if (call.connection.closed) call.fail(CANCELLED);
     else if (failure === null) define();
     else call.fail(failure);
+    release();
   };
-  linearizable(call, () => {
+  call.onCancel = () => finish(CANCELLED);
+  linearizable({ core, fail: finish }, () => {
     // The failures below would show a caller without permission whether the job exists.
     const denial = core.machine.access.mode === "on" ? denialOfCommand(call, command) : null;
     const stored = core.machine.state.jobs.get(command.job)?.definition;

@@ -72,6 +72,48 @@ test("a definition that is cancelled during the check is dropped", () => {
   expect([s.code(asked), s.stored]).toEqual(["CANCELLED", undefined]);
 });
 
+test("later writes to the job do not overtake the definition", () => {
+  const s = new World();
+  const client = s.client(2);
+  const define = (cron: string) => client.call("job.define", { job: "report", cron });
+  const calls = [define(LAST_DAY), define("0 4 * * 5L"), define("@daily")];
+  expect(s.code(client.call("job.pause", { job: "report" }))).toBe("ok");
+  expect(calls.map(call => s.code(call))).toEqual(["ok", "ok", "ok"]);
+  expect(s.stored).toBe("@daily");
+  const last = [define(LAST_DAY), client.call("job.forget", { job: "report" })];
+  expect([...last.map(call => s.code(call)), s.stored]).toEqual(["ok", "ok", undefined]);
+});
+
+test.each(["fails", "is cancelled"])("held writes start if the definition %s", ending => {
+  const s = new World();
+  s.logs.isolate(s.log(3));
+  const client = s.client(2);
+  const define = (job: string, cron: string) => client.call("job.define", { job, cron });
+  const [first, second] = [define("report", LAST_DAY), define("report", "@daily")];
+  const dropped = define("report", "@weekly");
+  dropped.call.cancel();
+  const others = [define("other", "@daily"), client.call("kv.put", { key: "a", value: "" })];
+  expect([...others.map(call => s.code(call)), second.outcome?.ok]).toEqual([
+    "ok",
+    "ok",
+    undefined,
+  ]);
+  if (ending === "is cancelled") first.call.cancel();
+  expect([s.code(second), s.code(dropped)]).toEqual(["ok", "CANCELLED"]);
+  expect(s.code(first)).toBe(ending === "fails" ? "UNAVAILABLE" : "CANCELLED");
+  s.loop.advance(10_000);
+  expect(s.stored).toBe("@daily");
+});
+
+test("held writes start again after a definition has found no leader", () => {
+  const s = new World();
+  const client = s.client(2);
+  s.logs.isolate(s.log(2));
+  expect(s.define({ cron: LAST_DAY }, client)).not.toBe("ok");
+  s.logs.rejoin(s.log(2));
+  expect(s.define({ cron: "@daily" }, client)).toBe("ok");
+});
+
 test("a standby counts as a member", () => {
   const s = new World();
   const members = s.log(2).members();
@@ -98,6 +140,7 @@ test("a definition is dropped if its client disconnects during the check", () =>
   const s = new World();
   const client = s.client(2);
   client.call("job.define", { job: "report", cron: LAST_DAY });
+  client.call("job.define", { job: "report", cron: "@daily" });
   s.logs.askFate = from => {
     if (from === s.log(2)) s.loop.after(0, () => client.connection.close(false));
     return "deliver";
