@@ -18,7 +18,8 @@ const TIMINGS: readonly Timing[] = [
   every(1),
   every(2),
   every(3),
-  { options: { cron: "*/2 * * * * *" }, includes: second => second % 2 === 0 },
+  // This expression matches every day, but its `L` makes the node ask the other members first.
+  { options: { cron: "*/2 * * 1-31,L * *" }, includes: second => second % 2 === 0 },
   { options: { cron: "1-59/3 * * * * *" }, includes: second => second % 3 === 1 },
   { options: { cron: "0-58/2,1-59/4 * * * * *" }, includes: second => second % 4 !== 3 },
 ];
