@@ -96,7 +96,7 @@ export const COMMAND_MODULES: readonly CommandModule[] = [
   {
     names: ["auth", "user", "role", "token"],
     group: ACCESS,
-    load: async () => (await import("./access.js")).accessCommands,
+    load: async () => (await import("./access/index.js")).accessCommands,
   },
   { names: ["once"], group: OLDER, load: async () => [(await import("./once.js")).onceCommand] },
   { names: ["runs"], group: OLDER, load: async () => [(await import("./runs.js")).runsCommand] },
