@@ -9,15 +9,14 @@ export const CONTENTS = "docs/README.md";
 export const isImage = path => path.endsWith(".png");
 
 /**
- * Returns the address of a file, or of a folder if `path` ends in a slash. Addresses are lower
- * case, so that they mean the same on every file system.
+ * Returns the address of a file. Addresses are lower case, so that they mean the same on every
+ * file system.
  * @param {string} path
  */
 export function addressOf(path) {
   if (path === "README.md") return "overview.html";
   const address = path.replace(/^docs\//, "").toLowerCase();
   if (isImage(path)) return address;
-  if (path.endsWith("/")) return `${address}index.html`;
   return `${address.replace(/(^|\/)readme\.md$/, "$1index").replace(/\.md$/, "")}.html`;
 }
 

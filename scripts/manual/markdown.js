@@ -101,7 +101,8 @@ function tableOf({ header, rows }, render, anchors) {
 
 /**
  * @param {string} source
- * @param {(href: string) => string} resolve Converts a link's target to a link in the manual.
+ * @param {(href: string) => string | null} resolve Converts a link's target to a link in the
+ *   manual, or returns null if the link must become plain text.
  * @returns {Content}
  */
 export function renderMarkdown(source, resolve) {
@@ -118,11 +119,17 @@ export function renderMarkdown(source, resolve) {
       code: ({ text, lang = "" }) => codeBlock(text, lang),
       // Markup in a page could break the content security policy, so it is shown as text.
       html: ({ text }) => (text.startsWith("<!--") ? "" : escapeHtml(text)),
+      text(token) {
+        // After a tag such as `<kbd>`, marked would copy the following text without escaping it.
+        return Renderer.prototype.text.call(this, { ...token, escaped: false });
+      },
       link(token) {
-        return Renderer.prototype.link.call(this, { ...token, href: resolve(token.href) });
+        const href = resolve(token.href);
+        if (href === null) return this.parser.parseInline(token.tokens);
+        return Renderer.prototype.link.call(this, { ...token, href });
       },
       image(token) {
-        return Renderer.prototype.image.call(this, { ...token, href: resolve(token.href) });
+        return Renderer.prototype.image.call(this, { ...token, href: resolve(token.href) ?? "" });
       },
       table(token) {
         return tableOf(token, cell => this.tablecell(cell), anchors);

@@ -1,6 +1,7 @@
 // Collects the manual's pages by following the links from its table of contents. A linked source
-// file or folder becomes a page too, because the reader may have no clone of the repository.
-import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
+// file becomes a page too, because the reader may have no clone of the repository. Nodes serve the
+// manual without a login, so it must never include a file that could hold an operator's secrets.
+import { existsSync, readFileSync, statSync } from "node:fs";
 import { join, posix } from "node:path";
 import { addressOf, CONTENTS, isImage, linkTo } from "./addresses.js";
 import { codeBlock, escapeHtml } from "./html.js";
@@ -8,59 +9,34 @@ import { renderMarkdown } from "./markdown.js";
 
 /** @typedef {import("./markdown.js").Content & { path: string, address: string }} Page */
 
-const GENERATED = /^(\..*|node_modules|dist|target|__pycache__|.*\.holdfast|.*\.log)$/;
+/** Operators edit these files in their clones. */
+const SETTINGS = /^deploy\/(compose|helm|kubernetes)\b.*(?<!\.md)$/;
 /** Users copy from these folders. Highlighting all other source files would slow down the build. */
 const HIGHLIGHTED = /^(examples|deploy)\//;
 
 /**
- * Returns the files below a folder, relative to that folder.
- * @param {string} folder
- * @returns {string[]}
- */
-const filesIn = folder =>
-  readdirSync(folder, { withFileTypes: true })
-    .filter(({ name }) => !GENERATED.test(name))
-    .flatMap(entry =>
-      entry.isDirectory()
-        ? filesIn(join(folder, entry.name)).map(name => `${entry.name}/${name}`)
-        : [entry.name],
-    )
-    .sort();
-
-/**
- * Returns the path whose page shows `path`, or null if nothing is there.
+ * Returns the path whose page shows `path`, or null if the manual must not show it. A folder is
+ * shown only through its README, because a listing would include whatever was saved there.
  * @param {string} root
  * @param {string} path
  */
 function shownPath(root, path) {
-  const status = statSync(join(root, path), { throwIfNoEntry: false });
-  if (status === undefined || path.startsWith("..")) return null;
-  if (!status.isDirectory()) return path;
+  if (!statSync(join(root, path)).isDirectory()) return SETTINGS.test(path) ? null : path;
   const readme = posix.join(path, "README.md");
-  return existsSync(join(root, readme)) ? readme : posix.join(path, "/");
+  return existsSync(join(root, readme)) ? readme : null;
 }
 
 /**
  * @param {string} root
  * @param {string} path
- * @param {(href: string) => string} resolve
+ * @param {(href: string) => string | null} resolve
  * @returns {import("./markdown.js").Content}
  */
 function render(root, path, resolve) {
-  /** @param {string} body */
-  const titled = body => {
-    const html = `<h1>${escapeHtml(path)}</h1>\n${body}`;
-    return { title: path, html, headings: [], passages: [] };
-  };
-  if (path.endsWith("/")) {
-    const items = filesIn(join(root, path)).map(
-      name => `<li><a href="${escapeHtml(resolve(name))}">${escapeHtml(name)}</a></li>`,
-    );
-    return titled(`<ul>${items.join("\n")}</ul>`);
-  }
   const text = readFileSync(join(root, path), "utf8");
   if (path.endsWith(".md")) return renderMarkdown(text, resolve);
-  return titled(codeBlock(text, HIGHLIGHTED.test(path) ? posix.extname(path).slice(1) : ""));
+  const code = codeBlock(text, HIGHLIGHTED.test(path) ? posix.extname(path).slice(1) : "");
+  return { title: path, html: `<h1>${escapeHtml(path)}</h1>\n${code}`, headings: [], passages: [] };
 }
 
 /**
@@ -77,11 +53,14 @@ export function collectPages(root) {
     const address = addressOf(path);
     /** @param {string} href */
     const resolve = href => {
-      if (/^([a-z]+:|#)/.test(href)) return href;
+      if (/^(https?:|mailto:|#)/.test(href)) return href;
+      if (/^[^/]*:/.test(href)) return null;
       const [file = "", anchor] = href.split("#");
-      const target = shownPath(root, posix.join(path.replace(/[^/]*$/, ""), file));
+      const linked = posix.join(posix.dirname(path), file);
       // A broken link fails a test, but must not keep anyone from building a node.
-      if (target === null) return href;
+      if (linked.startsWith("..") || !existsSync(join(root, linked))) return href;
+      const target = shownPath(root, linked);
+      if (target === null) return null;
       found.add(target);
       return linkTo(address, addressOf(target)) + (anchor === undefined ? "" : `#${anchor}`);
     };
