@@ -88,9 +88,17 @@ test("the manual names the node's version, and has the web UI's policy", async (
   expect(headers["content-security-policy"]).toBe(policy);
 });
 
-test("/docs redirects with a relative URL", async () => {
-  const { status, headers } = await answerTo("docs");
-  expect([status, headers["location"]]).toEqual([302, "docs/"]);
+test.each([
+  ["docs", "docs/"],
+  ["docs/clients/python", "python/"],
+])("/%s redirects with a relative URL", async (path, location) => {
+  const { status, headers } = await answerTo(path);
+  expect([status, headers["location"]]).toEqual([302, location]);
+});
+
+test("a page is not sent again if a proxy has weakened its tag", async () => {
+  const headers = { "if-none-match": `W/${(await answerTo("docs/")).headers["etag"]}` };
+  expect((await node.ask("GET", "/docs/", { headers })).status).toBe(304);
 });
 
 test("the manual is subject to the check of the host name", async () => {

@@ -68,7 +68,8 @@ export class BuiltFiles {
       .header("referrer-policy", "no-referrer")
       .header("content-security-policy", policy(origins));
     addVary(reply, "accept-encoding");
-    if (headers["if-none-match"] === packed.etag) void reply.code(304).send();
+    // A proxy that recompresses the file marks its tag as weak.
+    if (headers["if-none-match"]?.includes(packed.etag)) void reply.code(304).send();
     else if (/\bgzip\b/.test(String(headers["accept-encoding"] ?? "")))
       void reply.header("content-encoding", "gzip").send(packed.gzip);
     else {
@@ -76,6 +77,11 @@ export class BuiltFiles {
       void reply.send(packed.plain);
     }
     return true;
+  }
+
+  /** Whether the build wrote `file`, which the caller has validated. */
+  has(file: string): boolean {
+    return this.#get(file) !== null;
   }
 
   #get(file: string): Packed | null {

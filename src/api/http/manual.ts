@@ -15,11 +15,16 @@ const NAME = /^[a-z0-9_-]+(?:\.[a-z0-9_-]+)*$/;
 export function addManual(app: FastifyInstance, context: ApiContext, files: BuiltFiles): void {
   const serve = (request: FastifyRequest, reply: FastifyReply): void => {
     const path = pathOf(request.originalUrl);
-    // The pages' links need the slash. The URL is relative, because a proxy may add a path prefix.
-    if (path === "/docs") return void reply.redirect("docs/", 302);
     const file = path.slice(1).replace(/\/$/, "/index.html");
-    if (file.split("/").every(name => NAME.test(name)) && files.send(reply, file)) return;
-    const message = "the manual has no such page; its contents are at /docs/";
+    const names = file.split("/");
+    if (names.every(name => NAME.test(name))) {
+      if (files.send(reply, file)) return;
+      // A page's links need the slash. The URL is relative, because a proxy may add a path prefix.
+      if (files.has(`${file}/index.html`)) return void reply.redirect(`${names.at(-1)}/`, 302);
+    }
+    const message = files.has("docs/index.html")
+      ? "the manual has no such page; its contents are at /docs/"
+      : "this node was built without the manual; run npm run build";
     sendFailure(context, reply, { code: "NOT_FOUND", message });
   };
   for (const url of ["/docs", "/docs/*"])

@@ -120,6 +120,8 @@ async function referToManual(
   if (json || !process.stdout.isTTY) return;
   // The diagnosis is already printed, so a failure here must not change the exit code.
   const status = await client.cluster.status().catch(() => null);
+  // These releases serve no manual.
+  if (/^0\.[1-7]\./.test(status?.version ?? "")) return;
   const advertised = status?.members.find(({ name }) => name === status.name)?.clientUrls ?? [];
   const url = answeringUrl(endpoints, advertised, hasTlsOptions(process.env));
   print(`\n${manualLinks(url, findings)}`);
