@@ -118,6 +118,9 @@ async function measure(
   return {
     shape: { workload, workers, connections },
     reports: Object.fromEntries(whole.map(({ name, reports }) => [name, medianReport(reports)])),
+    rates: Object.fromEntries(
+      whole.map(({ name, reports }) => [name, reports.map(report => Math.round(report.perSecond))]),
+    ),
   };
 }
 

@@ -1,5 +1,6 @@
 /** The result of `npm run bench`, and its table: on the terminal and in docs/PERFORMANCE.md. */
 import type { Measured } from "../result-file.js";
+import { ratioByRound, ratioText } from "./ratio.js";
 import type { Report } from "./report.js";
 
 export interface Line {
@@ -10,6 +11,8 @@ export interface Line {
   };
   /** By the name of the system. One is missing that does not do this, or failed. */
   readonly reports: Readonly<Record<string, Report>>;
+  /** The operations per second in each round, by the name of the system. */
+  readonly rates: Readonly<Record<string, readonly number[]>>;
 }
 
 export interface Load extends Measured {
@@ -39,11 +42,12 @@ function figures(report: Report | undefined): string {
   return `${rate(perSecond)}/s, ${p50Ms.toFixed(2)} / ${p99Ms.toFixed(2)} ms${wrong}`;
 }
 
-/** How many times as many operations Holdfast does. */
-function times(ours: Report | undefined, theirs: Report | undefined): string {
-  if (ours === undefined || theirs === undefined || theirs.perSecond === 0) return "–";
-  return (ours.perSecond / theirs.perSecond).toFixed(1);
-}
+/** Returns Holdfast's rate divided by the rate of the other system. */
+const times = (
+  ours: readonly number[] | undefined,
+  theirs: readonly number[] | undefined,
+): string =>
+  ours === undefined || theirs === undefined ? "–" : ratioText(ratioByRound(ours, theirs));
 
 export function headRow(peers: readonly string[]): readonly string[] {
   const columns = peers.flatMap(peer => [title(peer), "ratio"]);
@@ -51,10 +55,13 @@ export function headRow(peers: readonly string[]): readonly string[] {
   return [`| ${cells.join(" | ")} |`, `|${"---|".repeat(cells.length)}`];
 }
 
-export function row({ shape, reports }: Line, peers: readonly string[]): string {
+export function row({ shape, reports, rates }: Line, peers: readonly string[]): string {
   const { workload, workers, connections } = shape;
   const { holdfast } = reports;
-  const columns = peers.flatMap(peer => [figures(reports[peer]), times(holdfast, reports[peer])]);
+  const columns = peers.flatMap(peer => [
+    figures(reports[peer]),
+    times(rates.holdfast, rates[peer]),
+  ]);
   const cells = [`\`${workload}\``, workers, connections, figures(holdfast), ...columns];
   return `| ${cells.join(" | ")} |`;
 }

@@ -68,7 +68,7 @@ export const PARTS = [
     name: "security",
     options: [],
     quick: ["--rounds=1", "--measure-ms=500", "--warm-up-ms=100"],
-    seconds: 185,
+    seconds: 290,
     peers: [],
   },
   {

@@ -4,6 +4,8 @@ import type { Fleet } from "../fleet/main.js";
 import type { Idle } from "../idle.js";
 import type { Delays, Jobs } from "../jobs/timing.js";
 import { headRow, type Load, peersOf, rate, row } from "../load/figures.js";
+import { ratioByRound, ratioText } from "../load/ratio.js";
+import { median } from "../load/report.js";
 import type { Lines } from "../micro/line.js";
 import type { Mixed } from "../mixed/main.js";
 import type { Latencies } from "../mixed/steady.js";
@@ -11,7 +13,7 @@ import type { Partitions } from "../partitions/main.js";
 import type { Java } from "../peers/java/main.js";
 import type { Python } from "../peers/python/main.js";
 import type { Rates } from "../queues/rates.js";
-import type { Security } from "../security/main.js";
+import type { Round, Security } from "../security/main.js";
 import {
   MEASURED_KINDS,
   type Stall,
@@ -49,11 +51,13 @@ export const longest = (stalls: readonly Stall[]): Stall => ({
   isOpen: stalls.some(({ isOpen }) => isOpen),
 });
 
-function load({ lines }: Load): string[] {
+function load({ lines, rounds, singleWorkerRounds }: Load): string[] {
   const peers = peersOf(lines);
   return [
     [...headRow(peers), ...lines.map(line => row(line, peers))].join("\n"),
-    "Each `ratio` is Holdfast's rate divided by the rate of the system to its left. The " +
+    "Each `ratio` is Holdfast's rate divided by the rate of the system to its left in the same " +
+      `round. It is shown as the median and range of ${rounds} rounds, or ${singleWorkerRounds} for ` +
+      "a single worker. `≈` marks a range that includes 1, which shows no difference. The " +
       "TypeScript client drives Holdfast, except in `go-lock-cycle` (Holdfast's Go client), " +
       "the `http-` workloads (plain HTTP), and `etcd-put` and `etcd-mutex` (etcd's Go client).",
   ];
@@ -185,12 +189,14 @@ function jobs({ processes, steady, bursts }: Jobs): string[] {
   ];
 }
 
-function workQueues({ concurrency, rates: { holdfast, bullmq } }: Rates): string[] {
+function workQueues({ rounds, concurrency, rates: { holdfast, bullmq } }: Rates): string[] {
   const cells = (step: "push" | "work"): Cells => {
-    const [ours = 0, theirs = 0] = [holdfast?.[step], bullmq?.[step]];
-    return [`${rate(ours)}/s`, `${rate(theirs)}/s`, (ours / theirs).toFixed(1)];
+    const [ours = [], theirs = []] = [holdfast?.[step], bullmq?.[step]];
+    const medians = [ours, theirs].map(rates => `${rate(median(rates))}/s`);
+    return [...medians, ratioText(ratioByRound(ours, theirs))];
   };
   return [
+    `The table shows the medians of ${rounds} rounds, and the range of the ratio within a round.`,
     table(
       [`${concurrency} concurrent calls`, "Holdfast, three nodes", "BullMQ, one Redis", "Ratio"],
       [
@@ -248,16 +254,29 @@ function lockQueues({ scale, rows, threadUs, bytesPerWaiter }: Lines): string[] 
   ];
 }
 
-function security({ lines }: Security): string[] {
+function security({ rounds, lines }: Security): string[] {
+  const rows = lines.flatMap(({ workload, connections, plain, tls, accessControl }) =>
+    (["nodes", "client"] as const).map(part => {
+      const times = (all: readonly Round[]): number[] => all.map(({ cpuUs }) => cpuUs[part]);
+      const us = (all: readonly Round[]): string => `${rate(median(times(all)))} µs`;
+      const cells = [tls, accessControl].flatMap(all => [
+        us(all),
+        ratioText(ratioByRound(times(all), times(plain))),
+      ]);
+      const who = part === "nodes" ? "three nodes" : "client";
+      return [`\`${workload}\``, connections, who, us(plain), ...cells];
+    }),
+  );
   return [
-    "The table shows each rate as a fraction of the rate of an unprotected cluster. The load " +
-      "generator's own encryption competes with the nodes for the CPU.",
+    `The table shows the CPU time per operation, as the median of ${rounds} rounds. Each \`ratio\` ` +
+      "is the time to its left divided by the unprotected time in the same round, with its range. " +
+      "`≈` marks a cost that is smaller than the noise.",
     table(
-      ["Workload", "Connections", "With client and peer TLS", "With access control"],
-      lines.map(({ workload, connections, tls, rights }) => [
-        ...[`\`${workload}\``, connections],
-        ...[tls.toFixed(2), rights.toFixed(2)],
-      ]),
+      [
+        ...["Workload", "Connections", "CPU time of", "Unprotected"],
+        ...["With client and peer TLS", "ratio", "With access control", "ratio"],
+      ],
+      rows,
     ),
   ];
 }

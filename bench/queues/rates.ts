@@ -9,7 +9,6 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { connect } from "holdfast-client";
 import { startHoldfast } from "../load/cluster.js";
-import { median } from "../load/report.js";
 import { BULLMQ_VERSION, startBullmq } from "../peers/bullmq/queue.js";
 import { redisVersion } from "../peers/versions.js";
 import { commandOf, type Measured, measured, writeResult } from "../result-file.js";
@@ -18,8 +17,8 @@ import type { MeasuredQueue } from "./measured-queue.js";
 export interface Rates extends Measured {
   readonly items: number;
   readonly concurrency: number;
-  /** Items per second, by system. */
-  readonly rates: Readonly<Record<string, { readonly push: number; readonly work: number }>>;
+  /** The items per second in each round, by system. */
+  readonly rates: Readonly<Record<string, Readonly<Record<"push" | "work", readonly number[]>>>>;
 }
 
 const { values: flags } = parseArgs({
@@ -93,9 +92,7 @@ try {
       console.log(`${queue.name}: ${push} pushes a second, ${work} claims with acknowledgement`);
     }
   }
-  const rates = Object.fromEntries(
-    [...found].map(([name, { push, work }]) => [name, { push: median(push), work: median(work) }]),
-  );
+  const rates = Object.fromEntries(found);
   const result: Rates = { ...about, peers, items, concurrency, rates };
   console.log(JSON.stringify(rates), writeResult("queue-rates.json", result, flags.output));
 } finally {

@@ -1,7 +1,8 @@
 /**
  * `npm run bench -- security`: the cost of TLS and of access control. Three clusters run at the
  * same time and are measured in turn: a plain one, one whose clients and members use TLS, and one
- * with access control.
+ * with access control. The cost is the CPU time per operation, because a rate also depends on the
+ * disk and on how much CPU time the machine's host grants. This needs Linux.
  */
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -9,27 +10,31 @@ import { parseArgs } from "node:util";
 import { connect } from "holdfast-client";
 import { positive } from "../arguments.js";
 import { planHoldfast, startHoldfast } from "../load/cluster.js";
-import { HOLDFAST_DRIVER, startDriver, WARM_UP_MS } from "../load/drive.js";
-import { median } from "../load/report.js";
-import { stopProcess, until, workFolder } from "../processes.js";
+import { type Driver, HOLDFAST_DRIVER, startDriver, WARM_UP_MS } from "../load/drive.js";
+import { ratioByRound, ratioText } from "../load/ratio.js";
+import { type Cluster, processorMs, stopProcess, until, workFolder } from "../processes.js";
 import { commandOf, type Measured, measured, writeResult } from "../result-file.js";
+
+export interface Round {
+  readonly perSecond: number;
+  /** The CPU time per operation of all nodes together, and of the load generator. */
+  readonly cpuUs: Readonly<Record<"nodes" | "client", number>>;
+}
 
 export interface Security extends Measured {
   readonly lines: readonly {
     readonly workload: string;
     readonly connections: number;
-    /** The rate of the plain cluster. */
-    readonly perSecond: number;
-    /** The medians of the ratios within each round. */
-    readonly tls: number;
-    readonly rights: number;
+    readonly plain: readonly Round[];
+    readonly tls: readonly Round[];
+    readonly accessControl: readonly Round[];
   }[];
 }
 
 const { values: flags } = parseArgs({
   options: {
-    rounds: { type: "string", default: "5" },
-    "measure-ms": { type: "string", default: "1200" },
+    rounds: { type: "string", default: "7" },
+    "measure-ms": { type: "string", default: "1000" },
     "warm-up-ms": { type: "string", default: `${WARM_UP_MS}` },
     output: { type: "string" },
   },
@@ -44,16 +49,13 @@ const SHAPES = [
   { workload: "get", connections: 256 },
 ] as const;
 
-interface Setup {
-  readonly name: string;
-  readonly endpoints: readonly string[];
+interface Setup extends Cluster {
   /** What a client needs: a CA, or a token. */
   readonly environment: Readonly<Record<string, string>>;
-  stop(): Promise<void>;
 }
 
 async function plain(directory: string): Promise<Setup> {
-  return { name: "plain", environment: {}, ...(await startHoldfast(directory)) };
+  return { environment: {}, ...(await startHoldfast(directory)) };
 }
 
 /** Each node makes its own CA. */
@@ -69,17 +71,17 @@ async function withTls(directory: string): Promise<Setup> {
   await hf.kv.put("ready", "");
   await hf.close();
   return {
-    name: "tls",
     endpoints,
+    pids: running.map(({ pid = 0 }) => pid),
     environment: { HOLDFAST_CACERT: caFile },
     stop: async () => void (await Promise.all(running.map(stopProcess))),
   };
 }
 
-async function withRights(directory: string): Promise<Setup> {
-  const { endpoints, stop } = await startHoldfast(directory);
+async function withAccessControl(directory: string): Promise<Setup> {
+  const cluster = await startHoldfast(directory);
   const ask = async (operation: string, params: object): Promise<Record<string, unknown>> => {
-    const response = await fetch(`${endpoints[0]}/v1/${operation}`, {
+    const response = await fetch(`${cluster.endpoints[0]}/v1/${operation}`, {
       method: "POST",
       body: JSON.stringify(params),
     });
@@ -95,26 +97,52 @@ async function withRights(directory: string): Promise<Setup> {
   await ask("user/grant", { user: "bench", role: "bench" });
   const { token } = await ask("token/create", { user: "bench" });
   await ask("auth/configure", { mode: "on" });
-  return { name: "rights", endpoints, environment: { HOLDFAST_AUTH_TOKEN: String(token) }, stop };
+  return { ...cluster, environment: { HOLDFAST_AUTH_TOKEN: String(token) } };
 }
 
-/** Returns the rates of each cluster, round by round. */
+function cpuMs(pids: readonly number[]): number {
+  return pids.reduce((sum, pid) => {
+    const ms = processorMs(pid);
+    if (ms === null)
+      throw new Error(`cannot read the CPU time of process ${pid}; this needs Linux`);
+    return sum + ms;
+  }, 0);
+}
+
+async function measureRound(driver: Driver, pids: readonly number[]): Promise<Round> {
+  // A process is slower just after it has been idle during the other clusters' turns.
+  await driver.turn(measureMs);
+  const [nodesMs, clientMs] = [cpuMs(pids), cpuMs([driver.pid])];
+  const { perSecond, completed, errors } = await driver.turn(measureMs);
+  // A rejected call is cheap, and would be published as a low cost.
+  if (errors > 0 || completed === 0)
+    throw new Error(`${errors} calls failed, ${completed} succeeded`);
+  const us = (ms: number): number => Math.round((100_000 * ms) / completed) / 100;
+  return {
+    perSecond: Math.round(perSecond),
+    cpuUs: { nodes: us(cpuMs(pids) - nodesMs), client: us(cpuMs([driver.pid]) - clientMs) },
+  };
+}
+
+/** Returns the rounds of each cluster. */
 async function measure(
   clusters: readonly Setup[],
   shape: (typeof SHAPES)[number],
-): Promise<number[][]> {
-  const sides = clusters.map(({ endpoints, environment }) => {
+): Promise<Round[][]> {
+  const sides = clusters.map(({ endpoints, pids, environment }) => {
     const work = { endpoints, workers: 256, ...shape };
     const driver = startDriver([process.execPath, HOLDFAST_DRIVER], work, environment);
-    return { driver, rates: [] as number[] };
+    return { driver, pids, found: [] as Round[] };
   });
   try {
-    // The first workload also warms up the nodes.
-    for (const { driver } of sides) await driver.turn((shape === SHAPES[0] ? 2 : 1) * warmUpMs);
+    // The first workload also warms up the nodes. The clusters take turns, because V8 shrinks the
+    // heap of an idle node, which would slow down the cluster that warmed up first.
+    for (let turn = 0; turn < (shape === SHAPES[0] ? 6 : 2); turn++)
+      for (const { driver } of sides) await driver.turn(Math.ceil(warmUpMs / 2));
     for (let round = 0; round < rounds; round++)
-      for (const { driver, rates } of round % 2 === 0 ? sides : sides.toReversed())
-        rates.push((await driver.turn(measureMs)).perSecond);
-    return sides.map(({ rates }) => rates);
+      for (const { driver, pids, found } of round % 2 === 0 ? sides : sides.toReversed())
+        found.push(await measureRound(driver, pids));
+    return sides.map(({ found }) => found);
   } finally {
     await Promise.all(sides.map(({ driver }) => driver.stop()));
   }
@@ -127,15 +155,16 @@ async function main(): Promise<void> {
   try {
     clusters.push(await plain(join(directory, "plain")));
     clusters.push(await withTls(join(directory, "tls")));
-    clusters.push(await withRights(join(directory, "rights")));
+    clusters.push(await withAccessControl(join(directory, "access-control")));
     const lines: Security["lines"][number][] = [];
     for (const shape of SHAPES) {
-      const [base = [], ...others] = await measure(clusters, shape);
-      const ratios = others.map(list => median(list.map((rate, at) => rate / (base[at] || 1))));
-      const [tls = 0, rights = 0] = ratios.map(ratio => Math.round(ratio * 100) / 100);
-      lines.push({ ...shape, perSecond: Math.round(median(base)), tls, rights });
+      const [plain = [], tls = [], accessControl = []] = await measure(clusters, shape);
+      lines.push({ ...shape, plain, tls, accessControl });
+      const times = (all: readonly Round[]): number[] => all.map(({ cpuUs }) => cpuUs.nodes);
+      const cost = (all: readonly Round[]) => ratioText(ratioByRound(times(all), times(plain)));
       console.log(
-        `${shape.workload}, ${shape.connections} connections: TLS ${tls}, access control ${rights}`,
+        `${shape.workload}, ${shape.connections} connections, the nodes' CPU time: ` +
+          `TLS ${cost(tls)}, access control ${cost(accessControl)}`,
       );
     }
     console.log(`written to ${writeResult("security.json", { ...about, lines }, flags.output)}`);

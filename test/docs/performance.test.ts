@@ -73,8 +73,13 @@ describe("the generator", () => {
       {
         shape: { workload: "put", workers: 256, connections: 8 },
         reports: { holdfast, etcd: { ...report, perSecond: 1_000 } },
+        rates: { holdfast: [2_500, 2_400, 3_000], etcd: [900, 1_000, 1_500] },
       },
-      { shape: { workload: "get", workers: 1, connections: 1 }, reports: { holdfast } },
+      {
+        shape: { workload: "get", workers: 1, connections: 1 },
+        reports: { holdfast },
+        rates: { holdfast: [2_500] },
+      },
     ],
   };
   const ms = { median: 50, least: 20, most: 90 };
@@ -83,11 +88,33 @@ describe("the generator", () => {
   test("shows ratios and versions, and names the parts that were not measured", () => {
     const written = figures(folderWith({ "load.json": load }));
     expect(written).toContain(
-      "| `put` | 256 | 8 | 2,500/s, 1.00 / 2.00 ms | 1,000/s, 1.00 / 2.00 ms | 2.5 |",
+      "| `put` | 256 | 8 | 2,500/s, 1.00 / 2.00 ms | 1,000/s, 1.00 / 2.00 ms | 2.4 (2.0 to 2.8) |",
     );
     expect(written).toContain("| `get` | 1 | 1 | 2,500/s, 1.00 / 2.00 ms | – | – |");
     expect(written).toContain("| 2026-01-01 | 0123abcd | 0.1 | 60 s | etcd 3.7.4 |");
     expect(written).toContain("`npm run bench -- all failover`");
+  });
+
+  test("shows the cost of security as CPU time, and marks a ratio that is within the noise", () => {
+    const rounds = (...times: number[]) => times.map(nodes => ({ cpuUs: { nodes, client: 10 } }));
+    const line = {
+      ...{ workload: "put", connections: 8, plain: rounds(100, 50, 100) },
+      ...{ tls: rounds(110, 60, 150), accessControl: rounds(90, 55, 101) },
+    };
+    expect(figures(folderWith({ "security.json": { ...run, lines: [line] } }))).toContain(
+      "| 100 µs | 110 µs | 1.20 (1.10 to 1.50) | 90 µs | ≈ 1.01 (0.90 to 1.10) |",
+    );
+  });
+
+  test("gives the ratio of queue rates its range", () => {
+    const [holdfast, bullmq] = [
+      [30, 20, 40],
+      [10, 10, 10],
+    ].map(push => ({ push, work: push }));
+    const rates = { ...run, rates: { holdfast, bullmq } };
+    expect(figures(folderWith({ "queue-rates.json": rates }))).toContain(
+      "| push | 30/s | 10/s | 3.0 (2.0 to 4.0) |",
+    );
   });
 
   test("does not show a latency of zero if no write has finished", () => {
