@@ -16,7 +16,7 @@ import { PROGRAMS } from "./harness/programs.js";
 import { pauseMs, until } from "./harness/until.js";
 import { PATIENT } from "./harness/workers.js";
 
-const [saving = "", scheduled = "", , restoring = "", , , forcing = ""] = blocksOf(
+const [saving = "", , restoring = "", , , forcing = ""] = blocksOf(
   "docs/operating/backup.md",
   "sh",
 );
@@ -136,11 +136,12 @@ test("what was acknowledged before the backup is there, and every new token is g
   await client.close();
 });
 
-test("a crontab's line makes a backup, and a damaged one is found", async () => {
+test("the scheduled script's command makes a backup, and a damaged one is found", async () => {
   const [first] = cluster.nodes;
-  const command = scheduled.replace(/^(\S+ ){5} /, "").replaceAll("\\%", "%");
-  await type(here(command), first?.url);
-  const name = readdirSync(cluster.directory).find(one => /^[A-Z]\w+-\d\d\.backup$/.test(one));
+  const scripts = blocksOf("docs/operating/cluster.md", "sh").join("");
+  const [command = ""] = /holdfast backup save .*/.exec(scripts) ?? [];
+  await type(command.replace("/var/backups/holdfast", cluster.directory), first?.url);
+  const name = readdirSync(cluster.directory).find(one => /^\d\d\.backup$/.test(one));
   const file = join(cluster.directory, name ?? "");
   const bytes = readFileSync(file);
   const at = Math.floor(bytes.length / 2);

@@ -1,12 +1,13 @@
 /**
- * The certificates of docs/operating/security.md, created with the commands of the page, with real
- * programs.
+ * The certificates of docs/operating/cluster.md and security.md, created with the commands of the
+ * pages, with real programs.
  */
 import { execFile, execFileSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
+import { blocksOf } from "./harness/page-files.js";
 import { freePorts } from "./harness/ports.js";
 import { Program } from "./harness/program.js";
 import { PROGRAMS } from "./harness/programs.js";
@@ -33,30 +34,36 @@ test("the recipe creates a node that serves only its own clients", async () => {
   const page = readFileSync(new URL("../../docs/operating/security.md", import.meta.url), "utf8");
   const [, recipe = ""] =
     /test\/e2e\/tls\.test\.ts runs this -->\s+```sh\n([\s\S]+?)```/.exec(page) ?? [];
-  execFileSync("sh", ["-e", "-c", recipe], { cwd: directory, stdio: "pipe" });
+  const ofNodes = blocksOf("docs/operating/cluster.md", "sh")
+    .find(block => block.includes("certificate()"))
+    ?.replace(/^ *scp .*\n/m, "");
+  execFileSync("sh", ["-e", "-c", `${ofNodes}${recipe}`], { cwd: directory, stdio: "pipe" });
   // Python 3.13 and later verify certificates in this mode.
-  execFileSync("openssl", ["verify", "-x509_strict", "-CAfile", at("ca.crt"), at("n1.crt")]);
+  const verify = ["verify", "-x509_strict", "-CAfile"];
+  execFileSync("openssl", [...verify, at("server-ca.crt"), at("n1/server.crt")]);
+  execFileSync("openssl", [...verify, at("client-ca.crt"), at("alice.crt")]);
 
   const [port, peerPort] = await freePorts(2);
   const url = `https://127.0.0.1:${port}`;
-  const files = ["--cert-file", at("n1.crt"), "--key-file", at("n1.key")];
+  const files = ["--cert-file", at("n1/server.crt"), "--key-file", at("n1/server.key")];
   node = new Program(
     "dist/cjs/holdfast.cjs",
     [
       ...["serve", "--data-dir", at("data"), "--listen-client-urls", url, ...files],
       ...["--socket-threads", "1"],
-      ...["--trusted-ca-file", at("ca.crt"), "--listen-peer-urls", `http://127.0.0.1:${peerPort}`],
+      ...["--trusted-ca-file", at("client-ca.crt")],
+      ...["--listen-peer-urls", `http://127.0.0.1:${peerPort}`],
     ],
     {},
   );
   await node.says(/(became leader)/);
 
   const own = ["--cert", at("alice.crt"), "--key", at("alice.key")];
-  const to = ["--endpoints", url, "--cacert", at("ca.crt")];
+  const to = ["--endpoints", url, "--cacert", at("server-ca.crt")];
   expect(await holdfast(["put", "a", "1", ...to, ...own])).toMatch(/^0 /);
   const variables = {
     HOLDFAST_ENDPOINTS: url,
-    HOLDFAST_CACERT: at("ca.crt"),
+    HOLDFAST_CACERT: at("server-ca.crt"),
     HOLDFAST_CERT: at("alice.crt"),
     HOLDFAST_KEY: at("alice.key"),
   };
