@@ -1,8 +1,7 @@
 /**
  * `list` and `show` for the commands that cannot declare these verbs as subcommands, because their
  * first argument is a user's name or a kind, or because another program parses their arguments.
- * Every command line that is translated here would otherwise be rejected, so a lock can still be
- * called "list".
+ * Every such command line would otherwise be rejected, so a lock can still be called "list".
  */
 import { COMMON_OPTIONS } from "./command-line.js";
 
@@ -47,9 +46,12 @@ function argumentPositions(argv: readonly string[]): number[] | null {
 
 /** Translates `lock show NAME` to `who NAME`, and so on. `argv` starts with the command's name. */
 export function withVerbTranslated(argv: readonly string[]): readonly string[] {
+  // The server has its own parser, which alone knows its flags.
+  if (argv.join(" ") === "help serve") return ["serve", "--help"];
   const [verbAt, ...others] = argumentPositions(argv) ?? [];
   if (verbAt === undefined) return argv;
-  const found = VERBS.find(({ command, verb }) => command === argv[0] && verb === argv[verbAt]);
+  const typed = argv[verbAt] === "ls" ? "list" : argv[verbAt];
+  const found = VERBS.find(({ command, verb }) => command === argv[0] && verb === typed);
   if (found === undefined || others.length > found.maxArguments) return argv;
   return [...found.means, ...argv.slice(1, verbAt), ...argv.slice(verbAt + 1)];
 }

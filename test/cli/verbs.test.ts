@@ -17,6 +17,8 @@ test("every family has show, and every family with a collection has list", () =>
 
 test.each([
   ["lock list", "locks"],
+  ["lock ls", "locks"],
+  ["help serve", "serve --help"],
   ["elect list jobs/ --json", "locks jobs/ --json"],
   ["lock show list", "who list"],
   ["lock show --help", "who --help"],

@@ -77,7 +77,12 @@ const forget: Act<JobOptions> = async (context, job, { force = false, prefix = f
 export function jobCommand(command: readonly string[]): Command {
   return familyCommand("job", "Run, inspect and control scheduled jobs.", [
     workCommand(command),
-    jobSubcommand("list", "List the jobs with their next run and last outcomes.", list, "[prefix]"),
+    jobSubcommand(
+      "list",
+      "List the jobs with their next run and last outcomes.",
+      list,
+      "[prefix]",
+    ).alias("ls"),
     jobSubcommand("show", "Show a job's schedule, workers and runs.", show).option(
       "--limit <n>",
       `maximum number of runs (default ${DEFAULT_SHOWN_RUNS})`,

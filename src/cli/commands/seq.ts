@@ -46,6 +46,7 @@ const MISTAKEN_NAMES: ReadonlyMap<string, string> = new Map([
   ["list", "to list the sequences, run holdfast sequence list"],
   ["ls", "to list the sequences, run holdfast sequence list"],
   ["show", "to show a sequence, run holdfast sequence show NAME"],
+  ["next", "to allocate from another sequence, run holdfast sequence next NAME"],
 ]);
 
 /** A script may use a sequence with such a name, so the number is allocated regardless. */
