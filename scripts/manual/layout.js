@@ -69,6 +69,7 @@ export function layOut(page, { chapters, version, hasWebUi }) {
 </head>
 <body>
 <header>
+<a class="skip" href="#_chapters">Skip to the chapters</a>
 <a class="brand" href="${top}index.html">Holdfast manual <small>${version}</small></a>
 <div class="search" role="search">
 <input type="search" placeholder="Search the manual" aria-label="Search the manual" autocomplete="off" autocapitalize="off" spellcheck="false">
@@ -80,7 +81,7 @@ ${hasWebUi ? `<a class="web-ui" href="${top}../ui">Web UI</a>` : ""}
 <div class="frame">
 <main>
 ${page.html}</main>
-<nav class="chapters" aria-label="Chapters">${chapters.map(one => chapterList(one, page)).join("")}</nav>
+<nav class="chapters" id="_chapters" aria-label="Chapters" tabindex="-1">${chapters.map(one => chapterList(one, page)).join("")}</nav>
 ${sectionList(page)}
 </div>
 </body>

@@ -60,6 +60,8 @@ test.each([
   ["member-away", "reference/findings.html#member-away"],
   ["--data-dir", "reference/configuration.html#data-dir"],
   ["missing bakcups", "reference/findings.html#missing-backups"],
+  ["holdfast_has_leader", "reference/metrics.html#holdfast_has_leader"],
+  ["how do I replace a dead member", "operating/members.html#replace-a-member"],
 ])("a search for %s opens %s, within the policy", async (query, link) => {
   await search(query);
   expect(await page.evaluate("violations")).toEqual([]);
@@ -68,6 +70,17 @@ test.each([
   );
   await press("Enter");
   await page.until("the result", `location.href === "${url}/docs/${link}"`);
+});
+
+test("Enter opens the first result even if the search is still loading", async () => {
+  await open("docs/guides/queues.html");
+  await page.evaluate(`{
+    const input = document.querySelector(".search input");
+    input.value = "member-away";
+    input.focus();
+    input.dispatchEvent(new KeyboardEvent("keydown", { key: "Enter", bubbles: true }));
+  }`);
+  await page.until("the result", 'location.hash === "#member-away"');
 });
 
 test("a phone shows the chapters on request, and no page is too wide", async () => {

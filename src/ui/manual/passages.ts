@@ -20,7 +20,7 @@ export interface Match extends Passage {
 export type Find = (query: string) => Match[];
 
 const FILLERS = new Set(
-  "a an and are can do does for how i in is it my of on the to what when why with".split(" "),
+  "a an and are can do does for from how i in is it my of on the to what when why with".split(" "),
 );
 /** With fewer exact results than this, the search adds passages that match only in part. */
 const ENOUGH = 5;
@@ -33,6 +33,11 @@ export const wordsOf = (text: string): string[] => text.match(/[\p{L}\p{N}]+/gu)
 /** Drops common endings, so that "expired" finds "expires". */
 export const termOf = (word: string): string =>
   word.toLowerCase().replace(/(?<=.{3})(?:ing|ed|es|e|(?<!s)s)$/, "");
+
+const termsOf = (text: string): string[] =>
+  wordsOf(text)
+    .filter(word => !FILLERS.has(word.toLowerCase()))
+    .map(termOf);
 
 export async function indexPassages(passages: readonly Passage[]): Promise<Find> {
   const index = new MiniSearch<Passage>({
@@ -62,7 +67,23 @@ export async function indexPassages(passages: readonly Passage[]): Promise<Find>
     const isNew = ({ id }: SearchResult): boolean => exact.every(one => one.id !== id);
     const similar =
       exact.length < ENOUGH ? index.search(query, { ...options, fuzzy: 0.25, filter: isNew }) : [];
-    const results = [...exact, ...similar];
+    // "Replace a member" answers "replace a dead member", although its text lacks one word.
+    // An identifier is no such phrase, because each of its parts matters.
+    const asked = wanted.includes(" ") ? termsOf(query) : [];
+    const hasAskedTitle = ({ id }: SearchResult): boolean => {
+      const { title = "", isBackground = false } = byLink.get(id) ?? {};
+      const terms = termsOf(title);
+      const isMostOfQuery = terms.length < asked.length && 2 * terms.length > asked.length;
+      return (
+        !isBackground &&
+        isMostOfQuery &&
+        `${asked.filter(term => terms.includes(term))}` === `${terms}`
+      );
+    };
+    const titled = index.search(query, { ...options, fields: ["title"], filter: hasAskedTitle });
+    const results = [
+      ...new Map([...titled, ...exact, ...similar].map(one => [one.id, one])).values(),
+    ];
     return results.flatMap(({ id, terms }) => {
       const passage = byLink.get(id);
       return passage === undefined ? [] : [{ ...passage, terms }];

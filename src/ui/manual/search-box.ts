@@ -78,9 +78,13 @@ export function startSearch(box: HTMLElement): void {
     const at = stops.indexOf(event.target as HTMLAnchorElement);
     if (event.key === "ArrowDown") stops[at + 1]?.focus();
     else if (event.key === "ArrowUp") stops[at - 1]?.focus();
-    else if (event.key === "Enter" && at === 0) stops[1]?.click();
-    else if (event.key === "Escape") results.hidden = true;
-    else return;
+    // The results may still be loading.
+    else if (event.key === "Enter" && at === 0)
+      void update().then(() => list.querySelector("a")?.click());
+    else if (event.key === "Escape") {
+      input.focus();
+      results.hidden = true;
+    } else return;
     event.preventDefault();
   });
   // A result on the current page loads no new page, so a click on it must close the list too.
