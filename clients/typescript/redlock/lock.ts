@@ -59,15 +59,21 @@ export class Lock {
     return this.redlock.extend(this, duration);
   }
 
-  /** Returns the lock's `Hold`. The static methods are for use by `Locker` only. */
+  /**
+   * Returns the lock's `Hold`. The static methods are for use by `Locker` only.
+   *
+   * @internal
+   */
   static holdOf(lock: Lock): Hold {
     return lock.#hold;
   }
 
+  /** @internal */
   static isReplaced(lock: Lock): boolean {
     return lock.#isReplaced;
   }
 
+  /** @internal */
   static replace(lock: Lock): void {
     lock.#isReplaced = true;
   }

@@ -19,6 +19,7 @@ import type { ExecutionResult, Routine, Settings } from "./types.js";
 
 export abstract class Locker extends EventEmitter {
   readonly settings: Settings;
+  /** @internal */
   abstract readonly taker: Taker;
 
   /** Throws `INVALID_PARAMETER` for invalid settings. */

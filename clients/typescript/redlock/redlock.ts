@@ -12,6 +12,7 @@ import type { HoldfastClient, Settings } from "./types.js";
  */
 export class Redlock extends Locker {
   readonly clients: ReadonlySet<HoldfastClient>;
+  /** @internal */
   readonly taker: Taker;
 
   /** Throws `INVALID_PARAMETER` unless `clients` contains exactly one Holdfast client. */

@@ -1,5 +1,7 @@
 """Client for Holdfast: locks, elections, work queues, schedules, keys and watches.
 
+::
+
     hf = connect()                                  # HOLDFAST_ENDPOINTS, or this machine
     with hf.lock("jobs/42", wait=30) as held:       # waits in the queue, renews, releases
         charge(order, fence=held.token)

@@ -1,5 +1,7 @@
 """pytest fixtures: a real Holdfast cluster for your tests.
 
+::
+
     def test_only_one_charges(holdfast):            # a client of an empty cluster
         with holdfast.lock("order/7"): ...
 

@@ -78,6 +78,8 @@ const LIST = "list the host in the discover option or HOLDFAST_DISCOVER";
 /**
  * Returns the address that `text` advertises, or the reason why the client must skip it. `via` is
  * the URL of the node that reported the address.
+ *
+ * @internal
  */
 export function judgeAddress(text: string, via: string, rules: AddressRules): Address | string {
   const address = parseAddress(text);
