@@ -89,13 +89,13 @@ export async function installWithConda(folder, name) {
 }
 
 /**
- * Installs an npm package into its own folder of the cache, without running its scripts.
+ * Installs npm packages into their own folder of the cache, without running their scripts.
  * @param {string} folder
- * @param {string} name
+ * @param {string[]} names
  */
-export async function installWithNpm(folder, name) {
+export async function installWithNpm(folder, ...names) {
   const flags = ["--no-audit", "--ignore-scripts", "--prefix", join(CACHE, folder)];
-  await runOrThrow(["npm", "install", ...flags, name], PATIENT);
+  await runOrThrow(["npm", "install", ...flags, ...names], PATIENT);
 }
 
 /**

@@ -323,6 +323,14 @@ export const SUITES = [
     benchmark: "dist/bench/jobs/history.js",
     covers: [],
   },
+  {
+    name: "reference",
+    about: "the API references for TypeScript, Python and Java (release check)",
+    isForRelease: true,
+    files: e2e("reference."),
+    needs: ["python", "java", "maven"],
+    covers: [],
+  },
 ];
 
 /**

@@ -66,14 +66,16 @@ describe("npm test", () => {
 
   test("leaves only the long suites to the release check, which runs every suite", () => {
     expect(select(["--all", "--release"])).toEqual({ suites: SUITES, isThorough: true });
-    const long = ["seeds", "bugs", "limits", "memory", "job-kills", "job-history"];
+    const long = ["seeds", "bugs", "limits", "memory", "job-kills", "job-history", "reference"];
     expect([...selected(["--all"]), ...long]).toEqual(selected(["--release"]));
     expect(select(["--all"]).isThorough).toBe(true);
   });
 
-  test("runs every test file of the repository exactly once in CI", () => {
+  test("runs every test file of the repository exactly once, in CI or before a release", () => {
     expect(read(".ci/run")).toContain("exec npm test -- --all");
-    const run = Object.values(filesBySteps(select(["--all"]).suites)).flat();
+    const inCi = Object.values(filesBySteps(select(["--all"]).suites)).flat();
+    const run = Object.values(filesBySteps(select(["--release"]).suites)).flat();
+    expect(run.filter(file => !inCi.includes(file))).toEqual(["test/e2e/reference.test.ts"]);
     expect(run.length).toBeGreaterThan(500);
     const all = PATHS.filter(path => /\.(test|spec)\.[cm]?[jt]sx?$/.test(path));
     // One test runs these examples in a project that has installed the package.

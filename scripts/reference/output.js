@@ -1,0 +1,58 @@
+// Writes to a directory that the user chose, and deletes only what an earlier run wrote there.
+import {
+  cpSync,
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmdirSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
+import { join } from "node:path";
+
+/** Marks a directory as ours. In a language's folder, it lists the generated paths. */
+const RECORD = ".holdfast-reference";
+
+const pathsIn = (/** @type {string} */ folder) =>
+  readdirSync(folder, { recursive: true, encoding: "utf8" });
+
+/** Whether `folder` contains a generated site. */
+export const isWritten = (/** @type {string} */ folder) =>
+  [RECORD, "index.html"].every(name => existsSync(join(folder, name)));
+
+/**
+ * Creates and marks `folder`. Throws if it contains files and no earlier run has marked it.
+ * @param {string} folder
+ */
+export function claim(folder) {
+  if (existsSync(join(folder, RECORD))) return;
+  mkdirSync(folder, { recursive: true });
+  if (readdirSync(folder).length > 0)
+    throw new Error(
+      `${folder} contains files that this command did not write; ` +
+        "choose a new or empty directory with --out",
+    );
+  writeFileSync(join(folder, RECORD), "");
+}
+
+/**
+ * Replaces the generated files in `folder` with the files in `site`.
+ * @param {string} folder
+ * @param {string} site
+ */
+export function replace(folder, site) {
+  claim(folder);
+  const record = join(folder, RECORD);
+  const written = new Set(readFileSync(record, "utf8").split("\n"));
+  const old = pathsIn(folder).filter(path => written.has(path));
+  // In reverse order, the contents of a directory come before the directory.
+  for (const path of old.sort().reverse()) {
+    const target = join(folder, path);
+    if (!lstatSync(target).isDirectory()) rmSync(target);
+    else if (readdirSync(target).length === 0) rmdirSync(target);
+  }
+  writeFileSync(record, pathsIn(site).join("\n"));
+  cpSync(site, folder, { recursive: true });
+}
