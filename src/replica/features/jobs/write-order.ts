@@ -2,6 +2,7 @@
  * Keeps a connection's writes to a job in order while an earlier `job.define` waits for the other
  * members. Otherwise that definition would overwrite a later one, or undo a `job.forget`. Writes to
  * other objects do not wait, because a member that is down must not delay the release of a lock.
+ * Claims do not wait either, because a cancelled claim must at once find out what it was granted.
  */
 import type { OperationName } from "holdfast-protocol";
 import type { Failure } from "../../coordinator/index.js";
@@ -11,7 +12,7 @@ import { inLog, type Operation } from "../../kernel/calls/operation.js";
 
 type JobWrite = Extract<
   OperationName,
-  `job.${"define" | "claim" | "pause" | "resume" | "run" | "forget" | "request" | "stop"}`
+  `job.${"define" | "report" | "pause" | "resume" | "run" | "forget" | "request" | "stop"}`
 >;
 
 /** The functions that start the held writes, by connection and job. */
@@ -40,12 +41,11 @@ export function inLogInOrder<Name extends JobWrite>(run: Handler<Name>): Operati
       run(call, params);
       return;
     }
-    call.onCancel = () => call.fail(CANCELLED);
+    // Like any write, the call ignores a cancellation. It may repeat a call that has taken effect.
     waiting.push(() => {
-      call.onCancel = null;
       if (call.connection.closed) call.fail(CANCELLED);
       // A held definition that started before this call may hold the remaining writes again.
-      else if (!call.answered) start(call, params);
+      else start(call, params);
     });
   };
   return inLog(start);

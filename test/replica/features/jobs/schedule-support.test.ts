@@ -90,8 +90,7 @@ test.each(["fails", "is cancelled"])("held writes start if the definition %s", e
   const client = s.client(2);
   const define = (job: string, cron: string) => client.call("job.define", { job, cron });
   const [first, second] = [define("report", LAST_DAY), define("report", "@daily")];
-  const dropped = define("report", "@weekly");
-  dropped.call.cancel();
+  second.call.cancel();
   const others = [define("other", "@daily"), client.call("kv.put", { key: "a", value: "" })];
   expect([...others.map(call => s.code(call)), second.outcome?.ok]).toEqual([
     "ok",
@@ -99,10 +98,21 @@ test.each(["fails", "is cancelled"])("held writes start if the definition %s", e
     undefined,
   ]);
   if (ending === "is cancelled") first.call.cancel();
-  expect([s.code(second), s.code(dropped)]).toEqual(["ok", "CANCELLED"]);
+  expect(s.code(second)).toBe("ok");
   expect(s.code(first)).toBe(ending === "fails" ? "UNAVAILABLE" : "CANCELLED");
   s.loop.advance(10_000);
   expect(s.stored).toBe("@daily");
+});
+
+test("a claim does not wait behind a definition", () => {
+  const s = new World();
+  expect(s.define({ cron: "@daily" })).toBe("ok");
+  s.result(s.client().call("job.run", { job: "report" }));
+  s.logs.isolate(s.log(3));
+  const client = s.client(2);
+  const defined = client.call("job.define", { job: "report", cron: LAST_DAY });
+  const claimed = client.call("job.claim", { job: "report", ttlMs: 10_000, waitMs: 0 });
+  expect([s.code(claimed), defined.outcome?.ok]).toEqual(["ok", undefined]);
 });
 
 test("held writes start again after a definition has found no leader", () => {
