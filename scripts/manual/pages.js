@@ -10,7 +10,7 @@ import { renderMarkdown } from "./markdown.js";
 /** @typedef {import("./markdown.js").Content & { path: string, address: string }} Page */
 
 /** Operators edit these files in their clones. */
-const SETTINGS = /^deploy\/(compose|helm|kubernetes)\b.*(?<!\.md)$/;
+const SETTINGS = /^deploy\/(?!prometheus\/|grafana\/).*(?<!\.md)$/;
 /** Users copy from these folders. Highlighting all other source files would slow down the build. */
 const HIGHLIGHTED = /^(examples|deploy)\//;
 

@@ -17,7 +17,7 @@ function pagesOf(contents: string, others: Record<string, string> = {}) {
 }
 
 test("leaves out the files of a linked folder, and the settings that operators edit", () => {
-  const settings = ["compose.yaml", "helm/holdfast/values.yaml", "kubernetes/kustomization.yaml"];
+  const settings = ["compose.yaml", "helm/holdfast/values.yaml", "systemd/a.service"];
   const paths = settings.map(name => `deploy/${name}`);
   const links = [...paths, "examples/shop", "examples/worker.js"].map(to => `[${to}](../${to})`);
   const secrets = [...paths, "examples/shop/tls.key"].map(path => [path, "a secret"]);
