@@ -28,7 +28,7 @@ const { values: flags } = parseArgs({
 
 const usual = flags.quick
   ? { rounds: 1, measureMs: 1_000, warmUpMs: 2_000 }
-  : { rounds: 3, measureMs: 3_000, warmUpMs: WARM_UP_MS };
+  : { rounds: 5, measureMs: 2_000, warmUpMs: WARM_UP_MS };
 const rounds = positive("rounds", flags.rounds ?? `${usual.rounds}`);
 const measureMs = positive("measure-ms", flags["measure-ms"] ?? `${usual.measureMs}`);
 const warmUpMs = positive("warm-up-ms", flags["warm-up-ms"] ?? `${usual.warmUpMs}`);

@@ -16,7 +16,7 @@ export function ratioByRound(values: readonly number[], divisors: readonly numbe
 /** A range that includes 1 is marked, because the rounds then disagree on which side is ahead. */
 export function ratioText({ median, least, most }: Ratio): string {
   if (!Number.isFinite(most)) return "–";
-  const digits = (ratio: number): string => ratio.toFixed(median < 2 ? 2 : 1);
+  const digits = (ratio: number): string => ratio.toFixed(ratio < 2 ? 2 : 1);
   const mark = least <= 1 && most >= 1 ? "≈ " : "";
   return `${mark}${digits(median)} (${digits(least)} to ${digits(most)})`;
 }

@@ -17,7 +17,7 @@ export const PARTS = [
     name: "load",
     options: [],
     quick: ["--rounds=1", "--measure-ms=300", "--warm-up-ms=100"],
-    seconds: 1_100,
+    seconds: 1_200,
     peers: ["etcd", "zookeeper", "java", "redlock", "redis", "go"],
   },
   { name: "failover", options: ["--kills=25"], quick: ["--kills=1"], seconds: 50, peers: [] },

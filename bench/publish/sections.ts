@@ -51,13 +51,16 @@ export const longest = (stalls: readonly Stall[]): Stall => ({
   isOpen: stalls.some(({ isOpen }) => isOpen),
 });
 
+const UNDECIDED =
+  "`≈` marks a range that includes 1, so the rounds disagree on which side is ahead.";
+
 function load({ lines, rounds, singleWorkerRounds }: Load): string[] {
   const peers = peersOf(lines);
   return [
     [...headRow(peers), ...lines.map(line => row(line, peers))].join("\n"),
     "Each `ratio` is Holdfast's rate divided by the rate of the system to its left in the same " +
       `round. It is shown as the median and range of ${rounds} rounds, or ${singleWorkerRounds} for ` +
-      "a single worker. `≈` marks a range that includes 1, which shows no difference. The " +
+      `a single worker. ${UNDECIDED} The ` +
       "TypeScript client drives Holdfast, except in `go-lock-cycle` (Holdfast's Go client), " +
       "the `http-` workloads (plain HTTP), and `etcd-put` and `etcd-mutex` (etcd's Go client).",
   ];
@@ -196,7 +199,8 @@ function workQueues({ rounds, concurrency, rates: { holdfast, bullmq } }: Rates)
     return [...medians, ratioText(ratioByRound(ours, theirs))];
   };
   return [
-    `The table shows the medians of ${rounds} rounds, and the range of the ratio within a round.`,
+    `The table shows the medians of ${rounds} rounds. The ratio is calculated in each round, and ` +
+      `shown with its range. ${UNDECIDED}`,
     table(
       [`${concurrency} concurrent calls`, "Holdfast, three nodes", "BullMQ, one Redis", "Ratio"],
       [
@@ -270,7 +274,7 @@ function security({ rounds, lines }: Security): string[] {
   return [
     `The table shows the CPU time per operation, as the median of ${rounds} rounds. Each \`ratio\` ` +
       "is the time to its left divided by the unprotected time in the same round, with its range. " +
-      "`≈` marks a cost that is smaller than the noise.",
+      UNDECIDED,
     table(
       [
         ...["Workload", "Connections", "CPU time of", "Unprotected"],

@@ -98,8 +98,11 @@ describe("the generator", () => {
   test("shows the cost of security as CPU time, and marks a ratio that is within the noise", () => {
     const rounds = (...times: number[]) => times.map(nodes => ({ cpuUs: { nodes, client: 10 } }));
     const line = {
-      ...{ workload: "put", connections: 8, plain: rounds(100, 50, 100) },
-      ...{ tls: rounds(110, 60, 150), accessControl: rounds(90, 55, 101) },
+      workload: "put",
+      connections: 8,
+      plain: rounds(100, 50, 100),
+      tls: rounds(110, 60, 150),
+      accessControl: rounds(90, 55, 101),
     };
     expect(figures(folderWith({ "security.json": { ...run, lines: [line] } }))).toContain(
       "| 100 µs | 110 µs | 1.20 (1.10 to 1.50) | 90 µs | ≈ 1.01 (0.90 to 1.10) |",
