@@ -6,7 +6,7 @@ import { printable } from "../../output/table.js";
 import { hintOfLogin, newPassword } from "../../password.js";
 import { clusterCommand } from "../../program.js";
 import type { MakeCommand } from "../table.js";
-import { hashing, onCluster, ROOT, reportChange } from "./common.js";
+import { hashing, onCluster, ROOT, reportChange } from "./changes.js";
 
 /** Creates the first administrator. */
 async function makeRoot({ client, say }: Context, options: CommonOptions): Promise<void> {

@@ -1,4 +1,4 @@
-/** Helpers that the access control commands share. */
+/** How the access control commands connect to the cluster and report their changes. */
 import type { Command } from "commander";
 import { type CommonOptions, type Context, withContext } from "../../context.js";
 import { EXIT } from "../../output/exit-codes.js";

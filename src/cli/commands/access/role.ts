@@ -6,7 +6,7 @@ import { EXIT } from "../../output/exit-codes.js";
 import { printable, table } from "../../output/table.js";
 import { clusterCommand } from "../../program.js";
 import type { MakeCommand } from "../table.js";
-import { onCluster, ROOT, reportChange, reportRevocation } from "./common.js";
+import { onCluster, ROOT, reportChange, reportRevocation } from "./changes.js";
 
 type Verbs = WireParamsOf<"role.grant">["verbs"];
 

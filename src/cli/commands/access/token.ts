@@ -5,7 +5,7 @@ import { EXIT } from "../../output/exit-codes.js";
 import { printable, table } from "../../output/table.js";
 import { clusterCommand, durationMs, wholeNumber } from "../../program.js";
 import type { MakeCommand } from "../table.js";
-import { onCluster, reportChange } from "./common.js";
+import { onCluster, reportChange } from "./changes.js";
 
 interface TokenOptions extends CommonOptions {
   readonly for?: string;

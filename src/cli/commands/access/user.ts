@@ -6,7 +6,7 @@ import { printable, table } from "../../output/table.js";
 import { newPassword } from "../../password.js";
 import { clusterCommand } from "../../program.js";
 import type { MakeCommand } from "../table.js";
-import { hashing, onCluster, reportChange, reportRevocation } from "./common.js";
+import { hashing, onCluster, reportChange, reportRevocation } from "./changes.js";
 
 type UserView = WireResultOf<"user.get">;
 
