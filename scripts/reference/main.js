@@ -73,7 +73,8 @@ try {
   claim(output);
   for (const language of languages) await build(language, output);
   writeIndex(output, LANGUAGES, ({ name }) => isWritten(join(output, name)));
-  console.log(`Wrote ${join(output, "index.html")}`);
+  const lacking = process.exitCode === 1 ? ", but not every reference was built" : "";
+  console.log(`Wrote ${join(output, "index.html")}${lacking}`);
 } catch (error) {
   console.error(`npm run reference: ${messageOf(error)}\n\n${USAGE}`);
   process.exitCode = 2;
