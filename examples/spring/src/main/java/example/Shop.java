@@ -1,9 +1,9 @@
 package example;
 
 import holdfast.client.Codec;
+import holdfast.client.DeclaredWorker;
 import holdfast.client.Holdfast;
 import holdfast.client.WorkQueue;
-import holdfast.client.WorkerBuilder;
 import holdfast.spring.HoldfastLockProvider;
 import java.time.Duration;
 import java.util.concurrent.CountDownLatch;
@@ -19,7 +19,7 @@ import org.springframework.scheduling.annotation.EnableScheduling;
 
 /**
  * A service whose instances share a scheduled method, a leader, a queue and a job. Each {@link
- * WorkerBuilder} bean is started when the application is ready, and is drained at shutdown.
+ * DeclaredWorker} bean is started when the application is ready, and is drained at shutdown.
  */
 @SpringBootApplication
 @EnableScheduling
@@ -45,13 +45,16 @@ public class Shop {
 
   /** Ships the orders of different customers concurrently, and each customer's in order. */
   @Bean
-  WorkerBuilder shipping(WorkQueue<String> orders, ApplicationEventPublisher events) {
-    return orders.worker(item -> events.publishEvent(new Shipped(item.value()))).concurrency(4);
+  DeclaredWorker shipping(WorkQueue<String> orders, ApplicationEventPublisher events) {
+    return orders
+        .worker(item -> events.publishEvent(new Shipped(item.value())))
+        .concurrency(4)
+        .declare();
   }
 
   /** Leads until a loss or a shutdown interrupts the handler. */
   @Bean
-  WorkerBuilder leader(Holdfast holdfast) {
+  DeclaredWorker leader(Holdfast holdfast) {
     return holdfast
         .election("shop/leader")
         .worker(
@@ -63,15 +66,17 @@ public class Shop {
               } finally {
                 log.info("no longer leading");
               }
-            });
+            })
+        .declare();
   }
 
   /** Unlike a scheduled method, a job records its runs, and is taken over after a crash. */
   @Bean
-  WorkerBuilder report(Holdfast holdfast) {
+  DeclaredWorker report(Holdfast holdfast) {
     return holdfast
         .job("shop/report")
         .every(Duration.ofSeconds(10))
-        .worker(run -> log.info("reported for {}", run.scheduledAt()));
+        .worker(run -> log.info("reported for {}", run.scheduledAt()))
+        .declare();
   }
 }

@@ -2,14 +2,13 @@ package holdfast.client;
 
 import java.time.Duration;
 import java.util.Objects;
-import java.util.Optional;
 import java.util.concurrent.ThreadFactory;
 import java.util.function.Consumer;
 import java.util.function.Function;
 
 /**
- * The settings of a {@link Worker} that has not started yet. With Spring Boot, return the builder
- * from a {@code @Bean} method instead of calling {@link #start}.
+ * The settings of a {@link Worker} that has not started yet. With Spring Boot, call {@link
+ * #declare} in a {@code @Bean} method instead of {@link #start}.
  */
 public final class WorkerBuilder {
   private final Function<WorkerBuilder, BaseWorker> factory;
@@ -25,9 +24,6 @@ public final class WorkerBuilder {
 
   /** Null unless the program has chosen, because the default depends on who starts the worker. */
   private Boolean continuesOnError;
-
-  private boolean isStartedByProgram;
-  private BaseWorker managed;
 
   private WorkerBuilder(
       Function<WorkerBuilder, BaseWorker> factory, boolean isForQueue, long ttlMs, long drainMs) {
@@ -98,7 +94,7 @@ public final class WorkerBuilder {
   /**
    * With true, no error stops the worker. If the cluster rejects a claim or a job's definition, or
    * a leader's function throws, the worker reports the error, pauses for up to 10 seconds, and
-   * continues. The default is false, except for {@link #startManaged}.
+   * continues. The default is false, except for a {@link DeclaredWorker}.
    */
   public WorkerBuilder continueOnError(boolean enabled) {
     continuesOnError = enabled;
@@ -118,43 +114,23 @@ public final class WorkerBuilder {
    *     #continueOnError} is set
    */
   public Worker start() {
-    BaseWorker replaced = takeOver();
-    if (replaced != null && isForQueue) {
-      replaced.close(); // Only the worker limits the concurrency of a queue's handlers.
-    } else if (replaced != null) {
-      replaced.stop();
-    }
-    BaseWorker worker = factory.apply(this);
-    worker.continuesOnError = Boolean.TRUE.equals(continuesOnError);
+    BaseWorker worker = create(false);
     worker.start();
     return worker;
   }
 
-  private synchronized BaseWorker takeOver() {
-    isStartedByProgram = true;
-    return managed;
+  /**
+   * Declares a worker without starting it. The Spring Boot module runs each bean of the returned
+   * type. The worker reads this builder's settings when it starts, so do not change them later.
+   */
+  public DeclaredWorker declare() {
+    return new DeclaredWorker(() -> create(true));
   }
 
-  /**
-   * Starts a worker on behalf of a framework, such as the Spring Boot module. Nobody awaits such a
-   * worker, so {@link #continueOnError} is its default, and a leader's function that returns counts
-   * as a failure that stops the worker.
-   *
-   * <p>The program takes precedence, so that the worker never runs twice: a later call of {@link
-   * #start} stops the managed worker.
-   *
-   * @return an empty value if the program has called {@code start}, or a managed worker is running
-   */
-  public synchronized Optional<Worker> startManaged() {
-    if (isStartedByProgram || (managed != null && !managed.isStopping())) {
-      return Optional.empty();
-    }
+  private BaseWorker create(boolean continuesByDefault) {
     BaseWorker worker = factory.apply(this);
-    worker.continuesOnError = !Boolean.FALSE.equals(continuesOnError);
-    worker.isManaged = true;
-    worker.start();
-    managed = worker;
-    return Optional.of(worker);
+    worker.continuesOnError = Objects.requireNonNullElse(continuesOnError, continuesByDefault);
+    return worker;
   }
 
   private void requireQueue(String setting) {

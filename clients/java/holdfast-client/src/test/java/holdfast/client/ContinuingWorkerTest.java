@@ -75,7 +75,7 @@ class ContinuingWorkerTest extends QueueFixture {
   @Test
   void managedJobWorkerReportsARejectedDefinition() throws Exception {
     WorkerBuilder job = hf.job(name).cron("never").worker(run -> {}).onError(errors::add);
-    Worker worker = job.startManaged().orElseThrow();
+    Worker worker = job.declare().startManaged().orElseThrow();
     assertThat(take(errors)).isInstanceOf(HoldfastException.class);
     awaitRequests("job.define", 2);
     assertThat(worker.isRunning()).isTrue();
@@ -83,7 +83,7 @@ class ContinuingWorkerTest extends QueueFixture {
 
   @Test
   void managedLeaderThatReturnsIsListedAsStopped() throws Exception {
-    Worker worker = leader().startManaged().orElseThrow();
+    Worker worker = leader().declare().startManaged().orElseThrow();
     terms.next().finish();
     until(() -> !worker.isRunning());
     assertThat(states()).containsExactly(STOPPED);
@@ -93,7 +93,7 @@ class ContinuingWorkerTest extends QueueFixture {
 
   @Test
   void failedWorkerIsListedUntilAnotherReplacesIt() throws Exception {
-    Worker failed = leader().continueOnError(false).startManaged().orElseThrow();
+    Worker failed = leader().continueOnError(false).declare().startManaged().orElseThrow();
     terms.next().fail(new SQLException());
     until(() -> !failed.isRunning());
     assertThat(states()).containsExactly(STOPPED);
@@ -105,14 +105,13 @@ class ContinuingWorkerTest extends QueueFixture {
   }
 
   @Test
-  void programTakesOverAManagedWorker() {
-    WorkerBuilder builder = worker();
-    Worker managed = builder.startManaged().orElseThrow();
-    assertThat(builder.startManaged()).isEmpty();
-    Worker own = builder.start();
-    assertThat(managed.isRunning()).isFalse();
-    assertThat(own.isRunning()).isTrue();
-    assertThat(builder.startManaged()).isEmpty();
+  void declaredWorkerStartsAgainOnlyAfterItHasStopped() {
+    DeclaredWorker declared = worker().declare();
+    assertThat(states()).isEmpty();
+    Worker first = declared.startManaged().orElseThrow();
+    assertThat(declared.startManaged()).isEmpty();
+    first.close();
+    assertThat(declared.startManaged().orElseThrow().isRunning()).isTrue();
   }
 
   @Test

@@ -2,10 +2,10 @@ package holdfast.spring;
 
 import static java.lang.System.Logger.Level.WARNING;
 
+import holdfast.client.DeclaredWorker;
 import holdfast.client.Holdfast;
 import holdfast.client.Logging;
 import holdfast.client.Worker;
-import holdfast.client.WorkerBuilder;
 import holdfast.client.WorkerStatus;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -14,7 +14,7 @@ import org.springframework.beans.factory.DisposableBean;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.SmartLifecycle;
 
-/** Runs the context's {@link WorkerBuilder} beans while the application is ready and running. */
+/** Runs the context's {@link DeclaredWorker} beans while the application is ready and running. */
 final class DeclaredWorkers implements SmartLifecycle, DisposableBean {
   private static final System.Logger LOG = Logging.logger();
 
@@ -24,7 +24,7 @@ final class DeclaredWorkers implements SmartLifecycle, DisposableBean {
   private final List<Worker> workers = new ArrayList<>();
 
   /** Null until the context starts for the first time. */
-  private List<WorkerBuilder> builders;
+  private List<DeclaredWorker> declarations;
 
   private boolean isReady;
   private boolean isRunning;
@@ -42,11 +42,11 @@ final class DeclaredWorkers implements SmartLifecycle, DisposableBean {
 
   @Override
   public synchronized void start() {
-    if (builders == null) {
+    if (declarations == null) {
       // Lazy beans are created now, so that a failure prevents the start of every worker.
-      builders =
+      declarations =
           isEnabled
-              ? List.copyOf(context.getBeansOfType(WorkerBuilder.class, false, true).values())
+              ? List.copyOf(context.getBeansOfType(DeclaredWorker.class, false, true).values())
               : List.of();
       HoldfastShutdown.existing(context, Holdfast.class)
           .forEach(DeclaredWorkers::warnAboutEarlyWorkers);
@@ -63,8 +63,8 @@ final class DeclaredWorkers implements SmartLifecycle, DisposableBean {
           "the worker for "
               + worker.name()
               + " was started before the application was ready, so its handler can run"
-              + " before event listeners exist and migrations have finished; remove"
-              + " start(), and return the WorkerBuilder from a @Bean method");
+              + " before event listeners exist and migrations have finished; replace"
+              + " start() with declare(), and return the DeclaredWorker from a @Bean method");
     }
   }
 
@@ -76,7 +76,7 @@ final class DeclaredWorkers implements SmartLifecycle, DisposableBean {
   /** A context that is stopped or closed late in its start can still become ready. */
   private void startWorkers() {
     if (isReady && isRunning) {
-      builders.forEach(builder -> builder.startManaged().ifPresent(workers::add));
+      declarations.forEach(declared -> declared.startManaged().ifPresent(workers::add));
     }
   }
 

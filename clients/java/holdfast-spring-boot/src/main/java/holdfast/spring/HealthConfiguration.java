@@ -1,6 +1,6 @@
 package holdfast.spring;
 
-import holdfast.client.WorkerBuilder;
+import holdfast.client.DeclaredWorker;
 import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
@@ -40,7 +40,7 @@ final class HealthConfiguration {
           properties.getProperty("management.health.defaults.enabled", Boolean.class, true)
               && context
                       .getBeanFactory()
-                      .getBeanNamesForType(WorkerBuilder.class, false, false)
+                      .getBeanNamesForType(DeclaredWorker.class, false, false)
                       .length
                   > 0;
       return properties.getProperty("management.health.holdfast.enabled", Boolean.class, isDefault);

@@ -53,7 +53,7 @@ record HoldfastProperties(
   /**
    * The properties under "holdfast.workers".
    *
-   * @param enabled Whether to start the WorkerBuilder beans when the application is ready.
+   * @param enabled Whether to start the DeclaredWorker beans when the application is ready.
    */
   record Workers(@DefaultValue("true") boolean enabled) {}
 

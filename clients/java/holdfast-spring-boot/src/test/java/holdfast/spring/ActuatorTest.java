@@ -6,6 +6,7 @@ import static holdfast.spring.Fixtures.start;
 import static holdfast.spring.Fixtures.uniqueName;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import holdfast.client.DeclaredWorker;
 import holdfast.client.Held;
 import holdfast.client.Holdfast;
 import holdfast.client.Worker;
@@ -43,7 +44,15 @@ class ActuatorTest {
   @ImportAutoConfiguration(HoldfastAutoConfiguration.class)
   static class WithWorker {
     @Bean
-    WorkerBuilder worker(Holdfast client) {
+    DeclaredWorker worker(Holdfast client) {
+      return client.queue(uniqueName()).worker(item -> {}).declare();
+    }
+  }
+
+  @ImportAutoConfiguration(HoldfastAutoConfiguration.class)
+  static class WithBuilder {
+    @Bean
+    WorkerBuilder builder(Holdfast client) {
       return client.queue(uniqueName()).worker(item -> {});
     }
   }
@@ -137,6 +146,15 @@ class ActuatorTest {
     }
     try (var context = start(WithWorker.class, Map.of(), "holdfast.endpoints=" + endpoint())) {
       assertThat(context.getBeanNamesForType(HealthIndicator.class)).hasSize(1);
+    }
+  }
+
+  /** An application of 0.7.0 can have such a bean, and start it only under some condition. */
+  @Test
+  void neitherStartsNorReportsABuilderBean() {
+    try (var context = start(WithBuilder.class, Map.of(), "holdfast.endpoints=" + endpoint())) {
+      assertThat(context.getBean(Holdfast.class).workers()).isEmpty();
+      assertThat(context.getBeanNamesForType(HealthIndicator.class)).isEmpty();
     }
   }
 

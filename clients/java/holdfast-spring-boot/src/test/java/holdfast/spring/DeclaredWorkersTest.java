@@ -7,6 +7,7 @@ import static holdfast.spring.Fixtures.uniqueName;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import holdfast.client.DeclaredWorker;
 import holdfast.client.Holdfast;
 import holdfast.client.Worker;
 import holdfast.client.WorkerBuilder;
@@ -77,7 +78,8 @@ class DeclaredWorkersTest {
 
   private static void declare(
       GenericApplicationContext context, Function<Holdfast, WorkerBuilder> worker) {
-    context.registerBean(WorkerBuilder.class, () -> worker.apply(context.getBean(Holdfast.class)));
+    context.registerBean(
+        DeclaredWorker.class, () -> worker.apply(context.getBean(Holdfast.class)).declare());
   }
 
   private static SpringApplicationBuilder application(Consumer<GenericApplicationContext> beans) {
@@ -227,7 +229,7 @@ class DeclaredWorkersTest {
                       })
                   .drain(Duration.ZERO));
       child.registerBean(
-          "leader", WorkerBuilder.class, () -> leader(parent.getBean(Holdfast.class)));
+          "leader", DeclaredWorker.class, () -> leader(parent.getBean(Holdfast.class)).declare());
       child.refresh();
       eventually().until(() -> events.size() == 2);
       var closing = HoldfastShutdown.inThread(child::close);
@@ -280,7 +282,8 @@ class DeclaredWorkersTest {
         ConfigurableApplicationContext started =
             application(
                     context -> {
-                      declare(context, this::leader);
+                      context.registerBean(
+                          WorkerBuilder.class, () -> leader(context.getBean(Holdfast.class)));
                       context.registerBean(
                           Worker.class, () -> context.getBean(WorkerBuilder.class).start());
                     })
