@@ -259,25 +259,22 @@ function lockQueues({ scale, rows, threadUs, bytesPerWaiter }: Lines): string[] 
 }
 
 function security({ rounds, lines }: Security): string[] {
-  const rows = lines.flatMap(({ workload, connections, plain, tls, accessControl }) =>
-    (["nodes", "client"] as const).map(part => {
-      const times = (all: readonly Round[]): number[] => all.map(({ cpuUs }) => cpuUs[part]);
-      const us = (all: readonly Round[]): string => `${rate(median(times(all)))} µs`;
-      const cells = [tls, accessControl].flatMap(all => [
-        us(all),
-        ratioText(ratioByRound(times(all), times(plain))),
-      ]);
-      const who = part === "nodes" ? "three nodes" : "client";
-      return [`\`${workload}\``, connections, who, us(plain), ...cells];
-    }),
-  );
+  const times = (all: readonly Round[]): number[] => all.map(({ cpuUs }) => cpuUs.nodes);
+  const us = (all: readonly Round[]): string => `${rate(median(times(all)))} µs`;
+  const rows = lines.map(({ workload, connections, plain, tls, accessControl }) => [
+    ...[`\`${workload}\``, connections, us(plain)],
+    ...[tls, accessControl].flatMap(all => [
+      us(all),
+      ratioText(ratioByRound(times(all), times(plain))),
+    ]),
+  ]);
   return [
-    `The table shows the CPU time per operation, as the median of ${rounds} rounds. Each \`ratio\` ` +
-      "is the time to its left divided by the unprotected time in the same round, with its range. " +
-      UNDECIDED,
+    "The table shows the CPU time per operation of all three nodes together, as the median of " +
+      `${rounds} rounds. Each \`ratio\` is the time to its left divided by the unprotected time ` +
+      `in the same round, with its range. ${UNDECIDED}`,
     table(
       [
-        ...["Workload", "Connections", "CPU time of", "Unprotected"],
+        ...["Workload", "Connections", "Unprotected"],
         ...["With client and peer TLS", "ratio", "With access control", "ratio"],
       ],
       rows,
