@@ -82,7 +82,8 @@ class GrantingNode:
         elif "probe" in message:
             self.tell({"id": message["probe"], "ok": {"serving": True}}, events=events)
         elif "cancel" in message:
-            self.tell(_error({"id": message["cancel"]}, "CANCELLED"), events=events)
+            if "cancel" not in self.unanswered:
+                self.tell(_error({"id": message["cancel"]}, "CANCELLED"), events=events)
         else:
             self.requests.append(message)
             if message["op"] not in self.unanswered:

@@ -8,6 +8,7 @@ from contextlib import contextmanager
 import pytest
 from fake_platform import FakePlatform
 from until import until
+from work_forms import TTL, AsyncioWork
 
 from holdfast_client import HoldfastError, aio
 from holdfast_client._aio import held as held_module
@@ -47,6 +48,71 @@ def test_a_block_exits_although_its_release_has_no_response(holdfast, monkeypatc
         held.finish()
     assert "the release has no response yet" in caplog.text
     until(lambda: not holdfast.lock("x").locked())
+
+
+def release_without_response(work):
+    work.node.unanswered = {"lock.release"}
+    work.start("block")
+    work.finish()
+
+
+def cancel_too_late(work, form, claim):
+    """Cancels a claim that the node is about to grant. Returns the request."""
+    work.node.unanswered = {claim, "cancel", "lock.release", "queue.nack"}
+    work.start(form)
+    assert work.cancel()
+    return work.node.of(claim)[0]
+
+
+def end_lease(work):
+    work.node.tell({"event": "leaseEnded", "lease": "1", "reason": "expired"})
+    work.time.settle()
+
+
+def is_resent(work, op):
+    before = len(work.node.of(op))
+    assert before > 0
+    work.node.disconnect()
+    work.time.advance(5)
+    return len(work.node.of(op)) > before
+
+
+def assert_retried_until_the_lease_ends(work, op):
+    work.time.advance(10 * TTL)
+    assert is_resent(work, op)
+    end_lease(work)
+    assert not is_resent(work, op)
+
+
+def test_a_release_is_retried_for_as_long_as_its_lease_is_renewed(work):
+    release_without_response(work)
+    assert_retried_until_the_lease_ends(work, "lock.release")
+
+
+@pytest.mark.parametrize("work", [AsyncioWork], indirect=True)
+@pytest.mark.parametrize(
+    ("form", "claim", "op"),
+    [("lock", "lock.acquire", "lock.release"), ("claimed item", "queue.claim", "queue.nack")],
+)
+def test_an_unwanted_grant_is_given_back_for_as_long_as_its_lease_is_renewed(work, form, claim, op):
+    work.node.answer(cancel_too_late(work, form, claim))
+    assert_retried_until_the_lease_ends(work, op)
+
+
+def test_a_release_is_dropped_at_its_timeout_if_its_lease_has_ended_by_then(work):
+    release_without_response(work)
+    end_lease(work)
+    work.time.advance(TTL + 1)
+    assert not is_resent(work, "lock.release")
+
+
+@pytest.mark.parametrize("work", [AsyncioWork], indirect=True)
+def test_an_unwanted_grant_on_an_ended_lease_is_given_back_for_one_ttl(work):
+    request = cancel_too_late(work, "lock", "lock.acquire")
+    end_lease(work)
+    work.node.answer(request)
+    work.time.advance(TTL + 1)
+    assert not is_resent(work, "lock.release")
 
 
 def test_cancelling_one_release_does_not_affect_another(holdfast):

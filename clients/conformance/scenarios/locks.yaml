@@ -102,6 +102,33 @@
     - { request: second, op: lock.release, again: first }
     - { answer: second }
 
+- name: releases are retried for longer than the TTL while their lease is renewed
+  why: a lease can outlive a long outage, and would then keep locks that no caller knows about
+  client: { ttlMs: 6000 }
+  hold: [lock.acquire, lock.release]
+  steps:
+    - { call: kept, do: acquire, lock: a }
+    - { request: a, op: lock.acquire }
+    - { answer: a }
+    - { result: kept }
+    - { call: lock, do: acquire, lock: b }
+    - { request: b, op: lock.acquire }
+    - { answer: b }
+    - { result: lock }
+    - { call: release, do: release, of: lock, timeoutMs: 500 }
+    - { request: ofHeld, op: lock.release }
+    - { result: release, outcome: unknown }
+    - { call: unwanted, do: acquire, lock: c }
+    - { request: c, op: lock.acquire }
+    - { call: cancel, do: cancel, of: unwanted }
+    - { cancelled: c }
+    - { answer: c }
+    - { request: ofUnwanted, op: lock.release }
+    - { pause: 6500, since: ofUnwanted }
+    - { cut: true }
+    - { request: ofHeldAgain, op: lock.release, again: ofHeld }
+    - { request: ofUnwantedAgain, op: lock.release, again: ofUnwanted }
+
 - name: closing the client revokes its lease
   why: the next holder would otherwise wait for the lease to expire
   hold: [lease.revoke]

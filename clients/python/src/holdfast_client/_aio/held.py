@@ -215,12 +215,10 @@ class Held(Tenancy):
             self._report_outcome()
 
         call = Call(self._releasing, {"key": self.key}, done, RELEASE)
-        call.lease = self._lease.id
-        call.pointless_at = self._context.now() + self._lease.ttl
         if self._lease.has_ended:
             done({"released": False}, None)
         else:
-            self._context.engine.requests.run(call, self._lease.ttl)
+            self._context.engine.keepalive.release(call, self._lease)
 
     def _report_outcome(self) -> None:
         waiting, self._on_outcome = self._on_outcome, []

@@ -7,6 +7,7 @@ import math
 from collections.abc import AsyncIterator, Awaitable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
+from functools import partial
 from typing import Any, Callable, Generic, Literal, Union
 
 from .._core.call import ORDINARY, QUEUED, RELEASE, Call
@@ -245,7 +246,7 @@ class Queue(HidesInternals, Generic[V]):
             call = Call("queue.claim", params, lambda _ok, _error: None, policy)
             if 0 < left < FOREVER:
                 call.wait_end = self._context.now() + left
-            call.undo = self._give_back
+            call.undo = partial(self._give_back, lease)
             session.attach(call, lease)
             sent_at = self._context.now()
 
@@ -288,12 +289,11 @@ class Queue(HidesInternals, Generic[V]):
                 items.append(Item(self._context, lease, self.name, wire, value))
         return items
 
-    def _give_back(self, ok: Fields) -> None:
+    def _give_back(self, lease: Lease, ok: Fields) -> None:
         for one in ok.get("items") or []:
             params = {"name": self.name, "token": one["token"], "outcome": "return"}
             call = Call("queue.nack", params, lambda _ok, _error: None, RELEASE)
-            call.pointless_at = self._context.now() + 60_000
-            self._context.engine.requests.run(call, 60_000)
+            self._context.engine.keepalive.release(call, lease)
 
     async def inspect(self, timeout: Duration | None = None) -> dict[str, Any]:
         """Returns the queue's settings and the number of items in each state."""

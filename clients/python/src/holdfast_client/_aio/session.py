@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import math
 from collections.abc import Mapping
+from functools import partial
 from typing import Any, Callable, TypeVar
 
 from .._core.call import GRANT, ORDINARY, QUEUED, RELEASE, Call
@@ -243,7 +244,7 @@ class Session(HidesInternals):
                 call.wait_end = self.context.now() + left
             if on_waiting is not None:
                 call.on_position = on_waiting
-            call.undo = lambda ok: self._give_back(op, ok)
+            call.undo = partial(self._give_back, op, lease)
             self.attach(call, lease)
             sent_at = self.context.now()
 
@@ -322,7 +323,7 @@ class Session(HidesInternals):
             lease.leave()
             self.context.engine.keepalive.tidy(lease)
 
-    def _give_back(self, op: str, ok: Fields) -> None:
+    def _give_back(self, op: str, lease: Lease, ok: Fields) -> None:
         """Releases a grant whose caller is no longer waiting."""
         if "key" not in ok:
             return
@@ -330,10 +331,7 @@ class Session(HidesInternals):
         releasing = "election.resign" if op == "election.campaign" else "lock.release"
         if op in ("slot.claim", "job.claim"):
             releasing, params = "slot.finish", {**params, "outcome": "unused"}
-        call = Call(releasing, params, _ignore, RELEASE)
-        call.lease = str(ok.get("lease", ""))
-        call.pointless_at = self.context.now() + self.ttl
-        self.context.engine.requests.run(call, self.ttl)
+        self.context.engine.keepalive.release(Call(releasing, params, _ignore, RELEASE), lease)
 
 
 def _policy(wait_ms: float) -> Any:

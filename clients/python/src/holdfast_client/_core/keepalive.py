@@ -79,6 +79,17 @@ class KeepAlive:
         call.pointless_at = self._platform.now() + lease.ttl
         self._requests.run(call, lease.ttl)
 
+    def release(self, call: Call, lease: Lease) -> None:
+        """Runs `call`, which gives back a grant or an item, until it is answered or `lease` ends.
+
+        A lease can outlive an outage that is longer than its TTL, because a new leader restarts
+        the TTL. Without the release, the lease would keep the grant for as long as it is renewed.
+        """
+        call.lease = lease.id
+        if lease.has_ended:
+            call.pointless_at = self._platform.now() + lease.ttl
+        self._requests.run(call, lease.ttl)
+
     def tidy(self, lease: Lease) -> None:
         """Revokes an abandoned lease once no request, grant or item uses it."""
         if not lease.is_orphan or lease.has_ended or not lease.is_vacant:

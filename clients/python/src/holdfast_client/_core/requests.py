@@ -179,8 +179,12 @@ class Requests:
     def forget_lease(self, lease: str) -> None:
         """Drops the background releases on a lease that has ended, which are no longer needed."""
         for call in self._calls.all():
-            if call.settled and call.lease == lease and call.undo is None:
+            if call.lease != lease or call.undo is not None:
+                continue
+            if call.settled:
                 self._remove(call)
+            elif call.policy is RELEASE:
+                call.pointless_at = call.deadline  # Its caller still waits for the response.
 
     def end_waits(self, lease: str, error: HoldfastError) -> None:
         for call in self._calls.all():
