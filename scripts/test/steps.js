@@ -17,8 +17,10 @@ const FIXED_SEEDS = 200;
 const FRESH_MINUTES = 5;
 /** A benchmark may retry forever if the cluster stops accepting writes. */
 const BENCHMARK_TIMEOUT_MS = 2 * 3_600_000;
-/** The Java tests have their own timeouts, but a thread can ignore an interrupt. */
-const MAVEN_SILENCE_MS = 10 * 60_000;
+/** Only ends a test that hangs, and prints the stacks of its threads. */
+const PYTEST_TIMEOUT_S = 300;
+/** The Java and Python tests have their own timeouts, but a thread can outlive its test. */
+const SILENCE_MS = 10 * 60_000;
 
 /**
  * Steps run side by side, so each prints its output in one piece, unless `isShown` is set.
@@ -155,11 +157,13 @@ export async function pytest(tally) {
   await check(tally, "python: ruff", [tool("ruff"), "check", `--config=${settings}`, ...places]);
   const mypy = [tool("mypy"), `--config-file=${settings}`, "clients/python/src"];
   await check(tally, "python: mypy", mypy);
-  const words = [tool("pytest"), "-q", "-p", "no:cacheprovider", "test/python"];
+  const flags = ["-q", "-p", "no:cacheprovider", `--timeout=${PYTEST_TIMEOUT_S}`];
+  const words = [tool("pytest"), ...flags, "test/python"];
+  const options = { env: TEST_ENVIRONMENT, silenceMs: SILENCE_MS };
   await reported(
     tally,
     "python: tests",
-    path => timed("python: tests", [...words, `--junitxml=${path}`], { env: TEST_ENVIRONMENT }),
+    path => timed("python: tests", [...words, `--junitxml=${path}`], options),
     xml => countJunit(tally, xml),
   );
 }
@@ -211,7 +215,7 @@ export async function java(tally) {
   // covers only the compiler, the linter, the formatter and a crash of the tests' JVM.
   const flags = ["--batch-mode", "--no-transfer-progress", "-Dmaven.test.failure.ignore"];
   const words = [pathOf("maven"), ...flags, "-Pchecks,example,javadoc", "verify"];
-  const options = { cwd, env, silenceMs: MAVEN_SILENCE_MS };
+  const options = { cwd, env, silenceMs: SILENCE_MS };
   const { ok, output } = await timed("java: build and tests", words, options, () => "");
   // Maven's own stack frames and its closing advice would displace the cause from the summary.
   const [beforeAdvice = ""] = output.split("[ERROR] -> [Help 1]");

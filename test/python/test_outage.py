@@ -74,7 +74,7 @@ def test_workers_do_each_item_once_while_leaders_are_killed(holdfast, holdfast_c
 
     clients = [connect(holdfast_cluster.endpoints, timeout=60) for _ in range(2)]
     workers = [
-        threading.Thread(target=hf.queue("orders").work, args=(handle,), kwargs=how)
+        threading.Thread(target=hf.queue("orders").work, args=(handle,), kwargs=how, daemon=True)
         for hf in clients
         for how in [{"concurrency": 4, "stop": stop}]
     ]

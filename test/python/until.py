@@ -6,10 +6,11 @@ import asyncio
 import time
 from typing import Any, Callable
 
-from holdfast_client import Client, HoldfastError
+from holdfast_client import Client, HoldfastError, connect
 from holdfast_pytest.cluster import Cluster
 
 PATIENCE = 30.0
+RESTART_PATIENCE = 120.0
 
 
 def until(condition: Callable[[], Any]) -> Any:
@@ -29,6 +30,11 @@ async def soon(condition: Callable[[], Any]) -> Any:
 
 
 def kill_leader(client: Client, cluster: Cluster) -> None:
+    """Waits for the previous victim first, because two dead nodes would cost the quorum."""
+    for endpoint in cluster.endpoints.split(","):
+        with connect(endpoint, discover=False) as one:
+            one.kv.get("any", timeout=RESTART_PATIENCE)
+
     def killed() -> Any:
         try:
             return cluster.kill_leader(client)
