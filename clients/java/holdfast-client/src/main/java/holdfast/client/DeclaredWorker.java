@@ -9,9 +9,11 @@ import java.util.function.Supplier;
  */
 public final class DeclaredWorker {
   private final Supplier<BaseWorker> factory;
+  private final WorkerList list;
   private BaseWorker current;
 
-  DeclaredWorker(Supplier<BaseWorker> factory) {
+  DeclaredWorker(WorkerList list, Supplier<BaseWorker> factory) {
+    this.list = list;
     this.factory = factory;
   }
 
@@ -30,6 +32,7 @@ public final class DeclaredWorker {
     worker.isManaged = true;
     worker.start();
     current = worker;
+    list.started(this);
     return Optional.of(worker);
   }
 }

@@ -32,8 +32,7 @@ public final class Election {
   public WorkerBuilder worker(String value, Handler<Leadership> handler) {
     Fields params = candidate(value);
     Objects.requireNonNull(handler);
-    return WorkerBuilder.of(
-        core.settings.ttlMs(), settings -> new LeaderWorker(core, params, handler, settings));
+    return WorkerBuilder.of(core, settings -> new LeaderWorker(core, params, handler, settings));
   }
 
   /** Waits for one term. The caller must close the result, and stop its work after a loss. */

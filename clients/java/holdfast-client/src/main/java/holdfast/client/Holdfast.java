@@ -136,6 +136,11 @@ public final class Holdfast implements AutoCloseable {
     return core.workerList.statuses();
   }
 
+  /** Returns how many {@link DeclaredWorker}s of this client have never been started. */
+  public int unstartedDeclarations() {
+    return core.workerList.unstartedCount();
+  }
+
   /**
    * Stops all workers, and waits for them. Handlers that are still running after the given time are
    * told to stop, and get a margin to do so. The client stays usable.

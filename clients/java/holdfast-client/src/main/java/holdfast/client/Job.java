@@ -103,7 +103,6 @@ public final class Job {
       throw new IllegalStateException("a job needs either cron or every");
     }
     return WorkerBuilder.of(
-        core.settings.ttlMs(),
-        settings -> new JobWorker(core, definition, description, handler, settings));
+        core, settings -> new JobWorker(core, definition, description, handler, settings));
   }
 }

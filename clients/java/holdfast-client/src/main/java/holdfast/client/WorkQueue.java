@@ -46,6 +46,6 @@ public final class WorkQueue<T> {
   public WorkerBuilder worker(Handler<Item<T>> handler) {
     Objects.requireNonNull(handler);
     return WorkerBuilder.forQueue(
-        settings -> new QueueWorker<>(core, name, codec, handler, settings));
+        core, settings -> new QueueWorker<>(core, name, codec, handler, settings));
   }
 }

@@ -11,6 +11,7 @@ import java.util.function.Function;
  * #declare} in a {@code @Bean} method instead of {@link #start}.
  */
 public final class WorkerBuilder {
+  private final WorkerList list;
   private final Function<WorkerBuilder, BaseWorker> factory;
   private final boolean isForQueue;
 
@@ -26,19 +27,24 @@ public final class WorkerBuilder {
   private Boolean continuesOnError;
 
   private WorkerBuilder(
-      Function<WorkerBuilder, BaseWorker> factory, boolean isForQueue, long ttlMs, long drainMs) {
+      Core core,
+      Function<WorkerBuilder, BaseWorker> factory,
+      boolean isForQueue,
+      long ttlMs,
+      long drainMs) {
+    this.list = core.workerList;
     this.factory = factory;
     this.isForQueue = isForQueue;
     this.ttlMs = ttlMs;
     this.drainMs = drainMs;
   }
 
-  static WorkerBuilder forQueue(Function<WorkerBuilder, BaseWorker> factory) {
-    return new WorkerBuilder(factory, true, 30_000, 30_000);
+  static WorkerBuilder forQueue(Core core, Function<WorkerBuilder, BaseWorker> factory) {
+    return new WorkerBuilder(core, factory, true, 30_000, 30_000);
   }
 
-  static WorkerBuilder of(long ttlMs, Function<WorkerBuilder, BaseWorker> factory) {
-    return new WorkerBuilder(factory, false, ttlMs, Clock.NEVER);
+  static WorkerBuilder of(Core core, Function<WorkerBuilder, BaseWorker> factory) {
+    return new WorkerBuilder(core, factory, false, core.settings.ttlMs(), Clock.NEVER);
   }
 
   /** Sets how many items a queue's worker processes at once, from 1 (the default) to 1,000. */
@@ -121,10 +127,13 @@ public final class WorkerBuilder {
 
   /**
    * Declares a worker without starting it. The Spring Boot module runs each bean of the returned
-   * type. The worker reads this builder's settings when it starts, so do not change them later.
+   * type. The worker reads this builder's settings when it starts, so do not change them later. The
+   * module's {@code holdfast.drain-time} replaces {@link #drain}.
    */
   public DeclaredWorker declare() {
-    return new DeclaredWorker(() -> create(true));
+    var declaration = new DeclaredWorker(list, () -> create(true));
+    list.declared(declaration);
+    return declaration;
   }
 
   private BaseWorker create(boolean continuesByDefault) {

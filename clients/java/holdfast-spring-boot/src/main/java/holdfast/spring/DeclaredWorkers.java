@@ -71,6 +71,21 @@ final class DeclaredWorkers implements SmartLifecycle, DisposableBean {
   private synchronized void ready() {
     isReady = true;
     startWorkers();
+    if (isEnabled && isRunning) {
+      HoldfastShutdown.existing(context, Holdfast.class)
+          .forEach(DeclaredWorkers::warnAboutUnstartedWorkers);
+    }
+  }
+
+  private static void warnAboutUnstartedWorkers(Holdfast client) {
+    int count = client.unstartedDeclarations();
+    if (count > 0) {
+      LOG.log(
+          WARNING,
+          "declared workers that do not run, because they are not beans: "
+              + count
+              + "; return each result of declare() from its own @Bean method");
+    }
   }
 
   /** A context that is stopped or closed late in its start can still become ready. */

@@ -295,6 +295,23 @@ class DeclaredWorkersTest {
   }
 
   @Test
+  void warnsAboutDeclarationsThatAreNotBeans() {
+    try (var logs = new CapturedLog();
+        ConfigurableApplicationContext started =
+            application(
+                    context -> {
+                      declare(context, this::leader);
+                      context.registerBean(
+                          List.class,
+                          () -> List.of(leader(context.getBean(Holdfast.class)).declare()));
+                    })
+                .run()) {
+      assertThat(workers(started)).isOne();
+      assertThat(logs.containing("because they are not beans: 1;")).hasSize(1);
+    }
+  }
+
+  @Test
   void acceptsAClientWithDeepStubs() {
     Holdfast client = Mockito.mock(Holdfast.class, Mockito.RETURNS_DEEP_STUBS);
     try (var started =
