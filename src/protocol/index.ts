@@ -73,5 +73,5 @@ export type {
   TxnResult,
   TxnStepResult,
 } from "./txn.js";
-export { buildVersion } from "./version.js";
+export { buildVersion, isBefore080 } from "./version.js";
 export { ordinal, plural, shellWord } from "./words.js";

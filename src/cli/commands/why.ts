@@ -1,7 +1,7 @@
 /** `why`: explains why something is stuck, or lists all problems. */
 
 import type { Command } from "commander";
-import { formatDuration, type WireResultOf } from "holdfast-protocol";
+import { formatDuration, isBefore080, type WireResultOf } from "holdfast-protocol";
 import { isoTime, wholeSecond } from "../../cron/index.js";
 import { type CommonOptions, type Context, withContext } from "../context.js";
 import { EXIT } from "../output/exit-codes.js";
@@ -120,8 +120,7 @@ async function referToManual(
   if (json || !process.stdout.isTTY) return;
   // The diagnosis is already printed, so a failure here must not change the exit code.
   const status = await client.cluster.status().catch(() => null);
-  // These releases serve no manual.
-  if (/^0\.[1-7]\./.test(status?.version ?? "")) return;
+  if (isBefore080(status?.version ?? "")) return;
   const advertised = status?.members.find(({ name }) => name === status.name)?.clientUrls ?? [];
   const url = answeringUrl(endpoints, advertised, hasTlsOptions(process.env));
   print(`\n${manualLinks(url, findings)}`);

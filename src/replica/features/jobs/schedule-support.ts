@@ -6,6 +6,7 @@
  * An external job is exempt, because its hosts start the runs. `holdfast once` declares the job at
  * the time of its first run, which a member that is down must not prevent.
  */
+import { isBefore080 } from "holdfast-protocol";
 import { formatNodeId } from "../../../base/ids.js";
 import { CronError, hasRelativeDays, parseCron } from "../../../cron/index.js";
 import type { LogMember } from "../../../log/port/index.js";
@@ -19,7 +20,6 @@ import { CANCELLED, holdLaterWrites } from "./write-order.js";
 
 export type DefineCommand = Extract<Command, { kind: "job.define" }>;
 
-const OLDER_RELEASE = /^0\.[1-7]\./;
 const REQUIREMENT = '"L" and "#" in a cron expression require 0.8.0 or later on every member';
 
 function needsSupport({ cron, isExternal }: DefineCommand["definition"]): boolean {
@@ -44,18 +44,14 @@ export function whenSupported(
   }
   const { core } = call;
   const release = holdLaterWrites(call.connection, command.job);
-  let isOver = false;
+  // Like any write, the call ignores a cancellation. It may repeat a call that has taken effect.
   const finish = (failure: Failure | null): void => {
-    if (isOver) return;
-    isOver = true;
-    call.onCancel = null;
     // The client may already have sent a newer definition through another node.
     if (call.connection.closed) call.fail(CANCELLED);
     else if (failure === null) define();
     else call.fail(failure);
     release();
   };
-  call.onCancel = () => finish(CANCELLED);
   linearizable({ core, fail: finish }, () => {
     // The failures below would show a caller without permission whether the job exists.
     const denial = core.machine.access.mode === "on" ? denialOfCommand(call, command) : null;
@@ -86,7 +82,7 @@ function checkMembers(core: ReplicaCore, done: (doubts: Doubts) => void): void {
   for (const member of others)
     askMember(core, member, status => {
       if (isFailure(status)) silent.push(nameOf(member));
-      else if (OLDER_RELEASE.test(status.version)) older.push(nameOf(member));
+      else if (isBefore080(status.version)) older.push(nameOf(member));
       if (--missing === 0) done({ older: older.sort(), silent: silent.sort() });
     });
 }

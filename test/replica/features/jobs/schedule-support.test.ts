@@ -64,12 +64,12 @@ test("an external job needs no other member, until workers are to run it", () =>
   expect(s.define({ cron: LAST_DAY })).toMatch(/^UNAVAILABLE/);
 });
 
-test("a definition that is cancelled during the check is dropped", () => {
+test("a definition ignores a cancellation, because it may repeat one that took effect", () => {
   const s = new World();
   const asked = s.client(2).call("job.define", { job: "report", cron: LAST_DAY });
   s.loop.after(1, () => asked.call.cancel());
   s.loop.advance(1_000);
-  expect([s.code(asked), s.stored]).toEqual(["CANCELLED", undefined]);
+  expect([s.code(asked), s.stored]).toEqual(["ok", LAST_DAY]);
 });
 
 test("later writes to the job do not overtake the definition", () => {
@@ -84,7 +84,7 @@ test("later writes to the job do not overtake the definition", () => {
   expect([...last.map(call => s.code(call)), s.stored]).toEqual(["ok", "ok", undefined]);
 });
 
-test.each(["fails", "is cancelled"])("held writes start if the definition %s", ending => {
+test("held writes start if the definition fails", () => {
   const s = new World();
   s.logs.isolate(s.log(3));
   const client = s.client(2);
@@ -97,9 +97,8 @@ test.each(["fails", "is cancelled"])("held writes start if the definition %s", e
     "ok",
     undefined,
   ]);
-  if (ending === "is cancelled") first.call.cancel();
   expect(s.code(second)).toBe("ok");
-  expect(s.code(first)).toBe(ending === "fails" ? "UNAVAILABLE" : "CANCELLED");
+  expect(s.code(first)).toBe("UNAVAILABLE");
   s.loop.advance(10_000);
   expect(s.stored).toBe("@daily");
 });
