@@ -1,7 +1,10 @@
 // The page that links the references.
-import { writeFileSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { notOurs } from "./output.js";
 import { VERSION } from "./version.js";
+
+const MARK = '<meta name="generator" content="holdfast-reference">';
 
 /** @typedef {import("./main.js").Language} Language */
 
@@ -22,6 +25,7 @@ export function writeIndex(output, languages, isBuilt) {
 <meta charset="utf-8">
 <meta name="viewport" content="width=device-width, initial-scale=1">
 <meta name="color-scheme" content="light dark">
+${MARK}
 <title>Holdfast ${VERSION} API reference</title>
 <style>
 body { font: 1rem/1.5 system-ui, sans-serif; max-width: 44rem; margin: 2rem auto; padding: 0 1rem }
@@ -35,5 +39,7 @@ go doc . Client.Lock     # one method
 go doc ./holdfasttest    # another package</pre>
 </html>
 `;
-  writeFileSync(join(output, "index.html"), page);
+  const path = join(output, "index.html");
+  if (existsSync(path) && !readFileSync(path, "utf8").includes(MARK)) throw notOurs(path);
+  writeFileSync(path, page);
 }

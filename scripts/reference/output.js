@@ -15,8 +15,21 @@ import { join } from "node:path";
 /** Marks a directory as ours. In a language's folder, it lists the generated paths. */
 const RECORD = ".holdfast-reference";
 
-const pathsIn = (/** @type {string} */ folder) =>
-  readdirSync(folder, { recursive: true, encoding: "utf8" });
+/**
+ * Does not follow symbolic links, which may lead to the user's files.
+ * @type {(folder: string) => string[]}
+ */
+const pathsIn = folder =>
+  readdirSync(folder, { withFileTypes: true }).flatMap(entry => [
+    entry.name,
+    ...(entry.isDirectory() ? pathsIn(join(folder, entry.name)) : []).map(path =>
+      join(entry.name, path),
+    ),
+  ]);
+
+/** The error for a file that is in the way of a generated one. */
+export const notOurs = (/** @type {string} */ path) =>
+  new Error(`${path} was not written by this command; move it, or choose another directory`);
 
 /** Whether `folder` contains a generated site. */
 export const isWritten = (/** @type {string} */ folder) =>
@@ -46,13 +59,20 @@ export function replace(folder, site) {
   claim(folder);
   const record = join(folder, RECORD);
   const written = new Set(readFileSync(record, "utf8").split("\n"));
-  const old = pathsIn(folder).filter(path => written.has(path));
+  const [present, fresh] = [pathsIn(folder), new Set(pathsIn(site))];
+  const isOwn = (/** @type {string} */ path) =>
+    written.has(path) && !lstatSync(join(folder, path)).isSymbolicLink();
+  const inTheWay = present.find(
+    path => fresh.has(path) && !isOwn(path) && !lstatSync(join(folder, path)).isDirectory(),
+  );
+  if (inTheWay !== undefined) throw notOurs(join(folder, inTheWay));
+  const old = present.filter(isOwn);
   // In reverse order, the contents of a directory come before the directory.
   for (const path of old.sort().reverse()) {
     const target = join(folder, path);
     if (!lstatSync(target).isDirectory()) rmSync(target);
     else if (readdirSync(target).length === 0) rmdirSync(target);
   }
-  writeFileSync(record, pathsIn(site).join("\n"));
+  writeFileSync(record, [...fresh].join("\n"));
   cpSync(site, folder, { recursive: true });
 }

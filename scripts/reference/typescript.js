@@ -36,7 +36,9 @@ function entryPoints() {
 export const typescript = {
   name: "typescript",
   title: "TypeScript",
-  about: "The client for Node and for browsers, the replacement for redlock, and OpenTelemetry.",
+  about:
+    "The module <code>node</code> is what <code>holdfast-client</code> exports; start with its " +
+    "<code>connect</code>. The other modules are for browsers, redlock and OpenTelemetry.",
   async generate(scratch) {
     const typedoc = await installed();
     const site = join(scratch, "site");

@@ -6,11 +6,13 @@ import {
   readdirSync,
   readFileSync,
   rmSync,
+  symlinkSync,
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { writeIndex } from "../../scripts/reference/index-page.js";
 import { replace } from "../../scripts/reference/output.js";
 import { ROOT, run } from "../../scripts/test/commands.js";
 import { CACHE } from "../../scripts/test/installers.js";
@@ -101,4 +103,30 @@ test("a second run deletes its own old pages, but not the user's files", () => {
   replace(folder, site);
   expect(existsSync(join(folder, "pages/old.html"))).toBe(false);
   expect(read("twice/pages/notes.txt")).toBe("mine");
+});
+
+test("a second run overwrites no file of the user, and follows no link", () => {
+  const [site, folder] = [join(scratch, "grown"), join(scratch, "again")];
+  mkdirSync(join(site, "assets"), { recursive: true });
+  writeFileSync(join(site, "assets/style.css"), "generated");
+  replace(folder, site);
+  writeFileSync(join(site, "notes.html"), "generated");
+  writeFileSync(join(folder, "notes.html"), "mine");
+  expect(() => replace(folder, site)).toThrow("notes.html was not written by this command");
+  expect(read("again/notes.html")).toBe("mine");
+
+  rmSync(join(site, "notes.html"));
+  mkdirSync(join(scratch, "theme"));
+  writeFileSync(join(scratch, "theme/style.css"), "mine");
+  rmSync(join(folder, "assets"), { recursive: true });
+  symlinkSync(join(scratch, "theme"), join(folder, "assets"));
+  expect(() => replace(folder, site)).toThrow("assets was not written by this command");
+  rmSync(join(site, "assets"), { recursive: true });
+  replace(folder, site);
+  expect(read("again/assets/style.css")).toBe("mine");
+
+  writeIndex(folder, [], () => false);
+  writeIndex(folder, [], () => false);
+  writeFileSync(join(folder, "index.html"), "mine");
+  expect(() => writeIndex(folder, [], () => false)).toThrow("index.html was not written");
 });
