@@ -1,7 +1,8 @@
 /** How a node serves the manual, and where the manual's links lead. */
 import { get } from "node:http";
 import { findingPage } from "holdfast-protocol";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
+import { BuiltFiles } from "../../src/api/http/built-files.js";
 import { FINDING_CODES } from "../../src/replica/diagnosis/findings/finding.js";
 import { filesLike, readJson } from "../tidy/repository.js";
 import { type Answer, type NodeUnderTest, startNode } from "./node-under-test.js";
@@ -119,4 +120,15 @@ test.each([
     get(target, response => resolve(response.resume().statusCode)).on("error", reject);
   });
   expect(status).toBe(404);
+});
+
+test("a node that was built without the manual names the remedy", async () => {
+  const spies = (["has", "send"] as const).map(name =>
+    vi.spyOn(BuiltFiles.prototype, name).mockReturnValue(false),
+  );
+  onTestFinished(() => {
+    for (const spy of spies) spy.mockRestore();
+  });
+  const { status, text } = await node.ask("GET", "/docs/");
+  expect([status, text]).toEqual([404, expect.stringContaining("run npm run build")]);
 });

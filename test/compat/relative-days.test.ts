@@ -1,6 +1,7 @@
 /** Schedules with `L` and `#` during an upgrade from 0.7.0, and after a rollback. */
 import { expect, onTestFinished, test } from "vitest";
 import { SAME_FORMAT } from "../../scripts/test/peer-releases.js";
+import { Terminal, typed } from "../e2e/cli/terminal.js";
 import { Cluster, type Node } from "../e2e/harness/cluster.js";
 import { PROGRAMS } from "../e2e/harness/programs.js";
 import { programsOf } from "./released.js";
@@ -53,6 +54,11 @@ test.each(WITHOUT_SUPPORT)("$version keeps a job that it cannot evaluate", async
     const findings = (body.findings ?? []) as { name: string; code: string }[];
     return findings.some(({ name, code }) => name === JOB && code === "schedule-unknown");
   });
+  // That release serves no manual to link to.
+  const why = new Terminal(typed("why"), first.url);
+  await why.ended();
+  expect(why.shown).toContain(JOB);
+  expect(why.shown).not.toContain("/docs/");
   const { body } = await first.post("/v1/job/get", { job: JOB });
   expect(body).toMatchObject({ definition: { cron: CRON } });
   expect(body).not.toHaveProperty("nextRunAtMs");

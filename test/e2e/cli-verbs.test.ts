@@ -53,6 +53,17 @@ test("seq list allocates a number, and offers to delete only a new sequence", as
   expect(await run("seq", "listed")).toMatchObject({ out: "1\n", err: "" });
 });
 
+test("seq next allocates from the sequence called next, and names the other command", async () => {
+  const { code, out, err } = await run("seq", "next");
+  expect([code, out]).toEqual([0, "1\n"]);
+  expect(err).toContain("run holdfast sequence next NAME");
+});
+
+test("job ls lists the jobs", async () => {
+  await client.call("job.define", { job: "report", cron: "@daily" });
+  expect((await run("job", "ls")).out).toMatch(/^report /m);
+});
+
 test("lock list and lock show inspect locks, and a lock can still be called list", async () => {
   await client.lock("held").acquire();
   expect(await jsonOf("lock", "list")).toMatchObject([{ name: "held" }]);
