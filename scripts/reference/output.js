@@ -62,9 +62,9 @@ export function replace(folder, site) {
   const [present, fresh] = [pathsIn(folder), new Set(pathsIn(site))];
   const isOwn = (/** @type {string} */ path) =>
     written.has(path) && !lstatSync(join(folder, path)).isSymbolicLink();
-  const inTheWay = present.find(
-    path => fresh.has(path) && !isOwn(path) && !lstatSync(join(folder, path)).isDirectory(),
-  );
+  const canMerge = (/** @type {string} */ path) =>
+    [folder, site].every(root => lstatSync(join(root, path)).isDirectory());
+  const inTheWay = present.find(path => fresh.has(path) && !isOwn(path) && !canMerge(path));
   if (inTheWay !== undefined) throw notOurs(join(folder, inTheWay));
   const old = present.filter(isOwn);
   // In reverse order, the contents of a directory come before the directory.
