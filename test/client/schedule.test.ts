@@ -44,6 +44,15 @@ test("a run whose work returns is done", async () => {
   expect(cluster.node.of("lock.release")).toEqual([]);
 });
 
+test("a run whose outcome is rejected is released", async () => {
+  const jobs = schedule();
+  cluster.scripts["slot.finish"] = request => request.fail("PERMISSION_DENIED");
+  const fate = watchFate(jobs.run(5, () => {}));
+  await cluster.settle();
+  expect(fate.error).toMatchObject({ code: "PERMISSION_DENIED" });
+  expect(cluster.node.last("lock.release").params).toEqual({ key: "nightly/5/9" });
+});
+
 test("a run whose work throws has failed, with the reason", async () => {
   const error = new Error("the disk is full");
   const fate = watchFate(schedule().run(5, () => Promise.reject(error)));

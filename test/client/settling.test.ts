@@ -123,3 +123,32 @@ describe("acknowledgements whose answers are lost with the connection", () => {
     expect(fate.error).toMatchObject(unknown);
   });
 });
+
+test.each([
+  { afterMs: 2000, code: "NO_SUCH_LEASE", outcomes: ["retry"] },
+  { afterMs: 2000, code: "NOT_CLAIMED", outcomes: [] },
+  { afterMs: 0, code: "NO_SUCH_LEASE", outcomes: [] },
+] as const)("an item is retried if no caller learns that its ack was rejected: %j", async row => {
+  const { items } = await claiming();
+  cluster.scripts["queue.ack"] = () => {};
+  watchFate(items[0]?.ack({ timeoutMs: 1000 }) as Promise<void>);
+  await cluster.advance(row.afterMs);
+  cluster.node.last("queue.ack").fail(row.code);
+  await cluster.settle();
+  expect(cluster.node.of("queue.nack").map(({ params }) => params.outcome)).toEqual(row.outcomes);
+});
+
+test.each([
+  ["expired", 1],
+  ["forgotten", 0],
+])("another cluster that reports the lease as %s gets %i unsent acks", async (reason, count) => {
+  const { items } = await claiming();
+  const { lease } = cluster.node.last("queue.claim").params;
+  outage();
+  await cluster.settle();
+  watchFate(items[0]?.ack() as Promise<void>);
+  cluster.node.welcome = { clusterId: "c2", leases: [{ lease, ended: { reason } }] };
+  cluster.node.isDown = false;
+  await cluster.advance(3000);
+  expect(cluster.node.of("queue.ack")).toHaveLength(count);
+});

@@ -23,7 +23,9 @@ class GrantingNode:
         self.limit = None
         self.unanswered = set()
         self.is_broken = False
+        self.is_silent = False
         self.ended_leases = set()
+        self.end_reason = "expired"
         self.cluster = "first"
         self.connections = 0
         self.requests = []
@@ -76,6 +78,8 @@ class GrantingNode:
     def receive(self, message, events):
         if "hello" in message:
             self._events, self.connections = events, self.connections + 1
+            if self.is_silent:
+                return
             leases = [self._status(lease) for lease in message["hello"].get("leases", ())]
             known = {"clusterId": self.cluster, "nodeId": "1", "leader": "1", "paceMs": 60_000}
             self.tell({"welcome": {**known, "leases": leases}})
@@ -90,7 +94,7 @@ class GrantingNode:
                 self.tell(*self._responses(message), events=events)
 
     def _status(self, lease):
-        status = {"ended": {"reason": "expired"}} if lease in self.ended_leases else {}
+        status = {"ended": {"reason": self.end_reason}} if lease in self.ended_leases else {}
         return {"lease": lease, **(status or {"remainingMs": 1})}
 
     def _responses(self, request):

@@ -115,6 +115,31 @@ def test_an_unwanted_grant_on_an_ended_lease_is_given_back_for_one_ttl(work):
     assert not is_resent(work, "lock.release")
 
 
+@pytest.mark.parametrize(
+    ("seconds", "code", "sent"),
+    [(12, "NO_SUCH_LEASE", "queue.nack retry"), (12, "NOT_CLAIMED", ""), (0, "NO_SUCH_LEASE", "")],
+)
+def test_an_item_is_retried_if_no_caller_learns_that_its_ack_was_rejected(
+    work, seconds, code, sent
+):
+    work.node.unanswered = {"queue.ack"}
+    work.start("claimed item")
+    work.finish()
+    work.time.advance(seconds)
+    work.node.sent()
+    work.node.reject(work.node.of("queue.ack")[-1], code)
+    work.time.settle()
+    assert work.node.sent() == sent
+
+
+def test_a_tick_is_released_if_its_outcome_is_not_recorded(work):
+    work.node.unanswered = {"slot.finish"}
+    work.start("tick")
+    work.finish()
+    work.time.advance(31)
+    assert work.node.sent() == "slot.finish done, lock.release"
+
+
 def test_cancelling_one_release_does_not_affect_another(holdfast):
     async def main():
         async with aio.connect() as hf:

@@ -128,3 +128,17 @@ def test_an_observer_starts_again_with_the_current_leader(work):
     reconnect(work, work.node.restore)
     announce(5, "new")
     assert [leader.value for leader in leaders] == ["old", "new"]
+
+
+@pytest.mark.parametrize(("reason", "is_sent"), [("expired", True), ("forgotten", False)])
+@pytest.mark.parametrize("form", ["lock", "claimed item", "claimed run"])
+def test_unsent_results_go_only_to_a_cluster_that_knows_the_lease(work, form, reason, is_sent):
+    work.start(form)
+    work.node.end_reason, work.node.is_silent = reason, True
+    work.node.disconnect()
+    work.time.advance(0.1)
+    work.finish()
+    work.node.is_silent = False
+    work.node.restore()
+    work.time.advance(5)
+    assert any(one["op"] in LAST_REQUESTS for one in work.node.requests) == is_sent

@@ -200,6 +200,25 @@
     - { result: write, outcome: unknown }
     - { untold: kv.put }
 
+- name: an unsent release is not sent to a cluster that does not know its lease
+  why: a new, empty cluster reuses keys, so the release could end another client's grant
+  client: { ttlMs: 30000 }
+  hold: [lock.release]
+  steps:
+    - { call: lock, do: acquire, lock: a }
+    - { result: lock }
+    - { reject: 503 }
+    - { cut: true }
+    - { rejected: 1 }
+    - { call: release, do: release, of: lock }
+    - { pause: 300 }
+    - { cluster: c2 }
+    - { end: lock, reason: forgotten }
+    - { reject: 0 }
+    - { call: write, do: put, key: a, value: "1" }
+    - { result: write }
+    - { untold: lock.release }
+
 - name: waiting requests continue in a restored cluster
   why: every candidate and every waiter would otherwise fail at a restore
   hold: [lock.acquire, election.campaign]

@@ -89,7 +89,14 @@ export class ScheduleImpl extends JobControl implements Schedule {
     running.end();
     if (claim.loss !== null) throw claim.loss;
     // `fn` may have recorded the outcome itself, with a note.
-    if (!claim.isOver) await claim.done(undefined, claim.startRecording());
+    if (claim.isOver) return result;
+    try {
+      await claim.done(undefined, claim.startRecording());
+    } catch (error) {
+      // The caller has no handle with which to end the claim. A lost claim is released anyway.
+      if (claim.loss === null) claim.abandon();
+      throw error;
+    }
     return result;
   }
 

@@ -13,7 +13,7 @@ import type { Scope } from "../platform.js";
 import { encodeFrame, packable } from "../protocol/codec.js";
 import { isFields } from "../protocol/parse.js";
 import { textOf, textWithin } from "../protocol/text.js";
-import { Call, type Fields, SETTLE } from "../request/call.js";
+import { Call, type Fields, RELEASE, SETTLE } from "../request/call.js";
 import { lateOutcome } from "../request/late-outcome.js";
 import type { Sending } from "../session/clock.js";
 import type { Lease, LeasedItem } from "../session/lease.js";
@@ -58,6 +58,7 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
   readonly #lost: AbortSignal;
   /** The `ack` or `nack` request for this item. */
   #call: Call | null = null;
+  #waitingCallers = 0;
   /** Why the holder was told to stop, if the reason was a deadline. */
   #missed: LockLostError | null = null;
   #isWatched = false;
@@ -259,6 +260,7 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
     this.isSettled = true;
     this.#stopListening();
     this.#lease.items.delete(this.token);
+    this.#waitingCallers++;
     try {
       await this.#sent(op, params, options);
       this.#lease.deadlines.forget(this);
@@ -272,6 +274,8 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
         this.#listen();
       } else this.#lease.deadlines.forget(this);
       throw error;
+    } finally {
+      this.#waitingCallers--;
     }
   }
 
@@ -286,8 +290,21 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
     const call = new Call(op, params, nothing, SETTLE);
     call.lease = this.#lease.id;
     call.keepsOutcome = true;
+    call.recover = error => {
+      if (this.#waitingCallers === 0 && error.code !== "NOT_CLAIMED") this.#failUnattended(error);
+      return false;
+    };
     this.#call = call;
     return this.#context.run(call, options);
+  }
+
+  /** No caller is waiting to learn of the rejection, so the item would otherwise stay claimed. */
+  #failUnattended({ message }: HoldfastError): void {
+    const error = textWithin(message, LIMITS.remarkBytes);
+    const params = { name: this.queue, token: this.token, outcome: "retry", error };
+    const call = new Call("queue.nack", params, nothing, RELEASE);
+    call.lease = this.#lease.id;
+    this.#context.requests.run(call, this.#context.timeoutMs, undefined).catch(() => {});
   }
 }
 

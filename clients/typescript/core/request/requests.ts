@@ -294,13 +294,18 @@ export class Requests {
   /**
    * Called when the endpoints turn out to belong to a different cluster. The outcome of the
    * requests that were already sent will remain unknown, and streams cannot be resumed. A waiting
-   * request is resent, because it can have no effect that outlasts its lease.
+   * request is resent, because it can have no effect that outlasts its lease. An unsent release or
+   * result fails unless the cluster knows its lease, as a restored cluster does. In an unrelated
+   * cluster, its key or token may belong to another holder.
    */
-  markOutcomesUnknown(): void {
+  markOutcomesUnknown(knownLeases: ReadonlySet<string>): void {
     const why = "the endpoints now belong to another cluster";
-    for (const call of this.#dispatcher.calls.all())
-      if (call.mayHaveTakenEffect && (call.policy.isQueued !== true || call.lease === ""))
+    for (const call of this.#dispatcher.calls.all()) {
+      if (call.policy.isQueued === true && call.lease !== "") continue;
+      const namesHold = call.lease !== "" && call.undo === null && call.op !== "lease.revoke";
+      if (call.mayHaveTakenEffect || (namesHold && !knownLeases.has(call.lease)))
         this.fail(call, outcomeUnknown(call, why));
+    }
     this.#dispatcher.sinks.otherCluster(historyGone(why));
   }
 

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any, Callable
 
-from .._core.call import RELEASE, Call
+from .._core.call import RELEASE, Call, State
 from .._core.failures import closed
 from .._core.lease import Lease
 from .._core.platform import Fields
@@ -228,7 +228,8 @@ class Held(Tenancy):
 
     def _was_held(self, call: Call, ok: Fields | None, error: HoldfastError | None) -> bool:
         if ok is None:
-            log.warning("%s: the release failed: %s", self, error)
+            problem = "failed" if call.state is State.DONE else "is late"
+            log.warning("%s: the release %s: %s", self, problem, error)
             return error is not None and error.code != "NO_SUCH_GRANT"
         ended = ok.get("ended") or {}
         # If an earlier attempt of this request released the lock but its response was lost, the
@@ -405,4 +406,6 @@ class Run(Held):
         params = {"key": self.key, "outcome": outcome, "note": note and clipped(note)}
         self._finishing += 1
         self._lease.finishes += 1
-        self._context.engine.requests.run(Call("slot.finish", params, done), within_ms)
+        call = Call("slot.finish", params, done)
+        call.lease = self._lease.id
+        self._context.engine.requests.run(call, within_ms)

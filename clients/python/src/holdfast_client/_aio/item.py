@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any, Generic
 
-from .._core.call import SETTLE, Call
+from .._core.call import RELEASE, SETTLE, Call
 from .._core.lease import Lease
 from .._core.platform import FOREVER, Fields
 from .._core.wire import Text, clipped, text_of
 from .._durations import Duration, ms_of
 from .._values import V
 from ..errors import HoldfastError, LockLost
-from .context import Context, nothing
+from .context import Context, log, nothing
 from .tenancy import Tenancy
 
 #: Keys are text or bytes. The key type is `Any` because `Mapping` is invariant in its key type, so
@@ -187,6 +187,15 @@ class Item(Tenancy, Generic[V]):
         self._lease.leave()
         self._context.engine.keepalive.tidy(self._lease)
 
+    def _fail_unattended(self, error: HoldfastError) -> None:
+        """The caller cannot learn of the rejection, so the item would otherwise stay claimed."""
+        if error.code == "NOT_CLAIMED":
+            return
+        log.warning("%s: its outcome could not be recorded: %s", self, error)
+        params = {"name": self.queue, "token": self.token, "error": clipped(error.message)}
+        call = Call("queue.nack", {**params, "outcome": "retry"}, lambda _ok, _error: None, RELEASE)
+        self._context.engine.keepalive.release(call, self._lease)
+
     async def _settle(self, op: str, params: Fields, timeout: Duration | None) -> None:
         """Sends an `ack` or `nack`, and retries until a response arrives.
 
@@ -198,6 +207,7 @@ class Item(Tenancy, Generic[V]):
         call.lease = self._lease.id
         self._lease.waits += 1
         call.on_removed = self._leave_soon
+        call.on_late_rejection = self._fail_unattended
         try:
             await self._context.run(call, self._context.timeout_ms(timeout), nothing)
             self._lease.deadlines.forget(self)

@@ -313,7 +313,11 @@ async def perform(claim: Run, work: Callable[[Run], Awaitable[T]], *, cancels: b
         claim.check()
     if claim.lost:
         await claim.finish()  # Abandons the run, and raises the loss.
-    await claim.done()
+    try:
+        await claim.done()
+    except HoldfastError:
+        claim.abandon()  # The caller has no handle with which to end the claim.
+        raise
     return result
 
 

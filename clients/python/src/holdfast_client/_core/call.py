@@ -170,6 +170,7 @@ class Call:
         "last_failure",
         "lease",
         "limit",
+        "on_late_rejection",
         "on_position",
         "on_removed",
         "on_unknown",
@@ -225,6 +226,8 @@ class Call:
         self.undo: Callable[[Fields], None] | None = None
         #: Called if the final response leaves the outcome unknown, even if the caller has given up.
         self.on_unknown: Callable[[], None] | None = None
+        #: Called if the cluster rejects the request after the caller has given up.
+        self.on_late_rejection: Callable[[HoldfastError], None] | None = None
         self.on_removed: Callable[[], None] | None = None
         self.on_position: Callable[[Fields], None] | None = None
         self.last_failure: HoldfastError | None = None

@@ -6,6 +6,7 @@ It assigns ids, retries after a lost connection or a temporary failure, and enfo
 from __future__ import annotations
 
 import math
+from collections.abc import Container
 from typing import Callable
 
 from ..errors import TRANSIENT, HoldfastError, Unavailable, error_from
@@ -197,14 +198,17 @@ class Requests:
             if call.limit <= limit_ms and not call.may_have_effect:
                 self.give_up(call, error)
 
-    def doubt_all(self) -> None:
+    def doubt_all(self, known_leases: Container[str]) -> None:
         """Fails the writes in flight, because the endpoints now belong to a different cluster.
 
-        A waiting request is resent, because it can have no effect that outlasts its lease.
+        A waiting request is resent, because it can have no effect that outlasts its lease. An
+        unsent release or result fails unless the cluster knows its lease, as a restored cluster
+        does. In an unrelated cluster, its key or token may belong to another holder.
         """
         why = "the endpoints now belong to a different cluster"
         for call in self._calls.all():
-            if call.may_have_effect and not (call.policy.is_queued and call.lease):
+            is_foreign = call.lease and call.lease not in known_leases and call.undo is None
+            if (call.may_have_effect or is_foreign) and not (call.policy.is_queued and call.lease):
                 self.fail(call, outcome_unknown(call, why))
 
     def close(self, error: HoldfastError) -> None:
@@ -341,6 +345,8 @@ class Requests:
             final = _final_error(call, error)
             if final.outcome == "unknown" and call.on_unknown is not None:
                 call.on_unknown()
+            if call.settled and call.on_late_rejection is not None:
+                call.on_late_rejection(final)
             call.settle(None, final)
 
     def _waits_for_token(self, call: Call) -> bool:
