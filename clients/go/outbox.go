@@ -30,8 +30,13 @@ func (c *Client) send(k *call) {
 	k.state = unsent
 	if c.link.conn == nil {
 		c.connect()
-		return
+	} else if !c.checksEarlierLease(k) {
+		c.enqueue(k)
 	}
+}
+
+// enqueue queues k for the current connection.
+func (c *Client) enqueue(k *call) {
 	c.outbox.queue = append(c.outbox.queue, k)
 	c.link.conn.wakeWriter()
 }

@@ -124,7 +124,7 @@ describe("work in progress", () => {
       "lock function": "rejected expired",
       leader: "election.campaign",
       partition: "lock.acquire",
-      item: "queue.nack return, onError expired, queue.claim",
+      item: "queue.nack return, queue.claim, onError expired",
       run: "onError expired, job.claim",
       tick: "rejected expired",
     }),

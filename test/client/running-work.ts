@@ -218,6 +218,7 @@ export class RunningWork {
         else this.#withheld.push(respond);
       };
     const others = ["job.define", "job.attach", "partition.join", "lock.annotate"] as const;
+    scripts["lease.get"] = request => request.ok({});
     for (const op of others) scripts[op] = request => request.ok({});
     scripts["job.report"] = request => request.ok({ stored: true });
     scripts["kv.txn"] = request => request.ok({ succeeded: true });

@@ -136,19 +136,27 @@ test.each([
   cluster.node.last("queue.ack").fail(row.code);
   await cluster.settle();
   expect(cluster.node.of("queue.nack").map(({ params }) => params.outcome)).toEqual(row.outcomes);
+  // An item that was given up must not count as claimed after another attempt.
+  if (row.outcomes.length === 0) return;
+  watchFate(items[0]?.ack() as Promise<void>);
+  await cluster.settle();
+  expect(items[0]?.remainingMs).toBe(0);
 });
 
-test.each([
-  ["expired", 1],
-  ["forgotten", 0],
-])("another cluster that reports the lease as %s gets %i unsent acks", async (reason, count) => {
-  const { items } = await claiming();
-  const { lease } = cluster.node.last("queue.claim").params;
+test.each([true, false])("another cluster gets an ack if it knows the lease: %s", async knows => {
+  const { client, items } = await claiming();
+  cluster.scripts["lease.get"] = request =>
+    knows ? request.ok({}) : request.fail("NO_SUCH_LEASE");
   outage();
   await cluster.settle();
-  watchFate(items[0]?.ack() as Promise<void>);
-  cluster.node.welcome = { clusterId: "c2", leases: [{ lease, ended: { reason } }] };
+  const fate = watchFate(items[0]?.ack() as Promise<void>);
+  cluster.node.welcome = { clusterId: "c2" };
   cluster.node.isDown = false;
   await cluster.advance(3000);
-  expect(cluster.node.of("queue.ack")).toHaveLength(count);
+  expect(cluster.node.of("queue.ack")).toHaveLength(knows ? 1 : 0);
+  expect(fate).toMatchObject(knows ? { value: undefined } : { error: { code: "NOT_CLAIMED" } });
+  // The leases of the new cluster need no check.
+  const lock = client.session().lock("x");
+  await cluster.outcome(lock.run(() => {}));
+  expect(cluster.node.of("lease.get")).toHaveLength(1);
 });

@@ -100,6 +100,11 @@ class GrantingNode:
     def _responses(self, request):
         op, params = request["op"], request["params"]
         ok, events = {"revision": 100, "released": True}, []
+        if op == "lease.get":
+            is_known = self.end_reason != "forgotten"
+            return [
+                {"id": request["id"], "ok": {}} if is_known else _error(request, "NO_SUCH_LEASE")
+            ]
         if params.get("lease") in self.ended_leases:
             return [_error(request, "LEASE_ENDED", reason="expired")]
         if op in CLAIMS:

@@ -142,3 +142,12 @@ def test_unsent_results_go_only_to_a_cluster_that_knows_the_lease(work, form, re
     work.node.restore()
     work.time.advance(5)
     assert any(one["op"] in LAST_REQUESTS for one in work.node.requests) == is_sent
+
+
+def test_the_leases_of_the_new_cluster_need_no_check(work):
+    work.call(work.hf.ready)
+    work.node.restore()
+    work.time.advance(1)
+    work.start("lock")
+    work.finish()
+    assert (work.result, work.node.of("lease.get")) == (True, [])

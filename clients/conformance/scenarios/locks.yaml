@@ -200,10 +200,10 @@
     - { result: write, outcome: unknown }
     - { untold: kv.put }
 
-- name: an unsent release is not sent to a cluster that does not know its lease
+- name: an unsent release does not go to another cluster unchecked
   why: a new, empty cluster reuses keys, so the release could end another client's grant
   client: { ttlMs: 30000 }
-  hold: [lock.release]
+  hold: [lock.release, lease.get]
   steps:
     - { call: lock, do: acquire, lock: a }
     - { result: lock }
@@ -213,7 +213,6 @@
     - { call: release, do: release, of: lock }
     - { pause: 300 }
     - { cluster: c2 }
-    - { end: lock, reason: forgotten }
     - { reject: 0 }
     - { call: write, do: put, key: a, value: "1" }
     - { result: write }

@@ -15,6 +15,34 @@
     - { request: third, op: queue.ack, again: first }
     - { answer: third }
 
+- name: another cluster gets an acknowledgement only if it knows the lease
+  why: a new, empty cluster reuses tokens, whereas a restored cluster accepts finished work
+  client: { ttlMs: 30000 }
+  hold: [queue.ack, lease.get]
+  steps:
+    - { call: one, do: claim, queue: q }
+    - { result: one }
+    - { call: two, do: claim, queue: q }
+    - { result: two }
+    - { cluster: c2 }
+    - { cut: true }
+    - { hello: 2 }
+    - { call: read, do: call, op: kv.get, params: { key: a } }
+    - { result: read }
+    - { call: rejected, do: ack, of: one }
+    - { request: first, op: lease.get }
+    - { answer: first, error: NO_SUCH_LEASE }
+    - { result: rejected, error: NOT_CLAIMED }
+    - { untold: queue.ack }
+    - { call: accepted, do: ack, of: two }
+    - { request: second, op: lease.get }
+    - { cut: true }
+    - { request: third, op: lease.get }
+    - { untold: queue.ack }
+    - { answer: third, ok: { lease: "1" } }
+    - { request: ack, op: queue.ack }
+    - { answer: ack }
+
 - name: items that arrive after their caller gave up are returned to the queue
   why: nobody would process them otherwise
   hold: [queue.claim, queue.nack]

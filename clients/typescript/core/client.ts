@@ -51,7 +51,7 @@ import type { Queue, QueueCodec, Sequence } from "./queue/queue-types.js";
 import { noLocalNode, refusedByAll } from "./request/failures.js";
 import { Requests } from "./request/requests.js";
 import { closeLeases } from "./session/close-leases.js";
-import { knownLeases, LeaseKeepAlive } from "./session/keepalive.js";
+import { LeaseKeepAlive } from "./session/keepalive.js";
 import { closedError, leaseTimes, SessionImpl } from "./session/session.js";
 import type { CallOptions, Client, ClientState, ConnectOptions, Session } from "./types.js";
 
@@ -373,7 +373,7 @@ class ClientImpl implements Client {
   #connected(welcome: Welcome, renewal: Renewal | null): void {
     const { clusterId } = welcome;
     if (this.#clusterId !== null && this.#clusterId !== clusterId)
-      this.#requests.markOutcomesUnknown(knownLeases(welcome));
+      this.#requests.markOutcomesUnknown();
     this.#clusterId = clusterId;
     this.#service.connected(welcome);
     this.#placement.connected();

@@ -300,6 +300,10 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
 
   /** No caller is waiting to learn of the rejection, so the item would otherwise stay claimed. */
   #failUnattended({ message }: HoldfastError): void {
+    this.#context.log.incident(`the outcome of ${this.description} was rejected: ${message}`);
+    // Another worker can now claim the item, so a later call must not take it for claimed.
+    this.isLost = true;
+    this.#call = null;
     const error = textWithin(message, LIMITS.remarkBytes);
     const params = { name: this.queue, token: this.token, outcome: "retry", error };
     const call = new Call("queue.nack", params, nothing, RELEASE);

@@ -57,6 +57,8 @@ export const SETTLE: CallPolicy = { untilAnswered: true };
 export const LEASE_GRANT: CallPolicy = { bypassLimit: true };
 export const KEEPALIVE: CallPolicy = { bypassLimit: true, overtakes: true, perConnection: true };
 export const HEALTH_CHECK: CallPolicy = { bypassLimit: true, overtakes: true, perConnection: true };
+/** The policy for asking about the lease of a call that may already count towards the limit. */
+export const LEASE_CHECK: CallPolicy = { bypassLimit: true, perConnection: true };
 export const STREAM: CallPolicy = { bypassLimit: true, perConnection: true };
 /** The policy for requests that check, after a reconnect, whether a lock is still held. */
 export const GRANT_CHECK: CallPolicy = { perConnection: true };

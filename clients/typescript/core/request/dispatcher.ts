@@ -22,6 +22,8 @@ export class Dispatcher {
   readonly deadlines: DeadlineTimer;
   readonly link: Link;
   readonly #platform: Platform;
+  /** Returns true if it takes over the sending of a call. */
+  intercept: (call: Call) => boolean = () => false;
 
   /** `look` handles all calls that have timed out, and returns the next deadline. */
   constructor(platform: Platform, link: Link, look: (nowMs: number) => number) {
@@ -73,7 +75,11 @@ export class Dispatcher {
       this.link.want();
       return;
     }
-    this.outbox.add(call);
+    this.#transmit(call);
+  }
+
+  #transmit(call: Call): void {
+    if (!this.intercept(call)) this.outbox.add(call);
   }
 
   /** Fails a request that does not fit into a frame. */
@@ -133,17 +139,19 @@ export class Dispatcher {
   connected(hasLeader: boolean): void {
     this.outbox.clear();
     const nowMs = this.#platform.monotonicMs();
-    for (const call of this.calls.numbered()) {
+    // Sending a call can start another one, which must not be sent twice.
+    const calls = [...this.calls.numbered()];
+    for (const call of calls) {
       // The node measures the wait of a lock request from the first attempt. For a queue claim, the
       // node restarts the wait on each attempt, so the client shortens `waitMs`.
       if (call.bringsItems) call.shortenWait(nowMs);
       call.state = "queued";
       call.bytesInFlight = 0;
-      if (hasLeader) this.outbox.add(call);
+      if (hasLeader) this.#transmit(call);
     }
     if (!hasLeader) {
       this.outage.connectedWithoutLeader();
-      for (const call of this.calls.numbered()) if (!isOrdered(call)) this.outbox.add(call);
+      for (const call of calls) if (!isOrdered(call)) this.#transmit(call);
     }
     // Restart streams in the same frame as the resent calls, because a watch must see the writes
     // that were issued before the watch.

@@ -9,6 +9,7 @@ import type { Platform } from "../platform.js";
 import { packable } from "../protocol/codec.js";
 import { type Call, type Fields, SETTLE } from "./call.js";
 import { Dispatcher } from "./dispatcher.js";
+import { EarlierLeases } from "./earlier-leases.js";
 import {
   historyGone,
   notEncodable,
@@ -25,6 +26,7 @@ export class Requests {
   readonly #link: Link;
   readonly #dispatcher: Dispatcher;
   readonly #responses: Responses;
+  readonly #earlierLeases: EarlierLeases;
   #closed: HoldfastError | null = null;
 
   constructor(platform: Platform, link: Link, watcher: RequestsWatcher) {
@@ -34,6 +36,12 @@ export class Requests {
       checkTimeouts(this.#dispatcher, nowMs),
     );
     this.#responses = new Responses(platform, this.#dispatcher, watcher);
+    this.#earlierLeases = new EarlierLeases({
+      run: check => void this.run(check, Number.POSITIVE_INFINITY, undefined).catch(() => {}),
+      send: call => this.#dispatcher.outbox.add(call),
+      reject: ({ id }, error) => this.receive([{ id, error }]),
+    });
+    this.#dispatcher.intercept = call => this.#earlierLeases.holds(call);
   }
 
   /** The listener for `lost`, `leaseEnded`, `itemLost` and `yield` events. */
@@ -197,11 +205,17 @@ export class Requests {
     this.#dispatcher.sinks.remove(sink);
   }
 
+  /** Called for each lease that the current cluster grants. */
+  noteLease(lease: string): void {
+    this.#earlierLeases.granted(lease);
+  }
+
   /**
    * Drops the pending releases on `lease`. The releases are unnecessary because the lease has
    * ended.
    */
   forgetLease(lease: string): void {
+    this.#earlierLeases.ended(lease);
     for (const call of this.#dispatcher.calls.all()) {
       if (call.lease !== lease || call.bringsItems) continue;
       if (call.settled) this.#dispatcher.drop(call);
@@ -294,18 +308,14 @@ export class Requests {
   /**
    * Called when the endpoints turn out to belong to a different cluster. The outcome of the
    * requests that were already sent will remain unknown, and streams cannot be resumed. A waiting
-   * request is resent, because it can have no effect that outlasts its lease. An unsent release or
-   * result fails unless the cluster knows its lease, as a restored cluster does. In an unrelated
-   * cluster, its key or token may belong to another holder.
+   * request is resent, because it can have no effect that outlasts its lease.
    */
-  markOutcomesUnknown(knownLeases: ReadonlySet<string>): void {
+  markOutcomesUnknown(): void {
     const why = "the endpoints now belong to another cluster";
-    for (const call of this.#dispatcher.calls.all()) {
-      if (call.policy.isQueued === true && call.lease !== "") continue;
-      const namesHold = call.lease !== "" && call.undo === null && call.op !== "lease.revoke";
-      if (call.mayHaveTakenEffect || (namesHold && !knownLeases.has(call.lease)))
+    this.#earlierLeases.clusterChanged();
+    for (const call of this.#dispatcher.calls.all())
+      if (call.mayHaveTakenEffect && (call.policy.isQueued !== true || call.lease === ""))
         this.fail(call, outcomeUnknown(call, why));
-    }
     this.#dispatcher.sinks.otherCluster(historyGone(why));
   }
 

@@ -12,7 +12,7 @@ import type { Policy } from "../connection/policy.js";
 import type { KeepAlive, Renewal } from "../connection/renewal.js";
 import { type HoldfastError, LockLostError, lossReason } from "../errors.js";
 import type { Platform } from "../platform.js";
-import { blameOf, fieldsOf, isFields, isTtlMs, listOf } from "../protocol/parse.js";
+import { blameOf, fieldsOf, isTtlMs, listOf } from "../protocol/parse.js";
 import { textOf } from "../protocol/text.js";
 import { Call, type Fields, GRANT_CHECK, KEEPALIVE, RELEASE } from "../request/call.js";
 import type { Requests } from "../request/requests.js";
@@ -77,6 +77,7 @@ export class LeaseKeepAlive {
   add(lease: Lease): void {
     if (this.#leases.size === 0) this.#stampedAtMs = lease.keptAliveAtMs;
     this.#leases.set(lease.id, lease);
+    this.#requests.noteLease(lease.id);
     lease.deadlines.onDue = atMs => {
       if (!lease.hasEnded) this.#deadlines.add(atMs, this.#platform.monotonicMs());
     };
@@ -389,11 +390,4 @@ const passesOnAtMs = (lease: Lease): number =>
 
 function nothing(): void {
   // The response is not needed.
-}
-
-/** Returns the client's leases of which the cluster has a record, even if they have ended. */
-export function knownLeases(welcome: Welcome): ReadonlySet<string> {
-  const statuses = listOf(welcome.leases, "the welcome's leases");
-  const known = statuses.filter(({ ended }) => !isFields(ended) || ended.reason !== "forgotten");
-  return new Set(known.map(({ lease }) => String(lease)));
 }

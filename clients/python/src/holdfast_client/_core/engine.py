@@ -29,14 +29,6 @@ STARTING_MS = 1000
 USUAL_TIMEOUT_MS = 10_000
 
 
-def _known_leases(welcome: Fields) -> set[str]:
-    return {
-        str(status.get("lease"))
-        for status in welcome.get("leases") or []
-        if (status.get("ended") or {}).get("reason") != "forgotten"
-    }
-
-
 class Engine:
     """`is_guess` means that no endpoints were configured, so there may be no cluster at all."""
 
@@ -128,7 +120,7 @@ class Engine:
         cluster = str(welcome.get("clusterId"))
         if self._cluster not in (None, cluster):
             log.warning("the endpoints now belong to a different cluster: %s", cluster)
-            self.requests.doubt_all(_known_leases(welcome))
+            self.requests.doubt_all()
             self.streams.other_cluster()
         self._cluster = cluster
         is_serving = welcome.get("leader") is not None and welcome.get("serving") is not False

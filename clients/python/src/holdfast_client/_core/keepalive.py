@@ -56,6 +56,7 @@ class KeepAlive:
         if not self._leases:
             self._stamped_at = lease.kept_alive_at
         self._leases[lease.id] = lease
+        self._requests.earlier_leases.granted(lease.id)
         lease.deadlines.on_due = lambda at: None if lease.has_ended else self._timer.add(at)
         self._timer.add(self._platform.now() + READ_CLOCK_MS)
         self._timer.add(self._due(lease))

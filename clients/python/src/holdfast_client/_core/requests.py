@@ -6,11 +6,11 @@ It assigns ids, retries after a lost connection or a temporary failure, and enfo
 from __future__ import annotations
 
 import math
-from collections.abc import Container
 from typing import Callable
 
 from ..errors import TRANSIENT, HoldfastError, Unavailable, error_from
 from .call import KEEPALIVE, RELEASE, STREAM, Call, State
+from .earlier_leases import EarlierLeases
 from .failures import out_of_time, outcome_unknown, rejected_in_doubt, wait_over
 from .link import Link
 from .open_calls import OpenCalls
@@ -77,6 +77,9 @@ class Requests:
         self._calls = OpenCalls()
         self._outbox = Outbox(platform, link, lambda: self._calls.lowest, self.fail)
         self._deadlines = DeadlineTimer(platform, self._look)
+        self.earlier_leases = EarlierLeases(
+            lambda check: self.run(check, FOREVER), self._outbox.add, self._refused
+        )
         self._closed: HoldfastError | None = None
         #: Set while a write waits to be retried. Later writes queue behind it.
         self._stalled = False
@@ -179,6 +182,7 @@ class Requests:
 
     def forget_lease(self, lease: str) -> None:
         """Drops the background releases on a lease that has ended, which are no longer needed."""
+        self.earlier_leases.ended(lease)
         for call in self._calls.all():
             if call.lease != lease or call.undo is not None:
                 continue
@@ -198,17 +202,15 @@ class Requests:
             if call.limit <= limit_ms and not call.may_have_effect:
                 self.give_up(call, error)
 
-    def doubt_all(self, known_leases: Container[str]) -> None:
+    def doubt_all(self) -> None:
         """Fails the writes in flight, because the endpoints now belong to a different cluster.
 
-        A waiting request is resent, because it can have no effect that outlasts its lease. An
-        unsent release or result fails unless the cluster knows its lease, as a restored cluster
-        does. In an unrelated cluster, its key or token may belong to another holder.
+        A waiting request is resent, because it can have no effect that outlasts its lease.
         """
         why = "the endpoints now belong to a different cluster"
+        self.earlier_leases.cluster_changed()
         for call in self._calls.all():
-            is_foreign = call.lease and call.lease not in known_leases and call.undo is None
-            if (call.may_have_effect or is_foreign) and not (call.policy.is_queued and call.lease):
+            if call.may_have_effect and not (call.policy.is_queued and call.lease):
                 self.fail(call, outcome_unknown(call, why))
 
     def close(self, error: HoldfastError) -> None:
@@ -298,7 +300,8 @@ class Requests:
 
     def _put(self, call: Call, is_alone: bool = False) -> None:
         call.state = State.QUEUED
-        self._outbox.add(call, is_alone)
+        if not self.earlier_leases.holds(call):
+            self._outbox.add(call, is_alone)
 
     # Responses.
 

@@ -59,6 +59,7 @@ final class Call implements AutoCloseable {
   private final Map<String, String> problems = new LinkedHashMap<>();
   private volatile CountDownLatch cancelled = new CountDownLatch(1);
   private volatile HttpConnection connection;
+  private Lease endsHoldOn;
   private boolean mayHaveApplied;
   private int timeouts;
   private long sentAtMs;
@@ -96,6 +97,12 @@ final class Call implements AutoCloseable {
       long leftMs = untilMs - Clock.now();
       long timeoutMs = isSentOnce ? leftMs : waitMs + transferMs + patience(patienceMs);
       try {
+        if (endsHoldOn != null && (failures > 1 || endsHoldOn.isInDoubt())) {
+          if (!isLeaseKnown(leftMs)) {
+            return forgottenHold();
+          }
+          leftMs = Math.max(untilMs - Clock.now(), 1);
+        }
         return attempt(body, Math.min(timeoutMs, leftMs));
       } catch (HoldfastException e) {
         if (!e.isTemporary()) {
@@ -111,6 +118,45 @@ final class Call implements AutoCloseable {
         cancelled.await(pauseMs, MILLISECONDS);
       }
     }
+  }
+
+  /** Marks the request as the release or the result of a hold on the lease. */
+  void endsHoldOn(Lease lease) {
+    endsHoldOn = lease;
+  }
+
+  /**
+   * After an outage, the endpoints may belong to a new, empty cluster. Such a cluster reuses keys
+   * and tokens, so the request could end another client's hold. A restored cluster knows the lease.
+   */
+  private boolean isLeaseKnown(long leftMs) throws InterruptedException {
+    try (var check = new Call(transport, "lease.get")) {
+      try {
+        byte[] body = Json.write(Map.of("lease", endsHoldOn.id));
+        check.attempt(body, Math.min(patience(patienceMs), leftMs));
+        return true;
+      } catch (HoldfastException e) {
+        timeouts += check.timeouts;
+        problems.putAll(check.problems);
+        if (e.isTemporary()) {
+          throw failure(e.code(), e.getMessage(), e).asTemporary();
+        }
+        return !e.is("NO_SUCH_LEASE");
+      }
+    }
+  }
+
+  /** Returns or throws what a cluster reports for a hold that it does not know. */
+  private Fields forgottenHold() {
+    Fields ended = Fields.of("reason", "forgotten");
+    if (operation.equals("lock.release")) {
+      return Fields.of("released", false).with("ended", ended.map());
+    }
+    Fields error =
+        Fields.of("code", operation.startsWith("queue.") ? "NOT_CLAIMED" : "NOT_HELD")
+            .with("message", "the cluster does not know the lease")
+            .with("details", ended.map());
+    throw HoldfastException.of(operation, error, mayHaveApplied, false);
   }
 
   /** Grows with each timeout, because the nodes may all be slow rather than dead. */

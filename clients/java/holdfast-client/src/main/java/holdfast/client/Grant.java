@@ -124,7 +124,8 @@ final class Grant extends BaseHold implements Leadership {
     long untilMs =
         Math.min(now + core.settings.timeoutMs(), Math.max(state.lease.expiresAtMs(), now + 1000));
     try {
-      Fields response = core.transport.settle("lock.release", Fields.of("key", key()), untilMs);
+      Fields response =
+          core.transport.endHold(state.lease, "lock.release", Fields.of("key", key()), untilMs);
       return response.flag("released") ? null : Loss.reported(name(), response.object("ended"));
     } catch (HoldfastException e) {
       if (!e.is("CLOSED")) {

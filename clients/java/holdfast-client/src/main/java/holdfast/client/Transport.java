@@ -68,7 +68,13 @@ final class Transport implements Route {
 
   /** Makes a call that gives something up, and must therefore succeed on an interrupted thread. */
   Fields settle(String operation, Fields params, long untilMs) {
+    return endHold(null, operation, params, untilMs);
+  }
+
+  /** Like {@link #settle}, for the release or the result of a hold on the lease. */
+  Fields endHold(Lease lease, String operation, Fields params, long untilMs) {
     try (var call = new Call(this, operation)) {
+      call.endsHoldOn(lease);
       return Threads.uninterruptibly(() -> call.send(params, 0, untilMs));
     }
   }

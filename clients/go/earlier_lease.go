@@ -1,0 +1,39 @@
+package holdfast
+
+import (
+	"encoding/json"
+	"strings"
+)
+
+// checksEarlierLease reports whether k must wait for a check, which it then starts. That applies to
+// a result whose lease came from an earlier cluster at the same endpoints. A restored cluster knows
+// the lease, and accepts the result. A new, empty cluster reuses keys and tokens, so the result
+// could end another client's claim there.
+func (c *Client) checksEarlierLease(k *call) bool {
+	if !k.is(persistent) || k.lease == nil || k.lease.cluster == c.link.cluster {
+		return false
+	}
+	check := newCall("lease.get", fields{"lease": k.lease.id}, perConnection)
+	check.then = func(_ json.RawMessage, err *Error) *Error {
+		switch {
+		case k.state != unsent || c.link.conn == nil || err != nil && err.Code == "UNAVAILABLE":
+			// The check has ended with its connection, and the next connection asks again.
+		case err != nil && err.Code == "NO_SUCH_LEASE":
+			c.finish(k, nil, k.failure(unknownHold(k.op)))
+		default:
+			c.enqueue(k)
+		}
+		return nil
+	}
+	c.start(check, never)
+	return true
+}
+
+// unknownHold returns the error that a cluster reports for a hold that it does not know.
+func unknownHold(op string) *Error {
+	const message = "the endpoints now belong to another cluster, which does not know the lease"
+	if strings.HasPrefix(op, "queue.") || op == "kv.txn" {
+		return &Error{Op: op, Code: "NOT_CLAIMED", Message: message}
+	}
+	return &Error{Op: op, Code: "NOT_HELD", Message: message}
+}
