@@ -160,3 +160,23 @@ test.each([true, false])("another cluster gets an ack if it knows the lease: %s"
   await cluster.outcome(lock.run(() => {}));
   expect(cluster.node.of("lease.get")).toHaveLength(1);
 });
+
+test("a revocation does not overtake an ack that waits for the check of its lease", async () => {
+  const { items } = await claiming();
+  const order: string[] = [];
+  cluster.scripts["lease.get"] = request => cluster.loop.after(5, () => request.ok({}));
+  for (const op of ["queue.ack", "lease.revoke"] as const)
+    cluster.scripts[op] = request => {
+      order.push(op);
+      request.ok({});
+    };
+  const ttlMs = Number(cluster.node.last("lease.grant").params.ttlMs);
+  outage();
+  await cluster.settle();
+  watchFate(items[0]?.ack({ timeoutMs: Number.POSITIVE_INFINITY }) as Promise<void>);
+  await cluster.advance(ttlMs + 1000);
+  cluster.node.welcome = { clusterId: "c2" };
+  cluster.node.isDown = false;
+  await cluster.advance(10_000);
+  expect(order).toEqual(["queue.ack", "lease.revoke"]);
+});

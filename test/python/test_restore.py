@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import pytest
 from granting_node import LAST_REQUESTS
-from work_forms import CONTINUES, NOT_OFFERED, each_form, result_of
+from work_forms import CONTINUES, NOT_OFFERED, TTL, each_form, result_of
 
 from holdfast_client import OutcomeUnknown
 
@@ -151,3 +151,18 @@ def test_the_leases_of_the_new_cluster_need_no_check(work):
     work.start("lock")
     work.finish()
     assert (work.result, work.node.of("lease.get")) == (True, [])
+
+
+def test_a_revocation_does_not_overtake_a_result_that_waits_for_the_check_of_its_lease(work):
+    work.start("claimed run")
+    work.node.is_silent = True
+    work.node.disconnect()
+    work.time.advance(0.1)
+    work.finish()
+    work.time.advance(TTL + 1)
+    work.node.is_silent = False
+    work.node.restore()
+    work.time.advance(5)
+    sent = work.node.sent()
+    assert sent.startswith("slot.finish done")
+    assert "lease.revoke" in sent

@@ -13,8 +13,8 @@ export interface EarlierLeasesOwner {
   reject(call: Call, error: Fields): void;
 }
 
-const endsHold = ({ lease, undo, op }: Call): boolean =>
-  lease !== "" && undo === null && op !== "lease.revoke";
+/** A revocation is checked too, because it would otherwise overtake the results on its lease. */
+const endsHold = ({ lease, undo }: Call): boolean => lease !== "" && undo === null;
 
 function codeFor(op: string): string {
   if (op.startsWith("queue.") || op === "kv.txn") return "NOT_CLAIMED";

@@ -76,6 +76,8 @@ class KeepAlive:
             return
         self.end(lease, "revoked", cause)
         call = Call("lease.revoke", {"lease": lease.id}, lambda _ok, _error: done(), RELEASE)
+        # In another cluster, the call then stays behind the results that wait for a check.
+        call.lease = lease.id
         # By then, the lease has expired anyway.
         call.pointless_at = self._platform.now() + lease.ttl
         self._requests.run(call, lease.ttl)
