@@ -45,8 +45,8 @@ export const CLIENT: readonly Bug[] = [
   {
     name: "a retry has a new request id",
     file: "clients/typescript/dist/core/request/dispatcher.js",
-    find: "for (const call of this.calls.numbered()) {",
-    replace: `for (const call of [...this.calls.numbered()]) {
+    find: "for (const call of calls) {",
+    replace: `for (const call of calls) {
             this.calls.renumber(call);`,
     withinSeeds: 10,
     why: "a request whose response was lost takes effect twice",
