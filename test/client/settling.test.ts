@@ -1,6 +1,6 @@
 /** Releases and acknowledgements in an outage: what their errors say is true. */
 import { afterEach, describe, expect, test } from "vitest";
-import { OutcomeUnknownError } from "../../clients/typescript/core/index.js";
+import { type Item, OutcomeUnknownError } from "../../clients/typescript/core/index.js";
 import { Cluster, type FakeRequest, watchFate } from "./cluster.js";
 
 let cluster = new Cluster();
@@ -124,23 +124,87 @@ describe("acknowledgements whose answers are lost with the connection", () => {
   });
 });
 
-test.each([
-  { afterMs: 2000, code: "NO_SUCH_LEASE", outcomes: ["retry"] },
-  { afterMs: 2000, code: "NOT_CLAIMED", outcomes: [] },
-  { afterMs: 0, code: "NO_SUCH_LEASE", outcomes: [] },
-] as const)("an item is retried if no caller learns that its ack was rejected: %j", async row => {
-  const { items } = await claiming();
-  cluster.scripts["queue.ack"] = () => {};
-  watchFate(items[0]?.ack({ timeoutMs: 1000 }) as Promise<void>);
-  await cluster.advance(row.afterMs);
-  cluster.node.last("queue.ack").fail(row.code);
-  await cluster.settle();
-  expect(cluster.node.of("queue.nack").map(({ params }) => params.outcome)).toEqual(row.outcomes);
-  // An item that was given up must not count as claimed after another attempt.
-  if (row.outcomes.length === 0) return;
-  watchFate(items[0]?.ack() as Promise<void>);
-  await cluster.settle();
-  expect(items[0]?.remainingMs).toBe(0);
+describe("an ack that is rejected after its timeout", () => {
+  const put = [{ key: "a", value: "b" }];
+  const nacks = () => cluster.node.of("queue.nack").map(({ params }) => params.outcome);
+
+  async function rejectAck(code: "NO_SUCH_LEASE" | "NOT_CLAIMED" = "NO_SUCH_LEASE", at = -1) {
+    cluster.node.of("queue.ack").at(at)?.fail(code);
+    await cluster.settle();
+  }
+
+  /** Starts a worker whose handler has given up its ack, and runs until `end` is called. */
+  async function handling() {
+    cluster = new Cluster();
+    const items = [itemOf(1)];
+    cluster.scripts["queue.claim"] = request => {
+      if (items.length > 0) request.ok({ items: items.splice(0) });
+    };
+    cluster.scripts["queue.ack"] = () => {};
+    cluster.scripts["queue.nack"] = request => request.ok({});
+    const handled: Item<unknown>[] = [];
+    let finish = () => {};
+    const queue = cluster.connect().queue("jobs");
+    const handler = async (item: Item<unknown>) => {
+      handled.push(item);
+      await item.ack({ put, timeoutMs: 1000 }).catch(() => {});
+      await new Promise<void>(resolve => {
+        finish = resolve;
+      });
+    };
+    watchFate(queue.work(handler));
+    await cluster.advance(2000);
+    const end = () => {
+      finish();
+      return cluster.settle();
+    };
+    return { item: handled[0] as Item<unknown>, end };
+  }
+
+  test("can be corrected by the caller of claim()", async () => {
+    const item = (await claiming()).items[0] as Item<unknown>;
+    cluster.scripts["queue.ack"] = () => {};
+    watchFate(item.ack({ put, timeoutMs: 1000 }));
+    await cluster.advance(2000);
+    await rejectAck();
+    await expect(cluster.outcome(item.ack({ put }))).rejects.toThrow();
+    cluster.scripts["queue.ack"] = request => request.ok({});
+    await cluster.outcome(item.ack());
+    expect(cluster.node.of("queue.ack")).toHaveLength(2);
+    expect(nacks()).toEqual([]);
+  });
+
+  test("fails the attempt when the handler ends", async () => {
+    const { end } = await handling();
+    await rejectAck();
+    expect(nacks()).toEqual([]);
+    await end();
+    expect(nacks()).toEqual(["retry"]);
+  });
+
+  test.each([
+    ["NO_SUCH_LEASE", ["retry"]],
+    ["NOT_CLAIMED", []],
+  ] as const)("with %s after the handler has ended causes the nacks %j", async (code, outcomes) => {
+    const { item, end } = await handling();
+    await end();
+    await rejectAck(code);
+    expect(nacks()).toEqual(outcomes);
+    // An item that was given up must not count as claimed after another attempt.
+    watchFate(item.ack());
+    await cluster.settle();
+    expect(item.remainingMs).toBe(0);
+  });
+
+  test.each(["before", "after"])("%s the handler's corrected ack causes no nack", async when => {
+    const { item, end } = await handling();
+    if (when === "before") await rejectAck();
+    watchFate(item.ack({ put: [{ key: "a", value: "c" }], timeoutMs: 1000 }));
+    await cluster.advance(2000);
+    if (when === "after") await rejectAck("NO_SUCH_LEASE", 0);
+    await end();
+    expect(nacks()).toEqual([]);
+  });
 });
 
 test.each([true, false])("another cluster gets an ack if it knows the lease: %s", async knows => {

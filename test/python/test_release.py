@@ -115,21 +115,62 @@ def test_an_unwanted_grant_on_an_ended_lease_is_given_back_for_one_ttl(work):
     assert not is_resent(work, "lock.release")
 
 
-@pytest.mark.parametrize(
-    ("seconds", "code", "sent"),
-    [(12, "NO_SUCH_LEASE", "queue.nack retry"), (12, "NOT_CLAIMED", ""), (0, "NO_SUCH_LEASE", "")],
-)
-def test_an_item_is_retried_if_no_caller_learns_that_its_ack_was_rejected(
-    work, seconds, code, sent
-):
+def ack_without_response(work):
+    """Lets an `ack` of the current item time out."""
     work.node.unanswered = {"queue.ack"}
-    work.start("claimed item")
-    work.finish()
-    work.time.advance(seconds)
+    acked = work.call(lambda: work.held.ack(timeout=1))
+    work.time.advance(2)
+    assert isinstance(acked.exception(0), HoldfastError)
     work.node.sent()
-    work.node.reject(work.node.of("queue.ack")[-1], code)
+
+
+def reject_ack(work, code="NO_SUCH_LEASE", at=-1):
+    work.node.reject(work.node.of("queue.ack")[at], code)
     work.time.settle()
-    assert work.node.sent() == sent
+
+
+def nacks(work):
+    return len(work.node.of("queue.nack"))
+
+
+def test_the_caller_of_claim_can_correct_an_ack_that_was_rejected_after_its_timeout(work):
+    work.start("claimed item")
+    ack_without_response(work)
+    reject_ack(work)
+    work.node.unanswered = set()
+    work.finish()
+    assert (work.node.sent(), work.result) == ("queue.ack", None)
+
+
+def test_an_ack_that_was_rejected_after_its_timeout_fails_the_attempt_when_the_handler_ends(work):
+    work.start("item")
+    ack_without_response(work)
+    reject_ack(work)
+    assert nacks(work) == 0
+    work.finish()
+    assert "queue.nack retry" in work.node.sent()
+
+
+@pytest.mark.parametrize(("code", "count"), [("NO_SUCH_LEASE", 1), ("NOT_CLAIMED", 0)])
+def test_an_ack_that_is_rejected_after_the_handler_has_ended_fails_the_attempt(work, code, count):
+    work.start("item")
+    ack_without_response(work)
+    work.finish()
+    reject_ack(work, code)
+    assert nacks(work) == count
+
+
+@pytest.mark.parametrize("is_rejected_first", [True, False])
+def test_a_corrected_ack_replaces_an_ack_that_was_rejected_late(work, is_rejected_first):
+    work.start("item")
+    ack_without_response(work)
+    if is_rejected_first:
+        reject_ack(work)
+    ack_without_response(work)
+    if not is_rejected_first:
+        reject_ack(work, at=0)
+    work.finish()
+    assert nacks(work) == 0
 
 
 def test_a_tick_is_released_if_its_outcome_is_not_recorded(work):

@@ -59,6 +59,9 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
   /** The `ack` or `nack` request for this item. */
   #call: Call | null = null;
   #waitingCallers = 0;
+  /** Why the cluster rejected `#call` while no caller was waiting for it. */
+  #rejection: HoldfastError | null = null;
+  #isHandlerOver = false;
   /** Why the holder was told to stop, if the reason was a deadline. */
   #missed: LockLostError | null = null;
   #isWatched = false;
@@ -291,16 +294,30 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
     call.lease = this.#lease.id;
     call.keepsOutcome = true;
     call.recover = error => {
-      if (this.#waitingCallers === 0 && error.code !== "NOT_CLAIMED") this.#failUnattended(error);
+      const isUnattended = this.#waitingCallers === 0 && this.#call === call;
+      if (isUnattended && error.code !== "NOT_CLAIMED") this.#rejectedLate(error);
       return false;
     };
     this.#call = call;
+    this.#rejection = null;
     return this.#context.run(call, options);
   }
 
-  /** No caller is waiting to learn of the rejection, so the item would otherwise stay claimed. */
-  #failUnattended({ message }: HoldfastError): void {
-    this.#context.log.incident(`the outcome of ${this.description} was rejected: ${message}`);
+  /** A worker's handler has ended after settling the item, and can no longer correct the result. */
+  handlerEnded(): void {
+    this.#isHandlerOver = true;
+    if (this.#rejection !== null) this.#failAttempt(this.#rejection);
+  }
+
+  /** The item stays claimed while its caller can still learn of the rejection and correct it. */
+  #rejectedLate(error: HoldfastError): void {
+    this.#context.log.incident(`the outcome of ${this.description} was rejected: ${error.message}`);
+    this.#rejection = error;
+    if (this.#isHandlerOver) this.#failAttempt(error);
+  }
+
+  /** The item would otherwise stay claimed for as long as the worker runs. */
+  #failAttempt({ message }: HoldfastError): void {
     // Another worker can now claim the item, so a later call must not take it for claimed.
     this.isLost = true;
     this.#call = null;

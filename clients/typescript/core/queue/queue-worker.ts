@@ -301,7 +301,7 @@ export class QueueWorker<T> {
     hasStarted: boolean,
   ): Promise<void> {
     const timeoutMs = Number.POSITIVE_INFINITY;
-    if (item.isSettled) return;
+    if (item.isSettled) return item.handlerEnded();
     // The cluster would end an overdue claim too, but without storing the cause.
     if (item.isLost && failure !== null) return item.isOverdue ? item.surrender() : undefined;
     if (kind === "done") return item.ack({ timeoutMs });

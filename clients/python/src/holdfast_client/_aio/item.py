@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from functools import partial
 from typing import Any, Generic
 
 from .._core.call import RELEASE, SETTLE, Call
@@ -23,7 +24,9 @@ UNPROVEN = "the worker's lease was not renewed in time"
 
 
 class Item(Tenancy, Generic[V]):
-    _internal = "give_back give_back_unused is_released is_settled is_started stop_error"
+    _internal = (
+        "give_back give_back_unused handler_ended is_released is_settled is_started stop_error"
+    )
     _what = "the item"
     _lost_code = "NOT_CLAIMED"
 
@@ -46,6 +49,10 @@ class Item(Tenancy, Generic[V]):
         #: True once a worker has passed the item to its handler.
         self.is_started = False
         self._stated_limit = FOREVER
+        self._results_sent = 0
+        #: Why the cluster rejected the latest result after its caller had stopped waiting.
+        self._rejection: HoldfastError | None = None
+        self._is_handler_over = False
         if not lease.has_ended:
             lease.items[self.token] = (queue, self)
 
@@ -187,11 +194,23 @@ class Item(Tenancy, Generic[V]):
         self._lease.leave()
         self._context.engine.keepalive.tidy(self._lease)
 
-    def _fail_unattended(self, error: HoldfastError) -> None:
-        """The caller cannot learn of the rejection, so the item would otherwise stay claimed."""
-        if error.code == "NOT_CLAIMED":
+    def handler_ended(self) -> None:
+        """A worker's handler has ended after settling the item, and cannot correct the result."""
+        self._is_handler_over = True
+        if self._rejection is not None:
+            self._fail_attempt(self._rejection)
+
+    def _rejected_late(self, number: int, error: HoldfastError) -> None:
+        """The item stays claimed while its caller can still send a corrected result."""
+        if error.code == "NOT_CLAIMED" or number != self._results_sent:
             return
         log.warning("%s: its outcome could not be recorded: %s", self, error)
+        self._rejection = error
+        if self._is_handler_over:
+            self._fail_attempt(error)
+
+    def _fail_attempt(self, error: HoldfastError) -> None:
+        """The item would otherwise stay claimed for as long as the worker runs."""
         params = {"name": self.queue, "token": self.token, "error": clipped(error.message)}
         call = Call("queue.nack", {**params, "outcome": "retry"}, lambda _ok, _error: None, RELEASE)
         self._context.engine.keepalive.release(call, self._lease)
@@ -207,7 +226,9 @@ class Item(Tenancy, Generic[V]):
         call.lease = self._lease.id
         self._lease.waits += 1
         call.on_removed = self._leave_soon
-        call.on_late_rejection = self._fail_unattended
+        self._results_sent += 1
+        self._rejection = None
+        call.on_late_rejection = partial(self._rejected_late, self._results_sent)
         try:
             await self._context.run(call, self._context.timeout_ms(timeout), nothing)
             self._lease.deadlines.forget(self)

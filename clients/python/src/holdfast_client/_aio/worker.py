@@ -194,6 +194,7 @@ class Worker(BaseWorker[tuple[Item, Attempt]]):
             self._stuck.remove(task)
             self._change.set()
         if item.is_settled:
+            item.handler_ended()
             if error is not None:
                 self._report(error, item, "the handler failed after settling the item")
         elif kind == "done":
