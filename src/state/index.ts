@@ -25,6 +25,7 @@ export { BASE_ENTRY_FORMAT, ENTRY_FORMAT } from "./command/number.js";
 export * from "./command/result.js";
 export { COMMANDS, checkPermission, estimateWork, newerOption } from "./command/table.js";
 export type { StateCounters } from "./counters.js";
+export { hasStoredResponse } from "./dedup/read.js";
 export { type Usual, usualOf } from "./diagnosis/durations.js";
 export { type Expectation, expectationOf } from "./diagnosis/expectations.js";
 export { muteKey, muteOf } from "./diagnosis/mutes.js";

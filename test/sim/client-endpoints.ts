@@ -34,6 +34,7 @@ export interface PlainCall {
   readonly params: Record<string, unknown>;
   readonly key?: string;
   readonly request?: { readonly client: string; readonly number: number; readonly low: number };
+  readonly knownLease?: string;
   /** The node assigns a request id, as it does for etcd's clients. */
   readonly numbered?: boolean;
   /** Who calls, in a cluster that has users. Absent: somebody who may do everything. */
@@ -94,7 +95,8 @@ export function serveCall(connection: Connection, replica: Replica, hasUsers: bo
       key = call.key;
       calls = replica.coordinator.connect(null, { numbersRequests: call.numbered === true });
       const byNumber = call.request === undefined ? {} : { request: call.request };
-      const context = key === undefined ? byNumber : { idempotencyKey: key };
+      const id = key === undefined ? byNumber : { idempotencyKey: key };
+      const context = call.knownLease === undefined ? id : { ...id, knownLease: call.knownLease };
       const serve = (): void =>
         void calls?.call(call.op, call.params as never, context, (outcome: Outcome) => {
           answered = true;

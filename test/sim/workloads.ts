@@ -21,6 +21,7 @@ import { lockCycles } from "./holders.js";
 import { invoices } from "./invoices.js";
 import { jobOperators } from "./job-operators.js";
 import { jobAdministrators, jobWorkers } from "./job-workers.js";
+import { knownLeases } from "./known-leases.js";
 import { lateEnabling } from "./late-enabling.js";
 import { multiLocks } from "./multi-locks.js";
 import { oneLease } from "./one-lease.js";
@@ -87,6 +88,7 @@ const RARE = {
   users: { oneIn: 8, parts: times(2, "user", users) },
   lateEnabling: { oneIn: 16, parts: times(1, "enabler", lateEnabling) },
   directories: { oneIn: 8, parts: times(2, "tree", directories) },
+  knownLeases: { oneIn: 16, parts: times(2, "known", knownLeases) },
   poisonings: { oneIn: 16, parts: times(1, "poison", poisonings) },
   suspended: { oneIn: 8, parts: times(2, "suspended", suspendedHolders) },
   deadlines: {

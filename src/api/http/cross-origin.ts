@@ -33,7 +33,8 @@ export function preflight(reply: FastifyReply): void {
     .header("access-control-allow-methods", "GET, HEAD, PUT, POST, DELETE")
     .header(
       "access-control-allow-headers",
-      "authorization, content-type, accept, if-match, if-none-match, idempotency-key, last-event-id",
+      "authorization, content-type, accept, if-match, if-none-match, idempotency-key, " +
+        "last-event-id, holdfast-known-lease",
     )
     .header("access-control-max-age", "600")
     .send();

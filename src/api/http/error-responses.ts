@@ -9,6 +9,7 @@ import {
 } from "holdfast-protocol";
 import { COMMON_ERRORS, OPERATIONS, WRITE_ERRORS } from "holdfast-protocol/schemas";
 import { CLIENT_FORM } from "../calls/validation.js";
+import { checksLease } from "./known-lease.js";
 
 type Json = Record<string, unknown>;
 
@@ -63,12 +64,14 @@ export const errorContent = {
 /** Lists all errors that an operation can return over HTTP. `more` adds route-specific errors. */
 export function errorResponses(name: OperationName, more: readonly ErrorCode[] = []): Json {
   const write = keepsAnswers(name) ? WRITE_ERRORS : [];
+  const lease: ErrorCode[] = checksLease(name) ? ["NO_SUCH_LEASE"] : [];
   const { errors } = OPERATIONS[name];
   const byStatus = new Map<string, ErrorCode[]>();
   for (const code of new Set([
     ...errors,
     ...COMMON_ERRORS,
     ...write,
+    ...lease,
     ...TRANSPORT_ERRORS,
     ...more,
   ])) {

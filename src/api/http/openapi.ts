@@ -5,6 +5,7 @@
 import { ERRORS, OPERATION_NAMES, OPERATION_TABLE, type OperationName } from "holdfast-protocol";
 import { OPERATIONS } from "holdfast-protocol/schemas";
 import { errorResponses, idempotencyKey, keepsAnswers, requestNumber } from "./error-responses.js";
+import { checksLease, knownLeaseHeader } from "./known-lease.js";
 import { answersGet } from "./operations.js";
 import { operationPath } from "./path.js";
 import { resourcePaths } from "./resource-paths.js";
@@ -60,11 +61,12 @@ const goName = (name: string): string =>
   `${name.replace(/(?:^|\.)(.)/g, (_all, first: string) => first.toUpperCase())}Request`;
 
 function pathItem(name: OperationName): Json {
+  const lease = checksLease(name) ? [knownLeaseHeader] : [];
   const post = {
     operationId: name,
     tags: [name.slice(0, name.indexOf("."))],
     summary: OPERATIONS[name].description,
-    ...(keepsAnswers(name) ? { parameters: [idempotencyKey, ...requestNumber] } : {}),
+    ...(keepsAnswers(name) ? { parameters: [idempotencyKey, ...requestNumber, ...lease] } : {}),
     requestBody: { content: json({ $ref: `#/components/schemas/${name}.params` }) },
     responses: responsesOf(name),
   };

@@ -1,6 +1,7 @@
 /** The paths of the OpenAPI document that are not generated from the registry. */
 import { OPERATIONS } from "holdfast-protocol/schemas";
 import { errorContent, errorResponses, idempotencyKey } from "./error-responses.js";
+import { knownLeaseHeader } from "./known-lease.js";
 import { jsonSchema } from "./schema-document.js";
 
 type Json = Record<string, unknown>;
@@ -64,6 +65,7 @@ const keyPath = {
       ...query("kv.put", ["key", "value", "keepValue"]),
       ...conditions,
       idempotencyKey,
+      knownLeaseHeader,
     ],
     requestBody: { content: raw },
     responses: {
@@ -98,6 +100,7 @@ const keyPath = {
       ...query("kv.delete", ["key", "prefix", "rangeEnd", "toEnd"]),
       ...conditions,
       idempotencyKey,
+      knownLeaseHeader,
     ],
     responses: {
       "200": answer("The key was deleted or did not exist.", "kv.delete.result"),
@@ -115,6 +118,7 @@ const appendPath = {
       ...query("kv.append", ["prefix", "value"]),
       ...guard,
       idempotencyKey,
+      knownLeaseHeader,
     ],
     requestBody: { content: raw },
     responses: {
@@ -134,7 +138,7 @@ const rangePath = {
   delete: {
     operationId: "deleteKeys",
     summary: "Deletes all keys of a range.",
-    parameters: [...query("kv.delete", []), ...conditions, idempotencyKey],
+    parameters: [...query("kv.delete", []), ...conditions, idempotencyKey, knownLeaseHeader],
     responses: { "200": answer("Deleted.", "kv.delete.result"), ...errorResponses("kv.delete") },
   },
 };

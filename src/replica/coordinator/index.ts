@@ -84,6 +84,11 @@ export interface CallContext {
   readonly request?: RequestIdentity;
   /** The identity of an HTTP request without a number (1 … 255 bytes). Cannot be combined with `request`. */
   readonly idempotencyKey?: string;
+  /**
+   * A lease that identifies the caller's cluster. The call fails with `NO_SUCH_LEASE` if the
+   * cluster has neither a record of this lease nor a stored response to the request.
+   */
+  readonly knownLease?: string;
   /** The account that is charged for a large result until the result has been delivered. */
   readonly account?: ClientAccount;
   /**

@@ -214,6 +214,10 @@ export class DedupTable {
     return isFound;
   }
 
+  hasAnswer(window: string, number: number): boolean {
+    return this.#byClient.get(window)?.answers.get(number) !== undefined;
+  }
+
   hasWindow(client: string): boolean {
     return this.#byClient.has(client);
   }

@@ -1,6 +1,7 @@
 /** Finds the function that serves the operation of a received call. */
 
 import { OPERATION_TABLE, type OperationName } from "holdfast-protocol";
+import { withKnownLease } from "../../features/leases/known-lease.js";
 import { reportLeaseStatus } from "../../features/leases/lease-status.js";
 import { keepAliveOnly } from "../../features/leases/operations.js";
 import { linearizable, PendingCall } from "../../kernel/calls/call.js";
@@ -129,7 +130,9 @@ function start<Name extends OperationName>(call: PendingCall<Name>): void {
     call.fail(unchecked);
     return;
   }
-  admit(call, () => OPERATIONS[operation].run(call, params));
+  const run = (): void => OPERATIONS[operation].run(call, params);
+  const { knownLease } = call.context;
+  admit(call, knownLease === undefined ? run : () => withKnownLease(call, knownLease, run));
   if (proposals.nextNumber > nextNumber) connection.lastProposal = proposals.nextNumber - 1;
 }
 
