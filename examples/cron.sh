@@ -116,6 +116,8 @@ field key && key=$REPLY
 field token && token=$REPLY
 field lease && lease=$REPLY
 say "acquired with token $token"
+# A new, empty cluster reuses keys and tokens, but does not know the lease.
+known_lease="Holdfast-Known-Lease: $lease"
 
 # ---- 2. Renew the lease ----------------------------------------------------------------------
 # The lock is guaranteed for 0.99 TTL after a successful keep-alive was sent, and COMMAND is stopped
@@ -124,7 +126,7 @@ say "acquired with token $token"
 
 release() {
   [[ -n ${keeper:-} ]] && kill "$keeper" 2>/dev/null
-  call 5000 POST /v1/lock/release --data "{\"key\":\"$key\"}"
+  call 5000 POST /v1/lock/release --header "$known_lease" --data "{\"key\":\"$key\"}"
   if [[ $status != 200 ]]; then
     say "not released ($status); the lock passes on when ${ttl_ms} ms are over"
   fi
@@ -203,10 +205,11 @@ done
 # overwrite the next holder's record.
 
 if ((code == 0)); then
-  call 5000 PUT "/v1/kv/last/$name?heldBy=$name&token=$token" --data "$EPOCHSECONDS token $token"
+  call 5000 PUT "/v1/kv/last/$name?heldBy=$name&token=$token" --header "$known_lease" \
+    --data "$EPOCHSECONDS token $token"
   case $status in
     200 | 201) ;;
-    409)
+    404 | 409)
       say "the lock was lost before the end: $body"
       exit 121
       ;;

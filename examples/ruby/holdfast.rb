@@ -67,8 +67,10 @@ module Holdfast
 
     def now = Process.clock_gettime(CLOCK)
 
-    def write(path, params, **options)
-      request_ids.with_next { |id| call(path, params, id:, **options) }
+    def write(path, params, headers: {}, **options)
+      request_ids.with_next do |id|
+        call(path, params, id: RequestId.new(id.query, id.headers.merge(headers)), **options)
+      end
     end
 
     # Sends a request, and retries it on the next node with the same ID.
@@ -102,8 +104,8 @@ module Holdfast
       end
       Hold.during(response) { |hold| yield hold, response.body["token"] }
     ensure
-      if response&.body&.key?("key") then give_up("lock/release", key: response.body["key"])
-      elsif response then give_up("lease/revoke", lease: response.body["lease"])
+      if response&.body&.key?("key") then give_up(response, "lock/release", key: response.body["key"])
+      elsif response then give_up(response, "lease/revoke", lease: response.body["lease"])
       end
     end
 
@@ -141,18 +143,20 @@ module Holdfast
       claim = { name:, token: item["token"] }
       Hold.during(response) { |hold| yield hold, item }
     rescue SignalException
-      give_up("queue/nack", **claim, outcome: "return")
+      give_up(response, "queue/nack", **claim, outcome: "return")
       raise
     rescue StandardError => error
       warn "item #{item["id"]} failed: #{error.message}"
-      give_up("queue/nack", **claim, error: error.message.byteslice(0, 1000).scrub(""))
+      give_up(response, "queue/nack", **claim, error: error.message.byteslice(0, 1000).scrub(""))
     else
-      give_up("queue/ack", **claim)
+      give_up(response, "queue/ack", **claim)
     end
 
     # Ends a hold or a wait. If the request fails, the lease expires instead.
-    def give_up(path, **params)
-      write(path, params, retry_for: TTL_MS / 1000.0)
+    def give_up(response, path, **params)
+      # A new, empty cluster reuses keys and tokens, but does not know the lease.
+      headers = { "Holdfast-Known-Lease" => response.body["lease"] }
+      write(path, params, headers:, retry_for: TTL_MS / 1000.0)
     rescue Error => error
       warn error.message
     end

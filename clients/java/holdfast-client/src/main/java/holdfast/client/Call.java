@@ -59,7 +59,7 @@ final class Call implements AutoCloseable {
   private final Map<String, String> problems = new LinkedHashMap<>();
   private volatile CountDownLatch cancelled = new CountDownLatch(1);
   private volatile HttpConnection connection;
-  private Lease endsHoldOn;
+  private String knownLease;
   private boolean mayHaveApplied;
   private int timeouts;
   private long sentAtMs;
@@ -97,12 +97,6 @@ final class Call implements AutoCloseable {
       long leftMs = untilMs - Clock.now();
       long timeoutMs = isSentOnce ? leftMs : waitMs + transferMs + patience(patienceMs);
       try {
-        if (endsHoldOn != null && (failures > 1 || endsHoldOn.isInDoubt())) {
-          if (!isLeaseKnown(leftMs)) {
-            return forgottenHold();
-          }
-          leftMs = Math.max(untilMs - Clock.now(), 1);
-        }
         return attempt(body, Math.min(timeoutMs, leftMs));
       } catch (HoldfastException e) {
         if (!e.isTemporary()) {
@@ -120,30 +114,12 @@ final class Call implements AutoCloseable {
     }
   }
 
-  /** Marks the request as the release or the result of a hold on the lease. */
-  void endsHoldOn(Lease lease) {
-    endsHoldOn = lease;
-  }
-
   /**
-   * After an outage, the endpoints may belong to a new, empty cluster. Such a cluster reuses keys
-   * and tokens, so the request could end another client's hold. A restored cluster knows the lease.
+   * Marks the request as the release or the result of a hold on the lease. A new, empty cluster
+   * reuses keys and tokens, so it must reject the request instead of ending another client's hold.
    */
-  private boolean isLeaseKnown(long leftMs) throws InterruptedException {
-    try (var check = new Call(transport, "lease.get")) {
-      try {
-        byte[] body = Json.write(Map.of("lease", endsHoldOn.id));
-        check.attempt(body, Math.min(patience(patienceMs), leftMs));
-        return true;
-      } catch (HoldfastException e) {
-        timeouts += check.timeouts;
-        problems.putAll(check.problems);
-        if (e.isTemporary()) {
-          throw failure(e.code(), e.getMessage(), e).asTemporary();
-        }
-        return !e.is("NO_SUCH_LEASE");
-      }
-    }
+  void endsHoldOn(String lease) {
+    knownLease = lease;
   }
 
   /** Returns or throws what a cluster reports for a hold that it does not know. */
@@ -226,6 +202,9 @@ final class Call implements AutoCloseable {
           : failure("INVALID_REQUEST", node + ": " + problem, null);
     }
     mayHaveApplied = couldHaveApplied || (!isRead && error.text("outcome").equals("unknown"));
+    if (knownLease != null && error.text("code").equals("NO_SUCH_LEASE")) {
+      return forgottenHold();
+    }
     throw rejection(node, error, response.asksToRetry());
   }
 
@@ -282,7 +261,8 @@ final class Call implements AutoCloseable {
       }
       mayHaveApplied = !isRead;
       sentAtMs = Clock.now();
-      HttpResponse response = used.post(path, transport.settings.credentials().header(), body);
+      String authorization = transport.settings.credentials().header();
+      HttpResponse response = used.post(path, authorization, knownLease, body);
       isReusable = response.keepsAlive();
       return response;
     } catch (IOException e) {

@@ -65,7 +65,8 @@ final class HttpConnection {
   }
 
   /** {@code authorization} may be null. */
-  HttpResponse post(String path, String authorization, byte[] body) throws IOException {
+  HttpResponse post(String path, String authorization, String knownLease, byte[] body)
+      throws IOException {
     String head =
         "POST "
             + path
@@ -74,6 +75,7 @@ final class HttpConnection {
             + ":"
             + endpoint.port()
             + (authorization == null ? "" : "\r\nAuthorization: " + authorization)
+            + (knownLease == null ? "" : "\r\nHoldfast-Known-Lease: " + knownLease)
             + "\r\nContent-Type: application/json\r\nContent-Length: "
             + body.length
             + "\r\n\r\n";

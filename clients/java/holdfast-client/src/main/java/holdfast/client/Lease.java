@@ -80,11 +80,6 @@ final class Lease {
     return end.get() == null && !isRetired;
   }
 
-  /** Whether anything suggests that the lease is gone. */
-  boolean isInDoubt() {
-    return end.get() != null || !problem.isEmpty() || Clock.now() >= expiresAtMs();
-  }
-
   void add(HoldState hold) {
     holds.add(hold);
     // The renewer may apply newer notices meanwhile, and the newest must be applied last.

@@ -72,7 +72,7 @@ final class Transport implements Route {
   }
 
   /** Like {@link #settle}, for the release or the result of a hold on the lease. */
-  Fields endHold(Lease lease, String operation, Fields params, long untilMs) {
+  Fields endHold(String lease, String operation, Fields params, long untilMs) {
     try (var call = new Call(this, operation)) {
       call.endsHoldOn(lease);
       return Threads.uninterruptibly(() -> call.send(params, 0, untilMs));

@@ -1,7 +1,6 @@
 package holdfast.client;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -21,29 +20,6 @@ class QueueOutageTest extends QueueFixture {
     assertThat(call.hold.attempt()).isEqualTo(1);
     assertThat(items().list("items")).isEmpty();
     assertThat(errors).isEmpty();
-  }
-
-  @Test
-  void doesNotRetryAResultAtAClusterThatDoesNotKnowTheLease() throws Exception {
-    start(worker());
-    var call = begin();
-    proxy.reject("queue.ack", "UNAVAILABLE");
-    proxy.reject("lease.get", "NO_SUCH_LEASE");
-    call.finish();
-    until(() -> !errors.isEmpty());
-    assertThat(errors).singleElement().isInstanceOf(LockLostException.class);
-    assertThat(proxy.requests("queue.ack")).isEqualTo(1);
-  }
-
-  @Test
-  void sendsNoResultOfALostLeaseToAClusterThatDoesNotKnowIt() throws Exception {
-    start(worker());
-    var call = begin();
-    proxy.reject("lease.get", "NO_SUCH_LEASE");
-    call.state.lease.ended(Fields.of("reason", "forgotten"));
-    assertThrows(LockLostException.class, call.hold::ack);
-    assertThat(proxy.requests("queue.ack")).isZero();
-    call.finish();
   }
 
   /** Five attempts usually take longer than the client's timeout. */

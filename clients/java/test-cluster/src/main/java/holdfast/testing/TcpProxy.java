@@ -19,7 +19,7 @@ import java.util.stream.Stream;
 
 /** A loopback proxy in front of one node, which injects network faults. */
 public final class TcpProxy implements AutoCloseable {
-  private final URI target;
+  private volatile URI target;
   private final ServerSocket listener = Ports.listen(Ports.reserve()).orElseThrow();
   private final Set<Connection> connections = ConcurrentHashMap.newKeySet();
   private final AtomicReference<String> requestToDrop = new AtomicReference<>();
@@ -107,6 +107,12 @@ public final class TcpProxy implements AutoCloseable {
    */
   public void heal() {
     isBlackHole = false;
+  }
+
+  /** Closes all current connections, and forwards new connections to another node. */
+  public void switchTo(TestNode node) {
+    target = URI.create(node.endpoint());
+    cut();
   }
 
   /** Closes all current connections. Clients can connect again. */
