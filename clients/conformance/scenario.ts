@@ -237,7 +237,7 @@ export class Player {
     const { request, op, params, json, atMost, atLeast, again, anew, differs, same } = step;
     const former = this.#requests.get(String(again ?? anew));
     const found = await this.#until(`a request ${op}`, () =>
-      this.#cluster.pending.find(one => !one.isTaken && one.op === op),
+      this.#cluster.pending.find(one => !one.isTaken && [op].flat().includes(one.op)),
     );
     found.isTaken = true;
     this.#requests.set(String(request), found);

@@ -15,6 +15,34 @@
     - { request: third, op: queue.ack, again: first }
     - { answer: third }
 
+- name: a claimed item gets no nack if its acknowledgement is rejected after the caller's timeout
+  why: the program may still send a corrected acknowledgement, in a client that accepts a second one
+  hold: [queue.ack, queue.nack]
+  steps:
+    - { call: item, do: claim, queue: q }
+    - { result: item }
+    - { call: ack, do: ack, of: item, timeoutMs: 500 }
+    - { request: first, op: queue.ack }
+    - { result: ack, outcome: unknown }
+    - { answer: first, error: STATE_FULL }
+    - { untold: queue.nack }
+
+- name: a worker frees an item whose handler has ended before its acknowledgement is rejected
+  why: the item would otherwise stay claimed for as long as the worker runs
+  client: { timeoutMs: 2000 }
+  hold: [queue.claim, queue.ack, queue.nack, lease.revoke]
+  steps:
+    - { call: worker, do: consume, queue: q }
+    - { request: first, op: queue.claim }
+    - { answer: first, items: [{ token: 7 }] }
+    - { told: worker, event: run }
+    - { call: acknowledges, do: finish, of: worker, settles: true }
+    - { request: ack, op: queue.ack }
+    - { request: next, op: queue.claim }
+    - { answer: ack, error: STATE_FULL }
+    - { answer: next, items: [] }
+    - { request: frees, op: [queue.nack, lease.revoke] }
+
 - name: another cluster gets an acknowledgement only if it knows the lease
   why: a new, empty cluster reuses tokens, whereas a restored cluster accepts finished work
   client: { ttlMs: 30000 }
