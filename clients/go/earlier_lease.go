@@ -1,16 +1,17 @@
 package holdfast
 
 import (
+	"context"
 	"encoding/json"
 	"strings"
 )
 
 // checksEarlierLease reports whether k must wait for a check, which it then starts. That applies to
-// a result whose lease came from an earlier cluster at the same endpoints. A restored cluster knows
-// the lease, and accepts the result. A new, empty cluster reuses keys and tokens, so the result
-// could end another client's claim there.
+// a write to a hold whose lease came from an earlier cluster at the same endpoints. A restored
+// cluster knows the lease, and accepts the write. A new, empty cluster reuses keys and tokens, so
+// the write could end or change another client's hold there.
 func (c *Client) checksEarlierLease(k *call) bool {
-	if !k.is(persistent) || k.lease == nil || k.lease.cluster == c.link.cluster {
+	if k.lease == nil || k.is(undoable) || k.lease.cluster == c.link.cluster {
 		return false
 	}
 	check := newCall("lease.get", fields{"lease": k.lease.id}, perConnection)
@@ -27,6 +28,13 @@ func (c *Client) checksEarlierLease(k *call) bool {
 	}
 	c.start(check, never)
 	return true
+}
+
+// write is like [Client.Call], for a write that changes the hold without ending it.
+func (h *hold) write(ctx context.Context, op string, params fields, result any) error {
+	k := newCall(op, params, ordinary)
+	k.lease = h.lease
+	return h.c.call(ctx, k, result)
 }
 
 // unknownHold returns the error that a cluster reports for a hold that it does not know.

@@ -22,7 +22,7 @@ type Leadership struct{ *Held }
 
 // Proclaim changes the value that the leader publishes.
 func (l *Leadership) Proclaim(ctx context.Context, value string) error {
-	return l.c.Call(ctx, "election.proclaim", fields{"key": l.Key(), "value": value}, nil)
+	return l.write(ctx, "election.proclaim", fields{"key": l.Key(), "value": value}, nil)
 }
 
 // Release resigns. It is like [Held.Release], and also does nothing if l is nil.

@@ -215,7 +215,7 @@ func (h *Held) Annotate(ctx context.Context, progress string) error {
 	if h.failures != nil && h.failures.defers(params["progress"]) && h.Err() == nil {
 		return nil
 	}
-	return h.c.Call(ctx, "lock.annotate", params, nil)
+	return h.write(ctx, "lock.annotate", params, nil)
 }
 
 // A YieldRequest asks a holder to release its lock. The holder may ignore the request, but it is

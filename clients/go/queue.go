@@ -201,7 +201,7 @@ func (it *Item[T]) Extend(ctx context.Context) error {
 	}
 	var response struct{ Deadline *wireDeadline }
 	sentAt := it.c.clock.now()
-	if err := it.c.Call(ctx, "queue.extend", it.reference(), &response); err != nil {
+	if err := it.write(ctx, "queue.extend", it.reference(), &response); err != nil {
 		it.watched.Store(true) // A handler may take any failed extension as the order to stop.
 		return err
 	}

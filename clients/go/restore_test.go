@@ -123,6 +123,25 @@ func TestWorkThatEndsInTheOutageSendsNothingToARestoredCluster(t *testing.T) {
 	})
 }
 
+func TestLeaderChecksItsLeaseBeforeItWritesToAnotherCluster(t *testing.T) {
+	withWork(t, "leadership", script{unanswered: "lease.get"}, func(w *work) {
+		leader := w.held.(*Leadership)
+		w.restore()
+		for op, write := range map[string]func(context.Context, string) error{
+			"election.proclaim": leader.Proclaim, "lock.annotate": leader.Annotate,
+		} {
+			ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+			checks := w.count("lease.get")
+			if err := write(ctx, "new"); err == nil {
+				w.t.Errorf("%s succeeded without a check", op)
+			}
+			cancel()
+			wantEqual(w.t, "the number of checks", w.count("lease.get"), checks+1)
+			wantEqual(w.t, "the number of "+op, w.count(op), 0)
+		}
+	})
+}
+
 func TestWatchFailsInARestoredCluster(t *testing.T) {
 	atGrantingNode(t, script{}, func(n *grantingNode) {
 		result := background(func() error {

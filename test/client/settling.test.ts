@@ -134,7 +134,7 @@ describe("an ack that is rejected after its timeout", () => {
   }
 
   /** Starts a worker whose handler has given up its ack, and runs until `end` is called. */
-  async function handling() {
+  async function handling(leavesAck = false) {
     cluster = new Cluster();
     const items = [itemOf(1)];
     cluster.scripts["queue.claim"] = request => {
@@ -147,7 +147,8 @@ describe("an ack that is rejected after its timeout", () => {
     const queue = cluster.connect().queue("jobs");
     const handler = async (item: Item<unknown>) => {
       handled.push(item);
-      await item.ack({ put, timeoutMs: 1000 }).catch(() => {});
+      if (leavesAck) watchFate(item.ack({ put, timeoutMs: 60_000 }));
+      else await item.ack({ put, timeoutMs: 1000 }).catch(() => {});
       await new Promise<void>(resolve => {
         finish = resolve;
       });
@@ -196,6 +197,21 @@ describe("an ack that is rejected after its timeout", () => {
     expect(item.remainingMs).toBe(0);
   });
 
+  test.each([true, false])(
+    "that the handler left behind waits one TTL (corrected: %s)",
+    async isCorrected => {
+      const { item, end } = await handling(true);
+      await end();
+      await rejectAck();
+      const ttlMs = Number(cluster.node.last("lease.grant").params.ttlMs);
+      await cluster.advance(ttlMs - 100);
+      expect(nacks()).toEqual([]);
+      if (isCorrected) watchFate(item.ack());
+      await cluster.advance(200);
+      expect(nacks()).toEqual(isCorrected ? [] : ["retry"]);
+    },
+  );
+
   test.each(["before", "after"])("%s the handler's corrected ack causes no nack", async when => {
     const { item, end } = await handling();
     if (when === "before") await rejectAck();
@@ -223,6 +239,20 @@ test.each([true, false])("another cluster gets an ack if it knows the lease: %s"
   const lock = client.session().lock("x");
   await cluster.outcome(lock.run(() => {}));
   expect(cluster.node.of("lease.get")).toHaveLength(1);
+});
+
+test("a leader's value does not go to a cluster that does not know the lease", async () => {
+  cluster = new Cluster();
+  cluster.scripts["lease.get"] = request => request.fail("NO_SUCH_LEASE");
+  const leadership = await cluster.outcome(cluster.connect().election("e").campaign("old"));
+  outage();
+  await cluster.settle();
+  const fate = watchFate(leadership.proclaim("new"));
+  cluster.node.welcome = { clusterId: "c2" };
+  cluster.node.isDown = false;
+  await cluster.advance(3000);
+  expect(fate.error).toMatchObject({ code: "NOT_HELD" });
+  expect(cluster.node.of("election.proclaim")).toEqual([]);
 });
 
 test("a revocation does not overtake an ack that waits for the check of its lease", async () => {

@@ -173,6 +173,45 @@ def test_a_corrected_ack_replaces_an_ack_that_was_rejected_late(work, is_rejecte
     assert nacks(work) == 0
 
 
+@pytest.mark.parametrize("is_corrected", [True, False])
+def test_a_rejected_ack_that_the_handler_left_behind_fails_the_attempt_after_one_ttl(
+    work, is_corrected
+):
+    work.start("item")
+    work.node.unanswered = {"queue.ack"}
+    work.call(lambda: work.held.ack(timeout=60))
+    work.finish()
+    reject_ack(work)
+    work.time.advance(TTL - 1)
+    assert nacks(work) == 0
+    if is_corrected:
+        work.call(work.held.ack)
+    work.time.advance(2)
+    assert nacks(work) == (0 if is_corrected else 1)
+
+
+@pytest.mark.parametrize("work", [AsyncioWork], ids=["asyncio"], indirect=True)
+@pytest.mark.parametrize("is_cancelled_first", [True, False])
+def test_an_ack_that_is_cancelled_and_rejected_at_once_fails_the_attempt(work, is_cancelled_first):
+    work.start("item")
+    work.node.unanswered = {"queue.ack"}
+
+    async def cancel_and_reject():
+        task = asyncio.ensure_future(work.held.ack())
+        await asyncio.sleep(0.1)
+        rejection = {"code": "NO_SUCH_LEASE", "outcome": "not-applied"}
+        response = {"id": work.node.of("queue.ack")[-1]["id"], "error": rejection}
+        steps = [task.cancel, lambda: work.held._context.engine.requests.receive([response])]
+        for step in steps if is_cancelled_first else reversed(steps):
+            step()
+
+    done = work.call(cancel_and_reject)
+    work.time.advance(1)
+    done.result(0)
+    work.finish()
+    assert nacks(work) == 1
+
+
 def test_a_tick_is_released_if_its_outcome_is_not_recorded(work):
     work.node.unanswered = {"slot.finish"}
     work.start("tick")

@@ -166,3 +166,13 @@ def test_a_revocation_does_not_overtake_a_result_that_waits_for_the_check_of_its
     sent = work.node.sent()
     assert sent.startswith("slot.finish done")
     assert "lease.revoke" in sent
+
+
+def test_a_leaders_value_does_not_go_to_a_cluster_that_does_not_know_the_lease(work):
+    work.start("leadership")
+    work.node.end_reason = "forgotten"
+    work.node.restore()
+    work.time.advance(1)
+    proclaimed = work.call(lambda: work.held.proclaim("new"))
+    assert proclaimed.exception(0).code == "NOT_HELD"
+    assert work.node.of("election.proclaim") == []

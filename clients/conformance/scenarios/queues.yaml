@@ -43,10 +43,10 @@
     - { answer: next, items: [] }
     - { request: frees, op: [queue.nack, lease.revoke] }
 
-- name: another cluster gets an acknowledgement only if it knows the lease
+- name: another cluster gets an extension or an acknowledgement only if it knows the lease
   why: a new, empty cluster reuses tokens, whereas a restored cluster accepts finished work
   client: { ttlMs: 30000 }
-  hold: [queue.ack, lease.get]
+  hold: [queue.ack, queue.extend, lease.get]
   steps:
     - { call: one, do: claim, queue: q }
     - { result: one }
@@ -57,6 +57,11 @@
     - { hello: 2 }
     - { call: read, do: call, op: kv.get, params: { key: a } }
     - { result: read }
+    - { call: extension, do: extend, of: one }
+    - { request: check, op: lease.get }
+    - { answer: check, error: NO_SUCH_LEASE }
+    - { result: extension, error: NOT_CLAIMED }
+    - { untold: queue.extend }
     - { call: rejected, do: ack, of: one }
     - { request: first, op: lease.get }
     - { answer: first, error: NO_SUCH_LEASE }

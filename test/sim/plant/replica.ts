@@ -23,7 +23,7 @@ export const REPLICA: readonly Bug[] = [
   {
     name: "a release from an earlier cluster is executed after the read barrier",
     file: "dist/replica/features/leases/known-lease.js",
-    find: 'call.fail(leaseEnded(lease, "forgotten"));',
+    find: "call.fail(unknownLease(lease));",
     replace: "run();",
     withinSeeds: 2,
     why: "a client of a replaced cluster ends the grant that has the same key in the new cluster",

@@ -2,6 +2,7 @@
 import { failedHoldProgress, LIMITS, type OperationName } from "holdfast-protocol";
 import { isCausedBy, messageOf } from "../base/thrown.js";
 import { textWithin, type Value } from "../protocol/text.js";
+import { Call } from "../request/call.js";
 import type { CallOptions } from "../types.js";
 import { HeldGrant, nothing } from "./held.js";
 import type { Leadership } from "./lock-types.js";
@@ -25,7 +26,9 @@ export class HeldLeadership extends HeldGrant implements Leadership {
   }
 
   proclaim(value: Value, options?: CallOptions): Promise<void> {
-    return this.context.request("election.proclaim", { key: this.key, value }, options, nothing);
+    const call = new Call("election.proclaim", { key: this.key, value }, nothing);
+    call.lease = this.leaseId;
+    return this.context.run(call, options) as Promise<void>;
   }
 
   async handOver(options: CallOptions & { readonly to?: string } = {}): Promise<void> {

@@ -7,6 +7,7 @@ import { LIMITS, type OperationName } from "holdfast-protocol";
 import { callOptions, checkOptions, checkText } from "../arguments.js";
 import { onAbort } from "../base/callbacks.js";
 import { currentScope } from "../base/scope.js";
+import { sleep } from "../base/sleep.js";
 import type { ClientContext } from "../context.js";
 import { FunctionFailed, HoldfastError, LockLostError } from "../errors.js";
 import type { Scope } from "../platform.js";
@@ -230,10 +231,12 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
     const sent = this.#lease.sendingNow();
     try {
       this.#assertInTime();
-      await this.#context.request("queue.extend", { name, token }, options, ok => {
+      const call = new Call("queue.extend", { name, token }, ok => {
         this.#lease.deadlines.check(this);
         if (!this.isSettled && !this.isLost) this.granted(ok.deadline, sent);
       });
+      call.lease = this.#lease.id;
+      await this.#context.run(call, options);
       this.#assertInTime();
     } catch (error) {
       // A handler may take any failed extension as the order to stop.
@@ -275,6 +278,7 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
         this.isSettled = false;
         this.#call = null;
         this.#listen();
+        if (this.#isHandlerOver) void this.#failUnlessCorrected(error);
       } else this.#lease.deadlines.forget(this);
       throw error;
     } finally {
@@ -314,6 +318,17 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
     this.#context.log.incident(`the outcome of ${this.description} was rejected: ${error.message}`);
     this.#rejection = error;
     if (this.#isHandlerOver) this.#failAttempt(error);
+  }
+
+  /**
+   * The handler has left an `ack` behind, as `Promise.race` does. Code that still waits for that
+   * call gets one TTL in which to correct the result.
+   */
+  async #failUnlessCorrected({ message }: HoldfastError): Promise<void> {
+    await sleep(this.#context.platform, this.#lease.ttlMs, this.#lost);
+    if (this.isSettled || this.mayBeTaken) return;
+    this.#context.log.incident(`the outcome of ${this.description} was rejected: ${message}`);
+    await this.nack({ outcome: "retry", error: message }).catch(nothing);
   }
 
   /** The item would otherwise stay claimed for as long as the worker runs. */

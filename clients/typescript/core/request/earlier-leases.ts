@@ -1,7 +1,7 @@
 /**
- * Checks a release or a result whose lease came from an earlier cluster at the same endpoints. A
+ * Checks a write to a hold whose lease came from an earlier cluster at the same endpoints. A
  * restored cluster knows the lease, and accepts the request. A new, empty cluster reuses keys and
- * tokens, so the request could end another client's grant or claim there.
+ * tokens, so the request could end or change another client's grant or claim there.
  */
 import { Call, type Fields, LEASE_CHECK } from "./call.js";
 
@@ -14,11 +14,11 @@ export interface EarlierLeasesOwner {
 }
 
 /** A revocation is checked too, because it would otherwise overtake the results on its lease. */
-const endsHold = ({ lease, undo }: Call): boolean => lease !== "" && undo === null;
+const writesToHold = ({ lease, undo }: Call): boolean => lease !== "" && undo === null;
 
 function codeFor(op: string): string {
   if (op.startsWith("queue.") || op === "kv.txn") return "NOT_CLAIMED";
-  return op === "slot.finish" ? "NOT_HELD" : "NO_SUCH_GRANT";
+  return op === "slot.finish" || op === "election.proclaim" ? "NOT_HELD" : "NO_SUCH_GRANT";
 }
 
 /** Returns the error that a cluster reports for a hold that it does not know. */
@@ -56,7 +56,8 @@ export class EarlierLeases {
    * with its connection, and the next connection asks again.
    */
   holds(call: Call): boolean {
-    if (this.#current === null || !endsHold(call) || this.#current.has(call.lease)) return false;
+    if (this.#current === null || !writesToHold(call) || this.#current.has(call.lease))
+      return false;
     const send = (): void => {
       if (call.state === "queued") this.#owner.send(call);
     };

@@ -5,8 +5,16 @@
  */
 import type { OperationName } from "holdfast-protocol";
 import { hasStoredResponse, leaseEndReason } from "../../../state/index.js";
+import type { Failure } from "../../coordinator/index.js";
 import { linearizable, type PendingCall } from "../../kernel/calls/call.js";
-import { leaseEnded } from "./operations.js";
+
+const unknownLease = (lease: string): Failure => ({
+  code: "NO_SUCH_LEASE",
+  message:
+    `the cluster has no record of lease ${lease}, which Holdfast-Known-Lease names; ` +
+    "treat the lock or claim as lost",
+  details: { lease },
+});
 
 function isKnown<Name extends OperationName>(call: PendingCall<Name>, lease: string): boolean {
   const { state } = call.core.machine;
@@ -30,6 +38,6 @@ export function withKnownLease<Name extends OperationName>(
   linearizable(call, () => {
     if (call.connection.closed) return;
     if (isKnown(call, lease)) run();
-    else call.fail(leaseEnded(lease, "forgotten"));
+    else call.fail(unknownLease(lease));
   });
 }

@@ -126,6 +126,19 @@ class Context:
         call = Call(op, params, lambda _ok, _error: None)
         return await self.run(call, self.timeout_ms(timeout), decode)
 
+    async def request_on(
+        self,
+        lease: str,
+        op: str,
+        params: Mapping[str, Any],
+        timeout: Duration | None,
+        decode: Callable[[Fields], T],
+    ) -> T:
+        """Like `request`, for a write to a hold. Only a cluster that knows `lease` receives it."""
+        call = Call(op, params, lambda _ok, _error: None)
+        call.lease = lease
+        return await self.run(call, self.timeout_ms(timeout), decode)
+
     def run(
         self, call: Call, timeout_ms: float, decode: Callable[[Fields], T]
     ) -> Coroutine[Any, Any, T]:
@@ -157,6 +170,7 @@ class Context:
                 # call.
                 if ok is not None and call.undo is not None:
                     call.undo(ok)
+                _rejected_unseen(call, error)
                 return
             if error is not None:
                 future.set_exception(error)
@@ -178,6 +192,8 @@ class Context:
                 give_back = getattr(future.result(), "give_back_unused", None)
                 if give_back is not None:
                     give_back()
+            elif future.done() and not future.cancelled():
+                _rejected_unseen(call, future.exception())
             else:
                 future.cancel()
                 self.engine.requests.give_up(call, HoldfastError("cancelled", code="CANCELLED"))
@@ -253,3 +269,9 @@ def _callback_done(task: asyncio.Task[Any]) -> None:
     _async_callbacks.discard(task)
     if not task.cancelled() and (error := task.exception()) is not None:
         log.error("a callback raised an exception", exc_info=error)
+
+
+def _rejected_unseen(call: Call, error: BaseException | None) -> None:
+    """Handles a rejection that arrived just as the caller was cancelled."""
+    if isinstance(error, HoldfastError) and call.on_late_rejection is not None:
+        call.on_late_rejection(error)

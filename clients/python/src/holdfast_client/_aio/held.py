@@ -299,7 +299,9 @@ class Leadership(Held):
     async def proclaim(self, value: Any, timeout: Duration | None = None) -> None:
         """Changes the value that the leader publishes."""
         params = {"key": self.key, "value": value}
-        await self._context.request("election.proclaim", params, timeout, nothing)
+        await self._context.request_on(
+            self._lease.id, "election.proclaim", params, timeout, nothing
+        )
 
     async def hand_over(self, to: str | None = None, timeout: Duration | None = None) -> None:
         """Resigns. `to` is the key of the waiting candidate that should lead next.

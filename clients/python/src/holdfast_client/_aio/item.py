@@ -134,7 +134,9 @@ class Item(Tenancy, Generic[V]):
 
         try:
             self._check_deadline()
-            await self._context.request("queue.extend", params, timeout, extended)
+            await self._context.request_on(
+                self._lease.id, "queue.extend", params, timeout, extended
+            )
             self._check_deadline()
         except HoldfastError:
             self.is_watched = True  # A handler may take any failed extension as the order to stop.
@@ -209,6 +211,16 @@ class Item(Tenancy, Generic[V]):
         if self._is_handler_over:
             self._fail_attempt(error)
 
+    def _fail_unless_corrected(self, error: HoldfastError) -> None:
+        """The handler has left an `ack` behind, whose task has had one TTL to correct it."""
+        if self._is_given_back or self._lease.has_ended:
+            return
+        log.warning("%s: its outcome could not be recorded: %s", self, error)
+        self._is_given_back = True
+        self._lease.items.pop(self.token, None)
+        self._fail_attempt(error)
+        self._context.engine.keepalive.tidy(self._lease)
+
     def _fail_attempt(self, error: HoldfastError) -> None:
         """The item would otherwise stay claimed for as long as the worker runs."""
         params = {"name": self.queue, "token": self.token, "error": clipped(error.message)}
@@ -237,4 +249,7 @@ class Item(Tenancy, Generic[V]):
             if error.outcome == "not-applied" and error.code != "NOT_CLAIMED" and not self.loss:
                 self._is_given_back = False
                 self._lease.items[self.token] = (self.queue, self)
+                if self._is_handler_over:
+                    delay = self._lease.ttl / 1000
+                    self._context.loop.call_later(delay, self._fail_unless_corrected, error)
             raise

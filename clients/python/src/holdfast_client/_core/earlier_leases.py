@@ -1,7 +1,7 @@
-"""Checks a release or a result whose lease came from an earlier cluster at the same endpoints.
+"""Checks a write to a hold whose lease came from an earlier cluster at the same endpoints.
 
 A restored cluster knows the lease, and accepts the request. A new, empty cluster reuses keys and
-tokens, so the request could end another client's grant or claim there.
+tokens, so the request could end or change another client's grant or claim there.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from .platform import Fields
 def _unknown_hold(call: Call) -> HoldfastError:
     """Returns the error that a cluster reports for a hold that it does not know."""
     is_item = call.op.startswith("queue.") or call.op == "kv.txn"
-    code = "NOT_HELD" if call.op == "slot.finish" else "NO_SUCH_GRANT"
+    code = "NOT_HELD" if call.op in ("slot.finish", "election.proclaim") else "NO_SUCH_GRANT"
     return error_from(
         {
             "code": "NOT_CLAIMED" if is_item else code,

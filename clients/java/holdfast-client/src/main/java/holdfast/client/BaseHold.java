@@ -45,7 +45,7 @@ abstract class BaseHold implements Hold {
   /** Makes a call about this hold, and tells the work to stop if the hold has ended. */
   Fields call(String operation, Fields params) {
     try {
-      return core.transport.call(operation, params);
+      return core.transport.callOn(state.lease.id, operation, params, 0);
     } catch (LockLostException e) {
       state.lose(e.loss());
       throw e;

@@ -115,10 +115,10 @@ final class Call implements AutoCloseable {
   }
 
   /**
-   * Marks the request as the release or the result of a hold on the lease. A new, empty cluster
-   * reuses keys and tokens, so it must reject the request instead of ending another client's hold.
+   * Marks the request as a write to a hold on the lease. A new, empty cluster reuses keys and
+   * tokens, so it must reject the request instead of changing another client's hold.
    */
-  void endsHoldOn(String lease) {
+  void concerns(String lease) {
     knownLease = lease;
   }
 
@@ -128,8 +128,9 @@ final class Call implements AutoCloseable {
     if (operation.equals("lock.release")) {
       return Fields.of("released", false).with("ended", ended.map());
     }
+    boolean isItem = operation.startsWith("queue.") || operation.equals("kv.txn");
     Fields error =
-        Fields.of("code", operation.startsWith("queue.") ? "NOT_CLAIMED" : "NOT_HELD")
+        Fields.of("code", isItem ? "NOT_CLAIMED" : "NOT_HELD")
             .with("message", "the cluster does not know the lease")
             .with("details", ended.map());
     throw HoldfastException.of(operation, error, mayHaveApplied, false);

@@ -20,7 +20,7 @@ abstract class ClaimedHold extends BaseHold {
     isSettled = true;
     state.endWork();
     try {
-      core.transport.endHold(state.lease.id, operation, params, Clock.NEVER);
+      core.transport.settleOn(state.lease.id, operation, params, Clock.NEVER);
       outcome =
           switch (params.text("outcome")) {
             case "done" -> Outcome.SUCCESS;

@@ -125,7 +125,7 @@ final class Grant extends BaseHold implements Leadership {
         Math.min(now + core.settings.timeoutMs(), Math.max(state.lease.expiresAtMs(), now + 1000));
     try {
       Fields response =
-          core.transport.endHold(state.lease.id, "lock.release", Fields.of("key", key()), untilMs);
+          core.transport.settleOn(state.lease.id, "lock.release", Fields.of("key", key()), untilMs);
       return response.flag("released") ? null : Loss.reported(name(), response.object("ended"));
     } catch (HoldfastException e) {
       if (!e.is("CLOSED")) {

@@ -231,7 +231,7 @@ final class JobWorker extends ClaimingWorker {
     try {
       Fields params =
           run.reference().with("output", output).with("truncated", isTruncated ? true : null);
-      core.transport.settle("job.attach", params, Clock.now() + 1000);
+      core.transport.settleOn(run.state.lease.id, "job.attach", params, Clock.now() + 1000);
     } catch (HoldfastException e) {
       // The outcome matters more than the output.
     }

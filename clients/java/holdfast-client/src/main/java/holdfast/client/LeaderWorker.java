@@ -79,7 +79,7 @@ final class LeaderWorker extends BaseWorker {
   private void reportToCluster(Grant grant, Throwable failure) {
     try {
       Fields note = Fields.of("key", grant.key()).with("progress", Texts.remark(FAILED + failure));
-      core.transport.settle("lock.annotate", note, Clock.now() + REPORT_MS);
+      core.transport.settleOn(grant.state.lease.id, "lock.annotate", note, Clock.now() + REPORT_MS);
     } catch (RuntimeException e) {
       // The note serves only the diagnosis, and must not prevent the resignation.
     }

@@ -56,7 +56,13 @@ final class Transport implements Route {
   }
 
   Fields call(String operation, Fields params, long waitMs) {
+    return callOn(null, operation, params, waitMs);
+  }
+
+  /** Like {@link #call}, for a request about a hold on the lease. */
+  Fields callOn(String lease, String operation, Fields params, long waitMs) {
     try (var call = new Call(this, operation)) {
+      call.concerns(lease);
       try {
         return call.send(params, waitMs, Clock.now() + waitMs + settings.timeoutMs());
       } catch (InterruptedException e) {
@@ -68,13 +74,13 @@ final class Transport implements Route {
 
   /** Makes a call that gives something up, and must therefore succeed on an interrupted thread. */
   Fields settle(String operation, Fields params, long untilMs) {
-    return endHold(null, operation, params, untilMs);
+    return settleOn(null, operation, params, untilMs);
   }
 
-  /** Like {@link #settle}, for the release or the result of a hold on the lease. */
-  Fields endHold(String lease, String operation, Fields params, long untilMs) {
+  /** Like {@link #settle}, for a request about a hold on the lease. */
+  Fields settleOn(String lease, String operation, Fields params, long untilMs) {
     try (var call = new Call(this, operation)) {
-      call.endsHoldOn(lease);
+      call.concerns(lease);
       return Threads.uninterruptibly(() -> call.send(params, 0, untilMs));
     }
   }

@@ -37,7 +37,7 @@ class NewClusterTest extends QueueFixture {
   }
 
   @Test
-  void aReleaseAndAResultEndNoHoldOfAnotherClient() throws Exception {
+  void noRequestChangesTheHoldOfAnotherClient() throws Exception {
     Held held = hf.lock(name).acquire();
     start(worker());
     var call = begin();
@@ -47,6 +47,8 @@ class NewClusterTest extends QueueFixture {
         .isEqualTo(call.hold.token());
 
     proxy.switchTo(second.nodes().get(0));
+    assertThrows(LockLostException.class, () -> held.progress("from the first cluster"));
+    assertThrows(LockLostException.class, call.hold::extend);
     assertThrows(LockLostException.class, held::close);
     assertThrows(LockLostException.class, call.hold::ack);
     assertThat(atSecond("lock.inspect", "").list("holders")).hasSize(1);
