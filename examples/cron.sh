@@ -127,7 +127,9 @@ known_lease="Holdfast-Known-Lease: $lease"
 release() {
   [[ -n ${keeper:-} ]] && kill "$keeper" 2>/dev/null
   call 5000 POST /v1/lock/release --header "$known_lease" --data "{\"key\":\"$key\"}"
-  if [[ $status != 200 ]]; then
+  if [[ $status == 404 ]]; then
+    say "the lock was lost before the release"
+  elif [[ $status != 200 ]]; then
     say "not released ($status); the lock passes on when ${ttl_ms} ms are over"
   fi
 }

@@ -115,6 +115,7 @@ func (c *Client) Ready(ctx context.Context) error {
 // not valid UTF-8 appears in a field with the suffix Base64, such as valueBase64.
 func (c *Client) Call(ctx context.Context, op string, params map[string]any, result any) error {
 	k := newCall(op, params, ordinary)
+	k.dependOnHold(params)
 	if c.settings.Intercept != nil {
 		return c.interceptPush(ctx, k, params, func() error { return c.call(ctx, k, result) })
 	}

@@ -30,6 +30,23 @@ func (c *Client) checksEarlierLease(k *call) bool {
 	return true
 }
 
+// A holdParameter names a hold in a request. Only its fields are sent.
+type holdParameter struct {
+	fields fields
+	lease  *lease
+}
+
+func (h *hold) asParameter() holdParameter { return holdParameter{h.guard(), h.lease} }
+
+// dependOnHold makes k subject to the check if its params name a hold.
+func (k *call) dependOnHold(params fields) {
+	for _, name := range []string{"heldBy", "item"} {
+		if held, ok := params[name].(holdParameter); ok {
+			k.lease = held.lease
+		}
+	}
+}
+
 // write is like [Client.Call], for a write that changes the hold without ending it.
 func (h *hold) write(ctx context.Context, op string, params fields, result any) error {
 	k := newCall(op, params, ordinary)
@@ -40,7 +57,7 @@ func (h *hold) write(ctx context.Context, op string, params fields, result any) 
 // unknownHold returns the error that a cluster reports for a hold that it does not know.
 func unknownHold(op string) *Error {
 	const message = "the endpoints now belong to another cluster, which does not know the lease"
-	if strings.HasPrefix(op, "queue.") || op == "kv.txn" {
+	if strings.HasPrefix(op, "queue.") || op == "kv.txn" || op == "sequence.next" {
 		return &Error{Op: op, Code: "NOT_CLAIMED", Message: message}
 	}
 	return &Error{Op: op, Code: "NOT_HELD", Message: message}

@@ -184,7 +184,7 @@ func (c *Client) leaveCluster() {
 		if k.lease != nil && traitsOf(k.op)&blocking != 0 {
 			// The request has no effect that outlasts its lease, so it can wait on a new lease.
 			c.finish(k, nil, errLeaseReplaced)
-		} else if k.mayHaveEffect() || k.lease != nil || k.op == "lease.revoke" {
+		} else if k.mayHaveEffect() || k.lease != nil && k.is(persistent|undoable) || k.op == "lease.revoke" {
 			c.finish(k, nil, k.failure(unavailable(k.op, why)))
 		}
 	}

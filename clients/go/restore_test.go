@@ -129,6 +129,10 @@ func TestLeaderChecksItsLeaseBeforeItWritesToAnotherCluster(t *testing.T) {
 		w.restore()
 		for op, write := range map[string]func(context.Context, string) error{
 			"election.proclaim": leader.Proclaim, "lock.annotate": leader.Annotate,
+			"kv.delete": func(ctx context.Context, key string) error {
+				_, err := w.c.KV.Delete(ctx, key, HeldBy(leader))
+				return err
+			},
 		} {
 			ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 			checks := w.count("lease.get")

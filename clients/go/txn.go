@@ -118,7 +118,7 @@ func (kv *KV) Txn(ctx context.Context, txn Txn) (TxnResult, error) {
 	n := len(txn.Then)
 	params := fields{"compare": compare, "success": steps[:n], "failure": steps[n:]}
 	if txn.HeldBy != nil {
-		params["heldBy"] = txn.HeldBy.guard()
+		params["heldBy"] = txn.HeldBy.asParameter()
 	}
 	var response struct {
 		Succeeded bool

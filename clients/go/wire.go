@@ -180,6 +180,8 @@ func appendValue(buf []byte, value any) ([]byte, error) {
 		return strconv.AppendInt(buf, v, 10), nil
 	case fields:
 		return appendFields(buf, v)
+	case holdParameter:
+		return appendFields(buf, v.fields)
 	case []fields:
 		return appendList(buf, v)
 	case []any:

@@ -212,6 +212,17 @@ describe("an ack that is rejected after its timeout", () => {
     },
   );
 
+  test.each([
+    [1, []],
+    [2, ["retry"]],
+  ])("with NOT_CLAIMED for the claim %i causes the nacks %j", async (token, outcomes) => {
+    const { end } = await handling();
+    await end();
+    cluster.node.last("queue.ack").fail("NOT_CLAIMED", { name: "jobs", token });
+    await cluster.settle();
+    expect(nacks()).toEqual(outcomes);
+  });
+
   test.each(["before", "after"])("%s the handler's corrected ack causes no nack", async when => {
     const { item, end } = await handling();
     if (when === "before") await rejectAck();
@@ -239,6 +250,14 @@ test.each([true, false])("another cluster gets an ack if it knows the lease: %s"
   const lock = client.session().lock("x");
   await cluster.outcome(lock.run(() => {}));
   expect(cluster.node.of("lease.get")).toHaveLength(1);
+});
+
+test("an item stays claimed if its ack fails because of another item's claim", async () => {
+  const item = (await claiming()).items[0] as Item<unknown>;
+  const other = { name: "jobs", token: 9 };
+  cluster.scripts["kv.txn"] = request => request.fail("NOT_CLAIMED", other);
+  await expect(cluster.outcome(item.ack({ also: [{ ack: other }] }))).rejects.toThrow();
+  expect(item.remainingMs).toBeGreaterThan(0);
 });
 
 test("a leader's value does not go to a cluster that does not know the lease", async () => {

@@ -212,6 +212,20 @@ def test_an_ack_that_is_cancelled_and_rejected_at_once_fails_the_attempt(work, i
     assert nacks(work) == 1
 
 
+@pytest.mark.parametrize("is_late", [True, False])
+def test_an_item_is_retried_if_its_ack_fails_because_of_another_items_claim(work, is_late):
+    work.start("item")
+    work.node.unanswered = {"kv.txn"}
+    other = {"name": "q", "token": work.held.token + 1}
+    work.call(lambda: work.held.ack(also=[{"ack": other}], timeout=1))
+    work.time.advance(2 if is_late else 0)
+    error = {"code": "NOT_CLAIMED", "outcome": "not-applied", "details": other}
+    work.node.tell({"id": work.node.of("kv.txn")[-1]["id"], "error": error})
+    work.time.settle()
+    work.finish(KeyError())
+    assert nacks(work) == 1
+
+
 def test_a_tick_is_released_if_its_outcome_is_not_recorded(work):
     work.node.unanswered = {"slot.finish"}
     work.start("tick")

@@ -200,6 +200,24 @@
     - { result: write, outcome: unknown }
     - { untold: kv.put }
 
+- name: another cluster gets a guarded write only if it knows the holder's lease
+  why: a new, empty cluster reuses keys, so another client's grant could satisfy the guard
+  client: { ttlMs: 30000 }
+  hold: [kv.put, lease.get]
+  steps:
+    - { call: lock, do: acquire, lock: a }
+    - { result: lock }
+    - { cluster: c2 }
+    - { cut: true }
+    - { hello: 2 }
+    - { call: read, do: call, op: kv.get, params: { key: a } }
+    - { result: read }
+    - { call: rejected, do: put, key: a, value: "1", of: lock }
+    - { request: first, op: lease.get }
+    - { answer: first, error: NO_SUCH_LEASE }
+    - { result: rejected, error: NOT_HELD }
+    - { untold: kv.put }
+
 - name: an unsent release does not go to another cluster unchecked
   why: a new, empty cluster reuses keys, so the release could end another client's grant
   client: { ttlMs: 30000 }

@@ -83,6 +83,20 @@ export class ClientContext {
     return this.run(new Call(op, params, decode), options) as Promise<T>;
   }
 
+  /** Like `request`, for a write that depends on `hold`. Another cluster must know its lease. */
+  requestAs<T>(
+    hold: object | undefined,
+    op: OperationName,
+    params: Readonly<Record<string, unknown>>,
+    options: CallOptions | undefined,
+    decode: (ok: Fields, call: Call) => T,
+  ): Promise<T> {
+    const call = new Call(op, params, decode);
+    // A reference such as `{ key }` names no lease.
+    call.lease = (hold as { readonly leaseId?: string } | undefined)?.leaseId ?? "";
+    return this.run(call, options) as Promise<T>;
+  }
+
   run(call: Call, options: CallOptions | undefined): Promise<unknown> {
     const refusal = this.refusal(options);
     if (refusal !== null) return this.requests.refuse(call, refusal);

@@ -194,7 +194,7 @@ export class HeldRun extends HeldClaim implements JobRun {
     const output = error === this.#stopped?.failure?.error ? null : outputOf(error);
     if (output === null) return;
     const params = { key: this.key, ...output };
-    this.context.request("job.attach", params, undefined, asIs).catch(() => {});
+    this.context.requestAs(this, "job.attach", params, undefined, asIs).catch(() => {});
   }
 
   #noteFor(failure: Failure, isPrivate: boolean): string | undefined {

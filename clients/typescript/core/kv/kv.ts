@@ -69,7 +69,13 @@ export class KvImpl implements Kv {
       );
     const how = { ...(ttlMs === undefined ? {} : { ttlMs }), ...conditions(options) };
     return this.#onLease(options, (lease, rest) =>
-      this.#context.request("kv.put", { key, value, ...lease, ...how }, rest, writtenOf),
+      this.#context.requestAs(
+        options?.heldBy,
+        "kv.put",
+        { key, value, ...lease, ...how },
+        rest,
+        writtenOf,
+      ),
     );
   }
 
@@ -77,7 +83,13 @@ export class KvImpl implements Kv {
     const refusal = wrongGuard(options, DELETE_OPTIONS);
     if (refusal !== null) return Promise.reject(refusal);
     const params = { key, ...conditions(options) };
-    return this.#context.request("kv.delete", params, options, ok => Number(ok.deleted) > 0);
+    return this.#context.requestAs(
+      options?.heldBy,
+      "kv.delete",
+      params,
+      options,
+      ok => Number(ok.deleted) > 0,
+    );
   }
 
   append(
@@ -89,7 +101,13 @@ export class KvImpl implements Kv {
     if (refusal !== null) return Promise.reject(refusal);
     const guard = conditions(options);
     return this.#onLease(options, (lease, rest) =>
-      this.#context.request("kv.append", { prefix, value, ...lease, ...guard }, rest, appendedOf),
+      this.#context.requestAs(
+        options?.heldBy,
+        "kv.append",
+        { prefix, value, ...lease, ...guard },
+        rest,
+        appendedOf,
+      ),
     );
   }
 
@@ -127,7 +145,13 @@ export class KvImpl implements Kv {
     const { heldBy } = txn;
     const guard = isGrant(heldBy) ? { heldBy: guardOf(heldBy as GrantOrItem) } : {};
     const params = { ...txn, ...guard } as unknown as Fields;
-    return this.#context.request("kv.txn", params, options, ok => ok as unknown as TxnResult);
+    return this.#context.requestAs(
+      heldBy,
+      "kv.txn",
+      params,
+      options,
+      ok => ok as unknown as TxnResult,
+    );
   }
 
   /**

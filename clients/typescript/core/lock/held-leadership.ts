@@ -2,7 +2,6 @@
 import { failedHoldProgress, LIMITS, type OperationName } from "holdfast-protocol";
 import { isCausedBy, messageOf } from "../base/thrown.js";
 import { textWithin, type Value } from "../protocol/text.js";
-import { Call } from "../request/call.js";
 import type { CallOptions } from "../types.js";
 import { HeldGrant, nothing } from "./held.js";
 import type { Leadership } from "./lock-types.js";
@@ -26,9 +25,8 @@ export class HeldLeadership extends HeldGrant implements Leadership {
   }
 
   proclaim(value: Value, options?: CallOptions): Promise<void> {
-    const call = new Call("election.proclaim", { key: this.key, value }, nothing);
-    call.lease = this.leaseId;
-    return this.context.run(call, options) as Promise<void>;
+    const params = { key: this.key, value };
+    return this.context.requestAs(this, "election.proclaim", params, options, nothing);
   }
 
   async handOver(options: CallOptions & { readonly to?: string } = {}): Promise<void> {

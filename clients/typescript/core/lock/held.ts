@@ -104,7 +104,7 @@ export class HeldGrant implements Held, LeasedGrant, WorkedHold {
     return this.#release !== null;
   }
 
-  protected get leaseId(): string {
+  get leaseId(): string {
     return this.#lease.id;
   }
 

@@ -38,6 +38,10 @@ export class PartitionCall implements Partition {
     this.#held.scope(() => this.#stop.abort(reason));
   }
 
+  get leaseId(): string {
+    return this.#held.leaseId;
+  }
+
   get signal(): AbortSignal {
     // Reading `remainingMs` checks the clocks, which detects a loss that no timer has reported yet.
     void this.remainingMs;

@@ -116,6 +116,10 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
     return isOver ? 0 : Math.min(this.#lease.remainingMs, leftMs);
   }
 
+  get leaseId(): string {
+    return this.#lease.id;
+  }
+
   get marginMs(): number {
     return this.#lease.deadlines.marginMsOf(this);
   }
@@ -231,12 +235,10 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
     const sent = this.#lease.sendingNow();
     try {
       this.#assertInTime();
-      const call = new Call("queue.extend", { name, token }, ok => {
+      await this.#context.requestAs(this, "queue.extend", { name, token }, options, ok => {
         this.#lease.deadlines.check(this);
         if (!this.isSettled && !this.isLost) this.granted(ok.deadline, sent);
       });
-      call.lease = this.#lease.id;
-      await this.#context.run(call, options);
       this.#assertInTime();
     } catch (error) {
       // A handler may take any failed extension as the order to stop.
@@ -271,10 +273,9 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
       await this.#sent(op, params, options);
       this.#lease.deadlines.forget(this);
     } catch (error) {
-      // After a rejection other than `NOT_CLAIMED`, for example because the result is too large,
-      // the item is still claimed.
+      // After a rejection, for example because the result is too large, the item is still claimed.
       const isRefused = error instanceof HoldfastError && error.outcome === "not-applied";
-      if (isRefused && error.code !== "NOT_CLAIMED") {
+      if (isRefused && !this.#endsClaim(error)) {
         this.isSettled = false;
         this.#call = null;
         this.#listen();
@@ -299,12 +300,17 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
     call.keepsOutcome = true;
     call.recover = error => {
       const isUnattended = this.#waitingCallers === 0 && this.#call === call;
-      if (isUnattended && error.code !== "NOT_CLAIMED") this.#rejectedLate(error);
+      if (isUnattended && !this.#endsClaim(error)) this.#rejectedLate(error);
       return false;
     };
     this.#call = call;
     this.#rejection = null;
     return this.#context.run(call, options);
+  }
+
+  /** A step in `also` can fail with `NOT_CLAIMED` for another item. */
+  #endsClaim({ code, details }: HoldfastError): boolean {
+    return code === "NOT_CLAIMED" && (details.token ?? this.token) === this.token;
   }
 
   /** A worker's handler has ended after settling the item, and can no longer correct the result. */

@@ -49,7 +49,7 @@ export class QueuePushes<T> {
     const { heldBy } = options;
     if (heldBy === undefined) return this.#context.request("queue.push", push, options, decode);
     const txn = { success: [{ push }], heldBy: checkedGuard(heldBy) };
-    return this.#context.request("kv.txn", txn, options, ok =>
+    return this.#context.requestAs(heldBy, "kv.txn", txn, options, ok =>
       decode(listOf(ok.results, "results")[0]?.push as Fields),
     );
   }

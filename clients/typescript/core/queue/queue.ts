@@ -171,7 +171,7 @@ export class SequenceImpl implements Sequence {
     if (/\p{Surrogate}/u.test(key ?? "")) throw invalid("key", "valid Unicode");
     const owner = item === undefined ? {} : { item: { queue: item.queue, token: item.token } };
     const params = { name: this.name, count, key, keepMs, ...owner };
-    return this.#context.request("sequence.next", params, options, ok => Number(ok.first));
+    return this.#context.requestAs(item, "sequence.next", params, options, ok => Number(ok.first));
   }
 
   get(options?: CallOptions): Promise<number> {

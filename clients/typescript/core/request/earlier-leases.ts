@@ -3,6 +3,7 @@
  * restored cluster knows the lease, and accepts the request. A new, empty cluster reuses keys and
  * tokens, so the request could end or change another client's grant or claim there.
  */
+import { isFields } from "../protocol/parse.js";
 import { Call, type Fields, LEASE_CHECK } from "./call.js";
 
 export interface EarlierLeasesOwner {
@@ -16,14 +17,15 @@ export interface EarlierLeasesOwner {
 /** A revocation is checked too, because it would otherwise overtake the results on its lease. */
 const writesToHold = ({ lease, undo }: Call): boolean => lease !== "" && undo === null;
 
-function codeFor(op: string): string {
-  if (op.startsWith("queue.") || op === "kv.txn") return "NOT_CLAIMED";
+function codeFor({ op, params: { heldBy } }: Call): string {
+  if (isFields(heldBy)) return "queue" in heldBy ? "NOT_CLAIMED" : "NOT_HELD";
+  if (op.startsWith("queue.") || op === "kv.txn" || op === "sequence.next") return "NOT_CLAIMED";
   return op === "slot.finish" || op === "election.proclaim" ? "NOT_HELD" : "NO_SUCH_GRANT";
 }
 
 /** Returns the error that a cluster reports for a hold that it does not know. */
-const unknownHold = ({ op }: Call): Fields => ({
-  code: codeFor(op),
+const unknownHold = (call: Call): Fields => ({
+  code: codeFor(call),
   details: { reason: "forgotten" },
   message: "the endpoints now belong to another cluster, which does not know the lease",
   outcome: "not-applied",

@@ -21,6 +21,8 @@ function forget(s: Cluster, lease: string, client = s.caller()): void {
 }
 
 function enableAccessControl(s: Cluster) {
+  // Each user has separate responses only once the cluster has agreed on its entry format.
+  s.loop.advance(1_000);
   const root = s.known({ token: ADMIN_TOKEN });
   s.result(root.call("user.add", { user: "root" }));
   s.result(root.call("user.grant", { user: "root", role: "root" }));

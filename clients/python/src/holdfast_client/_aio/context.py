@@ -15,6 +15,7 @@ from functools import cached_property
 from typing import Any, Callable, Optional, Protocol, TypeVar, overload
 
 from .._core.call import Call
+from .._core.earlier_leases import lease_of
 from .._core.engine import Engine
 from .._core.failures import closed
 from .._core.labels import item_count_of, labelled_pushes, queue_of
@@ -124,6 +125,7 @@ class Context:
     ) -> Any:
         """Sends a request. `decode` runs on the response before any later event is handled."""
         call = Call(op, params, lambda _ok, _error: None)
+        call.lease = lease_of(params)
         return await self.run(call, self.timeout_ms(timeout), decode)
 
     async def request_on(

@@ -8,6 +8,7 @@ from functools import partial
 from typing import Any, Callable
 
 from .._core.call import RELEASE, Call, State
+from .._core.earlier_leases import reference_on
 from .._core.failures import closed
 from .._core.lease import Lease
 from .._core.platform import Fields
@@ -81,7 +82,7 @@ class Held(Tenancy):
     @property
     def guard(self) -> dict[str, Any]:
         """The condition that makes a write depend on this grant, as used by `held_by`."""
-        return {"key": self.key}
+        return reference_on(self._lease.id, key=self.key)
 
     @property
     def is_held(self) -> bool:

@@ -7,6 +7,7 @@ from functools import partial
 from typing import Any, Generic
 
 from .._core.call import RELEASE, SETTLE, Call
+from .._core.earlier_leases import reference_on
 from .._core.lease import Lease
 from .._core.platform import FOREVER, Fields
 from .._core.wire import Text, clipped, text_of
@@ -71,7 +72,7 @@ class Item(Tenancy, Generic[V]):
     @property
     def guard(self) -> dict[str, Any]:
         """The condition that makes a write depend on this claim, as used by `held_by`."""
-        return {"queue": self.queue, "token": self.token}
+        return reference_on(self._lease.id, queue=self.queue, token=self.token)
 
     async def ack(
         self,
@@ -196,6 +197,10 @@ class Item(Tenancy, Generic[V]):
         self._lease.leave()
         self._context.engine.keepalive.tidy(self._lease)
 
+    def _ends_claim(self, error: HoldfastError) -> bool:
+        """A step in `also` can fail with NOT_CLAIMED for another item."""
+        return error.code == "NOT_CLAIMED" and error.details.get("token") in (None, self.token)
+
     def handler_ended(self) -> None:
         """A worker's handler has ended after settling the item, and cannot correct the result."""
         self._is_handler_over = True
@@ -204,7 +209,7 @@ class Item(Tenancy, Generic[V]):
 
     def _rejected_late(self, number: int, error: HoldfastError) -> None:
         """The item stays claimed while its caller can still send a corrected result."""
-        if error.code == "NOT_CLAIMED" or number != self._results_sent:
+        if self._ends_claim(error) or number != self._results_sent:
             return
         log.warning("%s: its outcome could not be recorded: %s", self, error)
         self._rejection = error
@@ -245,8 +250,8 @@ class Item(Tenancy, Generic[V]):
             await self._context.run(call, self._context.timeout_ms(timeout), nothing)
             self._lease.deadlines.forget(self)
         except HoldfastError as error:
-            # Unless the rejection is NOT_CLAIMED, the item is still claimed.
-            if error.outcome == "not-applied" and error.code != "NOT_CLAIMED" and not self.loss:
+            # After most rejections, the item is still claimed.
+            if error.outcome == "not-applied" and not self._ends_claim(error) and not self.loss:
                 self._is_given_back = False
                 self._lease.items[self.token] = (self.queue, self)
                 if self._is_handler_over:

@@ -183,6 +183,7 @@ class JobRun(Run):
         truncated = len(raw) > _MAX_OUTPUT_BYTES or None
         params = {"key": self.key, "output": output, "truncated": truncated}
         call = Call("job.attach", params, lambda _ok, _error: None)
+        call.lease = self._lease.id
         self._context.engine.requests.run(call, self._context.settings.timeout)
 
     async def _record(self, outcome: str, note: str | None) -> None:

@@ -14,6 +14,11 @@ abstract class BaseHold implements Hold {
     this.state = state;
   }
 
+  /** Returns null unless this library has created the hold. */
+  static String leaseOf(Hold hold) {
+    return hold instanceof BaseHold own ? own.state.lease.id : null;
+  }
+
   @Override
   public long token() {
     return state.token;

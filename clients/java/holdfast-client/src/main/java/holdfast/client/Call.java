@@ -128,7 +128,10 @@ final class Call implements AutoCloseable {
     if (operation.equals("lock.release")) {
       return Fields.of("released", false).with("ended", ended.map());
     }
-    boolean isItem = operation.startsWith("queue.") || operation.equals("kv.txn");
+    boolean isItem =
+        operation.startsWith("queue.")
+            || operation.equals("kv.txn")
+            || operation.equals("sequence.next");
     Fields error =
         Fields.of("code", isItem ? "NOT_CLAIMED" : "NOT_HELD")
             .with("message", "the cluster does not know the lease")

@@ -41,9 +41,11 @@ public final class KeyValueStore {
   }
 
   private Fields write(String operation, Fields params, WriteOption... options) {
+    String lease = null;
     for (WriteOption option : options) {
+      lease = option.lease == null ? lease : option.lease;
       params = params.plus(option.fields);
     }
-    return transport.call(operation, params);
+    return transport.callOn(lease, operation, params, 0);
   }
 }

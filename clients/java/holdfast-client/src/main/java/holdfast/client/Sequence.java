@@ -30,7 +30,8 @@ public final class Sequence {
 
   /** Returns the same number in every attempt at this item. */
   public long nextFor(Item<?> item) {
-    return next(name.with("item", Map.of("queue", item.queue(), "token", item.token())));
+    Fields params = name.with("item", Map.of("queue", item.queue(), "token", item.token()));
+    return transport.callOn(BaseHold.leaseOf(item), "sequence.next", params, 0).number("first");
   }
 
   private long next(Fields params) {

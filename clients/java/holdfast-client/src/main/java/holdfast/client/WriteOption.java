@@ -10,24 +10,32 @@ import java.util.Map;
 public final class WriteOption {
   final Fields fields;
 
+  /** The lease of the hold on which the write depends, or null. */
+  final String lease;
+
   private WriteOption(Fields fields) {
+    this(fields, null);
+  }
+
+  private WriteOption(Fields fields, Hold hold) {
     this.fields = fields;
+    this.lease = BaseHold.leaseOf(hold);
   }
 
   /** Writes only while the lock or leadership is held. */
   public static WriteOption heldBy(Held held) {
-    return new WriteOption(Fields.of("heldBy", Map.of("key", held.key())));
+    return new WriteOption(Fields.of("heldBy", Map.of("key", held.key())), held);
   }
 
   /** Writes only while the run is claimed. */
   public static WriteOption heldBy(Run run) {
-    return new WriteOption(Fields.of("heldBy", Map.of("key", run.key())));
+    return new WriteOption(Fields.of("heldBy", Map.of("key", run.key())), run);
   }
 
   /** Writes only while the item is claimed. */
   public static WriteOption heldBy(Item<?> item) {
     return new WriteOption(
-        Fields.of("heldBy", Map.of("queue", item.queue(), "token", item.token())));
+        Fields.of("heldBy", Map.of("queue", item.queue(), "token", item.token())), item);
   }
 
   /** Writes only if the key does not exist. */

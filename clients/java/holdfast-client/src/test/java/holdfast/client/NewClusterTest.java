@@ -48,6 +48,8 @@ class NewClusterTest extends QueueFixture {
 
     proxy.switchTo(second.nodes().get(0));
     assertThrows(LockLostException.class, () -> held.progress("from the first cluster"));
+    assertThrows(LockLostException.class, () -> hf.kv().put(name, "a", WriteOption.heldBy(held)));
+    assertThrows(LockLostException.class, () -> hf.sequence(name).nextFor(call.hold));
     assertThrows(LockLostException.class, call.hold::extend);
     assertThrows(LockLostException.class, held::close);
     assertThrows(LockLostException.class, call.hold::ack);
