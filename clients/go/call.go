@@ -61,6 +61,8 @@ type call struct {
 	wait    time.Duration
 	waitEnd instant
 	lease   *lease // the lease that the request uses, if any
+	// holdCode is the error code for the loss of the hold that a parameter names, if there is one.
+	holdCode string
 
 	// then, if set, is called with the lock held as soon as the call has finished, so it runs
 	// before any later event is handled. It returns the error for the caller.

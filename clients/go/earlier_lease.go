@@ -1,6 +1,7 @@
 package holdfast
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"strings"
@@ -20,7 +21,7 @@ func (c *Client) checksEarlierLease(k *call) bool {
 		case k.state != unsent || c.link.conn == nil || err != nil && err.Code == "UNAVAILABLE":
 			// The check has ended with its connection, and the next connection asks again.
 		case err != nil && err.Code == "NO_SUCH_LEASE":
-			c.finish(k, nil, k.failure(unknownHold(k.op)))
+			c.finish(k, nil, k.failure(k.unknownHold()))
 		default:
 			c.enqueue(k)
 		}
@@ -42,7 +43,10 @@ func (h *hold) asParameter() holdParameter { return holdParameter{h.guard(), h.l
 func (k *call) dependOnHold(params fields) {
 	for _, name := range []string{"heldBy", "item"} {
 		if held, ok := params[name].(holdParameter); ok {
-			k.lease = held.lease
+			k.lease, k.holdCode = held.lease, "NOT_HELD"
+			if held.fields["queue"] != nil {
+				k.holdCode = "NOT_CLAIMED"
+			}
 		}
 	}
 }
@@ -55,10 +59,11 @@ func (h *hold) write(ctx context.Context, op string, params fields, result any) 
 }
 
 // unknownHold returns the error that a cluster reports for a hold that it does not know.
-func unknownHold(op string) *Error {
+func (k *call) unknownHold() *Error {
 	const message = "the endpoints now belong to another cluster, which does not know the lease"
-	if strings.HasPrefix(op, "queue.") || op == "kv.txn" || op == "sequence.next" {
-		return &Error{Op: op, Code: "NOT_CLAIMED", Message: message}
+	code := "NOT_HELD"
+	if strings.HasPrefix(k.op, "queue.") || k.op == "kv.txn" {
+		code = "NOT_CLAIMED"
 	}
-	return &Error{Op: op, Code: "NOT_HELD", Message: message}
+	return &Error{Op: k.op, Code: cmp.Or(k.holdCode, code), Message: message}
 }

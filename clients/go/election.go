@@ -114,9 +114,11 @@ func (e *Election) Lead(
 // the resignation, so it neither waits for the response nor counts towards maxInFlight.
 func (l *Leadership) reportFailure(err error) {
 	params := fields{"key": l.Key(), "progress": remark(fmt.Sprint("the holder failed: ", err))}
+	k := newCall("lock.annotate", params, perConnection|urgent)
+	k.lease = l.lease
 	l.c.mu.Lock()
 	defer l.c.mu.Unlock()
-	l.c.start(newCall("lock.annotate", params, perConnection|urgent), releaseWithin)
+	l.c.start(k, releaseWithin)
 }
 
 // A Leader describes the leader of an election.

@@ -93,6 +93,7 @@ func (s *failureSeries) end() {
 func (s *failureSeries) annotate(progress any, isCurrent func() bool) {
 	h, c := s.hold, s.hold.c
 	k := newCall("lock.annotate", fields{"key": h.ids[0].name, "progress": progress}, ordinary)
+	k.lease = h.lease
 	timeout, err := c.admit(h.ctx.Context, k, h.lease.ttl)
 	if err != nil {
 		return

@@ -266,12 +266,14 @@ test("a leader's value does not go to a cluster that does not know the lease", a
   const leadership = await cluster.outcome(cluster.connect().election("e").campaign("old"));
   outage();
   await cluster.settle();
+  leadership.annotate("a note");
   const fate = watchFate(leadership.proclaim("new"));
   cluster.node.welcome = { clusterId: "c2" };
   cluster.node.isDown = false;
   await cluster.advance(3000);
   expect(fate.error).toMatchObject({ code: "NOT_HELD" });
   expect(cluster.node.of("election.proclaim")).toEqual([]);
+  expect(cluster.node.of("lock.annotate")).toEqual([]);
 });
 
 test("a revocation does not overtake an ack that waits for the check of its lease", async () => {

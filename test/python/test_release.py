@@ -212,6 +212,17 @@ def test_an_ack_that_is_cancelled_and_rejected_at_once_fails_the_attempt(work, i
     assert nacks(work) == 1
 
 
+@pytest.mark.parametrize("work", [AsyncioWork], ids=["asyncio"], indirect=True)
+def test_an_ack_that_is_only_cancelled_does_not_fail_the_attempt(work, caplog):
+    work.start("item")
+    work.node.unanswered = {"queue.ack"}
+    work.call(lambda: asyncio.wait_for(work.held.ack(), 0.1))
+    work.time.advance(1)
+    work.finish()
+    work.time.advance(TTL + 1)
+    assert (nacks(work), caplog.text) == (0, "")
+
+
 @pytest.mark.parametrize("is_late", [True, False])
 def test_an_item_is_retried_if_its_ack_fails_because_of_another_items_claim(work, is_late):
     work.start("item")

@@ -19,7 +19,7 @@ export class HeldLeadership extends HeldGrant implements Leadership {
     if (this.remainingMs > 0 && !this.isClosing && !isCausedBy(error, isAbort)) {
       const progress = textWithin(failedHoldProgress(textOfThrown(error)), LIMITS.remarkBytes);
       const params = { key: this.key, progress };
-      this.context.request("lock.annotate", params, undefined, nothing).catch(nothing);
+      this.context.requestAs(this, "lock.annotate", params, undefined, nothing).catch(nothing);
     }
     super.functionFailed(error);
   }

@@ -35,6 +35,7 @@ export class HeldGrant implements Held, LeasedGrant, WorkedHold {
   readonly name: string;
   readonly key: string;
   readonly token: number;
+  readonly leaseId: string;
   protected readonly context: ClientContext;
   readonly actor: string;
   /** The pointers to the neighbouring grants in the lease's list of grants. */
@@ -74,6 +75,7 @@ export class HeldGrant implements Held, LeasedGrant, WorkedHold {
     this.actor = actor;
     this.scope = emptyScope(context.platform);
     this.#lease = lease;
+    this.leaseId = lease.id;
     this.name = textOf(granted.name);
     this.key = textOf(granted.key);
     this.token = granted.token as number;
@@ -102,10 +104,6 @@ export class HeldGrant implements Held, LeasedGrant, WorkedHold {
 
   get isSettled(): boolean {
     return this.#release !== null;
-  }
-
-  get leaseId(): string {
-    return this.#lease.id;
   }
 
   /** Whether `close()` is waiting for the holder. The cluster still considers the lock held. */
@@ -228,7 +226,9 @@ export class HeldGrant implements Held, LeasedGrant, WorkedHold {
     while (this.#progress !== null && this.#lost === null && this.#release === null) {
       const params = { key: this.key, progress: this.#progress };
       this.#progress = null;
-      await this.context.request("lock.annotate", params, undefined, nothing).catch(nothing);
+      await this.context
+        .requestAs(this, "lock.annotate", params, undefined, nothing)
+        .catch(nothing);
     }
     this.#isSendingProgress = false;
   }

@@ -12,6 +12,7 @@ export class PartitionCall implements Partition {
   readonly name: string;
   readonly key: string;
   readonly token: number;
+  readonly leaseId: string;
   readonly index: number;
   readonly count: number;
   readonly #held: HeldPartition;
@@ -27,6 +28,7 @@ export class PartitionCall implements Partition {
     this.index = held.index;
     this.count = held.count;
     this.#held = held;
+    this.leaseId = held.leaseId;
     const { signal } = held;
     this.#stopListening = onAbort(signal, () => this.#stop.abort(signal.reason));
   }
@@ -36,10 +38,6 @@ export class PartitionCall implements Partition {
     this.#ended = reason;
     this.#stopListening();
     this.#held.scope(() => this.#stop.abort(reason));
-  }
-
-  get leaseId(): string {
-    return this.#held.leaseId;
   }
 
   get signal(): AbortSignal {

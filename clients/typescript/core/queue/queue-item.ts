@@ -37,6 +37,7 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
   readonly queue: string;
   readonly id: number;
   readonly token: number;
+  readonly leaseId: string;
   readonly attempt: number;
   declare readonly group?: string;
   readonly value: T;
@@ -73,6 +74,7 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
     this.#context = context;
     this.#scope = currentScope(context.platform);
     this.#lease = lease;
+    this.leaseId = lease.id;
     this.queue = queue;
     this.id = Number(item.id);
     this.token = Number(item.token);
@@ -114,10 +116,6 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
     const leftMs = this.#lease.deadlines.check(this);
     const isOver = this.isSettled || this.isLost || this.#lost.aborted;
     return isOver ? 0 : Math.min(this.#lease.remainingMs, leftMs);
-  }
-
-  get leaseId(): string {
-    return this.#lease.id;
   }
 
   get marginMs(): number {

@@ -14,7 +14,7 @@ from contextvars import copy_context
 from functools import cached_property
 from typing import Any, Callable, Optional, Protocol, TypeVar, overload
 
-from .._core.call import Call
+from .._core.call import Call, State
 from .._core.earlier_leases import lease_of
 from .._core.engine import Engine
 from .._core.failures import closed
@@ -275,5 +275,8 @@ def _callback_done(task: asyncio.Task[Any]) -> None:
 
 def _rejected_unseen(call: Call, error: BaseException | None) -> None:
     """Handles a rejection that arrived just as the caller was cancelled."""
-    if isinstance(error, HoldfastError) and call.on_late_rejection is not None:
+    if call.on_late_rejection is None or not isinstance(error, HoldfastError):
+        return
+    # The cancellation itself and a timeout are errors too, but the request continues after them.
+    if call.state is State.DONE and error.outcome == "not-applied":
         call.on_late_rejection(error)

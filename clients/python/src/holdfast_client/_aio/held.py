@@ -130,7 +130,9 @@ class Held(Tenancy):
             params = {"key": self.key, "progress": self._progress}
             self._progress = None
             try:
-                await self._context.request("lock.annotate", params, None, nothing)
+                await self._context.request_on(
+                    self._lease.id, "lock.annotate", params, None, nothing
+                )
             except HoldfastError as error:
                 log.debug("annotate: %s", error)
 
@@ -139,6 +141,7 @@ class Held(Tenancy):
         if isinstance(error, Exception) and not self._is_interrupted and not self.is_released:
             params = {"key": self.key, "progress": clipped(f"the holder failed: {note_of(error)}")}
             call = Call("lock.annotate", params, lambda _ok, _error: None)
+            call.lease = self._lease.id
             self._context.engine.requests.run(call, RELEASE_WITHIN_MS)
 
     async def confirm(self, timeout: Duration | None = None) -> None:

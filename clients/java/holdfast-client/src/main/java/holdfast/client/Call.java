@@ -60,6 +60,7 @@ final class Call implements AutoCloseable {
   private volatile CountDownLatch cancelled = new CountDownLatch(1);
   private volatile HttpConnection connection;
   private String knownLease;
+  private boolean concernsItem;
   private boolean mayHaveApplied;
   private int timeouts;
   private long sentAtMs;
@@ -118,8 +119,12 @@ final class Call implements AutoCloseable {
    * Marks the request as a write to a hold on the lease. A new, empty cluster reuses keys and
    * tokens, so it must reject the request instead of changing another client's hold.
    */
-  void concerns(String lease) {
+  void concerns(String lease, Fields params) {
     knownLease = lease;
+    concernsItem =
+        operation.startsWith("queue.")
+            || params.has("item")
+            || params.object("heldBy").has("queue");
   }
 
   /** Returns or throws what a cluster reports for a hold that it does not know. */
@@ -128,12 +133,8 @@ final class Call implements AutoCloseable {
     if (operation.equals("lock.release")) {
       return Fields.of("released", false).with("ended", ended.map());
     }
-    boolean isItem =
-        operation.startsWith("queue.")
-            || operation.equals("kv.txn")
-            || operation.equals("sequence.next");
     Fields error =
-        Fields.of("code", isItem ? "NOT_CLAIMED" : "NOT_HELD")
+        Fields.of("code", concernsItem ? "NOT_CLAIMED" : "NOT_HELD")
             .with("message", "the cluster does not know the lease")
             .with("details", ended.map());
     throw HoldfastException.of(operation, error, mayHaveApplied, false);

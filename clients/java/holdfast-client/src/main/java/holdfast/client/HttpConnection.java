@@ -64,7 +64,7 @@ final class HttpConnection {
     out = socket.getOutputStream();
   }
 
-  /** {@code authorization} may be null. */
+  /** {@code authorization} and {@code knownLease} may be null. */
   HttpResponse post(String path, String authorization, String knownLease, byte[] body)
       throws IOException {
     String head =

@@ -62,7 +62,7 @@ final class Transport implements Route {
   /** Like {@link #call}, for a request about a hold on the lease. */
   Fields callOn(String lease, String operation, Fields params, long waitMs) {
     try (var call = new Call(this, operation)) {
-      call.concerns(lease);
+      call.concerns(lease, params);
       try {
         return call.send(params, waitMs, Clock.now() + waitMs + settings.timeoutMs());
       } catch (InterruptedException e) {
@@ -80,7 +80,7 @@ final class Transport implements Route {
   /** Like {@link #settle}, for a request about a hold on the lease. */
   Fields settleOn(String lease, String operation, Fields params, long untilMs) {
     try (var call = new Call(this, operation)) {
-      call.concerns(lease);
+      call.concerns(lease, params);
       return Threads.uninterruptibly(() -> call.send(params, 0, untilMs));
     }
   }

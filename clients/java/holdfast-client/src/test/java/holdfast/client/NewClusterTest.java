@@ -50,6 +50,9 @@ class NewClusterTest extends QueueFixture {
     assertThrows(LockLostException.class, () -> held.progress("from the first cluster"));
     assertThrows(LockLostException.class, () -> hf.kv().put(name, "a", WriteOption.heldBy(held)));
     assertThrows(LockLostException.class, () -> hf.sequence(name).nextFor(call.hold));
+    var guard = WriteOption.heldBy(call.hold);
+    assertThat(assertThrows(LockLostException.class, () -> hf.kv().delete(name, guard)).code())
+        .isEqualTo("NOT_CLAIMED");
     assertThrows(LockLostException.class, call.hold::extend);
     assertThrows(LockLostException.class, held::close);
     assertThrows(LockLostException.class, call.hold::ack);
