@@ -212,17 +212,6 @@ describe("an ack that is rejected after its timeout", () => {
     },
   );
 
-  test.each([
-    [1, []],
-    [2, ["retry"]],
-  ])("with NOT_CLAIMED for the claim %i causes the nacks %j", async (token, outcomes) => {
-    const { end } = await handling();
-    await end();
-    cluster.node.last("queue.ack").fail("NOT_CLAIMED", { name: "jobs", token });
-    await cluster.settle();
-    expect(nacks()).toEqual(outcomes);
-  });
-
   test.each(["before", "after"])("%s the handler's corrected ack causes no nack", async when => {
     const { item, end } = await handling();
     if (when === "before") await rejectAck();
@@ -252,12 +241,32 @@ test.each([true, false])("another cluster gets an ack if it knows the lease: %s"
   expect(cluster.node.of("lease.get")).toHaveLength(1);
 });
 
-test("an item stays claimed if its ack fails because of another item's claim", async () => {
-  const item = (await claiming()).items[0] as Item<unknown>;
-  const other = { name: "jobs", token: 9 };
-  cluster.scripts["kv.txn"] = request => request.fail("NOT_CLAIMED", other);
-  await expect(cluster.outcome(item.ack({ also: [{ ack: other }] }))).rejects.toThrow();
-  expect(item.remainingMs).toBeGreaterThan(0);
+test.each([
+  { token: 9, afterMs: 0, isCorrected: false },
+  { token: 9, afterMs: 2000, isCorrected: false },
+  { token: 1, afterMs: 0, isCorrected: false },
+  { token: 9, afterMs: 0, isCorrected: true },
+])("a worker retries an item whose step in also fails with NOT_CLAIMED: %j", async row => {
+  cluster = new Cluster();
+  const items = [itemOf(1)];
+  cluster.scripts["queue.claim"] = request => {
+    if (items.length > 0) request.ok({ items: items.splice(0) });
+  };
+  const other = { name: "jobs", token: row.token };
+  cluster.scripts["kv.txn"] = request =>
+    cluster.loop.after(row.afterMs, () => request.fail("NOT_CLAIMED", other));
+  for (const op of ["queue.ack", "queue.nack"] as const)
+    cluster.scripts[op] = request => request.ok({});
+  const handler = async (item: Item<unknown>) => {
+    // The error tells a handler to stop, so its return must not count as success.
+    await item.ack({ also: [{ ack: other }], timeoutMs: 1000 }).catch(() => {});
+    if (row.isCorrected) await item.ack();
+  };
+  watchFate(cluster.connect().queue("jobs").work(handler));
+  await cluster.advance(3000);
+  expect(cluster.node.of("queue.ack")).toHaveLength(row.isCorrected ? 1 : 0);
+  const outcomes = cluster.node.of("queue.nack").map(({ params }) => params.outcome);
+  expect(outcomes).toEqual(row.isCorrected ? [] : ["retry"]);
 });
 
 test("a leader's value does not go to a cluster that does not know the lease", async () => {

@@ -224,17 +224,19 @@ def test_an_ack_that_is_only_cancelled_does_not_fail_the_attempt(work, caplog):
 
 
 @pytest.mark.parametrize("is_late", [True, False])
-def test_an_item_is_retried_if_its_ack_fails_because_of_another_items_claim(work, is_late):
+@pytest.mark.parametrize("is_own", [True, False])
+@pytest.mark.parametrize("failure", [None, KeyError()])
+def test_an_item_is_retried_if_a_step_in_also_is_not_claimed(work, is_late, is_own, failure):
     work.start("item")
     work.node.unanswered = {"kv.txn"}
-    other = {"name": "q", "token": work.held.token + 1}
+    other = {"name": "q", "token": work.held.token + (0 if is_own else 1)}
     work.call(lambda: work.held.ack(also=[{"ack": other}], timeout=1))
     work.time.advance(2 if is_late else 0)
     error = {"code": "NOT_CLAIMED", "outcome": "not-applied", "details": other}
     work.node.tell({"id": work.node.of("kv.txn")[-1]["id"], "error": error})
     work.time.settle()
-    work.finish(KeyError())
-    assert nacks(work) == 1
+    work.finish(failure)
+    assert (nacks(work), work.node.of("queue.ack")) == (1, [])
 
 
 def test_a_tick_is_released_if_its_outcome_is_not_recorded(work):

@@ -61,7 +61,7 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
   /** The `ack` or `nack` request for this item. */
   #call: Call | null = null;
   #waitingCallers = 0;
-  /** Why the cluster rejected `#call` while no caller was waiting for it. */
+  /** Why the cluster rejected `#call`, if the item counts as settled although it may be claimed. */
   #rejection: HoldfastError | null = null;
   #isHandlerOver = false;
   /** Why the holder was told to stop, if the reason was a deadline. */
@@ -271,9 +271,10 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
       await this.#sent(op, params, options);
       this.#lease.deadlines.forget(this);
     } catch (error) {
-      // After a rejection, for example because the result is too large, the item is still claimed.
+      // After a rejection other than `NOT_CLAIMED`, for example because the result is too large,
+      // the item is still claimed.
       const isRefused = error instanceof HoldfastError && error.outcome === "not-applied";
-      if (isRefused && !this.#endsClaim(error)) {
+      if (isRefused && error.code !== "NOT_CLAIMED") {
         this.isSettled = false;
         this.#call = null;
         this.#listen();
@@ -297,18 +298,12 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
     call.lease = this.#lease.id;
     call.keepsOutcome = true;
     call.recover = error => {
-      const isUnattended = this.#waitingCallers === 0 && this.#call === call;
-      if (isUnattended && !this.#endsClaim(error)) this.#rejectedLate(error);
+      if (this.#call === call) this.#rejected(op, error);
       return false;
     };
     this.#call = call;
     this.#rejection = null;
     return this.#context.run(call, options);
-  }
-
-  /** A step in `also` can fail with `NOT_CLAIMED` for another item. */
-  #endsClaim({ code, details }: HoldfastError): boolean {
-    return code === "NOT_CLAIMED" && (details.token ?? this.token) === this.token;
   }
 
   /** A worker's handler has ended after settling the item, and can no longer correct the result. */
@@ -318,8 +313,16 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
   }
 
   /** The item stays claimed while its caller can still learn of the rejection and correct it. */
-  #rejectedLate(error: HoldfastError): void {
-    this.#context.log.incident(`the outcome of ${this.description} was rejected: ${error.message}`);
+  #rejected(op: OperationName, error: HoldfastError): void {
+    // A step in `also` can fail with `NOT_CLAIMED` although the claim continues. That error tells
+    // the handler to stop, so the item stays settled, and a return acknowledges nothing.
+    const mayStayClaimed =
+      error.code === "NOT_CLAIMED" ? op === "kv.txn" : this.#waitingCallers === 0;
+    if (!mayStayClaimed) return;
+    if (this.#waitingCallers === 0)
+      this.#context.log.incident(
+        `the outcome of ${this.description} was rejected: ${error.message}`,
+      );
     this.#rejection = error;
     if (this.#isHandlerOver) this.#failAttempt(error);
   }

@@ -51,7 +51,7 @@ class Item(Tenancy, Generic[V]):
         self.is_started = False
         self._stated_limit = FOREVER
         self._results_sent = 0
-        #: Why the cluster rejected the latest result after its caller had stopped waiting.
+        #: Why the latest result was rejected, if the item counts as settled but may be claimed.
         self._rejection: HoldfastError | None = None
         self._is_handler_over = False
         if not lease.has_ended:
@@ -197,21 +197,23 @@ class Item(Tenancy, Generic[V]):
         self._lease.leave()
         self._context.engine.keepalive.tidy(self._lease)
 
-    def _ends_claim(self, error: HoldfastError) -> bool:
-        """A step in `also` can fail with NOT_CLAIMED for another item."""
-        return error.code == "NOT_CLAIMED" and error.details.get("token") in (None, self.token)
-
     def handler_ended(self) -> None:
         """A worker's handler has ended after settling the item, and cannot correct the result."""
         self._is_handler_over = True
         if self._rejection is not None:
             self._fail_attempt(self._rejection)
 
-    def _rejected_late(self, number: int, error: HoldfastError) -> None:
-        """The item stays claimed while its caller can still send a corrected result."""
-        if self._ends_claim(error) or number != self._results_sent:
+    def _rejected(self, op: str, number: int, error: HoldfastError, is_late: bool = True) -> None:
+        """The item stays claimed while its caller can still send a corrected result.
+
+        A step in `also` can fail with NOT_CLAIMED although the claim continues. That error tells
+        the handler to stop, so the item stays settled, and a return acknowledges nothing.
+        """
+        may_stay_claimed = op == "kv.txn" if error.code == "NOT_CLAIMED" else is_late
+        if not may_stay_claimed or number != self._results_sent:
             return
-        log.warning("%s: its outcome could not be recorded: %s", self, error)
+        if is_late:
+            log.warning("%s: its outcome could not be recorded: %s", self, error)
         self._rejection = error
         if self._is_handler_over:
             self._fail_attempt(error)
@@ -245,13 +247,14 @@ class Item(Tenancy, Generic[V]):
         call.on_removed = self._leave_soon
         self._results_sent += 1
         self._rejection = None
-        call.on_late_rejection = partial(self._rejected_late, self._results_sent)
+        call.on_late_rejection = rejected = partial(self._rejected, op, self._results_sent)
         try:
             await self._context.run(call, self._context.timeout_ms(timeout), nothing)
             self._lease.deadlines.forget(self)
         except HoldfastError as error:
-            # After most rejections, the item is still claimed.
-            if error.outcome == "not-applied" and not self._ends_claim(error) and not self.loss:
+            rejected(error, is_late=False)
+            # Unless the rejection is NOT_CLAIMED, the item is still claimed.
+            if error.outcome == "not-applied" and error.code != "NOT_CLAIMED" and not self.loss:
                 self._is_given_back = False
                 self._lease.items[self.token] = (self.queue, self)
                 if self._is_handler_over:
