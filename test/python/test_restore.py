@@ -176,3 +176,23 @@ def test_a_leaders_value_does_not_go_to_a_cluster_that_does_not_know_the_lease(w
     proclaimed = work.call(lambda: work.held.proclaim("new"))
     assert proclaimed.exception(0).code == "NOT_HELD"
     assert work.node.of("election.proclaim") == []
+
+
+@pytest.mark.parametrize(
+    "write",
+    [
+        lambda hf, item: hf.kv.put("a", "1", held_by=item),
+        lambda hf, item: hf.kv.delete("a", held_by=item),
+        lambda hf, item: hf.kv.append("a", "1", held_by=item),
+        lambda hf, item: hf.kv.txn([], held_by=item),
+        lambda hf, item: hf.queue("q").push(1, held_by=item),
+        lambda hf, item: hf.sequence("s").next(item=item),
+    ],
+)
+def test_a_guarded_write_does_not_go_to_a_cluster_that_does_not_know_the_lease(work, write):
+    work.start("claimed item")
+    assert type(work.held.guard) is dict
+    work.node.end_reason = "forgotten"
+    work.node.restore()
+    work.time.advance(1)
+    assert work.call(lambda: write(work.hf, work.held)).exception(0).code == "NOT_CLAIMED"

@@ -15,7 +15,6 @@ from functools import cached_property
 from typing import Any, Callable, Optional, Protocol, TypeVar, overload
 
 from .._core.call import Call, State
-from .._core.earlier_leases import lease_of
 from .._core.engine import Engine
 from .._core.failures import closed
 from .._core.labels import item_count_of, labelled_pushes, queue_of
@@ -125,20 +124,19 @@ class Context:
     ) -> Any:
         """Sends a request. `decode` runs on the response before any later event is handled."""
         call = Call(op, params, lambda _ok, _error: None)
-        call.lease = lease_of(params)
         return await self.run(call, self.timeout_ms(timeout), decode)
 
-    async def request_on(
+    async def request_as(
         self,
-        lease: str,
+        hold: object,
         op: str,
         params: Mapping[str, Any],
         timeout: Duration | None,
         decode: Callable[[Fields], T],
     ) -> T:
-        """Like `request`, for a write to a hold. Only a cluster that knows `lease` receives it."""
+        """Like `request`, for a write that depends on `hold`, whose lease the cluster must know."""
         call = Call(op, params, lambda _ok, _error: None)
-        call.lease = lease
+        call.lease = getattr(hold, "_lease_id", "")  # A mapping names no lease.
         return await self.run(call, self.timeout_ms(timeout), decode)
 
     def run(

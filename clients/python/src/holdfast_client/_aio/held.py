@@ -8,7 +8,6 @@ from functools import partial
 from typing import Any, Callable
 
 from .._core.call import RELEASE, Call, State
-from .._core.earlier_leases import reference_on
 from .._core.failures import closed
 from .._core.lease import Lease
 from .._core.platform import Fields
@@ -82,7 +81,7 @@ class Held(Tenancy):
     @property
     def guard(self) -> dict[str, Any]:
         """The condition that makes a write depend on this grant, as used by `held_by`."""
-        return reference_on(self._lease.id, key=self.key)
+        return {"key": self.key}
 
     @property
     def is_held(self) -> bool:
@@ -130,9 +129,7 @@ class Held(Tenancy):
             params = {"key": self.key, "progress": self._progress}
             self._progress = None
             try:
-                await self._context.request_on(
-                    self._lease.id, "lock.annotate", params, None, nothing
-                )
+                await self._context.request_as(self, "lock.annotate", params, None, nothing)
             except HoldfastError as error:
                 log.debug("annotate: %s", error)
 
@@ -303,9 +300,7 @@ class Leadership(Held):
     async def proclaim(self, value: Any, timeout: Duration | None = None) -> None:
         """Changes the value that the leader publishes."""
         params = {"key": self.key, "value": value}
-        await self._context.request_on(
-            self._lease.id, "election.proclaim", params, timeout, nothing
-        )
+        await self._context.request_as(self, "election.proclaim", params, timeout, nothing)
 
     async def hand_over(self, to: str | None = None, timeout: Duration | None = None) -> None:
         """Resigns. `to` is the key of the waiting candidate that should lead next.

@@ -7,7 +7,6 @@ from functools import partial
 from typing import Any, Generic
 
 from .._core.call import RELEASE, SETTLE, Call
-from .._core.earlier_leases import reference_on
 from .._core.lease import Lease
 from .._core.platform import FOREVER, Fields
 from .._core.wire import Text, clipped, text_of
@@ -72,7 +71,7 @@ class Item(Tenancy, Generic[V]):
     @property
     def guard(self) -> dict[str, Any]:
         """The condition that makes a write depend on this claim, as used by `held_by`."""
-        return reference_on(self._lease.id, queue=self.queue, token=self.token)
+        return {"queue": self.queue, "token": self.token}
 
     async def ack(
         self,
@@ -135,9 +134,7 @@ class Item(Tenancy, Generic[V]):
 
         try:
             self._check_deadline()
-            await self._context.request_on(
-                self._lease.id, "queue.extend", params, timeout, extended
-            )
+            await self._context.request_as(self, "queue.extend", params, timeout, extended)
             self._check_deadline()
         except HoldfastError:
             self.is_watched = True  # A handler may take any failed extension as the order to stop.

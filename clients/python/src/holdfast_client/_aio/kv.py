@@ -123,7 +123,7 @@ class Kv(HidesInternals):
             params["ttlMs"] = int(ms_of("ttl", ttl, 1000))
         if session is not None:
             params["lease"] = (await session.obtain(self._context.timeout_ms(timeout))).id
-        return await self._context.request("kv.put", params, timeout, _written)
+        return await self._context.request_as(held_by, "kv.put", params, timeout, _written)
 
     async def delete(
         self,
@@ -135,7 +135,7 @@ class Kv(HidesInternals):
     ) -> bool:
         """Deletes a key. Returns True if it existed."""
         params = {"key": key, **conditions(if_revision, held_by)}
-        ok = await self._context.request("kv.delete", params, timeout)
+        ok = await self._context.request_as(held_by, "kv.delete", params, timeout, dict)
         return int(ok["deleted"]) > 0
 
     async def append(
@@ -154,7 +154,7 @@ class Kv(HidesInternals):
         params = {"prefix": prefix, "value": value, **conditions(None, held_by)}
         if session is not None:
             params["lease"] = (await session.obtain(self._context.timeout_ms(timeout))).id
-        return await self._context.request("kv.append", params, timeout, _written)
+        return await self._context.request_as(held_by, "kv.append", params, timeout, _written)
 
     def list(
         self, prefix: Text = "", *, keys_only: bool = False, timeout: Duration | None = None
@@ -213,7 +213,7 @@ class Kv(HidesInternals):
         parts = {"compare": compare, "success": success, "failure": failure}
         params = {name: list(part) for name, part in parts.items() if part}
         params.update(conditions(None, held_by))
-        return await self._context.request("kv.txn", params, timeout)
+        return await self._context.request_as(held_by, "kv.txn", params, timeout, dict)
 
 
 def _written(ok: Fields) -> Written:

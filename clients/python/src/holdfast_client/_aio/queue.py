@@ -120,7 +120,8 @@ class Queue(HidesInternals, Generic[V]):
         if held_by is None:
             return await self._context.request("queue.push", push, timeout)
         txn = {"success": [{"push": push}], **conditions(None, held_by)}
-        return (await self._context.request("kv.txn", txn, timeout))["results"][0]["push"]
+        ok = await self._context.request_as(held_by, "kv.txn", txn, timeout, dict)
+        return ok["results"][0]["push"]
 
     def _item(
         self,

@@ -42,7 +42,8 @@ class Sequence:
             "key": key,
             "keepMs": None if keep is None else int(ms_of("keep", keep)),
         }
-        return int((await self._context.request("sequence.next", params, timeout))["first"])
+        ok = await self._context.request_as(item, "sequence.next", params, timeout, dict)
+        return int(ok["first"])
 
     async def get(self, timeout: Duration | None = None) -> int:
         """Returns the next number without allocating it."""

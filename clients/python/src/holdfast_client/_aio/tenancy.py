@@ -84,6 +84,10 @@ class Tenancy(HidesInternals):
         self._listeners: list[Callable[[LockLost], None]] = []
 
     @property
+    def _lease_id(self) -> str:
+        return self._lease.id
+
+    @property
     def is_over(self) -> bool:
         return self.loss is not None or self._is_given_back
 

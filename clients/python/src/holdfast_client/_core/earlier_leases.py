@@ -6,29 +6,11 @@ tokens, so the request could end or change another client's grant or claim there
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from typing import Any, Callable
+from typing import Callable
 
 from ..errors import HoldfastError, error_from
 from .call import STREAM, Call, State
 from .platform import Fields
-
-
-class HoldReference(dict[str, Any]):
-    """The parameter that names a grant or a claim. It knows the hold's lease, which is not sent."""
-
-    lease = ""
-
-
-def reference_on(lease: str, **fields: Any) -> HoldReference:
-    reference = HoldReference(fields)
-    reference.lease = lease
-    return reference
-
-
-def lease_of(params: Mapping[str, Any]) -> str:
-    """Returns the lease of the hold on which a write depends, or an empty string."""
-    return getattr(params.get("heldBy") or params.get("item"), "lease", "")
 
 
 def _unknown_hold(call: Call) -> HoldfastError:

@@ -86,6 +86,10 @@ class Holding(HidesInternals, Generic[A]):
         return self._watch().remaining if self.is_own else 0
 
     @property
+    def _lease_id(self) -> str:
+        return self._inner._lease_id
+
+    @property
     def guard(self) -> dict[str, Any]:
         """The condition that makes a write depend on this lock or item, as used by `held_by`."""
         return self._inner.guard  # type: ignore[attr-defined, no-any-return]
