@@ -57,6 +57,26 @@
     - { call: long, do: finish, of: worker, error: €, repeat: 6000 }
     - { request: tail, op: job.attach, params: { truncated: true }, contains: { output: €€€ } }
 
+- name: the details of a failure do not go to another cluster unchecked
+  why: a new, empty cluster reuses keys, so the output could appear under another worker's run
+  client: { ttlMs: 30000 }
+  hold: [job.claim, job.attach, slot.finish, lease.get]
+  steps:
+    - { call: worker, do: work, job: j, cron: "0 3 * * *" }
+    - { request: first, op: job.claim }
+    - { answer: first }
+    - { told: worker, event: run }
+    - { reject: 503 }
+    - { cut: true }
+    - { rejected: 1 }
+    - { call: throws, do: finish, of: worker, error: the disk is full }
+    - { pause: 300 }
+    - { cluster: c2 }
+    - { reject: 0 }
+    - { call: write, do: put, key: a, value: "1" }
+    - { result: write }
+    - { untold: job.attach }
+
 - name: a successful run causes no call beside its claim and its outcome
   why: a burst of runs must not cost the cluster more than necessary
   hold: [job.claim, job.attach, job.describe, job.report, slot.finish]

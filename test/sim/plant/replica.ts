@@ -36,7 +36,7 @@ export const REPLICA: readonly Bug[] = [
     find: "linearizable(call, () => {",
     replace: "(read => read())(() => {",
     withinSeeds: 10,
-    why: "a holder is told that its lock is lost, and the lock stays held until its lease expires",
+    why: "a valid release fails, so the lock stays held until its lease expires",
     by: /release was rejected/,
     overrides: { workloads: ["known", "known"] },
   },
