@@ -212,6 +212,30 @@ describe("an ack that is rejected after its timeout", () => {
     },
   );
 
+  test.each([true, false])(
+    "in a step that the handler left behind waits too (corrected: %s)",
+    async isCorrected => {
+      const { item, end } = await handling();
+      cluster.scripts["kv.txn"] = () => {};
+      watchFate(item.ack({ also: [{ ack: { name: "jobs", token: 9 } }] }));
+      await end();
+      cluster.node.last("kv.txn").fail("NOT_CLAIMED");
+      await cluster.advance(Number(cluster.node.last("lease.grant").params.ttlMs) - 100);
+      expect(nacks()).toEqual([]);
+      if (isCorrected) watchFate(item.ack({ put }));
+      await cluster.advance(200);
+      expect(nacks()).toEqual(isCorrected ? [] : ["retry"]);
+    },
+  );
+
+  test("causes no nack if the handler has learned that the outcome is unknown", async () => {
+    const { end } = await handling(true);
+    cluster.node.last("queue.ack").fail("INTERNAL");
+    await cluster.settle();
+    await end();
+    expect(nacks()).toEqual([]);
+  });
+
   test.each(["before", "after"])("%s the handler's corrected ack causes no nack", async when => {
     const { item, end } = await handling();
     if (when === "before") await rejectAck();

@@ -298,3 +298,18 @@ def test_timeouts_that_share_a_timer_expire_at_their_own_times():
     platform.pass_time(1000)
     assert fired == [100, 300]
     assert not timeouts.discard(late)
+
+
+@pytest.mark.parametrize("is_corrected", [True, False])
+def test_a_task_has_one_ttl_to_correct_a_step_that_is_not_claimed(work, is_corrected, caplog):
+    work.start("item")
+    work.node.unanswered = {"kv.txn", "queue.ack"}
+    work.call(lambda: work.held.ack({"a": "1"}, timeout=60))
+    work.finish()
+    work.node.reject(work.node.of("kv.txn")[-1], "NOT_CLAIMED")
+    work.time.advance(TTL - 1)
+    assert nacks(work) == 0
+    if is_corrected:
+        work.call(work.held.ack)
+    work.time.advance(2)
+    assert (nacks(work), caplog.text) == (0 if is_corrected else 1, "")

@@ -16,6 +16,7 @@ import { isFields } from "../protocol/parse.js";
 import { textOf, textWithin } from "../protocol/text.js";
 import { Call, type Fields, RELEASE, SETTLE } from "../request/call.js";
 import { lateOutcome } from "../request/late-outcome.js";
+import { finalError } from "../request/responses.js";
 import type { Sending } from "../session/clock.js";
 import type { Lease, LeasedItem } from "../session/lease.js";
 import { RunningFunction, type WorkedHold } from "../session/running-functions.js";
@@ -61,7 +62,7 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
   /** The `ack` or `nack` request for this item. */
   #call: Call | null = null;
   #waitingCallers = 0;
-  /** Why the cluster rejected `#call`, if the item counts as settled although it may be claimed. */
+  /** Why the cluster rejected the latest result, if the item may still be claimed. */
   #rejection: HoldfastError | null = null;
   #isHandlerOver = false;
   /** Why the holder was told to stop, if the reason was a deadline. */
@@ -278,7 +279,6 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
         this.isSettled = false;
         this.#call = null;
         this.#listen();
-        if (this.#isHandlerOver) void this.#failUnlessCorrected(error);
       } else this.#lease.deadlines.forget(this);
       throw error;
     } finally {
@@ -298,7 +298,10 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
     call.lease = this.#lease.id;
     call.keepsOutcome = true;
     call.recover = error => {
-      if (this.#call === call) this.#rejected(op, error);
+      // A caller that learns of an unknown outcome decides what follows.
+      const isLeftToCaller =
+        this.#waitingCallers > 0 && finalError(call, error).outcome === "unknown";
+      if (this.#call === call && !isLeftToCaller) this.#rejected(op, error);
       return false;
     };
     this.#call = call;
@@ -316,26 +319,29 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
   #rejected(op: OperationName, error: HoldfastError): void {
     // A step in `also` can fail with `NOT_CLAIMED` although the claim continues. That error tells
     // the handler to stop, so the item stays settled, and a return acknowledges nothing.
-    const mayStayClaimed =
-      error.code === "NOT_CLAIMED" ? op === "kv.txn" : this.#waitingCallers === 0;
-    if (!mayStayClaimed) return;
-    if (this.#waitingCallers === 0)
-      this.#context.log.incident(
-        `the outcome of ${this.description} was rejected: ${error.message}`,
-      );
+    if (error.code === "NOT_CLAIMED" && op !== "kv.txn") return;
     this.#rejection = error;
-    if (this.#isHandlerOver) this.#failAttempt(error);
+    if (this.#waitingCallers === 0) this.#warn(error);
+    if (!this.#isHandlerOver) return;
+    if (this.#waitingCallers === 0) this.#failAttempt(error);
+    else void this.#failUnlessCorrected(error);
+  }
+
+  /** `NOT_CLAIMED` may only mean that an earlier `ack` was recorded. */
+  #warn({ code, message }: HoldfastError): void {
+    if (code !== "NOT_CLAIMED")
+      this.#context.log.incident(`the outcome of ${this.description} was rejected: ${message}`);
   }
 
   /**
    * The handler has left an `ack` behind, as `Promise.race` does. Code that still waits for that
    * call gets one TTL in which to correct the result.
    */
-  async #failUnlessCorrected({ message }: HoldfastError): Promise<void> {
+  async #failUnlessCorrected(error: HoldfastError): Promise<void> {
     await sleep(this.#context.platform, this.#lease.ttlMs, this.#lost);
-    if (this.isSettled || this.mayBeTaken) return;
-    this.#context.log.incident(`the outcome of ${this.description} was rejected: ${message}`);
-    await this.nack({ outcome: "retry", error: message }).catch(nothing);
+    if (this.#rejection !== error || this.mayBeTaken) return;
+    this.#warn(error);
+    await this.nack({ outcome: "retry", error: error.message }).catch(nothing);
   }
 
   /** The item would otherwise stay claimed for as long as the worker runs. */

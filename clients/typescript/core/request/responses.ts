@@ -252,7 +252,7 @@ const isInDoubt = (call: Call): boolean => call.isWrite && call.isOutcomeUnknown
 const mayRenumber = (call: Call): boolean =>
   !isInDoubt(call) || call.policy.outlivesDenial === true;
 
-function finalError(call: Call, error: HoldfastError): HoldfastError {
+export function finalError(call: Call, error: HoldfastError): HoldfastError {
   if (call.isPossibleDuplicate)
     return outcomeUnknown(call, `the request was resent and then failed with ${error.message}`);
   return isInDoubt(call) && BEFORE_DEDUPLICATION.has(error.code) ? rejectedInDoubt(error) : error;

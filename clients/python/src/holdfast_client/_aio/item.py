@@ -50,7 +50,7 @@ class Item(Tenancy, Generic[V]):
         self.is_started = False
         self._stated_limit = FOREVER
         self._results_sent = 0
-        #: Why the latest result was rejected, if the item counts as settled but may be claimed.
+        #: Why the cluster rejected the latest result, if the item may still be claimed.
         self._rejection: HoldfastError | None = None
         self._is_handler_over = False
         if not lease.has_ended:
@@ -206,20 +206,27 @@ class Item(Tenancy, Generic[V]):
         A step in `also` can fail with NOT_CLAIMED although the claim continues. That error tells
         the handler to stop, so the item stays settled, and a return acknowledges nothing.
         """
-        may_stay_claimed = op == "kv.txn" if error.code == "NOT_CLAIMED" else is_late
-        if not may_stay_claimed or number != self._results_sent:
+        if number != self._results_sent or (error.code == "NOT_CLAIMED" and op != "kv.txn"):
             return
-        if is_late:
-            log.warning("%s: its outcome could not be recorded: %s", self, error)
         self._rejection = error
-        if self._is_handler_over:
-            self._fail_attempt(error)
+        if is_late:
+            self._warn(error)
+            if self._is_handler_over:
+                self._fail_attempt(error)
+        elif self._is_handler_over:
+            delay = self._lease.ttl / 1000
+            self._context.loop.call_later(delay, self._fail_unless_corrected, error)
+
+    def _warn(self, error: HoldfastError) -> None:
+        # NOT_CLAIMED may only mean that an earlier `ack` was recorded.
+        if error.code != "NOT_CLAIMED":
+            log.warning("%s: its outcome could not be recorded: %s", self, error)
 
     def _fail_unless_corrected(self, error: HoldfastError) -> None:
         """The handler has left an `ack` behind, whose task has had one TTL to correct it."""
-        if self._is_given_back or self._lease.has_ended:
+        if self._rejection is not error or self._lease.has_ended:
             return
-        log.warning("%s: its outcome could not be recorded: %s", self, error)
+        self._warn(error)
         self._is_given_back = True
         self._lease.items.pop(self.token, None)
         self._fail_attempt(error)
@@ -249,12 +256,10 @@ class Item(Tenancy, Generic[V]):
             await self._context.run(call, self._context.timeout_ms(timeout), nothing)
             self._lease.deadlines.forget(self)
         except HoldfastError as error:
-            rejected(error, is_late=False)
+            if error.outcome == "not-applied":
+                rejected(error, is_late=False)
             # Unless the rejection is NOT_CLAIMED, the item is still claimed.
             if error.outcome == "not-applied" and error.code != "NOT_CLAIMED" and not self.loss:
                 self._is_given_back = False
                 self._lease.items[self.token] = (self.queue, self)
-                if self._is_handler_over:
-                    delay = self._lease.ttl / 1000
-                    self._context.loop.call_later(delay, self._fail_unless_corrected, error)
             raise
