@@ -62,6 +62,7 @@ class Settings:
     #: The URLs that the client uses whenever it can.
     preferred: Sequence[str] = ()
     finishes_on_close: bool = False
+    aborts_on_failure: bool = False
     hook: Hook | None = None
     discovered: Memory = field(default_factory=Memory)
     #: The context of the call to `connect`, in which a token or password function runs.
@@ -128,6 +129,7 @@ def settings_from(
     discover: Union[bool, str, Sequence[str], None] = None,
     preferred_endpoints: Union[str, Sequence[str], None] = None,
     finish_on_close: bool = False,
+    abort_on_failure: bool = False,
     intercept: Interceptor | None = None,
 ) -> Settings:
     told = endpoints or os.environ.get("HOLDFAST_ENDPOINTS")
@@ -149,6 +151,7 @@ def settings_from(
         urls=urls,
         preferred=preferred_among(urls, preferred_endpoints, tls is not None),
         finishes_on_close=finish_on_close,
+        aborts_on_failure=abort_on_failure,
         is_guess=not told,
         ttl=ms_of("ttl", ttl, 1000),
         margin=None if margin is None else ms_of("margin", margin),

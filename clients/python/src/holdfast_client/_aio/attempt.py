@@ -47,7 +47,9 @@ def reject_generator(parameter: str, work: object) -> None:
         raise invalid(parameter, "an async function without yield")
 
 
-async def wait_for_thread(finished: asyncio.Event) -> asyncio.CancelledError | None:
+async def wait_for_thread(
+    finished: asyncio.Event, on_cancelled: Callable[[], None] = lambda: None
+) -> asyncio.CancelledError | None:
     """Waits even if the task is cancelled, and returns the last cancellation."""
     cancellation: asyncio.CancelledError | None = None
     reports: list[asyncio.TimerHandle | None] = []
@@ -58,6 +60,7 @@ async def wait_for_thread(finished: asyncio.Event) -> asyncio.CancelledError | N
             if (attempt := current_attempt.get()) is not None and attempt.is_orphaned:
                 raise  # `asyncio.run` waits for this task before it can raise `Stuck`.
             cancellation = error
+            on_cancelled()
             reports = reports or [hold._expect_stop() for hold in holds_of_task()]
     for report in filter(None, reports):
         report.cancel()

@@ -57,6 +57,7 @@ def connect(
     owner: str | None = None,
     labels: Mapping[str, str] | None = None,
     close_on_signal: bool = False,
+    abort_on_failure: bool = False,
     discover: Union[bool, str, Sequence[str], None] = None,
     preferred_endpoints: Union[str, Sequence[str], None] = None,
     intercept: Interceptor | None = None,
@@ -80,6 +81,9 @@ def connect(
     that may receive the credentials. With True, credentials go only to the hosts of `endpoints`,
     and to hosts that a :class:`Tls` verifies with a private CA or a server name.
 
+    With `abort_on_failure`, a lock's `lost` becomes true for other threads and tasks when its block
+    raises an exception. By default, they must use `check` or `is_held` to stop with the block.
+
     With `close_on_signal`, SIGTERM and SIGHUP close the client before they terminate the process,
     unless the program handles these signals itself.
     """
@@ -97,6 +101,7 @@ def connect(
             labels=labels,
             discover=discover,
             preferred_endpoints=preferred_endpoints,
+            abort_on_failure=abort_on_failure,
             intercept=intercept,
         )
     )

@@ -120,6 +120,12 @@ class ExecutorCalls:
         calls = self._calls.items()
         return next((call for call, one in calls if one.cancelled() and not call.done()), None)
 
+    def is_in_abandoned_call(self) -> bool:
+        """Whether the calling thread is an executor's thread that `when_finished` waits for."""
+        call: Any = getattr(_work_item(sys._getframe()), "future", None)
+        wrapper = self._calls.get(call)
+        return wrapper is not None and wrapper.cancelled()
+
     def when_finished(self, callback: Callable[[], None]) -> None:
         """Calls `callback` once no cancelled call is running."""
         if (call := self._next_abandoned()) is None:

@@ -85,14 +85,16 @@ class Held(Tenancy):
 
     @property
     def is_held(self) -> bool:
-        """True until the lock is released or lost."""
-        return not self.is_released and not self.lost
+        """True until the lock is released or lost, or its block is cancelled."""
+        return not (self.is_released or self._must_stop or self._is_cancelled)
 
     def check(self) -> None:
-        """Raises :class:`LockLost` if the lock is lost or was released."""
+        """Raises :class:`LockLost` if the lock is lost or released, or its block is cancelled."""
         super().check()
         if self.is_released:
             raise self.released_error()
+        if self._is_cancelled:
+            raise self._failure("was cancelled")
 
     def released_error(self) -> LockLost:
         return LockLost(f"{self.name} was released; acquire it again", reason="revoked")

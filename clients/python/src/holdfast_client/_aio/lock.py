@@ -127,7 +127,7 @@ class Lock(HidesInternals):
         block = Block.entering(self)
         held = await self.grant(self._wait_ms)
         hold = Hold(held, asyncio.current_task())
-        hold.scope = Scope(held)
+        hold.scope = held._block = Scope(held)
         self._holds.enter(hold, block)
         return held
 
@@ -272,11 +272,14 @@ class Lock(HidesInternals):
 async def end_of(held: Held, scope: Scope | None, error: BaseException | None) -> None:
     """Releases the grant of a `with` block. Raises :class:`LockLost` if the lock was lost."""
     is_own = scope is not None and scope.leave(error)
+    if error is not None:
+        held._note_failed_block()
     if scope is not None and scope.is_outlived:
         held.was_let_go = True
         if held.loss is not None and (error is None or is_own):
             raise held.loss from error
         return
+    held._block = None  # The scope refers to the grant, and such a cycle is slow to collect.
     if error is None or is_own:
         try:
             await held.finish()

@@ -9,6 +9,7 @@ import asyncio
 from typing import Any
 
 from ..errors import LockLost
+from .blocking import is_in_cancelled_call
 from .cancellations import TASKS_COUNT, Cancellations, interrupts_a_cancellation
 from .executor_calls import ExecutorCalls
 from .tenancy import Tenancy
@@ -71,6 +72,16 @@ class Scope:
             self._tenancy._expect_stop()
             self._calls.when_finished(self._give_back)
         return is_cancellation and self._has_cancelled and not self.is_cancelled_from_outside
+
+    def is_delayed_by_caller(self) -> bool:
+        """Whether the block is cancelled and waits for the calling thread."""
+        if self.is_outlived:
+            return self._calls.is_in_abandoned_call()
+        if (task := self._task) is None or not is_in_cancelled_call():
+            return False
+        # The block may have cancelled only a subtask, whose thread may then finish its work.
+        requested: int = task.cancelling() if self._observed is None else self._observed.requested
+        return requested > self._at_entry
 
     def _give_back(self) -> None:
         self._tenancy.runs_in = None

@@ -7,7 +7,7 @@ import logging
 import threading
 from contextlib import AbstractContextManager
 from contextvars import copy_context
-from typing import Callable, Literal
+from typing import Callable, Literal, Protocol
 
 from .._core.hold_deadlines import Deadline
 from .._core.lease import Lease
@@ -30,6 +30,14 @@ def _caller() -> object:
         return threading.current_thread()
 
 
+class AsyncBlock(Protocol):
+    """The state of an `async with` block. Safe to read from any thread."""
+
+    is_outlived: bool
+
+    def is_delayed_by_caller(self) -> bool: ...
+
+
 class Tenancy(HidesInternals):
     """A lock or item that this process holds for as long as its lease is known to be valid."""
 
@@ -44,9 +52,13 @@ class Tenancy(HidesInternals):
     _is_reported = False
     #: Set when the function has failed, so that its helpers stop. The hold itself is not lost.
     _aborted: LockLost | None = None
-    #: The task or thread in which a leader's function has failed. It needs no order to stop, and
-    #: may use `lost` to tell its own error from a loss.
+    #: The task or thread in which a leader's function or a block has failed. It needs no order to
+    #: stop, and may use `lost` to tell its own error from a loss.
     _failed_in: object = None
+    #: True if a `with` block has failed without setting `lost` for its helpers.
+    _has_failed_silently = False
+    #: The `async with` block that is running under this hold, or that a thread has outlived.
+    _block: AsyncBlock | None = None
     #: True once the client or the session is waiting for the function in `close`.
     _is_closing = False
     #: Called one stop time after a loss, if the function is still running.
@@ -117,8 +129,29 @@ class Tenancy(HidesInternals):
         The value becomes true before another client can take over. Reading this property is cheap,
         because it only checks the clock.
         """
+        block = self._block
+        if self._must_stop or (block is not None and block.is_delayed_by_caller()):
+            return True
+        if self._has_failed_silently and _caller() is not self._failed_in:
+            self._context.warn_once(
+                "abort_on_failure",
+                f"the block for {self!r} has failed, but `lost` stays false, so a task or thread "
+                "that relies on it may overlap with the next holder; call `check()` in its loops "
+                "or connect with abort_on_failure=True, and use `on_lost` to detect only a loss",
+            )
+        return False
+
+    @property
+    def _must_stop(self) -> bool:
+        """Like `lost`, but ignores a cancelled block and never warns."""
         is_aborted = self._aborted is not None and _caller() is not self._failed_in
         return is_aborted or self._is_interrupted
+
+    @property
+    def _is_cancelled(self) -> bool:
+        """Whether the lock of a cancelled block is kept only until its threads have stopped."""
+        block = self._block
+        return block is not None and (block.is_outlived or block.is_delayed_by_caller())
 
     @property
     def _is_interrupted(self) -> bool:
@@ -144,11 +177,11 @@ class Tenancy(HidesInternals):
     def remaining(self) -> float:
         """The number of seconds for which ownership is guaranteed without another keep-alive."""
         is_over = self.is_over or self._aborted is not None or self._notices_loss()
-        return 0 if is_over else self._left_ms() / 1000
+        return 0 if is_over or self._is_cancelled else self._left_ms() / 1000
 
     def check(self) -> None:
         """Raises :class:`LockLost` if the lock or item is lost."""
-        if self.lost:
+        if self._must_stop:
             self._lease.check()
             raise self.loss or self._aborted or self.unproven()
 
@@ -179,16 +212,25 @@ class Tenancy(HidesInternals):
         """Must be called in the task or thread that has run the function, before `_abort`."""
         self._failed_in = _caller()
 
+    def _note_failed_block(self) -> None:
+        """Must be called in the task or thread that has run the block, before the release."""
+        self._failed_in = _caller()
+        if self._context.settings.aborts_on_failure:
+            self._abort()
+        else:
+            self._has_failed_silently = True
+
     def _abort(self, cause: str = "has failed") -> None:
         """Tells the threads and tasks that the function has left behind to stop.
 
         The callbacks of `on_lost` are not called, because they often exit the process.
         """
         if self._aborted is None:
-            message = f"the function for {self!r} {cause}; stop the work"
-            self._aborted = LockLost(
-                message, reason="revoked", code=self._lost_code, details={"failed": True}
-            )
+            self._aborted = self._failure(cause)
+
+    def _failure(self, cause: str) -> LockLost:
+        message = f"the function for {self!r} {cause}; stop the work"
+        return LockLost(message, reason="revoked", code=self._lost_code, details={"failed": True})
 
     def _expect_stop(self, check: Callable[[], None] | None = None) -> asyncio.TimerHandle | None:
         """Reports the function if it is still running after its stop time."""
@@ -237,10 +279,15 @@ class Tenancy(HidesInternals):
             )
         is_kept = self.is_claimed and (self.loss is None or self.is_stopped)
         effect = f"keeps {self._what}" if is_kept else "another client may have taken over"
-        return (
-            f"although it was told to stop, and {effect}; check `lost` in its loops, and limit "
-            "the time of its blocking calls"
-        )
+        advice = "limit the time of its blocking calls"
+        if self._aborted is not None or self._is_interrupted:
+            advice = f"check `lost` in its loops, and {advice}"
+            return f"although it was told to stop, and {effect}; {advice}"
+        if self._block is not None:
+            advice = f"call `check()` in its loops, and {advice}"
+        if self._has_failed_silently:
+            advice += "; `lost` is true in all of its threads only with abort_on_failure=True"
+        return f"although it was cancelled, and {effect}; {advice}"
 
     def reach_deadline(self) -> None:
         self.lose(self.unproven())

@@ -76,6 +76,10 @@ class Holding(HidesInternals, Generic[A]):
         return not self.is_own or self._watch().lost
 
     @property
+    def _must_stop(self) -> bool:
+        return self._watch()._must_stop
+
+    @property
     def loss(self) -> LockLost | None:
         """The error that explains the loss, once the loss has been reported."""
         return self._watch().loss
@@ -98,7 +102,7 @@ class Holding(HidesInternals, Generic[A]):
         """Raises :class:`LockLost` if the lock or item is lost."""
         if not self.is_own:
             raise LockLost(f"{self!r} belongs to the parent process", reason="unproven")
-        if self.lost:
+        if self._must_stop:
             raise self._inner.loss or self._inner._aborted or self._inner.unproven()
 
     def on_lost(self, callback: Callable[[LockLost], None]) -> None:
@@ -214,6 +218,8 @@ class Held(Holding[AioHeld]):
                 self._runner.soon(self._inner._note_error, error)
                 self._inner._note_failed_leader()
                 self._abort()
+            elif error is not None:
+                self._inner._note_failed_block()
             self._runner.call(self._inner.start_finish)
         except LockLost:
             if error is None:
@@ -361,4 +367,8 @@ class FailedItem(Item[V]):
 
     @property
     def lost(self) -> bool:
-        return not self.is_own or self._inner._is_interrupted
+        return not self.is_own or self._must_stop
+
+    @property
+    def _must_stop(self) -> bool:
+        return self._inner._is_interrupted

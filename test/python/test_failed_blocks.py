@@ -1,0 +1,236 @@
+"""What the threads and tasks of a lock's block see when the block fails or is cancelled."""
+
+from __future__ import annotations
+
+import asyncio
+import threading
+from concurrent.futures import ThreadPoolExecutor
+
+import anyio
+import pytest
+from granting_node import ENDPOINT, GrantingNode
+from until import PATIENCE, soon
+
+from holdfast_client import LockLost, aio, connect
+from holdfast_client._aio import tenancy
+
+CHECKS = {"check", "is_held", "remaining"}
+WARNING = "`lost` stays false"
+
+
+@pytest.fixture(autouse=True)
+def node(monkeypatch):
+    return GrantingNode(monkeypatch)
+
+
+def stop_signals(held, *, reads_lost=True):
+    """Returns the members that tell the caller to stop."""
+    signals = {"is_held": not held.is_held, "remaining": held.remaining == 0}
+    signals["lost"] = reads_lost and held.lost
+    try:
+        held.check()
+    except LockLost:
+        signals["check"] = True
+    return {name for name, is_set in signals.items() if is_set}
+
+
+def in_another_thread(function, *args, **options):
+    with ThreadPoolExecutor() as pool:
+        return pool.submit(function, *args, **options).result()
+
+
+def threaded_block(body, **options):
+    with connect(ENDPOINT, **options) as hf:
+        try:
+            with hf.lock("x") as held:
+                body()
+        except ZeroDivisionError:
+            assert not held.lost
+    return held
+
+
+def asyncio_block(body, **options):
+    async def main():
+        async with aio.connect(ENDPOINT, **options) as hf:
+            try:
+                async with hf.lock("x") as held:
+                    body()
+            except ZeroDivisionError:
+                assert not held.lost
+        return held
+
+    return asyncio.run(main())
+
+
+both_apis = pytest.mark.parametrize("block", [threaded_block, asyncio_block])
+
+
+@both_apis
+def test_a_helper_that_reads_lost_after_a_failed_block_causes_one_warning(block, caplog):
+    held = block(lambda: 1 / 0)
+    assert (in_another_thread(stop_signals, held, reads_lost=False), caplog.text) == (CHECKS, "")
+    assert [in_another_thread(stop_signals, held) for _ in range(2)] == [CHECKS, CHECKS]
+    assert caplog.text.count(WARNING) == 1
+
+
+@both_apis
+def test_abort_on_failure_sets_lost_for_the_helpers_of_a_failed_block(block, caplog):
+    held = block(lambda: 1 / 0, abort_on_failure=True)
+    assert in_another_thread(stop_signals, held) == {*CHECKS, "lost"}
+    assert (held.loss, caplog.text) == (None, "")
+
+
+@both_apis
+@pytest.mark.parametrize("aborts", [False, True])
+def test_a_block_that_returns_neither_sets_lost_nor_warns(block, aborts, caplog):
+    held = block(lambda: None, abort_on_failure=aborts)
+    assert (in_another_thread(stop_signals, held), caplog.text) == (CHECKS, "")
+
+
+class Probe:
+    """A blocking function that reads its grant when the test lets it continue."""
+
+    def __init__(self):
+        self.held = self.signals = None
+        self._continues = threading.Event()
+
+    def __call__(self, held):
+        self.held = held
+        self._continues.wait(PATIENCE)
+        self.signals = stop_signals(held)
+
+    async def read(self):
+        self._continues.set()
+        await soon(lambda: self.signals is not None)
+        return self.signals
+
+
+def in_executor(function, held):
+    return asyncio.get_running_loop().run_in_executor(None, function, held)
+
+
+def in_anyio(function, held):
+    return anyio.to_thread.run_sync(function, held, abandon_on_cancel=True)
+
+
+def in_subtask(function, held):
+    return asyncio.gather(aio.run_blocking(function, held))
+
+
+async def hold(hf, body):
+    async with hf.lock("x") as held:
+        await body(held)
+
+
+async def cancel(hf, work, *probes):
+    task = asyncio.ensure_future(work)
+    await soon(lambda: all(probe.held for probe in probes))
+    task.cancel()
+    for _ in range(3):  # The round trips let the cancellation reach every subtask.
+        await hf.call("kv.get", {"key": "any"})
+
+
+@pytest.mark.parametrize("aborts", [False, True])
+@pytest.mark.parametrize(
+    "call", [asyncio.to_thread, in_executor, in_anyio, aio.run_blocking, in_subtask]
+)
+def test_a_cancelled_block_tells_its_thread_to_stop(node, call, aborts, caplog):
+    sets_lost = aborts or call is not in_anyio
+
+    async def main():
+        hf, probe = aio.connect(ENDPOINT, abort_on_failure=aborts), Probe()
+        await cancel(hf, hold(hf, lambda held: call(probe, held)), probe)
+        assert node.of("lock.release") == []
+        assert await probe.read() == ({*CHECKS, "lost"} if sets_lost else CHECKS)
+        await soon(lambda: node.of("lock.release"))
+        assert (probe.held.loss, WARNING in caplog.text) == (None, not sets_lost)
+
+    asyncio.run(main())
+
+
+@pytest.mark.parametrize("call", [asyncio.to_thread, aio.run_blocking])
+def test_a_cancelled_block_does_not_set_lost_for_a_watchdog(call):
+    async def main():
+        hf, probe, watchdog, tasks = aio.connect(ENDPOINT), Probe(), Probe(), []
+
+        async def body(held):
+            tasks.append(asyncio.ensure_future(call(watchdog, held)))
+            await call(probe, held)
+
+        await cancel(hf, hold(hf, body), probe, watchdog)
+        signals = await watchdog.read() | in_another_thread(stop_signals, probe.held)
+        assert ("lost" in signals, "lost" in await probe.read()) == (False, True)
+
+    asyncio.run(main())
+
+
+def test_the_thread_of_a_cancelled_subtask_may_finish_under_the_block():
+    async def main():
+        hf, probe = aio.connect(ENDPOINT), Probe()
+        async with hf.lock("x") as held:
+            await cancel(hf, aio.run_blocking(probe, held), probe)
+            assert await probe.read() == set()
+
+    asyncio.run(main())
+
+
+def test_the_cleanup_of_a_cancelled_block_still_holds_the_lock():
+    async def main():
+        hf, probe, cleanup = aio.connect(ENDPOINT), Probe(), Probe()
+
+        async def body(held):
+            try:
+                await aio.run_blocking(probe, held)
+            finally:
+                await aio.run_blocking(cleanup, held)
+
+        await cancel(hf, hold(hf, body), probe)
+        assert (await probe.read(), await cleanup.read()) == ({*CHECKS, "lost"}, set())
+
+    asyncio.run(main())
+
+
+def lead(hf, body):
+    return hf.election("x").run_while_leading("", body)
+
+
+@pytest.mark.parametrize(
+    ("form", "call", "expected"),
+    [
+        (hold, asyncio.to_thread, ["was cancelled", "`check()`", "abort_on_failure"]),
+        (hold, aio.run_blocking, ["was cancelled", "`check()`"]),
+        (lead, asyncio.to_thread, ["was told to stop"]),
+        (lead, aio.run_blocking, ["was cancelled"]),
+    ],
+)
+def test_the_report_of_a_stuck_thread_gives_only_advice_that_works(
+    form, call, expected, monkeypatch, caplog
+):
+    monkeypatch.setattr(tenancy.Tenancy, "stop_within", 0.01)
+
+    async def main():
+        hf, probe = aio.connect(ENDPOINT), Probe()
+        await cancel(hf, form(hf, lambda held: call(probe, held)), probe)
+        await soon(lambda: "is stuck" in caplog.text)
+        await probe.read()
+
+    asyncio.run(main())
+    phrases = ["was told to stop", "was cancelled", "`check()`", "abort_on_failure"]
+    assert [one for one in phrases if one in caplog.text] == expected
+
+
+def test_a_thread_that_ignores_a_loss_is_reported_as_told_to_stop(node, monkeypatch, caplog):
+    monkeypatch.setattr(tenancy.Tenancy, "stop_within", 0.01)
+
+    async def main():
+        hf, probe = aio.connect(ENDPOINT), Probe()
+        task = asyncio.ensure_future(hold(hf, lambda held: aio.run_blocking(probe, held)))
+        await soon(lambda: probe.held)
+        node.tell_holder(event="lost", key="k", reason="broken")
+        await soon(lambda: "is stuck" in caplog.text)
+        await probe.read()
+        with pytest.raises(LockLost):
+            await task
+
+    asyncio.run(main())
+    assert "was told to stop, and another client may have taken over" in caplog.text
