@@ -183,7 +183,8 @@ class Driver:
         return items[0] if items else None
 
     async def do_ack(self, command: dict[str, Any]) -> None:
-        await self.results[command["of"]].ack(timeout=self.timeout(command))
+        also = [{"push": {"name": command["queue"], "value": "1"}}] if "queue" in command else []
+        await self.results[command["of"]].ack(also=also, timeout=self.timeout(command))
 
     async def do_extend(self, command: dict[str, Any]) -> None:
         await self.results[command["of"]].extend()

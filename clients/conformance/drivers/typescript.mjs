@@ -174,7 +174,10 @@ const ACTIONS = {
         .claim({ ...waiting(how), signal })
     )[0];
   },
-  ack: ({ of, ...how }) => results.get(of).ack(limits(how)),
+  ack({ of, queue, ...how }) {
+    const steps = queue === undefined ? {} : { also: [{ push: { name: queue, value: "1" } }] };
+    return results.get(of).ack({ ...steps, ...limits(how) });
+  },
   extend: ({ of }) => results.get(of).extend(),
   async watch({ as, client, prefix }) {
     for await (const { key } of clients.get(client).kv.watch({ prefix }))

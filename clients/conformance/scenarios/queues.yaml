@@ -27,6 +27,50 @@
     - { answer: first, error: STATE_FULL }
     - { untold: queue.nack }
 
+- name: a plain acknowledgement does not drop a push that was rejected after its timeout
+  why: the item would be deleted, and the next stage of the pipeline would never get its work
+  hold: [kv.txn, queue.ack]
+  steps:
+    - { call: item, do: claim, queue: q }
+    - { result: item }
+    - { call: ack, do: ack, of: item, queue: next, timeoutMs: 500 }
+    - { request: first, op: kv.txn }
+    - { result: ack, outcome: unknown }
+    - { answer: first, error: STATE_FULL }
+    - { call: read, do: call, op: kv.get, params: { key: a } }
+    - { result: read }
+    - { call: plain, do: ack, of: item, timeoutMs: 500 }
+    - { untold: queue.ack }
+
+- name: a plain acknowledgement does not drop a push that is still unanswered
+  why: the cluster may yet reject the push, and would then delete the item without it
+  hold: [kv.txn, queue.ack]
+  steps:
+    - { call: item, do: claim, queue: q }
+    - { result: item }
+    - { call: ack, do: ack, of: item, queue: next, timeoutMs: 500 }
+    - { request: first, op: kv.txn }
+    - { result: ack, outcome: unknown }
+    - { call: plain, do: ack, of: item, timeoutMs: 500 }
+    - { untold: queue.ack }
+    - { answer: first, error: STATE_FULL }
+    - { untold: queue.ack }
+
+- name: a plain acknowledgement is sent once the caller has seen the rejection of its push
+  why: the program may decide to finish the item without the push
+  hold: [kv.txn, queue.ack]
+  steps:
+    - { call: item, do: claim, queue: q }
+    - { result: item }
+    - { call: ack, do: ack, of: item, queue: next }
+    - { request: first, op: kv.txn }
+    - { answer: first, error: STATE_FULL }
+    - { result: ack, error: STATE_FULL }
+    - { call: plain, do: ack, of: item }
+    - { request: second, op: queue.ack }
+    - { answer: second }
+    - { result: plain }
+
 - name: a worker frees an item whose handler has ended before its acknowledgement is rejected
   why: the item would otherwise stay claimed for as long as the worker runs
   client: { timeoutMs: 2000 }

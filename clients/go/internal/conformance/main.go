@@ -345,7 +345,11 @@ func (t *task) execute(
 		return nil, of.result.(*holdfast.Item[any]).Extend(ctx)
 	case "ack":
 		<-of.done
-		return nil, of.result.(*holdfast.Item[any]).Ack(ctx)
+		var steps []holdfast.Step
+		if c.Queue != "" {
+			steps = append(steps, holdfast.NewQueue[any](hf, c.Queue).PushStep(1))
+		}
+		return nil, of.result.(*holdfast.Item[any]).Ack(ctx, steps...)
 	default:
 		return nil, t.executeLasting(ctx, hf, c)
 	}

@@ -53,6 +53,8 @@ class Item(Tenancy, Generic[V]):
         #: Why the cluster rejected the latest result, if the item may still be claimed.
         self._rejection: HoldfastError | None = None
         self._is_handler_over = False
+        #: The latest `ack` with further steps, until its caller has learned the outcome.
+        self._unconfirmed: Call | None = None
         if not lease.has_ended:
             lease.items[self.token] = (queue, self)
 
@@ -84,12 +86,16 @@ class Item(Tenancy, Generic[V]):
 
         The steps have the same form as in ``kv.txn``. If no response arrives in time, the outcome
         is unknown and the request continues in the background, so the item may still be
-        acknowledged. Do not reassign the work in that case.
+        acknowledged. Do not reassign the work in that case. Until a call has raised their
+        rejection, a plain ``ack()`` sends the same writes and steps, which apply at most once.
         """
         claim = {"name": self.queue, "token": self.token}
         steps = [{"put": {"key": key, "value": value}} for key, value in (put or {}).items()]
         if steps or also:
             await self._settle("kv.txn", {"success": [{"ack": claim}, *steps, *also]}, timeout)
+        elif self._unconfirmed is not None:
+            # If the earlier request is rejected, `queue.ack` would drop its steps with the item.
+            await self._settle("kv.txn", self._unconfirmed.params, timeout)
         else:
             await self._settle("queue.ack", claim, timeout)
 
@@ -252,12 +258,17 @@ class Item(Tenancy, Generic[V]):
         self._results_sent += 1
         self._rejection = None
         call.on_late_rejection = rejected = partial(self._rejected, op, self._results_sent)
+        if op == "kv.txn":
+            self._unconfirmed = call
         try:
             await self._context.run(call, self._context.timeout_ms(timeout), nothing)
             self._lease.deadlines.forget(self)
+            self._unconfirmed = None
         except HoldfastError as error:
             if error.outcome == "not-applied":
                 rejected(error, is_late=False)
+                if self._unconfirmed is call:
+                    self._unconfirmed = None
             # Unless the rejection is NOT_CLAIMED, the item is still claimed.
             if error.outcome == "not-applied" and error.code != "NOT_CLAIMED" and not self.loss:
                 self._is_given_back = False

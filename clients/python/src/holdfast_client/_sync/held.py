@@ -334,11 +334,13 @@ class Item(Holding[AioItem[V]]):
 
         The steps have the same form as in ``kv.txn``. If no response arrives in time, the outcome
         is unknown and the request continues in the background, so the item may still be
-        acknowledged. Do not reassign the work in that case.
+        acknowledged. Do not reassign the work in that case. Until a call has raised their
+        rejection, a plain ``ack()`` sends the same writes and steps, which apply at most once.
         """
+        resent = None if put or also else self._inner._unconfirmed
         self._client.pushing(
             "kv.txn",
-            {"success": also},
+            {"success": also} if resent is None else resent.params,
             lambda: self._run(self._inner.ack(put, also=also, timeout=timeout)),
         )
 
