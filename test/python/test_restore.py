@@ -196,3 +196,16 @@ def test_a_guarded_write_does_not_go_to_a_cluster_that_does_not_know_the_lease(w
     work.node.restore()
     work.time.advance(1)
     assert work.call(lambda: write(work.hf, work.held)).exception(0).code == "NOT_CLAIMED"
+
+
+def test_a_hand_over_does_not_go_to_a_cluster_that_does_not_know_the_lease(work):
+    work.start("leadership")
+    work.node.end_reason, work.node.is_silent = "forgotten", True
+    work.node.disconnect()
+    work.time.advance(0.1)
+    handed_over = work.call(lambda: work.held.hand_over("other"))
+    work.node.is_silent = False
+    work.node.restore()
+    work.time.advance(5)
+    assert work.node.of("election.resign") == []
+    assert handed_over.exception(0).code == "NO_SUCH_GRANT"

@@ -37,7 +37,8 @@ export class HeldLeadership extends HeldGrant implements Leadership {
       return;
     }
     const params = { key: this.key, toKey: to };
-    const isOver = await this.context.request(
+    const isOver = await this.context.requestAs(
+      this,
       "election.resign",
       params,
       callOptions,

@@ -320,7 +320,7 @@ class Leadership(Held):
             return bool(ok.get("released"))
 
         params = {"key": self.key, "toKey": to}
-        if not await self._context.request("election.resign", params, timeout, resigned):
+        if not await self._context.request_as(self, "election.resign", params, timeout, resigned):
             await self.confirm(timeout)
 
 
