@@ -56,6 +56,8 @@ describe("the environment variables", () => {
   test("that any page mentions exist", () => {
     // The setup guide gives HOLDFAST_DATADIR as an example of a misspelling.
     const known = new Set([...environmentNames(), ...ofClients, ...LOOKALIKES, "HOLDFAST_DATADIR"]);
+    // The upgrade notes name this variable of an application, with which release 0.8.0 collided.
+    known.add("HOLDFAST_WORKERS");
     const unknown = filesLike(/\.md$/).flatMap(({ path, text }) =>
       namesIn(text).flatMap(name => (known.has(name) ? [] : [`${path}: ${name}`])),
     );
