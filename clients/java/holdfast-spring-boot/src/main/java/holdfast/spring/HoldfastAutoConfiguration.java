@@ -5,14 +5,17 @@ import holdfast.client.HoldfastBuilder;
 import holdfast.client.WorkObserver;
 import java.util.Optional;
 import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.beans.factory.config.BeanDefinition;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnBooleanProperty;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
+import org.springframework.boot.context.properties.ConfigurationPropertiesBindHandlerAdvisor;
 import org.springframework.boot.context.properties.EnableConfigurationProperties;
 import org.springframework.boot.ssl.SslBundles;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Import;
+import org.springframework.context.annotation.Role;
 import org.springframework.core.env.Environment;
 import org.springframework.util.StringUtils;
 
@@ -45,6 +48,13 @@ public final class HoldfastAutoConfiguration {
     }
     observers.orderedStream().forEach(builder::observer);
     return builder.connect();
+  }
+
+  /** The role allows Spring to create this bean early, for the properties of a post-processor. */
+  @Bean
+  @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
+  static ConfigurationPropertiesBindHandlerAdvisor holdfastUnrelatedVariables() {
+    return UnrelatedVariables::new;
   }
 
   @Bean

@@ -12,6 +12,7 @@ import java.util.Optional;
 import java.util.Set;
 import org.springframework.beans.factory.config.BeanFactoryPostProcessor;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
+import org.springframework.boot.context.properties.bind.Bindable;
 import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.boot.context.properties.source.ConfigurationPropertyName;
 import org.springframework.boot.context.properties.source.ConfigurationPropertySource;
@@ -139,7 +140,8 @@ final class PropertyWarnings implements BeanFactoryPostProcessor {
   }
 
   private Optional<String> checkUnit(String property) {
-    String value = Binder.get(environment).bind("holdfast." + property, String.class).orElse("");
+    Bindable<String> text = UnrelatedVariables.restrict(Bindable.of(String.class));
+    String value = Binder.get(environment).bind("holdfast." + property, text).orElse("");
     if (!value.matches("\\+?0*[1-9]\\d*")) {
       return Optional.empty();
     }
