@@ -19,9 +19,10 @@ record HealthReport(boolean isUp, Map<String, Object> details) {
 
   /** With several clients, the details are grouped by the names of their beans. */
   static HealthReport of(ListableBeanFactory beans) {
+    boolean workersAffectHealth = beans.getBean(HoldfastProperties.class).workers().affectHealth();
     Map<String, HealthReport> reports = new LinkedHashMap<>();
     BeanFactoryUtils.beansOfTypeIncludingAncestors(beans, Holdfast.class, false, true)
-        .forEach((name, client) -> reports.put(name, of(client)));
+        .forEach((name, client) -> reports.put(name, of(client, workersAffectHealth)));
     if (reports.size() == 1) {
       return reports.values().iterator().next();
     }
@@ -30,7 +31,7 @@ record HealthReport(boolean isUp, Map<String, Object> details) {
     return new HealthReport(reports.values().stream().allMatch(HealthReport::isUp), details);
   }
 
-  private static HealthReport of(Holdfast client) {
+  private static HealthReport of(Holdfast client, boolean workersAffectHealth) {
     Map<String, Object> details = new LinkedHashMap<>();
     try {
       client.ping(TIMEOUT);
@@ -44,7 +45,7 @@ record HealthReport(boolean isUp, Map<String, Object> details) {
     List<Map<String, String>> workers = new ArrayList<>();
     for (WorkerStatus worker : client.workers()) {
       workers.add(describe(worker));
-      isUp &= worker.state() == WorkerStatus.State.RUNNING;
+      isUp &= !workersAffectHealth || worker.state() == WorkerStatus.State.RUNNING;
     }
     details.put("workers", workers);
     return new HealthReport(isUp, details);

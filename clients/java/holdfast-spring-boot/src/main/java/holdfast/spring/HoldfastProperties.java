@@ -28,7 +28,7 @@ import org.springframework.boot.context.properties.bind.DefaultValue;
  * @param owner Name that operators see for this client. The default is user@host:pid.
  * @param labels Labels that operators see beside the owner.
  * @param drainTime Time that handlers and ShedLock methods have to finish at shutdown.
- * @param workers Settings of the declared workers.
+ * @param workers Settings of the workers.
  */
 @ConfigurationProperties("holdfast")
 record HoldfastProperties(
@@ -54,8 +54,11 @@ record HoldfastProperties(
    * The properties under "holdfast.workers".
    *
    * @param enabled Whether to start the DeclaredWorker beans when the application is ready.
+   * @param affectHealth Whether a failing or stopped worker makes the health indicator DOWN. If
+   *     false, the worker appears only in the details.
    */
-  record Workers(@DefaultValue("true") boolean enabled) {}
+  record Workers(
+      @DefaultValue("true") boolean enabled, @DefaultValue("true") boolean affectHealth) {}
 
   HoldfastProperties {
     if (drainTime.isNegative()) {

@@ -47,7 +47,8 @@ final class PropertyWarnings implements BeanFactoryPostProcessor {
           "owner",
           "labels",
           "drain-time",
-          "workers.enabled");
+          "workers.enabled",
+          "workers.affect-health");
 
   private static final Set<String> COLLECTIONS =
       Set.of("endpoints", "preferred-endpoints", "labels");
