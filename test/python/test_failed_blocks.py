@@ -130,9 +130,13 @@ async def cancel(hf, work, *probes):
         await hf.call("kv.get", {"key": "any"})
 
 
-@pytest.mark.parametrize("aborts", [False, True])
+EXECUTORS = [asyncio.to_thread, in_executor, in_anyio]
+
+
 @pytest.mark.parametrize(
-    "call", [asyncio.to_thread, in_executor, in_anyio, aio.run_blocking, in_subtask]
+    ("call", "aborts"),
+    [(call, False) for call in EXECUTORS]
+    + [(call, True) for call in [*EXECUTORS, aio.run_blocking, in_subtask]],
 )
 def test_a_cancelled_block_tells_its_thread_to_stop(node, call, aborts, caplog):
     sets_lost = aborts or call is not in_anyio
@@ -148,10 +152,20 @@ def test_a_cancelled_block_tells_its_thread_to_stop(node, call, aborts, caplog):
     asyncio.run(main())
 
 
-@pytest.mark.parametrize("call", [asyncio.to_thread, aio.run_blocking])
-def test_a_cancelled_block_does_not_set_lost_for_a_watchdog(call):
+def test_by_default_the_function_of_run_blocking_finishes_despite_a_cancellation():
     async def main():
-        hf, probe, watchdog, tasks = aio.connect(ENDPOINT), Probe(), Probe(), []
+        hf, probe = aio.connect(ENDPOINT), Probe()
+        await cancel(hf, hold(hf, lambda held: aio.run_blocking(probe, held)), probe)
+        assert await probe.read() == set()
+
+    asyncio.run(main())
+
+
+@pytest.mark.parametrize(("call", "aborts"), [(asyncio.to_thread, False), (aio.run_blocking, True)])
+def test_a_cancelled_block_does_not_set_lost_for_a_watchdog(call, aborts):
+    async def main():
+        hf = aio.connect(ENDPOINT, abort_on_failure=aborts)
+        probe, watchdog, tasks = Probe(), Probe(), []
 
         async def body(held):
             tasks.append(asyncio.ensure_future(call(watchdog, held)))
@@ -166,7 +180,7 @@ def test_a_cancelled_block_does_not_set_lost_for_a_watchdog(call):
 
 def test_the_thread_of_a_cancelled_subtask_may_finish_under_the_block():
     async def main():
-        hf, probe = aio.connect(ENDPOINT), Probe()
+        hf, probe = aio.connect(ENDPOINT, abort_on_failure=True), Probe()
         async with hf.lock("x") as held:
             await cancel(hf, aio.run_blocking(probe, held), probe)
             assert await probe.read() == set()
@@ -176,7 +190,7 @@ def test_the_thread_of_a_cancelled_subtask_may_finish_under_the_block():
 
 def test_the_cleanup_of_a_cancelled_block_still_holds_the_lock():
     async def main():
-        hf, probe, cleanup = aio.connect(ENDPOINT), Probe(), Probe()
+        hf, probe, cleanup = aio.connect(ENDPOINT, abort_on_failure=True), Probe(), Probe()
 
         async def body(held):
             try:
@@ -198,7 +212,7 @@ def lead(hf, body):
     ("form", "call", "expected"),
     [
         (hold, asyncio.to_thread, ["was cancelled", "`check()`", "abort_on_failure"]),
-        (hold, aio.run_blocking, ["was cancelled", "`check()`"]),
+        (hold, aio.run_blocking, ["was cancelled", "`check()`", "abort_on_failure"]),
         (lead, asyncio.to_thread, ["was told to stop"]),
         (lead, aio.run_blocking, ["was cancelled"]),
     ],

@@ -77,6 +77,9 @@ class Scope:
         """Whether the block is cancelled and waits for the calling thread."""
         if self.is_outlived:
             return self._calls.is_in_abandoned_call()
+        # By default, `run_blocking` defers the cancellation, and programs rely on that to finish.
+        if not self._tenancy._context.settings.aborts_on_failure:
+            return False
         if (task := self._task) is None or not is_in_cancelled_call():
             return False
         # The block may have cancelled only a subtask, whose thread may then finish its work.

@@ -287,6 +287,8 @@ class Tenancy(HidesInternals):
             advice = f"call `check()` in its loops, and {advice}"
         if self._has_failed_silently:
             advice += "; `lost` is true in all of its threads only with abort_on_failure=True"
+        elif self._block is not None and not self._context.settings.aborts_on_failure:
+            advice += "; a cancellation stops `run_blocking` only with abort_on_failure=True"
         return f"although it was cancelled, and {effect}; {advice}"
 
     def reach_deadline(self) -> None:
