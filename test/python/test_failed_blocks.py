@@ -248,3 +248,17 @@ def test_a_thread_that_ignores_a_loss_is_reported_as_told_to_stop(node, monkeypa
 
     asyncio.run(main())
     assert "was told to stop, and another client may have taken over" in caplog.text
+
+
+def test_a_kept_grant_does_not_hide_the_exception_of_a_background_task(caplog):
+    async def main():
+        hf, kept = aio.connect(ENDPOINT), []
+
+        async def body(held):
+            kept.append(held)
+            raise ZeroDivisionError
+
+        asyncio.ensure_future(hold(hf, body))
+        await soon(lambda: "never retrieved" in caplog.text)
+
+    asyncio.run(main())

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import logging
 import threading
+import weakref
 from contextlib import AbstractContextManager
 from contextvars import copy_context
 from typing import Callable, Literal, Protocol
@@ -54,7 +55,8 @@ class Tenancy(HidesInternals):
     _aborted: LockLost | None = None
     #: The task or thread in which a leader's function or a block has failed. It needs no order to
     #: stop, and may use `lost` to tell its own error from a loss.
-    _failed_in: object = None
+    #: The reference is weak, because asyncio logs an unread exception when its task is freed.
+    _failed_in: weakref.ref[object] | None = None
     #: True if a `with` block has failed without setting `lost` for its helpers.
     _has_failed_silently = False
     #: The `async with` block that is running under this hold, or that a thread has outlived.
@@ -132,7 +134,7 @@ class Tenancy(HidesInternals):
         block = self._block
         if self._must_stop or (block is not None and block.is_delayed_by_caller()):
             return True
-        if self._has_failed_silently and _caller() is not self._failed_in:
+        if self._has_failed_silently and not self._has_caller_failed():
             self._context.warn_once(
                 "abort_on_failure",
                 f"the block for {self!r} has failed, but `lost` stays false, so a task or thread "
@@ -141,10 +143,13 @@ class Tenancy(HidesInternals):
             )
         return False
 
+    def _has_caller_failed(self) -> bool:
+        return self._failed_in is not None and self._failed_in() is _caller()
+
     @property
     def _must_stop(self) -> bool:
         """Like `lost`, but ignores a cancelled block and never warns."""
-        is_aborted = self._aborted is not None and _caller() is not self._failed_in
+        is_aborted = self._aborted is not None and not self._has_caller_failed()
         return is_aborted or self._is_interrupted
 
     @property
@@ -210,11 +215,11 @@ class Tenancy(HidesInternals):
 
     def _note_failed_leader(self) -> None:
         """Must be called in the task or thread that has run the function, before `_abort`."""
-        self._failed_in = _caller()
+        self._failed_in = weakref.ref(_caller())
 
     def _note_failed_block(self) -> None:
         """Must be called in the task or thread that has run the block, before the release."""
-        self._failed_in = _caller()
+        self._failed_in = weakref.ref(_caller())
         if self._context.settings.aborts_on_failure:
             self._abort()
         else:
