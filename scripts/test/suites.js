@@ -76,6 +76,7 @@ export const SUITES = [
       ...tests("tls", "client-port"),
       ...tests("replica/diagnosis", "situations", "survey-size", "diagnosis", "schedule-findings"),
       ...tests("replica/features/jobs", "job-catch-up", "job-clocks"),
+      ...tests("replica/features/queues", "outcomes"),
       ...tests("replica/features/access", "lasting-permissions"),
       ...tests("replica/features/recovery", "restored-leases", "quiet-time"),
     ],

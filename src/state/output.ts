@@ -159,6 +159,8 @@ export interface MachineOutput {
   itemsClaimable(queue: string): void;
   claimExecuted(claim: ExecutedClaim): void;
   claimEnded(end: ClaimEnd): void;
+  /** `token` is that of the first item. */
+  itemsClaimed?(queue: string, lease: string, token: number): void;
   attemptEnded?(end: AttemptEnd): void;
   /** An item was added, removed or requeued, or it failed. The backlog excludes dead items. */
   backlogChanged(queue: string, before: number, after: number, outcome: ItemOutcome): void;

@@ -130,7 +130,7 @@ const RecentWorker = record({
   failed: count("The worker's failed attempts."),
   lastError: Type.Optional(text("The worker's last error.")),
   isFailing: Type.Optional(
-    flag("Present if other workers succeed with the items that this worker keeps failing."),
+    flag("Present if this worker keeps failing while other workers succeed."),
   ),
 });
 export const QueueInspectResult = record({

@@ -98,7 +98,7 @@ export const QueueClaimResult = record({
   remainingMs: Type.Optional(RemainingMs),
   deadline: Type.Optional(Deadline),
   isFailing: Type.Optional(
-    flag("Present if other workers succeed with the items that this worker keeps failing."),
+    flag("Present if this worker keeps failing while other workers succeed."),
   ),
   othersClaimed: Type.Optional(
     count("With `isFailing`, the number of items that other leases hold, if they hold any.", 1),

@@ -63,6 +63,7 @@ export function applyQueueClaim(
   const count = take(state, queue, id, Math.min(maxItems, claimsThatFit(state)));
   if (settings.rateLimit !== undefined)
     workQueues.setRecentClaims(queue, withClaims(rate, nowMs, count), nowMs);
+  state.applying.out.itemsClaimed?.(name, id, token);
   state.applying.spend(count > 1 ? count * WORK.change : 0);
   return { kind: "claimed", token, count, lease: id, ttlMs: state.leases.get(id)?.ttlMs ?? 0 };
 }

@@ -222,13 +222,22 @@ export const claimedByOthers = (
 ): number =>
   Math.max((workQueues.get(name)?.counts.claimed ?? 0) - workQueues.countClaims(lease), 0);
 
-/** Returns the ID of the item that is next, if it has failed before and has one attempt left. */
-export function nextLastAttempt({ workQueues }: ReadonlyState, name: string): number | null {
+export interface LastAttempt {
+  readonly id: number;
+  readonly isRetry: boolean;
+  /** Whether this item or an item behind it still awaits its first attempt. */
+  readonly delaysUntried: boolean;
+}
+
+/** Returns the item that is next, if it has one attempt left. */
+export function nextLastAttempt({ workQueues }: ReadonlyState, name: string): LastAttempt | null {
   const queue = workQueues.get(name);
   const id = queue?.ready.next;
   if (queue === undefined || id === undefined) return null;
   const attempt = workQueues.item(queue, id)?.attempt ?? 0;
-  return attempt > 0 && attempt + 1 >= queue.settings.maxAttempts ? id : null;
+  if (attempt + 1 < queue.settings.maxAttempts) return null;
+  const isRetry = attempt > 0;
+  return { id, isRetry, delaysUntried: !isRetry || queue.ready.hasNew || queue.counts.blocked > 0 };
 }
 
 export interface RateView {

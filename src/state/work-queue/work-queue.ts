@@ -148,6 +148,11 @@ export class ReadyItems {
     return this.#isReturnedNext ? this.#returned.nextId() : this.#ids[this.#first];
   }
 
+  /** Whether any item has not been put back. Only a hint, because a snapshot does not record that. */
+  get hasNew(): boolean {
+    return this.#first < this.#ids.length;
+  }
+
   take(): number | undefined {
     if (this.#isReturnedNext) return this.#returned.popDue(Number.MAX_SAFE_INTEGER);
     const id = this.#ids[this.#first];

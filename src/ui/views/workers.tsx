@@ -10,7 +10,7 @@ const WorkerRow = ({ worker }: { readonly worker: Worker }) => (
     <td data-label="">
       <Owner owner={worker.owner} />
       {worker.isFailing === true && (
-        <div class="warn">Other workers succeed with the items that this worker fails.</div>
+        <div class="warn">This worker keeps failing while other workers succeed.</div>
       )}
       {worker.lastError !== undefined && (
         <div class="bad">

@@ -10,16 +10,14 @@ const MIN_SERIES_MS = 60_000;
 
 export function failingWorker(moment: Moment, { name, counts }: WorkQueueView): Finding[] {
   const workers = moment.workersOf?.(name) ?? [];
-  // While most attempts fail everywhere, some worker has a long series by chance.
-  const rest = workers.filter(({ fault }) => fault === undefined);
-  if (rest.reduce((lead, { done, failed }) => lead + done - failed, 0) < 0) return [];
   const failing = workers.filter(
     ({ fault }) =>
       fault !== undefined && fault.failures >= MIN_FAILURES && fault.sinceMs >= MIN_SERIES_MS,
   );
   const [first] = failing;
   if (first?.fault === undefined) return [];
-  const { owner, lastError, fault } = first;
+  const { owner, done, lastError, fault } = first;
+  const { failures, evidence, peers } = fault;
   const who =
     owner === "" ? `The worker with lease ${fault.lease}` : ownerText(moment.bytes, owner, "");
   const error =
@@ -27,15 +25,20 @@ export function failingWorker(moment: Moment, { name, counts }: WorkQueueView): 
   const more = failing.length - 1;
   const others =
     more === 0 ? "" : ` ${plural(more, "more worker")} ${more === 1 ? "is" : "are"} failing too.`;
+  const summary =
+    peers === undefined
+      ? `${who} has failed ${plural(failures, "attempt")} in a row for ${formatDuration(fault.sinceMs)}.`
+      : `${who} has failed ${failures} of ${failures + done} attempts in the last 15 minutes.`;
+  const comparison =
+    peers === undefined
+      ? `Other workers have succeeded ${evidence > 0 ? `with ${evidence} of those items` : "meanwhile"}.`
+      : `Other workers have failed ${peers.failed} of ${peers.failed + peers.done}.`;
   const finding: Finding = {
     kind: "queue",
     name,
     code: "worker-failing",
     severity: "warning",
-    ...stated(
-      `${who} has failed ${plural(fault.failures, "attempt")} in a row for ${formatDuration(fault.sinceMs)}.`,
-      `Other workers have succeeded with ${fault.evidence} of those items.${error}${others}`,
-    ),
+    ...stated(summary, `${comparison}${error}${others}`),
     sinceMs: fault.sinceMs,
     waitingCount: counts.ready + counts.blocked,
     advice:

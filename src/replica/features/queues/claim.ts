@@ -9,7 +9,6 @@ import {
   type HoldDeadline,
   isRestoredLease,
   NEED,
-  nextLastAttempt,
   type QueueItem,
   viewRate,
 } from "../../../state/index.js";
@@ -17,43 +16,26 @@ import { type Handler, unexpectedResult } from "../../kernel/calls/call.js";
 import type { ReplicaCore } from "../../kernel/core.js";
 import { given } from "../../kernel/results/given.js";
 import { type ClaimedWork, WaitingClaim } from "../waits/waiting-claim.js";
-
-/** The item at the head blocks all others, so a worker that has recovered must not wait for long. */
-const GIVES_WAY_MS = 120_000;
-/**
- * A worker that holds an item may be resending the claim that took it. It waits only until a
- * failure that it has just reported is applied.
- */
-const HOLDER_GIVES_WAY_MS = 1_000;
+import { GivingWay, isSuspect } from "./giving-way.js";
 
 export const claimItems: Handler<"queue.claim"> = (
   call,
   { name, limit = 1, owner, lease: own = "" },
 ) => {
   const { core } = call;
-  const { workerRecords: records } = core;
-  const isFailing = (): boolean => records.mustGiveWay(name, own);
-  let spared: { readonly id: number; readonly sinceMs: number } | null = null;
+  const givingWay = new GivingWay(core, name, own);
   new WaitingClaim(call, {
     name,
     waits: core.itemWaits,
     need: NEED.work,
     awaited: "an item",
-    goesLast: () => records.needsComparison(name, own),
-    // A failing worker may try items, to show that it has recovered, but should not kill them.
-    givesWay: forMs => {
-      const { state } = core.machine;
-      const id = isFailing() ? nextLastAttempt(state, name) : null;
-      if (id === null) return false;
-      if (state.workQueues.countClaims(own) > 0) return forMs < HOLDER_GIVES_WAY_MS;
-      if (spared?.id !== id) spared = { id, sinceMs: core.time.nowMs() };
-      return core.time.nowMs() - spared.sinceMs < GIVES_WAY_MS;
-    },
+    goesLast: () => givingWay.goesLast(),
+    givesWay: forMs => givingWay.mustWait(forMs),
     command: ({ lease, share, asksAgain }) => ({
       kind: "queue.claim",
       name,
       lease,
-      limit: isFailing() ? 1 : Math.min(share, limit),
+      limit: givingWay.takesOneItem() ? 1 : Math.min(share, limit),
       asksAgain,
       ...given({ owner }),
     }),
@@ -86,7 +68,7 @@ function itemsOf(
     response: remainingMs => {
       const shown = items.map(item => shownItem(item, core.machine.clusterTimeMs));
       const result = { items: shown, lease, ttlMs, remainingMs };
-      if (!core.workerRecords.mustGiveWay(name, lease)) return result;
+      if (!isSuspect(core, name, lease)) return result;
       // The clients of 0.7.0 pause whenever they see this field.
       const othersClaimed = claimedByOthers(core.machine.state, name, lease) || undefined;
       return { ...result, isFailing: true, ...given({ othersClaimed }) };

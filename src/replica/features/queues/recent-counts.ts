@@ -1,30 +1,46 @@
-/** Counts a worker's successes and failures in the last quarter of an hour, by minute. */
+/** Counts the outcomes of a worker's attempts in the last quarter of an hour, by minute. */
 const MINUTES = 15;
 const MINUTE_MS = 60_000;
 
-export class RecentCounts {
-  /** The successes and the failures of each minute, in a ring. */
-  readonly #counts = new Array<number>(2 * MINUTES).fill(0);
-  #minute = 0;
+export interface Counts {
+  done: number;
+  failed: number;
+  /** The number of the worker's failed items that other workers have completed. */
+  evidence: number;
+}
 
-  add(nowMs: number, isSuccess: boolean): void {
-    const minute = Math.max(this.#minute, Math.floor(nowMs / MINUTE_MS));
-    for (let next = Math.max(this.#minute, minute - MINUTES) + 1; next <= minute; next++)
-      this.#counts.fill(0, placeOf(next), placeOf(next) + 2);
-    this.#minute = minute;
-    const at = placeOf(minute) + (isSuccess ? 0 : 1);
-    this.#counts[at] = (this.#counts[at] ?? 0) + 1;
+export interface MinuteCounts extends Counts {
+  readonly startMs: number;
+}
+
+export class RecentCounts {
+  /** Only the minutes in which something was counted, the oldest first. */
+  #minutes: MinuteCounts[] = [];
+
+  add(nowMs: number, kind: keyof Counts): void {
+    let last = this.#minutes.at(-1);
+    if (last === undefined || nowMs - last.startMs >= MINUTE_MS) {
+      last = { startMs: nowMs - (nowMs % MINUTE_MS), done: 0, failed: 0, evidence: 0 };
+      this.#minutes = this.minutes(nowMs).concat(last);
+    }
+    last[kind]++;
   }
 
-  totals(nowMs: number): { done: number; failed: number } {
-    const totals = { done: 0, failed: 0 };
-    const first = Math.max(0, Math.max(this.#minute, Math.floor(nowMs / MINUTE_MS)) - MINUTES + 1);
-    for (let minute = first; minute <= this.#minute; minute++) {
-      totals.done += this.#counts[placeOf(minute)] ?? 0;
-      totals.failed += this.#counts[placeOf(minute) + 1] ?? 0;
-    }
-    return totals;
+  minutes(nowMs: number): MinuteCounts[] {
+    return this.#minutes.filter(({ startMs }) => nowMs - startMs < MINUTES * MINUTE_MS);
+  }
+
+  totals(nowMs: number): Counts {
+    return sumOf(this.minutes(nowMs));
   }
 }
 
-const placeOf = (minute: number): number => 2 * (minute % MINUTES);
+export function sumOf(parts: Iterable<Counts>): Counts {
+  const sum = { done: 0, failed: 0, evidence: 0 };
+  for (const { done, failed, evidence } of parts) {
+    sum.done += done;
+    sum.failed += failed;
+    sum.evidence += evidence;
+  }
+  return sum;
+}

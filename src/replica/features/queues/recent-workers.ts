@@ -1,20 +1,14 @@
 /** Presents the records of a queue's workers to `queue.inspect` and to the diagnosis. */
 import type { ResultOf } from "holdfast-protocol";
 import type { ReadonlyState } from "../../../state/index.js";
-import { isAtFault, type WorkerRecord, type WorkerRecords } from "./worker-records.js";
+import { type Fault, Faults } from "./faults.js";
+import type { WorkerRecord, WorkerRecords } from "./worker-records.js";
 
 type Shown = NonNullable<ResultOf<"queue.inspect">["recentWorkers"]>[number];
 
 export interface RecentWorker extends Shown {
   /** Present if the worker is at fault and still running. */
-  readonly fault?: Fault;
-}
-
-export interface Fault {
-  readonly lease: string;
-  readonly failures: number;
-  readonly evidence: number;
-  readonly sinceMs: number;
+  readonly fault?: Fault & { readonly lease: string };
 }
 
 /** A worker that takes a new lease for each item has none between its items. */
@@ -30,16 +24,23 @@ export function recentWorkers(
   nowMs: number,
 ): RecentWorker[] {
   const found: RecentWorker[] = [];
-  for (const record of records.of(queue)) {
-    const totals = record.counts.totals(nowMs);
-    const fault = faultOf(record, state, nowMs);
-    if (totals.done + totals.failed === 0 && fault === null) continue;
-    const hasError = record.lastError !== "" && (totals.failed > 0 || fault !== null);
+  const workers = [...records.of(queue)];
+  const faults = new Faults(
+    workers,
+    state.workQueues.get(queue)?.settings.maxAttempts !== 1,
+    nowMs,
+  );
+  for (const record of workers) {
+    const { done, failed } = record.counts.totals(nowMs);
+    const fault = isRunning(record, state, nowMs) ? faults.of(record) : null;
+    if (done + failed === 0 && fault === null) continue;
+    const hasError = record.lastError !== "" && (failed > 0 || fault !== null);
     found.push({
       owner: record.owner,
-      ...totals,
+      done,
+      failed,
       ...(hasError ? { lastError: record.lastError } : {}),
-      ...(fault === null ? {} : { isFailing: true, fault }),
+      ...(fault === null ? {} : { isFailing: true, fault: { ...fault, lease: record.lease } }),
     });
   }
   return found.sort(
@@ -50,10 +51,5 @@ export function recentWorkers(
   );
 }
 
-function faultOf(record: WorkerRecord, state: ReadonlyState, nowMs: number): Fault | null {
-  const { series, lease, lastMs } = record;
-  const limitMs = state.leases.has(lease) ? WITHOUT_ITEMS_MS : WITHOUT_LEASE_MS;
-  if (series === null || !isAtFault(record) || nowMs - lastMs >= limitMs) return null;
-  const { failures, evidence } = series;
-  return { lease, failures, evidence, sinceMs: Math.max(0, nowMs - series.sinceMs) };
-}
+const isRunning = ({ lease, lastMs }: WorkerRecord, state: ReadonlyState, nowMs: number): boolean =>
+  nowMs - lastMs < (state.leases.has(lease) ? WITHOUT_ITEMS_MS : WITHOUT_LEASE_MS);

@@ -1,8 +1,7 @@
 /**
- * Follows how the workers of queues fare, and finds the workers that are at fault. A worker is at
- * fault only if other workers have succeeded with items that it failed. Every node derives this
- * from the entries that it applies, so nothing is replicated. A node that has missed entries knows
- * less, and then blames no worker.
+ * Follows how the workers of queues fare. giving-way.ts and faults.ts draw the conclusions. Every
+ * node derives the records from the entries that it applies, so nothing is replicated. A node that
+ * has missed entries knows less, and then suspects no worker.
  */
 import type { AttemptEnd, StateMachine } from "../../../state/index.js";
 import { RecentCounts } from "./recent-counts.js";
@@ -13,17 +12,12 @@ export const MAX_FAILED_ITEMS = 20_000;
 const KEPT_SHARE = 0.9;
 /** Later attempts are not told apart. */
 const MAX_ATTEMPT = 10;
-const NEVER = Number.POSITIVE_INFINITY;
 /** Retries are claimed oldest first, so a worker's first failures are the likeliest evidence. */
 const MAX_ITEMS_PER_WORKER = 200;
-/** With fewer failures or less evidence, an unreliable service could make any worker look broken. */
-const MIN_FAILURES = 5;
-const MIN_EVIDENCE = 3;
-/** Other workers count as active for this long after a success, or after one while they are busy. */
-const IDLE_OTHERS_MS = 2 * 60_000;
-const BUSY_OTHERS_MS = 3_600_000;
+/** The number of successes over which `usualFailures` is averaged. */
+const AVERAGED_SUCCESSES = 16;
 
-const NO_FAILURES = { failures: 0, highestAttempt: 0, evidence: 0, refutedAt: NEVER, items: 0 };
+const NO_FAILURES = { failures: 0, contrasts: 0, evidence: 0, items: 0 };
 
 /** The failures of a worker since its last success. */
 export interface Series {
@@ -31,66 +25,68 @@ export interface Series {
   /** The position of the first failure in the order of all attempts. */
   readonly beganAt: number;
   failures: number;
-  highestAttempt: number;
+  /** How often another worker has succeeded between two of the failures. */
+  contrasts: number;
   /** The number of its items with which other workers have succeeded. */
   evidence: number;
-  /** The position at which the first of those items succeeded. */
-  refutedAt: number;
   /** The number of its items that are remembered. */
   items: number;
 }
 
 export interface WorkerRecord {
   readonly queue: QueueRecord;
+  readonly key: string;
   /** The owner of the worker's leases, or "". A worker without an owner is a single lease. */
   readonly owner: string;
   readonly counts: RecentCounts;
+  /** The lease of the last attempt that has ended. */
   lease: string;
   lastMs: number;
   lastError: string;
   failedAt: number;
+  /** The highest attempt that has failed in the latest series. */
+  highestAttempt: number;
+  /** The number of successes since the last failure. */
+  successes: number;
   series: Series | null;
+  lastClaim: { readonly lease: string; readonly token: number; readonly atMs: number } | null;
+}
+
+export interface QueueRecord {
+  readonly name: string;
+  readonly workers: Map<string, WorkerRecord>;
+  lastSuccess: { readonly worker: WorkerRecord; readonly at: number; readonly atMs: number } | null;
+  /** The position of the last success in a first attempt, a second attempt, and so on. */
+  readonly succeededAt: number[];
+  /** A moving average of the number of failures that a worker has between two successes. */
+  usualFailures: number;
 }
 
 interface RecordsCore {
   readonly machine: StateMachine;
-  clusterNowMs(): number;
-}
-
-interface QueueRecord {
-  readonly name: string;
-  readonly workers: Map<string, WorkerRecord>;
-  succeededMs: number;
-  /** The position of the last success in a first attempt, a second attempt, and so on. */
-  readonly succeededAt: number[];
 }
 
 interface FailedItem {
   readonly worker: WorkerRecord;
   readonly series: Series;
   readonly at: number;
+  /** Whether other workers had already succeeded during the series. */
+  readonly hadContrast: boolean;
 }
 
 /** The prefix keeps an owner's name apart from the ID of a lease. */
 const keyOf = (owner: string, lease: string): string => (owner === "" ? lease : ` ${owner}`);
 
-/** A worker that has not failed since the first evidence may just have seen the end of an outage. */
-const isSuspect = ({ series, failedAt }: WorkerRecord): boolean =>
-  series !== null &&
-  series.failures >= MIN_FAILURES &&
-  series.evidence >= MIN_EVIDENCE &&
-  failedAt > series.refutedAt;
-
 /**
- * Some items never succeed in their first attempts, and workers that take turns may share the
- * attempts unevenly. Another worker must therefore have succeeded in an attempt that is as early.
+ * Returns the length from which a series is unusual, if `usualFailures` precede an ordinary success.
+ * Whatever share of the attempts fails at random, fewer than 1 in 10,000 series get that long.
  */
-const isComparable = ({ series, queue }: WorkerRecord): boolean =>
-  series !== null &&
-  queue.succeededAt.some((at, attempt) => attempt <= series.highestAttempt && at > series.beganAt);
+const unusualLength = (usualFailures: number): number => 5 + Math.floor(10 * usualFailures);
 
-export const isAtFault = (worker: WorkerRecord): boolean =>
-  isSuspect(worker) && isComparable(worker);
+/** Whether the worker's series is unusually long for its queue, and beside the series of `peer`. */
+export const hasUnusualSeries = ({ series, queue }: WorkerRecord, peer?: WorkerRecord): boolean =>
+  series !== null &&
+  series.failures >= unusualLength(Math.max(queue.usualFailures, peer?.series?.failures ?? 0));
 
 export class WorkerRecords {
   readonly #core: RecordsCore;
@@ -113,61 +109,46 @@ export class WorkerRecords {
     return this.#queues.get(queue)?.workers.values() ?? [];
   }
 
-  /** Returns the queues that have a worker at fault. The state forgets a queue while it is empty. */
+  find(name: string, lease: string): WorkerRecord | undefined {
+    const owner = this.#core.machine.state.leases.get(lease)?.owner;
+    return owner === undefined ? owner : this.#queues.get(name)?.workers.get(keyOf(owner, lease));
+  }
+
+  /** Returns the queues that can have a worker at fault. The state forgets an empty queue. */
   failingQueues(): Set<string> {
-    return new Set([...this.#workers].filter(isAtFault).map(({ queue }) => queue.name));
+    const failed = [...this.#workers].filter(one => one.failedAt > 0 && one.queue.workers.size > 1);
+    return new Set(failed.map(({ queue }) => queue.name));
   }
 
-  /** Whether other workers should get the next items, so that they can be compared with this one. */
-  needsComparison(name: string, lease: string): boolean {
-    const worker = this.#find(name, lease);
-    return worker !== undefined && isSuspect(worker) && !isComparable(worker);
-  }
-
-  /** Whether the worker is at fault, and other workers are there to take its items. */
-  mustGiveWay(name: string, lease: string): boolean {
-    const worker = this.#find(name, lease);
-    if (worker === undefined || !isAtFault(worker)) return false;
-    const { state } = this.#core.machine;
-    const claimed = state.workQueues.get(name)?.counts.claimed ?? 0;
-    const areOthersBusy = claimed > state.workQueues.countClaims(lease);
-    const idleMs = this.#core.clusterNowMs() - worker.queue.succeededMs;
-    return idleMs < (areOthersBusy ? BUSY_OTHERS_MS : IDLE_OTHERS_MS);
+  itemsClaimed(queue: string, lease: string, token: number): void {
+    const worker = this.#recordOf(queue, lease);
+    if (worker !== null)
+      worker.lastClaim = { lease, token, atMs: this.#core.machine.clusterTimeMs };
   }
 
   attemptEnded({ queue, id, attempt, lease, outcome, error }: AttemptEnd): void {
-    const { state, clusterTimeMs: nowMs } = this.#core.machine;
+    const nowMs = this.#core.machine.clusterTimeMs;
     const earlier = this.#failed.get(id);
     if (earlier !== undefined) this.#forgetItem(id, earlier);
-    const owner = state.leases.get(lease)?.owner;
-    if (outcome === "deleted" || owner === undefined) return;
-    const worker = this.#recordOf(queue, lease, owner, nowMs);
+    const worker = outcome === "deleted" ? null : this.#recordOf(queue, lease);
+    if (worker === null) return;
+    this.#touch(worker, lease, nowMs);
     const at = ++this.#attempts;
-    worker.counts.add(nowMs, outcome === "done");
     if (outcome === "done") {
-      worker.series = null;
-      worker.queue.succeededMs = nowMs;
-      worker.queue.succeededAt[Math.min(attempt, MAX_ATTEMPT)] = at;
-      if (earlier !== undefined) refute(earlier, worker, at);
+      noteSuccess(worker, attempt, at, nowMs);
+      if (earlier !== undefined && earlier.worker !== worker) noteEvidence(earlier, worker, nowMs);
       return;
     }
-    worker.failedAt = at;
+    const series = noteFailure(worker, attempt, at, nowMs);
     // A stack trace would bury the rest of a finding or a table.
     worker.lastError = error.split("\n", 1)[0] ?? "";
-    worker.series ??= { ...NO_FAILURES, sinceMs: nowMs, beganAt: at };
-    worker.series.failures++;
-    worker.series.highestAttempt = Math.max(worker.series.highestAttempt, attempt);
-    if (outcome === "failed") this.#rememberItem(id, { worker, series: worker.series, at });
+    if (outcome === "failed")
+      this.#rememberItem(id, { worker, series, at, hadContrast: series.contrasts > 0 });
   }
 
   /** Called after a snapshot was installed, which may hide successes. */
   restored(): void {
     for (const table of [this.#queues, this.#workers, this.#failed]) table.clear();
-  }
-
-  #find(name: string, lease: string): WorkerRecord | undefined {
-    const owner = this.#core.machine.state.leases.get(lease)?.owner;
-    return owner === undefined ? owner : this.#queues.get(name)?.workers.get(keyOf(owner, lease));
   }
 
   #rememberItem(id: number, item: FailedItem): void {
@@ -186,9 +167,15 @@ export class WorkerRecords {
     series.items--;
   }
 
-  #recordOf(name: string, lease: string, owner: string, nowMs: number): WorkerRecord {
+  /** Returns null if the lease has ended. */
+  #recordOf(name: string, lease: string): WorkerRecord | null {
+    const owner = this.#core.machine.state.leases.get(lease)?.owner;
+    if (owner === undefined) return null;
     const key = keyOf(owner, lease);
-    const worker = this.#queues.get(name)?.workers.get(key) ?? this.#add(name, key, owner);
+    return this.#queues.get(name)?.workers.get(key) ?? this.#add(name, key, owner);
+  }
+
+  #touch(worker: WorkerRecord, lease: string, nowMs: number): void {
     // Sorting the workers on every attempt would cost more than all the rest.
     if (Math.floor(nowMs / 1_000) > Math.floor(worker.lastMs / 1_000)) {
       this.#workers.delete(worker);
@@ -196,7 +183,6 @@ export class WorkerRecords {
     }
     worker.lease = lease;
     worker.lastMs = nowMs;
-    return worker;
   }
 
   #add(name: string, key: string, owner: string): WorkerRecord {
@@ -204,12 +190,25 @@ export class WorkerRecords {
     const queue = this.#queues.get(name) ?? {
       name,
       workers: new Map(),
-      succeededMs: -NEVER,
+      lastSuccess: null,
       succeededAt: [],
+      usualFailures: 0,
     };
     this.#queues.set(name, queue);
-    const history = { lease: "", lastMs: 0, lastError: "", failedAt: 0, series: null };
-    const worker: WorkerRecord = { queue, owner, counts: new RecentCounts(), ...history };
+    const worker: WorkerRecord = {
+      queue,
+      key,
+      owner,
+      counts: new RecentCounts(),
+      lease: "",
+      lastMs: 0,
+      lastError: "",
+      failedAt: 0,
+      highestAttempt: 0,
+      successes: 0,
+      series: null,
+      lastClaim: null,
+    };
     queue.workers.set(key, worker);
     this.#workers.add(worker);
     return worker;
@@ -217,19 +216,46 @@ export class WorkerRecords {
 
   #dropOldWorkers(): void {
     for (const worker of this.#workers) {
-      const { queue, owner, lease } = worker;
+      const { queue, key } = worker;
       this.#workers.delete(worker);
-      queue.workers.delete(keyOf(owner, lease));
+      queue.workers.delete(key);
       if (queue.workers.size === 0) this.#queues.delete(queue.name);
       if (this.#workers.size <= MAX_WORKERS * KEPT_SHARE) return;
     }
   }
 }
 
+function noteSuccess(worker: WorkerRecord, attempt: number, at: number, nowMs: number): void {
+  const { queue } = worker;
+  // One outage or one repaired host must not make long series look usual.
+  const failures = Math.min(worker.series?.failures ?? 0, unusualLength(queue.usualFailures));
+  queue.usualFailures += (failures - queue.usualFailures) / AVERAGED_SUCCESSES;
+  queue.lastSuccess = { worker, at, atMs: nowMs };
+  queue.succeededAt[Math.min(attempt, MAX_ATTEMPT)] = at;
+  worker.counts.add(nowMs, "done");
+  worker.successes++;
+  worker.series = null;
+}
+
+function noteFailure(worker: WorkerRecord, attempt: number, at: number, nowMs: number): Series {
+  if (worker.series === null) {
+    worker.series = { ...NO_FAILURES, sinceMs: nowMs, beganAt: at };
+    worker.highestAttempt = 0;
+  } else if ((worker.queue.lastSuccess?.at ?? 0) > worker.failedAt) {
+    worker.series.contrasts++;
+  }
+  worker.series.failures++;
+  worker.counts.add(nowMs, "failed");
+  worker.successes = 0;
+  worker.failedAt = at;
+  worker.highestAttempt = Math.max(worker.highestAttempt, attempt);
+  return worker.series;
+}
+
 /** Records that `other` has succeeded with an item that a worker had failed. */
-function refute({ series, at: failedAt }: FailedItem, other: WorkerRecord, at: number): void {
+function noteEvidence(item: FailedItem, other: WorkerRecord, nowMs: number): void {
+  item.worker.counts.add(nowMs, "evidence");
   // If the other worker has failed since then too, both may have met the same outage. That cannot
   // explain an item that failed after the other workers were already succeeding again.
-  if (other.failedAt < failedAt || failedAt > series.refutedAt) series.evidence++;
-  series.refutedAt = Math.min(series.refutedAt, at);
+  if (other.failedAt < item.at || item.hadContrast) item.series.evidence++;
 }

@@ -168,6 +168,10 @@ export class Applier implements MachineOutput {
     this.#core.activity.failures.noteReplaced(this.#core.machine.state, change);
   }
 
+  itemsClaimed(queue: string, lease: string, token: number): void {
+    this.#core.workerRecords.itemsClaimed(queue, lease, token);
+  }
+
   attemptEnded(end: AttemptEnd): void {
     this.#core.workerRecords.attemptEnded(end);
   }

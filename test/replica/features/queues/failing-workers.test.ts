@@ -1,4 +1,4 @@
-/** A worker is blamed only if other workers have succeeded with items that it failed. */
+/** A worker with a series of failures gives way on a suspicion, and is named only with evidence. */
 import { describe, expect, it } from "vitest";
 import { RecentCounts } from "../../../../src/replica/features/queues/recent-counts.js";
 import {
@@ -6,62 +6,33 @@ import {
   MAX_WORKERS,
   WorkerRecords,
 } from "../../../../src/replica/features/queues/worker-records.js";
-import { HOUR, MINUTE, Situation } from "../../diagnosis/situation.js";
-
-const name = "videos";
-
-class Fleet extends Situation {
-  readonly leases = { bad: this.alive("bad"), good: this.alive("good") };
-
-  push(count = 1): void {
-    this.do("queue.push", { name, items: Array.from({ length: count }, () => ({ value: "" })) });
-  }
-
-  claim(who: "bad" | "good", limit = 1) {
-    return this.do("queue.claim", { name, lease: this.leases[who], limit });
-  }
-
-  /** `b` fails the next item on the worker "bad", and `B` completes it. `g` and `G` use "good". */
-  play(steps: string): this {
-    for (const step of steps) {
-      const who = /b/i.test(step) ? "bad" : "good";
-      if (this.do("queue.inspect", { name }).ready === 0) this.push();
-      const { token } = this.claim(who).items[0]!;
-      if (step === step.toUpperCase()) this.do("queue.ack", { name, token });
-      else this.do("queue.nack", { name, token, delayMs: 0, error: "ffmpeg: not found" });
-    }
-    return this;
-  }
-
-  /** Makes a claim, and gives the item back. */
-  verdict(who: "bad" | "good" = "bad") {
-    this.push(2);
-    const result = this.claim(who, 2);
-    for (const { token } of result.items) this.do("queue.nack", { name, token, outcome: "return" });
-    return result;
-  }
-}
+import { HOUR, MINUTE } from "../../diagnosis/situation.js";
+import { Fleet, name } from "./fleet.js";
 
 it.each([
-  ["other workers complete its items", "bGGbGbGbGb", true],
-  ["it has failed too few items", "bGGbGbGb", false],
-  ["too few of its items have succeeded", "bbbGGbbGb", false],
-  ["it has succeeded since", "bGGbGbGbGbB", false],
-  ["the evidence is older than its last success", "bGGbGbGBbbbbb", false],
-  ["only retries succeed, and go to the other worker", "bGbGbGbGbGbGb", false],
-  ["only third attempts succeed", "gbGgbGgbGgbGgbGgb", false],
-  ["all workers fail", "bgbgbgbgbgbgbgbgbgbg", false],
-])("%s", (_, steps, isBlamed) => {
+  ["other workers complete its items", "bGGbGbGbGb", true, true],
+  ["it has failed too few items", "bGGbGbGb", false, false],
+  ["too few of its items have succeeded", "bbbGGbbGb", true, false],
+  ["it has succeeded since", "bGGbGbGbGbB", false, false],
+  ["the evidence is older than its last success", "bGGbGbGBbbbbb", false, false],
+  ["only retries succeed, and go to the other worker", "bGbGbGbGbGbGb", false, false],
+  ["only third attempts succeed", "gbGgbGgbGgbGgbGgb", false, false],
+  ["all workers fail", "bgbgbgbgbgbgbgbgbgbg", false, false],
+  ["the other worker has begun to fail too", "bGGbbbbbg", false, false],
+  ["failures are usual in the queue", `${"gggG".repeat(5)}bGGbGbGbGb`, false, false],
+  ["the queue has had one long outage", `${"g".repeat(90)}GbGG${"bG".repeat(7)}`, true, true],
+])("%s", (_, steps, givesWay, isNamed) => {
   const w = new Fleet().play(steps);
   expect([w.verdict().isFailing, w.verdict("good").isFailing]).toEqual([
-    isBlamed || undefined,
+    givesWay || undefined,
     undefined,
   ]);
+  expect(w.named()).toEqual(isNamed ? ["bad"] : []);
 });
 
 it("a worker is blamed although the other worker also fails some bad items", () => {
   const w = new Fleet().play("bGG");
-  for (let round = 0; round < 3; round++) {
+  for (let round = 0; round < 6; round++) {
     w.push(2);
     const [ordinary, invalid] = [w.claim("bad"), w.claim("good")].map(({ items }) => items[0]!);
     w.do("queue.nack", { name, token: ordinary!.token, delayMs: 0 });
@@ -69,6 +40,7 @@ it("a worker is blamed although the other worker also fails some bad items", () 
     w.play("G");
   }
   expect(w.play("b").verdict().isFailing).toBe(true);
+  expect(w.named()).toEqual(["bad"]);
 });
 
 describe("after an outage", () => {
@@ -83,12 +55,13 @@ describe("after an outage", () => {
   }
 
   it("a worker that has not had another item is not blamed", () => {
-    expect(recovered(() => {}).verdict().isFailing).toBeUndefined();
+    const w = recovered(() => {});
+    expect([w.verdict().isFailing, w.named()]).toEqual([undefined, []]);
   });
 
-  it("one bad item does not blame a worker, if the other worker met the outage too", () => {
+  it("one bad item does not name a worker, if the other worker met the outage too", () => {
     const w = recovered(during => during.play("g"));
-    expect(w.play("b").verdict().isFailing).toBeUndefined();
+    expect(w.play("b").named()).toEqual([]);
   });
 });
 
@@ -115,11 +88,13 @@ it("only a blamed worker learns that others hold items, and gets one item at a t
 });
 
 it.each([
+  ["gone", 15_000],
   ["idle", 2 * MINUTE],
   ["busy", HOUR],
 ])("a worker stops giving way when the %s other workers no longer succeed", (how, afterMs) => {
   const w = new Fleet().play("bGGbGbGbGb");
   if (how === "busy") w.claim("good");
+  if (how === "gone") w.do("lease.revoke", { lease: w.leases.good });
   w.pass(afterMs - 10_000);
   expect(w.verdict().isFailing).toBe(true);
   w.pass(20_000);
@@ -245,7 +220,7 @@ describe("the finding", () => {
     });
   });
 
-  it("is withheld while most attempts of the other workers fail", () => {
+  it("is withheld while the other workers have series that are nearly as long", () => {
     expect(codes(failing().play("gggggggGgggggggG"))).toEqual([]);
   });
 
@@ -306,12 +281,13 @@ it("a node that has installed a snapshot blames no worker", () => {
 
 it("the counts cover the last 15 minutes", () => {
   const counts = new RecentCounts();
-  for (let minute = 0; minute < 40; minute++) counts.add(minute * MINUTE, minute % 3 > 0);
-  expect([39, 53, 54].map(minute => counts.totals(minute * MINUTE))).toEqual([
+  for (let minute = 0; minute < 40; minute++)
+    counts.add(minute * MINUTE, minute % 3 > 0 ? "done" : "failed");
+  expect([39, 53, 54].map(minute => counts.totals(minute * MINUTE))).toMatchObject([
     { done: 10, failed: 5 },
     { done: 0, failed: 1 },
     { done: 0, failed: 0 },
   ]);
-  counts.add(HOUR, true);
-  expect(counts.totals(HOUR)).toEqual({ done: 1, failed: 0 });
+  counts.add(HOUR, "done");
+  expect(counts.totals(HOUR)).toEqual({ done: 1, failed: 0, evidence: 0 });
 });
