@@ -75,6 +75,7 @@ export type { DeadItems } from "./work-queue/deaths.js";
 export type * from "./work-queue/declarations.js";
 export { type ItemNumbers, type ItemState, type QueueItem, stateOf } from "./work-queue/item.js";
 export * from "./work-queue/read.js";
+export * from "./work-queue/read-affected.js";
 export * from "./work-queue/read-groups.js";
 export {
   countHeldSequences,

@@ -2,6 +2,7 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import type { QueueItem } from "../../src/state/work-queue/item.js";
+import { RetryCounts } from "../../src/state/work-queue/retry-counts.js";
 import { RetryWaits } from "../../src/state/work-queue/waits.js";
 
 const PHASES = {
@@ -41,4 +42,11 @@ test("the longest wait adds up an item's retry delays, and nothing else", () => 
       }
     }),
   );
+});
+
+test("an item from a snapshot counts as returned if it has used no attempt", () => {
+  const counts = new RetryCounts();
+  const item = { ...itemIn("retrying", 1, 0), queue: 7, group: "", error: "" } as QueueItem;
+  for (const attempt of [0, 1]) counts.put(null, { ...item, id: attempt + 1, attempt });
+  expect(counts.ofQueue(7)).toMatchObject({ returned: 1, failed: 1 });
 });

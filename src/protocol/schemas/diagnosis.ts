@@ -164,6 +164,11 @@ export const Finding = record(
     waitingCount: count(
       "The number of requests, items or runs that are waiting because of the problem.",
     ),
+    affectedCount: Type.Optional(
+      count(
+        "The size of a problem that can grow: the affected items of a queue, the affected partitions of a set, or the waiting requests of a lock.",
+      ),
+    ),
     waiters: Type.Optional(
       Type.Array(text("An owner."), { description: "The owners of the first waiting requests." }),
     ),

@@ -20,6 +20,10 @@ const kindPrefix = (queue: number, blocks: boolean): string =>
 const groupPrefix = (queue: number, group: string): string =>
   [eightBytes(queue), eightBytes(group.length), group].join("");
 
+/** An item that blocks its group has died last, so a group's keys stay in the order of death. */
+const groupKindPrefix = ({ queue, group, blocks }: QueueItem): string =>
+  groupPrefix(queue, group) + (blocks ? "1" : "0");
+
 /** Unlike `+`, `join` returns a flat string, which does not keep its parts in memory. */
 const keyOf = (prefix: string, { sinceMs, id }: QueueItem): string =>
   [prefix, eightBytes(sinceMs), eightBytes(id)].join("");
@@ -27,17 +31,44 @@ const keyOf = (prefix: string, { sinceMs, id }: QueueItem): string =>
 export class Deaths {
   readonly #byKind = new KeyMap<QueueItem>();
   readonly #byGroup = new KeyMap<QueueItem>();
+  /** The results of `countGroups`, by queue. */
+  readonly #groups = new Map<number, number>();
 
   add(item: QueueItem): void {
     const { queue, blocks, group } = item;
     this.#byKind.set(keyOf(kindPrefix(queue, blocks), item), item);
-    if (group !== "") this.#byGroup.set(keyOf(groupPrefix(queue, group), item), item);
+    if (group === "") return;
+    const prefix = groupKindPrefix(item);
+    this.#countGroup(item, prefix, 1);
+    this.#byGroup.set(keyOf(prefix, item), item);
   }
 
   delete(item: QueueItem): void {
     const { queue, blocks, group } = item;
     this.#byKind.delete(keyOf(kindPrefix(queue, blocks), item));
-    if (group !== "") this.#byGroup.delete(keyOf(groupPrefix(queue, group), item));
+    if (group === "") return;
+    const prefix = groupKindPrefix(item);
+    this.#byGroup.delete(keyOf(prefix, item));
+    this.#countGroup(item, prefix, -1);
+  }
+
+  /** Call this while the item is not in `#byGroup`. */
+  #countGroup({ queue, blocks }: QueueItem, prefix: string, by: 1 | -1): void {
+    if (blocks || this.#byGroup.count(prefix, prefix + END) > 0) return;
+    const count = this.countGroups(queue) + by;
+    if (count === 0) this.#groups.delete(queue);
+    else this.#groups.set(queue, count);
+  }
+
+  /** Counts the groups of the dead items that do not block. */
+  countGroups(queue: number): number {
+    return this.#groups.get(queue) ?? 0;
+  }
+
+  /** Counts the items that died after `ms` and do not block. */
+  countAfter(queue: number, ms: number): number {
+    const prefix = kindPrefix(queue, false);
+    return this.#byKind.count(prefix + eightBytes(Math.max(0, ms + 1)), prefix + END);
   }
 
   /** Summarizes either the dead items that block their groups, or all other dead items. */

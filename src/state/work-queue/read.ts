@@ -23,8 +23,8 @@ export interface WorkQueueView {
   readonly readySinceMs: number | null;
   /** The start of the longest wait of a ready or blocked item, or null if there is no such item. */
   readonly waitingSinceMs: number | null;
-  /** Whether any item is in a group. */
-  readonly hasGroups: boolean;
+  /** The number of groups that have unfinished items. */
+  readonly groupCount: number;
   /**
    * The cluster time until which the rate limit holds back claims, or last held them back. The
    * value is 0 if the limit has never been reached. Items that wait before this time are no fault.
@@ -59,7 +59,7 @@ export function viewWorkQueue(state: ReadonlyState, name: string): WorkQueueView
       oldestMs: null,
       readySinceMs: null,
       waitingSinceMs: null,
-      hasGroups: false,
+      groupCount: 0,
       rateLimitedUntilMs: 0,
     };
   const { settings, pause, counts } = queue;
@@ -68,9 +68,9 @@ export function viewWorkQueue(state: ReadonlyState, name: string): WorkQueueView
     readySinceMs: readySinceMs(state, queue),
     waitingSinceMs: state.workQueues.waits.earliestMs(queue.number),
   };
-  const hasGroups = queue.groups.size > 0;
+  const groupCount = queue.groups.size;
   const rateLimitedUntilMs = limitedUntilMs(queue.record) || queue.record.rateFreedMs;
-  return { name, settings, pause, counts: { ...counts }, ...times, hasGroups, rateLimitedUntilMs };
+  return { name, settings, pause, counts: { ...counts }, ...times, groupCount, rateLimitedUntilMs };
 }
 
 /** Returns the push time of a full queue's newest item, or null if the queue has room. */

@@ -5,6 +5,15 @@
 import { KeyMap } from "../kv/key-map.js";
 import { itemKey, joinedMs, type QueueItem, stateOf } from "./item.js";
 
+/** Limits the work of a count. Each further start time counts as one item. */
+const MAX_SUMMED_STARTS = 1_000;
+
+export interface WaitCount {
+  readonly count: number;
+  /** False if `count` is only a lower bound. */
+  readonly isExact: boolean;
+}
+
 /** The number of items, by queue and by the start of their wait. */
 class WaitStarts {
   readonly #counts = new KeyMap<number>();
@@ -16,6 +25,19 @@ class WaitStarts {
     let ms = 0;
     for (let at = key.length / 2; at < key.length; at++) ms = ms * 256 + key.charCodeAt(at);
     return ms;
+  }
+
+  /** Counts the items whose wait began before `ms`, which must not be negative. */
+  countBefore(queue: number, ms: number): WaitCount {
+    const [from, to] = [itemKey(queue, 0), itemKey(queue, Math.ceil(ms))];
+    let count = 0;
+    let summed = 0;
+    this.#counts.scan(from, to, (_key, items) => {
+      count += items;
+      return ++summed < MAX_SUMMED_STARTS;
+    });
+    const further = this.#counts.count(from, to) - summed;
+    return { count: count + further, isExact: further === 0 };
   }
 
   protected count(queue: number, startMs: number, by: 1 | -1): void {
@@ -47,7 +69,8 @@ export class Waits extends WaitStarts {
 }
 
 /** A delayed push has no place yet, so this excludes items that have never been claimed. */
-const awaitsRetry = (item: QueueItem): boolean => item.place > 0 && stateOf(item) === "delayed";
+export const awaitsRetry = (item: QueueItem): boolean =>
+  item.place > 0 && stateOf(item) === "delayed";
 
 /**
  * The waits of items that have failed or were returned with a delay. Such a wait includes the

@@ -11,6 +11,7 @@ import { noticeMsOf, TimedHolds } from "../lease/timed-holds.js";
 import { Deaths } from "./deaths.js";
 import { itemBytes, itemKey, type QueueItem, stateOf } from "./item.js";
 import { type ClaimBatch, capacityOf, NO_RATE, rateBytes, rateDeadlineMs } from "./rate.js";
+import { RetryCounts } from "./retry-counts.js";
 import { DEFAULT_SETTINGS, isDefault, type QueueSettings } from "./settings.js";
 import { RetryWaits, Waits } from "./waits.js";
 import { IdQueue, type QueuePause, type QueueRecord, WorkQueue } from "./work-queue.js";
@@ -62,6 +63,7 @@ export class WorkQueues {
   readonly deaths = new Deaths();
   readonly waits = new Waits();
   readonly retryWaits = new RetryWaits();
+  readonly retryCounts = new RetryCounts();
   /** Ids of delayed items, by the items' keys. */
   readonly delayed = new KeyMap<number>();
   /**
@@ -214,6 +216,7 @@ export class WorkQueues {
     this.#putClaim(prev, item);
     this.waits.put(queue.number, prev, item);
     this.retryWaits.put(queue.number, prev, item);
+    this.retryCounts.put(prev, item);
     reschedule(this.due, key, prev?.dueMs, item?.dueMs);
     reschedule(this.dueByWall, key, prev?.atMs, item?.atMs);
     if (item !== null && stateOf(item) === "delayed") this.delayed.set(key, id);

@@ -239,7 +239,7 @@ describe("queues", () => {
       code: "dead-item-blocks",
       itemId: first?.id,
       waitingCount: 1,
-      cause: `Item ${first?.id} failed 1 time and is blocking its group "customer-4": card expired.`,
+      cause: `Item ${first?.id} failed 1 time and is blocking its group "customer-4": card expired. The group contains 1 more item.`,
       command: `holdfast queue requeue mails ${first?.id}`,
     });
   });

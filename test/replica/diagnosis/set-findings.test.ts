@@ -75,12 +75,14 @@ it("a vanished fleet has one finding at a time, until the set is muted or forgot
   }
   w.handOver(6 * MINUTE);
   const summary = "b and 1 other worker are probably dead.";
-  expect(w.findings()).toMatchObject([{ code: "holder-silent", name, summary }]);
+  expect(w.findings()).toMatchObject([{ code: "holder-silent", name, summary, affectedCount: 12 }]);
   w.pass(4 * MINUTE);
   expect(w.findings()).toEqual([]);
   w.pass(MINUTE);
   const subject = { kind: "partitions", name } as const;
-  expect(w.findings()).toMatchObject([{ ...subject, code: "no-owner", severity: "warning" }]);
+  expect(w.findings()).toMatchObject([
+    { ...subject, code: "no-owner", severity: "warning", affectedCount: 12 },
+  ]);
   const [later] = w.warningsLater();
   expect(later?.sinceMs, "the age survives a leader change").toBeGreaterThan(2 * HOUR);
   expect(w.do("diagnosis.explain", { name }).answer).toMatch(
@@ -117,7 +119,11 @@ it("functions that have been failing for a minute cause a warning with the last 
   report(3, "failing for 90 s: timeout");
   report(2, "failing for 60 s: no route to postgres://app:hunter2@db");
   const [finding] = w.findings();
-  expect(finding).toMatchObject({ code: "partitions-failing", severity: "warning" });
+  expect(finding).toMatchObject({
+    code: "partitions-failing",
+    severity: "warning",
+    affectedCount: 2,
+  });
   expect(finding?.cause).toMatch(/2 of 12 partitions.*Affected: 2-3.*no route to postgres/);
   expect(finding?.cause).not.toContain("hunter2");
   for (const index of [2, 3]) report(index, "");
@@ -147,7 +153,12 @@ it("owners that crash repeatedly cause a warning until an owner survives", () =>
   }
   start(w.alive("b"));
   expect(w.findings()).toMatchObject([
-    { code: "holder-silent", severity: "warning", summary: expect.stringContaining("crashing") },
+    {
+      code: "holder-silent",
+      severity: "warning",
+      summary: expect.stringContaining("crashing"),
+      affectedCount: 12,
+    },
   ]);
   w.pass(2 * MINUTE);
   expect(w.findings()).toEqual([]);
@@ -159,6 +170,6 @@ it("a client outside the set that keeps partitions causes one finding", () => {
   for (const index of [3, 4]) w.hold(`feeds/${index}`, w.alive("script"));
   for (let index = 0; index < count; index++) w.wait(`feeds/${index}`, lease);
   expect(w.warningsLater()).toMatchObject([
-    { code: "wait-long", name, waitingCount: 2, command: "holdfast who feeds/3" },
+    { code: "wait-long", name, waitingCount: 2, affectedCount: 2, command: "holdfast who feeds/3" },
   ]);
 });

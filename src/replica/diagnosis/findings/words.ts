@@ -1,5 +1,5 @@
 /** Formats the counts, names and shell commands in findings. */
-import { COMMAND_FAMILIES, formatDuration, shellWord } from "holdfast-protocol";
+import { COMMAND_FAMILIES, formatDuration, plural, shellWord } from "holdfast-protocol";
 import type { Bytes } from "../../../base/ports.js";
 
 /** Returns `1 item has been waiting` or `2 items have been waiting`. */
@@ -9,6 +9,10 @@ export const waiting = (count: number, one: string): string =>
 /** Describes the queue of a lock. `waitedMs` is how long its first request has waited. */
 export const waitersText = (count: number, waitedMs: number): string =>
   `${waiting(count, "request")} for ${count === 1 ? "" : "up to "}${formatDuration(waitedMs)}.`;
+
+/** Returns a sentence to append to a finding about a queue, or "" if the queue has no groups. */
+export const groupsText = (count: number): string =>
+  count === 0 ? "" : ` The backlog spans ${plural(count, "group")}.`;
 
 const MAX_SHOWN = 200;
 // biome-ignore lint/suspicious/noControlCharactersInRegex: the range is ASCII.

@@ -60,6 +60,7 @@ export function subject(moment: Moment, facts: Held) {
   return {
     ...named(facts),
     waitingCount: waiterCount,
+    affectedCount: waiterCount,
     ...(owner === "" ? {} : { waiters: [shownText(moment.bytes, owner)] }),
     key: holder.key,
     token: holder.createRevision,

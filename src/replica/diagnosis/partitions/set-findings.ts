@@ -154,6 +154,7 @@ function crashingOwners(
     ),
     sinceMs,
     waitingCount: 0,
+    affectedCount: partitions.length,
     advice:
       "Check the workers' logs for crashes, and check that the workers can reach the cluster.",
     ...command(moment, "partitions", "show", name),
@@ -182,6 +183,7 @@ function noOwner(
     ),
     sinceMs,
     waitingCount: 0,
+    affectedCount: unowned.length,
     advice:
       workers === 0
         ? `Start the workers. If the set was retired, use ${quotedCommand(moment, "partitions", "forget", name)}.`
@@ -214,6 +216,7 @@ function failingFunctions(
     ),
     sinceMs,
     waitingCount: 0,
+    affectedCount: partitions.length,
     advice:
       "Check the workers' logs, and fix the cause. The workers retry automatically. If the error is normal, let the function return or report its progress.",
     ...command(moment, "partitions", "show", name),
@@ -241,6 +244,7 @@ function silentOwners(
     ),
     sinceMs: last.silentMs,
     waitingCount: 0,
+    affectedCount: partitions.length,
     advice:
       "Wait for the release, or check that a worker's process has exited and then revoke its lease.",
     ...command(moment, "partitions", "show", name),
@@ -262,6 +266,7 @@ function blockedMoves(moment: Moment, name: string, locks: readonly Held[]): Fin
     ),
     sinceMs,
     waitingCount: locks.length,
+    affectedCount: locks.length,
     advice: "Check what the holder is doing, and stop its process if it is stuck.",
     ...command(moment, "who", oldest.name),
   };

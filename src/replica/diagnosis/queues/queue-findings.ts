@@ -1,6 +1,7 @@
 /** Findings about a work queue's settings and items. See also `worker-findings.ts`. */
 import { formatDuration, plural } from "holdfast-protocol";
 import {
+  countDeaths,
   type DeadItems,
   deadItemsOf,
   expectationOf,
@@ -10,12 +11,14 @@ import {
   type WorkQueueView,
 } from "../../../state/index.js";
 import { command, type Finding, type Moment, stated } from "../findings/finding.js";
-import { shownText, waiting } from "../findings/words.js";
+import { groupsText, shownText, waiting } from "../findings/words.js";
 
 /** Dead items may be kept on purpose, so they are a warning only for this long after a death. */
 const RECENT_DEATH_MS = 24 * 3_600_000;
 /** A pause for a deployment, or back-pressure, may last this long without a warning. */
 const BRIEF_MS = 5 * 60_000;
+const NO_ERROR =
+  "The last failure recorded no error, so check the workers' logs for crashes and timeouts.";
 
 export function queueFindings(
   state: ReadonlyState,
@@ -30,7 +33,7 @@ export function queueFindings(
     blocking?.count === 1
       ? blockedGroup(state, moment, queue, blocking)
       : blocking && blockedGroups(moment, queue, blocking),
-    others && deadItems(moment, queue, others),
+    others && deadItems(state, moment, queue, others),
   ];
   return found.filter(one => one !== null);
 }
@@ -43,6 +46,7 @@ function fullQueue(state: ReadonlyState, moment: Moment, queue: WorkQueueView): 
   // A slow worker frees a place now and then, so the newest item alone would always look recent.
   const waitingSinceMs = Math.min(queue.waitingSinceMs ?? filledMs, filledMs);
   const sinceMs = Math.max(0, moment.nowMs - waitingSinceMs);
+  const groups = groupsText(queue.groupCount);
   return {
     ...subject(queue),
     code: "queue-full",
@@ -50,8 +54,8 @@ function fullQueue(state: ReadonlyState, moment: Moment, queue: WorkQueueView): 
     ...stated(
       `The queue has reached its limit of ${plural(queue.settings.maxItems, "item")}, and rejects pushes.`,
       waitingSinceMs < filledMs
-        ? `Its items have been waiting for up to ${formatDuration(sinceMs)}.`
-        : `Its newest item was pushed ${formatDuration(sinceMs)} ago.`,
+        ? `Its items have been waiting for up to ${formatDuration(sinceMs)}.${groups}`
+        : `Its newest item was pushed ${formatDuration(sinceMs)} ago.${groups}`,
     ),
     sinceMs,
     waitingCount: queue.counts.ready + queue.counts.blocked,
@@ -75,7 +79,7 @@ function pausedQueue(state: ReadonlyState, moment: Moment, queue: WorkQueueView)
   const oldest =
     items === 0
       ? "No items are waiting."
-      : `${waiting(items, "item")} for ${formatDuration(oldestMs)}.`;
+      : `${waiting(items, "item")} for ${formatDuration(oldestMs)}.${groupsText(queue.groupCount)}`;
   return {
     ...subject(queue),
     code: "queue-paused",
@@ -85,6 +89,7 @@ function pausedQueue(state: ReadonlyState, moment: Moment, queue: WorkQueueView)
     details: `${why === "" ? "" : `Reason${reason}. `}${oldest}`,
     ...(sinceMs === null ? {} : { sinceMs }),
     waitingCount: items,
+    affectedCount: items,
     advice: "Resume the queue when the pause is no longer needed.",
     action: "resume",
     ...command(moment, "queue", "configure", queue.name, "--resume"),
@@ -100,15 +105,19 @@ function blockedGroup(
   const sinceMs = Math.max(0, moment.nowMs - item.sinceMs);
   const error = item.error === "" ? "" : `: ${shownText(moment.bytes, item.error)}`;
   const group = shownText(moment.bytes, item.group);
+  const waitingCount = viewGroup(state, queue.name, item.group)?.backlog ?? 0;
+  const behind =
+    waitingCount === 0 ? "" : ` The group contains ${plural(waitingCount, "more item")}.`;
   return {
     ...subject(queue),
     code: "dead-item-blocks",
     severity: "warning",
-    cause: `Item ${item.id} failed ${plural(item.attempt, "time")} and is blocking its group "${group}"${error}.`,
+    cause: `Item ${item.id} failed ${plural(item.attempt, "time")} and is blocking its group "${group}"${error}.${behind}`,
     summary: `Item ${item.id} is blocking its group "${group}".`,
-    details: `It failed ${plural(item.attempt, "time")}${error}.`,
+    details: `It failed ${plural(item.attempt, "time")}${error}.${behind}`,
     sinceMs,
-    waitingCount: viewGroup(state, queue.name, item.group)?.backlog ?? 0,
+    waitingCount,
+    affectedCount: 1,
     advice: "Fix the cause and requeue the item, or delete the item.",
     action: "requeue",
     itemId: item.id,
@@ -133,7 +142,11 @@ function blockedGroups(moment: Moment, queue: WorkQueueView, dead: DeadItems): F
     ...stated(`${dead.count} groups are blocked by dead items.`, lastDeathText(moment, dead)),
     sinceMs: Math.max(0, moment.nowMs - dead.first.sinceMs),
     waitingCount: queue.counts.blocked,
-    advice: "Check the errors with holdfast queue groups, fix their cause, and requeue the items.",
+    affectedCount: dead.count,
+    advice:
+      dead.last.error === ""
+        ? `${NO_ERROR} Then requeue the items.`
+        : "Check the errors with holdfast queue groups, fix their cause, and requeue the items.",
     // Requeueing all items would also repeat those that their groups have already passed.
     ...(dead.count === queue.counts.dead
       ? { action: "requeue", ...command(moment, "queue", "requeue", queue.name, "--all") }
@@ -141,15 +154,29 @@ function blockedGroups(moment: Moment, queue: WorkQueueView, dead: DeadItems): F
   };
 }
 
-function deadItems(moment: Moment, queue: WorkQueueView, dead: DeadItems): Finding {
+function deadItems(
+  state: ReadonlyState,
+  moment: Moment,
+  queue: WorkQueueView,
+  dead: DeadItems,
+): Finding {
   const summary = `${plural(dead.count, "item")} failed and will not be retried.`;
+  const { groups, recent } = countDeaths(state, queue.name, moment.nowMs - RECENT_DEATH_MS);
+  const spread = dead.count > 1 && groups > 0 ? `This affects ${plural(groups, "group")}. ` : "";
+  const lately =
+    recent < dead.count ? `${plural(recent, "item")} failed in the last 24 hours. ` : "";
   return {
     ...subject(queue),
     code: "dead-items",
-    severity: moment.nowMs - dead.last.sinceMs < RECENT_DEATH_MS ? "warning" : "notice",
-    ...stated(summary, lastDeathText(moment, dead)),
+    severity: recent > 0 ? "warning" : "notice",
+    ...stated(summary, spread + lately + lastDeathText(moment, dead)),
     waitingCount: 0,
-    advice: "Check the errors, then requeue or delete the items.",
+    // Old items that are kept on purpose must not make new failures look small.
+    affectedCount: recent,
+    advice:
+      dead.last.error === ""
+        ? `${NO_ERROR} Then requeue or delete the items.`
+        : "Check the errors, then requeue or delete the items.",
     action: "requeue",
     ...command(moment, "queue", "items", queue.name, "--dead"),
   };

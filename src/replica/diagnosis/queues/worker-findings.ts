@@ -5,13 +5,13 @@ import {
   lastWorkedMs,
   type QueueItem,
   type ReadonlyState,
-  retryingSinceMs,
   usualOf,
   type WorkQueueView,
 } from "../../../state/index.js";
 import { command, type Finding, type Moment } from "../findings/finding.js";
 import { overdue } from "../findings/overdue.js";
-import { ownerText, waiting } from "../findings/words.js";
+import { groupsText, ownerText, waiting } from "../findings/words.js";
+import { oldBacklog } from "./old-backlog.js";
 
 /**
  * A waiting worker claims an item immediately. If an item has waited longer than this, no worker is
@@ -36,12 +36,10 @@ export function workerFindings(
   claims: Claims | undefined,
 ): Finding[] {
   const stuck = claims === undefined ? null : stuckWorker(state, moment, queue, claims);
-  if (queue.settings.paused || moment.isQuiet || stuck?.severity === "warning")
-    return stuck === null ? [] : [stuck];
+  if (queue.settings.paused || moment.isQuiet) return stuck === null ? [] : [stuck];
   const slow =
     withoutWorker(state, moment, queue) ??
-    longRetries(state, moment, queue) ??
-    oldBacklog(state, moment, queue);
+    oldBacklog(state, moment, queue, stuck?.severity === "warning");
   return [stuck, slow].filter(one => one !== null);
 }
 
@@ -63,68 +61,20 @@ function withoutWorker(state: ReadonlyState, moment: Moment, queue: WorkQueueVie
     name,
     code: "no-worker",
     severity: declaredMs > 0 || isLate ? "warning" : "notice",
-    cause: `No worker is claiming items. ${waiting(waitingCount, "item")} for ${formatDuration(waitedMs)}.`,
+    cause: `No worker is claiming items. ${waiting(waitingCount, "item")} for ${formatDuration(waitedMs)}.${groupsText(queue.groupCount)}`,
     sinceMs,
     waitingCount,
+    affectedCount: waitingCount,
     advice:
       "Start a worker, or find out why the workers are not running. If the queue is drained on a schedule, use holdfast expect.",
     ...command(moment, "queue", "items", name),
   };
 }
 
-/** Items that are retried without end never die, and need not have other items behind them. */
-function longRetries(state: ReadonlyState, moment: Moment, queue: WorkQueueView): Finding | null {
-  const { name, counts, hasGroups } = queue;
-  const declaredMs = expectationOf(state, "queue", name)?.waitMs ?? 0;
-  const waitedMs = moment.nowMs - (retryingSinceMs(state, name) ?? moment.nowMs);
-  if (declaredMs === 0 || waitedMs <= declaredMs) return null;
-  return {
-    kind: "queue",
-    name,
-    code: "backlog-old",
-    severity: "warning",
-    cause:
-      `An item keeps failing or being returned. It has waited ${formatDuration(waitedMs)} for ` +
-      `its retries, but at most ${formatDuration(declaredMs)} is expected.`,
-    sinceMs: waitedMs - declaredMs,
-    waitingCount: counts.ready + counts.blocked,
-    advice: "Check the errors, and fix their cause. The items are retried automatically.",
-    ...command(moment, "queue", hasGroups ? "groups" : "items", name),
-  };
-}
-
-function oldBacklog(state: ReadonlyState, moment: Moment, queue: WorkQueueView): Finding | null {
-  const { name, counts, waitingSinceMs, hasGroups } = queue;
-  const declaredMs = expectationOf(state, "queue", name)?.waitMs ?? 0;
-  if (declaredMs === 0 || waitingSinceMs === null) return null;
-  const waitedMs = moment.nowMs - waitingSinceMs;
-  const lateMs = waitedMs - declaredMs;
-  if (lateMs <= 0) return null;
-  const waitingCount = counts.ready + counts.blocked;
-  return {
-    kind: "queue",
-    name,
-    code: "backlog-old",
-    severity: "warning",
-    cause:
-      `The queue is processed too slowly. ${waiting(waitingCount, "item")} for up to ` +
-      `${formatDuration(waitedMs)}, but at most ${formatDuration(declaredMs)} is expected.`,
-    sinceMs: lateMs,
-    waitingCount,
-    advice:
-      queue.rateLimitedUntilMs > moment.nowMs
-        ? "The queue's rate limit is holding items back. Raise the limit, or push fewer items."
-        : hasGroups
-          ? "Check which groups are behind, and why. More workers help only if many groups are ready."
-          : "Add workers, and check whether a setting of the queue limits them.",
-    ...command(moment, "queue", hasGroups ? "groups" : "inspect", name),
-  };
-}
-
 function stuckWorker(
   state: ReadonlyState,
   moment: Moment,
-  { name, counts, rateLimitedUntilMs }: WorkQueueView,
+  { name, counts, groupCount, rateLimitedUntilMs }: WorkQueueView,
   { oldest, newestMs }: Claims,
 ): Finding | null {
   const declaredMs = expectationOf(state, "queue", name)?.holdMs ?? 0;
@@ -144,7 +94,7 @@ function stuckWorker(
   const behind =
     waitingCount === 0
       ? ""
-      : ` ${plural(waitingCount, "item")} ${waitingCount === 1 ? "is" : "are"} waiting.`;
+      : ` ${plural(waitingCount, "item")} ${waitingCount === 1 ? "is" : "are"} waiting.${groupsText(groupCount)}`;
   return {
     kind: "queue",
     name,
@@ -153,6 +103,7 @@ function stuckWorker(
     cause: `${who} has been processing item ${oldest.id} for ${formatDuration(heldMs)}${late.norm}.${behind}`,
     sinceMs: heldMs,
     waitingCount,
+    affectedCount: isStill ? counts.claimed + waitingCount : 1,
     itemId: oldest.id,
     advice:
       "Check what the worker is doing. If it hangs, restart it, and the item is retried. If this is normal, use holdfast expect.",

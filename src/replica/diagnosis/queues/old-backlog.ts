@@ -1,0 +1,97 @@
+/** The finding about items that have waited for longer than declared, for a worker or a retry. */
+import { formatDuration, plural } from "holdfast-protocol";
+import {
+  countLateItems,
+  expectationOf,
+  type ReadonlyState,
+  type Retries,
+  retriesOf,
+  retryingSinceMs,
+  type WorkQueueView,
+} from "../../../state/index.js";
+import { command, type Finding, type Moment, stated } from "../findings/finding.js";
+import { groupsText, waiting } from "../findings/words.js";
+
+/**
+ * Both kinds of wait share one finding and one count, so that neither hides the other. A stuck
+ * worker explains the waits for a worker, but not the retries.
+ */
+export function oldBacklog(
+  state: ReadonlyState,
+  moment: Moment,
+  queue: WorkQueueView,
+  hasStuckWorker: boolean,
+): Finding | null {
+  const { name, counts, groupCount } = queue;
+  const { nowMs } = moment;
+  const declaredMs = expectationOf(state, "queue", name)?.waitMs ?? 0;
+  if (declaredMs === 0) return null;
+  const waitedMs = nowMs - (queue.waitingSinceMs ?? nowMs);
+  // Items that are retried without end never die, and need not have other items behind them.
+  const retriedMs = nowMs - (retryingSinceMs(state, name) ?? nowMs);
+  const isRetried = retriedMs > declaredMs;
+  // Without ready items, the waiting items are behind the retries of their groups.
+  const isSlow = waitedMs > declaredMs && !hasStuckWorker && (counts.ready > 0 || !isRetried);
+  if (!isSlow && !isRetried) return null;
+  const late = countLateItems(state, name, nowMs - declaredMs);
+  const retries = retriesOf(state, name);
+  const longestMs = Math.max(waitedMs, retriedMs);
+  const overdue =
+    `${late.isExact ? "" : "At least "}${waiting(late.count, "item")} for up to ` +
+    `${formatDuration(longestMs)}, but at most ${formatDuration(declaredMs)} is expected.`;
+  const waitingCount = counts.ready + counts.blocked;
+  const total = waitingCount > late.count ? ` In total, ${waitingCount} items are waiting.` : "";
+  const advice = [...(isSlow ? [slowAdvice(moment, queue)] : []), ...retryAdvice(retries, isSlow)];
+  return {
+    kind: "queue",
+    name,
+    code: "backlog-old",
+    severity: "warning",
+    ...(isSlow
+      ? stated(
+          "The queue is processed too slowly.",
+          `${overdue}${total}${groupsText(groupCount)} ${retriesText(retries)}`.trimEnd(),
+        )
+      : stated(retriesText(retries), overdue)),
+    sinceMs: longestMs - declaredMs,
+    waitingCount,
+    affectedCount: late.count,
+    advice: advice.join(" "),
+    ...command(moment, "queue", groupCount > 0 ? "groups" : isRetried ? "items" : "inspect", name),
+  };
+}
+
+/** Returns "" if no item is waiting for a retry. */
+function retriesText({ failed, returned, groups }: Retries): string {
+  const kinds = [
+    ...(failed > 0 ? [plural(failed, "failed item")] : []),
+    ...(returned > 0 ? [plural(returned, "returned item")] : []),
+  ];
+  if (kinds.length === 0) return "";
+  const heldUp = groups === 0 ? "" : `, holding up ${plural(groups, "group")}`;
+  return `${kinds.join(" and ")} ${failed + returned === 1 ? "is" : "are"} waiting for retries${heldUp}.`;
+}
+
+function retryAdvice({ failed, withError, returned }: Retries, isSlow: boolean): string[] {
+  const advice: string[] = [];
+  if (withError > 0)
+    advice.push("Check the errors, and fix their cause. The items are retried automatically.");
+  else if (failed > 0)
+    advice.push("No error was recorded, so check the workers' logs for crashes and timeouts.");
+  if (returned > 0)
+    advice.push(
+      "Find out why the workers return items, for example because a service throttles them.",
+      isSlow
+        ? "Returned items go before newer items, so use a longer delay if they keep the workers busy."
+        : "If such delays are normal, declare a longer wait with holdfast expect.",
+    );
+  return advice;
+}
+
+function slowAdvice({ nowMs }: Moment, { rateLimitedUntilMs, groupCount }: WorkQueueView): string {
+  if (rateLimitedUntilMs > nowMs)
+    return "The queue's rate limit is holding items back. Raise the limit, or push fewer items.";
+  return groupCount > 0
+    ? "Check which groups are behind, and why. More workers help only if many groups are ready."
+    : "Add workers, and check whether a setting of the queue limits them.";
+}
