@@ -16,6 +16,8 @@ export interface Details {
   readonly command?: string;
   /** The scheduled time of the failed run. */
   readonly slot?: number;
+  /** The size of a problem that can grow, in items, partitions or waiting requests. */
+  readonly affectedCount?: number;
 }
 
 /** How the crontab or the worker describes a job. */
@@ -41,6 +43,8 @@ export interface Event extends Subject, Details, Label {
   readonly createdAtMs?: number;
   /** Present if the problem had disappeared before its beginning could be reported. */
   readonly gone?: true;
+  /** The earlier `affectedCount`, in a reminder about a problem that has grown tenfold. */
+  readonly grownFrom?: number;
   /** The number of scheduled times that `command` repeats, when a job's problem ends. */
   readonly unrepeated?: number;
 }

@@ -68,13 +68,20 @@ function subjectOf({ kind, name, description, source }: Event): string {
 
 const lengthOf = ({ beganAtMs, endedAtMs = beganAtMs }: Event): number => endedAtMs - beganAtMs;
 
+function growthText({ kind, grownFrom, affectedCount }: Event): string {
+  if (grownFrom === undefined) return "";
+  const unit = kind === "queue" ? "items" : kind === "partitions" ? kind : "waiting requests";
+  return `, up from ${grownFrom} to ${affectedCount} ${unit}`;
+}
+
 function headingOf(event: Event): string {
   if (event.event === "test") return `Test message about ${subjectOf(event)}`;
   const problem = event.severity === "critical" ? "critical problem" : "problem";
-  const tense = event.event === "reminder" ? "continuing " : event.gone ? "past " : "";
+  const trend = event.grownFrom === undefined ? "continuing " : "growing ";
+  const tense = event.event === "reminder" ? trend : event.gone ? "past " : "";
   const heading = `${tense}${problem}`;
   const subject = event.kind === "cluster" ? "" : ` with ${subjectOf(event)}`;
-  return `${heading.charAt(0).toUpperCase()}${heading.slice(1)}${subject}`;
+  return `${heading.charAt(0).toUpperCase()}${heading.slice(1)}${subject}${growthText(event)}`;
 }
 
 /** Returns the advice, followed by the command unless the advice already contains it. */

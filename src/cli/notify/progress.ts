@@ -19,6 +19,7 @@ import {
   type Subject,
   within,
 } from "./events.js";
+import { type Baseline, growthOf, nextBaseline } from "./growth.js";
 
 /** Further problems are reported together, as one problem with the code `more-problems`. */
 export const MAX_PROBLEMS = 500;
@@ -97,6 +98,7 @@ interface Problem extends Subject {
   reminders?: number;
   /** Whether the problem has become critical or has a new cause since it was told. */
   isWorse?: boolean;
+  baseline?: Baseline | undefined;
   /** Whether the problem began with a run that was still being retried. */
   isRetried?: boolean | undefined;
   /** The number of failed repairs since the last regular reminder. */
@@ -250,6 +252,8 @@ export function observe(progress: Progress, seen: Observation, rules: Rules): vo
     } else if (job !== undefined) problem.successAfterMs ??= job.lastSuccessMs;
     if (listed.has(key)) {
       problem.wasListed = true;
+      const count = listed.get(key)?.details.affectedCount;
+      problem.baseline = nextBaseline(problem.baseline, count, seen.wallMs);
       if (job !== undefined && seen.wallMs - job.lastSuccessMs > FINDING_LAG_MS)
         problem.successAfterMs = Math.max(problem.successAfterMs ?? 0, job.lastSuccessMs);
     }
@@ -430,6 +434,8 @@ function tell(problem: Problem, found: Found | undefined, wallMs: number, rules:
   const isOpen = found === undefined ? needsNoFinding && !end : found.isMuted !== true;
   // A loss of data is a single event, which is neither gone nor resolved afterwards.
   const isSingle = code === CLUSTER_REPLACED || code === CLUSTER_RESTORED;
+  const growth = growthOf(problem.baseline, found?.details.affectedCount);
+  const isWorse = problem.isWorse === true || growth !== null;
   if (toldMs === undefined) {
     const details = found?.details ?? problem.details;
     const isGone =
@@ -437,17 +443,25 @@ function tell(problem: Problem, found: Found | undefined, wallMs: number, rules:
     const { advice, command, ...facts } = details ?? {};
     const texts = isGone && !isSingle ? { ...facts, gone: true as const } : details;
     events.push({ id: `${id}-began`, event: "began", ...common, ...texts });
-  } else if (isOpen && (problem.isWorse === true || Math.abs(wallMs - toldMs) >= remindMs)) {
+  } else if (isOpen && (isWorse || Math.abs(wallMs - toldMs) >= remindMs)) {
     problem.reminders = (problem.reminders ?? 0) + 1;
     // The token keeps the ID unique if a restore has reset the count.
     const number = `${rules.token}-${problem.reminders}`;
     // A problem that has been told has details of its own only after a failed repair.
     const details = problem.details ?? (found ?? moreProblems(null)).details;
     problem.repairs = problem.details === undefined ? 0 : (problem.repairs ?? 0) + 1;
-    events.push({ id: `${id}-reminder-${number}`, event: "reminder", ...common, ...details });
+    events.push({
+      id: `${id}-reminder-${number}`,
+      event: "reminder",
+      ...common,
+      ...details,
+      ...growth,
+    });
   }
   if (events.length > 0)
     Object.assign(problem, { toldMs: wallMs, details: undefined, isWorse: undefined });
+  const count = events[0]?.affectedCount;
+  if (count !== undefined) problem.baseline = { count };
   if (end !== undefined && end.isTold !== true) {
     end.isTold = true;
     const { atMs: endedAtMs, ending } = end;

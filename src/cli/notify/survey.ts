@@ -120,7 +120,8 @@ function foundOf(finding: Finding): Found[] {
   return [{ code, kind, name, severity, isMuted, mayBeRestart, isRetried, details }];
 }
 
-function detailsOf({ code, summary, cause, advice, command, times }: Finding): Details {
+function detailsOf(finding: Finding): Details {
+  const { code, summary, cause, advice, command, times, affectedCount } = finding;
   const slot = code === "run-failed" ? times?.[0]?.slot : undefined;
   return {
     ...(summary === undefined ? {} : { summary: shown(summary, MAX_SENTENCE_BYTES) }),
@@ -131,6 +132,7 @@ function detailsOf({ code, summary, cause, advice, command, times }: Finding): D
       ? { command }
       : {}),
     ...(slot === undefined ? {} : { slot }),
+    ...(affectedCount === undefined ? {} : { affectedCount }),
   };
 }
 

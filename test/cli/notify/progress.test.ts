@@ -261,3 +261,56 @@ test("a run that was reported while it was retried is reported again when it fai
   expect(looks(3, { findings: retried, jobs: job(0) })).toEqual(["began run-failed"]);
   expect(looks(3, { findings: [found("run-failed", "report")], jobs: job(1) })).toHaveLength(1);
 });
+
+/** An undefined size stands for the answer of a node that reports no sizes. */
+const sized = (affectedCount: number | undefined, more: Partial<Found> = {}) => ({
+  findings: [
+    found("wait-long", "a", {
+      details: affectedCount === undefined ? {} : { affectedCount },
+      ...more,
+    }),
+  ],
+});
+const lasting = (minutes: number, size: number): number[] => Array(minutes).fill(size);
+
+test.for<[string, (number | undefined)[], number[]]>([
+  ["grows steadily", [1, 9, 10, 10, 99, 100, 999], [10, 100]],
+  ["begins without waiters", [0, 0, 9, 10], [10]],
+  ["fluctuates", [1, 50, ...lasting(50, 1), 50, ...lasting(50, 1), 50], [50]],
+  ["stays small for an hour", [500, ...lasting(61, 2), 19, 20], [20]],
+  ["shrinks only a little", [500, ...lasting(61, 51), 510], []],
+  ["was told without a size", [undefined, 50, 499, 500], [500]],
+  ["is sometimes read from an old node", [1, undefined, 10], [10]],
+])("a problem that %s is repeated only for tenfold growth", ([, [first, ...sizes], repeated]) => {
+  const { look } = begin();
+  look(sized(first));
+  expect(sizes.filter(size => look(sized(size)).length > 0)).toEqual(repeated);
+});
+
+test.for([
+  [500, ["reminder wait-long"]],
+  [2, []],
+] as const)("after a mute, growth is judged by the remaining size of %i", ([size, events]) => {
+  const { look, looks } = begin();
+  look(sized(1));
+  expect(looks(90, sized(500, { isMuted: true }))).toEqual([]);
+  expect(looks(3, sized(size))).toEqual(events);
+});
+
+test("growth is measured from the last regular reminder that had a size", () => {
+  const { look, looks } = begin({ remindMs: 10 * MINUTE });
+  look(sized(1));
+  expect([...looks(10, sized(9)), ...looks(10, sized(undefined))]).toHaveLength(2);
+  expect([look(sized(89)), look(sized(90))]).toEqual([[], ["reminder wait-long"]]);
+});
+
+test.for([
+  ["lock", 30, "Growing problem with lock `a`, up from 3 to 30 waiting requests:"],
+  ["partitions", 30, "Growing problem with partitions `a`, up from 3 to 30 partitions:"],
+  ["queue", 29, "Continuing problem with queue `a`:"],
+] as const)("the heading of a reminder about a %s states any growth", ([kind, size, heading]) => {
+  const { look, progress } = begin({ remindMs: MINUTE });
+  look(sized(3, { kind }));
+  look(sized(size, { kind }), false);
+  expect(messageOf(progress().sending).text).toContain(heading);
+});

@@ -1,0 +1,69 @@
+/** The messages about a queue that many tenants share, while one problem is already open. */
+import type { Item } from "holdfast-client";
+import { expect, test } from "vitest";
+import { MINUTE, Rig } from "./rig.js";
+
+/** The value of an item says what its handler does. */
+async function begin(maxAttempts: number) {
+  const rig = new Rig(1);
+  const queue = (await rig.operator()).queue<string>("q");
+  await rig.until(queue.configure({ maxAttempts }));
+  await rig.until(queue.expect({ waitMs: 3 * MINUTE }));
+  const handle = async (item: Item<string>): Promise<void> => {
+    if (item.value === "quota") return item.nack({ outcome: "return", delayMs: 60 * MINUTE });
+    if (item.value !== "throttled") throw new Error(item.value);
+    await new Promise<void>(resolve => rig.loop.after(2_000, resolve));
+    await item.nack({ outcome: "return", delayMs: 5_000 });
+  };
+  void queue.work(handle, { concurrency: 2, onError() {} });
+  const push = (length: number, value: string) =>
+    rig.until(queue.pushAll(Array.from({ length }, (_, at) => ({ value, group: value + at }))));
+  const nextText = async (): Promise<string | undefined> => {
+    const { length } = rig.received;
+    await rig.advance(4 * MINUTE, () => rig.received.length > length);
+    return rig.received[length]?.text;
+  };
+  return { rig, push, nextText, notifier: rig.start() };
+}
+
+test("a successor reports the items that died while no notifier was running, once", async () => {
+  const { rig, push, nextText, notifier } = await begin(1);
+  await push(1, "gone");
+  expect(await nextText()).toContain("1 item failed");
+  notifier.stop.abort();
+  await push(70, "bug");
+  await rig.advance(5_000);
+  rig.start();
+  expect(await nextText()).toMatch(
+    /^Growing problem with queue `q`, up from 1 to 71 items: 71 items failed .* 71 groups.*: bug/,
+  );
+  expect(await nextText()).toBeUndefined();
+  expect(rig.events).toMatchObject([
+    { event: "began", affectedCount: 1 },
+    { event: "reminder", affectedCount: 71, grownFrom: 1, problem: rig.events[0]?.problem },
+  ]);
+});
+
+test("a returned item does not hide that all other items fail", async () => {
+  const { push, nextText } = await begin(25);
+  await push(1, "quota");
+  const first = await nextText();
+  expect(first).toContain("1 returned item is waiting for retries, holding up 1 group.");
+  expect(first).toContain("declare a longer wait");
+  expect(first).not.toMatch(/error|fail/);
+  await push(20, "expired");
+  expect(await nextText()).toMatch(
+    /^Growing .* 1 to 21 items: 20 failed items and 1 returned item are .* 21 groups.*\nCheck the errors/,
+  );
+});
+
+test("a returned item does not hide that a throttled tenant starves the others", async () => {
+  const { push, nextText } = await begin(25);
+  await push(1, "quota");
+  await nextText();
+  await push(12, "throttled");
+  await push(20, "starved");
+  const text = await nextText();
+  expect(text).toMatch(/^Growing .* too slowly.* 33 groups.* returned items.*\n.*a longer delay/);
+  expect(text).not.toMatch(/error|fail/);
+});
