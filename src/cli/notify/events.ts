@@ -16,7 +16,7 @@ export interface Details {
   readonly command?: string;
   /** The scheduled time of the failed run. */
   readonly slot?: number;
-  /** The size of a problem that can grow, in items, partitions or waiting requests. */
+  /** The size of a problem that can grow, in items, workers, partitions or waiting requests. */
   readonly affectedCount?: number;
 }
 

@@ -68,9 +68,10 @@ function subjectOf({ kind, name, description, source }: Event): string {
 
 const lengthOf = ({ beganAtMs, endedAtMs = beganAtMs }: Event): number => endedAtMs - beganAtMs;
 
-function growthText({ kind, grownFrom, affectedCount }: Event): string {
+function growthText({ code, kind, grownFrom, affectedCount }: Event): string {
   if (grownFrom === undefined) return "";
-  const unit = kind === "queue" ? "items" : kind === "partitions" ? kind : "waiting requests";
+  const ofQueue = code === "worker-failing" ? "workers" : "items";
+  const unit = kind === "queue" ? ofQueue : kind === "partitions" ? kind : "waiting requests";
   return `, up from ${grownFrom} to ${affectedCount} ${unit}`;
 }
 

@@ -166,7 +166,7 @@ export const Finding = record(
     ),
     affectedCount: Type.Optional(
       count(
-        "The size of a problem that can grow: the affected items of a queue, the affected partitions of a set, or the waiting requests of a lock.",
+        "The size of a problem that can grow: the affected items or workers of a queue, the affected partitions of a set, or the waiting requests of a lock.",
       ),
     ),
     waiters: Type.Optional(

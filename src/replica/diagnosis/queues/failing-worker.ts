@@ -41,6 +41,7 @@ export function failingWorker(moment: Moment, { name, counts }: WorkQueueView): 
     ...stated(summary, `${comparison}${error}${others}`),
     sinceMs: fault.sinceMs,
     waitingCount: counts.ready + counts.blocked,
+    affectedCount: failing.length,
     advice:
       "Stop or repair that worker, because each failure costs an item one of its attempts. If it rejects these items on purpose, keep it running, and let it give them back with the outcome return and a delay.",
     ...command(moment, "queue", "inspect", name),

@@ -58,6 +58,7 @@ it("without retries, a worker must keep failing between ten successes of its pee
 it("the finding compares the counts", () => {
   const w = new Fleet();
   for (const steps of during(4, "bGbGB", 4)) w.play(steps).pass(MINUTE);
+  expect(w.findings()[0]?.affectedCount).toBe(1);
   expect(w.findings().map(({ cause }) => cause)).toEqual([
     "bad has failed 32 of 48 attempts in the last 15 minutes. Other workers have failed 0 of 32. Its last error: ffmpeg: not found.",
   ]);
