@@ -118,6 +118,8 @@ export interface AttemptEnd {
   readonly attempt: number;
   /** The lease of the claim, or "" for a deleted item that was not claimed. */
   readonly lease: string;
+  /** The cluster time at which the attempt began. Meaningless for a deleted item. */
+  readonly claimedMs: number;
   readonly outcome: NonNullable<ItemOutcome> | "deleted";
   /** The error that the worker reported, or "". */
   readonly error: string;

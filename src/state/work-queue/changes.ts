@@ -44,11 +44,11 @@ export function reportBacklog(
 function reportAttempt(
   { applying }: ReplicatedState,
   { name: queue }: WorkQueue,
-  { id, attempt, lease }: QueueItem,
+  { id, attempt, lease, sinceMs: claimedMs }: QueueItem,
   outcome: AttemptEnd["outcome"],
   error = "",
 ): void {
-  applying.out.attemptEnded?.({ queue, id, attempt, lease, outcome, error });
+  applying.out.attemptEnded?.({ queue, id, attempt, lease, claimedMs, outcome, error });
 }
 
 /** Notifies a worker that it has lost its item, although the worker's lease is still live. */

@@ -1,4 +1,5 @@
 /** Reads of work queues, items and sequences. Lists are limited to what fits in a response. */
+
 import { ByteBudget, type Page, pageByName } from "../byte-budget.js";
 import type { ReadonlyState } from "../replicated-state.js";
 import type { DeadItems } from "./deaths.js";
@@ -7,6 +8,7 @@ import { type ItemState, itemBytes, itemKey, type QueueItem } from "./item.js";
 import { claimsInWindow, countClaims, limitedUntilMs } from "./rate.js";
 import { storageKey } from "./sequence-keys.js";
 import { DEFAULT_SETTINGS, type QueueSettings } from "./settings.js";
+import { awaitsRetry } from "./waits.js";
 import type { QueuePause, WorkQueue } from "./work-queue.js";
 import type { Sequence } from "./work-queues.js";
 
@@ -229,15 +231,27 @@ export interface LastAttempt {
   readonly delaysUntried: boolean;
 }
 
-/** Returns the item that is next, if it has one attempt left. */
-export function nextLastAttempt({ workQueues }: ReadonlyState, name: string): LastAttempt | null {
+/**
+ * Returns the item that is next, if it has one attempt left. The entry of a claim first ends the
+ * delays that have passed, so a retry that is due by `untilMs` can be next too.
+ */
+export function nextLastAttempt(
+  { workQueues }: ReadonlyState,
+  name: string,
+  untilMs: number,
+): LastAttempt | null {
   const queue = workQueues.get(name);
-  const id = queue?.ready.next;
-  if (queue === undefined || id === undefined) return null;
-  const attempt = workQueues.item(queue, id)?.attempt ?? 0;
-  if (attempt + 1 < queue.settings.maxAttempts) return null;
-  const isRetry = attempt > 0;
-  return { id, isRetry, delaysUntried: !isRetry || queue.ready.hasNew || queue.counts.blocked > 0 };
+  if (queue === undefined) return null;
+  const { due, items } = workQueues;
+  const soon = due.nextDeadline() <= untilMs ? items.get(due.nextId() ?? "") : undefined;
+  const retry = soon?.queue === queue.number && awaitsRetry(soon) ? soon : undefined;
+  const item = [workQueues.item(queue, queue.ready.next ?? 0), retry].find(
+    one => one !== undefined && one.attempt + 1 >= queue.settings.maxAttempts,
+  );
+  if (item === undefined) return null;
+  const isRetry = item.attempt > 0;
+  const delaysUntried = !isRetry || queue.ready.hasNew || queue.counts.blocked > 0;
+  return { id: item.id, isRetry, delaysUntried };
 }
 
 export interface RateView {

@@ -31,7 +31,7 @@ export function failingWorker(moment: Moment, { name, counts }: WorkQueueView): 
       : `${who} has failed ${failures} of ${failures + done} attempts in the last 15 minutes.`;
   const comparison =
     peers === undefined
-      ? `Other workers have succeeded ${evidence > 0 ? `with ${evidence} of those items` : "meanwhile"}.`
+      ? `Other workers have succeeded ${evidence > 0 ? `with ${evidence} of those items` : "with other items, so check whether the items are at fault"}.`
       : `Other workers have failed ${peers.failed} of ${peers.failed + peers.done}.`;
   const finding: Finding = {
     kind: "queue",

@@ -30,7 +30,7 @@ export const claimItems: Handler<"queue.claim"> = (
     need: NEED.work,
     awaited: "an item",
     goesLast: () => givingWay.goesLast(),
-    givesWay: forMs => givingWay.mustWait(forMs),
+    givesWay: (forMs, isWoken) => givingWay.mustWait(forMs, isWoken),
     command: ({ lease, share, asksAgain }) => ({
       kind: "queue.claim",
       name,

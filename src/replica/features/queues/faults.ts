@@ -13,7 +13,7 @@ export interface Fault {
   readonly peers?: Counts;
 }
 
-const MIN_EVIDENCE = 3;
+export const MIN_EVIDENCE = 3;
 /** A smaller sample says nothing about a worker. */
 const MIN_SAMPLE = 10;
 const MIN_MINUTES = 3;
@@ -39,7 +39,7 @@ export class Faults {
   /** The peers' counts, by the start of their minute. */
   readonly #peers = new Map<number, Counts>();
 
-  /** Without retries, no item gets a second worker, so a long comparison replaces the evidence. */
+  /** Without retries, no item gets a second worker, so a long series replaces the evidence. */
   constructor(workers: readonly WorkerRecord[], hasRetries: boolean, nowMs: number) {
     this.#nowMs = nowMs;
     this.#hasRetries = hasRetries;
@@ -71,11 +71,13 @@ export class Faults {
   }
 
   #lowShare(worker: WorkerRecord): Fault | null {
+    if (worker.failedAt === 0 || worker.successes >= RECOVERED_AFTER_SUCCESSES) return null;
     const minutes = worker.counts.minutes(this.#nowMs);
     const own = sumOf(minutes);
     const peers = sumOf(this.#peers.values());
-    if (worker.successes >= Math.min(own.done, RECOVERED_AFTER_SUCCESSES)) return null;
-    if ((this.#hasRetries ? own.evidence : peers.done) < MIN_SAMPLE) return null;
+    // A host that failed every item has recovered with its first success.
+    if (worker.successes >= own.done) return null;
+    if (own.evidence < MIN_SAMPLE) return null;
     if (!lags(own, peers) || !isSignificant(own, peers) || !isComparable(worker, 0)) return null;
     // One run of bad items, or an outage before the peers started, lowers a share for 15 minutes.
     const active = minutes.filter(minute => attemptsOf(minute) > 0);

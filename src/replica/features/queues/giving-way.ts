@@ -1,42 +1,49 @@
 /**
  * Decides whether a claim leaves the next items to other workers. That costs little and ends with
- * one success, so a suspicion is enough. A worker gives way only to a peer with a much shorter
- * series of failures, so two workers never wait for each other.
+ * one success, so a suspicion is enough. Apart from a head start of one second, a worker gives
+ * way only to a peer with a much shorter series of failures, so two never wait for each other.
  *
  * Check any change against test/replica/features/queues/outcomes.tsv.
  */
-import { type LastAttempt, nextLastAttempt } from "../../../state/index.js";
+import { claimedByOthers, type LastAttempt, nextLastAttempt } from "../../../state/index.js";
 import type { ReplicaCore } from "../../kernel/core.js";
-import { isComparable } from "./faults.js";
+import { isComparable, MIN_EVIDENCE } from "./faults.js";
 import { hasUnusualSeries, type WorkerRecord } from "./worker-records.js";
 
 /** The item at the head blocks all others, so a worker that has recovered must not wait for long. */
 const SPARED_MS = 120_000;
+/** If only last attempts are left, a worker needs one of them to show that it has recovered. */
+const MAX_WAIT_MS = 300_000;
+/** An estimate of the time until a claim is in the log. */
+const CLAIM_LATENCY_MS = 50;
 /** Until a peer has a result, a broken host looks like a run of bad items, which must not stall. */
 const AWAITS_RESULT_MS = 15_000;
+/** Items that have already failed can wait for a slower result. */
+const RETRIES_AWAIT_RESULT_MS = 600_000;
 /**
  * A worker that holds an item may be resending the claim that took it. It waits only until a
  * failure that it has just reported is applied.
  */
 const HOLDER_WAITS_MS = 1_000;
-/** How long a peer's success counts. A peer that takes a lease for each item seems to be gone. */
-const SUCCESS_COUNTS_MS = { gone: 15_000, idle: 120_000, busy: 3_600_000 };
+/** Other workers count as active for this long after a success, or after one while they are busy. */
+const IDLE_OTHERS_MS = 120_000;
+const BUSY_OTHERS_MS = 3_600_000;
 
-/** Whether the worker keeps failing while the peer that succeeded last is there to take its items. */
+/** Whether the worker keeps failing while other workers succeed. */
 export function isSuspect(core: ReplicaCore, name: string, lease: string): boolean {
   const worker = core.workerRecords.find(name, lease);
   const success = worker?.queue.lastSuccess;
   // A worker that has not failed since a peer's success may just have seen the end of an outage.
   if (!worker?.series?.contrasts || !success) return false;
-  if (!isComparable(worker, worker.series.beganAt)) return false;
-  const { worker: peer, atMs } = success;
-  const isAlive = core.machine.state.leases.has(peer.lease);
-  const presence = isBusy(core, peer) ? "busy" : isAlive ? "idle" : "gone";
-  return hasUnusualSeries(worker, peer) && core.clusterNowMs() - atMs < SUCCESS_COUNTS_MS[presence];
+  const { beganAt, sinceMs, evidence } = worker.series;
+  if (!hasUnusualSeries(worker, success.worker) || !isComparable(worker, beganAt)) return false;
+  const ageMs = core.clusterNowMs() - success.atMs;
+  // Without evidence, a peer's short item must not stall this worker throughout a long item.
+  const observedMs = success.atMs - Math.min(sinceMs, success.claimedMs);
+  if (evidence < MIN_EVIDENCE && ageMs > AWAITS_RESULT_MS + 2 * observedMs) return false;
+  const areOthersBusy = claimedByOthers(core.machine.state, name, lease) > 0;
+  return ageMs < (areOthersBusy ? BUSY_OTHERS_MS : IDLE_OTHERS_MS);
 }
-
-const isBusy = ({ machine }: ReplicaCore, { lastClaim }: WorkerRecord): boolean =>
-  lastClaim !== null && machine.state.workQueues.countClaims(lastClaim.lease) > 0;
 
 /** The decisions for one call of `queue.claim`. */
 export class GivingWay {
@@ -59,25 +66,34 @@ export class GivingWay {
   }
 
   /** A failing worker may try items, to show that it has recovered, but should not kill them. */
-  mustWait(waitedMs: number): boolean {
+  mustWait(waitedMs: number, isWoken: boolean): boolean {
     const { machine, time } = this.#core;
     const worker = this.#failingWorker();
-    const next = worker && nextLastAttempt(machine.state, this.#name);
+    const next = worker && this.#nextLastAttempt();
     if (worker === null || next === null) return false;
     if (machine.state.workQueues.countClaims(this.#lease) > 0 && waitedMs >= HOLDER_WAITS_MS)
       return false;
+    // Idle workers on followers would otherwise lose every race, and never get a result.
+    if (isWoken && next.isRetry && worker.queue.workers.size > 1) return true;
     if (!isSuspect(this.#core, this.#name, this.#lease))
       return waitedMs < AWAITS_RESULT_MS && this.#awaitsResult(worker, next);
     if (this.#spared?.id !== next.id) this.#spared = { id: next.id, sinceMs: time.nowMs() };
-    return next.isRetry && time.nowMs() - this.#spared.sinceMs < SPARED_MS;
+    return (
+      next.isRetry && waitedMs < MAX_WAIT_MS && time.nowMs() - this.#spared.sinceMs < SPARED_MS
+    );
   }
 
   /** One item is enough to show that the worker has recovered. */
   takesOneItem(): boolean {
     if (isSuspect(this.#core, this.#name, this.#lease)) return true;
     const worker = this.#failingWorker();
-    const next = worker && nextLastAttempt(this.#core.machine.state, this.#name);
+    const next = worker && this.#nextLastAttempt();
     return worker !== null && next !== null && this.#awaitsResult(worker, next);
+  }
+
+  #nextLastAttempt(): LastAttempt | null {
+    const untilMs = this.#core.clusterNowMs() + CLAIM_LATENCY_MS;
+    return nextLastAttempt(this.#core.machine.state, this.#name, untilMs);
   }
 
   #failingWorker(): WorkerRecord | null {
@@ -87,15 +103,18 @@ export class GivingWay {
 
   /** Whether a peer is processing an item whose result would tell a broken host from bad items. */
   #awaitsResult(worker: WorkerRecord, { id, delaysUntried }: LastAttempt): boolean {
-    const recentMs = this.#core.clusterNowMs() - AWAITS_RESULT_MS;
-    // Untried items may be good. They wait only once, and only for an item of their own backlog.
-    if (delaysUntried && (worker.series?.sinceMs ?? 0) < recentMs) return false;
+    const { state } = this.#core.machine;
+    if (claimedByOthers(state, this.#name, this.#lease) === 0) return false;
+    const limitMs = delaysUntried ? AWAITS_RESULT_MS : RETRIES_AWAIT_RESULT_MS;
+    const recentMs = this.#core.clusterNowMs() - limitMs;
+    // Neither further claims of the peers nor further series of this worker renew the limit.
+    if ((worker.series?.sinceMs ?? 0) < recentMs) return false;
     for (const peer of worker.queue.workers.values()) {
       const { lastClaim: claim } = peer;
-      // Tokens and IDs come from one counter, so a lower token is older than the item's push.
-      if (claim === null || (delaysUntried && (claim.token < id || claim.atMs < recentMs)))
-        continue;
-      if (hasUnusualSeries(worker, peer) && isBusy(this.#core, peer)) return true;
+      // Tokens and IDs come from one counter, so a lower token is not from this item's backlog.
+      if (claim === null || claim.token < id || claim.atMs < recentMs) continue;
+      if (hasUnusualSeries(worker, peer) && state.workQueues.countClaims(claim.lease) > 0)
+        return true;
     }
     return false;
   }

@@ -14,6 +14,8 @@ const KEPT_SHARE = 0.9;
 const MAX_ATTEMPT = 10;
 /** Retries are claimed oldest first, so a worker's first failures are the likeliest evidence. */
 const MAX_ITEMS_PER_WORKER = 200;
+/** Fewer failures in a row are more likely bad items than a bad worker. */
+const MIN_SERIES = 5;
 /** The number of successes over which `usualFailures` is averaged. */
 const AVERAGED_SUCCESSES = 16;
 
@@ -52,10 +54,17 @@ export interface WorkerRecord {
   lastClaim: { readonly lease: string; readonly token: number; readonly atMs: number } | null;
 }
 
+interface Success {
+  readonly worker: WorkerRecord;
+  readonly at: number;
+  readonly atMs: number;
+  readonly claimedMs: number;
+}
+
 export interface QueueRecord {
   readonly name: string;
   readonly workers: Map<string, WorkerRecord>;
-  lastSuccess: { readonly worker: WorkerRecord; readonly at: number; readonly atMs: number } | null;
+  lastSuccess: Success | null;
   /** The position of the last success in a first attempt, a second attempt, and so on. */
   readonly succeededAt: number[];
   /** A moving average of the number of failures that a worker has between two successes. */
@@ -81,7 +90,8 @@ const keyOf = (owner: string, lease: string): string => (owner === "" ? lease : 
  * Returns the length from which a series is unusual, if `usualFailures` precede an ordinary success.
  * Whatever share of the attempts fails at random, fewer than 1 in 10,000 series get that long.
  */
-const unusualLength = (usualFailures: number): number => 5 + Math.floor(10 * usualFailures);
+const unusualLength = (usualFailures: number): number =>
+  MIN_SERIES + Math.floor(10 * usualFailures);
 
 /** Whether the worker's series is unusually long for its queue, and beside the series of `peer`. */
 export const hasUnusualSeries = ({ series, queue }: WorkerRecord, peer?: WorkerRecord): boolean =>
@@ -126,7 +136,7 @@ export class WorkerRecords {
       worker.lastClaim = { lease, token, atMs: this.#core.machine.clusterTimeMs };
   }
 
-  attemptEnded({ queue, id, attempt, lease, outcome, error }: AttemptEnd): void {
+  attemptEnded({ queue, id, attempt, lease, claimedMs, outcome, error }: AttemptEnd): void {
     const nowMs = this.#core.machine.clusterTimeMs;
     const earlier = this.#failed.get(id);
     if (earlier !== undefined) this.#forgetItem(id, earlier);
@@ -135,7 +145,7 @@ export class WorkerRecords {
     this.#touch(worker, lease, nowMs);
     const at = ++this.#attempts;
     if (outcome === "done") {
-      noteSuccess(worker, attempt, at, nowMs);
+      noteSuccess({ worker, at, atMs: nowMs, claimedMs }, attempt);
       if (earlier !== undefined && earlier.worker !== worker) noteEvidence(earlier, worker, nowMs);
       return;
     }
@@ -225,14 +235,15 @@ export class WorkerRecords {
   }
 }
 
-function noteSuccess(worker: WorkerRecord, attempt: number, at: number, nowMs: number): void {
+function noteSuccess(success: Success, attempt: number): void {
+  const { worker, at, atMs } = success;
   const { queue } = worker;
   // One outage or one repaired host must not make long series look usual.
-  const failures = Math.min(worker.series?.failures ?? 0, unusualLength(queue.usualFailures));
+  const failures = Math.min(worker.series?.failures ?? 0, MIN_SERIES + 2 * queue.usualFailures);
   queue.usualFailures += (failures - queue.usualFailures) / AVERAGED_SUCCESSES;
-  queue.lastSuccess = { worker, at, atMs: nowMs };
+  queue.lastSuccess = success;
   queue.succeededAt[Math.min(attempt, MAX_ATTEMPT)] = at;
-  worker.counts.add(nowMs, "done");
+  worker.counts.add(atMs, "done");
   worker.successes++;
   worker.series = null;
 }

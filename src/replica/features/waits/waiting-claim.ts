@@ -96,7 +96,7 @@ export interface WorkSource<Name extends ClaimOperation> {
   /** Describes the awaited work in messages. */
   readonly awaited: string;
   /** Whether the call must leave the next work to other workers, after doing so for `forMs`. */
-  givesWay?(forMs: number): boolean;
+  givesWay?(forMs: number, isWoken: boolean): boolean;
   /** Whether the other waiting calls must be woken first. */
   goesLast?(): boolean;
   command(attempt: ClaimAttempt): Command;
@@ -278,7 +278,8 @@ export class WaitingClaim<Name extends ClaimOperation>
   #giveWay(): boolean {
     const nowMs = this.#call.core.time.nowMs();
     const sinceMs = this.#givesWaySinceMs ?? nowMs;
-    if (this.#isLast || this.#source.givesWay?.(nowMs - sinceMs) !== true) return false;
+    if (this.#isLast || this.#source.givesWay?.(nowMs - sinceMs, this.#isWoken) !== true)
+      return false;
     this.#givesWaySinceMs = sinceMs;
     this.#settled();
     this.#phase = "waiting";

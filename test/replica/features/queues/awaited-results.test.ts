@@ -22,7 +22,11 @@ const waits = (w: Fleet): boolean => !claimOf(w).outcome;
 it.each<[string, boolean, (w: Fleet) => unknown]>([
   ["has just begun an item of the backlog", true, w => w.claim("good")],
   ["has failed its previous item", false, w => w.play("g").claim("good")],
-  ["holds no item", false, w => w.verdict("good")],
+  [
+    "holds no item",
+    false,
+    w => [w.verdict("good"), w.do("queue.claim", { name, lease: w.alive("bad") })],
+  ],
   ["began its item long ago", false, w => [w.claim("good"), w.pass(20_000)]],
   ["began before the backlog's push", false, w => [w.claim("good", 20), w.push(20)]],
   ["began long after the failures", false, w => [w.play("b").pass(20_000), w.claim("good")]],
@@ -57,8 +61,30 @@ it("last retries wait for a long item, and are given out one at a time", () => {
   expect(asked.outcome).toMatchObject({ result: { items: [{ attempt: 2 }] } });
 });
 
+it("last retries wait for ten minutes at most", () => {
+  const w = onlyRetries();
+  w.pass(10 * MINUTE);
+  expect(waits(w)).toBe(false);
+});
+
 it.each(["g", "other"])("last retries do not delay an untried item of the group %s", group => {
   const w = onlyRetries();
   w.do("queue.push", { name, items: [{ value: "", group }] });
   expect(waits(w)).toBe(false);
+});
+
+it.each([
+  ["an idle peer on a follower gets a last retry before the failing worker", "G", "good"],
+  ["a worker that has never had a peer gets its last retry immediately", "", "bad"],
+])("%s", (_, before, winner) => {
+  const w = fleet(2, 1).play(`${before}bbbbbb`);
+  w.push();
+  const { token } = w.claim("bad").items[0]!;
+  const [bad, good] = [w.leases.bad, w.leases.good].map((lease, at) =>
+    w.s.client(at + 1).call("queue.claim", { name, lease, waitMs: -1 }),
+  );
+  w.pass(10);
+  w.do("queue.nack", { name, token, delayMs: 0 });
+  w.pass(100);
+  expect({ bad, good }[winner]?.outcome).toMatchObject({ result: { items: [{ attempt: 2 }] } });
 });

@@ -20,6 +20,12 @@ it.each([
   ["all workers fail", "bgbgbgbgbgbgbgbgbgbg", false, false],
   ["the other worker has begun to fail too", "bGGbbbbbg", false, false],
   ["failures are usual in the queue", `${"gggG".repeat(5)}bGGbGbGbGb`, false, false],
+  [
+    "the queue has had several outages",
+    `${`${"g".repeat(60)}G`.repeat(6)}${"b".repeat(30)}GGb`,
+    true,
+    false,
+  ],
   ["the queue has had one long outage", `${"g".repeat(90)}GbGG${"bG".repeat(7)}`, true, true],
 ])("%s", (_, steps, givesWay, isNamed) => {
   const w = new Fleet().play(steps);
@@ -88,18 +94,45 @@ it("only a blamed worker learns that others hold items, and gets one item at a t
 });
 
 it.each([
-  ["gone", 15_000],
   ["idle", 2 * MINUTE],
   ["busy", HOUR],
 ])("a worker stops giving way when the %s other workers no longer succeed", (how, afterMs) => {
   const w = new Fleet().play("bGGbGbGbGb");
   if (how === "busy") w.claim("good");
-  if (how === "gone") w.do("lease.revoke", { lease: w.leases.good });
   w.pass(afterMs - 10_000);
   expect(w.verdict().isFailing).toBe(true);
   w.pass(20_000);
   expect(w.verdict().isFailing).toBeUndefined();
 });
+
+it("a worker keeps giving way to a busy peer after the last successful peer has exited", () => {
+  const w = new Fleet().play("bGGbGbGbGb");
+  w.do("queue.claim", { name, lease: w.alive("third") });
+  w.do("lease.revoke", { lease: w.leases.good });
+  w.pass(5 * MINUTE);
+  expect(w.verdict().isFailing).toBe(true);
+});
+
+it.each([
+  ["a short item", 0, 0, 15_000],
+  ["a slow item", MINUTE, 0, 135_000],
+  ["a short item after a long series", 0, MINUTE, 135_000],
+])(
+  "without evidence, a peer's success with %s counts in proportion",
+  (_, itemMs, seriesMs, forMs) => {
+    const w = new Fleet();
+    w.do("queue.configure", { name, maxAttempts: 1 });
+    w.push(20);
+    if (seriesMs > 0) w.play("b").pass(seriesMs);
+    const { token } = w.claim("good", 2).items[0]!;
+    w.pass(itemMs);
+    w.play("bbbbb").do("queue.ack", { name, token });
+    w.play("b").pass(forMs - 10_000);
+    expect(w.verdict().isFailing).toBe(true);
+    w.pass(20_000);
+    expect(w.verdict().isFailing).toBeUndefined();
+  },
+);
 
 describe("an item's last attempt", () => {
   function waitingForIt(waitMs = -1) {
@@ -162,6 +195,28 @@ describe("an item's last attempt", () => {
     for (const token of tokens) w.do("queue.nack", { name, token, delayMs: 0 });
     const asked = w.s.client(2).call("queue.claim", { name, lease: w.leases.bad, waitMs: -1 });
     for (let item = 0; item < 3; item++) w.play("G").pass(MINUTE);
+    expect(asked.outcome ?? null).toBe(null);
+  });
+
+  it("goes to the blamed worker after five minutes, so that a repaired host can return", () => {
+    const w = new Fleet();
+    w.do("queue.configure", { name, maxAttempts: 2 });
+    w.play("bGGbGbGbGbG").push(9);
+    const tokens = Array.from({ length: 9 }, () => w.claim("bad").items[0]!.token);
+    for (const token of tokens) w.do("queue.nack", { name, token, delayMs: 0 });
+    const asked = w.s.client(2).call("queue.claim", { name, lease: w.leases.bad, waitMs: -1 });
+    for (let item = 0; item < 6; item++) w.play("G").pass(MINUTE);
+    expect(asked.outcome).toMatchObject({ result: { items: [{ attempt: 2 }] } });
+  });
+
+  it("is withheld if its delay ends together with the claim", () => {
+    const w = new Fleet();
+    w.do("queue.configure", { name, maxAttempts: 2 });
+    w.play("bGGbGbGbGbG").push(2);
+    w.do("queue.nack", { name, token: w.claim("bad").items[0]!.token, delayMs: 20 });
+    w.pass(20);
+    const asked = w.s.client(1).call("queue.claim", { name, lease: w.leases.bad, waitMs: -1 });
+    w.pass(100);
     expect(asked.outcome ?? null).toBe(null);
   });
 
@@ -253,6 +308,7 @@ it("the records are bounded, and a snapshot clears them", () => {
       id,
       lease,
       attempt: 1,
+      claimedMs: 0,
       outcome: "failed",
       error: "",
     });

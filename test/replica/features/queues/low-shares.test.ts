@@ -21,7 +21,7 @@ function namedAfter(minutes: string[], maxAttempts = 10): string {
       const lease = step.toLowerCase();
       const outcome = step === step.toUpperCase() ? "done" : "failed";
       if (step !== ".")
-        records.attemptEnded({ queue: "q", id, attempt, lease, outcome, error: "" });
+        records.attemptEnded({ queue: "q", id, attempt, lease, claimedMs: 0, outcome, error: "" });
       [id, attempt] = outcome === "done" ? [id + 1, 1] : [id, attempt + 1];
     }
   }
