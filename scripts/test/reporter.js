@@ -2,7 +2,6 @@
 // outside of any test, and the reasons for skips.
 import { writeFileSync } from "node:fs";
 import { relative } from "node:path";
-import { ROOT } from "./commands.js";
 
 /** @typedef {import("vitest/node").TestModule} TestModule */
 /** @typedef {import("vitest").SerializedError} SerializedError */
@@ -41,7 +40,7 @@ export default class Reporter {
     const report = {
       errors: errors.map(error => describe([error])),
       files: modules.map(module => ({
-        file: relative(ROOT, module.moduleId),
+        file: relative(module.project.config.root, module.moduleId),
         seconds: (module.diagnostic().collectDuration + module.diagnostic().duration) / 1000,
         cpuSeconds: module.meta().cpuSeconds ?? 0,
         tests: testsOf(module),

@@ -17,7 +17,7 @@ export function countVitest(tally, { files, errors }) {
   for (const error of errors) tally.fail("an error outside of any test", error);
   for (const { file, tests } of files)
     for (const { title, state, details } of tests) {
-      if (state === "passed") tally.passed += 1;
+      if (state === "passed") tally.pass(`${file}: ${title}`);
       else if (state === "failed") tally.fail(`${file}: ${title}`, details);
       else tally.skip(`${file}: ${title}`, details);
     }
@@ -43,7 +43,7 @@ export function countJunit(tally, xml) {
     const message = unescaped(/message="([^"]*)"/.exec(attributes)?.[1] ?? "");
     // Only Maven writes a stack trace in this form. The trace starts with the message.
     const trace = /<(?:failure|error)\b[^>]*><!\[CDATA\[(.*?)\]\]><\//s.exec(test)?.[1];
-    if (outcome === undefined) tally.passed += 1;
+    if (outcome === undefined) tally.pass(title);
     else if (outcome === "skipped") tally.skip(title, message);
     else tally.fail(title, trace?.replace(LIBRARY_FRAMES, "") ?? message);
   }
@@ -60,7 +60,7 @@ export function countGo(tally, jsonLines) {
     outputs.set(title, output);
     if (Action === "fail" || Action === "build-fail") tally.fail(title, output);
     // Without a test's name, the line is about a package, which is skipped if it has no tests.
-    else if (Action === "pass" && Test !== undefined) tally.passed += 1;
+    else if (Action === "pass" && Test !== undefined) tally.pass(title);
     else if (Action === "skip" && Test !== undefined) tally.skip(title, output);
   }
 }

@@ -116,7 +116,7 @@ export async function vitest(
   tally,
   title,
   files,
-  { env, isShown = false, node = process.execPath },
+  { cwd = ROOT, env, isShown = false, node = process.execPath },
 ) {
   if (files.length === 0) return;
   const reporters = ["dot", join(ROOT, "scripts/test/reporter.js")].map(one => `--reporter=${one}`);
@@ -126,7 +126,7 @@ export async function vitest(
   await reported(
     tally,
     title,
-    TEST_REPORT => timed(title, words, { env: { ...all, TEST_REPORT }, isShown }),
+    TEST_REPORT => timed(title, words, { cwd, env: { ...all, TEST_REPORT }, isShown }),
     text => {
       /** @type {import("./reports.js").VitestReport} */
       const report = JSON.parse(text);
@@ -149,21 +149,27 @@ export async function compilePython() {
   await run([pathOf("python"), "-c", "import holdfast_client"], options);
 }
 
+const tool = (/** @type {string} */ name) => join(dirname(pathOf("python")), name);
+
 /** @param {Tally} tally */
 export async function pytest(tally) {
-  const tool = (/** @type {string} */ name) => join(dirname(pathOf("python")), name);
   const settings = "clients/python/pyproject.toml";
   const places = ["clients", "examples", "test/python", "bench/peers"];
   await check(tally, "python: ruff", [tool("ruff"), "check", `--config=${settings}`, ...places]);
   const mypy = [tool("mypy"), `--config-file=${settings}`, "clients/python/src"];
   await check(tally, "python: mypy", mypy);
+  await pythonTests(tally, "python: tests", ROOT, ["test/python"]);
+}
+
+/** @type {(tally: Tally, title: string, cwd: string, args: readonly string[]) => Promise<void>} */
+export async function pythonTests(tally, title, cwd, args) {
   const flags = ["-q", "-p", "no:cacheprovider", `--timeout=${PYTEST_TIMEOUT_S}`];
-  const words = [tool("pytest"), ...flags, "test/python"];
-  const options = { env: TEST_ENVIRONMENT, silenceMs: SILENCE_MS };
+  const words = [tool("pytest"), ...flags, ...args];
+  const options = { cwd, env: TEST_ENVIRONMENT, silenceMs: SILENCE_MS };
   await reported(
     tally,
-    "python: tests",
-    path => timed("python: tests", [...words, `--junitxml=${path}`], options),
+    title,
+    path => timed(title, [...words, `--junitxml=${path}`], options),
     xml => countJunit(tally, xml),
   );
 }
@@ -185,13 +191,19 @@ export async function go(tally) {
     tally.step(title("gofmt"), { ok: ok && output === "", output });
     await check(tally, title("vet"), ["go", "vet", "./..."], options);
     await check(tally, title("staticcheck"), [pathOf("staticcheck"), "./..."], options);
-    // `go vet` has just run, and would analyze all packages again for the race detector's build.
-    const words = ["go", "test", "-race", "-vet=off", "-json", "-count=1", "-timeout=8m", "./..."];
-    const result = await timed(title("tests"), words, options, () => "");
-    const before = tally.failures.length;
-    countGo(tally, result.output);
-    if (!result.ok && tally.failures.length === before) tally.fail(title("tests"), result.output);
+    await goTests(tally, title("tests"), cwd, ["./..."]);
   }
+}
+
+/** @type {(tally: Tally, title: string, cwd: string, args: readonly string[]) => Promise<void>} */
+export async function goTests(tally, title, cwd, args) {
+  const options = { cwd, env: { ...TEST_ENVIRONMENT, ...GO_BUILD } };
+  // `go vet` runs separately, and would analyze all packages again for the race detector's build.
+  const words = ["go", "test", "-race", "-vet=off", "-json", "-count=1", "-timeout=8m", ...args];
+  const result = await timed(title, words, options, () => "");
+  const before = tally.failures.length;
+  countGo(tally, result.output);
+  if (!result.ok && tally.failures.length === before) tally.fail(title, result.output);
 }
 
 /** Returns the paths of the files in a folder, which need not exist. */
@@ -199,9 +211,12 @@ const filesIn = (/** @type {string} */ folder) =>
   existsSync(folder) ? readdirSync(folder).map(name => join(folder, name)) : [];
 
 /** @param {Tally} tally */
-export async function java(tally) {
-  const cwd = join(ROOT, "clients/java");
-  const modules = [...filesIn(cwd), join(ROOT, "examples/spring")];
+export const java = tally => maven(tally, "java", ROOT, ["-Pchecks,example,javadoc", "verify"]);
+
+/** @type {(tally: Tally, title: string, root: string, args: readonly string[]) => Promise<void>} */
+export async function maven(tally, title, root, args) {
+  const cwd = join(root, "clients/java");
+  const modules = [...filesIn(cwd), join(root, "examples/spring")];
   const targets = modules.map(module => join(module, "target"));
   // Old reports must not be counted, and the linter sees only the files that are compiled.
   for (const target of targets.filter(existsSync)) rmSync(target, { recursive: true });
@@ -214,16 +229,16 @@ export async function java(tally) {
   // The reports count failed tests, so Maven continues with the next module. Its exit code then
   // covers only the compiler, the linter, the formatter and a crash of the tests' JVM.
   const flags = ["--batch-mode", "--no-transfer-progress", "-Dmaven.test.failure.ignore"];
-  const words = [pathOf("maven"), ...flags, "-Pchecks,example,javadoc", "verify"];
+  const words = [pathOf("maven"), ...flags, ...args];
   const options = { cwd, env, silenceMs: SILENCE_MS };
-  const { ok, output } = await timed("java: build and tests", words, options, () => "");
+  const { ok, output } = await timed(`${title}: build and tests`, words, options, () => "");
   // Maven's own stack frames and its closing advice would displace the cause from the summary.
   const [beforeAdvice = ""] = output.split("[ERROR] -> [Help 1]");
   const problems = beforeAdvice.match(/^\[(ERROR|WARNING)\] (?!\s*at ).+/gm);
-  tally.step("java: build", { ok, output: problems?.join("\n") ?? output });
+  tally.step(`${title}: build`, { ok, output: problems?.join("\n") ?? output });
   const reports = targets
     .flatMap(target => filesIn(join(target, "surefire-reports")))
     .filter(path => path.endsWith(".xml"));
   for (const path of reports) countJunit(tally, readFileSync(path, "utf8"));
-  if (ok && reports.length === 0) tally.fail("java: no test ran", output);
+  if (ok && reports.length === 0) tally.fail(`${title}: no test ran`, output);
 }

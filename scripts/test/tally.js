@@ -18,6 +18,11 @@ export class Tally {
     this.#isStrict = isStrict;
   }
 
+  /** @type {(title: string) => void} */
+  pass(_title) {
+    this.passed += 1;
+  }
+
   /** @type {(title: string, details?: string) => void} */
   fail(title, details = "") {
     const lines = details.trim().split("\n").filter(Boolean);
@@ -35,7 +40,7 @@ export class Tally {
 
   /** @type {(title: string, result: { ok: boolean, output: string }) => void} */
   step(title, { ok, output }) {
-    if (ok) this.passed += 1;
+    if (ok) this.pass(title);
     else this.fail(title, output);
   }
 
