@@ -2,6 +2,7 @@
 // last line is `N passed, N failed`, followed by `, N skipped` if anything was skipped.
 import { cpuTimes } from "./test/cpu-times.js";
 import { pathOf, setUp } from "./test/programs.js";
+import { releasedTests } from "./test/released/suite.js";
 import { describeSuites, filesBySteps, select, testFiles } from "./test/selection.js";
 import * as steps from "./test/steps.js";
 import { ON_NODE_20, SUITES } from "./test/suites.js";
@@ -79,6 +80,9 @@ async function runSuites() {
       }),
     simulating,
   ]);
+  const isComplete = hasStep(ready, "released-all");
+  if (isComplete || hasStep(ready, "released"))
+    await releasedTests(tally, { isComplete, version: process.env.TEST_RELEASE });
   // The simulator uses every core, and the benchmarks need an idle machine.
   if (hasStep(ready, "seeds")) await steps.seeds(tally);
   if (hasStep(ready, "bugs")) await steps.bugs(tally);

@@ -1,12 +1,13 @@
-// The earlier releases that the tests of rolling upgrades build from the git history.
+// The earlier releases that the compatibility tests take from the git history.
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { CHANGELOG, FORMATS, releasesOf } from "../release/history.js";
 import { ROOT } from "./commands.js";
 
-const [current, ...earlier] = releasesOf(
+export const RELEASES = releasesOf(
   new Map([CHANGELOG, FORMATS].map(path => [path, readFileSync(join(ROOT, path), "utf8")])),
 );
+const [current, ...earlier] = RELEASES;
 
 /** @param {number} behind */
 const lastWithFormat = behind =>

@@ -106,4 +106,4 @@ export function select(args, changed = changedSince) {
 
 /** @param {readonly Suite[]} suites */
 export const describeSuites = suites =>
-  suites.map(({ name, about }) => `  ${name.padEnd(11)} ${about}`).join("\n");
+  suites.map(({ name, about }) => `  ${name.padEnd(12)} ${about}`).join("\n");

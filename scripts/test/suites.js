@@ -10,8 +10,8 @@
  * @property {boolean} [isForRelease] Whether it runs only by name or with `--release`.
  * @property {readonly string[]} [files] Its vitest files. A file belongs to the longest prefix.
  * @property {boolean} [runsWithUnit] Whether its files share the workers of the `unit` suite.
- * @property {"lint" | "node20" | "pytest" | "go" | "java" | "simulator" | "seeds" | "bugs"} [step]
- *   What it runs besides those.
+ * @property {"lint" | "node20" | "pytest" | "go" | "java" | "simulator" | "seeds" | "bugs"
+ *   | "released" | "released-all"} [step] What it runs besides those.
  * @property {string} [benchmark] A built benchmark that exits with 1 if it finds a fault.
  * @property {readonly import("./programs.js").ProgramName[]} [needs]
  * @property {readonly string[]} covers A change to these paths selects the suite. So does a change
@@ -34,6 +34,8 @@ const IN_ONE_PROCESS = [
 ];
 const LOCKS = src("state/lock", "state/lease", "replica/features/locks", "replica/features/leases");
 const EVERY_CLIENT = [...src("protocol", "api"), "clients/conformance/", "test/conformance/"];
+/** @type {NonNullable<Suite["needs"]>} */
+const FOR_RELEASED_TESTS = ["git-history", "python", "go", "java17", "java25", "maven", "openssl"];
 
 /** @type {readonly Suite[]} */
 export const SUITES = [
@@ -216,6 +218,13 @@ export const SUITES = [
     ],
   },
   {
+    name: "released",
+    about: "the previous release's client tests that have changed since, against this build",
+    step: "released",
+    needs: FOR_RELEASED_TESTS,
+    covers: ["clients/", "test/python/", "test/compat/allowed-failures.", "scripts/test/released/"],
+  },
+  {
     name: "browser",
     about: "the web UI and the client in Chromium",
     files: ["test/browser/"],
@@ -280,6 +289,14 @@ export const SUITES = [
       ...src("server", "transport", "api", "etcd", "cli", "cron", "zoneinfo"),
       "clients/typescript/node/",
     ],
+  },
+  {
+    name: "released-all",
+    about: "all client tests of the previous release, against this build (release check)",
+    isForRelease: true,
+    step: "released-all",
+    needs: FOR_RELEASED_TESTS,
+    covers: [],
   },
   {
     name: "seeds",

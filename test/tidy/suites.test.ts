@@ -67,7 +67,7 @@ describe("npm test", () => {
   test("leaves only the long suites to the release check, which runs every suite", () => {
     expect(select(["--all", "--release"])).toEqual({ suites: SUITES, isThorough: true });
     const long = ["seeds", "bugs", "limits", "memory", "job-kills", "job-history", "reference"];
-    expect([...selected(["--all"]), ...long]).toEqual(selected(["--release"]));
+    expect([...selected(["--all"]), "released-all", ...long]).toEqual(selected(["--release"]));
     expect(select(["--all"]).isThorough).toBe(true);
   });
 
@@ -87,8 +87,11 @@ describe("npm test", () => {
 
   test.each([
     ["CONTRIBUTING.md", []],
-    ["clients/python/src/holdfast_client/__init__.py", ["examples", "python", "languages"]],
-    ["clients/java/pom.xml", ["examples", "java", "languages"]],
+    [
+      "clients/python/src/holdfast_client/__init__.py",
+      ["examples", "python", "languages", "released"],
+    ],
+    ["clients/java/pom.xml", ["examples", "java", "languages", "released"]],
     ["src/cli/held/watchdog.ts", ["slow-cli", "cli", "cron", "node20"]],
     ["src/ui/main.tsx", ["browser"]],
     ["test/e2e/cli-why.test.ts", ["cli"]],

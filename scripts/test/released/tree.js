@@ -1,0 +1,63 @@
+// Assembles a directory that contains a release's tests and this checkout's product.
+import { execFileSync } from "node:child_process";
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+} from "node:fs";
+import { join } from "node:path";
+
+/** @typedef {import("../../release/versions.js").Files} Files */
+
+const BUILD_SETTINGS = /(^|\/)(pom\.xml|package\.json|tsconfig[.\w]*\.json)$/;
+/** Pages count as test code, because tests run the programs in them. */
+const TEST_CODE = /\/(conformance|src\/test|test-cluster|testdata)\/|_test\.go$|\.md$/;
+const BUILT = ["dist", "src/protocol/dist", "clients/typescript/dist", "clients/python/.venv"];
+
+/** Whether a file comes from this checkout. All other files come from the release. */
+export const isProduct = (/** @type {string} */ path) =>
+  BUILD_SETTINGS.test(path) || (/^(src|clients)\//.test(path) && !TEST_CODE.test(path));
+
+/** @type {(root: string, ...args: string[]) => Buffer} */
+const git = (root, ...args) =>
+  execFileSync("git", args, { cwd: root, stdio: "pipe", maxBuffer: 2 ** 30 });
+
+const pathsIn = (/** @type {Buffer} */ list) => String(list).split("\0").filter(Boolean);
+
+/** @type {(folder: string, paths: readonly string[]) => Files} */
+const testCodeIn = (folder, paths) =>
+  new Map(
+    paths
+      .filter(path => !isProduct(path))
+      .map(path => [path, readFileSync(join(folder, path), "utf8")]),
+  );
+
+/**
+ * Fills the empty directory `tree`, and returns both versions of the files outside of the product.
+ * The checkout at `root` counts with its uncommitted changes.
+ * @type {(tree: string, root: string, commit: string) => { released: Files, current: Files }}
+ */
+export function assemble(tree, root, commit) {
+  const archive = join(tree, "release.tar");
+  git(root, "archive", "-o", archive, commit);
+  execFileSync("tar", ["-xf", archive], { cwd: tree });
+  rmSync(archive);
+  const released = pathsIn(git(root, "ls-tree", "-rz", "--name-only", commit));
+  const exists = (/** @type {string} */ path) => existsSync(join(root, path));
+  const current = pathsIn(git(root, "ls-files", "-zco", "--exclude-standard")).filter(exists);
+  for (const path of released.filter(isProduct)) rmSync(join(tree, path));
+  for (const path of current.filter(isProduct)) cpSync(join(root, path), join(tree, path));
+
+  // The caches are not shared, because the tests build the release's Go driver there.
+  const packages = readdirSync(join(root, "node_modules"))
+    .filter(name => name === ".bin" || !name.startsWith("."))
+    .map(name => `node_modules/${name}`);
+  mkdirSync(join(tree, "node_modules"));
+  for (const path of [...BUILT, ...packages].filter(exists))
+    symlinkSync(join(root, path), join(tree, path));
+  return { released: testCodeIn(tree, released), current: testCodeIn(root, current) };
+}
