@@ -1,5 +1,5 @@
 // Runs some test files of a release with the test program of each language.
-import { rmSync } from "node:fs";
+import { renameSync, rmSync, writeFileSync } from "node:fs";
 import { basename, dirname, join, relative } from "node:path";
 import * as steps from "../steps.js";
 import { goTestsIn, KINDS } from "./test-files.js";
@@ -12,8 +12,14 @@ import { goTestsIn, KINDS } from "./test-files.js";
 /** @type {(paths: Iterable<string>, ...kinds: RegExp[]) => string[]} */
 const only = (paths, ...kinds) => [...paths].filter(path => kinds.some(kind => kind.test(path)));
 
+/** Vitest shortens the names of scenarios, so one allowed title could otherwise match several. */
+const WITH_FULL_TITLES = `import config from "./released.config.ts";
+export default { ...config, test: { ...config.test, chaiConfig: { truncateThreshold: 1000 } } };`;
+
 /** @type {Runner} */
 async function vitest(tally, cwd, { version, released, files, allowances }) {
+  renameSync(join(cwd, "vitest.config.ts"), join(cwd, "released.config.ts"));
+  writeFileSync(join(cwd, "vitest.config.ts"), WITH_FULL_TITLES);
   const whole = only(files, KINDS.typescript, KINDS.player);
   await steps.vitest(tally, `vitest of ${version}`, whole, { cwd });
   if (only(files, KINDS.scenarios).length === 0) return;
@@ -57,4 +63,5 @@ async function java(tally, tree, { version, files }) {
   ]);
 }
 
-export const RUNNERS = [vitest, python, go, java];
+/** The runners of a stage run side by side. The scenarios have short leases, and so run alone. */
+export const STAGES = [[vitest], [python, go, java]];

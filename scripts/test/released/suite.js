@@ -7,7 +7,7 @@ import { RELEASES } from "../peer-releases.js";
 import { ALLOWED_FAILURES, allowancesOf } from "./allowances.js";
 import { filesToRun, releaseToTest } from "./plan.js";
 import { Results } from "./results.js";
-import { RUNNERS } from "./runners.js";
+import { STAGES } from "./runners.js";
 import { testFilesOf } from "./test-files.js";
 import { assemble } from "./tree.js";
 
@@ -41,11 +41,12 @@ export async function releasedTests(tally, options) {
     const plan = prepare(tree, options);
     const results = new Results();
     // The tree must outlive every runner, even if another runner throws.
-    await Promise.all(
-      RUNNERS.map(run =>
-        run(results, tree, plan).catch(error => results.fail(run.name, error.stack)),
-      ),
-    );
+    for (const runners of STAGES)
+      await Promise.all(
+        runners.map(run =>
+          run(results, tree, plan).catch(error => results.fail(run.name, error.stack)),
+        ),
+      );
     results.addTo(tally, plan);
   } catch (error) {
     tally.fail("the released tests could not start", String(error));
