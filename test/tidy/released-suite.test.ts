@@ -39,6 +39,7 @@ const released = new Map([
   ["test/client/cluster.ts", 'import "../effort.js";'],
   ["test/client/cases.json", ""],
   ["test/effort.ts", ""],
+  ["test/seed.ts", ""],
   ["test/python/conftest.py", ""],
   ["test/python/until.py", ""],
   ["clients/conformance/drivers/python.py", ""],
@@ -103,6 +104,7 @@ describe("the selection", () => {
   test.each<[string, string[]]>([
     ...TESTS.map((path): [string, string[]] => [path, [path]]),
     ["test/effort.ts", [TS]],
+    ["test/seed.ts", [TS, PLAYER]],
     ["test/client/cases.json", [PYTHON]],
     ["test/python/until.py", [PYTHON]],
     ["test/python/conftest.py", [PYTHON, DOCS]],
@@ -161,6 +163,8 @@ describe("the list of allowed failures", () => {
     [{ file: "test/client/other.test.ts" }, "no such file"],
     [{ tests: ["java: build"] }, "not a title of this file"],
     [{ reason: "fails-on-release", tests: undefined }, "a whole file"],
+    [{ file: PLAYER, tests: undefined }, "no internals"],
+    [{ file: SCENARIOS, tests: undefined }, "no internals"],
     [{ reason: "contradicts-manual" }, "must cite"],
     [{ reason: "contradicts-manual", quote: "Locks are unfair." }, "does not contain"],
   ])("rejects %j", (change, message) => {

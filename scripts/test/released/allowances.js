@@ -1,6 +1,6 @@
 // Reads and validates the list of a release's tests that may fail. See test/compat/README.md.
 import { parse } from "yaml";
-import { testFilesOf, titlesOf } from "./test-files.js";
+import { KINDS, testFilesOf, titlesOf } from "./test-files.js";
 
 /** @typedef {import("../../release/versions.js").Files} Files */
 
@@ -26,6 +26,8 @@ function problemOfForm({ release, file, tests, reason, why, quote, ...others }) 
   if (!release || !file || !why) return '"release", "file" and "why" are required';
   if (!REASONS.includes(reason)) return `the reason must be one of ${REASONS.join(", ")}`;
   if (reason === "contradicts-manual" && !quote?.trim()) return '"quote" must cite the manual';
+  if (tests === undefined && (KINDS.scenarios.test(file) || KINDS.player.test(file)))
+    return 'scenarios use no internals, so "tests" must list each of them';
   if (tests === undefined)
     return reason === "internals" ? null : 'only "internals" can exclude a whole file';
   return Array.isArray(tests) && tests.length > 0 ? null : '"tests" must be a list of titles';

@@ -10,6 +10,7 @@ import { testFilesOf } from "./test-files.js";
  * @type {readonly [RegExp, RegExp][]}
  */
 const UNNAMED_HELPERS = [
+  [/\.test\.ts$/, /^test\/seed\.ts$/],
   [/^test\/python\/.*\.py$/, /^test\/python\/conftest\.py$/],
   [/^test\/conformance\/clients\./, /^clients\/conformance\/drivers\/typescript/],
   [/^test\/conformance\/clients-python\./, /^clients\/conformance\/drivers\/python/],

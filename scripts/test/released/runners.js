@@ -17,7 +17,7 @@ const WITH_FULL_TITLES = `import config from "./released.config.ts";
 export default { ...config, test: { ...config.test, chaiConfig: { truncateThreshold: 1000 } } };`;
 
 /** @type {Runner} */
-async function vitest(tally, cwd, { version, released, files, allowances }) {
+async function vitest(tally, cwd, { version, released, files }) {
   renameSync(join(cwd, "vitest.config.ts"), join(cwd, "released.config.ts"));
   writeFileSync(join(cwd, "vitest.config.ts"), WITH_FULL_TITLES);
   const whole = only(files, KINDS.typescript, KINDS.player);
@@ -26,9 +26,7 @@ async function vitest(tally, cwd, { version, released, files, allowances }) {
   // The remaining players need only the selected scenarios, but play every file that they find.
   for (const path of only(released.keys(), KINDS.scenarios))
     if (!files.includes(path)) rmSync(join(cwd, path), { force: true });
-  const players = only(released.keys(), KINDS.player).filter(
-    path => !files.includes(path) && !allowances.some(({ file }) => file === path),
-  );
+  const players = only(released.keys(), KINDS.player).filter(path => !files.includes(path));
   await steps.vitest(tally, `scenarios of ${version}`, players, { cwd });
 }
 

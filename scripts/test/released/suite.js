@@ -29,8 +29,10 @@ function prepare(tree, options) {
   const files = filesToRun({ released, current }, allowances, options.isComplete);
   console.log(`\n== ${files.length} of the ${all.length} client test files of ${version} will run`);
   if (!options.isComplete) for (const file of files) console.log(`  ${file}`);
-  for (const { file, tests = [file], reason } of allowances)
-    for (const title of tests) console.log(`  allowed to fail (${reason}): ${title}`);
+  for (const { file, tests, reason } of allowances) {
+    const effect = tests ? "allowed to fail" : all.includes(file) ? "not run" : "replaced";
+    for (const title of tests ?? [file]) console.log(`  ${effect} (${reason}): ${title}`);
+  }
   return { version, released, files, allowances };
 }
 

@@ -3,8 +3,16 @@ import { dirname } from "node:path";
 
 /** @typedef {import("../../release/versions.js").Files} Files */
 
+/** The tests of job workers, and those that need real nodes, are outside of `test/client`. */
+const TYPESCRIPT = [
+  "client/.*",
+  "redlock/(holdfast|parts)",
+  "testing/(job-.*|faults|clock|repeats)",
+  "e2e/(client-links|lock-kinds|streams|discovery)",
+];
+
 export const KINDS = {
-  typescript: /^test\/(client\/.*|redlock\/(holdfast|parts))\.test\.ts$/,
+  typescript: new RegExp(`^test/(${TYPESCRIPT.join("|")})\\.test\\.ts$`),
   /** Each of these files plays the scenarios against one client. */
   player: /^test\/conformance\/clients(-\w+)?\.test\.ts$/,
   scenarios: /^clients\/conformance\/scenarios\//,
