@@ -161,7 +161,7 @@ export interface MachineOutput {
   itemsClaimable(queue: string): void;
   claimExecuted(claim: ExecutedClaim): void;
   claimEnded(end: ClaimEnd): void;
-  /** `token` is that of the first item. */
+  /** `token` is that of the first item, or 0 if the queue had no claimable item. */
   itemsClaimed?(queue: string, lease: string, token: number): void;
   attemptEnded?(end: AttemptEnd): void;
   /** An item was added, removed or requeued, or it failed. The backlog excludes dead items. */

@@ -53,7 +53,10 @@ export function applyQueueClaim(
   const { settings } = queue;
   const rate = { settings, recentClaims: claimsInWindow(queue.record, nowMs) };
   const maxItems = Math.min(limit, room, queue.claimableWithoutRate, capacityOf(rate));
-  if (maxItems === 0) return NOTHING;
+  if (maxItems === 0) {
+    state.applying.out.itemsClaimed?.(name, id, 0);
+    return NOTHING;
+  }
   const made = typeof lease === "string" ? null : newLease(state, lease, CLAIM_LEASE, { owner });
   const growth = leaseCharge(state, made) + charged(state, 0, SURCHARGE.claim);
   const full = checkRoom(state, "coordination", growth);

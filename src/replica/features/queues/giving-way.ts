@@ -1,14 +1,14 @@
 /**
  * Decides whether a claim leaves the next items to other workers. That costs little and ends with
- * one success, so a suspicion is enough. Apart from a head start of one second, a worker gives
- * way only to a peer with a much shorter series of failures, so two never wait for each other.
+ * one success, so a suspicion is enough. A worker gives way only to a peer with a much shorter
+ * series of failures, so two workers never wait for each other.
  *
  * Check any change against test/replica/features/queues/outcomes.tsv.
  */
 import { claimedByOthers, type LastAttempt, nextLastAttempt } from "../../../state/index.js";
 import type { ReplicaCore } from "../../kernel/core.js";
 import { isComparable, MIN_EVIDENCE } from "./faults.js";
-import { hasUnusualSeries, type WorkerRecord } from "./worker-records.js";
+import { type Claim, hasUnusualSeries, type WorkerRecord } from "./worker-records.js";
 
 /** The item at the head blocks all others, so a worker that has recovered must not wait for long. */
 const SPARED_MS = 120_000;
@@ -18,8 +18,8 @@ const MAX_WAIT_MS = 300_000;
 const CLAIM_LATENCY_MS = 50;
 /** Until a peer has a result, a broken host looks like a run of bad items, which must not stall. */
 const AWAITS_RESULT_MS = 15_000;
-/** Items that have already failed can wait for a slower result. */
-const RETRIES_AWAIT_RESULT_MS = 600_000;
+/** The longest wait for the result of a slow item. */
+const AWAITS_SLOW_RESULT_MS = 600_000;
 /**
  * A worker that holds an item may be resending the claim that took it. It waits only until a
  * failure that it has just reported is applied.
@@ -38,11 +38,28 @@ export function isSuspect(core: ReplicaCore, name: string, lease: string): boole
   const { beganAt, sinceMs, evidence } = worker.series;
   if (!hasUnusualSeries(worker, success.worker) || !isComparable(worker, beganAt)) return false;
   const ageMs = core.clusterNowMs() - success.atMs;
-  // Without evidence, a peer's short item must not stall this worker throughout a long item.
-  const observedMs = success.atMs - Math.min(sinceMs, success.claimedMs);
-  if (evidence < MIN_EVIDENCE && ageMs > AWAITS_RESULT_MS + 2 * observedMs) return false;
+  if (evidence < MIN_EVIDENCE && ageMs > AWAITS_RESULT_MS) {
+    // A peer's short item must not stall this worker throughout a long item, or after the peer's exit.
+    const observedMs = success.atMs - Math.min(sinceMs, success.claimedMs);
+    const limitMs = AWAITS_RESULT_MS + Math.min(2 * observedMs, AWAITS_SLOW_RESULT_MS);
+    if (ageMs > limitMs || !hasBetterPeer(core, worker)) return false;
+  }
   const areOthersBusy = claimedByOthers(core.machine.state, name, lease) > 0;
   return ageMs < (areOthersBusy ? BUSY_OTHERS_MS : IDLE_OTHERS_MS);
+}
+
+/** Whether a running peer has a much shorter series of failures, and a last claim that `matches`. */
+function hasBetterPeer(
+  { machine }: ReplicaCore,
+  worker: WorkerRecord,
+  matches: (claim: Claim) => boolean = () => true,
+): boolean {
+  for (const peer of worker.queue.workers.values()) {
+    const { lastClaim: claim } = peer;
+    if (claim === null || !hasUnusualSeries(worker, peer)) continue;
+    if (matches(claim) && machine.state.leases.has(claim.lease)) return true;
+  }
+  return false;
 }
 
 /** The decisions for one call of `queue.claim`. */
@@ -74,7 +91,7 @@ export class GivingWay {
     if (machine.state.workQueues.countClaims(this.#lease) > 0 && waitedMs >= HOLDER_WAITS_MS)
       return false;
     // Idle workers on followers would otherwise lose every race, and never get a result.
-    if (isWoken && next.isRetry && worker.queue.workers.size > 1) return true;
+    if (isWoken && next.isRetry && hasBetterPeer(this.#core, worker)) return true;
     if (!isSuspect(this.#core, this.#name, this.#lease))
       return waitedMs < AWAITS_RESULT_MS && this.#awaitsResult(worker, next);
     if (this.#spared?.id !== next.id) this.#spared = { id: next.id, sinceMs: time.nowMs() };
@@ -105,17 +122,16 @@ export class GivingWay {
   #awaitsResult(worker: WorkerRecord, { id, delaysUntried }: LastAttempt): boolean {
     const { state } = this.#core.machine;
     if (claimedByOthers(state, this.#name, this.#lease) === 0) return false;
-    const limitMs = delaysUntried ? AWAITS_RESULT_MS : RETRIES_AWAIT_RESULT_MS;
+    const limitMs = delaysUntried ? AWAITS_RESULT_MS : AWAITS_SLOW_RESULT_MS;
     const recentMs = this.#core.clusterNowMs() - limitMs;
     // Neither further claims of the peers nor further series of this worker renew the limit.
     if ((worker.series?.sinceMs ?? 0) < recentMs) return false;
-    for (const peer of worker.queue.workers.values()) {
-      const { lastClaim: claim } = peer;
-      // Tokens and IDs come from one counter, so a lower token is not from this item's backlog.
-      if (claim === null || claim.token < id || claim.atMs < recentMs) continue;
-      if (hasUnusualSeries(worker, peer) && state.workQueues.countClaims(claim.lease) > 0)
-        return true;
-    }
-    return false;
+    // Tokens and IDs come from one counter, so a lower token is not from this item's backlog.
+    return hasBetterPeer(
+      this.#core,
+      worker,
+      ({ token, atMs, lease }) =>
+        token > id && atMs >= recentMs && state.workQueues.countClaims(lease) > 0,
+    );
   }
 }

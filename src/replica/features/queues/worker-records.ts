@@ -51,7 +51,14 @@ export interface WorkerRecord {
   /** The number of successes since the last failure. */
   successes: number;
   series: Series | null;
-  lastClaim: { readonly lease: string; readonly token: number; readonly atMs: number } | null;
+  lastClaim: Claim | null;
+}
+
+export interface Claim {
+  readonly lease: string;
+  /** The token of the first item, or 0 if the worker has never had an item. */
+  readonly token: number;
+  readonly atMs: number;
 }
 
 interface Success {
@@ -87,8 +94,8 @@ interface FailedItem {
 const keyOf = (owner: string, lease: string): string => (owner === "" ? lease : ` ${owner}`);
 
 /**
- * Returns the length from which a series is unusual, if `usualFailures` precede an ordinary success.
- * Whatever share of the attempts fails at random, fewer than 1 in 10,000 series get that long.
+ * Returns the length from which a series is unusual, if `usualFailures` precede a success.
+ * If attempts fail at random, very few series get that long.
  */
 const unusualLength = (usualFailures: number): number =>
   MIN_SERIES + Math.floor(10 * usualFailures);
@@ -131,9 +138,11 @@ export class WorkerRecords {
   }
 
   itemsClaimed(queue: string, lease: string, token: number): void {
+    // An empty claim reveals a peer that loses every race. An idle queue needs no records.
+    if (token === 0 && !this.#queues.has(queue)) return;
     const worker = this.#recordOf(queue, lease);
-    if (worker !== null)
-      worker.lastClaim = { lease, token, atMs: this.#core.machine.clusterTimeMs };
+    if (worker === null || (token === 0 && worker.lastClaim !== null)) return;
+    worker.lastClaim = { lease, token, atMs: this.#core.machine.clusterTimeMs };
   }
 
   attemptEnded({ queue, id, attempt, lease, claimedMs, outcome, error }: AttemptEnd): void {

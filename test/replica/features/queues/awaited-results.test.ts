@@ -36,6 +36,26 @@ it.each<[string, boolean, (w: Fleet) => unknown]>([
   expect(waits(w.play("bbbbb"))).toBe(expected);
 });
 
+it("a peer's empty claim does not hide the item that it holds", () => {
+  const w = fleet(2, 7);
+  w.claim("good");
+  const { items } = w.claim("bad", 6);
+  w.claim("good");
+  for (const { token } of items) w.do("queue.nack", { name, token, delayMs: 0 });
+  expect(waits(w)).toBe(true);
+});
+
+it.each([true, false])("an exited peer's success counts on if another peer is left: %s", isLeft => {
+  const w = fleet(1, 20);
+  const { token } = w.claim("good").items[0]!;
+  if (isLeft) w.do("queue.claim", { name, lease: w.alive("third") });
+  w.pass(5 * MINUTE);
+  w.play("bbbbb").do("queue.ack", { name, token });
+  w.do("lease.revoke", { lease: w.leases.good });
+  w.play("b").pass(20_000);
+  expect(w.verdict().isFailing).toBe(isLeft || undefined);
+});
+
 it("an item that has further attempts does not wait", () => {
   const w = fleet(10, 20);
   w.claim("good");
@@ -75,7 +95,8 @@ it.each(["g", "other"])("last retries do not delay an untried item of the group 
 
 it.each([
   ["an idle peer on a follower gets a last retry before the failing worker", "G", "good"],
-  ["a worker that has never had a peer gets its last retry immediately", "", "bad"],
+  ["so does an idle peer that has never had an item", "", "good"],
+  ["a peer that fails too gets no head start", "gg", "bad"],
 ])("%s", (_, before, winner) => {
   const w = fleet(2, 1).play(`${before}bbbbbb`);
   w.push();

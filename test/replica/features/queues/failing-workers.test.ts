@@ -115,6 +115,7 @@ it("a worker keeps giving way to a busy peer after the last successful peer has 
 
 it.each([
   ["a short item", 0, 0, 15_000],
+  ["a very slow item", 20 * MINUTE, 0, 615_000],
   ["a slow item", MINUTE, 0, 135_000],
   ["a short item after a long series", 0, MINUTE, 135_000],
 ])(

@@ -6,8 +6,8 @@ import { MINUTE } from "../../diagnosis/situation.js";
 import { Fleet } from "./fleet.js";
 
 /**
- * Plays one string in each minute. A letter is a worker's failure, or its success in upper case. The
- * next attempt retries a failed item, unless a dot discards that item.
+ * Plays one string in each minute. A letter is a worker's failure, or its success in upper case.
+ * The next attempt retries a failed item, unless a dot discards that item.
  */
 function namedAfter(minutes: string[], maxAttempts = 10): string {
   const leases = { get: (owner: string) => ({ owner }), has: () => true };
@@ -37,7 +37,12 @@ it.each([
   ["fails a third of its items", during(9, "bGBB"), ""],
   ["is one of two such hosts", during(3, "bcGcbGBC"), "bc"],
   ["has done so for two minutes", during(2, "bGbGB", 50), ""],
-  ["has had bad luck", during(6, "bGbGgB", 1), ""],
+  ["has had bad luck", during(5, "bGbGbGBg.", 1), ""],
+  [
+    "has a good share despite some bad minutes",
+    [...during(1, "BG", 300), ...during(3, "bGbGB")],
+    "",
+  ],
   ["fails items that no peer completes", during(9, "b.Gb.GB"), ""],
   ["completes its own retries", during(9, "bbBGG"), ""],
   ["gets the first attempts, which always fail", during(9, "bGbGbGgB"), ""],
