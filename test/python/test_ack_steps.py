@@ -6,7 +6,7 @@ import threading
 from contextlib import contextmanager
 
 import pytest
-from work_forms import ThreadedWork, result_of
+from work_forms import AsyncioWork, ThreadedWork, result_of
 
 from holdfast_client import OutcomeUnknown
 
@@ -68,6 +68,30 @@ def test_a_rejected_nack_does_not_drop_the_steps(work):
     work.node.reject(work.node.of("queue.nack")[0], "INVALID_PARAMETER")
     work.time.settle()
     work.finish()
+    assert (len(work.node.of("kv.txn")), work.node.of("queue.ack")) == (2, [])
+
+
+def test_an_invalid_timeout_does_not_drop_the_steps(work):
+    time_out(work)
+    assert work.call(lambda: work.held.ack(timeout=0)).exception(0).code == "INVALID_PARAMETER"
+    work.call(work.held.ack)
+    assert (len(work.node.of("kv.txn")), work.node.of("queue.ack")) == (2, [])
+
+
+def test_resent_steps_use_the_timeout_of_the_plain_ack(work):
+    time_out(work)
+    plain = work.call(lambda: work.held.ack(timeout=0.5))
+    work.time.advance(1)
+    assert result_of(plain) is OutcomeUnknown
+
+
+@pytest.mark.parametrize("work", [AsyncioWork], ids=["asyncio"], indirect=True)
+def test_a_cancelled_ack_keeps_its_steps(work):
+    work.start("item")
+    work.node.unanswered = {"kv.txn"}
+    work.call(lambda: work.held.ack(also=[PUSH])).cancel()
+    work.time.settle()
+    work.call(work.held.ack)
     assert (len(work.node.of("kv.txn")), work.node.of("queue.ack")) == (2, [])
 
 

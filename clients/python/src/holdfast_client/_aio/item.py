@@ -249,6 +249,8 @@ class Item(Tenancy, Generic[V]):
 
         In the meantime, the lease is kept alive and the item stays claimed.
         """
+        # An invalid timeout must not count as the rejection of an earlier `ack`.
+        timeout_ms = self._context.timeout_ms(timeout)
         self._is_given_back = True
         self._lease.items.pop(self.token, None)
         call = Call(op, params, lambda _ok, _error: None, SETTLE)
@@ -261,7 +263,7 @@ class Item(Tenancy, Generic[V]):
         if op == "kv.txn":
             self._unconfirmed = call
         try:
-            await self._context.run(call, self._context.timeout_ms(timeout), nothing)
+            await self._context.run(call, timeout_ms, nothing)
             self._lease.deadlines.forget(self)
             self._unconfirmed = None
         except HoldfastError as error:
