@@ -222,7 +222,14 @@ export const SUITES = [
     about: "the previous release's client tests that have changed since, against this build",
     step: "released",
     needs: FOR_RELEASED_TESTS,
-    covers: ["clients/", "test/python/", "test/compat/allowed-failures.", "scripts/test/released/"],
+    covers: [
+      "clients/",
+      "test/client/",
+      "test/conformance/",
+      "test/python/",
+      "test/compat/allowed-failures.",
+      "scripts/test/released/",
+    ],
   },
   {
     name: "browser",

@@ -6,6 +6,7 @@ import { dirname } from "node:path";
 /** The tests of job workers, and those that need real nodes, are outside of `test/client`. */
 const TYPESCRIPT = [
   "client/.*",
+  "conformance/ticks",
   "redlock/(holdfast|parts)",
   "testing/(job-.*|faults|clock|repeats)",
   "e2e/(client-links|lock-kinds|streams|discovery)",
