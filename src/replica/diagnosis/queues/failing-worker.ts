@@ -7,12 +7,19 @@ import { ownerText, shownText } from "../findings/words.js";
 /** A shorter series may end with the worker's next item, or with a deployment. */
 const MIN_FAILURES = 10;
 const MIN_SERIES_MS = 60_000;
+/** Workers make attempts all day, so a series must be this unlikely before it is reported. */
+const MAX_CHANCE = 1e-7;
 
 export function failingWorker(moment: Moment, { name, counts }: WorkQueueView): Finding[] {
   const workers = moment.workersOf?.(name) ?? [];
+  const failureRate = failureRateOf(workers.filter(({ fault }) => fault === undefined));
   const failing = workers.filter(
     ({ fault }) =>
-      fault !== undefined && fault.failures >= MIN_FAILURES && fault.sinceMs >= MIN_SERIES_MS,
+      fault !== undefined &&
+      fault.failures >= MIN_FAILURES &&
+      fault.sinceMs >= MIN_SERIES_MS &&
+      // A low share has already passed its own test against chance.
+      (fault.peers !== undefined || failureRate ** fault.failures < MAX_CHANCE),
   );
   const [first] = failing;
   if (first?.fault === undefined) return [];
@@ -47,4 +54,10 @@ export function failingWorker(moment: Moment, { name, counts }: WorkQueueView): 
     ...command(moment, "queue", "inspect", name),
   };
   return [finding];
+}
+
+function failureRateOf(workers: readonly { done: number; failed: number }[]): number {
+  const failures = workers.reduce((sum, { failed }) => sum + failed, 0);
+  const successes = workers.reduce((sum, { done }) => sum + done, 0);
+  return failures / Math.max(1, failures + successes);
 }

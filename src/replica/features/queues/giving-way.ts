@@ -38,27 +38,24 @@ export function isSuspect(core: ReplicaCore, name: string, lease: string): boole
   const { beganAt, sinceMs, evidence } = worker.series;
   if (!hasUnusualSeries(worker, success.worker) || !isComparable(worker, beganAt)) return false;
   const ageMs = core.clusterNowMs() - success.atMs;
-  if (evidence < MIN_EVIDENCE && ageMs > AWAITS_RESULT_MS) {
+  if (evidence < MIN_EVIDENCE) {
     // A peer's short item must not stall this worker throughout a long item, or after the peer's exit.
     const observedMs = success.atMs - Math.min(sinceMs, success.claimedMs);
     const limitMs = AWAITS_RESULT_MS + Math.min(2 * observedMs, AWAITS_SLOW_RESULT_MS);
-    if (ageMs > limitMs || !hasBetterPeer(core, worker)) return false;
+    // A peer that only finishes its earlier items would not take the items that this worker leaves.
+    const takesItems = ({ askedMs, lease }: Claim): boolean =>
+      askedMs >= sinceMs && (ageMs <= AWAITS_RESULT_MS || core.machine.state.leases.has(lease));
+    if (ageMs > limitMs || !hasBetterPeer(worker, takesItems)) return false;
   }
   const areOthersBusy = claimedByOthers(core.machine.state, name, lease) > 0;
   return ageMs < (areOthersBusy ? BUSY_OTHERS_MS : IDLE_OTHERS_MS);
 }
 
-/** Whether a running peer has a much shorter series of failures, and a last claim that `matches`. */
-function hasBetterPeer(
-  { machine }: ReplicaCore,
-  worker: WorkerRecord,
-  matches: (claim: Claim) => boolean = () => true,
-): boolean {
-  for (const peer of worker.queue.workers.values()) {
-    const { lastClaim: claim } = peer;
-    if (claim === null || !hasUnusualSeries(worker, peer)) continue;
-    if (matches(claim) && machine.state.leases.has(claim.lease)) return true;
-  }
+/** Whether a peer has a much shorter series of failures, and a last claim that `matches`. */
+function hasBetterPeer(worker: WorkerRecord, matches: (claim: Claim) => boolean): boolean {
+  for (const peer of worker.queue.workers.values())
+    if (peer.lastClaim !== null && hasUnusualSeries(worker, peer) && matches(peer.lastClaim))
+      return true;
   return false;
 }
 
@@ -91,7 +88,8 @@ export class GivingWay {
     if (machine.state.workQueues.countClaims(this.#lease) > 0 && waitedMs >= HOLDER_WAITS_MS)
       return false;
     // Idle workers on followers would otherwise lose every race, and never get a result.
-    if (isWoken && next.isRetry && hasBetterPeer(this.#core, worker)) return true;
+    const isRunning = ({ lease }: Claim): boolean => machine.state.leases.has(lease);
+    if (isWoken && next.isRetry && hasBetterPeer(worker, isRunning)) return true;
     if (!isSuspect(this.#core, this.#name, this.#lease))
       return waitedMs < AWAITS_RESULT_MS && this.#awaitsResult(worker, next);
     if (this.#spared?.id !== next.id) this.#spared = { id: next.id, sinceMs: time.nowMs() };
@@ -128,7 +126,6 @@ export class GivingWay {
     if ((worker.series?.sinceMs ?? 0) < recentMs) return false;
     // Tokens and IDs come from one counter, so a lower token is not from this item's backlog.
     return hasBetterPeer(
-      this.#core,
       worker,
       ({ token, atMs, lease }) =>
         token > id && atMs >= recentMs && state.workQueues.countClaims(lease) > 0,

@@ -56,9 +56,11 @@ export interface WorkerRecord {
 
 export interface Claim {
   readonly lease: string;
-  /** The token of the first item, or 0 if the worker has never had an item. */
+  /** The token of the first item, or 0 if the worker has had no item since it started. */
   readonly token: number;
   readonly atMs: number;
+  /** When the worker last asked for items, even if it got none. */
+  askedMs: number;
 }
 
 interface Success {
@@ -141,8 +143,12 @@ export class WorkerRecords {
     // An empty claim reveals a peer that loses every race. An idle queue needs no records.
     if (token === 0 && !this.#queues.has(queue)) return;
     const worker = this.#recordOf(queue, lease);
-    if (worker === null || (token === 0 && worker.lastClaim !== null)) return;
-    worker.lastClaim = { lease, token, atMs: this.#core.machine.clusterTimeMs };
+    if (worker === null) return;
+    const { state, clusterTimeMs: nowMs } = this.#core.machine;
+    const { lastClaim: last } = worker;
+    // An empty claim must not hide the item that the worker holds.
+    if (token === 0 && last !== null && state.leases.has(last.lease)) last.askedMs = nowMs;
+    else worker.lastClaim = { lease, token, atMs: nowMs, askedMs: nowMs };
   }
 
   attemptEnded({ queue, id, attempt, lease, claimedMs, outcome, error }: AttemptEnd): void {

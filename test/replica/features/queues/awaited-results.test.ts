@@ -48,11 +48,14 @@ it("a peer's empty claim does not hide the item that it holds", () => {
 it.each([true, false])("an exited peer's success counts on if another peer is left: %s", isLeft => {
   const w = fleet(1, 20);
   const { token } = w.claim("good").items[0]!;
-  if (isLeft) w.do("queue.claim", { name, lease: w.alive("third") });
   w.pass(5 * MINUTE);
   w.play("bbbbb").do("queue.ack", { name, token });
+  w.claim("good");
+  if (isLeft) w.do("queue.claim", { name, lease: w.alive("third") });
   w.do("lease.revoke", { lease: w.leases.good });
-  w.play("b").pass(20_000);
+  // A worker that takes a new lease for each item has none between its items.
+  expect(w.play("b").verdict().isFailing).toBe(true);
+  w.pass(20_000);
   expect(w.verdict().isFailing).toBe(isLeft || undefined);
 });
 
@@ -95,10 +98,15 @@ it.each(["g", "other"])("last retries do not delay an untried item of the group 
 
 it.each([
   ["an idle peer on a follower gets a last retry before the failing worker", "G", "good"],
+  ["so does an idle peer that has restarted", "G", "good", true],
   ["so does an idle peer that has never had an item", "", "good"],
   ["a peer that fails too gets no head start", "gg", "bad"],
-])("%s", (_, before, winner) => {
+])("%s", (_, before, winner, hasRestarted = false) => {
   const w = fleet(2, 1).play(`${before}bbbbbb`);
+  if (hasRestarted) {
+    w.do("lease.revoke", { lease: w.leases.good });
+    w.leases.good = w.alive("good");
+  }
   w.push();
   const { token } = w.claim("bad").items[0]!;
   const [bad, good] = [w.leases.bad, w.leases.good].map((lease, at) =>

@@ -128,12 +128,27 @@ it.each([
     const { token } = w.claim("good", 2).items[0]!;
     w.pass(itemMs);
     w.play("bbbbb").do("queue.ack", { name, token });
+    w.claim("good");
     w.play("b").pass(forMs - 10_000);
     expect(w.verdict().isFailing).toBe(true);
     w.pass(20_000);
     expect(w.verdict().isFailing).toBeUndefined();
   },
 );
+
+it.each([
+  ["only finishes its earlier items", false],
+  ["has asked for another item in vain", true],
+])("without evidence, a worker gives way to a peer that %s: %s", (_, asks) => {
+  const w = new Fleet();
+  w.do("queue.configure", { name, maxAttempts: 1 });
+  w.push(2);
+  const { token } = w.claim("good", 2).items[0]!;
+  w.pass(1_000);
+  w.play("bbbbb").do("queue.ack", { name, token });
+  if (asks) w.claim("good");
+  expect(w.play("b").verdict().isFailing).toBe(asks || undefined);
+});
 
 describe("an item's last attempt", () => {
   function waitingForIt(waitMs = -1) {
@@ -227,7 +242,7 @@ describe("an item's last attempt", () => {
     w.play("bGGbGbGbGbG").push(2);
     const [params, key] = [{ name, lease: w.leases.bad, waitMs: -1 }, { idempotencyKey: "k" }];
     const { items } = w.s.result(w.s.client(2).call("queue.claim", params, key));
-    w.play("g");
+    w.play("b");
     const again = w.s.client(3).call("queue.claim", params, key);
     w.pass(10_000);
     expect(again.outcome).toMatchObject({ result: { items: [{ token: items[0]?.token }] } });
@@ -278,6 +293,14 @@ describe("the finding", () => {
 
   it("is withheld while the other workers have series that are nearly as long", () => {
     expect(codes(failing().play("gggggggGgggggggG"))).toEqual([]);
+  });
+
+  it("needs a longer series if the other workers fail too", () => {
+    const w = failing().play("gG".repeat(12));
+    expect([codes(w.play("bGbG")), codes(w.play("bG".repeat(4)))]).toEqual([
+      [],
+      ["worker-failing"],
+    ]);
   });
 
   it("needs ten failures and a minute", () => {
