@@ -147,10 +147,10 @@ class Collected {
 
   claim(queue: string, item: QueueItem): void {
     if (this.silentQueues.has(queue)) return;
-    const found = this.claims.get(queue);
-    if (found === undefined) this.claims.set(queue, { oldest: item, newestMs: item.sinceMs });
-    else if (item.sinceMs < found.oldest.sinceMs) found.oldest = item;
-    else found.newestMs = Math.max(found.newestMs, item.sinceMs);
+    const found: Claims = this.claims.get(queue) ?? { oldest: item, startsMs: [] };
+    if (item.sinceMs < found.oldest.sinceMs) found.oldest = item;
+    found.startsMs.push(item.sinceMs);
+    this.claims.set(queue, found);
   }
 
   worker(queue: string, lease: string, owner: string): void {

@@ -314,3 +314,11 @@ test.for([
   look(sized(size, { kind }), false);
   expect(messageOf(progress().sending).text).toContain(heading);
 });
+
+test("a growing number of failing workers is not called a number of items", () => {
+  const { look, progress } = begin();
+  const more = { kind: "queue", code: "worker-failing" } as const;
+  look(sized(1, more));
+  look(sized(10, more), false);
+  expect(messageOf(progress().sending).text).toContain("up from 1 to 10 workers:");
+});

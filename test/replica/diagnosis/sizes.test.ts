@@ -79,6 +79,49 @@ it("a stuck worker explains a backlog, but does not hide retries", () => {
   expect(later(2 * HOUR)).toMatchObject([says(3, /^w1/), says(3, /^1 failed item/)]);
 });
 
+it.each([
+  ["a declared time", { holdMs: MINUTE }, 2 * MINUTE],
+  ["an unknown time", {}, 2 * HOUR],
+])("one stuck item does not hide others that exceed %s", (_, expected, ms) => {
+  const { push, claim, later } = begin(expected);
+  push("", "", "", "");
+  claim();
+  expect(later(ms)[0]).toMatchObject({ code: "worker-stuck" });
+  claim();
+  claim();
+  later(ms);
+  claim();
+  expect(later(1_000)).toMatchObject([says(3, /In total, 3 items are overdue\.$/)]);
+});
+
+it("retries that have ended no longer count, and neither do the items of other queues", () => {
+  const { w, push, claim, nack, later } = begin();
+  push("a", "b");
+  nack({ error: "bug", delayMs: 1_000 });
+  nack({ delayMs: HOUR });
+  later(2_000);
+  w.do("queue.ack", { name, token: claim() });
+  w.do("diagnosis.expect", { kind: "queue", name: "r", waitMs: MINUTE });
+  w.do("queue.push", { name: "r", items: [{ value: "" }] });
+  const lease = w.alive("w2");
+  const { token } = w.do("queue.claim", { name: "r", lease }).items[0]!;
+  w.do("queue.nack", { name: "r", token, delayMs: HOUR });
+  const findings = [...later()].sort((a, b) => a.name.localeCompare(b.name));
+  expect(findings).toMatchObject([
+    says(1, /holding up 1 group\./, /^No error/),
+    says(1, /^1 failed/),
+  ]);
+});
+
+it("other traffic does not remove the advice about a long return", () => {
+  const { push, nack, later } = begin();
+  push("a", "a");
+  nack({ outcome: "return", delayMs: HOUR });
+  later();
+  push("b");
+  expect(later(0)).toMatchObject([says(2, /1 returned item/, /declare a longer wait/)]);
+});
+
 it("a queue that is unattended, paused or full states its items and groups", () => {
   const { w, push, later } = begin();
   push("a", "b", "b");

@@ -31,13 +31,19 @@ export function overdue(
     ? Math.max(MIN_OVERDUE_MS, 2 * usualMs)
     : Math.max(UNKNOWN_NOTICE_MS, 2 * longestMs);
   if (heldMs < noticeMs) return null;
-  // Short durations vary more, relative to their length. A duration that has occurred before, even
-  // once, is no reason for a warning.
-  const warningMs = isKnown
-    ? Math.max(Math.min(10 * usualMs, 3 * usualMs + 10 * MINUTE), 1.5 * longestMs)
-    : Math.max(UNKNOWN_WARNING_MS, 3 * longestMs);
-  const severity = heldMs >= warningMs ? "warning" : "notice";
+  const severity = heldMs >= warningAfterMs(usual) ? "warning" : "notice";
   if (!isKnown) return { severity, basis: "unknown", norm: "; the usual time is not known yet" };
   const most = formatDuration(Math.max(1_000, usualMs));
   return { severity, basis: "usual", norm: `; the usual time is at most ${most}` };
+}
+
+/**
+ * Returns the duration from which a hold is a warning if no limit was declared. Short durations
+ * vary more, relative to their length. A duration that has occurred even once is no such reason.
+ */
+export function warningAfterMs(usual: Usual | undefined): number {
+  const { usualMs = 0, longestMs = 0, isKnown = false } = usual ?? {};
+  if (!isKnown) return Math.max(UNKNOWN_WARNING_MS, 3 * longestMs);
+  const scaledMs = Math.min(10 * usualMs, 3 * usualMs + 10 * MINUTE);
+  return Math.max(MIN_OVERDUE_MS, scaledMs, 1.5 * longestMs);
 }

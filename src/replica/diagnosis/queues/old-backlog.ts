@@ -42,6 +42,8 @@ export function oldBacklog(
   const waitingCount = counts.ready + counts.blocked;
   const total = waitingCount > late.count ? ` In total, ${waitingCount} items are waiting.` : "";
   const advice = [...(isSlow ? [slowAdvice(moment, queue)] : []), ...retryAdvice(retries, isSlow)];
+  if (isRetried && retries.returned > 0)
+    advice.push("If such delays are normal, declare a longer wait with holdfast expect.");
   return {
     kind: "queue",
     name,
@@ -81,9 +83,10 @@ function retryAdvice({ failed, withError, returned }: Retries, isSlow: boolean):
   if (returned > 0)
     advice.push(
       "Find out why the workers return items, for example because a service throttles them.",
-      isSlow
-        ? "Returned items go before newer items, so use a longer delay if they keep the workers busy."
-        : "If such delays are normal, declare a longer wait with holdfast expect.",
+    );
+  if (returned > 0 && isSlow)
+    advice.push(
+      "Returned items go before newer items, so use a longer delay if they keep the workers busy.",
     );
   return advice;
 }

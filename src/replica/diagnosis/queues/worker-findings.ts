@@ -9,7 +9,7 @@ import {
   type WorkQueueView,
 } from "../../../state/index.js";
 import { command, type Finding, type Moment } from "../findings/finding.js";
-import { overdue } from "../findings/overdue.js";
+import { overdue, warningAfterMs } from "../findings/overdue.js";
 import { groupsText, ownerText, waiting } from "../findings/words.js";
 import { oldBacklog } from "./old-backlog.js";
 
@@ -24,8 +24,8 @@ const NO_WORKER_WARNING_MS = 2 * 60_000;
 /** A summary of a queue's current claims. */
 export interface Claims {
   oldest: QueueItem;
-  /** When the newest claim began. */
-  newestMs: number;
+  /** When each claim began. */
+  readonly startsMs: number[];
 }
 
 /** `claims` is undefined if no item is claimed, or if a silent worker already explains a delay. */
@@ -75,7 +75,7 @@ function stuckWorker(
   state: ReadonlyState,
   moment: Moment,
   { name, counts, groupCount, rateLimitedUntilMs }: WorkQueueView,
-  { oldest, newestMs }: Claims,
+  { oldest, startsMs }: Claims,
 ): Finding | null {
   const declaredMs = expectationOf(state, "queue", name)?.holdMs ?? 0;
   // With `maxRunMs`, the claim ends without an operator unless the worker keeps extending it.
@@ -85,10 +85,14 @@ function stuckWorker(
   const late = overdue(heldMs, declaredMs, usual);
   if (late === null) return null;
   const waitingCount = counts.ready + counts.blocked;
+  const newestMs = startsMs.reduce((a, b) => Math.max(a, b));
   const stillMs = moment.nowMs - Math.max(newestMs, lastWorkedMs(state, name), rateLimitedUntilMs);
   const isStill = waitingCount > 0 && overdue(stillMs, 0, usual)?.severity === "warning";
   // While the rest of the queue moves, one slow item is given as much time as an unknown item.
   const isLost = late.basis === "usual" && overdue(heldMs, 0, undefined)?.severity === "warning";
+  const stuckBeforeMs = moment.nowMs - (declaredMs || warningAfterMs(usual));
+  const stuck = Math.max(1, startsMs.filter(ms => ms < stuckBeforeMs).length);
+  const others = stuck === 1 ? "" : ` In total, ${stuck} items are overdue.`;
   const owner = state.leases.get(oldest.lease)?.owner ?? "";
   const who = owner === "" ? "A worker" : ownerText(moment.bytes, owner, "");
   const behind =
@@ -100,10 +104,10 @@ function stuckWorker(
     name,
     code: "worker-stuck",
     severity: late.basis === "declared" || isStill || isLost ? late.severity : "notice",
-    cause: `${who} has been processing item ${oldest.id} for ${formatDuration(heldMs)}${late.norm}.${behind}`,
+    cause: `${who} has been processing item ${oldest.id} for ${formatDuration(heldMs)}${late.norm}.${others}${behind}`,
     sinceMs: heldMs,
     waitingCount,
-    affectedCount: isStill ? counts.claimed + waitingCount : 1,
+    affectedCount: isStill ? counts.claimed + waitingCount : stuck,
     itemId: oldest.id,
     advice:
       "Check what the worker is doing. If it hangs, restart it, and the item is retried. If this is normal, use holdfast expect.",
