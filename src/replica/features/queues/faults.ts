@@ -63,9 +63,10 @@ export class Faults {
   #longSeries(worker: WorkerRecord): Fault | null {
     const { series } = worker;
     if (series === null || !hasUnusualSeries(worker)) return null;
-    const { failures, evidence, contrasts, beganAt, sinceMs } = series;
+    const { failures, evidence, contrasts, refutedAt, beganAt, sinceMs } = series;
+    // A worker that has not failed since the first evidence may just have seen the end of an outage.
     const isProven = this.#hasRetries
-      ? contrasts > 0 && evidence >= MIN_EVIDENCE && isComparable(worker, beganAt)
+      ? worker.failedAt > refutedAt && evidence >= MIN_EVIDENCE && isComparable(worker, beganAt)
       : contrasts >= MIN_SAMPLE;
     return isProven ? { failures, evidence, sinceMs: Math.max(0, this.#nowMs - sinceMs) } : null;
   }

@@ -19,7 +19,8 @@ const MIN_SERIES = 5;
 /** The number of successes over which `usualFailures` is averaged. */
 const AVERAGED_SUCCESSES = 16;
 
-const NO_FAILURES = { failures: 0, contrasts: 0, evidence: 0, items: 0 };
+const NEVER = Number.POSITIVE_INFINITY;
+const NO_FAILURES = { failures: 0, contrasts: 0, evidence: 0, refutedAt: NEVER, items: 0 };
 
 /** The failures of a worker since its last success. */
 export interface Series {
@@ -31,6 +32,8 @@ export interface Series {
   contrasts: number;
   /** The number of its items with which other workers have succeeded. */
   evidence: number;
+  /** The position at which the first of those items succeeded. */
+  refutedAt: number;
   /** The number of its items that are remembered. */
   items: number;
 }
@@ -88,8 +91,6 @@ interface FailedItem {
   readonly worker: WorkerRecord;
   readonly series: Series;
   readonly at: number;
-  /** Whether other workers had already succeeded during the series. */
-  readonly hadContrast: boolean;
 }
 
 /** The prefix keeps an owner's name apart from the ID of a lease. */
@@ -160,15 +161,15 @@ export class WorkerRecords {
     this.#touch(worker, lease, nowMs);
     const at = ++this.#attempts;
     if (outcome === "done") {
-      noteSuccess({ worker, at, atMs: nowMs, claimedMs }, attempt);
-      if (earlier !== undefined && earlier.worker !== worker) noteEvidence(earlier, worker, nowMs);
+      const success = { worker, at, atMs: nowMs, claimedMs };
+      noteSuccess(success, attempt);
+      if (earlier !== undefined && earlier.worker !== worker) noteEvidence(earlier, success);
       return;
     }
     const series = noteFailure(worker, attempt, at, nowMs);
     // A stack trace would bury the rest of a finding or a table.
     worker.lastError = error.split("\n", 1)[0] ?? "";
-    if (outcome === "failed")
-      this.#rememberItem(id, { worker, series, at, hadContrast: series.contrasts > 0 });
+    if (outcome === "failed") this.#rememberItem(id, { worker, series, at });
   }
 
   /** Called after a snapshot was installed, which may hide successes. */
@@ -278,10 +279,11 @@ function noteFailure(worker: WorkerRecord, attempt: number, at: number, nowMs: n
   return worker.series;
 }
 
-/** Records that `other` has succeeded with an item that a worker had failed. */
-function noteEvidence(item: FailedItem, other: WorkerRecord, nowMs: number): void {
-  item.worker.counts.add(nowMs, "evidence");
+/** Records that another worker has succeeded with an item that a worker had failed. */
+function noteEvidence({ worker, series, at: failedAt }: FailedItem, success: Success): void {
+  worker.counts.add(success.atMs, "evidence");
   // If the other worker has failed since then too, both may have met the same outage. That cannot
-  // explain an item that failed after the other workers were already succeeding again.
-  if (other.failedAt < item.at || item.hadContrast) item.series.evidence++;
+  // explain an item that failed after the other workers were already completing such items.
+  if (success.worker.failedAt < failedAt || failedAt > series.refutedAt) series.evidence++;
+  series.refutedAt = Math.min(series.refutedAt, success.at);
 }

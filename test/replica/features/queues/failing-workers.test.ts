@@ -65,6 +65,18 @@ describe("after an outage", () => {
     expect([w.verdict().isFailing, w.named()]).toEqual([undefined, []]);
   });
 
+  it("a worker is not named because a peer's long item finished during the outage", () => {
+    const w = new Fleet();
+    w.push(7);
+    const long = w.claim("good").items[0]!;
+    for (const { token } of w.claim("bad", 6).items) {
+      w.do("queue.nack", { name, token, delayMs: 1_000 });
+      if (token === long.token + 1) w.do("queue.ack", { name, token: long.token });
+    }
+    w.pass(2_000);
+    expect(w.play("GGGGGG").named()).toEqual([]);
+  });
+
   it("one bad item does not name a worker, if the other worker met the outage too", () => {
     const w = recovered(during => during.play("g"));
     expect(w.play("b").named()).toEqual([]);
@@ -225,11 +237,11 @@ describe("an item's last attempt", () => {
     expect(asked.outcome).toMatchObject({ result: { items: [{ attempt: 2 }] } });
   });
 
-  it("is withheld if its delay ends together with the claim", () => {
+  it.each([20, 50])("is withheld if its delay of %i ms ends together with the claim", delayMs => {
     const w = new Fleet();
     w.do("queue.configure", { name, maxAttempts: 2 });
     w.play("bGGbGbGbGbG").push(2);
-    w.do("queue.nack", { name, token: w.claim("bad").items[0]!.token, delayMs: 20 });
+    w.do("queue.nack", { name, token: w.claim("bad").items[0]!.token, delayMs });
     w.pass(20);
     const asked = w.s.client(1).call("queue.claim", { name, lease: w.leases.bad, waitMs: -1 });
     w.pass(100);
