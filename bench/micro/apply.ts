@@ -9,6 +9,7 @@
 import { nodeBytes } from "#src/server/ports/index.js";
 import {
   type Command,
+  ENTRY_FORMAT,
   EntryBuilder,
   type RequestIdentity,
   SILENT,
@@ -122,7 +123,7 @@ class Stream {
 
   #entry(fill: () => void): Uint8Array {
     this.#timeMs += 4;
-    this.#builder.begin(this.#timeMs, this.#timeMs);
+    this.#builder.begin(this.#timeMs, this.#timeMs, ENTRY_FORMAT);
     fill();
     return this.#builder.finish();
   }

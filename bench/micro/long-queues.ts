@@ -7,6 +7,7 @@
 import { nodeBytes } from "#src/server/ports/index.js";
 import {
   type Command,
+  ENTRY_FORMAT,
   EntryBuilder,
   type MachineOutput,
   SILENT,
@@ -99,7 +100,7 @@ export class LongQueues {
     const payloads: Uint8Array[] = [];
     for (let at = 0; at < commands.length; at += piece) {
       this.#timeMs += 4;
-      this.#builder.begin(this.#timeMs, this.#timeMs);
+      this.#builder.begin(this.#timeMs, this.#timeMs, ENTRY_FORMAT);
       for (const command of commands.slice(at, at + piece))
         this.#builder.encode(command, { boot: 0x123456789abc, number: ++this.#asked }, null);
       payloads.push(this.#builder.finish());

@@ -22,7 +22,8 @@ func traitsOf(op string) traits {
 		"election.leader", "queue.inspect", "queue.list", "queue.items", "sequence.get",
 		"sequence.list", "auth.status", "auth.whoami", "user.get", "user.list", "role.get",
 		"role.list", "token.list", "job.output", "job.preview", "queue.groups", "partition.list",
-		"partition.inspect", "diagnosis.mutes", "diagnosis.expectations", "recovery.get":
+		"partition.inspect", "diagnosis.mutes", "diagnosis.expectations", "recovery.get",
+		"cluster.upgradeStatus":
 		return read
 	case "watch.start", "election.observe", "partition.observe":
 		return read | streamed

@@ -13,11 +13,13 @@
 export const CHANGELOG = "docs/CHANGELOG.md";
 export const FORMATS = "src/state/formats.ts";
 export const UNRELEASED = "not released";
+/** `BASE_ENTRY_FORMAT`. A cluster can stay on this format under every later release. */
+const BASE_FORMAT = 8;
 
 const PAGES_WITH_TABLE = ["SECURITY.md", "docs/operating/upgrades.md"];
 const TABLE_HEAD =
   "| Release | Log format | Rolling upgrade from | Rollback at any time | " +
-  "Rollback until the last member is upgraded |\n|---|---|---|---|---|\n";
+  "Rollback until the format changes |\n|---|---|---|---|---|\n";
 
 /**
  * Returns the formats in ascending order, each with its first release or with `UNRELEASED`.
@@ -53,14 +55,15 @@ function listOf(releases) {
 }
 
 /**
- * Rewrites the table of upgrades and rollbacks. A release writes its own format and the one before,
- * so it can share a cluster with every release that reads one of the two.
+ * Rewrites the table of upgrades and rollbacks. A release can share a cluster with every release
+ * that reads the oldest format that it writes.
  * @type {(files: Files) => Files}
  */
 export function withUpgradeTable(files) {
   const releases = releasesOf(files);
   const rows = releases.slice(0, -1).map(({ version, format }, at) => {
-    const peers = releases.slice(at + 1).filter(older => older.format >= format - 1);
+    const oldest = Math.min(format - 1, BASE_FORMAT);
+    const peers = releases.slice(at + 1).filter(older => older.format >= oldest);
     const same = peers.filter(older => older.format === format);
     const previous = peers.filter(older => older.format < format);
     return `| ${version} | ${format} | ${[peers, same, previous].map(listOf).join(" | ")} |\n`;

@@ -28,5 +28,6 @@ export const COMMAND_FAMILIES: ReadonlyMap<string, CommandFamily> = new Map<stri
   ["role", {}],
   ["sequence", { actsOnName: true }],
   ["token", {}],
+  ["upgrade", {}],
   ["user", {}],
 ]);

@@ -274,6 +274,11 @@ export const ERRORS = {
     "member, name",
   ),
   MEMBERS_FULL: refused(429, "The cluster has reached the maximum number of members.", "limit"),
+  MEMBERS_NOT_UPGRADED: refused(
+    409,
+    "The upgrade cannot be finalized, because members are unreachable or run an older release.",
+    "tooOld, unreachable",
+  ),
   NOT_A_LEARNER: refused(409, "The member is already a voter.", "member"),
   LEARNER_BEHIND: refusedNow(
     409,

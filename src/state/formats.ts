@@ -301,4 +301,12 @@ export const SINCE = {
    * that another user has executed under that ID is rejected.
    */
   windowsPerUser: 8,
+
+  // Format 9 (not released)
+
+  /**
+   * A group's item that is retried or returned waits in line with the other retries of groups, and
+   * that line alternates with the other claimable items.
+   */
+  alternatingRetries: 9,
 } as const;

@@ -31,6 +31,7 @@ export { type Expectation, expectationOf } from "./diagnosis/expectations.js";
 export { muteKey, muteOf } from "./diagnosis/mutes.js";
 export { listExpectations, listMutes } from "./diagnosis/read.js";
 export { nextDeadlineMs } from "./due.js";
+export { FORMAT_RELEASES } from "./format-releases.js";
 export { SINCE } from "./formats.js";
 export * from "./job/read.js";
 export * from "./job-output/read.js";

@@ -4,6 +4,7 @@
  * advances, and loop-driver.ts implements those rules.
  */
 import type { Client, ConnectOptions } from "holdfast-client";
+import { ENTRY_FORMAT } from "../state/index.js";
 import { TestClient } from "./client.js";
 import { Hint } from "./hint.js";
 import { LoopDriver } from "./loop-driver.js";
@@ -70,13 +71,21 @@ const ASKED_AGAIN_WITHIN_MS = 250;
  * Starts a cluster, and resolves when it has a leader. Rejects with a `RangeError` for invalid
  * options.
  */
-export async function startTestCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
+export function startTestCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
+  return startOnFormat(ENTRY_FORMAT, options);
+}
+
+/** Lets Holdfast's own tests use a cluster whose upgrade has not been finalized. */
+export async function startOnFormat(
+  format: number,
+  options: TestClusterOptions,
+): Promise<TestCluster> {
   const { nodes = 3, seed = 1 } = options;
   if (!Number.isInteger(nodes) || nodes < 1 || nodes > MAX_NODES)
     throw new RangeError(`nodes must be an integer from 1 to ${MAX_NODES}; got ${nodes}`);
   if (!Number.isSafeInteger(seed) || seed < 0)
     throw new RangeError(`seed must be an integer from 0 to 2^53-1; got ${seed}`);
-  const cluster = new Cluster(nodes, seed);
+  const cluster = new Cluster(nodes, seed, format);
   await cluster.begin();
   return cluster;
 }
@@ -94,7 +103,7 @@ class Cluster implements TestCluster {
   #dropping: Promise<void> = Promise.resolve();
   #closing: Promise<void> | null = null;
 
-  constructor(nodes: number, seed: number) {
+  constructor(nodes: number, seed: number, newestFormat: number) {
     this.#seed = seed;
     this.#driver = new LoopDriver(
       this.#loop,
@@ -107,6 +116,7 @@ class Cluster implements TestCluster {
       network: this.#network,
       seed,
       names,
+      newestFormat,
       onFatal: (message: string) => {
         throw new Error(message);
       },
@@ -116,7 +126,11 @@ class Cluster implements TestCluster {
 
   async begin(): Promise<void> {
     for (const node of this.#nodes) node.start();
-    await this.#advanceUntil("no leader was elected", () => this.#isWell());
+    // Only the first leader chooses the log format, and a test may drop that leader immediately.
+    await this.#advanceUntil(
+      "no leader was elected",
+      () => this.#isWell() && this.#nodes.every(node => node.hasNewestFormat),
+    );
     this.#beganMs = this.#loop.monotonicMs();
   }
 

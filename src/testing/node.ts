@@ -16,6 +16,7 @@ import type { LogFailure, ReplicatedLog } from "../log/port/index.js";
 import type { Coordinator } from "../replica/coordinator/index.js";
 import { createReplica, type Replica } from "../replica/index.js";
 import { nodeBytes, nodeChecksum } from "../server/ports/index.js";
+import { ENTRY_FORMAT } from "../state/index.js";
 import { MemoryDisk } from "./memory-disk.js";
 import type { MemoryNetwork } from "./memory-network.js";
 import { Process } from "./process.js";
@@ -43,6 +44,8 @@ export interface NodeEnvironment {
   readonly seed: number;
   /** The names of all members, including this node. */
   readonly names: readonly string[];
+  /** See `ReplicaOptions`. */
+  readonly newestFormat?: number;
   /** Called if the node cannot continue. None of the test cluster's faults should cause this. */
   onFatal(message: string): void;
 }
@@ -85,6 +88,12 @@ export class TestNode {
     return this.#instance?.replica.coordinator.status().state === "ready";
   }
 
+  /** Whether the node has applied an entry in its newest log format. */
+  get hasNewestFormat(): boolean {
+    const { newestFormat = ENTRY_FORMAT } = this.#environment;
+    return this.#instance?.replica.internals.machine.entryFormat === newestFormat;
+  }
+
   /** The last applied log index. */
   get appliedIndex(): number {
     return this.#instance?.log.status().appliedIndex ?? 0;
@@ -92,7 +101,7 @@ export class TestNode {
 
   /** `forceNewCluster` is the first entry of a cluster that this node continues alone. */
   start(forceNewCluster: Uint8Array | null = null): void {
-    const { loop, network } = this.#environment;
+    const { loop, network, newestFormat = ENTRY_FORMAT } = this.#environment;
     this.#starts += 1;
     const process = new Process(loop);
     const log = this.#makeLog(process, forceNewCluster);
@@ -104,6 +113,7 @@ export class TestNode {
       secrets: quickSecrets(this.#random(`${this.#starts}/secrets`)),
       endOfTurn: process,
       version: "testing",
+      newestFormat,
       onFatal: failure => this.#failed(process, failure),
       limits: { snapshotAfterBytes: SNAPSHOT_AFTER_BYTES },
     });

@@ -358,6 +358,8 @@ export const EXAMPLES: { readonly [Name in OperationName]: Examples } = {
     [{ standby: true }, { member: "n4", peerUrls: [] }],
   ],
   "cluster.transfer": [[{}, { to: "n4" }], [{ to: "" }]],
+  "cluster.upgradeStatus": [[{}], [{ a: 1 }]],
+  "cluster.finalizeUpgrade": [[{}], [{ a: 1 }]],
   "auth.status": [[{}], [{ a: 1 }]],
   "auth.whoami": [[{}], [{ a: 1 }]],
   "auth.login": [[{ user: "ana", password: "p" }], [{ user: "ana" }]],

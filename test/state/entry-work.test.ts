@@ -72,7 +72,7 @@ test("the leader gives commands that read many keys entries of their own", () =>
     );
   const builder = new EntryBuilder(bytes);
   const hasRoomFor = (command: Command) => builder.hasRoomFor(builder.headOf(encoded(command)));
-  builder.begin(1, 1);
+  builder.begin(1, 1, driver.format);
   expect(hasRoomFor(newest)).toBe(true);
   builder.add(encoded(newest));
   expect(hasRoomFor(newest)).toBe(false);

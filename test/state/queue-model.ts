@@ -10,6 +10,8 @@ export interface ModelItem {
   keyUntilMs: number;
   place: number;
   rank: number;
+  /** The position among the retries of groups, or 0. */
+  retryRank: number;
   attempt: number;
   token: number;
   lease: string;
@@ -27,6 +29,9 @@ export class QueueModel {
   /** The queue itself has number 1. */
   counter = 0;
   nowMs = 0;
+  /** Whether the log has the format in which the retries of groups take turns. */
+  alternates = true;
+  #tookRetry = false;
   items: ModelItem[] = [];
   /** Dedupe keys of items that are done or were claimed, and how long each remains in use. */
   keys: { key: string; id: number; untilMs: number }[] = [];
@@ -52,6 +57,7 @@ export class QueueModel {
       }
       item.dueMs = 0;
       if (item.place === 0) item.place = ++this.counter;
+      else this.#retry(item);
       this.#offer();
     }
     this.keys = this.keys.filter(
@@ -71,6 +77,7 @@ export class QueueModel {
       keyUntilMs: this.nowMs + keyMs,
       place: delayMs > 0 ? 0 : id,
       rank: 0,
+      retryRank: 0,
       attempt: 0,
       token: 0,
       lease: "",
@@ -90,8 +97,15 @@ export class QueueModel {
       .sort((a, b) => a.rank - b.rank);
     const claimed = this.items.filter(({ token }) => token > 0).length;
     const room = maxClaimed === 0 ? ready.length : Math.max(0, maxClaimed - claimed);
-    const taken = paused ? [] : ready.slice(0, Math.min(limit, room));
-    return taken.map(item => {
+    const retries = ready
+      .filter(one => one.retryRank > 0)
+      .sort((a, b) => a.retryRank - b.retryRank);
+    const others = ready.filter(one => one.retryRank === 0);
+    return Array.from({ length: paused ? 0 : Math.min(limit, room, ready.length) }, () => {
+      const [first, second] = this.#tookRetry ? [others, retries] : [retries, others];
+      const item = (first.shift() ?? second.shift())!;
+      this.#tookRetry = item.retryRank > 0;
+      item.retryRank = 0;
       item.token = ++this.counter;
       item.lease = lease;
       item.attempt++;
@@ -187,8 +201,13 @@ export class QueueModel {
       const backoffMs = Math.min(retryMs * 2 ** (item.attempt - 1), retryMaxMs);
       const pauseMs = delayMs ?? (isReturned ? 0 : backoffMs);
       if (pauseMs > 0) item.dueMs = this.nowMs + pauseMs;
+      else this.#retry(item);
     }
     this.#offer();
+  }
+
+  #retry(item: ModelItem): void {
+    if (this.alternates && item.group !== "") item.retryRank = ++this.counter;
   }
 
   /** The first item of each group becomes ready, and stays so. */

@@ -2,8 +2,9 @@
 import { parseSync } from "vite";
 import { describe, expect, test } from "vitest";
 import { formatsOf, UNRELEASED } from "../../scripts/release/history.js";
+import { RELEASES } from "../../scripts/test/peer-releases.js";
 import { FIRST_ENTRY_FORMAT } from "../../src/state/command/number.js";
-import { BASE_ENTRY_FORMAT, ENTRY_FORMAT, SINCE } from "../../src/state/index.js";
+import { BASE_ENTRY_FORMAT, ENTRY_FORMAT, FORMAT_RELEASES, SINCE } from "../../src/state/index.js";
 import { filesLike, read } from "./repository.js";
 import { type SyntaxNode, visit } from "./syntax.js";
 
@@ -118,10 +119,22 @@ describe("the table of rules", () => {
 
   test("decides which formats the program writes, so only a rule opens a format", () => {
     const newest = Math.max(...Object.values(SINCE));
-    expect([BASE_ENTRY_FORMAT, ENTRY_FORMAT], "see src/state/command/number.ts").toEqual([
-      newest - 1,
-      newest,
-    ]);
+    expect(ENTRY_FORMAT, "see src/state/command/number.ts").toBe(newest);
+  });
+
+  test("never opens a format after 8 unasked, which would end a rollback", () => {
+    expect(BASE_ENTRY_FORMAT).toBe(8);
+  });
+
+  test("agrees with what operators are told about each format", () => {
+    const [{ version } = {}] = RELEASES;
+    expect(FORMAT_RELEASES.map(({ format, release }) => ({ format, release }))).toEqual(
+      FORMATS.filter(({ format }) => format >= BASE_ENTRY_FORMAT).map(({ format, release }) => ({
+        format,
+        release: release === UNRELEASED ? version : release,
+      })),
+    );
+    expect(FORMAT_RELEASES.slice(1).filter(({ enables }) => enables.length === 0)).toEqual([]);
   });
 
   // A release that skipped a format could not share a cluster with the release before it.

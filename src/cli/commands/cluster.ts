@@ -110,6 +110,13 @@ function indirect(all: readonly MemberStatus[]): string {
   return `\n${printable(line)}; the state was read through another member`;
 }
 
+function pendingUpgrade(all: readonly MemberStatus[]): string {
+  const isPending = all.some(
+    ({ status }) => !(status instanceof HoldfastError) && status?.isUpgradePending === true,
+  );
+  return isPending ? "\nthe upgrade is not finalized yet; see holdfast upgrade status" : "";
+}
+
 const STATE = 2;
 /** The maximum number of findings to fetch. The most severe findings come first. */
 const MAX_FINDINGS = 100;
@@ -181,7 +188,7 @@ function status(): Command {
         return colour === null ? cell : painted(cell, colour);
       };
       const loss = all.some(serves) ? "" : await describeLoss(client);
-      const notes = waits(all) + indirect(all) + left + loss;
+      const notes = waits(all) + indirect(all) + pendingUpgrade(all) + left + loss;
       print(table(head, all.map(row), { isWhole: true, paint }) + notes);
     }
     return all.some(serves) ? EXIT.done : EXIT.unreachable;

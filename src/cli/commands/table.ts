@@ -80,6 +80,11 @@ export const COMMAND_MODULES: readonly CommandModule[] = [
     load: async () => (await import("./member.js")).memberCommands,
   },
   {
+    names: ["upgrade"],
+    group: CLUSTER,
+    load: async () => [(await import("./upgrade.js")).upgradeCommand],
+  },
+  {
     names: ["backup", "config"],
     group: CLUSTER,
     load: async () => {

@@ -1,5 +1,5 @@
 /** `job run` starts a run now, repeats one scheduled time, or backfills a range of times. */
-import { createInterface } from "node:readline";
+
 import { type Command, Option } from "commander";
 import { HoldfastError } from "holdfast-client";
 import {
@@ -9,6 +9,7 @@ import {
   REMOVED_LINE_ADVICE,
   type WireResultOf,
 } from "holdfast-protocol";
+import { isConfirmed } from "../confirmation.js";
 import {
   type CommonOptions,
   type Context,
@@ -117,15 +118,6 @@ async function repeat(context: Context, job: string, at: WrittenTime): Promise<n
   report(context, job, { slot, ...result }, text);
   warnOfNoWorker(context, status);
   return EXIT.done;
-}
-
-/** Asks on the terminal. The end of the input and Ctrl-C mean no. */
-function isConfirmed(question: string): Promise<boolean> {
-  const lines = createInterface({ input: process.stdin, output: process.stderr });
-  return new Promise<boolean>(resolve => {
-    lines.once("close", () => resolve(false)).once("SIGINT", () => resolve(false));
-    lines.question(`${question} [y/N] `, answer => resolve(/^y(es)?$/i.test(answer.trim())));
-  }).finally(() => lines.close());
 }
 
 function describeOmitted({ say }: Context, preview: WireResultOf<"job.preview">): void {

@@ -4,6 +4,7 @@ import type { ErrorCode } from "../errors.js";
 import * as access from "./access.js";
 import * as cluster from "./cluster.js";
 import { addMemberRule, spanRule, updateMemberRule } from "./rules.js";
+import * as upgrade from "./upgrade.js";
 
 const CHANGED = ["CHANGE_PENDING", "OUTCOME_UNKNOWN"] as const satisfies readonly ErrorCode[];
 const REDUCED = ["WOULD_LOSE_QUORUM", "LAST_VOTER"] as const satisfies readonly ErrorCode[];
@@ -58,6 +59,20 @@ export const ADMIN_OPERATIONS = {
     params: cluster.ClusterTransferParams,
     result: cluster.ClusterTransferResult,
     errors: ["NO_SUCH_MEMBER", "NOT_A_VOTER", "NOT_TAKEN_OVER", "OUTCOME_UNKNOWN"],
+  },
+  "cluster.upgradeStatus": {
+    description:
+      "Returns the members' releases, the log format, and the oldest release to which the cluster can return.",
+    params: upgrade.UpgradeStatusParams,
+    result: upgrade.UpgradeStatusResult,
+    errors: [],
+  },
+  "cluster.finalizeUpgrade": {
+    description:
+      "Changes to the newest log format if all members support it, which ends the possibility of a rollback.",
+    params: upgrade.FinalizeUpgradeParams,
+    result: upgrade.FinalizeUpgradeResult,
+    errors: ["MEMBERS_NOT_UPGRADED", "OUTCOME_UNKNOWN"],
   },
   "auth.status": {
     description:

@@ -62,6 +62,12 @@ export const ClusterStatusResult = record({
   ]),
   waitingFor: Type.Optional(Type.String({ "x-holdfast": "text" })),
   members: Type.Array(Member),
+  isUpgradePending: Type.Optional(
+    Type.Boolean({
+      description:
+        "True if this node supports a newer log format than the cluster uses. Always absent in the status of another `member`.",
+    }),
+  ),
 });
 export const ClusterMembersParams = record({});
 export const ClusterMembersResult = record({ members: Type.Array(Member) });

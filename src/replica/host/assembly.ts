@@ -5,9 +5,15 @@
  */
 
 import { Writer } from "../../base/codec.js";
-import type { NodeId, Term } from "../../base/ids.js";
+import type { NodeId } from "../../base/ids.js";
 import type { LogFailure, ReplicatedLog } from "../../log/port/index.js";
-import { claimableItems, EntryBuilder, isRestoredLease, StateMachine } from "../../state/index.js";
+import {
+  claimableItems,
+  ENTRY_FORMAT,
+  EntryBuilder,
+  isRestoredLease,
+  StateMachine,
+} from "../../state/index.js";
 import { BackupTimes } from "../diagnosis/backups/backup-times.js";
 import { Diagnosis } from "../diagnosis/diagnosis.js";
 import { Audit } from "../features/access/audit.js";
@@ -34,6 +40,7 @@ import { STATUS } from "../features/members/member-status.js";
 import { MembershipService } from "../features/members/membership-service.js";
 import { statusView } from "../features/members/operations.js";
 import { PreferredLeader } from "../features/members/preferred-leader.js";
+import { serveFormatOpening } from "../features/members/upgrade.js";
 import { countersOf } from "../features/monitoring/counters.js";
 import { FirstLinks } from "../features/monitoring/first-links.js";
 import { HealthChecks } from "../features/monitoring/health-checks.js";
@@ -139,17 +146,15 @@ function assembleCore(options: ReplicaOptions, life: Life, scheduler: FlushSched
   const compared = (): void => leader.jobs.wake();
   const appliedWallMs = (): number => core.machine.wallTimeMs;
   const wall = new TrustedClock({ log, rpc, time, self, appliedWallMs, warn, compared });
-  const entryFormat = new EntryFormat({
-    log,
-    rpc,
-    self,
-    applied: () => core.machine.entryFormat,
-    appendTime: term => batcher.appendTime(term),
-  });
+  const forFormats = { log, rpc, self, nowMs: () => time.nowMs() };
+  const formats: EntryFormat = new EntryFormat(
+    { ...forFormats, machine: () => core.machine, batcher: () => batcher },
+    options.newestFormat ?? ENTRY_FORMAT,
+  );
   const stamp = {
     clusterTimeMs: () => clusterTime.stampMs(),
     wallMs: () => wall.nowMs(),
-    format: (term: Term) => entryFormat.of(term),
+    format: () => formats.next,
   };
   const breaks = new UnappliedBreaks(clusterTime);
   const batcher = new EntryBatcher(log, new EntryBuilder(bytes), stamp, limits, breaks);
@@ -163,7 +168,7 @@ function assembleCore(options: ReplicaOptions, life: Life, scheduler: FlushSched
   const forLeases = { log, clock, rpc, core: (): ReplicaCore => core };
   const clocks = { time, clusterTime, wall };
   const forLeader = { ...forLeases, ...shared, ...clocks };
-  const leader = new LeaderDuties({ ...forLeader, ungatedLog, entryFormat, warn });
+  const leader = new LeaderDuties({ ...forLeader, ungatedLog, formats, warn });
   const toLeader = { rpc, limits, time, scheduler, gate, local: localLeases(log, forLeases.core) };
   const parts = {
     boot,
@@ -176,6 +181,7 @@ function assembleCore(options: ReplicaOptions, life: Life, scheduler: FlushSched
     ...clocks,
     outbox: new Outbox(scheduler, time),
     gate,
+    formats,
     proposals,
     reads: new Reads(log, limits, time, scheduler, awaitsJump),
     keepAlives: new LeaseRpc(new KeepAliveRoute(forLeases.core, scheduler), toLeader),
@@ -196,6 +202,7 @@ function assembleCore(options: ReplicaOptions, life: Life, scheduler: FlushSched
   };
   const core: ReplicaCore = new ReplicaCore(parts, core => lateParts(core, options, scheduler));
   rpc.serve(STATUS, (_request, respond) => respond(statusView(core, statusOf(core))));
+  serveFormatOpening(core);
   return { core, clock, batcher, forwardingServer, leader };
 }
 

@@ -25,6 +25,8 @@ export interface ReplicaOptions {
   readonly onAudit?: AuditSink;
   /** The program's version, for `cluster.status`; default "unknown". */
   readonly version?: string;
+  /** The newest log format that this node offers. Tests lower it to stand in for an older release. */
+  readonly newestFormat?: number;
   /**
    * Called at most once, when the replica or its log cannot continue. The process must then log the
    * reason and exit.

@@ -53,10 +53,11 @@ import type { TrustedClock } from "./clock/trusted-clock.js";
 import type { Gate } from "./gate/gate.js";
 import type { ReplicaLimits } from "./limits.js";
 import { UNKNOWN } from "./permissions/caller.js";
+import type { EntryFormat } from "./proposals/entry-format.js";
 import type { Proposer } from "./proposals/proposal.js";
 import type { Proposals } from "./proposals/proposals.js";
 import type { Reads } from "./reads/reads.js";
-import { notReadyFor, notUpgraded, notUpgradedFor, unavailable } from "./results/failure.js";
+import { notFinalized, unavailable } from "./results/failure.js";
 import { failureOf } from "./results/refusals.js";
 import type { PeerRpc } from "./rpc/peer-rpc.js";
 
@@ -80,6 +81,7 @@ class EarlyParts {
   readonly wall!: TrustedClock;
   readonly outbox!: Outbox;
   readonly gate!: Gate;
+  readonly formats!: EntryFormat;
   readonly proposals!: Proposals;
   readonly reads!: Reads;
   readonly keepAlives!: LeaseRpc;
@@ -196,7 +198,7 @@ export class ReplicaCore extends LateParts {
   ): Failure | null {
     const { proposals, boot, scratch, time } = this;
     const newer = newerOption(command, this.machine.entryFormat);
-    if (newer !== null) return this.notYet(newer, newer === command.kind);
+    if (newer !== null) return this.#notYet(newer);
     const { caller = UNKNOWN } = proposer;
     if (this.machine.access.mode === "report") this.#report(command, caller);
     const number = proposals.nextNumber;
@@ -221,16 +223,13 @@ export class ReplicaCore extends LateParts {
 
   /**
    * Returns the failure for a request that needs a newer entry format. While no leader is known,
-   * the failure is `UNAVAILABLE`, because this node may not have learned yet which format all
-   * members support. The failure is also retryable for a short time after the first such command,
-   * because the members of a new cluster need a moment to agree on the format.
+   * this node may not have learned the cluster's format yet. The failure is also retryable for a
+   * short time after the first such command, because a new cluster needs a moment to choose it.
    */
-  notYet(newer: string, isWholeOperation: boolean): Failure {
+  #notYet(newer: string): Failure {
     if (this.log.leadership().leader === null) return unavailable(newer, null);
-    if (this.log.members().length === 1) return notReadyFor(newer);
     this.#formatAwaitedUntilMs ??= this.time.nowMs() + FORMAT_AGREEMENT_MS;
-    const mayBeNew = this.time.nowMs() < this.#formatAwaitedUntilMs;
-    return isWholeOperation || mayBeNew ? notUpgradedFor(newer) : notUpgraded(newer);
+    return notFinalized(newer, this.time.nowMs() < this.#formatAwaitedUntilMs);
   }
 
   /** Logs the command if enforced access control would deny the command. */

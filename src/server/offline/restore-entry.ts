@@ -3,7 +3,12 @@
  * changes. See `src/state/system/restore.ts`.
  */
 import { Writer } from "../../base/codec.js";
-import { type CommandOf, EntryBuilder, encodeCommand } from "../../state/index.js";
+import {
+  BASE_ENTRY_FORMAT,
+  type CommandOf,
+  EntryBuilder,
+  encodeCommand,
+} from "../../state/index.js";
 import { nodeBytes } from "../ports/index.js";
 
 /**
@@ -26,6 +31,11 @@ export interface RestoreEntryOptions {
   readonly isForced?: boolean;
   /** The time at which the state was copied. All members must use the same value. */
   readonly wallMs?: number;
+  /**
+   * The lowest log format of the restored cluster. A state in a newer format keeps its format, so
+   * the default neither ends nor reopens a rollback.
+   */
+  readonly format?: number;
 }
 
 export function restoreEntry({
@@ -35,10 +45,11 @@ export function restoreEntry({
   keepsLeases = false,
   isForced = false,
   wallMs = Date.now(),
+  format = BASE_ENTRY_FORMAT,
 }: RestoreEntryOptions): Uint8Array {
   const builder = new EntryBuilder(nodeBytes);
   // The entry does not advance the cluster time, which keeps its value from the restored state.
-  builder.begin(0, wallMs);
+  builder.begin(0, wallMs, format);
   const command: CommandOf<"system.restore"> = {
     kind: "system.restore",
     quietMs: quietMs ?? QUIET_MS,

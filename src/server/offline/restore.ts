@@ -109,6 +109,8 @@ export async function restore(
     keepsLeases,
     isForced: header.isLocal === true,
     wallMs: header.wallMs,
+    // A migration starts a new cluster, which has no earlier release to return to.
+    ...(isFromEtcd ? { format: ENTRY_FORMAT } : {}),
   });
   const stop = machine.apply(machine.appliedIndex + 1, entry, SILENT);
   if (stop !== null) throw new Error(stop.message);
@@ -179,12 +181,16 @@ function warnOfMistakes(
 /**
  * Adds everything that determines the restored state to the cluster token, from which the cluster
  * ID is derived. Members that were restored to different states thus get different cluster IDs and
- * cannot form a cluster. That includes members that were restored by different releases.
+ * cannot form a cluster. That includes members that were restored to different log formats.
  */
-function tokenWith(token: string, { crc32, sizeBytes }: Backup, options: RestoreOptions): string {
+function tokenWith(
+  token: string,
+  { crc32, sizeBytes, machine }: Backup,
+  options: RestoreOptions,
+): string {
   const { quietMs, keepsSequences, holdsSequences } = options;
   const choices = [quietMs, keepsSequences, holdsSequences];
-  return JSON.stringify([token, crc32, sizeBytes, ...choices, ENTRY_FORMAT]);
+  return JSON.stringify([token, crc32, sizeBytes, ...choices, machine.entryFormat]);
 }
 
 /**

@@ -88,7 +88,7 @@ export class EntryBuilder {
    * Starts a new entry. Both times are in whole milliseconds. All members must be able to read
    * `format`.
    */
-  begin(clusterTimeMs: number, wallTimeMs: number, format: number = ENTRY_FORMAT): void {
+  begin(clusterTimeMs: number, wallTimeMs: number, format: number): void {
     this.#commands = 0;
     this.#work = 0;
     this.#format = format;

@@ -8,14 +8,13 @@
  * The newest entry format that this program reads, which is the format of the newest rule in
  * `formats.ts`. The program's version has no influence on it.
  */
-export const ENTRY_FORMAT = 8;
+export const ENTRY_FORMAT = 9;
 
 /**
- * The format before the newest, which every member must be able to read. A node must stop when it
- * encounters a format that it cannot read, so a leader writes this format until all members have
- * reported support for the newest format.
+ * The format that every member must be able to read, and to which an older log advances unasked.
+ * The value must never rise, because every later format waits for an administrator's request.
  */
-export const BASE_ENTRY_FORMAT = 7;
+export const BASE_ENTRY_FORMAT = 8;
 
 /**
  * The format that a new state has until its first entry is applied. The value is the format of the

@@ -115,7 +115,7 @@ export function estimateWork(state: ReadonlyState, command: Command): number {
  * Returns the name of the command or parameter that is not supported in entries of `format`.
  * Returns null if the format supports the whole command.
  *
- * An unsupported command is not proposed until every member can read the newer format. If the
+ * An unsupported command is not proposed until the log uses the newer format. If the
  * command were written in an entry of the older format, all nodes would reject it without a useful
  * message. Every member can read `BASE_ENTRY_FORMAT`, even before any entry has been applied.
  */

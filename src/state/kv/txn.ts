@@ -6,7 +6,7 @@
 
 import { assert } from "../../base/assert.js";
 import { overBudget } from "../apply-context.js";
-import { ENTRY_FORMAT } from "../command/number.js";
+import { BASE_ENTRY_FORMAT } from "../command/number.js";
 import {
   type CommandResult,
   type Refusal,
@@ -87,10 +87,10 @@ function readsOnly({ success, failure }: Txn): boolean {
   return success.every(reads) && failure.every(reads);
 }
 
-/** Evaluates a read-only transaction between log entries, by the rules of the newest format. */
+/** Evaluates a read-only transaction between log entries, by the rules of the next entry. */
 export function readTxn(state: ReplicatedState, command: TxnCommand): TxnResult | Refusal {
   assert(readsOnly(command), "a transaction that writes needs a log entry");
-  state.applying.begin(ENTRY_FORMAT, SILENT);
+  state.applying.begin(Math.max(state.entryFormat, BASE_ENTRY_FORMAT), SILENT);
   const result = runToEnd(txnSteps(state, command));
   state.applying.end();
   assert(result.kind === "txn" || result.kind === "refused", "a transaction has one result");

@@ -15,6 +15,7 @@
 import { SINCE } from "../formats.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { itemKey, type QueueItem, stateOf } from "./item.js";
+import { offerRetry } from "./retry.js";
 
 // These limits affect the results of commands, so they are part of the log entry format.
 /**
@@ -79,8 +80,7 @@ export function tryNext(state: ReplicatedState, over: QueueItem): void {
     workQueues.put(queue, item, { ...item, isHeld: false, dueMs: backoffEndMs });
     return;
   }
-  workQueues.put(queue, item, { ...item, isHeld: false, dueMs: 0, sinceMs });
-  queue.ready.putBack(item.id, item.rank);
+  offerRetry(state, queue, item, { ...item, isHeld: false, dueMs: 0, sinceMs });
   if (queue.claimable > 0 && !isQuiet) applying.out.itemsClaimable(queue.name);
 }
 
@@ -105,10 +105,15 @@ function holdBehind(
   if (before === undefined || item === undefined || before === item) return;
   const { applying, workQueues, clusterTimeMs } = state;
   const queue = workQueues.ofItem(item);
-  if (stateOf(item) === "ready") queue.ready.remove(item.id, item.rank);
+  if (stateOf(item) === "ready") queue.withdraw(item);
   // Before format 5, an item lost its backoff when it began to wait for a predecessor.
   const backoffEndMs =
     applying.format >= SINCE.isolatedBackoff ? Math.max(item.dueMs, clusterTimeMs) : clusterTimeMs;
-  workQueues.put(queue, item, { ...item, isHeld: true, dueMs: backoffEndMs + HELD_MS });
+  workQueues.put(queue, item, {
+    ...item,
+    retryRank: 0,
+    isHeld: true,
+    dueMs: backoffEndMs + HELD_MS,
+  });
   workQueues.put(workQueues.ofItem(before), before, { ...before, next: keyOf(item) });
 }

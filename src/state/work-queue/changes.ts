@@ -10,6 +10,7 @@ import type { AttemptEnd, ClaimEnd, ItemOutcome } from "../output.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { type Ended, tryApart, tryNext, waitingFor } from "./apart.js";
 import { isInGroup, type QueueItem, stateOf } from "./item.js";
+import { offerRetry } from "./retry.js";
 import { backoffMs } from "./settings.js";
 import { errorWithinRoom } from "./share.js";
 import type { WorkQueue } from "./work-queue.js";
@@ -128,24 +129,31 @@ export function fail(
     return dead;
   }
   const waitMs = delayMs ?? (isReturned ? 0 : backoffMs(settings, attempt));
-  const waiting = waitMs === 0 ? free : { ...free, dueMs: nowMs + waitMs };
-  workQueues.put(queue, item, waiting);
+  const waiting =
+    waitMs === 0 ? offerRetry(state, queue, item, free) : { ...free, dueMs: nowMs + waitMs };
+  if (waitMs > 0) workQueues.put(queue, item, waiting);
   if (!isReturned) {
     reportBacklog(state, queue, 0, "failed");
     reportAttempt(state, queue, item, "failed", given);
   }
-  if (waitMs === 0) queue.ready.putBack(item.id, item.rank);
   return waiting;
 }
 
 /**
  * Ends an item's delay, which is either the delay or time that was requested in its push, or a
- * retry backoff.
+ * retry backoff. A retry that an operator has requeued keeps its rank, and so goes first.
  */
-export function endDelay(state: ReplicatedState, queue: WorkQueue, item: QueueItem): void {
+export function endDelay(
+  state: ReplicatedState,
+  queue: WorkQueue,
+  item: QueueItem,
+  why: "due" | "requeued",
+): void {
   const { workQueues, clusterTimeMs: sinceMs } = state;
   if (item.place === 0) {
     enter(state, queue, item, { ...item, dueMs: 0, atMs: 0, sinceMs, place: workQueues.next() });
+  } else if (why === "due") {
+    offerRetry(state, queue, item, { ...item, dueMs: 0, sinceMs });
   } else {
     workQueues.put(queue, item, { ...item, dueMs: 0, sinceMs });
     queue.ready.putBack(item.id, item.rank);
@@ -168,7 +176,7 @@ export function remove(
     recordClaim(state, queue.name, item.sinceMs);
     queue.lastWorkedMs = state.clusterTimeMs;
   }
-  if (stateOf(item) === "ready") queue.ready.remove(item.id, item.rank);
+  if (stateOf(item) === "ready") queue.withdraw(item);
   workQueues.put(queue, item, null);
   if (!item.dead) reportBacklog(state, queue, -1, why === "done" ? why : null);
   reportAttempt(state, queue, item, why);

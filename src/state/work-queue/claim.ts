@@ -1,5 +1,5 @@
 /**
- * Applies `queue.claim`, which claims items in order of their `rank`. The claim uses either an
+ * Applies `queue.claim`, which claims items in the order of `WorkQueue.nextId`. The claim uses an
  * existing lease or a private lease.
  */
 
@@ -85,16 +85,15 @@ function take(state: ReplicatedState, queue: WorkQueue, lease: string, maxItems:
   const { maxRunMs } = queue.settings;
   const budget = new ByteBudget(limits.maxRangeBytes);
   for (let count = 0; count < maxItems; count++) {
-    const id = queue.ready.take();
+    const id = queue.nextId;
     const item = id === undefined ? undefined : workQueues.item(queue, id);
-    if (item === undefined) return count;
-    if (!budget.take(itemBytes(item))) {
-      queue.ready.putBack(item.id, item.rank);
-      return count;
-    }
+    if (item === undefined || !budget.take(itemBytes(item))) return count;
+    queue.takeNext();
+    workQueues.setTookRetry(queue, item.retryRank > 0);
     recordWait(state, queue.name, item.sinceMs);
     workQueues.put(queue, item, {
       ...item,
+      retryRank: 0,
       token: workQueues.next(),
       lease,
       attempt: item.attempt + 1,

@@ -48,7 +48,7 @@ export function fireDueItems(state: ReplicatedState): void {
       fail(state, queue, item, LOST);
       endClaimLease(state, item.lease);
     } else {
-      endDelay(state, queue, item);
+      endDelay(state, queue, item, "due");
     }
   }
   state.applying.spend(changes * WORK.change);
@@ -70,7 +70,7 @@ export function fireTimedItems(state: ReplicatedState): void {
     assert(item !== undefined, "only an existing item waits for a time");
     const queue = workQueues.ofItem(item);
     touched.add(queue);
-    endDelay(state, queue, item);
+    endDelay(state, queue, item, "due");
   }
   state.applying.spend(changes * WORK.change);
   for (const queue of touched) announce(state, queue);

@@ -33,6 +33,11 @@ export interface QueueItem {
    * until the item first becomes claimable.
    */
   readonly rank: number;
+  /**
+   * The item's position among the retries of groups, which replaces its rank until it is claimed.
+   * The value is 0 unless the item is waiting there.
+   */
+  readonly retryRank: number;
   /** The number of times the item was claimed, not counting returned claims. */
   readonly attempt: number;
   /** The token of the current claim, or 0 if the item is not claimed. */

@@ -318,6 +318,7 @@ function newItem({ clusterTimeMs, wallTimeMs }: ReplicatedState, item: PushedIte
     pushedMs: clusterTimeMs,
     place: 0,
     rank: 0,
+    retryRank: 0,
     attempt: 0,
     token: 0,
     lease: "",

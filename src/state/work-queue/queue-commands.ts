@@ -243,7 +243,7 @@ export function applyQueueRequeue(
   for (const item of items) {
     const queue = workQueues.ofItem(item);
     if (!item.dead) {
-      endDelay(state, queue, item);
+      endDelay(state, queue, item, "requeued");
       continue;
     }
     const alive = {

@@ -100,7 +100,7 @@ export function deadItemsOf(
 }
 
 function readySinceMs({ workQueues }: ReadonlyState, queue: WorkQueue): number | null {
-  const id = queue.ready.next;
+  const id = queue.nextId;
   return id === undefined ? null : (workQueues.item(queue, id)?.sinceMs ?? null);
 }
 
@@ -245,7 +245,7 @@ export function nextLastAttempt(
   const { due, items } = workQueues;
   const soon = due.nextDeadline() <= untilMs ? items.get(due.nextId() ?? "") : undefined;
   const retry = soon?.queue === queue.number && awaitsRetry(soon) ? soon : undefined;
-  const item = [workQueues.item(queue, queue.ready.next ?? 0), retry].find(
+  const item = [workQueues.item(queue, queue.nextId ?? 0), retry].find(
     one => one !== undefined && one.attempt + 1 >= queue.settings.maxAttempts,
   );
   if (item === undefined) return null;

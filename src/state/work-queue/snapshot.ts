@@ -35,6 +35,7 @@ function writeWorkQueue(into: Writer, record: QueueRecord, format: number): void
     into.count(rateLimit ?? 0);
     if (rateLimit !== undefined) rateRecord.write(into, { ...record, rateWindowMs });
   }
+  if (format >= SINCE.alternatingRetries) into.boolean(record.tookRetry);
   const paused = pause !== null ? "explained" : settings.paused ? "plain" : "none";
   pauseKind.write(into, { paused });
   if (pause !== null) pauseRecord.write(into, pause);
@@ -52,10 +53,11 @@ function readWorkQueue(from: Reader, format: number, read: ReadField): QueueReco
   const rate = rateLimit === 0 ? null : read(rateRecord, from);
   if (rate !== null) Object.assign(settings, { rateLimit, rateWindowMs: rate.rateWindowMs });
   const { recentClaims, rateFreedMs } = rate ?? NO_RATE;
+  const tookRetry = format >= SINCE.alternatingRetries && from.boolean("tookRetry");
   const { paused } = read(pauseKind, from);
   settings.paused = paused !== "none";
   const pause = paused === "explained" ? read(pauseRecord, from) : null;
-  return { name, number, settings, recentClaims, rateFreedMs, pause };
+  return { name, number, settings, recentClaims, rateFreedMs, tookRetry, pause };
 }
 
 function writeQueueItem(into: Writer, item: QueueItem, format: number): void {
@@ -68,6 +70,7 @@ function writeQueueItem(into: Writer, item: QueueItem, format: number): void {
   into.count(item.pushedMs);
   into.count(item.place);
   into.count(item.rank);
+  if (format >= SINCE.alternatingRetries) into.count(item.retryRank);
   into.count(item.attempt);
   into.count(item.token);
   into.string(item.lease);
@@ -100,6 +103,7 @@ function readQueueItem(from: Reader, format: number, read: ReadField): QueueItem
     pushedMs: from.count("pushedMs"),
     place: from.count("place"),
     rank: from.count("rank"),
+    retryRank: format < SINCE.alternatingRetries ? 0 : from.count("retryRank"),
     attempt: from.count("attempt"),
     token: from.count("token"),
     lease: readText(from, "lease"),

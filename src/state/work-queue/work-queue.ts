@@ -7,7 +7,7 @@ import { assert } from "../../base/assert.js";
 import { DeadlineHeap } from "../../base/deadline-heap.js";
 import { count, type Of, struct } from "../command/field.js";
 import { storedText } from "../snapshot/fields.js";
-import type { ItemState } from "./item.js";
+import type { ItemState, QueueItem } from "./item.js";
 import { capacityOf, type Rated } from "./rate.js";
 import type { QueueSettings } from "./settings.js";
 
@@ -19,6 +19,8 @@ export interface QueueRecord extends Rated {
   readonly pause: QueuePause | null;
   /** The cluster time at which the rate limit last allowed claims again, or 0. Informational. */
   readonly rateFreedMs: number;
+  /** Whether the last claim took the retry of a group, so that another item is next. */
+  readonly tookRetry: boolean;
 }
 
 /**
@@ -201,6 +203,11 @@ export class ReadyItems {
 export class WorkQueue {
   record: QueueRecord;
   readonly ready = new ReadyItems();
+  /**
+   * The claimable retries of groups, by `retryRank`. They alternate with `ready`, so neither
+   * throttled groups nor a backlog can starve the other side.
+   */
+  readonly retries = new ReadyItems();
   /** The ids of each group's unfinished items, in order of `place`. */
   readonly groups = new Map<string, IdQueue>();
   readonly counts: Record<ItemState, number> = {
@@ -237,6 +244,27 @@ export class WorkQueue {
   }
   get pause(): QueuePause | null {
     return this.record.pause;
+  }
+
+  /** The id of the item that is claimed next. */
+  get nextId(): number | undefined {
+    return this.#nextLine.next;
+  }
+
+  /** Removes `nextId` from the claimable items. */
+  takeNext(): void {
+    this.#nextLine.take();
+  }
+
+  get #nextLine(): ReadyItems {
+    if (this.retries.next === undefined) return this.ready;
+    return this.record.tookRetry && this.ready.next !== undefined ? this.ready : this.retries;
+  }
+
+  /** Removes an item that is ready from the claimable items. */
+  withdraw({ id, rank, retryRank }: QueueItem): void {
+    if (retryRank > 0) this.retries.remove(id, retryRank);
+    else this.ready.remove(id, rank);
   }
 
   /** The number of items that are not dead. */

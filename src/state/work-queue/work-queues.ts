@@ -118,7 +118,8 @@ export class WorkQueues {
     const found = this.#byName.get(name);
     if (found !== undefined) return found;
     const number = this.next();
-    return this.add({ name, number, settings: DEFAULT_SETTINGS, pause: null, ...NO_RATE });
+    const unused = { pause: null, tookRetry: false, ...NO_RATE };
+    return this.add({ name, number, settings: DEFAULT_SETTINGS, ...unused });
   }
 
   add(record: QueueRecord): WorkQueue {
@@ -148,6 +149,10 @@ export class WorkQueues {
     const { record } = queue;
     const rateFreedMs = capacityOf(record) === 0 ? nowMs : record.rateFreedMs;
     this.#replace(queue, { ...record, recentClaims, rateFreedMs });
+  }
+
+  setTookRetry(queue: WorkQueue, tookRetry: boolean): void {
+    if (tookRetry !== queue.record.tookRetry) this.#replace(queue, { ...queue.record, tookRetry });
   }
 
   #replace(queue: WorkQueue, record: QueueRecord): void {

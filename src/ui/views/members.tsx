@@ -37,7 +37,7 @@ export function MembersView() {
       </Shown>
       <div class="card">
         <Shown of={status}>
-          {({ members, leader, nodeId, version, clusterId }) => (
+          {({ members, leader, nodeId, version, clusterId, isUpgradePending }) => (
             <>
               <table>
                 <thead>
@@ -73,6 +73,12 @@ export function MembersView() {
                   ))}
                 </tbody>
               </table>
+              {isUpgradePending === true && (
+                <p>
+                  The upgrade is not finalized yet, so it can be rolled back. See{" "}
+                  <code>holdfast upgrade status</code>.
+                </p>
+              )}
               <p class="soft">
                 Cluster <code>{clusterId}</code>, version {version}.{" "}
                 <a href="ui/licenses">Third-party licences</a>

@@ -1,98 +1,140 @@
-/** A rolling upgrade: which entry format the leader writes, and from when on. */
-import { expect, test } from "vitest";
-import { RPC } from "../../../src/replica/kernel/rpc/wire.js";
+/** Which entry format the leader writes while no administrator asks for another. */
+import { afterEach, describe, expect, test, vi } from "vitest";
+import { COMMAND_CODEC } from "../../../src/state/command/table.js";
 import { BASE_ENTRY_FORMAT, ENTRY_FORMAT } from "../../../src/state/index.js";
 import { Cluster } from "../cluster.js";
+import {
+  loaded,
+  RestoredCluster,
+  restoredFrom,
+  saved,
+} from "../features/recovery/restored-cluster.js";
+import { MixedCluster } from "../mixed-cluster.js";
+import { writeFormat } from "../older-format.js";
 
-/** The formats of all entries of the replica so far. */
-const formats = ({ logs }: Cluster): (number | undefined)[] =>
-  logs.committed.filter(({ payload }) => payload.length > 0).map(({ payload }) => payload[0]);
+afterEach(() => void vi.restoreAllMocks());
 
-/** Nodes that have not said that they read the newest format: an older release, or not started. */
-function mixed(released: Set<number>): Cluster {
-  const s = new Cluster(3);
-  s.logs.askFate = (_from, to, question) =>
-    question[1] === RPC.entryFormat && released.has(to.id) ? "lose" : "deliver";
-  return s;
-}
+describe("a new cluster", () => {
+  test.each([1, 3])("of %i uses the newest format", nodes => {
+    expect(new MixedCluster([], nodes).put()).toEqual([ENTRY_FORMAT]);
+  });
 
-const put = (s: Cluster, node = 1): unknown =>
-  s.result(s.client(node).call("kv.put", { key: "k", value: "v" }));
+  test("waits for it only until its last member has started", () => {
+    const s = new MixedCluster([]);
+    s.down.add(3);
+    expect(s.put()).toEqual([BASE_ENTRY_FORMAT]);
+    s.down.clear();
+    s.loop.advance(300);
+    expect(s.formats).toEqual([BASE_ENTRY_FORMAT, ENTRY_FORMAT]);
+  });
 
-test("a new format is written only after the last node was upgraded", () => {
-  const released = new Set([2, 3]);
-  const s = mixed(released);
-  put(s);
-  s.loop.advance(10_000);
-  put(s, 3);
-  expect(new Set(formats(s))).toEqual(new Set([BASE_ENTRY_FORMAT]));
+  test("with an older member keeps the base format after that member's upgrade", () => {
+    const s = new MixedCluster([2]);
+    s.down.add(3);
+    s.put();
+    s.old.clear();
+    s.down.clear();
+    expect(s.put()).toEqual([BASE_ENTRY_FORMAT]);
+  });
 
-  released.delete(2);
-  s.loop.advance(10_000);
-  put(s, 2);
-  expect(new Set(formats(s))).toEqual(new Set([BASE_ENTRY_FORMAT]));
+  test("is no longer new for a later term of its first leader", () => {
+    const s = new MixedCluster([]);
+    s.down.add(3);
+    s.put();
+    s.logs.elect(s.log(2));
+    s.logs.elect(s.log(1));
+    s.down.clear();
+    expect(s.put()).toEqual([BASE_ENTRY_FORMAT]);
+  });
 
-  released.delete(3);
-  s.loop.runUntil(() => formats(s).at(-1) === ENTRY_FORMAT, 10_000);
-  put(s);
-  expect(formats(s).at(-1)).toBe(ENTRY_FORMAT);
+  test("keeps the newest format under later leaders, which do not ask again", () => {
+    const s = new MixedCluster([]);
+    s.put();
+    s.down.add(1);
+    s.logs.elect(s.log(2));
+    expect(s.put(2)).toEqual([ENTRY_FORMAT]);
+  });
 });
 
-test("a new cluster waits for it only until its last member has started", () => {
-  const starting = new Set([3]);
-  const s = mixed(starting);
-  s.loop.advance(500);
-  put(s);
-  expect(formats(s).at(-1)).toBe(BASE_ENTRY_FORMAT);
-  starting.clear();
-  s.loop.advance(300);
-  expect(formats(s).at(-1)).toBe(ENTRY_FORMAT);
+describe("an existing cluster", () => {
+  test("keeps its format through leader changes and snapshots", () => {
+    const s = MixedCluster.upgraded();
+    s.log(3).lagging = true;
+    s.put();
+    s.log(1).host.snapshotWanted();
+    s.loop.runUntil(() => s.log(1).snapshots.at(-1)?.done === true, 10_000);
+    s.log(3).jump(s.log(1));
+    for (const node of [3, 2, 1]) {
+      s.logs.elect(s.log(node));
+      expect(s.put(node)).toEqual([BASE_ENTRY_FORMAT]);
+    }
+  });
+
+  test("lets its leader sleep on the base format", () => {
+    const s = MixedCluster.upgraded();
+    s.loop.advance(60_000);
+    expect(s.log(1).host.idleUntilMs?.()).toBeGreaterThan(s.loop.monotonicMs());
+  });
+
+  test.each([2, 7])("advances from format %i to the base format, and no further", format => {
+    const upgrade = writeFormat(format);
+    const s = new MixedCluster([]);
+    s.put();
+    upgrade();
+    s.logs.elect(s.log(2));
+    s.loop.advance(10_000);
+    expect(s.formats).toEqual([format, BASE_ENTRY_FORMAT]);
+  });
+
+  test.each([
+    [7, BASE_ENTRY_FORMAT],
+    [BASE_ENTRY_FORMAT, BASE_ENTRY_FORMAT],
+    [ENTRY_FORMAT, ENTRY_FORMAT],
+  ])("that is restored from a backup in format %i uses format %i", (before, after) => {
+    const upgrade = writeFormat(before);
+    const s = new MixedCluster([]);
+    s.put();
+    upgrade();
+    const state = restoredFrom(saved(s.machines[0]!.snapshot(), s.loop.wallMs()));
+    expect(loaded(state).entryFormat).toBe(after);
+    const restored = new RestoredCluster(state, s.loop.wallMs(), [0, 0, 0]).elect();
+    restored.loop.advance(10_000);
+    restored.result(restored.call("kv.put", { key: "k", value: "" }));
+    expect(restored.machines[0]?.entryFormat).toBe(after);
+  });
 });
 
-test("a leader that follows an upgraded one does not need to ask again", () => {
-  const released = new Set<number>();
-  const s = mixed(released);
-  s.loop.runUntil(() => formats(s).at(-1) === ENTRY_FORMAT, 10_000);
-  s.logs.isolate(s.log(1));
-  for (const node of [1, 2, 3]) released.add(node);
-  s.logs.elect(s.log(2));
-  s.loop.settle();
-  put(s, 2);
-  expect(formats(s).at(-1)).toBe(ENTRY_FORMAT);
-});
-
-test("a new leader of a mixed cluster continues with the old format", () => {
-  const released = new Set([3]);
-  const s = mixed(released);
-  s.loop.advance(10_000);
-  s.logs.elect(s.log(2));
-  s.loop.advance(10_000);
-  put(s, 2);
-  expect(new Set(formats(s))).toEqual(new Set([BASE_ENTRY_FORMAT]));
-});
-
-test("members of the previous release get no newer entries, and need none for its operations", () => {
-  const s = mixed(new Set([3]));
-  const { revision } = s.result(s.client().call("kv.put", { key: "k", value: "old" }));
-  put(s);
-  const success = [{ range: { key: "k", revision } }, { put: { key: "seen", value: "" } }];
-  const [read] = s.result(s.client(2).call("kv.txn", { success })).results;
-  expect(read).toMatchObject({ range: { records: [{ value: "old" }] } });
-  const commands = s.commandsCommitted().flat().length;
-  s.result(s.client().call("kv.put", { key: "t", value: "", ttlMs: 5_000 }));
-  expect(s.commandsCommitted().flat()).toHaveLength(commands + 1);
-  expect(new Set(formats(s))).toEqual(new Set([BASE_ENTRY_FORMAT]));
+test("a request that needs a newer format fails without effect, and names the remedy", () => {
+  const s = MixedCluster.upgraded();
+  vi.spyOn(COMMAND_CODEC, "newer").mockImplementation(({ kind }) =>
+    kind === "kv.put" ? "prev" : null,
+  );
+  const ask = () => s.client(2).call("kv.put", { key: "k", value: "new", prev: true });
+  const entries = s.logs.committed.length;
+  const first = ask();
+  s.loop.advance(3_000);
+  const later = ask();
+  s.code(later);
+  const message = expect.stringMatching(/^prev needs a newer .* holdfast upgrade finalize$/);
+  expect([first.outcome, later.outcome]).toMatchObject([
+    { failure: { code: "UNAVAILABLE", message } },
+    { failure: { code: "INVALID_PARAMETER", message } },
+  ]);
+  expect(s.logs.committed).toHaveLength(entries);
+  s.result(s.client(2).call("cluster.finalizeUpgrade", {}));
+  expect(s.code(ask())).toBe("ok");
 });
 
 test("a member that is still catching up accepts the previous release's operations in full", () => {
   const s = new Cluster(3);
   s.log(3).lagging = true;
-  s.loop.runUntil(() => formats(s).at(-1) === ENTRY_FORMAT, 10_000);
+  s.loop.runUntil(() => s.machines[0]?.entryFormat === ENTRY_FORMAT, 10_000);
   const client = s.client(3);
   const define = client.call("job.define", { job: "report", everyMs: 60_000 });
   const pause = client.call("queue.configure", { name: "mails", paused: true, why: "a move" });
+  const drop = client.call("queue.dropkeys", { name: "mails" });
   s.log(3).lagging = false;
-  expect([s.code(define), s.code(pause)]).toEqual(["ok", "ok"]);
+  expect([s.code(define), s.code(pause), s.code(drop)]).toEqual(["ok", "ok", "ok"]);
   const queue = s.result(client.call("queue.inspect", { name: "mails" }));
   expect(queue.pause).toMatchObject({ why: "a move" });
 });

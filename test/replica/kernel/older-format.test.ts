@@ -1,34 +1,19 @@
 /** A cluster that does not write the newest entry format yet. */
-import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { EntryFormat } from "../../../src/replica/kernel/proposals/entry-format.js";
+import { beforeEach, describe, expect, test } from "vitest";
 import { Cluster } from "../cluster.js";
 import { JobWorld } from "../job-world.js";
-
-afterEach(() => void vi.restoreAllMocks());
+import { writeFormat } from "../older-format.js";
 
 const job = "report";
 
-test("a cluster that still writes the older format says so, unless it is a new single node", () => {
-  const messageOf = (nodes: number): string => {
-    const s = new Cluster(nodes);
-    const asked = s.client().call("queue.dropkeys", { name: "q" });
-    expect(s.code(asked)).toBe("UNAVAILABLE");
-    return asked.outcome?.ok === false ? asked.outcome.failure.message : "";
-  };
-  expect(messageOf(3)).toContain(
-    "queue.dropKeys requires all members of the cluster to run this version",
-  );
-  expect(messageOf(1)).not.toContain("other nodes");
-});
-
 test("a job from format 5 keeps its missed times repeatable when a setting changes", () => {
-  const format = vi.spyOn(EntryFormat.prototype, "of").mockReturnValue(5);
+  const upgrade = writeFormat(5);
   const s = new Cluster(3);
   const settings = { job, everyMs: 10_000, lateMs: 1_000 };
   const times = () => s.result(s.client().call("job.preview", { job, fromMs: 0 })).times;
   s.loop.advance(1_000);
   s.result(s.client().call("job.define", settings));
-  format.mockRestore();
+  upgrade();
   s.loop.advance(35_000);
   const before = times();
   expect(before.length).toBeGreaterThan(1);
@@ -37,7 +22,7 @@ test("a job from format 5 keeps its missed times repeatable when a setting chang
 });
 
 test("sequence keys and item labels work before the log uses format 8", () => {
-  vi.spyOn(EntryFormat.prototype, "of").mockReturnValue(7);
+  writeFormat(7);
   const s = new Cluster(3);
   const [draw, push] = [
     { name: "s", key: "k" },
@@ -49,7 +34,7 @@ test("sequence keys and item labels work before the log uses format 8", () => {
 
 // If a whole cluster restarts from 0.5.0, a node has this format until it applies a new entry.
 describe("while the log has format 6", () => {
-  beforeEach(() => void vi.spyOn(EntryFormat.prototype, "of").mockReturnValue(6));
+  beforeEach(() => void writeFormat(6));
 
   test("an aborted acquire releases its lock", () => {
     const s = new Cluster(3);

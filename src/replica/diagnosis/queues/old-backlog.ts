@@ -85,9 +85,7 @@ function retryAdvice({ failed, withError, returned }: Retries, isSlow: boolean):
       "Find out why the workers return items, for example because a service throttles them.",
     );
   if (returned > 0 && isSlow)
-    advice.push(
-      "Returned items go before newer items, so use a longer delay if they keep the workers busy.",
-    );
+    advice.push("If returned items keep the workers busy, use a longer delay.");
   return advice;
 }
 

@@ -16,6 +16,7 @@ import { statusOf } from "../monitoring/status.js";
 import { askMember, type StatusView } from "./member-status.js";
 import { noSuchMember } from "./refusals.js";
 import { type Addition, type MemberReply, type MemberRequest, viewOf } from "./request.js";
+import { finalizeUpgrade, upgradeStatus } from "./upgrade.js";
 
 const membersOf = ({ log, bytes }: ReplicaCore) =>
   log.members().map(member => viewOf(member, bytes));
@@ -60,6 +61,7 @@ export function statusView(core: ReplicaCore, now: CoordinatorStatus): StatusVie
     state: now.state,
     ...(now.waitingFor === undefined ? {} : { waitingFor: bytes.utf8Encode(now.waitingFor) }),
     members: membersOf(core),
+    ...(core.formats.isPending ? { isUpgradePending: true } : {}),
   };
 }
 
@@ -83,12 +85,10 @@ type Refusable = Pick<PendingCall<"cluster.add">, "core" | "context" | "fail"> &
   readonly operation: string;
 };
 
-/** A member that runs 0.6.0 or older would exit at a configuration that contains a standby. */
+/** Release 0.6.0 cannot read a standby. An older log advances moments after a leader has started. */
 function standbyFailure({ core }: Refusable, wanted: MemberRequest): Failure | null {
   const isStandby = wanted.kind === "standby" || (wanted.kind === "add" && wanted.standby === true);
-  return isStandby && core.machine.entryFormat < SINCE.standbys
-    ? core.notYet("standby", false)
-    : null;
+  return isStandby && core.machine.entryFormat < SINCE.standbys ? starting() : null;
 }
 
 function request(
@@ -156,4 +156,6 @@ export const CLUSTER_OPERATIONS: Operations<"cluster"> = {
   "cluster.remove": needing(admin, remove),
   "cluster.transfer": needing(admin, transfer),
   "cluster.update": needing(admin, update),
+  "cluster.upgradeStatus": needing(anyUser, upgradeStatus),
+  "cluster.finalizeUpgrade": needing(admin, finalizeUpgrade),
 };

@@ -53,6 +53,8 @@ export function countersOf(counted: Counted): Readonly<Record<string, number>> {
     disk_damaged_files_total: core.log.status().diskTrouble?.damagedFiles ?? 0,
     copies_aborted_total: core.copies.aborted,
     backup_last_success_timestamp_seconds: lastBackupMs / 1_000,
+    log_format: core.formats.applied,
+    upgrade_pending: Number(core.formats.isPending),
     compared_index: states.comparedIndex(nodeId),
     state_differs: Number(states.isSuspect(nodeId)),
     passwords_right_total: passwords.accepted,

@@ -1,6 +1,6 @@
 /**
  * The duties of the serving leader, which times leases, advances cluster time, answers keep-alives,
- * expires leases, makes runs of jobs due, assigns partitions and switches to the newest log entry
+ * expires leases, makes runs of jobs due, assigns partitions and chooses the log entry
  * format. turns.ts drives these duties.
  */
 
@@ -70,7 +70,7 @@ export interface LeaderDutiesParts {
   readonly scheduler: FlushScheduler;
   readonly batcher: EntryBatcher;
   readonly breaks: UnappliedBreaks;
-  readonly entryFormat: EntryFormat;
+  readonly formats: EntryFormat;
   readonly rpc: PeerRpc;
   readonly self: () => NodeId;
   readonly warn: (message: string) => void;
@@ -147,6 +147,7 @@ export class LeaderDuties {
       this.#parts.breaks.end();
       this.jobs.end();
       this.planner.end();
+      this.#parts.formats.end();
     }
     if (!serving || this.#servingTerm !== null) return false;
     this.#servingTerm = term;
@@ -155,14 +156,15 @@ export class LeaderDuties {
     this.leaseClock.begin(term, core().machine.state.leases);
     this.jobs.begin(term);
     this.planner.begin(term);
+    this.#parts.formats.begin(term);
     return true;
   }
 
   /** The earliest monotonic time at which a tick has work to do. */
   get nextDueMs(): number {
     if (this.#servingTerm === null) return Number.POSITIVE_INFINITY;
-    const { clusterTime, core, entryFormat, time, wall } = this.#parts;
-    if (!this.keepAlives.isIdle || !entryFormat.isNewest) return 0;
+    const { clusterTime, core, formats, time, wall } = this.#parts;
+    if (!this.keepAlives.isIdle || !formats.isIdle) return 0;
     const { machine } = core();
     if (machine.awaitsJump) return 0;
     const wallMs = wall.nowMs();
@@ -198,7 +200,7 @@ export class LeaderDuties {
     }
     this.planner.tick();
     this.#bringTime();
-    this.#parts.entryFormat.tick(this.#servingTerm);
+    this.#parts.formats.tick();
   }
 
   /**

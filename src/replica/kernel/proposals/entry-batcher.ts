@@ -37,8 +37,8 @@ export interface BatchSource {
 export interface EntryClock {
   clusterTimeMs(): number;
   wallMs(): number;
-  /** The format in which entries of this term are written. */
-  format(term: Term): number;
+  /** The format of the next entry. */
+  format(): number;
 }
 
 /** An appended entry that is not committed yet. */
@@ -178,6 +178,17 @@ export class EntryBatcher {
     this.#refusal = null;
   }
 
+  /** Appends an empty entry in `format`, after the current entry. Returns false if it is rejected. */
+  appendInFormat(term: Term, format: number): boolean {
+    this.#open(term, undefined, format);
+    // The rejection of earlier commands must last until their flush.
+    if (this.#term === null) return false;
+    this.#append();
+    const isAppended = this.#refusal === null;
+    this.#refusal = null;
+    return isAppended;
+  }
+
   #waitsForCompany(): boolean {
     return (
       this.#commands > 0 &&
@@ -193,13 +204,13 @@ export class EntryBatcher {
     if (this.#term !== null && this.#commands > 0) this.#append();
   }
 
-  #open(term: Term, wallMs?: number): void {
+  #open(term: Term, wallMs?: number, format?: number): void {
     if (this.#term !== null) this.#append();
     if (this.#refusal !== null) return;
     this.#term = term;
     this.#stampMs = this.#clock.clusterTimeMs();
     this.#wallMs = wallMs ?? this.#clock.wallMs();
-    this.#builder.begin(this.#stampMs, this.#wallMs, this.#clock.format(term));
+    this.#builder.begin(this.#stampMs, this.#wallMs, format ?? this.#clock.format());
   }
 
   /**

@@ -1,19 +1,19 @@
 /**
- * Chooses the format in which the leader writes log entries. A node must exit if it encounters a
- * format that it cannot read, so the leader writes a new format only after every member has
- * reported support for that format.
+ * Chooses the format in which the leader writes log entries. A node exits at an entry that it
+ * cannot read, so the first entry of a format ends the rollback to the releases before that format.
  *
- * For example, n1 and n2 are upgraded while n3 still runs a release with the previous format. n3
- * reports that format, so the leader keeps using it and asks again until n3 is upgraded. Once an
- * entry in the new format is applied, the format is in the state, and later leaders need not ask.
+ * The leader therefore keeps the log's format. It opens a newer format only in a new cluster or at
+ * an administrator's request, and only if all members have just reported that they read it. Once an
+ * entry in that format is applied, the format is in the state, and later leaders continue with it.
  * See docs/internals/adr/0011-versions-of-the-log-entry-format.md.
  */
 import type { NodeId, Term } from "../../../base/ids.js";
-import type { ReplicatedLog } from "../../../log/port/index.js";
-import { BASE_ENTRY_FORMAT, ENTRY_FORMAT } from "../../../state/index.js";
+import type { LogMember, ReplicatedLog } from "../../../log/port/index.js";
+import { BASE_ENTRY_FORMAT, type StateMachine } from "../../../state/index.js";
 import type { Method } from "../rpc/method.js";
 import type { PeerRpc } from "../rpc/peer-rpc.js";
 import { RPC } from "../rpc/wire.js";
+import type { EntryBatcher } from "./entry-batcher.js";
 
 export const READS_FORMAT: Method<"newest", number> = {
   code: RPC.entryFormat,
@@ -24,75 +24,147 @@ export const READS_FORMAT: Method<"newest", number> = {
   readReply: from => from.count("entry format"),
 };
 
-/**
- * The interval at which the leader asks the members, until all of them support the newest format.
- * The interval is shorter at the beginning of a term, because the last member of a new cluster may
- * start a moment later.
- */
-const ASK_EVERY_TICKS = 100;
-const ASK_SOON_TICKS = 10;
+/** The interval at which the first leader of a new cluster asks, until all members have started. */
+const ASK_EVERY_TICKS = 10;
+/** A member could have restarted with an older release since a reply that is older than this. */
+const MAX_REPLY_AGE_MS = 1_000;
+
+/** The newest format of each member. A member that did not reply is missing. */
+type Replies = ReadonlyMap<NodeId, number>;
 
 export interface EntryFormatPorts {
   readonly log: Pick<ReplicatedLog, "members">;
   readonly rpc: PeerRpc;
   readonly self: () => NodeId;
-  /** The format of the newest entry applied here. */
-  readonly applied: () => number;
-  /** Appends an entry, which records the format in the log. */
-  readonly appendTime: (term: Term) => void;
+  readonly nowMs: () => number;
+  readonly machine: () => Pick<StateMachine, "entryFormat" | "awaitsJump" | "wallTimeMs">;
+  readonly batcher: () => Pick<EntryBatcher, "appendTime" | "appendInFormat">;
 }
 
 export class EntryFormat {
+  /** The newest format that this node reads. */
+  readonly newest: number;
   readonly #ports: EntryFormatPorts;
-  /** The term in which all members have reported that they read the newest format. */
-  #agreedIn: Term | null = null;
-  #askedIn: Term | null = null;
+  /** The term in which this node is the serving leader, or null if it is not. */
+  #term: Term | null = null;
+  /** The format that this leader has appended in its term, and perhaps not applied yet, or 0. */
+  #opened = 0;
+  /**
+   * True while this leader chooses the format of a new cluster. A later leader cannot know whether
+   * the cluster has meanwhile run an older release, so the choice ends with the term.
+   */
+  #isChoosing = false;
   #ticks = 0;
 
-  constructor(ports: EntryFormatPorts) {
+  constructor(ports: EntryFormatPorts, newest: number) {
+    this.newest = newest;
     this.#ports = ports;
-    ports.rpc.serve(READS_FORMAT, (_, respond) => respond(ENTRY_FORMAT));
+    ports.rpc.serve(READS_FORMAT, (_, respond) => respond(newest));
   }
 
-  /** The format of the next entry in this term. */
-  of(term: Term): number {
-    if (this.#agreedIn === term) return ENTRY_FORMAT;
-    return Math.max(this.#ports.applied(), BASE_ENTRY_FORMAT);
+  /** The format of the leader's next entry. */
+  get next(): number {
+    return Math.max(this.applied, this.#opened);
   }
 
-  /** True once the log uses the newest format that this node knows. */
-  get isNewest(): boolean {
-    return this.#ports.applied() >= ENTRY_FORMAT;
+  /** The format that the cluster uses, as far as this node has applied the log. */
+  get applied(): number {
+    return Math.max(this.#ports.machine().entryFormat, BASE_ENTRY_FORMAT);
   }
 
-  /** `term` is the term in which this node is the serving leader, or null if it is not. */
-  tick(term: Term | null): void {
-    if (term === null || this.isNewest) return;
-    if (this.#agreedIn === term) {
-      this.#ports.appendTime(term);
-      return;
-    }
-    if (this.#askedIn !== term) this.#ticks = 0;
-    this.#askedIn = term;
-    const every = this.#ticks < ASK_EVERY_TICKS ? ASK_SOON_TICKS : ASK_EVERY_TICKS;
-    if (this.#ticks++ % every === 0) this.#request(term);
+  /** Whether the upgrade has yet to be finalized. A node that has no state yet does not know. */
+  get isPending(): boolean {
+    return !this.#isLogEmpty && this.applied < this.newest;
+  }
+
+  /** Whether a tick has nothing to do. */
+  get isIdle(): boolean {
+    return !this.#isChoosing && this.#ports.machine().entryFormat >= BASE_ENTRY_FORMAT;
+  }
+
+  /** An empty state has the format of the first release, but that release's entries carry a time. */
+  get #isLogEmpty(): boolean {
+    const { entryFormat, wallTimeMs } = this.#ports.machine();
+    return entryFormat < BASE_ENTRY_FORMAT && wallTimeMs === 0;
+  }
+
+  /** Called when this node becomes the serving leader, which has applied all earlier entries. */
+  begin(term: Term): void {
+    this.#term = term;
+    this.#ticks = 0;
+    this.#isChoosing = this.#isLogEmpty;
+  }
+
+  end(): void {
+    this.#term = null;
+    this.#opened = 0;
+    this.#isChoosing = false;
+  }
+
+  tick(): void {
+    const term = this.#term;
+    if (term === null || this.isIdle) return;
+    // An older log advances to the base format with its next entry.
+    if (!this.#isChoosing) this.#ports.batcher().appendTime(term);
+    else if (this.#ticks++ % ASK_EVERY_TICKS === 0) this.#choose(term);
+  }
+
+  #choose(term: Term): void {
+    this.#ask(replies => {
+      if (this.#term !== term || !this.#isChoosing) return;
+      const format = Math.min(this.newest, ...replies.values());
+      // A member with an older release decides the matter, even if other members have not started.
+      if (format <= BASE_ENTRY_FORMAT) this.#isChoosing = false;
+      else if (this.#without(format, replies).length === 0 && this.#append(format))
+        this.#isChoosing = false;
+    });
   }
 
   /**
-   * Asks all members at once. Replies from earlier rounds are ignored, because a member may have
-   * restarted with a different version since then.
+   * Appends an entry in `format` if all members confirm that they read it. Calls `done` once, with
+   * the members that have not confirmed, or with null if this node cannot append the entry now.
+   * Nothing is remembered after a failure, because a member may then be rolled back.
    */
-  #request(term: Term): void {
-    const { log, rpc, self } = this.#ports;
-    const others = log.members().filter(({ id }) => id !== self());
-    let missing = others.length;
-    if (missing === 0) this.#agreedIn = term;
-    for (const { id } of others) {
-      rpc.call(id, READS_FORMAT, "newest", format => {
-        if (format === null || format < ENTRY_FORMAT) return;
-        missing--;
-        if (missing === 0 && this.#askedIn === term) this.#agreedIn = term;
-      });
+  open(format: number, done: (missing: readonly LogMember[] | null) => void): void {
+    const term = this.#term;
+    if (term !== null && this.next >= format) {
+      done([]);
+      return;
     }
+    this.#ask(replies => {
+      const missing = this.#without(format, replies);
+      if (term === null || this.#term !== term) done(null);
+      else done(missing.length > 0 || this.#append(format) ? missing : null);
+    });
+  }
+
+  /** Uses the current members, because a member may have been added while the others replied. */
+  #without(format: number, replies: Replies): LogMember[] {
+    return this.#ports.log.members().filter(({ id }) => (replies.get(id) ?? 0) < format);
+  }
+
+  #append(format: number): boolean {
+    const { batcher, machine } = this.#ports;
+    if (this.next >= format) return true;
+    // The first entry after a restore needs a time that has been checked.
+    if (this.#term === null || machine().awaitsJump) return false;
+    if (!batcher().appendInFormat(this.#term, format)) return false;
+    this.#opened = format;
+    return true;
+  }
+
+  #ask(done: (replies: Replies) => void): void {
+    const { log, nowMs, rpc, self } = this.#ports;
+    const replies = new Map([[self(), this.newest]]);
+    const others = log.members().filter(({ id }) => id !== self());
+    const lateMs = nowMs() + MAX_REPLY_AGE_MS;
+    let awaited = others.length;
+    if (awaited === 0) done(replies);
+    for (const { id } of others)
+      rpc.call(id, READS_FORMAT, "newest", format => {
+        // A late confirmation counts as missing, so the round fails instead of using old replies.
+        if (format !== null && (format < this.newest || nowMs() <= lateMs)) replies.set(id, format);
+        if (--awaited === 0) done(replies);
+      });
   }
 }

@@ -52,33 +52,13 @@ export const tooManyLeases = (limit: number): Failure => ({
   details: { limit },
 });
 
-/**
- * The failure for a parameter that cannot be stored in the log until every member supports the
- * newest entry format.
- */
-export const notUpgraded = (parameter: string): Failure => ({
-  code: "INVALID_PARAMETER",
+/** The failure for an operation or parameter that the log's current format cannot store. */
+export const notFinalized = (parameter: string, isRetryable: boolean): Failure => ({
+  code: isRetryable ? "UNAVAILABLE" : "INVALID_PARAMETER",
   message:
-    `${parameter} requires all members of the cluster to run this version or later; ` +
-    "nothing was done, so upgrade the other nodes first",
+    `${parameter} needs a newer log format than the cluster uses; nothing was done, so upgrade ` +
+    "all members and run holdfast upgrade finalize",
   details: { parameter },
-});
-
-/**
- * Like `notUpgraded`, but for a whole operation. This failure is retryable, because it can also
- * occur in a new cluster, whose members agree on an entry format within moments.
- */
-export const notUpgradedFor = (operation: string): Failure => ({
-  code: "UNAVAILABLE",
-  message:
-    `${operation} requires all members of the cluster to run this version or later; ` +
-    "nothing was done, so retry, or upgrade the other nodes first",
-});
-
-/** A node that is alone switches to the newest entry format moments after it has started. */
-export const notReadyFor = (operation: string): Failure => ({
-  code: "UNAVAILABLE",
-  message: `this node has just started and is not ready for ${operation} yet; nothing was done, so retry`,
 });
 
 export const starting = (): Failure => ({

@@ -30,6 +30,8 @@ export const RPC = {
   enforcedRevision: 80,
   uncheckedKeepAlive: 81,
   enforcementBegan: 82,
+  /** Nodes that run 0.8.0 do not answer the following requests. */
+  openFormat: 90,
 } as const;
 
 const VERSION = 1;

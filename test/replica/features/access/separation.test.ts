@@ -5,8 +5,8 @@
 import { OPERATION_TABLE, type OperationName } from "holdfast-protocol";
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { LeaseRpc } from "../../../../src/replica/features/leases/lease-rpc.js";
-import { EntryFormat } from "../../../../src/replica/kernel/proposals/entry-format.js";
 import { ADMIN_TOKEN, type Client, Cluster } from "../../cluster.js";
+import { writeFormat } from "../../older-format.js";
 
 const TTL_MS = 600_000;
 const SECRET = /secret/i;
@@ -408,7 +408,7 @@ describe("a client ID", () => {
   });
 
   test("is common to all users while the log has the format of release 0.6.0", () => {
-    vi.spyOn(EntryFormat.prototype, "of").mockReturnValue(7);
+    writeFormat(7);
     const s = new World();
     const first = next(s, s.login("a"), as(1));
     expect(next(s, s.login("b"), as(1))).toEqual(first);

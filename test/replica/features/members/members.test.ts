@@ -148,6 +148,7 @@ describe("the status of another member", () => {
   it("is what that member reports", () => {
     const s = new Cluster(3);
     s.result(s.client(LEADER).call("kv.put", { key: "a", value: "1" }));
+    s.loop.advance(100); // The new cluster chooses its log format.
     const own = s.result(s.client(LEADER).call("cluster.status", {}));
     expect(s.result(of(s, own.nodeId))).toEqual(own);
     expect(s.result(of(s, "2")).nodeId).toBe("2");

@@ -1,12 +1,10 @@
 /** How replicas add a standby, and what they report about it. */
 import type { ResultOf } from "holdfast-protocol";
-import { afterEach, describe, expect, test, vi } from "vitest";
+import { describe, expect, test } from "vitest";
 import { logIndex, nodeId } from "../../../../src/base/ids.js";
 import type { MemberChange } from "../../../../src/log/port/index.js";
-import { EntryFormat } from "../../../../src/replica/kernel/proposals/entry-format.js";
 import { Cluster } from "../../cluster.js";
-
-afterEach(() => void vi.restoreAllMocks());
+import { writeFormat } from "../../older-format.js";
 
 const FAR = nodeId(4);
 const ADD = { name: "far", peerUrls: ["http://far:2380"], standby: true };
@@ -62,13 +60,13 @@ describe("a request for a standby", () => {
     ]);
   });
 
-  test("is rejected until every member supports it", () => {
-    vi.spyOn(EntryFormat.prototype, "of").mockReturnValue(7);
+  test("is rejected until the log has a format that supports it", () => {
+    writeFormat(7);
     const { s, asked } = withStandby();
     const client = s.client(2);
     for (const call of [client.call("cluster.add", ADD), client.call("cluster.update", MARK)]) {
       expect(s.code(call)).toBe("UNAVAILABLE");
-      expect(JSON.stringify(call.outcome)).toContain("standby requires all members");
+      expect(JSON.stringify(call.outcome)).toContain("nothing was done, so retry");
     }
     expect(asked).toEqual([]);
   });

@@ -44,6 +44,13 @@ it.each([
     "",
   ],
   ["fails items that no peer completes", during(9, "b.Gb.GB"), ""],
+  [
+    "fails as often as many short-lived peers",
+    [..."cde"]
+      .map(() => "bGbGB".repeat(10))
+      .concat("hijklmnopqrstuvwxyz".replace(/./g, "$&.".repeat(9))),
+    "",
+  ],
   ["completes its own retries", during(9, "bbBGG"), ""],
   ["gets the first attempts, which always fail", during(9, "bGbGbGgB"), ""],
   ["met an outage before its peer began", [...during(5, "b", 200), ...during(4, "bGBB")], ""],

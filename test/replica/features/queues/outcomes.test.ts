@@ -1,7 +1,8 @@
 /** In every situation of `outcomes.tsv`, a queue does as well as under the better of two releases. */
 import { readFileSync } from "node:fs";
-import { expect, test } from "vitest";
-import { begin } from "../../../testing/begin.js";
+import { expect, onTestFinished, test } from "vitest";
+import { BASE_ENTRY_FORMAT, ENTRY_FORMAT } from "../../../../src/state/index.js";
+import { startOnFormat } from "../../../../src/testing/cluster.js";
 import { type Outcome, outcomeOf } from "./outcome-run.js";
 
 const rows = readFileSync(new URL("outcomes.tsv", import.meta.url), "utf8")
@@ -26,10 +27,20 @@ function boundsOf(cause: string, before: Outcome, last: Outcome) {
   };
 }
 
-test.each(rows)(
-  "%s: %s attempts, handlers of %s s, groups: %s, concurrency %s",
-  async (cause, attempts, handlerS, groups, concurrency, before, last, named) => {
-    const outcome = await outcomeOf(await begin({ nodes: 1 }), {
+// The formats differ only in the retries of groups.
+const cells = rows.flatMap(row =>
+  (row[3] === "yes" ? [BASE_ENTRY_FORMAT, ENTRY_FORMAT] : [ENTRY_FORMAT]).map(format => [
+    String(format),
+    ...row,
+  ]),
+);
+
+test.each(cells)(
+  "format %s, %s: %s attempts, handlers of %s s, groups: %s, concurrency %s",
+  async (format, cause, attempts, handlerS, groups, concurrency, before, last, named) => {
+    const t = await startOnFormat(Number(format), { nodes: 1 });
+    onTestFinished(() => t.close());
+    const outcome = await outcomeOf(t, {
       cause,
       attempts: Number(attempts),
       handlerMs: Number(handlerS) * 1000,

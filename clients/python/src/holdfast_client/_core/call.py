@@ -36,6 +36,7 @@ _READS = frozenset(
         "sequence.get",
         "sequence.list",
         "recovery.get",
+        "cluster.upgradeStatus",
         "diagnosis.mutes",
         "diagnosis.expectations",
         "auth.status",

@@ -1,0 +1,141 @@
+/** `upgrade` shows whether an upgrade can still be rolled back, and finalizes it. */
+import type { Command } from "commander";
+import { HoldfastError } from "holdfast-client";
+import type { WireResultOf } from "holdfast-protocol";
+import { isConfirmed } from "../confirmation.js";
+import { type CommonOptions, type Context, type Manner, withContext } from "../context.js";
+import { EXIT } from "../output/exit-codes.js";
+import { table, terminalColumns, textOf } from "../output/table.js";
+import { wrap } from "../output/terminal.js";
+import { action, clusterCommand, familyCommand } from "../program.js";
+
+type Status = WireResultOf<"cluster.upgradeStatus">;
+
+interface FinalizeOptions extends CommonOptions {
+  readonly yes?: boolean;
+}
+
+/** The node needs several seconds to give up on a frozen member, and must have time to name it. */
+const ASKING_MEMBERS_MS = 20_000;
+
+const paragraph = (text: string): string => wrap(text, terminalColumns());
+
+const isReady = ({ members, newestFormat }: Status): boolean =>
+  members.every(member => (member.newestFormat ?? 0) >= newestFormat);
+
+function membersTable({ members, newestFormat }: Status): string {
+  const rows = members.map(({ name, standby, version, newestFormat: own }) => [
+    textOf(name) + (standby === true ? " (standby)" : ""),
+    version ?? "unreachable",
+    own === undefined ? "" : `${own}${own < newestFormat ? " (too old)" : ""}`,
+  ]);
+  return table(["MEMBER", "RELEASE", "NEWEST FORMAT"], rows, { isWhole: true });
+}
+
+function describe(status: Status): string {
+  const { format, newestFormat, isPending, oldestRelease, enables } = status;
+  const parts = [membersTable(status)];
+  if (isPending) {
+    const gains = enables.map(text => paragraph(`- ${text}`));
+    parts.push(
+      paragraph(
+        `The upgrade is not finalized. The cluster uses log format ${format}, and can return to ` +
+          `release ${oldestRelease} or later.`,
+      ),
+      [`Finalizing changes the log format to ${newestFormat}, which enables:`, ...gains].join("\n"),
+    );
+  } else {
+    parts.push(paragraph(`There is nothing to finalize. ${finalText(format, oldestRelease)}`));
+  }
+  return parts.join("\n\n");
+}
+
+const finalText = (format: number, oldestRelease: string): string =>
+  `The cluster uses log format ${format}, which needs release ${oldestRelease} or later.`;
+
+const nextStep = (status: Status): string =>
+  isReady(status)
+    ? "Once you no longer need to roll back, take a backup and run: holdfast upgrade finalize"
+    : "Before you can finalize, every member must be running the new release.";
+
+/** Releases before 0.9.0 do not know the operations, and a rolling upgrade meets such nodes. */
+async function fetchStatus({ client }: Context, { timeout }: CommonOptions): Promise<Status> {
+  try {
+    return await client.call(
+      "cluster.upgradeStatus",
+      {},
+      { timeoutMs: timeout ?? ASKING_MEMBERS_MS },
+    );
+  } catch (error) {
+    if (!(error instanceof HoldfastError) || error.code !== "UNKNOWN_OPERATION") throw error;
+    const { name, version } = await client.cluster.status();
+    const message =
+      `the connected node ${name} runs ${version}, so no upgrade has been finalized; ` +
+      "for details, give --endpoints only a member that runs the new release";
+    throw new HoldfastError({ code: error.code, message, cause: error });
+  }
+}
+
+const INSPECTS: Manner = { inspects: true };
+
+function status(): Command {
+  const description = "Show the members' releases, the log format, and how far you can roll back.";
+  return action<CommonOptions>(clusterCommand("status", description).alias("show"), (_, options) =>
+    withContext(
+      options,
+      async context => {
+        const found = await fetchStatus(context, options);
+        if (context.json) context.printJson(found);
+        else if (!found.isPending) context.print(describe(found));
+        else context.print(`${describe(found)}\n\n${paragraph(nextStep(found))}`);
+        return EXIT.done;
+      },
+      INSPECTS,
+    ),
+  );
+}
+
+const FINALIZE_HELP = `
+Afterwards, older releases can open neither the data directories nor new backups,
+so take a backup first. Every member, including standbys, must be running the
+new release. Repeating the command is harmless.`;
+
+async function confirm(found: Status): Promise<boolean> {
+  if (process.stdin.isTTY !== true) {
+    const message = "there is no terminal to ask for confirmation; add --yes to finalize";
+    throw new HoldfastError({ code: "INVALID_PARAMETER", message });
+  }
+  // The consequences must be visible beside the question, even if standard output is redirected.
+  process.stderr.write(`${describe(found)}\n\n`);
+  return isConfirmed("Finalize the upgrade? It cannot be rolled back afterwards.");
+}
+
+async function runFinalize(context: Context, options: FinalizeOptions): Promise<number> {
+  const { client, json, print, printJson, say } = context;
+  const found = await fetchStatus(context, options);
+  // Even if a member is missing now, it may return before the call, so the question is always asked.
+  if (found.isPending && options.yes !== true && !(await confirm(found))) {
+    say("the upgrade was not finalized");
+    return EXIT.negative;
+  }
+  const timeoutMs = options.timeout ?? ASKING_MEMBERS_MS;
+  const result = await client.call("cluster.finalizeUpgrade", {}, { timeoutMs });
+  const outcome = result.wasPending ? "The upgrade is finalized." : "There is nothing to finalize.";
+  if (json) printJson(result);
+  else print(paragraph(`${outcome} ${finalText(result.format, result.oldestRelease)}`));
+  return EXIT.done;
+}
+
+function finalize(): Command {
+  const description = "Change to the newest log format, which ends the possibility of a rollback.";
+  const command = clusterCommand("finalize", description)
+    .alias("finalise")
+    .option("-y, --yes", "do not ask for confirmation")
+    .addHelpText("after", FINALIZE_HELP);
+  return action<FinalizeOptions>(command, (_, options) =>
+    withContext(options, context => runFinalize(context, options)),
+  );
+}
+
+export const upgradeCommand = (): Command =>
+  familyCommand("upgrade", "Show or finalize an upgrade of the cluster.", [status(), finalize()]);
