@@ -14,9 +14,10 @@ const lastWithFormat = behind =>
   earlier.filter(({ format }) => format + behind === current?.format).slice(0, 1);
 
 /** The last release with this version's log format. The list is empty if the format is new. */
-export const SAME_FORMAT = lastWithFormat(0);
+const SAME_FORMAT = lastWithFormat(0);
 
 /** The last release with the format before. */
 export const PREVIOUS_FORMAT = lastWithFormat(1);
 
+/** A cluster can move from these releases to this version, and return until it is finalized. */
 export const PEER_RELEASES = [...SAME_FORMAT, ...PREVIOUS_FORMAT];

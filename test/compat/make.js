@@ -1,10 +1,11 @@
 /**
  * Records the data directory and the backup of a release. `npm run release` runs it:
  *
- *     node test/compat/make.js PROGRAM NAME [FOLDER]
+ *     node test/compat/make.js PROGRAM NAME [FOLDER [EARLIER]]
  *
  * PROGRAM is the built `dist/cjs/node.cjs` of that release. A node writes some of everything,
  * and its responses are saved too. `opens.test.ts` opens each directory with another version.
+ * EARLIER is the program of a release that creates the cluster, and so chooses its log format.
  */
 import { execFileSync, spawn } from "node:child_process";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -23,9 +24,9 @@ import {
 import { recorderFor, until } from "./recorder.js";
 
 const RELEASES = fileURLToPath(new URL("releases/", import.meta.url));
-const [program, name, releases = RELEASES] = process.argv.slice(2);
+const [program, name, releases = RELEASES, earlier] = process.argv.slice(2);
 if (program === undefined || name === undefined) {
-  console.error("usage: node test/compat/make.js PROGRAM NAME [FOLDER]");
+  console.error("usage: node test/compat/make.js PROGRAM NAME [FOLDER [EARLIER]]");
   process.exit(2);
 }
 
@@ -54,7 +55,7 @@ const flags = [
 ];
 const start = (...more) =>
   spawn(process.execPath, [program, ...flags, ...more], { stdio: "ignore" });
-let node = start(SMALL_SNAPSHOTS);
+let node = spawn(process.execPath, [earlier ?? program, ...flags], { stdio: "ignore" });
 process.once("exit", () => node.kill("SIGKILL"));
 
 function stop(signal) {

@@ -1,6 +1,6 @@
 /**
  * The data of each release opens completely, and its clients continue where they were. So does this
- * version's data in the last release, if that release has the same log format.
+ * version's data in the last release, as long as the upgrade has not been finalized.
  */
 import { execFile, execFileSync } from "node:child_process";
 import { mkdirSync, readdirSync, readFileSync } from "node:fs";
@@ -9,7 +9,7 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { gunzipSync } from "node:zlib";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { SAME_FORMAT } from "../../scripts/test/peer-releases.js";
+import { PEER_RELEASES } from "../../scripts/test/peer-releases.js";
 import { Holdfast } from "../e2e/cli/holdfast.js";
 import { Cluster } from "../e2e/harness/cluster.js";
 import { PROGRAMS } from "../e2e/harness/programs.js";
@@ -52,14 +52,14 @@ const UPGRADES = RECORDED.filter(isWanted).map(release => ({
   }),
 }));
 
-const ROLLBACKS = SAME_FORMAT.map(release => ({
+const ROLLBACKS = PEER_RELEASES.map(release => ({
   title: `${release.version} reads this version`,
   isFirst: false,
   async prepare(directory: string): Promise<Recording> {
     const folder = join(directory, "recording");
     mkdirSync(folder);
-    await promisify(execFile)(process.execPath, [MAKE, PROGRAMS.server, "current", folder]);
     const { server, offline } = await programsOf(release);
+    await promisify(execFile)(process.execPath, [MAKE, PROGRAMS.server, "current", folder, server]);
     return { path: join(folder, "current"), server, backupCommand: [offline, "backup"] };
   },
 }));

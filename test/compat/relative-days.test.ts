@@ -1,12 +1,12 @@
 /** Schedules with `L` and `#` during an upgrade from 0.7.0, and after a rollback. */
 import { expect, onTestFinished, test } from "vitest";
-import { SAME_FORMAT } from "../../scripts/test/peer-releases.js";
+import { RELEASES } from "../../scripts/test/peer-releases.js";
 import { Terminal, typed } from "../e2e/cli/terminal.js";
 import { Cluster, type Node } from "../e2e/harness/cluster.js";
 import { PROGRAMS } from "../e2e/harness/programs.js";
 import { programsOf } from "./released.js";
 
-const WITHOUT_SUPPORT = SAME_FORMAT.filter(({ version }) => version.startsWith("0.7."));
+const WITHOUT_SUPPORT = RELEASES.filter(({ version }) => version === "0.7.0");
 const JOB = "month-end";
 /** Due every second on any date, so that the test can see whether runs become due. */
 const CRON = "* * * 1-31,L * 5#2";

@@ -8,7 +8,8 @@ import { TracedPushes } from "./traced-pushes.js";
 /** Limits the load while the test only waits, for example for a node to start. */
 const SLOW_HOLD_MS = 400;
 
-export async function runClients(cluster: Cluster) {
+/** `run` keeps the keys of these clients apart from those of earlier clients. */
+export async function runClients(cluster: Cluster, run: string) {
   const { endpoints } = cluster;
   const client = connect(endpoints, PATIENT);
   const held = await client.lock("held/throughout").acquire();
@@ -17,7 +18,7 @@ export async function runClients(cluster: Cluster) {
     clients: 3,
     workersPerClient: 2,
     locks: 3,
-    run: "upgrade",
+    run,
   });
   const { heldMs } = workers;
   workers.heldMs = SLOW_HOLD_MS;

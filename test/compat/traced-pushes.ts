@@ -35,6 +35,8 @@ export class TracedPushes {
     expect(await this.#pushing).toBeUndefined();
     const items = [];
     for await (const item of this.#client.queue("traced").items()) items.push(item);
+    // A later producer in the same cluster starts with an empty queue.
+    await this.#client.call("queue.purge", { name: "traced" });
     await this.#client.close();
     expect(items.map(({ text }) => Number(text))).toEqual([...Array(this.#count).keys()]);
     for (const { labels } of items)

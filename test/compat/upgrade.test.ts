@@ -1,11 +1,11 @@
 /** A running cluster moves between a release and this version, node by node and under load. */
 import { readdirSync } from "node:fs";
+import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import type { Release } from "../../scripts/release/history.js";
-import { PREVIOUS_FORMAT, SAME_FORMAT } from "../../scripts/test/peer-releases.js";
-import { BackupDecoder } from "../../src/base/backup-format.js";
-import { nodeBytes, nodeChecksum } from "../../src/server/ports/index.js";
-import { BASE_ENTRY_FORMAT, ENTRY_FORMAT, SnapshotLoader } from "../../src/state/index.js";
+import { PEER_RELEASES, PREVIOUS_FORMAT } from "../../scripts/test/peer-releases.js";
+import { ENTRY_FORMAT } from "../../src/state/index.js";
+import { Holdfast } from "../e2e/cli/holdfast.js";
 import { Cluster, type Node } from "../e2e/harness/cluster.js";
 import { PROGRAMS } from "../e2e/harness/programs.js";
 import { SMALL_SNAPSHOTS, withResponses, writeEverything } from "./everything.js";
@@ -24,7 +24,11 @@ async function startCluster(release: Release) {
   onTestFinished(() => cluster.close());
   for (const node of cluster.nodes) node.start(released);
   await cluster.ready();
-  const { client, ...load } = await runClients(cluster);
+  return { cluster, released };
+}
+
+async function startLoad(cluster: Cluster, run = "upgrade") {
+  const { client, ...load } = await runClients(cluster, run);
   /** Writes until each of the nodes has written a snapshot that it did not have before. */
   async function takeSnapshots(nodes: readonly Node[]) {
     const before = nodes.map(snapshotsOf);
@@ -33,62 +37,77 @@ async function startCluster(release: Release) {
       return nodes.every((node, i) => snapshotsOf(node).some(file => !before[i]!.includes(file)));
     });
   }
-  return { cluster, released, takeSnapshots, ...load };
-}
-
-/** The format of the newest log entry that the node has applied, read from a backup. */
-async function entryFormat(node: Node): Promise<number> {
-  const response = await fetch(`${node.url}/v1/backup`);
-  expect(response.status).toBe(200);
-  const loader = new SnapshotLoader(nodeBytes);
-  const decoder = new BackupDecoder(nodeBytes, nodeChecksum, part => void loader.add(part));
-  decoder.add(new Uint8Array(await response.arrayBuffer()));
-  return loader.finish().entryFormat;
-}
-
-test.each(PREVIOUS_FORMAT)("a rolling upgrade from $version loses nothing", async release => {
-  const { cluster, released, turns, takeSnapshots, stopUnderLoad, stopAndCheck } =
-    await startCluster(release);
-  await turns(20);
-
-  // It leads nodes of the release, and follows one of them after its restart.
-  const first = await cluster.leader();
-  const [second, third] = cluster.others(first);
-  for (const node of [first, second!]) {
-    expect(await stopUnderLoad(node)).toBe(0);
-    await turns(10);
-    await takeSnapshots(cluster.others(node));
-    node.start();
-    await cluster.ready();
-    await turns(20);
-    if (node !== first) continue;
-    // Nodes can go back to the release as long as one member still runs it.
-    expect(await stopUnderLoad(node)).toBe(0);
-    node.start(released);
-    await cluster.ready();
-    await turns(10);
-    expect(await stopUnderLoad(node)).toBe(0);
-    node.start();
-    await cluster.ready();
+  /** Starts with the leader, so that each version leads the other and follows it. */
+  async function rollTo(program: string, beforeEach = async (_node: Node) => {}) {
+    const leader = await cluster.leader();
+    for (const node of [leader, ...cluster.others(leader)]) {
+      await beforeEach(node);
+      expect(await load.stopUnderLoad(node)).toBe(0);
+      await Promise.all([load.turns(10), takeSnapshots(cluster.others(node))]);
+      node.start(program);
+      await cluster.ready();
+      await load.turns(10);
+    }
   }
-  // The last one restarts once more with the old version, together with two upgraded ones.
-  expect(await stopUnderLoad(third!)).toBe(0);
-  await turns(20);
-  await takeSnapshots(cluster.others(third!));
-  third!.start(released);
-  await cluster.ready();
-  await turns(20);
-  // Nothing was written that this one could not read.
-  expect(await entryFormat(first)).toBe(BASE_ENTRY_FORMAT);
-  expect(await stopUnderLoad(third!)).toBe(0);
-  third!.start();
-  await cluster.ready();
-  await turns(20);
-  const isNew = async () => (await entryFormat(first)) === ENTRY_FORMAT;
-  await cluster.until("all members are known to read the newest format", isNew);
+  return { takeSnapshots, rollTo, ...load };
+}
 
+const holdfast = (node: Node, ...args: string[]) =>
+  new Holdfast(args, { endpoints: node.url }).ended;
+
+const formatOf = async (node: Node) =>
+  (await node.post("/v1/cluster/upgradeStatus", {})).body.format;
+
+test.each(PREVIOUS_FORMAT)("only finalizing ends the rollback to $version", async release => {
+  const { cluster, released } = await startCluster(release);
+  const { turns, takeSnapshots, rollTo, stopUnderLoad, stopAndCheck } = await startLoad(cluster);
+  const first = await cluster.leader();
+  await rollTo(PROGRAMS.server, async node => {
+    const { code, err } = await holdfast(first, "upgrade", "finalize", "--yes");
+    expect([code, err]).toEqual([
+      4,
+      expect.stringContaining(`${node.name} runs ${release.version}`),
+    ]);
+  });
+  expect(await formatOf(first)).toBe(release.format);
+
+  const [finalized] = await Promise.all([
+    holdfast(first, "upgrade", "finalize", "--yes"),
+    turns(20),
+  ]);
+  expect(finalized).toMatchObject({ code: 0 });
+  expect(await formatOf(first)).toBe(ENTRY_FORMAT);
+
+  // The release meets the new format first in the log, and then in a snapshot.
+  for (const node of cluster.others(await cluster.leader())) {
+    expect(await stopUnderLoad(node)).toBe(0);
+    const [snapshots, logged] = [snapshotsOf(node), node.log().length];
+    node.start(released);
+    expect(await node.exit).not.toBe(0);
+    expect(node.log().slice(logged)).toMatch(/STATE_FORMAT_TOO_NEW.*newer version/);
+    expect(snapshotsOf(node)).toEqual(expect.arrayContaining(snapshots));
+    node.start();
+    await cluster.ready();
+    await takeSnapshots(cluster.nodes);
+  }
   await stopAndCheck();
 });
+
+/** Replaces the cluster with a copy that this version has saved and restored. */
+async function restore(cluster: Cluster): Promise<void> {
+  const [first] = cluster.nodes as [Node];
+  const file = join(cluster.directory, "saved.backup");
+  expect(await holdfast(first, "backup", "save", file)).toMatchObject({ code: 0 });
+  await Promise.all(cluster.nodes.map(node => node.kill()));
+  for (const node of cluster.nodes) {
+    node.empty();
+    const member = [`--name=${node.name}`, `--data-dir=${node.dataDirectory}`];
+    const flags = [...member, `--initial-cluster=${node.initialCluster}`, "--quiet-time=0"];
+    expect(await holdfast(node, "backup", "restore", file, ...flags)).toMatchObject({ code: 0 });
+    node.start();
+  }
+  await cluster.ready();
+}
 
 /** Leaves out what the running clients change: the revision, and the lists of all objects. */
 function unaffectedByLoad(reads: readonly Asked[]): Asked[] {
@@ -97,30 +116,18 @@ function unaffectedByLoad(reads: readonly Asked[]): Asked[] {
     .map(({ answer: { revision: _, ...answer } = {}, ...read }) => ({ ...read, answer }));
 }
 
-test.each(SAME_FORMAT)("a complete upgrade from $version can be rolled back", async release => {
-  const { cluster, released, turns, takeSnapshots, stopUnderLoad, stopAndCheck } =
-    await startCluster(release);
+test.each(PEER_RELEASES)("a complete upgrade from $version can be rolled back", async release => {
+  const { cluster, released } = await startCluster(release);
+  const upgrading = await startLoad(cluster);
+  await upgrading.rollTo(PROGRAMS.server);
+  await upgrading.stopAndCheck();
+  await restore(cluster);
 
-  /** Starts with the leader, so that each version leads the other and follows it. */
-  async function rollTo(program: string, whileStopped: (node: Node) => Promise<unknown>) {
-    const leader = await cluster.leader();
-    for (const node of [leader, ...cluster.others(leader)]) {
-      expect(await stopUnderLoad(node)).toBe(0);
-      await whileStopped(node);
-      node.start(program);
-      await cluster.ready();
-      await turns(10);
-    }
-  }
-
-  await turns(10);
-  await rollTo(PROGRAMS.server, node =>
-    Promise.all([turns(10), takeSnapshots(cluster.others(node))]),
-  );
+  const { takeSnapshots, rollTo, stopAndCheck } = await startLoad(cluster, "rollback");
   const recorder = recorderFor(cluster.endpoints[0]!);
   const content = await writeEverything(recorder, () => takeSnapshots(cluster.nodes));
   const reads = unaffectedByLoad(await withResponses(recorder, content.reads));
-  await rollTo(released, node => takeSnapshots(cluster.others(node)));
+  await rollTo(released);
 
   for (const node of cluster.nodes) await expectSameResponses(node, reads);
   await stopAndCheck();

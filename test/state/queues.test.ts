@@ -2,9 +2,11 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import {
+  BASE_ENTRY_FORMAT,
   type Command,
   type CommandResult,
   claimedItems,
+  ENTRY_FORMAT,
   leaseKeysOf,
   listQueueItems,
   listWorkQueues,
@@ -13,6 +15,7 @@ import {
   type QueueSettings,
   readKey,
   readSequences,
+  SINCE,
   type TxnStep,
   viewWorkQueue,
 } from "../../src/state/index.js";
@@ -106,11 +109,17 @@ class Pair {
   readonly tokens: number[] = [];
   readonly ids: number[] = [];
 
-  constructor() {
+  constructor(format: number) {
+    this.use(format);
     for (const id of ["a", "b"]) this.#lease(id);
     const { maxAttempts, retryMs, retryMaxMs } = this.model.settings;
     this.#do({ kind: "queue.configure", name: Q, settings: { maxAttempts, retryMs, retryMaxMs } });
     this.model.counter = 1;
+  }
+
+  use(format: number): void {
+    this.driver.format = format;
+    this.model.alternates = format >= SINCE.alternatingRetries;
   }
 
   run(act: Act): void {
@@ -228,11 +237,12 @@ class Pair {
   }
 }
 
-test("items are claimed and settled as in the reference model, also after restores", () => {
+test("items are claimed and settled as in the reference model, on both formats and after restores", () => {
   fc.assert(
-    fc.property(fc.array(act, { minLength: 10, maxLength: 80 }), acts => {
-      const pair = new Pair();
-      for (const act of acts) {
+    fc.property(fc.array(act, { minLength: 10, maxLength: 80 }), fc.nat(30), (acts, finalizeAt) => {
+      const pair = new Pair(BASE_ENTRY_FORMAT);
+      for (const [at, act] of acts.entries()) {
+        if (at === finalizeAt) pair.use(ENTRY_FORMAT);
         pair.run(act);
         if (act.act !== "pass" && act.act !== "restore") pair.compare();
       }
