@@ -4,6 +4,7 @@ import { Resolver } from "node:dns/promises";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { gunzipSync } from "node:zlib";
 import { pino } from "pino";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { BackupDecoder, BackupEncoder, type BackupHeader } from "../../src/base/backup-format.js";
@@ -144,6 +145,22 @@ test("only a copy of etcd without a quiet time keeps its leases", async () => {
     await keepsLeases(copy, null),
     await keepsLeases(backup, 0),
   ]).toEqual([true, false, false]);
+});
+
+test("a backup keeps its log format, but a copy of etcd starts on the newest format", async () => {
+  const earlier = new URL("../compat/releases/0.8.0.backup.gz", import.meta.url);
+  async function formatAfterRestore(header: Partial<BackupHeader>) {
+    const file = join(directory, `earlier-${made}.backup`);
+    writeFileSync(file, ofThree(gunzipSync(readFileSync(earlier)), header));
+    const flags = { name: "n1", dataDir: join(directory, `restored-${made++}`) };
+    await restore(file, flags, { quietMs: 0, keepsSequences: false, isAlone: true });
+    return life(flags, async url => {
+      await until("the node leads", async () => (await fetch(`${url}/readyz`)).status === 200);
+      return (await fetch(`${url}/v1/cluster/upgradeStatus`)).json();
+    });
+  }
+  expect(await formatAfterRestore({})).toMatchObject({ format: 8, isPending: true });
+  expect(await formatAfterRestore({ etcdRevision: 1 })).toMatchObject({ isPending: false });
 });
 
 test("members that disagree on holding the sequences get different cluster IDs", async () => {
