@@ -33,7 +33,7 @@ func traitsOf(op string) traits {
 		return read | local
 	case "cluster.add", "cluster.promote", "cluster.remove", "cluster.update", "cluster.transfer":
 		return once | local
-	case "auth.login", "user.add", "user.password",
+	case "cluster.finalizeUpgrade", "auth.login", "user.add", "user.password",
 		"auth.logout", "auth.configure", "user.remove", "user.grant", "user.revoke", "role.add",
 		"role.remove", "role.grant", "role.revoke", "token.create", "token.revoke":
 		return once

@@ -193,7 +193,7 @@ export const OPERATION_TABLE = {
   "cluster.update":     write("once",     "prompt",   "local",   "cheap",     "synced", "audit", "normal"),
   "cluster.transfer":   write("once",     "prompt",   "local",   "cheap",     "synced", "audit", "normal"),
   "cluster.upgradeStatus": read("get",    "prompt",   "quorum",  "cheap",     "user",   "quiet", "normal"),
-  "cluster.finalizeUpgrade": write("safe", "prompt",  "quorum",  "cheap",     "synced", "audit", "normal"),
+  "cluster.finalizeUpgrade": write("once", "prompt",  "quorum",  "cheap",     "synced", "audit", "normal"),
   "recovery.get":        read("get",      "prompt",   "quorum",  "cheap",     "user",   "quiet", "normal"),
   "recovery.update":    write("dedup",    "prompt",   "quorum",  "cheap",     "user",   "audit", "normal"),
   "auth.status":         read("get",      "prompt",   "quorum",  "cheap",     "user",   "quiet", "normal"),

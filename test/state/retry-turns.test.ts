@@ -93,6 +93,9 @@ test("items that crash their workers are isolated, and return once each", () => 
     q.do({ kind: "lease.revoke", lease });
   }
   q.machine = restored(q.machine, 1_000);
+  const [alone, ...others] = q.claim(3);
+  expect([alone?.value, others]).toEqual(["A", []]);
   q.push("d e");
-  expect([q.serve(5), q.claim(1)]).toEqual(["d A e B C", []]);
+  q.do({ kind: "queue.ack", name, token: alone!.token, puts: [] });
+  expect([q.serve(4), q.claim(1)]).toEqual(["d B e C", []]);
 });

@@ -146,7 +146,13 @@ function assembleCore(options: ReplicaOptions, life: Life, scheduler: FlushSched
   const compared = (): void => leader.jobs.wake();
   const appliedWallMs = (): number => core.machine.wallTimeMs;
   const wall = new TrustedClock({ log, rpc, time, self, appliedWallMs, warn, compared });
-  const forFormats = { log, rpc, self, nowMs: () => time.nowMs() };
+  const forFormats = {
+    log,
+    rpc,
+    self,
+    nowMs: () => time.nowMs(),
+    note: options.onInfo ?? (() => {}),
+  };
   const formats: EntryFormat = new EntryFormat(
     { ...forFormats, machine: () => core.machine, batcher: () => batcher },
     options.newestFormat ?? ENTRY_FORMAT,

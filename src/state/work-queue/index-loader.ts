@@ -27,7 +27,7 @@ export class IndexLoader {
   }
 
   add(queue: WorkQueue, item: QueueItem): void {
-    if (item.retryRank > 0) queue.retries.restore(item.id, item.retryRank);
+    if (item.retryRank > 0) queue.addRetry(item);
     else if (stateOf(item) === "ready") queue.ready.restore(item.id, item.rank);
     if (!isInGroup(item) || enterGroup(queue, item)) return;
     const ids = queue.groups.get(item.group) as IdQueue;

@@ -21,6 +21,6 @@ export function offerRetry(
   }
   const retry = { ...item, retryRank: workQueues.next() };
   workQueues.put(queue, prev, retry);
-  queue.retries.add(retry.id, retry.retryRank);
+  queue.addRetry(retry);
   return retry;
 }

@@ -205,9 +205,10 @@ export class WorkQueue {
   readonly ready = new ReadyItems();
   /**
    * The claimable retries of groups, by `retryRank`. They alternate with `ready`, so neither
-   * throttled groups nor a backlog can starve the other side.
+   * throttled groups nor a backlog can starve the other side. Null while there are none, to save
+   * memory.
    */
-  readonly retries = new ReadyItems();
+  #retries: ReadyItems | null = null;
   /** The ids of each group's unfinished items, in order of `place`. */
   readonly groups = new Map<string, IdQueue>();
   readonly counts: Record<ItemState, number> = {
@@ -251,20 +252,28 @@ export class WorkQueue {
     return this.#nextLine.next;
   }
 
+  get #nextLine(): ReadyItems {
+    if (this.#retries === null) return this.ready;
+    return this.record.tookRetry && this.ready.next !== undefined ? this.ready : this.#retries;
+  }
+
   /** Removes `nextId` from the claimable items. */
   takeNext(): void {
     this.#nextLine.take();
+    if (this.#retries?.next === undefined) this.#retries = null;
   }
 
-  get #nextLine(): ReadyItems {
-    if (this.retries.next === undefined) return this.ready;
-    return this.record.tookRetry && this.ready.next !== undefined ? this.ready : this.retries;
+  /** The items of a snapshot may be added in any order. */
+  addRetry({ id, retryRank }: QueueItem): void {
+    this.#retries ??= new ReadyItems();
+    this.#retries.restore(id, retryRank);
   }
 
   /** Removes an item that is ready from the claimable items. */
   withdraw({ id, rank, retryRank }: QueueItem): void {
-    if (retryRank > 0) this.retries.remove(id, retryRank);
+    if (retryRank > 0) this.#retries?.remove(id, retryRank);
     else this.ready.remove(id, rank);
+    if (this.#retries?.next === undefined) this.#retries = null;
   }
 
   /** The number of items that are not dead. */

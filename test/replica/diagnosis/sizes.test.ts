@@ -122,6 +122,13 @@ it("other traffic does not remove the advice about a long return", () => {
   expect(later(0)).toMatchObject([says(2, /1 returned item/, /declare a longer wait/)]);
 });
 
+it("a queue that holds only the retry of a group needs a worker too", () => {
+  const { push, nack, later } = begin();
+  push("a");
+  nack({ outcome: "return" });
+  expect(later()).toMatchObject([{ code: "no-worker" }]);
+});
+
 it("a queue that is unattended, paused or full states its items and groups", () => {
   const { w, push, later } = begin();
   push("a", "b", "b");

@@ -211,6 +211,7 @@ const QUEUES: Record<string, Case> = {
   })),
   "items with long groups": itemCase(n => ({ group: uuid(n).padEnd(256, "x") })),
   "items with a queue each": itemCase(() => ({}), {}, uuid),
+  "items with a queue and a group each": itemCase(() => ({ group: "g" }), {}, uuid),
   "dedupe keys": {
     tables: ["workQueues"],
     prepare: grantFew,

@@ -39,6 +39,7 @@ export interface EntryFormatPorts {
   readonly nowMs: () => number;
   readonly machine: () => Pick<StateMachine, "entryFormat" | "awaitsJump" | "wallTimeMs">;
   readonly batcher: () => Pick<EntryBatcher, "appendTime" | "appendInFormat">;
+  readonly note: (message: string) => void;
 }
 
 export class EntryFormat {
@@ -150,6 +151,7 @@ export class EntryFormat {
     if (this.#term === null || machine().awaitsJump) return false;
     if (!batcher().appendInFormat(this.#term, format)) return false;
     this.#opened = format;
+    this.#ports.note(`all members support log format ${format}, so the log changes to that format`);
     return true;
   }
 

@@ -28,6 +28,17 @@ function whenLeaderAsks(s: MixedCluster, act: () => void): void {
   };
 }
 
+/** The last member is a standby. */
+function withStandby(nodes: number): MixedCluster {
+  const s = MixedCluster.upgraded(nodes);
+  const standby = { role: "learner", standby: true } as const;
+  for (const log of s.logs.logs) {
+    const members = log.members().map(one => (one.id === nodes ? { ...one, ...standby } : one));
+    log.members = () => members;
+  }
+  return s;
+}
+
 function expectStillPending(s: MixedCluster): void {
   s.old.clear();
   s.down.clear();
@@ -80,7 +91,14 @@ test.each([1, 2])("finalizing through node %i is audited, and can be repeated", 
 
 test("concurrent requests both succeed, and no later entry has the older format", () => {
   const s = MixedCluster.upgraded();
-  s.results(finalize(s, 2), finalize(s, 3));
+  s.logs.autoCommit = false;
+  const asked = [finalize(s, 2), finalize(s, 3)];
+  s.loop.advance(100);
+  const put = s.client().call("kv.put", { key: "k", value: "" });
+  s.loop.advance(100);
+  s.logs.autoCommit = true;
+  s.logs.commit();
+  expect([...asked, put].map(one => s.code(one))).toEqual(["ok", "ok", "ok"]);
   const formats = s.logs.committed.map(({ payload }) => payload[0]).filter(Boolean);
   expect(formats).toEqual(formats.toSorted());
 });
@@ -98,12 +116,7 @@ test("a member that lags does not promise a rollback that has ended", () => {
 
 describe("finalizing fails, and is not remembered,", () => {
   test("if the leader is too old and a standby is unreachable", () => {
-    const s = MixedCluster.upgraded(4);
-    for (const log of s.logs.logs) {
-      const standby = { role: "learner", standby: true } as const;
-      const members = log.members().map(one => (one.id === 4 ? { ...one, ...standby } : one));
-      log.members = () => members;
-    }
+    const s = withStandby(4);
     s.old.add(1);
     s.down.add(4);
     expect(failureOf(s)).toMatchObject({
@@ -114,8 +127,8 @@ describe("finalizing fails, and is not remembered,", () => {
     expectStillPending(s);
   });
 
-  test.each(["old", "down"] as const)("if a member is %s when the leader asks", state => {
-    const s = MixedCluster.upgraded();
+  test.each(["old", "down"] as const)("if a standby is %s when the leader asks", state => {
+    const s = withStandby(3);
     whenLeaderAsks(s, () => s[state].add(3));
     expect(failureOf(s)?.details).toMatchObject({ unreachable: ["n3"] });
     expectStillPending(s);

@@ -71,6 +71,7 @@ _ONCE = frozenset(
         "cluster.remove",
         "cluster.update",
         "cluster.transfer",
+        "cluster.finalizeUpgrade",
         "auth.login",
         "auth.logout",
         "auth.configure",
