@@ -61,22 +61,30 @@ const formatOf = async (node: Node) =>
 test.each(PREVIOUS_FORMAT)("only finalizing ends the rollback to $version", async release => {
   const { cluster, released } = await startCluster(release);
   const { turns, takeSnapshots, rollTo, stopUnderLoad, stopAndCheck } = await startLoad(cluster);
-  const first = await cluster.leader();
+  let first: Node | undefined;
   await rollTo(PROGRAMS.server, async node => {
-    const { code, err } = await holdfast(first, "upgrade", "finalize", "--yes");
+    first ??= node;
+    // This node still runs the release, so the command must find an upgraded member.
+    const { code, err } = await holdfast(node, "upgrade", "finalize", "--yes");
+    expect(err).toContain(node === first ? "no member with release" : "which is too old");
+    expect(await holdfast(node, "upgrade", "finalize")).toMatchObject({
+      code: 4,
+      err: expect.not.stringContaining("--yes"),
+    });
     expect([code, err]).toEqual([
       4,
       expect.stringContaining(`${node.name} runs ${release.version}`),
     ]);
   });
-  expect(await formatOf(first)).toBe(release.format);
+  const member = await cluster.follower();
+  expect(await formatOf(member)).toBe(release.format);
 
   const [finalized] = await Promise.all([
-    holdfast(first, "upgrade", "finalize", "--yes"),
+    holdfast(member, "upgrade", "finalize", "--yes"),
     turns(20),
   ]);
   expect(finalized).toMatchObject({ code: 0 });
-  expect(await formatOf(first)).toBe(ENTRY_FORMAT);
+  expect(await formatOf(member)).toBe(ENTRY_FORMAT);
 
   // The release meets the new format first in the log, and then in a snapshot.
   for (const node of cluster.others(await cluster.leader())) {

@@ -1,15 +1,13 @@
 /** `upgrade` shows whether an upgrade can still be rolled back, and finalizes it. */
 import type { Command } from "commander";
-import { HoldfastError } from "holdfast-client";
-import type { WireResultOf } from "holdfast-protocol";
+import { type Client, HoldfastError } from "holdfast-client";
 import { isConfirmed } from "../confirmation.js";
-import { type CommonOptions, type Context, type Manner, withContext } from "../context.js";
+import { type CommonOptions, type Context, withContext } from "../context.js";
 import { EXIT } from "../output/exit-codes.js";
 import { table, terminalColumns, textOf } from "../output/table.js";
 import { wrap } from "../output/terminal.js";
 import { action, clusterCommand, familyCommand } from "../program.js";
-
-type Status = WireResultOf<"cluster.upgradeStatus">;
+import { type Asking, type UpgradeStatus as Status, withUpgradedNode } from "../upgraded-node.js";
 
 interface FinalizeOptions extends CommonOptions {
   readonly yes?: boolean;
@@ -58,40 +56,23 @@ const nextStep = (status: Status): string =>
     ? "Once you no longer need to roll back, take a backup and run: holdfast upgrade finalize"
     : "Before you can finalize, every member must be running the new release.";
 
-/** Releases before 0.9.0 do not know the operations, and a rolling upgrade meets such nodes. */
-async function fetchStatus({ client }: Context, { timeout }: CommonOptions): Promise<Status> {
-  try {
-    return await client.call(
-      "cluster.upgradeStatus",
-      {},
-      { timeoutMs: timeout ?? ASKING_MEMBERS_MS },
-    );
-  } catch (error) {
-    if (!(error instanceof HoldfastError) || error.code !== "UNKNOWN_OPERATION") throw error;
-    const { name, version } = await client.cluster.status();
-    const message =
-      `the connected node ${name} runs ${version}, so no upgrade has been finalized; ` +
-      "for details, give --endpoints only a member that runs the new release";
-    throw new HoldfastError({ code: error.code, message, cause: error });
-  }
-}
+const asking = ({ endpoints, timeout }: CommonOptions): Asking => ({
+  endpoints,
+  timeoutMs: timeout ?? ASKING_MEMBERS_MS,
+});
 
-const INSPECTS: Manner = { inspects: true };
+async function showStatus(context: Context, options: CommonOptions): Promise<number> {
+  const found = await withUpgradedNode(context.client, asking(options), async (_, one) => one);
+  if (context.json) context.printJson(found);
+  else if (!found.isPending) context.print(describe(found));
+  else context.print(`${describe(found)}\n\n${paragraph(nextStep(found))}`);
+  return EXIT.done;
+}
 
 function status(): Command {
   const description = "Show the members' releases, the log format, and how far you can roll back.";
   return action<CommonOptions>(clusterCommand("status", description).alias("show"), (_, options) =>
-    withContext(
-      options,
-      async context => {
-        const found = await fetchStatus(context, options);
-        if (context.json) context.printJson(found);
-        else if (!found.isPending) context.print(describe(found));
-        else context.print(`${describe(found)}\n\n${paragraph(nextStep(found))}`);
-        return EXIT.done;
-      },
-      INSPECTS,
-    ),
+    withContext(options, context => showStatus(context, options), { inspects: true }),
   );
 }
 
@@ -101,24 +82,32 @@ so take a backup first. Every member, including standbys, must be running the
 new release. Repeating the command is harmless.`;
 
 async function confirm(found: Status): Promise<boolean> {
+  // A missing member could return before the call, so the call is not made without the question.
+  if (!isReady(found)) {
+    process.stderr.write(`${membersTable(found)}\n\n`);
+    const message = "the upgrade was not finalized; start the new release on every member first";
+    throw new HoldfastError({ code: "MEMBERS_NOT_UPGRADED", message });
+  }
   if (process.stdin.isTTY !== true) {
     const message = "there is no terminal to ask for confirmation; add --yes to finalize";
     throw new HoldfastError({ code: "INVALID_PARAMETER", message });
   }
   // The consequences must be visible beside the question, even if standard output is redirected.
   process.stderr.write(`${describe(found)}\n\n`);
-  return isConfirmed("Finalize the upgrade? It cannot be rolled back afterwards.");
+  return isConfirmed("Afterwards, only a backup from before this step leads back. Finalize?");
 }
 
-async function runFinalize(context: Context, options: FinalizeOptions): Promise<number> {
-  const { client, json, print, printJson, say } = context;
-  const found = await fetchStatus(context, options);
-  // Even if a member is missing now, it may return before the call, so the question is always asked.
+async function runFinalize(
+  { json, print, printJson, say }: Context,
+  options: FinalizeOptions,
+  client: Client,
+  found: Status,
+): Promise<number> {
   if (found.isPending && options.yes !== true && !(await confirm(found))) {
     say("the upgrade was not finalized");
     return EXIT.negative;
   }
-  const timeoutMs = options.timeout ?? ASKING_MEMBERS_MS;
+  const { timeoutMs } = asking(options);
   const result = await client.call("cluster.finalizeUpgrade", {}, { timeoutMs });
   const outcome = result.wasPending ? "The upgrade is finalized." : "There is nothing to finalize.";
   if (json) printJson(result);
@@ -133,7 +122,11 @@ function finalize(): Command {
     .option("-y, --yes", "do not ask for confirmation")
     .addHelpText("after", FINALIZE_HELP);
   return action<FinalizeOptions>(command, (_, options) =>
-    withContext(options, context => runFinalize(context, options)),
+    withContext(options, context =>
+      withUpgradedNode(context.client, asking(options), (client, found) =>
+        runFinalize(context, options, client, found),
+      ),
+    ),
   );
 }
 

@@ -84,7 +84,7 @@ function askRelease(
 }
 
 function askReleases(core: ReplicaCore, done: (members: MemberRelease[]) => void): void {
-  const members = core.log.members();
+  const members = core.log.members().toSorted((a, b) => (a.name < b.name ? -1 : 1));
   const found: MemberRelease[] = [];
   let awaited = members.length;
   if (awaited === 0) done(found);
