@@ -23,7 +23,7 @@ func traitsOf(op string) traits {
 		"sequence.list", "auth.status", "auth.whoami", "user.get", "user.list", "role.get",
 		"role.list", "token.list", "job.output", "job.preview", "queue.groups", "partition.list",
 		"partition.inspect", "diagnosis.mutes", "diagnosis.expectations", "recovery.get",
-		"cluster.upgradeStatus":
+		"cluster.releases":
 		return read
 	case "watch.start", "election.observe", "partition.observe":
 		return read | streamed
@@ -33,7 +33,7 @@ func traitsOf(op string) traits {
 		return read | local
 	case "cluster.add", "cluster.promote", "cluster.remove", "cluster.update", "cluster.transfer":
 		return once | local
-	case "cluster.finalizeUpgrade", "auth.login", "user.add", "user.password",
+	case "cluster.finalize", "auth.login", "user.add", "user.password",
 		"auth.logout", "auth.configure", "user.remove", "user.grant", "user.revoke", "role.add",
 		"role.remove", "role.grant", "role.revoke", "token.create", "token.revoke":
 		return once

@@ -4,7 +4,7 @@ import type { WireResultOf } from "holdfast-protocol";
 import { NODE_TIMEOUT_MS } from "./commands/member.js";
 import { mayConnect } from "./member-status.js";
 
-export type UpgradeStatus = WireResultOf<"cluster.upgradeStatus">;
+export type UpgradeStatus = WireResultOf<"cluster.releases">;
 
 export interface Asking {
   /** The endpoints as the user specified them. */
@@ -15,7 +15,7 @@ export interface Asking {
 /** Returns null if the node's release is too old. */
 async function statusOf(client: Client, timeoutMs: number): Promise<UpgradeStatus | null> {
   try {
-    return await client.call("cluster.upgradeStatus", {}, { timeoutMs });
+    return await client.call("cluster.releases", {}, { timeoutMs });
   } catch (error) {
     if (error instanceof HoldfastError && error.code === "UNKNOWN_OPERATION") return null;
     throw error;

@@ -126,11 +126,7 @@ class Cluster implements TestCluster {
 
   async begin(): Promise<void> {
     for (const node of this.#nodes) node.start();
-    // Only the first leader chooses the log format, and a test may drop that leader immediately.
-    await this.#advanceUntil(
-      "no leader was elected",
-      () => this.#isWell() && this.#nodes.every(node => node.hasNewestFormat),
-    );
+    await this.#advanceUntil("no leader was elected", () => this.#isWell());
     this.#beganMs = this.#loop.monotonicMs();
   }
 
@@ -187,7 +183,8 @@ class Cluster implements TestCluster {
   }
 
   async #dropLeader(): Promise<void> {
-    await this.#advanceUntil("no leader was elected", () => this.#leader !== undefined);
+    // Only the first leader chooses the log format, so it must not be dropped earlier.
+    await this.#advanceUntil("no leader was elected", () => this.#leader?.hasNewestFormat === true);
     const dropped = this.#leader;
     if (dropped === undefined) throw new Error("the leader has just lost its leadership");
     dropped.kill();

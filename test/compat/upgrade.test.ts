@@ -55,8 +55,7 @@ async function startLoad(cluster: Cluster, run = "upgrade") {
 const holdfast = (node: Node, ...args: string[]) =>
   new Holdfast(args, { endpoints: node.url }).ended;
 
-const formatOf = async (node: Node) =>
-  (await node.post("/v1/cluster/upgradeStatus", {})).body.format;
+const formatOf = async (node: Node) => (await node.post("/v1/cluster/releases", {})).body.format;
 
 test.each(PREVIOUS_FORMAT)("only finalizing ends the rollback to $version", async release => {
   const { cluster, released } = await startCluster(release);

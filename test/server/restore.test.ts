@@ -156,7 +156,7 @@ test("a backup keeps its log format, but a copy of etcd starts on the newest for
     await restore(file, flags, { quietMs: 0, keepsSequences: false, isAlone: true });
     return life(flags, async url => {
       await until("the node leads", async () => (await fetch(`${url}/readyz`)).status === 200);
-      return (await fetch(`${url}/v1/cluster/upgradeStatus`)).json();
+      return (await fetch(`${url}/v1/cluster/releases`)).json();
     });
   }
   expect(await formatAfterRestore({})).toMatchObject({ format: 8, isPending: true });

@@ -1,8 +1,9 @@
-/** The order of items is rebuilt while a snapshot is read, whatever their ranks and places are. */
+/** The order of items follows their ranks and places, also while it is rebuilt from a snapshot. */
+import fc from "fast-check";
 import { expect, test } from "vitest";
 import { IndexLoader } from "../../src/state/work-queue/index-loader.js";
 import type { QueueItem } from "../../src/state/work-queue/item.js";
-import { WorkQueue } from "../../src/state/work-queue/work-queue.js";
+import { ReadyItems, WorkQueue } from "../../src/state/work-queue/work-queue.js";
 
 const COUNT = 1_000;
 
@@ -27,4 +28,36 @@ test.each([
     const ids = inOrder.filter(({ group }) => group === name).map(({ id }) => id);
     expect(ids.map(() => queue.groups.get(name)?.shift())).toEqual(ids);
   }
+});
+
+test("items are taken in order of their ranks, whatever is removed or comes back between", () => {
+  const step = fc.constantFrom("add", "add", "add", "take", "putBack", "remove", "remove");
+  fc.assert(
+    fc.property(fc.array(fc.tuple(step, fc.nat()), { maxLength: 300 }), steps => {
+      const ready = new ReadyItems();
+      // A rank is ten times its item's id.
+      const ids: number[] = [];
+      const taken: number[] = [];
+      steps.forEach(([what, nth], at) => {
+        if (what === "add") {
+          ready.add(at + 1, 10 * (at + 1));
+          ids.push(at + 1);
+        } else if (what === "take") {
+          const id = ids.shift();
+          expect(ready.take()).toBe(id);
+          if (id !== undefined) taken.push(id);
+        } else if (what === "putBack") {
+          const [id] = taken.splice(nth % (taken.length || 1), 1);
+          if (id === undefined) return;
+          ready.putBack(id, 10 * id);
+          ids.push(id);
+          ids.sort((a, b) => a - b);
+        } else {
+          const [id] = ids.splice(nth % (ids.length || 1), 1);
+          if (id !== undefined) ready.remove(id, 10 * id);
+        }
+        expect(ready.next).toBe(ids[0]);
+      });
+    }),
+  );
 });

@@ -19,7 +19,6 @@ import {
   type TxnStep,
   viewWorkQueue,
 } from "../../src/state/index.js";
-import { ReadyItems } from "../../src/state/work-queue/work-queue.js";
 import { cases } from "../effort.js";
 import { Driver, restored } from "./driver.js";
 import { QueueModel } from "./queue-model.js";
@@ -552,38 +551,6 @@ test("a sequence is set forward only, and dropped where it stands", () => {
   expect(act("sequence.drop", 101)).toEqual({ kind: "sequenceChanged" });
   expect(nextInSequence(driver.machine.state, "s")).toBe(1);
   expect(driver.machine.counters()).toEqual(before);
-});
-
-test("items are taken in order of their ranks, whatever is removed or comes back between", () => {
-  const step = fc.constantFrom("add", "add", "add", "take", "putBack", "remove", "remove");
-  fc.assert(
-    fc.property(fc.array(fc.tuple(step, fc.nat()), { maxLength: 300 }), steps => {
-      const ready = new ReadyItems();
-      // A rank is ten times its item's id.
-      const ids: number[] = [];
-      const taken: number[] = [];
-      steps.forEach(([what, nth], at) => {
-        if (what === "add") {
-          ready.add(at + 1, 10 * (at + 1));
-          ids.push(at + 1);
-        } else if (what === "take") {
-          const id = ids.shift();
-          expect(ready.take()).toBe(id);
-          if (id !== undefined) taken.push(id);
-        } else if (what === "putBack") {
-          const [id] = taken.splice(nth % (taken.length || 1), 1);
-          if (id === undefined) return;
-          ready.putBack(id, 10 * id);
-          ids.push(id);
-          ids.sort((a, b) => a - b);
-        } else {
-          const [id] = ids.splice(nth % (ids.length || 1), 1);
-          if (id !== undefined) ready.remove(id, 10 * id);
-        }
-        expect(ready.next).toBe(ids[0]);
-      });
-    }),
-  );
 });
 
 test("sequences are listed by name, page by page", () => {

@@ -85,7 +85,7 @@ export const NODE_CASES: Cases<
   "cluster.update": [inState("small", "most URLs", () => ({ member: TEXT, peerUrls }), MAY_FAIL)],
   "recovery.get": [inState("small", "no restore", () => ({}))],
   "recovery.update": [inState("small", "no restore", () => ({ quietMs: 0, by: TEXT }))],
-  "cluster.upgradeStatus": [inState("small", "no parameters", () => ({}))],
-  "cluster.finalizeUpgrade": [inState("small", "nothing to finalize", () => ({}))],
+  "cluster.releases": [inState("small", "no parameters", () => ({}))],
+  "cluster.finalize": [inState("small", "nothing to finalize", () => ({}))],
   "cluster.transfer": [inState("small", "unknown member", () => ({ to: TEXT }), MAY_FAIL)],
 };

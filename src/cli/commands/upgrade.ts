@@ -108,7 +108,7 @@ async function runFinalize(
     return EXIT.negative;
   }
   const { timeoutMs } = asking(options);
-  const result = await client.call("cluster.finalizeUpgrade", {}, { timeoutMs });
+  const result = await client.call("cluster.finalize", {}, { timeoutMs });
   const outcome = result.wasPending ? "The upgrade is finalized." : "There is nothing to finalize.";
   if (json) printJson(result);
   else print(paragraph(`${outcome} ${finalText(result.format, result.oldestRelease)}`));

@@ -60,14 +60,14 @@ export const ADMIN_OPERATIONS = {
     result: cluster.ClusterTransferResult,
     errors: ["NO_SUCH_MEMBER", "NOT_A_VOTER", "NOT_TAKEN_OVER", "OUTCOME_UNKNOWN"],
   },
-  "cluster.upgradeStatus": {
+  "cluster.releases": {
     description:
       "Returns the members' releases, the log format, and the oldest release to which the cluster can return.",
     params: upgrade.UpgradeStatusParams,
     result: upgrade.UpgradeStatusResult,
     errors: [],
   },
-  "cluster.finalizeUpgrade": {
+  "cluster.finalize": {
     description:
       "Changes to the newest log format if all members support it, which ends the possibility of a rollback.",
     params: upgrade.FinalizeUpgradeParams,

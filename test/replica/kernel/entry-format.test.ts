@@ -121,7 +121,7 @@ test("a request that needs a newer format fails without effect, and names the re
     { failure: { code: "INVALID_PARAMETER", message } },
   ]);
   expect(s.logs.committed).toHaveLength(entries);
-  s.result(s.client(2).call("cluster.finalizeUpgrade", {}));
+  s.result(s.client(2).call("cluster.finalize", {}));
   expect(s.code(ask())).toBe("ok");
 });
 

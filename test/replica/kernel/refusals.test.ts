@@ -68,8 +68,8 @@ it("a full state is reported with the limit that it has reached", () => {
     outcome?.ok === false ? outcome.failure : null,
   );
   expect(says).toMatchObject([
-    { message: expect.stringContaining("its limit of 1 objects"), details: { limit: 1 } },
-    { message: expect.stringContaining("its limit of 2 objects"), details: { limit: 2 } },
+    { message: expect.stringContaining("its limit of 1 leases"), details: { limit: 1 } },
+    { message: expect.stringContaining("its limit of 2 lock requests"), details: { limit: 2 } },
   ]);
 });
 

@@ -156,6 +156,6 @@ export const CLUSTER_OPERATIONS: Operations<"cluster"> = {
   "cluster.remove": needing(admin, remove),
   "cluster.transfer": needing(admin, transfer),
   "cluster.update": needing(admin, update),
-  "cluster.upgradeStatus": needing(anyUser, upgradeStatus),
-  "cluster.finalizeUpgrade": needing(admin, finalizeUpgrade),
+  "cluster.releases": needing(anyUser, upgradeStatus),
+  "cluster.finalize": needing(admin, finalizeUpgrade),
 };

@@ -19,9 +19,9 @@ import { RPC } from "../../kernel/rpc/wire.js";
 import { askMember } from "./member-status.js";
 import { shownName } from "./request.js";
 
-type Status = ResultOf<"cluster.upgradeStatus">;
+type Status = ResultOf<"cluster.releases">;
 type MemberRelease = Status["members"][number];
-type Finalizing = PendingCall<"cluster.finalizeUpgrade">;
+type Finalizing = PendingCall<"cluster.finalize">;
 
 interface Opening {
   readonly isAppended: boolean;
@@ -99,7 +99,7 @@ const oldestReleaseOf = (format: number): string =>
   FORMAT_RELEASES.find(one => one.format === format)?.release ?? "unknown";
 
 /** An outdated node could promise a rollback that has ended, so the read is linearizable. */
-export const upgradeStatus: Handler<"cluster.upgradeStatus"> = call =>
+export const upgradeStatus: Handler<"cluster.releases"> = call =>
   linearizable(call, () =>
     askReleases(call.core, members => {
       const { applied: format, newest: newestFormat } = call.core.formats;
@@ -117,7 +117,7 @@ export const upgradeStatus: Handler<"cluster.upgradeStatus"> = call =>
     }),
   );
 
-export const finalizeUpgrade: Handler<"cluster.finalizeUpgrade"> = call =>
+export const finalizeUpgrade: Handler<"cluster.finalize"> = call =>
   linearizable(call, () => {
     const { formats } = call.core;
     if (formats.applied >= formats.newest) succeed(call, false);

@@ -64,7 +64,7 @@ export class Faults {
     const { series } = worker;
     if (series === null || !hasUnusualSeries(worker)) return null;
     const { failures, evidence, contrasts, refutedAt, beganAt, sinceMs } = series;
-    // A worker that has not failed since the first evidence may just have seen the end of an outage.
+    // A worker that has not failed since the first evidence may only have seen an outage end.
     const isProven = this.#hasRetries
       ? worker.failedAt > refutedAt && evidence >= MIN_EVIDENCE && isComparable(worker, beganAt)
       : contrasts >= MIN_SAMPLE;

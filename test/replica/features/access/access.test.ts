@@ -252,7 +252,7 @@ describe("a right", () => {
       ana.call("lease.list", {}),
       ana.call("lock.acquire", { name: "open/l", lease }),
       ana.call("cluster.transfer", {}),
-      ana.call("cluster.finalizeUpgrade", {}),
+      ana.call("cluster.finalize", {}),
       ana.call("user.get", { user: "root" }),
       ana.call("token.create", { user: "root" }),
     ];

@@ -181,7 +181,7 @@ const UNRELATED: readonly OperationName[] = [
   ...(["sequence.set", "sequence.drop", "auth.login", "user.add", "role.add"] as const),
   ...(["cluster.add", "cluster.promote", "cluster.remove", "cluster.update"] as const),
   "cluster.transfer",
-  "cluster.finalizeUpgrade",
+  "cluster.finalize",
 ];
 
 test("every operation that writes is tried", () => {

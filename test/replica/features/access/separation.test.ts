@@ -151,6 +151,7 @@ const CALLS: Partial<Record<OperationName, (known: Known) => object[]>> = {
   "activity.queue": named,
   "cluster.status": none,
   "cluster.members": none,
+  "cluster.releases": none,
   "recovery.get": none,
   "auth.status": none,
   "auth.whoami": none,

@@ -6,9 +6,9 @@ import { BASE_ENTRY_FORMAT, ENTRY_FORMAT } from "../../../../src/state/index.js"
 import { MixedCluster } from "../../mixed-cluster.js";
 import { RestoredCluster, restoredFrom, saved } from "../recovery/restored-cluster.js";
 
-const finalize = (s: MixedCluster, node = 2) => s.client(node).call("cluster.finalizeUpgrade", {});
+const finalize = (s: MixedCluster, node = 2) => s.client(node).call("cluster.finalize", {});
 const statusOf = (s: MixedCluster, node = 2) =>
-  s.result(s.client(node).call("cluster.upgradeStatus", {}));
+  s.result(s.client(node).call("cluster.releases", {}));
 
 function failureOf(s: MixedCluster, node = 2) {
   const asked = finalize(s, node);
@@ -85,7 +85,7 @@ test.each([1, 2])("finalizing through node %i is audited, and can be repeated", 
   s.down.add(3);
   expect(s.result(finalize(s, node))).toMatchObject({ format: ENTRY_FORMAT, wasPending: false });
   expect(statusOf(s)).toMatchObject({ isPending: false, enables: [] });
-  const event = { operation: "cluster.finalizeUpgrade", result: "done" };
+  const event = { operation: "cluster.finalize", result: "done" };
   expect(s.audit).toMatchObject([event, event]);
 });
 
@@ -107,7 +107,7 @@ test("a member that lags does not promise a rollback that has ended", () => {
   const s = MixedCluster.upgraded();
   s.log(3).lagging = true;
   s.result(finalize(s));
-  const asked = s.client(3).call("cluster.upgradeStatus", {});
+  const asked = s.client(3).call("cluster.releases", {});
   s.loop.advance(100);
   s.log(3).lagging = false;
   s.logs.deliver();
