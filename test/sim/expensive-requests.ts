@@ -3,7 +3,6 @@
  * not harm other clients.
  */
 import type { OperationName, WireParamsOf } from "holdfast-protocol";
-import { ENTRY_FORMAT } from "../../src/state/index.js";
 import type { SimClient } from "./client.js";
 import { tolerate, type Work, type Workload } from "./work.js";
 
@@ -21,9 +20,6 @@ export const searches: Workload = async (me, work) => {
   const put = Array.from({ length: KEYS }, (_, at) => ({
     put: { key: `${PREFIX}${at}`, value: `${(at * 7) % KEYS}` },
   }));
-  // Entries of older formats have no limit on their work; they are written until all members
-  // support newer ones.
-  while (me.cluster.truth.machine.entryFormat < ENTRY_FORMAT) await me.sleep(100);
   await tolerateLockErrors(me, work, "kv.txn", { success: put });
   while (!work.isOver()) {
     const writes = me.random.below(2) === 0;

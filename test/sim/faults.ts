@@ -4,7 +4,6 @@
  * strike has a random stream of its own, so that a new kind changes no other.
  */
 import { randomStream, type SeededRandom } from "../../src/base/random.js";
-import { ENTRY_FORMAT } from "../../src/state/index.js";
 import type { SimCluster } from "./cluster.js";
 import { CLIENT_FAULTS } from "./faults/clients.js";
 import { CLOCK_FAULTS } from "./faults/clocks.js";
@@ -128,8 +127,6 @@ export class Faults {
       unhealed.add(name);
       if (!this.#isMajorityHealed()) unhealed.delete(name);
     }
-    // A new cluster rejects the newer operations until every member has reported its version.
-    if (this.#cluster.truth.machine.entryFormat < ENTRY_FORMAT) unhealed.clear();
     this.#heal();
     this.#keepMajority();
   }
