@@ -4,6 +4,7 @@ import type { Leadership } from "../../src/log/port/index.js";
 import { Consensus } from "./consensus.js";
 import { sometimes } from "./coverage.js";
 import type { Drawn } from "./defaults.js";
+import { LogFormat } from "./log-format.js";
 import { Membership } from "./membership.js";
 import type { MessageFaults, MessageFaultsHost } from "./message-faults.js";
 import { SimNode } from "./node.js";
@@ -18,6 +19,7 @@ export class SimCluster extends World {
   readonly truth: Truth;
   readonly consensus: Consensus;
   readonly membership: Membership;
+  readonly format: LogFormat = new LogFormat(this);
   /** Faults of messages between peers, by direction. */
   readonly messageFaults = new Map<string, MessageFaults>();
   readonly messageFaultsHost: MessageFaultsHost;

@@ -65,6 +65,15 @@ export const RARE = {
   "leadership transferred on request": "an operator requests it, and another node leads",
   "a node joined before it was added": "it waits until a member knows it",
   "a later version was refused": "a node with an incompatible version is refused, and downgraded",
+  "a new cluster opened the newest format": "its first leader finds all members upgraded",
+  "an upgraded cluster kept its format":
+    "all members run the current release, and nobody finalizes",
+  "a member was rolled back": "it returns to the stand-in for the previous release",
+  "finalize named a member": "the member is too old or unreachable",
+  "a learner blocked finalize": "the leader also asks members that do not vote",
+  "the leader changed during finalize": "it is stopped or crashed within a few round trips",
+  "the outcome of finalize was unknown": "the format may still be opened",
+  "a new format was lost with its leader": "its first entry is truncated",
   "history compacted": "a node drops its oldest revisions",
   "a shared request joined others": "a shared request is granted beside another, with its token",
   "several permits held": "two or more requests hold a semaphore at once",
@@ -72,6 +81,9 @@ export const RARE = {
   "a late acknowledgement was refused": "another worker may have the item",
   "a claim waited for the rate limit":
     "a claim follows as soon as an earlier claim leaves the window",
+  "a retry went before a backlog": "it is the turn of the retries of groups",
+  "an item went before a retry": "the last claim took the retry of a group",
+  "retries of groups waited in line": "the retry that became claimable first is claimed first",
   "an item kept its number": "a later attempt draws the number that the item has",
   "several names granted at once": "a multi-lock request gets all of its locks",
   "a deadlock refused": "a request is refused because it would close a deadlock",
@@ -102,6 +114,8 @@ export const RARE = {
 /** The rare paths of the runs in `disaster/`. */
 export const RARE_IN_DISASTERS = {
   "a backup was restored twice": "the second cluster must not repeat the tokens of the first",
+  "a recovery kept the previous format": "the cluster can still be rolled back",
+  "a recovery kept the newest format": "the entry of the recovery has the previous format",
   "a disaster in the quiet time": "a recovered cluster is lost before it grants anything",
   "a survivor lacked committed entries": "the forced cluster has lost acknowledged writes",
   "a learner was forced into a new cluster": "a standby takes over",

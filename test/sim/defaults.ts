@@ -133,6 +133,10 @@ export const FIXED_SCENARIOS = [
 ] as const;
 export type FixedScenario = (typeof FIXED_SCENARIOS)[number];
 
+/** How far the upgrade from the previous release gets while clients work: see upgrader.ts. */
+export const UPGRADES = ["none", "pending", "finalized"] as const;
+export type Upgrade = (typeof UPGRADES)[number];
+
 /** What can be slow for a whole run: see slow.ts. */
 export const SLOW_PARTS = ["computing", "links", "disks", "distance"] as const;
 export type SlowPart = (typeof SLOW_PARTS)[number];

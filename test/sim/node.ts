@@ -18,7 +18,7 @@ import {
   recordsInMemory,
 } from "../../src/replica/index.js";
 import { nodeBytes, nodeChecksum } from "../../src/server/ports/index.js";
-import { CommandFailure, StateMachine } from "../../src/state/index.js";
+import { BASE_ENTRY_FORMAT, CommandFailure, StateMachine } from "../../src/state/index.js";
 import { quickSecrets } from "../../src/testing/secrets.js";
 import {
   ADMIN_TOKEN,
@@ -85,6 +85,10 @@ export class SimNode {
   stopping = false;
   /** Its next process runs a future version. */
   isLater = false;
+  /** Its next process stands in for the previous release. */
+  isOld = false;
+  /** The last time at which it ran the current release, or infinity while it does. */
+  upgradedUntilMs = Number.NEGATIVE_INFINITY;
   starts = 0;
   /** Present damage: a process that starts on it may stop with these codes. */
   readonly damages = new Set<string>();
@@ -183,6 +187,11 @@ export class SimNode {
     return this.#process !== null;
   }
 
+  /** It is running the current release. */
+  get isUpgraded(): boolean {
+    return this.upgradedUntilMs === Number.POSITIVE_INFINITY;
+  }
+
   /** How long it is still busy: what it does takes effect after that time. */
   get aheadMs(): number {
     return this.#process?.aheadMs ?? 0;
@@ -240,6 +249,7 @@ export class SimNode {
       onRun: () => {},
     });
     this.#process = process;
+    if (!this.isOld) this.upgradedUntilMs = Number.POSITIVE_INFINITY;
     const network = networkOf(cluster.network.host(this.name), process, this.#taps(process));
     const logLimits = withTiming(this.limits.logLimits, this.timing);
     const log = createEmbeddedLog({
@@ -308,6 +318,7 @@ export class SimNode {
   #replicaSettings(): Partial<ReplicaOptions> {
     return {
       limits: { ...this.limits.replicaLimits, ...this.preference.limits },
+      ...(this.isOld ? { newestFormat: BASE_ENTRY_FORMAT } : {}),
       electionTimeoutMs: this.timing.electionTimeoutMs,
       isPreferredLeader: this.preference.isPreferred,
       onInfo: message => this.onInfo(message),
@@ -412,7 +423,7 @@ export class SimNode {
    * nothing.
    */
   #observer(host: LogHost, log: ReplicatedLog, process: Process, replay: Replay): LogHost {
-    const { truth, consensus, settings, membership } = this.#cluster;
+    const { truth, consensus, settings, membership, format } = this.#cluster;
     const coverage = new NodeCoverage(this.#cluster, this);
     this.#coverage = coverage;
     this.#host = host;
@@ -441,6 +452,7 @@ export class SimNode {
         seenTerm = Math.max(seenTerm, log.leadership().term);
         truth.committed(this.name, index, term, payload, seenTerm);
         membership.committed(this, index, term, payload.length === 0);
+        format.committed(index, term, payload);
         coverage.committed(index, term);
         if (index === truth.ordinaryFromIndex && this.#replica !== null)
           raiseStateLimits(this.#replica.internals.machine);
@@ -538,6 +550,7 @@ export class SimNode {
 
   #end(): void {
     this.#coverage?.ended();
+    if (this.isUpgraded) this.upgradedUntilMs = this.#cluster.nowMs;
     this.#process?.end();
     this.#process = null;
     this.trap = null;

@@ -21,7 +21,12 @@ export interface Observer {
 export function observed(log: ReplicatedLog, observer: Observer): ReplicatedLog {
   return {
     start: (host, started) => log.start(observer.host(host), started),
-    append: (payload, onlyInTerm) => log.append(payload, onlyInTerm),
+    append: (payload, onlyInTerm) => {
+      const outcome = log.append(payload, onlyInTerm);
+      const { cluster, name } = observer;
+      if (outcome.ok) cluster.format.appended(name, outcome.term, payload, log.members());
+      return outcome;
+    },
     barrier: done => log.barrier(done),
     confirmLeadership: done => log.confirmLeadership(done),
     leadership: () => log.leadership(),

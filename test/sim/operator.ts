@@ -23,6 +23,8 @@ const ALONE: readonly (Plan | null)[] = [
   ...["lonelyChange", "lonelyFarewell", "slowReplay"],
 ] as const;
 const SPARES = ["n4", "n5", "n6", "n7"];
+/** This spare is always added as a standby. */
+const STANDBY = "n7";
 const MAX_VOTERS = 5;
 const MAX_MEMBERS = 6;
 const PEER_PORT = 2380;
@@ -376,13 +378,17 @@ export class Operator {
 const isUnknown = (outcome: string): boolean =>
   outcome === "unknown" || outcome === "OUTCOME_UNKNOWN";
 
-const urlsOf = (name: string): readonly string[] => [`http://${name}:${PEER_PORT}`];
+const additionOf = (name: string) => ({
+  name,
+  peerUrls: [`http://${name}:${PEER_PORT}`],
+  ...(name === STANDBY ? { standby: true as const } : {}),
+});
 const idText = (id: number): string => formatNodeId(nodeId(id));
 
 function callOf(wish: Wish): PlainCall {
   switch (wish.kind) {
     case "add":
-      return { op: "cluster.add", params: { name: wish.name, peerUrls: urlsOf(wish.name) } };
+      return { op: "cluster.add", params: additionOf(wish.name) };
     case "remove":
       return { op: "cluster.remove", params: { member: idText(wish.id) } };
     case "promote": {
@@ -394,7 +400,7 @@ function callOf(wish: Wish): PlainCall {
 }
 
 function changeOf(wish: Wish): MemberChange {
-  if (wish.kind === "add") return { ...wish, peerUrls: urlsOf(wish.name) };
+  if (wish.kind === "add") return { ...wish, ...additionOf(wish.name) };
   if (wish.kind === "remove") return { kind: "remove", member: nodeId(wish.id) };
   const { id, replacing } = wish;
   return {

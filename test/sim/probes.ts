@@ -1,5 +1,6 @@
 /** Calls that the simulator itself makes at a node, to see whether the node serves. */
 import type { OperationName, ParamsOf } from "holdfast-protocol";
+import type { Outcome } from "../../src/replica/coordinator/index.js";
 import { ADMIN_TOKEN } from "./client-endpoints.js";
 import type { SimCluster } from "./cluster.js";
 import type { SimNode } from "./node.js";
@@ -9,11 +10,12 @@ const EVERY_MS = 500;
 const ANSWER_MS = 1_500;
 const SLOW_ANSWER_MS = 4_000;
 
-function call<Name extends OperationName>(
+/** Makes a call as an administrator. A process that ends meanwhile does not respond. */
+export function callAt<Name extends OperationName>(
   { name, process, replica }: SimNode,
   operation: Name,
   params: ParamsOf<Name>,
-  applied: () => void = () => {},
+  done: (outcome: Outcome<Name>) => void = () => {},
 ): void {
   const coordinator = replica?.coordinator;
   process.enter(() =>
@@ -21,7 +23,7 @@ function call<Name extends OperationName>(
       const connection = coordinator.connect(null);
       connection.caller = caller;
       connection.call(operation, params, {}, outcome => {
-        if (outcome.ok || outcome.failure.code === "STATE_FULL") applied();
+        done(outcome);
         connection.close(true);
       });
     }),
@@ -35,7 +37,10 @@ function repeat(cluster: SimCluster, each: () => boolean): void {
 
 function write(cluster: SimCluster, node: SimNode, applied: () => void): void {
   const value = `once:probe:${++cluster.probes}`;
-  if (node.isUp) call(node, "kv.put", { key: "probe", value }, applied);
+  if (!node.isUp) return;
+  callAt(node, "kv.put", { key: "probe", value }, outcome => {
+    if (outcome.ok || outcome.failure.code === "STATE_FULL") applied();
+  });
 }
 
 /**
@@ -80,7 +85,7 @@ export function forgetJobs(cluster: SimCluster): void {
   const { jobs } = cluster.truth;
   repeat(cluster, () => {
     const node = cluster.members.find(({ serves }) => serves);
-    if (node !== undefined) for (const job of jobs.names) call(node, "job.forget", { job });
+    if (node !== undefined) for (const job of jobs.names) callAt(node, "job.forget", { job });
     return jobs.names.length > 0;
   });
 }

@@ -27,6 +27,7 @@ import { Resources } from "./resource.js";
 import type { Overrides } from "./script.js";
 import { SLOW_TTL_MS, slowPartsOf, slowSettings } from "./slow.js";
 import { Violation } from "./truth.js";
+import { Upgrader } from "./upgrader.js";
 import {
   type Broken,
   brokenBy,
@@ -111,6 +112,7 @@ class Run implements Simulation {
   readonly #adversary: Adversary;
   readonly #wallClocks = new WallClocks();
   readonly #operator: Operator;
+  readonly #upgrader: Upgrader;
   readonly #overrides: Overrides;
   readonly #slow: readonly SlowPart[];
   #report: Report | null = null;
@@ -160,6 +162,7 @@ class Run implements Simulation {
     const harms = (): boolean => !this.cluster.truth.isCalm;
     const operates = overrides.operator ?? (isSlow ? false : undefined);
     this.#operator = new Operator(this.cluster, this.#adversary.plan, harms, operates);
+    this.#upgrader = new Upgrader(this.cluster, overrides.upgrade);
   }
 
   get world(): SimCluster {
@@ -171,6 +174,7 @@ class Run implements Simulation {
     await this.#livenessPhase();
     await this.#repairAll();
     await this.#nothingLeft();
+    await this.#finalize();
     if (this.cluster.nodes.length === 1) sometimes("a cluster of one");
   }
 
@@ -198,8 +202,14 @@ class Run implements Simulation {
       });
     if (this.#slow.length > 0) this.#killHolders();
     this.#operator.start();
+    // Restarts would break the tight bounds, and the steps of a scenario.
+    const isScripted = this.#adversary.plan !== null || this.#overrides.blind === false;
+    this.#upgrader.start(!cluster.truth.isCalm && !isScripted);
     const drawnWorkMs = 3_000 + this.#random.below(8_000);
     await cluster.run(workMs ?? drawnWorkMs);
+    const isNew = cluster.isStill && this.#upgrader.upgrade === "none";
+    if (isNew && cluster.nowMs >= STARTED_MS && !cluster.format.isNewest)
+      cluster.truth.fail("a new cluster has not opened the newest format", "bound");
   }
 
   async #livenessPhase(): Promise<void> {
@@ -207,6 +217,7 @@ class Run implements Simulation {
     const { unhealed } = this.#faults;
     this.#over = true;
     this.#operator.finish();
+    this.#upgrader.finish();
     cluster.raiseLimits();
     this.#adversary.heal();
     this.#faults.healMajority();
@@ -368,6 +379,14 @@ class Run implements Simulation {
     for (const { process, replica } of cluster.members)
       process.enter(() => replica?.coordinator.whenReadable(() => replica.coordinator.findings()));
     await cluster.run(DIAGNOSIS_MS);
+  }
+
+  /** Comes last, because the restarts of an upgrade would hide a leak or a stuck node. */
+  async #finalize(): Promise<void> {
+    const { cluster } = this;
+    if (cluster.format.isNewest) return;
+    await this.#mustCome("the upgrade is finalized", CLEAN_MS, this.#upgrader.complete());
+    for (const node of cluster.members) node.compare();
   }
 
   /** Runs until `missing` returns an empty list. */

@@ -2,7 +2,7 @@
  * Restrictions that reduce a seed's draw without changing the rest of it: the smaller a failing
  * run, the sooner it is understood. A script is a seed with such restrictions.
  */
-import type { Drawn, FixedScenario, Plan, SlowPart } from "./defaults.js";
+import type { Drawn, FixedScenario, Plan, SlowPart, Upgrade } from "./defaults.js";
 import type { DisasterPlan } from "./disaster/plan.js";
 import type { FleetPlan } from "./fleet/plan.js";
 
@@ -30,6 +30,8 @@ export interface Overrides {
   readonly slow?: readonly SlowPart[];
   /** Whether an operator changes the members. */
   readonly operator?: boolean;
+  /** Replaces the drawn course of the upgrade. With "none", all nodes run the current release. */
+  readonly upgrade?: Upgrade;
   /** Whether the nodes have different election timeouts, and some are preferred leaders. */
   readonly leaderSettings?: boolean;
   /** False: neither hashes of states nor snapshots are compared with the truth. */
@@ -61,6 +63,7 @@ const KNOWN = [
   "disaster",
   "scenario",
   "leaderSettings",
+  "upgrade",
 ];
 
 /** Parses a script; throws on anything unknown. */

@@ -55,7 +55,10 @@ export class Disasters {
     const voters = MACHINES.slice(0, 3);
     for (const machine of site.machines.slice(0, 3)) {
       machine.install(voters, false);
+      // Only the first process is a stand-in, so every recovery runs the current release.
+      machine.isOld = site.plan.format === "previous";
       machine.start();
+      machine.isOld = false;
     }
     await site.mustCome("a first leader", STEP_WITHIN_MS, () => site.leader !== undefined);
     if (site.plan.first !== "standby") return;
@@ -102,7 +105,7 @@ export class Disasters {
     await site.mustCome("the restore ends", STEP_WITHIN_MS, () => restoring === 0);
     site.note(`the backup is restored on ${names.join(" ")} with ${quietMs} ms of quiet time`);
     site.count("restores");
-    site.era = Era.restored(site, state, quietMs);
+    site.era = Era.restored(site, state, quietMs, load(backup.state).entryFormat);
     for (const machine of machines) machine.start();
     this.operator = new Operator(site);
   }

@@ -5,7 +5,12 @@
  */
 import type { Fingerprint } from "../../../src/replica/index.js";
 import { nodeBytes } from "../../../src/server/ports/index.js";
-import { type MachineOutput, SILENT, StateMachine } from "../../../src/state/index.js";
+import {
+  BASE_ENTRY_FORMAT,
+  type MachineOutput,
+  SILENT,
+  StateMachine,
+} from "../../../src/state/index.js";
 import { sometimes } from "../coverage.js";
 import { load } from "./backup.js";
 import { SEQUENCES } from "./ledger.js";
@@ -33,6 +38,8 @@ export class Era {
   readonly #hashes = new Map<number, string>();
   #fork: Fork | null = null;
   #output: MachineOutput = SILENT;
+  /** The log format that a recovered cluster must keep, once its recovery is applied. */
+  #format: number | null = null;
   isLost = false;
 
   private constructor(site: Site, before: Era | null, base: Uint8Array | null, quietMs: number) {
@@ -47,8 +54,10 @@ export class Era {
     return new Era(site, null, null, 0).#begin();
   }
 
-  static restored(site: Site, state: Uint8Array, quietMs: number): Era {
-    return new Era(site, site.era, state, quietMs).#begin();
+  static restored(site: Site, state: Uint8Array, quietMs: number, format: number): Era {
+    const era = new Era(site, site.era, state, quietMs);
+    era.#keep(format);
+    return era.#begin();
   }
 
   static forced(site: Site, entry: Uint8Array, quietMs: number): Era {
@@ -89,12 +98,14 @@ export class Era {
     const nextOf = (name: string): number =>
       this.machine.state.workQueues.sequences.get(name)?.next ?? 1;
     const before = SEQUENCES.map(name => ({ name, first: nextOf(name) }));
+    const { entryFormat } = this.machine;
     this.#apply(payload);
     if (fork.hasDiverged)
       for (const { name, first } of before) this.#site.ledger.diverged(name, first, nextOf(name));
     if (Buffer.compare(payload, fork.entry) !== 0) return;
     if (fork.from.machine.appliedIndex >= index) sometimes("a survivor lacked committed entries");
     this.#fork = null;
+    this.#keep(entryFormat);
     this.#begin();
   }
 
@@ -112,6 +123,19 @@ export class Era {
     if (digest !== expected) this.#site.fail(`${node}'s state differs at ${index} (fingerprint)`);
   }
 
+  /** `copied` is the format of the backup, or of the survivor's log. */
+  #keep(copied: number): void {
+    this.#format = Math.max(copied, BASE_ENTRY_FORMAT);
+    sometimes(`a recovery kept the ${copied > BASE_ENTRY_FORMAT ? "newest" : "previous"} format`);
+    this.#checkFormat();
+  }
+
+  #checkFormat(): void {
+    const { entryFormat } = this.machine;
+    if (entryFormat !== (this.#format ?? entryFormat))
+      this.#site.fail(`the recovered cluster has format ${entryFormat}, not ${this.#format}`);
+  }
+
   #begin(): this {
     this.#output = this.precautions.begin();
     return this;
@@ -122,6 +146,7 @@ export class Era {
     const index = machine.appliedIndex + 1;
     this.#entries.set(index, payload);
     machine.apply(index, payload, this.#output);
+    this.#checkFormat();
     if (index % HASH_EVERY === 0) this.#hashes.set(index, machine.hash());
   }
 }

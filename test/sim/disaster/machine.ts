@@ -10,6 +10,7 @@ import {
 import type { LogFailure, LogHost, ReplicatedLog } from "../../../src/log/port/index.js";
 import { createReplica, type Replica } from "../../../src/replica/index.js";
 import { nodeBytes, nodeChecksum } from "../../../src/server/ports/index.js";
+import { BASE_ENTRY_FORMAT } from "../../../src/state/index.js";
 import type { MemoryDisk } from "../../../src/testing/memory-disk.js";
 import { quickSecrets } from "../../../src/testing/secrets.js";
 import { CALL_PORT, serveCall, sessionOver, WEBSOCKET_PORT } from "../client-endpoints.js";
@@ -48,6 +49,8 @@ export class Machine {
   #life = 0;
   #host: LogHost | null = null;
   #flags = { members: [] as readonly string[], joins: false };
+  /** Its next process stands in for the previous release. */
+  isOld = false;
   process: Process | null = null;
   log: ReplicatedLog | null = null;
   /** Null until the node has started. */
@@ -147,6 +150,7 @@ export class Machine {
       random: this.#random("replica"),
       secrets: quickSecrets(this.#random("secrets")),
       version: "sim",
+      ...(this.isOld ? { newestFormat: BASE_ENTRY_FORMAT } : {}),
       limits: site.settings.replicaLimits,
       onFatal: failure => site.stopped(this, failure),
       onWarning: message => {

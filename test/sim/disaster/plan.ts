@@ -12,6 +12,7 @@ const VALUES = {
   quiet: ["covers", "covers", "covers", "shortened", "tooShort"],
   sequences: ["hold", "hold", "setBack", "jump", "keep"],
   crashes: ["none", "leader"],
+  format: ["newest", "previous"],
 } as const;
 
 type Parameter = keyof typeof VALUES;

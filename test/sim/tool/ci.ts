@@ -24,10 +24,10 @@ const FLEETS: readonly Task[] = [
 ];
 /** Every value of every parameter occurs at least once. */
 const DISASTERS: readonly Task[] = [
-  "first=restore,second=none,outage=short,quiet=covers,sequences=hold,crashes=none",
-  "first=restore,second=sameBackup,outage=short,quiet=shortened,sequences=setBack,crashes=leader",
-  "first=standby,second=force,outage=short,quiet=covers,sequences=jump,crashes=none",
-  "first=force,second=restore,outage=long,quiet=tooShort,sequences=keep,crashes=none",
+  "first=restore,second=none,outage=short,quiet=covers,sequences=hold,crashes=none,format=previous",
+  "first=restore,second=sameBackup,outage=short,quiet=shortened,sequences=setBack,crashes=leader,format=newest",
+  "first=standby,second=force,outage=short,quiet=covers,sequences=jump,crashes=none,format=previous",
+  "first=force,second=restore,outage=long,quiet=tooShort,sequences=keep,crashes=none,format=newest",
 ].map((plan, at) => ({ seed: at + 1, overrides: { disaster: parseDisaster(plan) } }));
 /** The number of further seeds that may be tried for each idle plan, and for the idle faults. */
 const MAX_FURTHER = 100;

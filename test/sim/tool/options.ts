@@ -8,6 +8,8 @@ import {
   type Plan,
   SLOW_PARTS,
   type SlowPart,
+  UPGRADES,
+  type Upgrade,
 } from "../defaults.js";
 import {
   DISASTER_HELP,
@@ -44,6 +46,8 @@ export const HELP = `The simulator: a whole cluster in one thread, under faults 
   --slow PARTS   what is slow for the whole run: none, or some of  (as drawn)
                  ${SLOW_PARTS.join(",")}
   --operator     membership changes in every seed                 (as drawn)
+  --upgrade U    the upgrade from the previous release, one of    (as drawn)
+                 ${UPGRADES.join(" ")}
   --fleet LIST   run fleets under overload instead: any, or some of
                  silent=${SILENT_FAULTS.join("|")},
                  fault=${FLEET_FAULTS.join("|")},
@@ -73,6 +77,7 @@ export interface Options {
   readonly plan: Plan | "none" | null;
   readonly slow: readonly SlowPart[] | null;
   readonly operator: boolean;
+  readonly upgrade: Upgrade | null;
   readonly fleet: Partial<FleetPlan> | null;
   readonly disaster: Partial<DisasterPlan> | null;
   readonly twice: boolean;
@@ -103,6 +108,7 @@ export function parseOptions(args: readonly string[]): Options {
       plan: text,
       slow: text,
       operator: flag,
+      upgrade: text,
       fleet: text,
       disaster: text,
       twice: flag,
@@ -130,6 +136,7 @@ export function parseOptions(args: readonly string[]): Options {
     plan: values.plan === undefined ? null : oneOf("plan", [...PLANS, "none"], values.plan),
     slow: values.slow === undefined ? null : slowOf(values.slow),
     operator: values.operator === true,
+    upgrade: values.upgrade === undefined ? null : oneOf("upgrade", UPGRADES, values.upgrade),
     fleet: values.fleet === undefined ? null : parsePlan(values.fleet),
     disaster: values.disaster === undefined ? null : parseDisaster(values.disaster),
     twice: values.twice === true,
@@ -145,6 +152,7 @@ export const drawOf = ({
   plan,
   slow,
   operator,
+  upgrade,
   fleet,
   disaster,
   scenario,
@@ -152,6 +160,7 @@ export const drawOf = ({
   ...(plan === null ? {} : { plan }),
   ...(slow === null ? {} : { slow }),
   ...(operator ? { operator } : {}),
+  ...(upgrade === null ? {} : { upgrade }),
   ...(fleet === null ? {} : { fleet }),
   ...(disaster === null ? {} : { disaster }),
   ...(scenario === null ? {} : { scenario }),
@@ -162,6 +171,7 @@ export function flagsOf({
   plan,
   slow,
   operator,
+  upgrade,
   fleet,
   disaster,
   scenario,
@@ -173,6 +183,7 @@ export function flagsOf({
     plan === undefined ? "" : ` --plan ${plan}`,
     slow === undefined ? "" : ` --slow ${slow.join(",") || "none"}`,
     operator === true ? " --operator" : "",
+    upgrade === undefined ? "" : ` --upgrade ${upgrade}`,
   ].join("");
 }
 

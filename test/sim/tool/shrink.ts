@@ -50,6 +50,7 @@ export async function shrink(
   const needsFaults = !(await accept({ calm: true }));
   if (needsFaults) await accept({ plan: "none" });
   await accept({ operator: false });
+  await accept({ upgrade: "none" });
   await accept({ turns: false });
   for (const workMs of TIMES_MS) if (await accept({ workMs })) break;
   const clients = await fewest(upTo(0, MAX_CLIENTS), kept => accept({ clients: kept }));
