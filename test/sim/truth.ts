@@ -33,6 +33,7 @@ import { raiseStateLimits } from "./ordinary-limits.js";
 import { OutputModel } from "./output-model.js";
 import { toSkip } from "./poison.js";
 import { ClaimTimes } from "./rate-limited-items.js";
+import { RetryTurns } from "./retry-turns.js";
 import { RunHistory } from "./run-history.js";
 import { RunsOfJobs } from "./runs-of-jobs.js";
 import { StateSize } from "./state-size.js";
@@ -90,6 +91,7 @@ export class Truth implements MachineOutput, Conditions {
   readonly #reports: ReportModel;
   readonly jobs: JobModel;
   readonly items: Items;
+  readonly #turns: RetryTurns;
   readonly claimTimes: ClaimTimes;
   readonly #diagnosis: DiagnosisModel;
   readonly #grantsByName = new Map<string, Grant[]>();
@@ -138,6 +140,7 @@ export class Truth implements MachineOutput, Conditions {
     this.#output = new OutputModel(this.machine, fail);
     this.jobs = new JobModel(this.machine, fail);
     this.items = new Items(fail);
+    this.#turns = new RetryTurns(this.machine, fail);
     this.claimTimes = new ClaimTimes(fail);
     this.#diagnosis = new DiagnosisModel(this.machine, fail);
   }
@@ -214,6 +217,7 @@ export class Truth implements MachineOutput, Conditions {
     if (payload.length > 0) this.#runHistory.entryOver();
     this.#output.entryOver();
     this.#size.entryOver();
+    this.#turns.look();
     this.claimTimes.sawTime(this.machine.wallTimeMs);
   }
 
@@ -250,6 +254,7 @@ export class Truth implements MachineOutput, Conditions {
     this.#reports.answered(command, result, again);
     this.jobs.answered(command, result, again);
     this.items.answered(this.machine, command, result, again);
+    this.#turns.answered(result);
     this.claimTimes.answered(this.machine, command, result);
     this.#diagnosis.answered(command, result, again);
     if (command?.kind === "kv.compact" && result.kind === "compacted")

@@ -9,9 +9,10 @@ import type { QueueSettings } from "../../src/state/index.js";
 import type { SimClient } from "./client.js";
 import { MAX_ATTEMPTS } from "./items.js";
 import { isCode, isStuck, tolerateLockErrors } from "./lock-kinds.js";
+import { WORK_QUEUE } from "./retry-turns.js";
 import { endWhen, pick, type Work, type Workload } from "./work.js";
 
-export const NAME = "work";
+export const NAME = WORK_QUEUE;
 const GROUPS = ["", "a", "a", "b"] as const;
 const TTL_MS = 3_000;
 /** What follows an item has this behind its value, and is followed by nothing. */

@@ -36,6 +36,7 @@ import { appends, registers } from "./registers.js";
 import type { Overrides } from "./script.js";
 import { singleCallLocks } from "./single-call-locks.js";
 import { slots } from "./slots.js";
+import { tenants } from "./tenants.js";
 import { users } from "./users.js";
 import { watches } from "./watchers.js";
 import type { Workload } from "./work.js";
@@ -80,6 +81,7 @@ const RARE = {
   etcd: { oneIn: 4, parts: times(2, "etcd", etcdLocks) },
   etcdRetries: { oneIn: 6, parts: times(3, "retrier", etcdRetries) },
   workers: { oneIn: 8, parts: times(3, "worker", workers) },
+  tenants: { oneIn: 10, parts: times(2, "tenant", tenants) },
   invoices: { oneIn: 16, parts: times(2, "invoice", invoices) },
   idleWorkers: { oneIn: 16, parts: times(2, "idle", idleWorkers) },
   paced: { oneIn: 16, parts: times(2, "paced", rateLimitedWorkers) },
