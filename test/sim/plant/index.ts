@@ -19,12 +19,14 @@ import { QUEUES } from "./queues.js";
 import { RAFT } from "./raft.js";
 import { REPLICA } from "./replica.js";
 import { RESTORE_BUGS } from "./restores.js";
+import { RETRY_TURN_BUGS } from "./retry-turns.js";
 import { SILENCE } from "./silence.js";
 import { SLICES } from "./slices.js";
 import { SLOW } from "./slow.js";
 import { STATE } from "./state.js";
 import { STATE_SIZE_BUGS } from "./state-size.js";
 import { STORAGE } from "./storage.js";
+import { UPGRADE_BUGS } from "./upgrades.js";
 
 export const BUGS: readonly Bug[] = [
   ...RAFT,
@@ -35,6 +37,7 @@ export const BUGS: readonly Bug[] = [
   ...STATE_SIZE_BUGS,
   ...LOCKS,
   ...QUEUES,
+  ...RETRY_TURN_BUGS,
   ...JOB_BUGS,
   ...JOB_OUTPUT_BUGS,
   ...JOB_REPORT_BUGS,
@@ -49,4 +52,5 @@ export const BUGS: readonly Bug[] = [
   ...SLICES,
   ...PARTITION_BUGS,
   ...RESTORE_BUGS,
+  ...UPGRADE_BUGS,
 ];

@@ -21,6 +21,9 @@ const NAMES = [
   "a lease counts as data",
   "partitions are not planned after the settling time",
   "restore: locks ignore the quiet time",
+  "upgrade: a leader opens the newest format unasked",
+  "upgrade: a leader forgets the format that it has opened",
+  "turns: a retry keeps its old rank",
   "silence: a client stops probing after one response",
 ];
 
