@@ -127,6 +127,8 @@ export class Faults {
       unhealed.add(name);
       if (!this.#isMajorityHealed()) unhealed.delete(name);
     }
+    // A new cluster starts only after all its members have connected once.
+    if (!this.#cluster.format.hasEntries) unhealed.clear();
     this.#heal();
     this.#keepMajority();
   }
