@@ -8,6 +8,7 @@ import { sometimes } from "./coverage.js";
 import type { Upgrade } from "./defaults.js";
 import { finalizeAtLeader, finalizeThrough } from "./finalize.js";
 import type { SimNode } from "./node.js";
+import { callAt } from "./probes.js";
 
 const DRAWN: readonly Upgrade[] = ["none", "none", "pending", "finalized", "finalized"];
 const RETRY_MS = 300;
@@ -70,7 +71,11 @@ export class Upgrader {
       }
       if (!isDone && nowMs >= nextMs) {
         nextMs = nowMs + RETRY_MS;
-        finalizeThrough(cluster, this.#pick(members) as SimNode, () => {
+        const node = this.#pick(members) as SimNode;
+        // Some scenarios add a learner that has no machine, and it would block every attempt.
+        const gone = cluster.membership.members.find(({ name }) => !cluster.names.includes(name));
+        if (gone !== undefined) callAt(node, "cluster.remove", { member: gone.name });
+        finalizeThrough(cluster, node, () => {
           isDone = true;
         });
       }
