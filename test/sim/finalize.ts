@@ -8,12 +8,12 @@ import type { SimNode } from "./node.js";
 import { callAt } from "./probes.js";
 import { isTransient } from "./work.js";
 
-/** Calls `cluster.finalizeUpgrade` at a node that runs this release. */
+/** Calls `cluster.finalize` at a node that runs this release. */
 export function finalizeThrough(cluster: SimCluster, node: SimNode, succeeded = () => {}): void {
   const { format, truth } = cluster;
   const attempt = format.began();
   cluster.note(`finalize through ${node.name}`);
-  callAt(node, "cluster.finalizeUpgrade", {}, outcome => {
+  callAt(node, "cluster.finalize", {}, outcome => {
     const code = outcome.ok ? "done" : outcome.failure.code;
     cluster.note(`finalize through ${node.name}: ${code}`);
     truth.count(`finalize ${code}`);

@@ -40,8 +40,8 @@ export const RETRY_TURN_BUGS: readonly Bug[] = [
   {
     name: "turns: retries are served by their old ranks",
     file: `${STATE}/retry.js`,
-    find: "queue.retries.add(retry.id, retry.retryRank);",
-    replace: "queue.retries.putBack(retry.id, retry.rank);",
+    find: "queue.addRetry(retry);",
+    replace: "queue.addRetry({ ...retry, retryRank: retry.rank });",
     withinSeeds: 5,
     why: "the oldest throttled groups starve the retries of other groups",
     by: /retry \d+ has overtaken/,
