@@ -47,6 +47,17 @@ describe("a new cluster", () => {
     expect(s.put()).toEqual([BASE_ENTRY_FORMAT]);
   });
 
+  test("ignores replies that arrive in a later term", () => {
+    const s = new MixedCluster([]);
+    const { request } = s.log(1);
+    s.log(1).request = (node, question, done) =>
+      request(node, question, answer => s.loop.after(500, () => done(answer)));
+    s.result(s.client().call("kv.put", { key: "k", value: "" }));
+    s.loop.advance(100);
+    s.logs.elect(s.log(1));
+    expect(s.put()).toEqual([BASE_ENTRY_FORMAT]);
+  });
+
   test("keeps the newest format under later leaders, which do not ask again", () => {
     const s = new MixedCluster([]);
     s.put();

@@ -184,6 +184,8 @@ test("finalizing does not write the first entry after a restore, whose time must
   const wallMs = s.loop.wallMs();
   const state = restoredFrom(saved(s.machines[0]!.snapshot(), wallMs));
   const restored = new RestoredCluster(state, wallMs, [0, 0, 0]).elect();
+  restored.loop.runUntil(() => restored.logs.logs[0]!.leadership().serving, 1_000);
+  expect(restored.machines[0]?.awaitsJump).toBe(true);
   const replies: Uint8Array[] = [];
   const request = Uint8Array.of(1, RPC.openFormat, ENTRY_FORMAT);
   restored.logs.logs[0]?.host.onRequest(nodeId(2), request, reply => replies.push(reply));

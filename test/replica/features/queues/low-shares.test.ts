@@ -46,9 +46,7 @@ it.each([
   ["fails items that no peer completes", during(9, "b.Gb.GB"), ""],
   [
     "fails as often as many short-lived peers",
-    [..."cde"]
-      .map(() => "bGbGB".repeat(10))
-      .concat("hijklmnopqrstuvwxyz".replace(/./g, "$&.".repeat(9))),
+    during(3, "bGbGbGB").concat("hijklmnopqrstuvwxyz".replace(/./g, "$&.".repeat(9))),
     "",
   ],
   ["completes its own retries", during(9, "bbBGG"), ""],
