@@ -2,6 +2,7 @@
 import { describe, expect, test } from "vitest";
 import { claimedItems, SINCE } from "../../src/state/index.js";
 import { Driver, restored } from "./driver.js";
+import { wrongQueue } from "./random/invariants.js";
 
 const name = "q";
 
@@ -22,6 +23,7 @@ class Queue extends Driver {
   claim(limit: number, lease = "a") {
     const result = this.do({ kind: "queue.claim", name, lease, limit, asksAgain: false });
     if (result.kind !== "claimed") throw new Error(result.kind);
+    expect(wrongQueue(this.machine, name)).toBeNull();
     return claimedItems(this.machine.state, result);
   }
 
@@ -93,9 +95,10 @@ test("items that crash their workers are isolated, and return once each", () => 
     q.do({ kind: "lease.revoke", lease });
   }
   q.machine = restored(q.machine, 1_000);
-  const [alone, ...others] = q.claim(3);
-  expect([alone?.value, others]).toEqual(["A", []]);
-  q.push("d e");
-  q.do({ kind: "queue.ack", name, token: alone!.token, puts: [] });
-  expect([q.serve(4), q.claim(1)]).toEqual(["d B e C", []]);
+  q.push("d x");
+  const claimed = q.claim(4);
+  expect(claimed.map(({ value }) => value)).toEqual(["d", "A", "x"]);
+  q.push("e");
+  q.do({ kind: "queue.ack", name, token: claimed[1]!.token, puts: [] });
+  expect([q.serve(3), q.claim(1)]).toEqual(["B e C", []]);
 });

@@ -40,6 +40,8 @@ export function wrongQueue(machine: StateMachine, name: string): string | null {
   const counts = { ready: 0, blocked: 0, delayed: 0, claimed: 0, dead: 0 };
   for (const item of items) {
     counts[stateOf(item)]++;
+    if (item.retryRank > 0 && stateOf(item) !== "ready")
+      return `item ${item.id} is among the claimable retries, but is ${stateOf(item)}`;
     const problem = wrongItem(machine, item);
     if (problem !== null) return `item ${item.id} ${problem}`;
   }
