@@ -1,7 +1,7 @@
 /**
  * Checks the order of the claims in the workers' queue. From format 9 on, the retries of groups are
- * claimed in the order in which they became claimable, and alternate with the other items while both
- * wait. The other items, and all items before format 9, are claimed by rank.
+ * claimed in the order in which they became claimable, and alternate with the other items while
+ * both wait. The other items, and all items before format 9, are claimed by rank.
  *
  * The model looks at the claimable items after each command and each entry. It does not read the
  * fields in which the product records the turns.

@@ -1,6 +1,6 @@
 /**
- * An administrator who upgrades the nodes one by one, rolls some of them back, and tries to finalize
- * at any moment. The previous release is played by a stand-in, which reports the previous format.
+ * An administrator who upgrades the nodes one by one, rolls some of them back, and tries to
+ * finalize at any moment. A stand-in plays the previous release, and reports the previous format.
  */
 import { randomStream, type SeededRandom } from "../../src/base/random.js";
 import type { SimCluster } from "./cluster.js";
@@ -53,8 +53,8 @@ export class Upgrader {
   }
 
   /**
-   * Upgrades all members and finalizes, in a healthy cluster. Returns a query for the missing steps.
-   * The query also takes these steps, so call it regularly.
+   * Upgrades all members and finalizes, in a healthy cluster. Returns a query for the missing
+   * steps. The query also takes these steps, so call it regularly.
    */
   complete(): () => readonly string[] {
     const cluster = this.#cluster;

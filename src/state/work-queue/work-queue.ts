@@ -109,7 +109,8 @@ export class ReadyItems {
   #first = 0;
   /** The number of `GONE` markers after the first id. */
   #gone = 0;
-  readonly #returned = new DeadlineHeap<number>();
+  /** Created on demand, because it would be a large part of a small queue's memory. */
+  #returned: DeadlineHeap<number> | null = null;
 
   /** `rank` must be greater than all earlier ranks. */
   add(id: number, rank: number): void {
@@ -132,11 +133,12 @@ export class ReadyItems {
   }
 
   putBack(id: number, rank: number): void {
+    this.#returned ??= new DeadlineHeap();
     this.#returned.set(id, rank);
   }
 
   remove(id: number, rank: number): void {
-    if (this.#returned.delete(id)) return;
+    if (this.#returned?.delete(id) === true) return;
     const place = this.#placeOf(rank);
     assert(this.#ids[place] === id, "an item that can be claimed is found by its rank");
     this.#ids[place] = GONE;
@@ -147,7 +149,7 @@ export class ReadyItems {
 
   /** The id that `take` returns next. */
   get next(): number | undefined {
-    return this.#isReturnedNext ? this.#returned.nextId() : this.#ids[this.#first];
+    return this.#isReturnedNext ? this.#returned?.nextId() : this.#ids[this.#first];
   }
 
   /** Whether any item has not been put back. Only a hint, because a snapshot does not record that. */
@@ -156,7 +158,7 @@ export class ReadyItems {
   }
 
   take(): number | undefined {
-    if (this.#isReturnedNext) return this.#returned.popDue(Number.MAX_SAFE_INTEGER);
+    if (this.#isReturnedNext) return this.#returned?.popDue(Number.MAX_SAFE_INTEGER);
     const id = this.#ids[this.#first];
     if (id === undefined) return undefined;
     this.#first++;
@@ -165,6 +167,7 @@ export class ReadyItems {
   }
 
   get #isReturnedNext(): boolean {
+    if (this.#returned === null) return false;
     return this.#returned.nextDeadline() < (this.#ranks[this.#first] ?? Number.POSITIVE_INFINITY);
   }
 

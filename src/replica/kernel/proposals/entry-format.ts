@@ -151,7 +151,7 @@ export class EntryFormat {
     if (this.#term === null || machine().awaitsJump) return false;
     if (!batcher().appendInFormat(this.#term, format)) return false;
     this.#opened = format;
-    this.#ports.note(`all members support log format ${format}, so the log changes to that format`);
+    if (!this.#isChoosing) this.#ports.note(`finalizing the upgrade to log format ${format}`);
     return true;
   }
 
