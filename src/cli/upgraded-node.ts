@@ -1,4 +1,4 @@
-/** Finds a node that knows about finalizing. Releases before 0.9.0 do not, and a roll meets both. */
+/** Reads an upgrade's status. Releases before 0.9.0 cannot report it, and a roll meets such nodes. */
 import { type Client, connect, HoldfastError } from "holdfast-client";
 import type { WireResultOf } from "holdfast-protocol";
 import { NODE_TIMEOUT_MS } from "./commands/member.js";
@@ -22,33 +22,29 @@ async function statusOf(client: Client, timeoutMs: number): Promise<UpgradeStatu
   }
 }
 
-/** Whether the node answers, and belongs to the cluster. Its URL may lead elsewhere from here. */
-const belongsTo = (client: Client, clusterId: string): Promise<boolean> =>
-  client.cluster.status().then(
-    status => status.clusterId === clusterId,
-    () => false,
-  );
-
-/** Calls `use` with the first node that knows the status. Credentials go only to given endpoints. */
-export async function withUpgradedNode<T>(
+/**
+ * Asks the connected node, or else another member. Credentials go only to given endpoints. Another
+ * member's URL may lead to a different cluster from here, so that member is only ever read.
+ */
+export async function upgradeStatusOf(
   client: Client,
   { endpoints = "", timeoutMs }: Asking,
-  use: (client: Client, status: UpgradeStatus) => Promise<T>,
-): Promise<T> {
+): Promise<UpgradeStatus> {
   const found = await statusOf(client, timeoutMs);
-  if (found !== null) return use(client, found);
-  const { clusterId, name, version, members } = await client.cluster.status();
+  if (found !== null) return found;
+  const { nodeId, name, version, members } = await client.cluster.status();
   const advertised = members.flatMap(({ clientUrls }) => clientUrls.slice(0, 1));
   const urls = [...endpoints.split(","), ...advertised.filter(url => mayConnect(url, endpoints))];
   for (const url of new Set(urls.map(one => one.trim()).filter(Boolean))) {
     const options = { timeoutMs: NODE_TIMEOUT_MS, discover: false, quiet: true };
     const other = connect(url, { ...options, allowStandby: true, preferredEndpoints: [] });
-    try {
-      const status = (await belongsTo(other, clusterId)) ? await statusOf(other, timeoutMs) : null;
-      if (status !== null) return await use(other, status);
-    } finally {
-      await other.close();
-    }
+    const status = await other.cluster
+      .status()
+      .then(() => statusOf(other, timeoutMs))
+      .catch(() => null)
+      .finally(() => other.close());
+    // Clusters with default settings have the same IDs, so the old node's release must match too.
+    if (status?.members.some(one => one.id === nodeId && one.version === version)) return status;
   }
   const message =
     `${name} runs ${version}, and no member with release 0.9.0 or later was found, so no upgrade ` +

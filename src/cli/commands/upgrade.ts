@@ -1,13 +1,13 @@
 /** `upgrade` shows whether an upgrade can still be rolled back, and finalizes it. */
 import type { Command } from "commander";
-import { type Client, HoldfastError } from "holdfast-client";
+import { HoldfastError } from "holdfast-client";
 import { isConfirmed } from "../confirmation.js";
 import { type CommonOptions, type Context, withContext } from "../context.js";
 import { EXIT } from "../output/exit-codes.js";
 import { table, terminalColumns, textOf } from "../output/table.js";
 import { wrap } from "../output/terminal.js";
 import { action, clusterCommand, familyCommand } from "../program.js";
-import { type Asking, type UpgradeStatus as Status, withUpgradedNode } from "../upgraded-node.js";
+import { type Asking, type UpgradeStatus as Status, upgradeStatusOf } from "../upgraded-node.js";
 
 interface FinalizeOptions extends CommonOptions {
   readonly yes?: boolean;
@@ -62,7 +62,7 @@ const asking = ({ endpoints, timeout }: CommonOptions): Asking => ({
 });
 
 async function showStatus(context: Context, options: CommonOptions): Promise<number> {
-  const found = await withUpgradedNode(context.client, asking(options), async (_, one) => one);
+  const found = await upgradeStatusOf(context.client, asking(options));
   if (context.json) context.printJson(found);
   else if (!found.isPending) context.print(describe(found));
   else context.print(`${describe(found)}\n\n${paragraph(nextStep(found))}`);
@@ -81,13 +81,22 @@ Afterwards, older releases can open neither the data directories nor new backups
 so take a backup first. Every member, including standbys, must be running the
 new release. Repeating the command is harmless.`;
 
+/** Has the same form as the node's error. */
+function notUpgraded({ members, newestFormat }: Status): HoldfastError {
+  const old = members.filter(one => (one.newestFormat ?? newestFormat) < newestFormat);
+  const unreachable = members.filter(one => one.version === undefined).map(one => textOf(one.name));
+  const causes = [
+    ...old.map(({ name, version }) => `${textOf(name)} runs ${version}, which is too old`),
+    ...unreachable.map(name => `${name} is unreachable`),
+  ];
+  const message =
+    `the upgrade was not finalized: ${causes.join("; ")}. Start the new release on every ` +
+    "member, or remove a member that is gone for good, and then finalize again";
+  const details = { tooOld: old.map(({ name }) => textOf(name)), unreachable };
+  return new HoldfastError({ code: "MEMBERS_NOT_UPGRADED", message, details });
+}
+
 async function confirm(found: Status): Promise<boolean> {
-  // A missing member could return before the call, so the call is not made without the question.
-  if (!isReady(found)) {
-    process.stderr.write(`${membersTable(found)}\n\n`);
-    const message = "the upgrade was not finalized; start the new release on every member first";
-    throw new HoldfastError({ code: "MEMBERS_NOT_UPGRADED", message });
-  }
   if (process.stdin.isTTY !== true) {
     const message = "there is no terminal to ask for confirmation; add --yes to finalize";
     throw new HoldfastError({ code: "INVALID_PARAMETER", message });
@@ -97,12 +106,11 @@ async function confirm(found: Status): Promise<boolean> {
   return isConfirmed("Afterwards, only a backup from before this step leads back. Finalize?");
 }
 
-async function runFinalize(
-  { json, print, printJson, say }: Context,
-  options: FinalizeOptions,
-  client: Client,
-  found: Status,
-): Promise<number> {
+async function runFinalize(context: Context, options: FinalizeOptions): Promise<number> {
+  const { client, json, print, printJson, say } = context;
+  const found = await upgradeStatusOf(client, asking(options));
+  // The question would be pointless, and an older node does not know the request.
+  if (found.isPending && !isReady(found)) throw notUpgraded(found);
   if (found.isPending && options.yes !== true && !(await confirm(found))) {
     say("the upgrade was not finalized");
     return EXIT.negative;
@@ -122,11 +130,7 @@ function finalize(): Command {
     .option("-y, --yes", "do not ask for confirmation")
     .addHelpText("after", FINALIZE_HELP);
   return action<FinalizeOptions>(command, (_, options) =>
-    withContext(options, context =>
-      withUpgradedNode(context.client, asking(options), (client, found) =>
-        runFinalize(context, options, client, found),
-      ),
-    ),
+    withContext(options, context => runFinalize(context, options)),
   );
 }
 
