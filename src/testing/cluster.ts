@@ -183,8 +183,7 @@ class Cluster implements TestCluster {
   }
 
   async #dropLeader(): Promise<void> {
-    // Only the first leader chooses the log format, so it must not be dropped earlier.
-    await this.#advanceUntil("no leader was elected", () => this.#leader?.hasNewestFormat === true);
+    await this.#advanceUntil("no leader was elected", () => this.#leader !== undefined);
     const dropped = this.#leader;
     if (dropped === undefined) throw new Error("the leader has just lost its leadership");
     dropped.kill();

@@ -88,12 +88,6 @@ export class TestNode {
     return this.#instance?.replica.coordinator.status().state === "ready";
   }
 
-  /** Whether the node has applied an entry in its newest log format. */
-  get hasNewestFormat(): boolean {
-    const { newestFormat = ENTRY_FORMAT } = this.#environment;
-    return this.#instance?.replica.internals.machine.entryFormat === newestFormat;
-  }
-
   /** The last applied log index. */
   get appliedIndex(): number {
     return this.#instance?.log.status().appliedIndex ?? 0;
@@ -114,6 +108,7 @@ export class TestNode {
       endOfTurn: process,
       version: "testing",
       newestFormat,
+      areMembersAlike: true,
       onFatal: failure => this.#failed(process, failure),
       limits: { snapshotAfterBytes: SNAPSHOT_AFTER_BYTES },
     });

@@ -146,17 +146,8 @@ function assembleCore(options: ReplicaOptions, life: Life, scheduler: FlushSched
   const compared = (): void => leader.jobs.wake();
   const appliedWallMs = (): number => core.machine.wallTimeMs;
   const wall = new TrustedClock({ log, rpc, time, self, appliedWallMs, warn, compared });
-  const forFormats = {
-    log,
-    rpc,
-    self,
-    nowMs: () => time.nowMs(),
-    note: options.onInfo ?? (() => {}),
-  };
-  const formats: EntryFormat = new EntryFormat(
-    { ...forFormats, machine: () => core.machine, batcher: () => batcher },
-    options.newestFormat ?? ENTRY_FORMAT,
-  );
+  const late = { nowMs: () => time.nowMs(), machine: () => core.machine, batcher: () => batcher };
+  const formats: EntryFormat = new EntryFormat({ log, rpc, self, ...late, ...forFormats(options) });
   const stamp = {
     clusterTimeMs: () => clusterTime.stampMs(),
     wallMs: () => wall.nowMs(),
@@ -211,6 +202,12 @@ function assembleCore(options: ReplicaOptions, life: Life, scheduler: FlushSched
   serveFormatOpening(core);
   return { core, clock, batcher, forwardingServer, leader };
 }
+
+const forFormats = ({ newestFormat, areMembersAlike, onInfo }: ReplicaOptions) => ({
+  newest: newestFormat ?? ENTRY_FORMAT,
+  areMembersAlike: areMembersAlike === true,
+  note: onInfo ?? (() => {}),
+});
 
 function lateParts(core: ReplicaCore, options: ReplicaOptions, scheduler: FlushScheduler) {
   const schedule = (): void => scheduler.schedule();

@@ -28,6 +28,11 @@ export interface ReplicaOptions {
   /** The newest log format that this node offers. Tests lower it to stand in for an older release. */
   readonly newestFormat?: number;
   /**
+   * If true, a new cluster starts on `newestFormat` without asking the members. The test kit needs
+   * that, because its clock may stand still during a test's first calls.
+   */
+  readonly areMembersAlike?: boolean;
+  /**
    * Called at most once, when the replica or its log cannot continue. The process must then log the
    * reason and exit.
    */

@@ -40,6 +40,9 @@ export interface EntryFormatPorts {
   readonly machine: () => Pick<StateMachine, "entryFormat" | "awaitsJump" | "wallTimeMs">;
   readonly batcher: () => Pick<EntryBatcher, "appendTime" | "appendInFormat">;
   readonly note: (message: string) => void;
+  readonly newest: number;
+  /** See `ReplicaOptions`. */
+  readonly areMembersAlike: boolean;
 }
 
 export class EntryFormat {
@@ -48,7 +51,7 @@ export class EntryFormat {
   readonly #ports: EntryFormatPorts;
   /** The term in which this node is the serving leader, or null if it is not. */
   #term: Term | null = null;
-  /** The format that this leader has appended in its term, and perhaps not applied yet, or 0. */
+  /** The format that this leader has opened in its term, and perhaps not applied yet, or 0. */
   #opened = 0;
   /**
    * True while this leader chooses the format of a new cluster. A later leader cannot know whether
@@ -57,7 +60,8 @@ export class EntryFormat {
   #isChoosing = false;
   #ticks = 0;
 
-  constructor(ports: EntryFormatPorts, newest: number) {
+  constructor(ports: EntryFormatPorts) {
+    const { newest } = ports;
     this.newest = newest;
     this.#ports = ports;
     ports.rpc.serve(READS_FORMAT, (_, respond) => respond(newest));
@@ -80,7 +84,7 @@ export class EntryFormat {
 
   /** Whether a tick has nothing to do. */
   get isIdle(): boolean {
-    return !this.#isChoosing && this.#ports.machine().entryFormat >= BASE_ENTRY_FORMAT;
+    return !this.#isChoosing && this.#ports.machine().entryFormat >= this.next;
   }
 
   /** An empty state has the format of the first release, but that release's entries carry a time. */
@@ -94,6 +98,9 @@ export class EntryFormat {
     this.#term = term;
     this.#ticks = 0;
     this.#isChoosing = this.#isLogEmpty;
+    if (!this.#isChoosing || !this.#ports.areMembersAlike) return;
+    this.#isChoosing = false;
+    this.#opened = this.newest;
   }
 
   end(): void {
@@ -105,7 +112,7 @@ export class EntryFormat {
   tick(): void {
     const term = this.#term;
     if (term === null || this.isIdle) return;
-    // An older log advances to the base format with its next entry.
+    // The next entry records the format, and so advances an older log to the base format.
     if (!this.#isChoosing) this.#ports.batcher().appendTime(term);
     else if (this.#ticks++ % ASK_EVERY_TICKS === 0) this.#choose(term);
   }
