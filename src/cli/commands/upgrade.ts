@@ -1,6 +1,7 @@
 /** `upgrade` shows whether an upgrade can still be rolled back, and finalizes it. */
 import type { Command } from "commander";
 import { HoldfastError } from "holdfast-client";
+import { notUpgraded } from "holdfast-protocol";
 import { isConfirmed } from "../confirmation.js";
 import { type CommonOptions, type Context, withContext } from "../context.js";
 import { EXIT } from "../output/exit-codes.js";
@@ -18,8 +19,11 @@ const ASKING_MEMBERS_MS = 20_000;
 
 const paragraph = (text: string): string => wrap(text, terminalColumns());
 
-const isReady = ({ members, newestFormat }: Status): boolean =>
-  members.every(member => (member.newestFormat ?? 0) >= newestFormat);
+const obstacleOf = ({ members, newestFormat }: Status) =>
+  notUpgraded(
+    members.map(one => ({ ...one, name: textOf(one.name) })),
+    newestFormat,
+  );
 
 function membersTable({ members, newestFormat }: Status): string {
   const rows = members.map(({ name, standby, version, newestFormat: own }) => [
@@ -52,7 +56,7 @@ const finalText = (format: number, oldestRelease: string): string =>
   `The cluster uses log format ${format}, which needs release ${oldestRelease} or later.`;
 
 const nextStep = (status: Status): string =>
-  isReady(status)
+  obstacleOf(status) === null
     ? "Once you no longer need to roll back, take a backup and run: holdfast upgrade finalize"
     : "Before you can finalize, every member must be running the new release.";
 
@@ -81,21 +85,6 @@ Afterwards, older releases can open neither the data directories nor new backups
 so take a backup first. Every member, including standbys, must be running the
 new release. Repeating the command is harmless.`;
 
-/** Has the same form as the node's error. */
-function notUpgraded({ members, newestFormat }: Status): HoldfastError {
-  const old = members.filter(one => (one.newestFormat ?? newestFormat) < newestFormat);
-  const unreachable = members.filter(one => one.version === undefined).map(one => textOf(one.name));
-  const causes = [
-    ...old.map(({ name, version }) => `${textOf(name)} runs ${version}, which is too old`),
-    ...unreachable.map(name => `${name} is unreachable`),
-  ];
-  const message =
-    `the upgrade was not finalized: ${causes.join("; ")}. Start the new release on every ` +
-    "member, or remove a member that is gone for good, and then finalize again";
-  const details = { tooOld: old.map(({ name }) => textOf(name)), unreachable };
-  return new HoldfastError({ code: "MEMBERS_NOT_UPGRADED", message, details });
-}
-
 async function confirm(found: Status): Promise<boolean> {
   if (process.stdin.isTTY !== true) {
     const message = "there is no terminal to ask for confirmation; add --yes to finalize";
@@ -110,7 +99,8 @@ async function runFinalize(context: Context, options: FinalizeOptions): Promise<
   const { client, json, print, printJson, say } = context;
   const found = await upgradeStatusOf(client, asking(options));
   // The question would be pointless, and an older node does not know the request.
-  if (found.isPending && !isReady(found)) throw notUpgraded(found);
+  const obstacle = found.isPending ? obstacleOf(found) : null;
+  if (obstacle !== null) throw new HoldfastError(obstacle);
   if (found.isPending && options.yes !== true && !(await confirm(found))) {
     say("the upgrade was not finalized");
     return EXIT.negative;

@@ -3,7 +3,7 @@
  * can name a leader whose release does not know the request. The leader asks again before it opens
  * the format (`kernel/proposals/entry-format.ts`).
  */
-import type { ResultOf } from "holdfast-protocol";
+import { notUpgraded, type ResultOf } from "holdfast-protocol";
 import { formatNodeId } from "../../../base/ids.js";
 import { SHARED_LIMITS } from "../../../base/limits.js";
 import type { LogMember } from "../../../log/port/index.js";
@@ -123,16 +123,9 @@ export const finalizeUpgrade: Handler<"cluster.finalize"> = call =>
     if (formats.applied >= formats.newest) succeed(call, false);
     else
       askReleases(call.core, members => {
-        const tooOld = members.filter(one => (one.newestFormat ?? formats.newest) < formats.newest);
-        const unreachable = members.filter(one => one.newestFormat === undefined);
-        if (tooOld.length + unreachable.length === 0) askLeader(call);
-        else
-          call.fail(
-            notReady(
-              tooOld,
-              unreachable.map(({ name }) => name),
-            ),
-          );
+        const failure = notUpgraded(members, formats.newest);
+        if (failure === null) askLeader(call);
+        else call.fail(failure);
       });
   });
 
@@ -146,7 +139,10 @@ function askLeader(call: Finalizing): void {
   const isSent = rpc.callLeader(OPEN_FORMAT, formats.newest, reply => {
     if (reply === null) call.fail(unconfirmed());
     else if (reply.isAppended) awaitEntry(call);
-    else call.fail(reply.missing.length > 0 ? notReady([], reply.missing) : LEADER_NOT_READY);
+    else {
+      const missing = reply.missing.map(name => ({ name }));
+      call.fail(notUpgraded(missing, formats.newest) ?? LEADER_NOT_READY);
+    }
   });
   if (!isSent) call.fail(LEADER_NOT_READY);
 }
@@ -169,17 +165,3 @@ const LEADER_NOT_READY: Failure = {
   code: "UNAVAILABLE",
   message: "the leader cannot change the log format now; nothing was done, so retry",
 };
-
-function notReady(tooOld: readonly MemberRelease[], unreachable: readonly string[]): Failure {
-  const causes = [
-    ...tooOld.map(({ name, version }) => `${name} runs ${version}, which is too old`),
-    ...unreachable.map(name => `${name} is unreachable`),
-  ];
-  return {
-    code: "MEMBERS_NOT_UPGRADED",
-    message:
-      `the upgrade was not finalized: ${causes.join("; ")}. Start the new release on every ` +
-      "member, or remove a member that is gone for good, and then finalize again",
-    details: { tooOld: tooOld.map(({ name }) => name), unreachable },
-  };
-}
