@@ -37,6 +37,16 @@ function world() {
   return { log, told, batcher, turn };
 }
 
+test("a new format does not let a later command overtake a rejected command", () => {
+  const { log, batcher } = world();
+  const source = { appended() {} };
+  batcher.add(TERM, COMMAND, source);
+  log.refuse = true;
+  expect(batcher.appendInFormat(TERM, ENTRY_FORMAT)).toBe(false);
+  log.refuse = false;
+  expect(batcher.add(TERM, COMMAND, source)).toBe(false);
+});
+
 describe("group commit: an entry", () => {
   test("is appended at once if none is in flight, however small", () => {
     const { log, told, turn } = world();
