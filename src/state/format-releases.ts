@@ -1,10 +1,10 @@
-/** What operators are told about the formats from `BASE_ENTRY_FORMAT` on. */
+/** The descriptions that `holdfast upgrade status` shows for `BASE_ENTRY_FORMAT` and later. */
 
 interface FormatRelease {
   readonly format: number;
   /** The first release that reads the format. */
   readonly release: string;
-  /** What a cluster gains with the format, as whole sentences. */
+  /** The features and fixes of the format, as whole sentences. */
   readonly enables: readonly string[];
 }
 

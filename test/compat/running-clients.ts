@@ -8,7 +8,7 @@ import { TracedPushes } from "./traced-pushes.js";
 /** Limits the load while the test only waits, for example for a node to start. */
 const SLOW_HOLD_MS = 400;
 
-/** `run` keeps the keys of these clients apart from those of earlier clients. */
+/** `run` is a prefix that separates these clients' keys from earlier clients' keys. */
 export async function runClients(cluster: Cluster, run: string) {
   const { endpoints } = cluster;
   const client = connect(endpoints, PATIENT);

@@ -126,7 +126,7 @@ describe("the table of rules", () => {
     expect(BASE_ENTRY_FORMAT).toBe(8);
   });
 
-  test("agrees with what operators are told about each format", () => {
+  test("matches the descriptions of the formats for operators", () => {
     const [{ version } = {}] = RELEASES;
     expect(FORMAT_RELEASES.map(({ format, release }) => ({ format, release }))).toEqual(
       FORMATS.filter(({ format }) => format >= BASE_ENTRY_FORMAT).map(({ format, release }) => ({
