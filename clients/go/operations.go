@@ -21,7 +21,7 @@ func traitsOf(op string) traits {
 		"lock.inspect", "lock.list", "slot.list", "slot.jobs", "job.get", "job.list", "job.runs",
 		"election.leader", "queue.inspect", "queue.list", "queue.items", "sequence.get",
 		"sequence.list", "auth.status", "auth.whoami", "user.get", "user.list", "role.get",
-		"role.list", "token.list", "job.output", "job.preview", "queue.groups", "partition.list",
+		"role.list", "token.list", "job.output", "job.preview", "queue.groups", "queue.tenants", "partition.list",
 		"partition.inspect", "diagnosis.mutes", "diagnosis.expectations", "recovery.get",
 		"cluster.releases":
 		return read

@@ -17,6 +17,11 @@ export function queueMetrics(queues: readonly MeasuredQueue[], codec: FieldCodec
       ),
     ),
     gauge(
+      "holdfast_queue_claimable_items",
+      "Ready items that the limits of the queue and its tenants allow to be claimed now.",
+      labelled.map(({ queue, labels }) => ({ labels, value: queue.claimable ?? 0 })),
+    ),
+    gauge(
       "holdfast_queue_waiting_seconds",
       "The longest current wait of a ready or blocked item.",
       labelled.map(({ queue, labels }) => ({ labels, value: (queue.waitingMs ?? 0) / 1_000 })),

@@ -149,8 +149,8 @@ export const ERRORS = {
   ),
   QUEUE_FULL: refused(
     429,
-    "The queue has reached its item limit, or all queues together have reached their size limit.",
-    "name, limit?, limitBytes?, budget?",
+    "The queue or a tenant has reached its item limit, the queue has too many tenants, or all queues together have reached their size limit.",
+    "name, tenant?, limit?, of?, limitBytes?, budget?",
   ),
   NO_SUCH_ITEM: refused(404, "None of the specified items exists in the required state.", "name"),
   SEQUENCE_MISMATCH: refused(

@@ -72,6 +72,7 @@ export const LIMITS = {
   /** The highest rate limit of a work queue, in claims per window. */
   queueRateLimit: 1_000_000_000,
   queueItems: 1_000_000_000,
+  tenantsPerQueue: 250_000,
   /** The maximum `count` and `settleMs` of a partition set. */
   partitionsPerSet: 8192,
   settleMaxMs: 3_600_000,

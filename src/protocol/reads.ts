@@ -8,6 +8,7 @@ interface Listing {
   readonly limit?: unknown;
   readonly owner?: unknown;
   readonly group?: unknown;
+  readonly tenant?: unknown;
   readonly orderBy?: unknown;
 }
 
@@ -21,6 +22,7 @@ export const isLongPage = ({ limit }: Listing): boolean =>
 export const isLongListing = (params: Listing): boolean =>
   params.owner !== undefined ||
   params.group !== undefined ||
+  params.tenant !== undefined ||
   params.orderBy === "wait" ||
   isLongPage(params);
 

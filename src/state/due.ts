@@ -12,7 +12,7 @@ import { isTrimDue, trimBeforeCommands } from "./run-history/trim.js";
 import { settle, settleInSteps } from "./settle.js";
 import type { Steps } from "./steps.js";
 import { endQuietTime } from "./system/quiet-time.js";
-import { fireDueItems, fireRateLimits, fireTimedItems } from "./work-queue/due.js";
+import { fireDueItems, fireRateLimits, fireTenantRates, fireTimedItems } from "./work-queue/due.js";
 
 export function* doWhatIsDue(state: ReplicatedState): Steps {
   const { access, clusterTimeMs, deadlines, quietTime, workQueues } = state;
@@ -20,6 +20,7 @@ export function* doWhatIsDue(state: ReplicatedState): Steps {
   if (workQueues.due.nextDeadline() <= clusterTimeMs) fireDueItems(state);
   if (workQueues.dueByWall.nextDeadline() <= state.wallTimeMs) fireTimedItems(state);
   if (workQueues.ratesDue.nextDeadline() <= clusterTimeMs) fireRateLimits(state);
+  if (workQueues.tenants.ratesDue.nextDeadline() <= clusterTimeMs) fireTenantRates(state);
   if (quietTime.untilMs > 0 && !state.isQuiet) settled(state, endQuietTime);
   if (access.tokenEnds.nextDeadline() <= clusterTimeMs) endTokens(state);
   if (access.revocations.nextDeadline() <= clusterTimeMs)
@@ -54,6 +55,7 @@ export function nextDeadlineMs(state: ReadonlyState, wallMs = state.wallTimeMs):
     deadlines.nextDeadline(),
     workQueues.due.nextDeadline(),
     workQueues.ratesDue.nextDeadline(),
+    workQueues.tenants.ratesDue.nextDeadline(),
     access.tokenEnds.nextDeadline(),
     access.revocations.nextDeadline(),
     quietTime.untilMs || Number.POSITIVE_INFINITY,

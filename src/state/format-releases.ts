@@ -13,6 +13,9 @@ export const FORMAT_RELEASES: readonly FormatRelease[] = [
   {
     format: 9,
     release: "0.9.0",
-    enables: ["Retried and returned items of a queue's groups take turns with other items."],
+    enables: [
+      "Retried and returned items of a queue's groups take turns with other items.",
+      "Queues can have tenants.",
+    ],
   },
 ];

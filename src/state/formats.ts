@@ -309,4 +309,6 @@ export const SINCE = {
    * that line alternates with the other claimable items.
    */
   alternatingRetries: 9,
+  /** A queue can have tenants, which take turns and have limits (`work-queue/tenants/`). */
+  tenants: 9,
 } as const;

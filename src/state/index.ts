@@ -85,3 +85,6 @@ export {
 } from "./work-queue/restored-sequences.js";
 export type { QueueSettings } from "./work-queue/settings.js";
 export type { ClaimRef, PushedItem, QueueStep } from "./work-queue/step-codec.js";
+export { type TenantLimits, tenantSettingsOf } from "./work-queue/tenants/limits.js";
+export * from "./work-queue/tenants/read.js";
+export * from "./work-queue/tenants/summary.js";

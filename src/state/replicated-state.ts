@@ -78,7 +78,7 @@ export class ReplicatedState {
   pendingJump: PendingJump | null = null;
   /** The last restore since format 8, if there was one. */
   restore: Restore | null = null;
-  readonly workQueues = new WorkQueues();
+  readonly workQueues = new WorkQueues(() => this.clusterTimeMs);
   readonly sequenceKeys = new SequenceKeys();
   readonly access = new Access();
   /** The data of the diagnosis. These tables have their own limits and are not part of `bytes`. */

@@ -280,6 +280,28 @@ export const EXAMPLES: { readonly [Name in OperationName]: Examples } = {
     [{ name: "q", maxAttempts: 3, paused: true }],
     [{ name: "q", maxAttempts: 0 }, { maxAttempts: 3 }],
   ],
+  "queue.tenants": [
+    [{ name: "q" }, { name: "q", tenant: "t" }, { name: "q", after: "", limit: 5 }],
+    [{ name: "q", tenant: "" }],
+  ],
+  "queue.configuretenants": [
+    [
+      { name: "q", label: "tenant", maxClaimed: 3, returnDelaysTenant: true },
+      { name: "q", off: true },
+    ],
+    [
+      { name: "q", label: "" },
+      { name: "q", label: "tenant", maxClamed: 3 },
+      { name: "q", tenant: "t", maxClaimed: 3 },
+    ],
+  ],
+  "queue.limittenant": [
+    [{ name: "q", tenant: "t", rateLimit: 10, rateWindowMs: 1_000, paused: true, why: "unpaid" }],
+    [
+      { name: "q", maxClaimed: 3 },
+      { name: "q", tenant: "", paused: true },
+    ],
+  ],
   "sequence.next": [
     [{ name: "s" }, { name: "s", count: 10 }, { name: "s", item: { queue: "q", token: 1 } }],
     [

@@ -222,7 +222,7 @@ test("/metrics has the items of each work queue, and how long the next one has w
   };
   const counts = { ready: 2, blocked: 1, delayed: 0, claimed: 3, dead: 4 };
   node.coordinator.workQueues = [
-    { name: "mails", settings, ...counts, waitingMs: 1_500, blockedGroups: 2 },
+    { name: "mails", settings, ...counts, claimable: 1, waitingMs: 1_500, blockedGroups: 2 },
   ];
   const { text } = await node.ask("GET", "/metrics");
   expect(text.split("\n").filter(line => line.startsWith("holdfast_queue_"))).toEqual([
@@ -231,6 +231,7 @@ test("/metrics has the items of each work queue, and how long the next one has w
     'holdfast_queue_items{queue="mails",state="delayed"} 0',
     'holdfast_queue_items{queue="mails",state="claimed"} 3',
     'holdfast_queue_items{queue="mails",state="dead"} 4',
+    'holdfast_queue_claimable_items{queue="mails"} 1',
     'holdfast_queue_waiting_seconds{queue="mails"} 1.5',
     'holdfast_queue_blocked_groups{queue="mails"} 2',
     'holdfast_queue_wait_accepted{queue="mails"} 0',

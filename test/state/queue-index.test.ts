@@ -1,9 +1,10 @@
 /** The order of items follows their ranks and places, also while it is rebuilt from a snapshot. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import { ReadyItems } from "../../src/state/work-queue/claim-order.js";
 import { IndexLoader } from "../../src/state/work-queue/index-loader.js";
 import type { QueueItem } from "../../src/state/work-queue/item.js";
-import { ReadyItems, WorkQueue } from "../../src/state/work-queue/work-queue.js";
+import { WorkQueue } from "../../src/state/work-queue/work-queue.js";
 
 const COUNT = 1_000;
 
@@ -22,7 +23,7 @@ test.each([
   for (const item of items) loader.add(queue, item);
   // Only the sorting of groups is left for the end.
   const inOrder = items.toSorted((a, b) => a.rank - b.rank);
-  expect(items.map(() => queue.ready.take())).toEqual(inOrder.map(({ id }) => id));
+  expect(items.map(() => queue.order.ready.take())).toEqual(inOrder.map(({ id }) => id));
   loader.finish();
   for (const name of ["short", "long"]) {
     const ids = inOrder.filter(({ group }) => group === name).map(({ id }) => id);

@@ -37,6 +37,22 @@ async function pushKeyed(world: World): Promise<void> {
   }));
 }
 
+const TENANTS = { name: "tenants" };
+
+/** Gives the queue `tenants` as many tenants as the manual promises. */
+const withTenants = {
+  async prepare(world: World): Promise<void> {
+    await world.call("queue.configuretenants", { ...TENANTS, label: "tenant" });
+    await world.each("queue.push", 100, () => ({
+      ...TENANTS,
+      items: times(world.scaled(LIMITS.itemsPerPush), () => ({
+        value: "",
+        labels: { tenant: String(world.unique()) },
+      })),
+    }));
+  },
+};
+
 export const QUEUE_CASES: Cases<"queue" | "sequence"> = {
   "queue.push": [
     inState("small", "most labels", labelled),
@@ -114,6 +130,20 @@ export const QUEUE_CASES: Cases<"queue" | "sequence"> = {
       rateLimit: LIMITS.queueRateLimit,
       rateWindowMs: 1_000,
     })),
+  ],
+  "queue.tenants": [
+    inState("small", "longest page", world => ({ ...TENANTS, ...page(world) }), withTenants),
+  ],
+  "queue.configuretenants": [
+    inState("small", "most tenants", (_, n) => ({ ...TENANTS, maxClaimed: 1 + n }), withTenants),
+  ],
+  "queue.limittenant": [
+    inState(
+      "small",
+      "longest reason",
+      (_, n) => ({ ...TENANTS, tenant: padded(n, LIMITS.textBytes), paused: true, why: REMARK }),
+      withTenants,
+    ),
   ],
   "sequence.next": [
     inState("sequence keys", "longest keys that expire", world => ({

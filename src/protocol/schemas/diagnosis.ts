@@ -58,6 +58,9 @@ const Code = Type.Union(
     Type.Literal("progress-stuck"),
     Type.Literal("queue-paused"),
     Type.Literal("queue-full"),
+    Type.Literal("tenant-limited"),
+    Type.Literal("tenant-paused"),
+    Type.Literal("tenant-full"),
     Type.Literal("no-worker"),
     Type.Literal("worker-stuck"),
     Type.Literal("worker-failing"),
@@ -168,6 +171,9 @@ export const Finding = record(
       count(
         "The size of a problem that can grow: the affected items or workers of a queue, the affected partitions of a set, or the waiting requests of a lock.",
       ),
+    ),
+    tenantCount: Type.Optional(
+      count("The number of affected tenants, if the queue has tenants and any is affected.", 1),
     ),
     waiters: Type.Optional(
       Type.Array(text("An owner."), { description: "The owners of the first waiting requests." }),

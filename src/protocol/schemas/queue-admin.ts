@@ -18,6 +18,7 @@ import {
   Value,
 } from "./fields.js";
 import { Group, ItemId, ItemState } from "./queue.js";
+import { TenantSettings } from "./queue-tenants.js";
 import { First, Last, SequenceName } from "./sequence.js";
 
 const settings = {
@@ -79,14 +80,25 @@ export const QueueConfigureResult = record({ settings: Settings });
 const queue = {
   name: QueueName,
   settings: Settings,
-  ready: count("Items that a worker can claim."),
+  tenantSettings: Type.Optional(TenantSettings),
+  ready: count("Items that are waiting for a worker, or for a limit."),
   blocked: count("Items that are waiting for an earlier item of their group."),
   delayed: count("Items whose delay has not passed yet."),
   claimed: count("Items that workers have claimed."),
   dead: count("Items that are no longer retried."),
+  claimable: Type.Optional(
+    count(
+      "The ready items that all limits and pauses allow to be claimed now. Absent before release 0.9.0.",
+    ),
+  ),
+  tenantCount: Type.Optional(
+    count("The number of tenants with items, limits of their own or recent claims, if any.", 1),
+  ),
   oldestMs: Type.Optional(count("How long ago the oldest item that is not dead was pushed.")),
   waitingMs: Type.Optional(
-    count("The longest current wait of a ready or blocked item, including its wait in its group."),
+    count(
+      "The longest current wait of a ready or blocked item, including its wait in its group. A tenant's wait counts from the time when its own limit last held it back.",
+    ),
   ),
   blockedGroups: Type.Optional(count("The number of groups that a dead item blocks, if any.", 1)),
   dedupeKeys: Type.Optional(count("The number of reserved dedupe keys, if any.", 1)),
@@ -198,6 +210,12 @@ export const QueueGroupsResult = record({
 export const QueueItemsParams = record({
   name: QueueName,
   group: Type.Optional(text("Only items that were pushed with this group.", 1)),
+  tenant: Type.Optional(
+    text(
+      "Only items whose tenant label has this value, even if they were pushed before tenants were turned on.",
+      1,
+    ),
+  ),
   state: Type.Optional(
     Type.Union([Type.Literal("dead"), Type.Literal("delayed")], {
       description: "Only items in this state.",

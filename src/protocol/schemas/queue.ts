@@ -104,7 +104,7 @@ export const QueueClaimResult = record({
     count("With `isFailing`, the number of items that other leases hold, if they hold any.", 1),
   ),
   limitedForMs: Type.Optional(
-    count("Present if only the rate limit prevented a claim: the time until it allows one.", 1),
+    count("Present if only a rate limit prevented a claim: the time until it allows one.", 1),
   ),
 });
 

@@ -38,6 +38,7 @@ import { type ExaminedSet, examineSet, isJudgedAsSet } from "./partitions/set-fi
 import { failingWorker } from "./queues/failing-worker.js";
 import { queueFindings } from "./queues/queue-findings.js";
 import { silentWorker } from "./queues/silent-worker.js";
+import { tenantFindings, tenantsOf } from "./queues/tenant-findings.js";
 import { type Claims, workerFindings } from "./queues/worker-findings.js";
 import { type Consumers, findConsumers } from "./state/consumers.js";
 
@@ -147,9 +148,10 @@ class Collected {
 
   claim(queue: string, item: QueueItem): void {
     if (this.silentQueues.has(queue)) return;
-    const found: Claims = this.claims.get(queue) ?? { oldest: item, startsMs: [] };
+    const found: Claims = this.claims.get(queue) ?? { oldest: item, startsMs: [], tenants: [] };
     if (item.sinceMs < found.oldest.sinceMs) found.oldest = item;
     found.startsMs.push(item.sinceMs);
+    found.tenants.push(item.tenant);
     this.claims.set(queue, found);
   }
 
@@ -378,9 +380,12 @@ export function findingsOfQueue(
   queue: WorkQueueView,
   claims: Claims | undefined,
 ): Finding[] {
+  const { state } = machine;
+  const tenants = tenantsOf(state, moment, queue);
   return [
-    ...workerFindings(machine.state, moment, queue, claims),
-    ...queueFindings(machine.state, moment, queue),
+    ...workerFindings(state, moment, queue, claims, tenants),
+    ...queueFindings(state, moment, queue, tenants),
+    ...(tenants === null ? [] : tenantFindings(state, moment, queue, tenants)),
   ];
 }
 

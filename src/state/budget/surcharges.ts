@@ -20,6 +20,8 @@ export const SURCHARGE = {
   /** A request that has an actor or several locks, and is therefore known to the wait-for graph. */
   graphRequest: 410,
   queue: 1_200,
+  /** Includes the claims that the tenant's rate can count, and its exception. Since format 9. */
+  tenant: 2_200,
   item: 260,
   group: 200,
   claim: 200,

@@ -24,6 +24,7 @@ import {
   QUEUE_RESULTS,
   QUEUE_STEP_RESULTS,
 } from "../work-queue/declarations.js";
+import { APPLY_TENANT, TENANT, TENANT_RESULTS } from "../work-queue/tenants/declarations.js";
 import type { Caller } from "./command.js";
 import { type Applied, Codec, type Declaration, type Declared, onlyNodes } from "./declare.js";
 import { BASE_ENTRY_FORMAT, ENTRY_FORMAT, KEEPING_PUT } from "./number.js";
@@ -36,6 +37,7 @@ export const COMMANDS = {
   ...SLOT,
   ...SYSTEM,
   ...QUEUE,
+  ...TENANT,
   ...ACCESS,
   ...DIAGNOSIS,
   ...JOB,
@@ -54,6 +56,7 @@ const APPLY: Applied<typeof COMMANDS> = {
   ...APPLY_PARTITION,
   ...APPLY_SYSTEM,
   ...APPLY_QUEUE,
+  ...APPLY_TENANT,
   ...APPLY_ACCESS,
   ...APPLY_DIAGNOSIS,
 };
@@ -68,6 +71,7 @@ export const RESULTS = {
   ...JOB_OUTPUT_RESULTS,
   ...SYSTEM_RESULTS,
   ...QUEUE_RESULTS,
+  ...TENANT_RESULTS,
   ...ACCESS_RESULTS,
   ...DIAGNOSIS_RESULTS,
   ...PARTITION_RESULTS,

@@ -15,6 +15,8 @@ const PURPOSES: { readonly [Kind in Command["kind"]]?: Purpose } = {
   "diagnosis.mute": "setup",
   "job.report": "setup",
   "queue.configure": "setup",
+  "queue.configureTenants": "setup",
+  "queue.limitTenant": "setup",
   "queue.requeue": "setup",
   "sequence.next": "setup",
   "diagnosis.unmute": "cleanup",

@@ -65,6 +65,8 @@ export const ITEM = {
   sequenceKey: 92,
   /** Since format 8. */
   restore: 110,
+  /** Since format 9. */
+  tenant: 111,
 } as const;
 
 const MAX_STRING_BYTES = 16 * 1024 * 1024;

@@ -105,7 +105,7 @@ function holdBehind(
   if (before === undefined || item === undefined || before === item) return;
   const { applying, workQueues, clusterTimeMs } = state;
   const queue = workQueues.ofItem(item);
-  if (stateOf(item) === "ready") queue.withdraw(item);
+  if (stateOf(item) === "ready") queue.orderOf(item).withdraw(item);
   // Before format 5, an item lost its backoff when it began to wait for a predecessor.
   const backoffEndMs =
     applying.format >= SINCE.isolatedBackoff ? Math.max(item.dueMs, clusterTimeMs) : clusterTimeMs;

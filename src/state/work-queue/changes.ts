@@ -72,7 +72,7 @@ export function enter(
   const isNext = item.group === "" || enterGroup(queue, item);
   const rank = isNext ? workQueues.next() : item.rank;
   workQueues.put(queue, prev, { ...item, rank });
-  if (isNext) queue.ready.add(item.id, rank);
+  if (isNext) queue.orderOf(item).ready.add(item.id, rank);
 }
 
 /**
@@ -94,7 +94,7 @@ function leaveGroup(state: ReplicatedState, queue: WorkQueue, item: QueueItem): 
     if (next !== undefined) {
       const rank = workQueues.next();
       workQueues.put(queue, next, { ...next, rank, sinceMs });
-      queue.ready.add(id, rank);
+      queue.orderOf(next).ready.add(id, rank);
       return;
     }
     group.shift();
@@ -129,8 +129,11 @@ export function fail(
     return dead;
   }
   const waitMs = delayMs ?? (isReturned ? 0 : backoffMs(settings, attempt));
+  const delaysTenant = isReturned && item.tenant > 0 && queue.tenancy?.returnDelaysTenant === true;
   const waiting =
-    waitMs === 0 ? offerRetry(state, queue, item, free) : { ...free, dueMs: nowMs + waitMs };
+    waitMs === 0
+      ? offerRetry(state, queue, item, free)
+      : { ...free, dueMs: nowMs + waitMs, delaysTenant };
   if (waitMs > 0) workQueues.put(queue, item, waiting);
   if (!isReturned) {
     reportBacklog(state, queue, 0, "failed");
@@ -153,10 +156,10 @@ export function endDelay(
   if (item.place === 0) {
     enter(state, queue, item, { ...item, dueMs: 0, atMs: 0, sinceMs, place: workQueues.next() });
   } else if (why === "due") {
-    offerRetry(state, queue, item, { ...item, dueMs: 0, sinceMs });
+    offerRetry(state, queue, item, { ...item, dueMs: 0, delaysTenant: false, sinceMs });
   } else {
-    workQueues.put(queue, item, { ...item, dueMs: 0, sinceMs });
-    queue.ready.putBack(item.id, item.rank);
+    workQueues.put(queue, item, { ...item, dueMs: 0, delaysTenant: false, sinceMs });
+    queue.orderOf(item).ready.putBack(item.id, item.rank);
   }
 }
 
@@ -176,7 +179,7 @@ export function remove(
     recordClaim(state, queue.name, item.sinceMs);
     queue.lastWorkedMs = state.clusterTimeMs;
   }
-  if (stateOf(item) === "ready") queue.withdraw(item);
+  if (stateOf(item) === "ready") queue.orderOf(item).withdraw(item);
   workQueues.put(queue, item, null);
   if (!item.dead) reportBacklog(state, queue, -1, why === "done" ? why : null);
   reportAttempt(state, queue, item, why);

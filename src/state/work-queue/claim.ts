@@ -15,7 +15,7 @@ import { checkHoldingLease, invalid } from "../kv/check.js";
 import { addLease, checkNewLease, checkShown, newLease } from "../lease/lease-commands.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { WORK } from "../work.js";
-import { freeDedupeKey } from "./changes.js";
+import { announce, freeDedupeKey } from "./changes.js";
 import { CLAIM_LEASE } from "./due.js";
 import { itemBytes } from "./item.js";
 import { checkQueueName } from "./plan.js";
@@ -66,6 +66,8 @@ export function applyQueueClaim(
   const count = take(state, queue, id, Math.min(maxItems, claimsThatFit(state)));
   if (settings.rateLimit !== undefined)
     workQueues.setRecentClaims(queue, withClaims(rate, nowMs, count), nowMs);
+  // A claim also drops the expired claims of its tenants, which can make more items claimable.
+  if (queue.tenants !== null) announce(state, queue);
   state.applying.out.itemsClaimed?.(name, id, token);
   state.applying.spend(count > 1 ? count * WORK.change : 0);
   return { kind: "claimed", token, count, lease: id, ttlMs: state.leases.get(id)?.ttlMs ?? 0 };
@@ -88,13 +90,17 @@ function take(state: ReplicatedState, queue: WorkQueue, lease: string, maxItems:
     const id = queue.nextId;
     const item = id === undefined ? undefined : workQueues.item(queue, id);
     if (item === undefined || !budget.take(itemBytes(item))) return count;
-    queue.takeNext();
-    workQueues.setTookRetry(queue, item.retryRank > 0);
+    const token = workQueues.next();
+    const tenant = queue.tenants?.of(item);
+    const { order, record } = tenant ?? queue;
+    order.takeNext(record.tookRetry);
+    if (tenant === undefined) workQueues.setTookRetry(queue, item.retryRank > 0);
+    else workQueues.tenants.noteClaim(tenant, token, item.retryRank > 0);
     recordWait(state, queue.name, item.sinceMs);
     workQueues.put(queue, item, {
       ...item,
       retryRank: 0,
-      token: workQueues.next(),
+      token,
       lease,
       attempt: item.attempt + 1,
       dueMs: maxRunMs === 0 ? 0 : clusterTimeMs + maxRunMs,

@@ -90,6 +90,23 @@ export function fireRateLimits(state: ReplicatedState): void {
   state.applying.spend(changes * WORK.change);
 }
 
+/** Like `fireRateLimits`, for tenants. A tenant without items is deleted with its last claim. */
+export function fireTenantRates(state: ReplicatedState): void {
+  const { workQueues, clusterTimeMs } = state;
+  const { tenants } = workQueues;
+  const touched = new Set<WorkQueue>();
+  let changes = 0;
+  for (; changes < MAX_CHANGES; changes++) {
+    const tenant = tenants.get(tenants.ratesDue.popDue(clusterTimeMs) ?? 0);
+    if (tenant === undefined) break;
+    const queue = workQueues.ofItem(tenant.record);
+    tenants.dropOldClaims(queue, tenant);
+    touched.add(queue);
+  }
+  state.applying.spend(changes * WORK.change);
+  for (const queue of touched) announce(state, queue);
+}
+
 export function dropOldClaims(state: ReplicatedState, queue: WorkQueue): void {
   if (queue.record.recentClaims.length === 0) return;
   const { workQueues, clusterTimeMs: nowMs } = state;

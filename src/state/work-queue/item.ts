@@ -25,6 +25,10 @@ export interface QueueItem {
   readonly dedupeKey: string;
   /** Null if the item has no labels. */
   readonly labels: Labels | null;
+  /** The number of the tenant that the item joined at its push, or 0 if it joined none. */
+  readonly tenant: number;
+  /** Whether the item was returned with a delay that its whole tenant must wait for. */
+  readonly delaysTenant: boolean;
   readonly pushedMs: number;
   /** The item's position in its group, or 0 while its push is delayed. */
   readonly place: number;

@@ -31,6 +31,9 @@ import { checkMayIssue } from "./restored-sequences.js";
 import { DEFAULT_SETTINGS } from "./settings.js";
 import { queuesShare } from "./share.js";
 import type { ClaimRef, Draw, PushedItem, QueueStep } from "./step-codec.js";
+import { TenantPlan } from "./tenants/push-plan.js";
+import { SHARED } from "./tenants/tenant.js";
+import { tenantBytes, tenantToJoin } from "./tenants/tenant-table.js";
 import type { WorkQueue } from "./work-queue.js";
 
 // These limits affect the results of commands, so they are part of the log entry format.
@@ -63,6 +66,7 @@ export class QueuePlan {
    */
   readonly #numbers = new Map<number, readonly ItemNumbers[]>();
   #keys: KeyPlan | null = null;
+  #tenants: TenantPlan | null = null;
   #pushed = 0;
   /** The number of items and sequences that change. */
   changes = 0;
@@ -153,9 +157,16 @@ export class QueuePlan {
       const pushed = newItem(this.#state, item);
       this.#add("data", itemBytes(pushed), itemSurcharge(pushed));
       this.#add("data", workQueues.keyGrowth(dedupeKey), dedupeKeySurcharge(dedupeKey));
+      if (queue?.tenancy) this.#countInTenant(queue, tenantToJoin(queue.tenancy, item.labels), 1);
       added++;
     }
     this.#sizes.set(name, (before ?? 0) + added);
+  }
+
+  #countInTenant(queue: WorkQueue, name: string, by: 1 | -1): void {
+    this.#tenants ??= new TenantPlan();
+    if (this.#tenants.count(queue, name, by))
+      this.#add("data", tenantBytes(name), SURCHARGE.tenant);
   }
 
   #ack({ name, token }: Ack): ItemAckedResult | Refusal {
@@ -165,6 +176,8 @@ export class QueuePlan {
     this.#acked.add(token);
     this.changes++;
     this.#sizes.set(name, (this.#sizes.get(name) ?? 0) - 1);
+    const tenant = workQueues.tenants.get(item.tenant);
+    if (tenant !== undefined) this.#countInTenant(workQueues.ofItem(item), tenant.record.name, -1);
     this.#growth -= itemBytes(item);
     this.#surcharge -= itemSurcharge(item);
     this.#steps.push(() => {
@@ -224,7 +237,7 @@ export class QueuePlan {
     });
   }
 
-  /** Checks that the plan as a whole does not overfill a queue or a share of the state. */
+  /** Checks that the plan as a whole does not overfill a queue, a tenant or a share of the state. */
   check(): Refusal | null {
     const state = this.#state;
     const { workQueues } = state;
@@ -241,6 +254,8 @@ export class QueuePlan {
       name = one;
       ownBytes = bytes;
     }
+    const ofTenant = this.#tenants?.check() ?? null;
+    if (ofTenant !== null) return ofTenant;
     if (name !== "" && charged(state, this.#growth, this.#surcharge) > 0) {
       const growth = { bytes: this.#growth, surcharge: this.#surcharge };
       const { used, limit: limitBytes } = queuesShare(state, growth, ownBytes);
@@ -315,6 +330,8 @@ function newItem({ clusterTimeMs, wallTimeMs }: ReplicatedState, item: PushedIte
     group,
     dedupeKey,
     labels: item.labels ?? null,
+    tenant: 0,
+    delaysTenant: false,
     pushedMs: clusterTimeMs,
     place: 0,
     rank: 0,
@@ -337,8 +354,10 @@ function newItem({ clusterTimeMs, wallTimeMs }: ReplicatedState, item: PushedIte
 
 function push(state: ReplicatedState, queue: WorkQueue, pushed: PushedItem): number {
   const { workQueues, clusterTimeMs } = state;
+  const name = tenantToJoin(queue.tenancy, pushed.labels);
+  const tenant = name === SHARED ? 0 : workQueues.tenants.open(queue, name).record.number;
   const id = workQueues.next();
-  const item = { ...newItem(state, pushed), queue: queue.number, id };
+  const item = { ...newItem(state, pushed), queue: queue.number, id, tenant };
   if (item.dueMs > 0 || item.atMs > 0) workQueues.put(queue, null, item);
   else enter(state, queue, null, { ...item, place: id });
   reportBacklog(state, queue, 1);

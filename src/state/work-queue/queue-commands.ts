@@ -256,7 +256,7 @@ export function applyQueueRequeue(
     };
     if (item.blocks) {
       workQueues.put(queue, item, alive);
-      queue.ready.putBack(item.id, item.rank);
+      queue.orderOf(item).ready.putBack(item.id, item.rank);
     } else {
       enter(state, queue, item, { ...alive, rank: 0, place: workQueues.next() });
     }

@@ -1,7 +1,7 @@
 /**
- * The rate limit of a work queue: at most `rateLimit` items are claimed in any period of
- * `rateWindowMs`. The window slides, because a fixed window or a token bucket would allow twice the
- * limit across a window's boundary.
+ * The rate limit of a work queue or a tenant: at most `rateLimit` items are claimed in any period
+ * of `rateWindowMs`. The window slides, because a fixed window or a token bucket would allow twice
+ * the limit across a window's boundary.
  *
  * Claims are counted in cluster time. Cluster time never runs ahead of real time and ignores the
  * wall clock, so neither a leader change nor a clock adjustment can shorten a window.
@@ -21,7 +21,7 @@ export const batchRecord = struct({
 export type ClaimBatch = Of<typeof batchRecord>;
 
 export interface Rated {
-  readonly settings: QueueSettings;
+  readonly settings: Pick<QueueSettings, "rateLimit" | "rateWindowMs">;
   /** The claims that count against the rate limit, oldest first. Empty without a limit. */
   readonly recentClaims: readonly ClaimBatch[];
 }
@@ -60,13 +60,19 @@ export const capacityOf = ({ settings: { rateLimit }, recentClaims }: Rated): nu
     : Math.max(0, rateLimit - countClaims(recentClaims));
 
 /** Returns the queue's batches after `count` items have been claimed at `nowMs`. */
-export function withClaims(queue: Rated, nowMs: number, count: number): readonly ClaimBatch[] {
-  const spanMs = Math.ceil((queue.settings.rateWindowMs ?? 1) / BATCHES_PER_WINDOW);
+export function withClaims(
+  queue: Rated,
+  nowMs: number,
+  count: number,
+  batchesPerWindow = BATCHES_PER_WINDOW,
+  maxBatches = MAX_BATCHES,
+): readonly ClaimBatch[] {
+  const spanMs = Math.ceil((queue.settings.rateWindowMs ?? 1) / batchesPerWindow);
   const batches = queue.recentClaims;
   const last = batches.at(-1);
   const joinsLast =
     last !== undefined &&
-    (batches.length >= MAX_BATCHES ||
+    (batches.length >= maxBatches ||
       Math.floor(last.lastMs / spanMs) === Math.floor(nowMs / spanMs));
   return joinsLast
     ? [...batches.slice(0, -1), { lastMs: nowMs, count: last.count + count }]

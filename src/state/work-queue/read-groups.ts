@@ -7,6 +7,7 @@ import type { ReadonlyState } from "../replicated-state.js";
 import type { DeadItems } from "./deaths.js";
 import { itemBytes, itemKey, joinedMs, type QueueItem, stateOf } from "./item.js";
 import type { QueueItemList } from "./read.js";
+import { labelOf } from "./tenants/tenant-table.js";
 import type { IdQueue, WorkQueue } from "./work-queue.js";
 
 const GROUPS_PER_STEP = 250;
@@ -144,19 +145,21 @@ function* worstGroups(
 
 export interface GroupItemsQuery {
   readonly name: string;
-  readonly group: string;
+  readonly group: string | undefined;
+  /** Matches the label, so that items from before tenants were turned on are found too. */
+  readonly tenant?: { readonly label: string; readonly name: string } | undefined;
   readonly only: "dead" | "delayed" | undefined;
   readonly afterId: number;
   readonly limit: number;
 }
 
 /**
- * Lists a group's items in order of id. The whole queue is searched, because an index of all items
- * by group would make every push more expensive.
+ * Lists the items of a group or a tenant in order of id. The whole queue is searched, because an
+ * index of all items by group would make every push more expensive.
  */
 export function* listGroupItems(
   { workQueues, limits }: ReadonlyState,
-  { name, group, only, afterId, limit }: GroupItemsQuery,
+  { name, group, tenant, only, afterId, limit }: GroupItemsQuery,
 ): Generator<void, QueueItemList, undefined> {
   const queue = workQueues.get(name);
   const items: QueueItem[] = [];
@@ -169,7 +172,9 @@ export function* listGroupItems(
     const next = workQueues.items.keyAt(workQueues.items.rank(from) + ITEMS_PER_STEP) ?? to;
     const end = next < to ? next : to;
     const isWanted = (item: QueueItem): boolean =>
-      item.group === group && (only === undefined || stateOf(item) === only);
+      (group === undefined || item.group === group) &&
+      (tenant === undefined || labelOf(item.labels, tenant.label) === tenant.name) &&
+      (only === undefined || stateOf(item) === only);
     for (const item of workQueues.items.values(from, end).filter(isWanted)) {
       if (items.length >= limit || !budget.take(itemBytes(item))) return { items, more: true };
       items.push(item);

@@ -8,6 +8,7 @@ import { type ItemState, itemBytes, itemKey, type QueueItem } from "./item.js";
 import { claimsInWindow, countClaims, limitedUntilMs } from "./rate.js";
 import { storageKey } from "./sequence-keys.js";
 import { DEFAULT_SETTINGS, type QueueSettings } from "./settings.js";
+import type { Tenancy } from "./tenants/limits.js";
 import { awaitsRetry } from "./waits.js";
 import type { QueuePause, WorkQueue } from "./work-queue.js";
 import type { Sequence } from "./work-queues.js";
@@ -16,6 +17,8 @@ export interface WorkQueueView {
   readonly name: string;
   readonly settings: QueueSettings;
   readonly pause: QueuePause | null;
+  readonly tenancy: Tenancy | null;
+  readonly tenantCount: number;
   readonly counts: Readonly<Record<ItemState, number>>;
   /** The push time of the oldest item that is not dead, or null if there is no such item. */
   readonly oldestMs: number | null;
@@ -23,7 +26,10 @@ export interface WorkQueueView {
    * The time since which the next item in line has been claimable, or null if no item is claimable.
    */
   readonly readySinceMs: number | null;
-  /** The start of the longest wait of a ready or blocked item, or null if there is no such item. */
+  /**
+   * The start of the longest wait of a ready or blocked item, or null if there is no such item. A
+   * tenant's wait begins when the tenant's own limit last held it back.
+   */
   readonly waitingSinceMs: number | null;
   /** The number of groups that have unfinished items. */
   readonly groupCount: number;
@@ -57,6 +63,8 @@ export function viewWorkQueue(state: ReadonlyState, name: string): WorkQueueView
       name,
       settings: DEFAULT_SETTINGS,
       pause: null,
+      tenancy: null,
+      tenantCount: 0,
       counts: NO_ITEMS,
       oldestMs: null,
       readySinceMs: null,
@@ -64,15 +72,21 @@ export function viewWorkQueue(state: ReadonlyState, name: string): WorkQueueView
       groupCount: 0,
       rateLimitedUntilMs: 0,
     };
-  const { settings, pause, counts } = queue;
-  const times = {
+  const { settings, pause, tenancy, tenants, counts } = queue;
+  return {
+    name,
+    settings,
+    pause,
+    tenancy,
+    tenantCount: tenants?.byName.size ?? 0,
+    counts: { ...counts },
     oldestMs: oldestMs(state, queue),
     readySinceMs: readySinceMs(state, queue),
-    waitingSinceMs: state.workQueues.waits.earliestMs(queue.number),
+    waitingSinceMs:
+      tenants === null ? state.workQueues.waits.earliestMs(queue.number) : tenants.waitingSinceMs,
+    groupCount: queue.groups.size,
+    rateLimitedUntilMs: limitedUntilMs(queue.record) || queue.record.rateFreedMs,
   };
-  const groupCount = queue.groups.size;
-  const rateLimitedUntilMs = limitedUntilMs(queue.record) || queue.record.rateFreedMs;
-  return { name, settings, pause, counts: { ...counts }, ...times, groupCount, rateLimitedUntilMs };
 }
 
 /** Returns the push time of a full queue's newest item, or null if the queue has room. */
@@ -100,8 +114,8 @@ export function deadItemsOf(
 }
 
 function readySinceMs({ workQueues }: ReadonlyState, queue: WorkQueue): number | null {
-  const id = queue.nextId;
-  return id === undefined ? null : (workQueues.item(queue, id)?.sinceMs ?? null);
+  const item = workQueues.item(queue, queue.nextId ?? 0);
+  return item === undefined ? null : Math.max(item.sinceMs, queue.tenants?.next?.changedMs ?? 0);
 }
 
 function oldestMs({ workQueues }: ReadonlyState, queue: WorkQueue): number | null {
@@ -250,7 +264,8 @@ export function nextLastAttempt(
   );
   if (item === undefined) return null;
   const isRetry = item.attempt > 0;
-  const delaysUntried = !isRetry || queue.ready.hasNew || queue.counts.blocked > 0;
+  const hasNew = queue.orderOf(item).ready.hasNew || (queue.tenants?.eligible ?? 0) > 1;
+  const delaysUntried = !isRetry || hasNew || queue.counts.blocked > 0;
   return { id: item.id, isRetry, delaysUntried };
 }
 
@@ -259,8 +274,6 @@ export interface RateView {
   readonly used: number;
   /** The time until the limit allows another claim, or 0 if it allows a claim now. */
   readonly limitedForMs: number;
-  /** Whether the limit is the only reason that a worker cannot claim an item now. */
-  readonly isHoldingBack: boolean;
 }
 
 /** Returns the state of a queue's rate limit at the cluster time `nowMs`, or null without limit. */
@@ -268,11 +281,21 @@ export function viewRate(state: ReadonlyState, name: string, nowMs: number): Rat
   const queue = state.workQueues.get(name);
   if (queue?.settings.rateLimit === undefined) return null;
   const limitedForMs = Math.max(0, limitedUntilMs(queue.record) - nowMs);
-  return {
-    used: countClaims(claimsInWindow(queue.record, nowMs)),
-    limitedForMs,
-    isHoldingBack: limitedForMs > 0 && queue.claimableWithoutRate > 0,
-  };
+  return { used: countClaims(claimsInWindow(queue.record, nowMs)), limitedForMs };
+}
+
+/**
+ * Returns the time until the rate limits of a queue and its tenants allow a claim. Returns 0 unless
+ * they are the only reason that a worker cannot claim an item now.
+ */
+export function throttledForMs({ workQueues, clusterTimeMs }: ReadonlyState, name: string): number {
+  const queue = workQueues.get(name);
+  if (queue === undefined || queue.freeSlots === 0) return 0;
+  const ownMs = limitedUntilMs(queue.record);
+  if (queue.claimableWithoutRate > 0) return Math.max(0, ownMs - clusterTimeMs);
+  const tenantMs = queue.tenants?.throttledUntilMs ?? Number.POSITIVE_INFINITY;
+  // The deadline may have passed already, because an entry handles only a portion of the deadlines.
+  return Number.isFinite(tenantMs) ? Math.max(1, Math.max(ownMs, tenantMs) - clusterTimeMs) : 0;
 }
 
 /** Returns how many items of a work queue a worker could claim now. */

@@ -16,11 +16,11 @@ export function offerRetry(
 ): QueueItem {
   if (item.group === "" || entryFormat < SINCE.alternatingRetries) {
     workQueues.put(queue, prev, item);
-    queue.ready.putBack(item.id, item.rank);
+    queue.orderOf(item).ready.putBack(item.id, item.rank);
     return item;
   }
   const retry = { ...item, retryRank: workQueues.next() };
   workQueues.put(queue, prev, retry);
-  queue.addRetry(retry);
+  queue.orderOf(item).addRetry(retry);
   return retry;
 }

@@ -11,6 +11,8 @@ import { type ItemNumbers, MAX_SEQUENCES_PER_ITEM, NO_NUMBERS, type QueueItem } 
 import { batchRecord, MAX_BATCHES, NO_RATE } from "./rate.js";
 import type { KeyedNumbers } from "./sequence-keys.js";
 import { COUNTED_SETTINGS, DEFAULT_SETTINGS, type QueueSettings } from "./settings.js";
+import { readTenant, tenancyRecord, writeTenant } from "./tenants/snapshot.js";
+import { SHARED } from "./tenants/tenant.js";
 import { pauseRecord, type QueueRecord } from "./work-queue.js";
 import type { Sequence, TakenKey } from "./work-queues.js";
 
@@ -36,6 +38,8 @@ function writeWorkQueue(into: Writer, record: QueueRecord, format: number): void
     if (rateLimit !== undefined) rateRecord.write(into, { ...record, rateWindowMs });
   }
   if (format >= SINCE.alternatingRetries) into.boolean(record.tookRetry);
+  if (format >= SINCE.tenants) into.boolean(record.tenancy !== null);
+  if (record.tenancy !== null) tenancyRecord.write(into, record.tenancy);
   const paused = pause !== null ? "explained" : settings.paused ? "plain" : "none";
   pauseKind.write(into, { paused });
   if (pause !== null) pauseRecord.write(into, pause);
@@ -54,10 +58,12 @@ function readWorkQueue(from: Reader, format: number, read: ReadField): QueueReco
   if (rate !== null) Object.assign(settings, { rateLimit, rateWindowMs: rate.rateWindowMs });
   const { recentClaims, rateFreedMs } = rate ?? NO_RATE;
   const tookRetry = format >= SINCE.alternatingRetries && from.boolean("tookRetry");
+  const hasTenants = format >= SINCE.tenants && from.boolean("hasTenants");
+  const tenancy = hasTenants ? read(tenancyRecord, from) : null;
   const { paused } = read(pauseKind, from);
   settings.paused = paused !== "none";
   const pause = paused === "explained" ? read(pauseRecord, from) : null;
-  return { name, number, settings, recentClaims, rateFreedMs, tookRetry, pause };
+  return { name, number, settings, recentClaims, rateFreedMs, tookRetry, tenancy, pause };
 }
 
 function writeQueueItem(into: Writer, item: QueueItem, format: number): void {
@@ -67,6 +73,10 @@ function writeQueueItem(into: Writer, item: QueueItem, format: number): void {
   into.string(item.group);
   into.string(item.dedupeKey);
   if (format >= SINCE.itemLabels) labels.write(into, item.labels ?? undefined);
+  if (format >= SINCE.tenants) {
+    into.count(item.tenant);
+    into.boolean(item.delaysTenant);
+  }
   into.count(item.pushedMs);
   into.count(item.place);
   into.count(item.rank);
@@ -100,6 +110,8 @@ function readQueueItem(from: Reader, format: number, read: ReadField): QueueItem
     group: readText(from, "group"),
     dedupeKey: readText(from, "dedupeKey"),
     labels: format < SINCE.itemLabels ? null : (read(labels, from) ?? null),
+    tenant: format < SINCE.tenants ? 0 : from.count("tenant"),
+    delaysTenant: format >= SINCE.tenants && from.boolean("delaysTenant"),
     pushedMs: from.count("pushedMs"),
     place: from.count("place"),
     rank: from.count("rank"),
@@ -163,9 +175,13 @@ function readSequence(from: Reader, format: number): Sequence {
 }
 
 export const WORK_QUEUES: Section = {
-  parts: ({ entryFormat, workQueues: { counter, records, items, takenKeys, sequences } }, out) => [
+  parts: (
+    { entryFormat, workQueues: { counter, records, items, tenants, takenKeys, sequences } },
+    out,
+  ) => [
     out.one(counter > 0, ITEM.counter, into => into.count(counter)),
     out.all(records, ITEM.workQueue, (into, record) => writeWorkQueue(into, record, entryFormat)),
+    out.all(tenants.records, ITEM.tenant, writeTenant),
     out.all(items, ITEM.queueItem, (into, item) => writeQueueItem(into, item, entryFormat)),
     out.all(takenKeys, ITEM.takenKey, writeTakenKey),
     out.all(sequences, ITEM.sequence, (into, one) => writeSequence(into, one, entryFormat)),
@@ -178,11 +194,20 @@ export const WORK_QUEUES: Section = {
         workQueues.counter = from.count("counter");
       },
       [ITEM.workQueue]: from => workQueues.add(readWorkQueue(from, state.entryFormat, read)),
+      [ITEM.tenant]: from => {
+        const tenant = readTenant(from, read);
+        const queue = workQueues.has(tenant) ? workQueues.ofItem(tenant) : undefined;
+        if (!queue?.tenancy || (tenant.name === SHARED) !== (queue.tenants === null))
+          throw from.error("tenant", "belongs to no queue with tenants");
+        workQueues.tenants.add(queue, tenant);
+      },
       [ITEM.queueItem]: from => {
         const item = readQueueItem(from, state.entryFormat, read);
         if (!workQueues.has(item)) throw from.error("item", "belongs to no queue");
         if (item.token > 0 && !leases.has(item.lease))
           throw from.error("item", "has no live lease");
+        if (item.tenant > 0 && workQueues.tenants.get(item.tenant)?.record.queue !== item.queue)
+          throw from.error("item", "belongs to no tenant");
         const queue = workQueues.ofItem(item);
         workQueues.put(queue, null, item);
         index.add(queue, item);

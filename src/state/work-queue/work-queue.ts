@@ -3,24 +3,27 @@
  * item is next in each group. The snapshot loader rebuilds the index from the items.
  */
 
-import { assert } from "../../base/assert.js";
-import { DeadlineHeap } from "../../base/deadline-heap.js";
 import { count, type Of, struct } from "../command/field.js";
 import { storedText } from "../snapshot/fields.js";
+import { ClaimOrder } from "./claim-order.js";
 import type { ItemState, QueueItem } from "./item.js";
 import { capacityOf, type Rated } from "./rate.js";
 import type { QueueSettings } from "./settings.js";
+import type { Tenancy } from "./tenants/limits.js";
+import type { QueueTenants } from "./tenants/queue-tenants.js";
 
 /** The immutable data that a snapshot stores for a queue, apart from its items. */
 export interface QueueRecord extends Rated {
   readonly name: string;
   readonly number: number;
+  readonly settings: QueueSettings;
   /** Null if the queue is not paused, or was paused before format 4. */
   readonly pause: QueuePause | null;
   /** The cluster time at which the rate limit last allowed claims again, or 0. Informational. */
   readonly rateFreedMs: number;
   /** Whether the last claim took the retry of a group, so that another item is next. */
   readonly tookRetry: boolean;
+  readonly tenancy: Tenancy | null;
 }
 
 /**
@@ -35,8 +38,8 @@ export const pauseRecord = struct({
 });
 export type QueuePause = Of<typeof pauseRecord>;
 
-/** A marker for a removed item. No item has this id. */
-const GONE = 0;
+export const pauseBytes = (pause: QueuePause | null): number =>
+  pause === null ? 0 : pause.by.length + pause.why.length;
 
 /** A FIFO queue of item ids. */
 export class IdQueue {
@@ -97,121 +100,12 @@ export class IdQueue {
   }
 }
 
-/**
- * The claimable items, lowest rank first. Each new rank is higher than all earlier ranks, so new
- * items can be appended to sorted arrays. Only items that become claimable again with an old rank
- * need a heap.
- */
-export class ReadyItems {
-  #ranks: number[] = [];
-  /** The id for each rank, or `GONE` if the item was removed. The first id is never `GONE`. */
-  #ids: number[] = [];
-  #first = 0;
-  /** The number of `GONE` markers after the first id. */
-  #gone = 0;
-  /** Created on demand, because it would be a large part of a small queue's memory. */
-  #returned: DeadlineHeap<number> | null = null;
-
-  /** `rank` must be greater than all earlier ranks. */
-  add(id: number, rank: number): void {
-    this.#ranks.push(rank);
-    this.#ids.push(id);
-  }
-
-  /**
-   * Adds an item of a snapshot, where the ranks are in any order. A higher rank at the end moves to
-   * the heap, because a single such rank would otherwise force all later items into the heap.
-   */
-  restore(id: number, rank: number): void {
-    if (this.#lastRank > rank) this.putBack(this.#ids.pop() as number, this.#ranks.pop() as number);
-    if (this.#lastRank > rank) this.putBack(id, rank);
-    else this.add(id, rank);
-  }
-
-  get #lastRank(): number {
-    return this.#ranks.at(-1) ?? 0;
-  }
-
-  putBack(id: number, rank: number): void {
-    this.#returned ??= new DeadlineHeap();
-    this.#returned.set(id, rank);
-  }
-
-  remove(id: number, rank: number): void {
-    if (this.#returned?.delete(id) === true) return;
-    const place = this.#placeOf(rank);
-    assert(this.#ids[place] === id, "an item that can be claimed is found by its rank");
-    this.#ids[place] = GONE;
-    this.#gone++;
-    this.#skipGone();
-    if (this.#gone >= 32 && this.#gone * 2 >= this.#ids.length - this.#first) this.#compact();
-  }
-
-  /** The id that `take` returns next. */
-  get next(): number | undefined {
-    return this.#isReturnedNext ? this.#returned?.nextId() : this.#ids[this.#first];
-  }
-
-  /** Whether any item has not been put back. Only a hint, because a snapshot does not record that. */
-  get hasNew(): boolean {
-    return this.#first < this.#ids.length;
-  }
-
-  take(): number | undefined {
-    if (this.#isReturnedNext) return this.#returned?.popDue(Number.MAX_SAFE_INTEGER);
-    const id = this.#ids[this.#first];
-    if (id === undefined) return undefined;
-    this.#first++;
-    this.#skipGone();
-    return id;
-  }
-
-  get #isReturnedNext(): boolean {
-    if (this.#returned === null) return false;
-    return this.#returned.nextDeadline() < (this.#ranks[this.#first] ?? Number.POSITIVE_INFINITY);
-  }
-
-  #placeOf(rank: number): number {
-    let low = this.#first;
-    let high = this.#ranks.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((this.#ranks[middle] as number) < rank) low = middle + 1;
-      else high = middle;
-    }
-    return low;
-  }
-
-  #skipGone(): void {
-    for (; this.#ids[this.#first] === GONE; this.#first++) this.#gone--;
-    if (this.#first < 32 || this.#first * 2 < this.#ids.length) return;
-    this.#ranks = this.#ranks.slice(this.#first);
-    this.#ids = this.#ids.slice(this.#first);
-    this.#first = 0;
-  }
-
-  /**
-   * Drops `GONE` markers. They accumulate if items other than the first item are purged while the
-   * queue is paused.
-   */
-  #compact(): void {
-    const isThere = (_: number, at: number) => at >= this.#first && this.#ids[at] !== GONE;
-    this.#ranks = this.#ranks.filter(isThere);
-    this.#ids = this.#ids.filter(isThere);
-    this.#first = 0;
-    this.#gone = 0;
-  }
-}
-
 export class WorkQueue {
   record: QueueRecord;
-  readonly ready = new ReadyItems();
-  /**
-   * The claimable retries of groups, by `retryRank`. They alternate with `ready`, so neither
-   * throttled groups nor a backlog can starve the other side. Null while there are none, to save
-   * memory.
-   */
-  #retries: ReadyItems | null = null;
+  /** The ready items that have no tenant. */
+  readonly order = new ClaimOrder();
+  /** Null unless `tenancy` is set. `TenantTable` maintains the tenants. */
+  tenants: QueueTenants | null = null;
   /** The ids of each group's unfinished items, in order of `place`. */
   readonly groups = new Map<string, IdQueue>();
   readonly counts: Record<ItemState, number> = {
@@ -249,34 +143,19 @@ export class WorkQueue {
   get pause(): QueuePause | null {
     return this.record.pause;
   }
+  get tenancy(): Tenancy | null {
+    return this.record.tenancy;
+  }
+
+  /** Returns the order to which the item belongs while it is ready. */
+  orderOf(item: QueueItem): ClaimOrder {
+    return this.tenants === null ? this.order : this.tenants.of(item).order;
+  }
 
   /** The id of the item that is claimed next. */
   get nextId(): number | undefined {
-    return this.#nextLine.next;
-  }
-
-  get #nextLine(): ReadyItems {
-    if (this.#retries === null) return this.ready;
-    return this.record.tookRetry && this.ready.next !== undefined ? this.ready : this.#retries;
-  }
-
-  /** Removes `nextId` from the claimable items. */
-  takeNext(): void {
-    this.#nextLine.take();
-    if (this.#retries?.next === undefined) this.#retries = null;
-  }
-
-  /** The items of a snapshot may be added in any order. */
-  addRetry({ id, retryRank }: QueueItem): void {
-    this.#retries ??= new ReadyItems();
-    this.#retries.restore(id, retryRank);
-  }
-
-  /** Removes an item that is ready from the claimable items. */
-  withdraw({ id, rank, retryRank }: QueueItem): void {
-    if (retryRank > 0) this.#retries?.remove(id, retryRank);
-    else this.ready.remove(id, rank);
-    if (this.#retries?.next === undefined) this.#retries = null;
+    const next = this.tenants === null ? this : this.tenants.next;
+    return next?.order.nextId(next.record.tookRetry);
   }
 
   /** The number of items that are not dead. */
@@ -291,9 +170,14 @@ export class WorkQueue {
 
   /** How many items a worker could claim now if the queue had no rate limit. */
   get claimableWithoutRate(): number {
+    return Math.min(this.freeSlots, this.tenants?.claimable ?? this.counts.ready);
+  }
+
+  /** How many more claims the queue's pause and `maxClaimed` allow. */
+  get freeSlots(): number {
     const { paused, maxClaimed } = this.settings;
     if (paused) return 0;
-    const { ready, claimed } = this.counts;
-    return maxClaimed === 0 ? ready : Math.max(0, Math.min(ready, maxClaimed - claimed));
+    if (maxClaimed === 0) return Number.POSITIVE_INFINITY;
+    return Math.max(0, maxClaimed - this.counts.claimed);
   }
 }

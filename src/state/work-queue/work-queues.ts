@@ -13,8 +13,10 @@ import { itemBytes, itemKey, type QueueItem, stateOf } from "./item.js";
 import { type ClaimBatch, capacityOf, NO_RATE, rateBytes, rateDeadlineMs } from "./rate.js";
 import { RetryCounts } from "./retry-counts.js";
 import { DEFAULT_SETTINGS, isDefault, type QueueSettings } from "./settings.js";
+import type { Tenancy } from "./tenants/limits.js";
+import { TenantTable } from "./tenants/tenant-table.js";
 import { RetryWaits, Waits } from "./waits.js";
-import { IdQueue, type QueuePause, type QueueRecord, WorkQueue } from "./work-queue.js";
+import { IdQueue, pauseBytes, type QueuePause, type QueueRecord, WorkQueue } from "./work-queue.js";
 
 /** A dedupe key that is taken. Immutable. */
 export interface TakenKey {
@@ -61,6 +63,7 @@ export class WorkQueues {
   /** Ids of dead items, by the items' keys. */
   readonly dead = new KeyMap<number>();
   readonly deaths = new Deaths();
+  /** Both indexes of waits use the number of an item's tenant, or else that of its queue. */
   readonly waits = new Waits();
   readonly retryWaits = new RetryWaits();
   readonly retryCounts = new RetryCounts();
@@ -84,12 +87,18 @@ export class WorkQueues {
   sequenceBytes = 0;
   /** The size of all dedupe keys, including their surcharges. */
   dedupeBytes = 0;
+  readonly tenants: TenantTable;
+
+  /** `nowMs` returns the cluster time. */
+  constructor(nowMs: () => number) {
+    this.tenants = new TenantTable(this, nowMs);
+  }
 
   get claimCount(): number {
     return this.#claims.size;
   }
 
-  #grow(queue: WorkQueue, bytes: number, surcharge: number): void {
+  grow(queue: WorkQueue, bytes: number, surcharge: number): void {
     this.bytes += bytes;
     this.surcharge += surcharge;
     queue.bytes += bytes + surcharge;
@@ -118,7 +127,7 @@ export class WorkQueues {
     const found = this.#byName.get(name);
     if (found !== undefined) return found;
     const number = this.next();
-    const unused = { pause: null, tookRetry: false, ...NO_RATE };
+    const unused = { pause: null, tookRetry: false, tenancy: null, ...NO_RATE };
     return this.add({ name, number, settings: DEFAULT_SETTINGS, ...unused });
   }
 
@@ -128,7 +137,7 @@ export class WorkQueues {
     this.#byName.set(record.name, queue);
     this.#byNumber.set(record.number, queue);
     const optionBytes = pauseBytes(record.pause) + rateBytes(record.settings);
-    this.#grow(queue, QUEUE_BYTES + record.name.length + optionBytes, SURCHARGE.queue);
+    this.grow(queue, QUEUE_BYTES + record.name.length + optionBytes, SURCHARGE.queue);
     this.#scheduleRate(record);
     return queue;
   }
@@ -139,8 +148,8 @@ export class WorkQueues {
   }
 
   configure(queue: WorkQueue, settings: QueueSettings, pause: QueuePause | null): void {
-    this.#grow(queue, pauseBytes(pause) - pauseBytes(queue.pause), 0);
-    this.#grow(queue, rateBytes(settings) - rateBytes(queue.settings), 0);
+    this.grow(queue, pauseBytes(pause) - pauseBytes(queue.pause), 0);
+    this.grow(queue, rateBytes(settings) - rateBytes(queue.settings), 0);
     const rate = settings.rateLimit === undefined ? NO_RATE : {};
     this.#replace(queue, { ...queue.record, settings, pause, ...rate });
   }
@@ -155,6 +164,11 @@ export class WorkQueues {
     if (tookRetry !== queue.record.tookRetry) this.#replace(queue, { ...queue.record, tookRetry });
   }
 
+  /** The label's few bytes are covered by the size of the shared tenant. */
+  setTenancy(queue: WorkQueue, tenancy: Tenancy | null): void {
+    this.#replace(queue, { ...queue.record, tenancy });
+  }
+
   #replace(queue: WorkQueue, record: QueueRecord): void {
     queue.record = record;
     this.records.set(record.name, record);
@@ -167,13 +181,13 @@ export class WorkQueues {
     else this.ratesDue.set(record.number, dueMs);
   }
 
-  /** Deletes a queue that has no items, no dedupe keys and default settings. */
+  /** Deletes a queue that has no items, no dedupe keys, no tenants and default settings. */
   closeIfUnused(queue: WorkQueue): void {
     if (queue.size > 0 || queue.dedupeKeys > 0 || !isDefault(queue.settings)) return;
-    if (!this.records.delete(queue.name)) return;
+    if (queue.tenancy !== null || !this.records.delete(queue.name)) return;
     this.#byName.delete(queue.name);
     this.#byNumber.delete(queue.number);
-    this.#grow(queue, -QUEUE_BYTES - queue.name.length, -SURCHARGE.queue);
+    this.grow(queue, -QUEUE_BYTES - queue.name.length, -SURCHARGE.queue);
   }
 
   item(queue: WorkQueue, id: number): QueueItem | undefined {
@@ -212,15 +226,17 @@ export class WorkQueues {
    * removed.
    */
   put(queue: WorkQueue, prev: QueueItem | null, item: QueueItem | null): void {
-    const { id } = (item ?? prev) as QueueItem;
+    const either = (item ?? prev) as QueueItem;
+    const { id, tenant } = either;
     const key = itemKey(queue.number, id);
     if (prev !== null) this.#count(queue, prev, -1);
     if (item !== null) this.#count(queue, item, 1);
     if (item === null) this.items.delete(key);
     else this.items.set(key, item);
     this.#putClaim(prev, item);
-    this.waits.put(queue.number, prev, item);
-    this.retryWaits.put(queue.number, prev, item);
+    this.waits.put(tenant || queue.number, prev, item);
+    this.retryWaits.put(tenant || queue.number, prev, item);
+    if (queue.tenants !== null) this.tenants.put(queue, queue.tenants.of(either), prev, item);
     this.retryCounts.put(prev, item);
     reschedule(this.due, key, prev?.dueMs, item?.dueMs);
     reschedule(this.dueByWall, key, prev?.atMs, item?.atMs);
@@ -235,7 +251,7 @@ export class WorkQueues {
   #count(queue: WorkQueue, item: QueueItem, by: 1 | -1): void {
     queue.size += by;
     queue.counts[stateOf(item)] += by;
-    this.#grow(queue, by * itemBytes(item), by * itemSurcharge(item));
+    this.grow(queue, by * itemBytes(item), by * itemSurcharge(item));
     if (!item.dead) return;
     if (by === 1) this.deaths.add(item);
     else this.deaths.delete(item);
@@ -281,7 +297,7 @@ export class WorkQueues {
     const queue = this.ofItem(taken);
     const bytes = by * (KEY_BYTES + taken.key.length);
     const surcharge = by * dedupeKeySurcharge(taken.key);
-    this.#grow(queue, bytes, surcharge);
+    this.grow(queue, bytes, surcharge);
     queue.dedupeKeys += by;
     queue.dedupeBytes += bytes + surcharge;
     this.dedupeBytes += bytes + surcharge;
@@ -340,8 +356,5 @@ export function enterGroup(queue: WorkQueue, { group, id }: QueueItem): boolean 
   found.size++;
   return false;
 }
-
-export const pauseBytes = (pause: QueuePause | null): number =>
-  pause === null ? 0 : pause.by.length + pause.why.length;
 
 const nameOfKey = (queue: number, key: string): string => itemKey(queue, 0) + key;

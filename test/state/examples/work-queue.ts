@@ -4,7 +4,9 @@ import { pushedItems, sequenceKey } from "../random/steps.js";
 import type { Subjects } from "../random/subjects.js";
 import { LEASE, type PermissionCases, type Recipes } from "./example.js";
 
-type Kind = keyof typeof import("../../../src/state/work-queue/declarations.js").QUEUE;
+type Kind =
+  | keyof typeof import("../../../src/state/work-queue/declarations.js").QUEUE
+  | keyof typeof import("../../../src/state/work-queue/tenants/declarations.js").TENANT;
 
 export function queueCommands(of: Subjects): Recipes<Kind> {
   const { dice } = of;
@@ -72,6 +74,32 @@ export function queueCommands(of: Subjects): Recipes<Kind> {
         ...dice.maybe(5, () => ({ settings: { paused: true }, by: "ana", why: of.value() })),
       }),
     ],
+    "queue.configureTenants": [
+      1,
+      () => ({
+        kind: "queue.configureTenants",
+        name: of.name(),
+        ...(dice.in(5)
+          ? { off: true, limits: {} }
+          : {
+              label: dice.one("tenant", "tenant", "tenant", "a"),
+              limits: tenantLimits(of),
+              ...dice.maybe(2, () => ({ returnDelaysTenant: dice.in(2) })),
+            }),
+      }),
+    ],
+    "queue.limitTenant": [
+      1,
+      () => ({
+        kind: "queue.limitTenant",
+        name: of.name(),
+        tenant: dice.one("a", "b"),
+        limits: tenantLimits(of),
+        ...dice.maybe(3, () => ({ clear: true })),
+        ...dice.maybe(2, () => ({ paused: dice.in(3) })),
+        ...dice.maybe(6, () => ({ paused: true, by: "ana", why: "unpaid" })),
+      }),
+    ],
     "queue.requeue": [
       2,
       () => {
@@ -114,6 +142,13 @@ export function queueCommands(of: Subjects): Recipes<Kind> {
   };
 }
 
+const tenantLimits = ({ dice }: Subjects) => ({
+  ...dice.maybe(2, () => ({ maxClaimed: dice.one(0, 1, 2) })),
+  ...dice.maybe(4, () => ({ maxItems: dice.one(0, 2) })),
+  ...dice.maybe(3, () => ({ rateLimit: dice.one(0, 1, 3) })),
+  ...dice.maybe(6, () => ({ rateWindowMs: dice.one(0, 2_000, 90_000) })),
+});
+
 export const queuePermissions = (): PermissionCases<Kind> => ({
   "queue.push": [[{ kind: "queue.push", name: "q", items: [{ value: "" }] }, "append write"]],
   "queue.claim": [
@@ -123,6 +158,12 @@ export const queuePermissions = (): PermissionCases<Kind> => ({
   "queue.extend": [[{ kind: "queue.extend", name: "q", token: 1 }, "work write"]],
   "queue.nack": [[{ kind: "queue.nack", name: "q", token: 1, outcome: "dead" }, "work write"]],
   "queue.configure": [[{ kind: "queue.configure", name: "q", settings: {} }, "configure"]],
+  "queue.configureTenants": [
+    [{ kind: "queue.configureTenants", name: "q", label: "t", limits: {} }, "configure"],
+  ],
+  "queue.limitTenant": [
+    [{ kind: "queue.limitTenant", name: "q", tenant: "a", limits: {} }, "configure"],
+  ],
   "queue.requeue": [[{ kind: "queue.requeue", name: "q", ids: [] }, "write"]],
   "queue.purge": [[{ kind: "queue.purge", name: "q", ids: [], onlyDead: true }, "write"]],
   "sequence.next": [

@@ -9,6 +9,7 @@ import {
 } from "../../../src/state/index.js";
 import { runToEnd } from "../../../src/state/steps.js";
 import { type QueueItem, stateOf } from "../../../src/state/work-queue/item.js";
+import { waitOf, wrongTenants } from "./tenant-invariants.js";
 
 const ALL = 1_000;
 
@@ -48,7 +49,11 @@ export function wrongQueue(machine: StateMachine, name: string): string | null {
   const said = viewWorkQueue(machine.state, name).counts;
   for (const state of Object.keys(counts) as (keyof typeof counts)[])
     if (said[state] !== counts[state]) return `says ${said[state]} ${state}, not ${counts[state]}`;
-  return wrongGroups(items) ?? wrongSummaries(machine, name, items);
+  return (
+    wrongGroups(items) ??
+    wrongTenants(machine.state, name, items) ??
+    wrongSummaries(machine, name, items)
+  );
 }
 
 /** Compares the indexes of waits, deaths and groups with a search of all items. */
@@ -57,16 +62,13 @@ function wrongSummaries(
   name: string,
   items: readonly QueueItem[],
 ): string | null {
-  const waits = items
-    .filter(item => stateOf(item) === "ready" || stateOf(item) === "blocked")
-    .map(one =>
-      one.group !== "" && one.attempt === 0 && one.place === one.id ? one.pushedMs : one.sinceMs,
-    );
+  // `wrongTenants` checks the waits of a queue with tenants.
+  const view = viewWorkQueue(state, name);
   const joined = items.filter(({ group, place }) => group !== "" && place > 0);
   const count = (group: string, isDead: boolean): number =>
     joined.filter(item => item.group === group && item.dead === isDead).length;
   const wanted = JSON.stringify([
-    waits.length === 0 ? null : Math.min(...waits),
+    view.tenancy === null ? waitOf(items) : view.waitingSinceMs,
     items.filter(({ blocks }) => blocks).length,
     items.filter(({ dead, blocks }) => dead && !blocks).length,
     [...new Set(joined.map(({ group }) => group))]
@@ -75,7 +77,7 @@ function wrongSummaries(
   ]);
   const { groups } = runToEnd(listGroups(state, name, ALL));
   const found = JSON.stringify([
-    viewWorkQueue(state, name).waitingSinceMs,
+    view.waitingSinceMs,
     deadItemsOf(state, name, "blocking")?.count ?? 0,
     deadItemsOf(state, name, "others")?.count ?? 0,
     groups.map(one => [one.name, one.backlog, one.dead?.count ?? 0]).sort(),

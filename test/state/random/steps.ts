@@ -8,7 +8,11 @@ type Steps = {
 
 export function pushedItems({ dice, value }: Subjects): PushedItem[] {
   return [
-    ...dice.some(3, () => ({ value: value(), group: dice.one("", "g", "h") })),
+    ...dice.some(3, () => ({
+      value: value(),
+      group: dice.one("", "g", "h"),
+      ...dice.maybe(2, () => ({ labels: { tenant: dice.one("a", "b") } })),
+    })),
     {
       value: value(),
       ...dice.maybe(2, () => ({ delayMs: dice.one(0, 1_000, 60_000) })),

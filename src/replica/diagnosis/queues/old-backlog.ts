@@ -7,10 +7,44 @@ import {
   type Retries,
   retriesOf,
   retryingSinceMs,
+  type TenantSummary,
+  type WaitCount,
   type WorkQueueView,
 } from "../../../state/index.js";
 import { command, type Finding, type Moment, stated } from "../findings/finding.js";
-import { groupsText, waiting } from "../findings/words.js";
+import { groupsText, shownText, waiting } from "../findings/words.js";
+import { withTenants } from "./tenant-findings.js";
+
+/** The waits that may be too long. With tenants, they exclude what a tenant's own limit explains. */
+interface Waits {
+  readonly waitingSinceMs: number | null;
+  readonly retryingSinceMs: number | null;
+  readonly ready: number;
+  readonly waitingCount: number;
+  countLate(beforeMs: number): WaitCount;
+}
+
+function waitsOf(
+  state: ReadonlyState,
+  { name, counts, waitingSinceMs }: WorkQueueView,
+  tenants: TenantSummary | null,
+): Waits {
+  if (tenants === null)
+    return {
+      waitingSinceMs,
+      retryingSinceMs: retryingSinceMs(state, name),
+      ready: counts.ready,
+      waitingCount: counts.ready + counts.blocked,
+      countLate: beforeMs => countLateItems(state, name, beforeMs),
+    };
+  return {
+    waitingSinceMs: tenants.slow.worst?.sinceMs ?? null,
+    retryingSinceMs: tenants.retried.worst?.sinceMs ?? null,
+    ready: tenants.slow.ready,
+    waitingCount: tenants.late.waiting,
+    countLate: () => tenants.lateItems,
+  };
+}
 
 /**
  * Both kinds of wait share one finding and one count, so that neither hides the other. A stuck
@@ -21,30 +55,36 @@ export function oldBacklog(
   moment: Moment,
   queue: WorkQueueView,
   hasStuckWorker: boolean,
+  tenants: TenantSummary | null,
 ): Finding | null {
-  const { name, counts, groupCount } = queue;
+  const { name, groupCount } = queue;
   const { nowMs } = moment;
   const declaredMs = expectationOf(state, "queue", name)?.waitMs ?? 0;
   if (declaredMs === 0) return null;
-  const waitedMs = nowMs - (queue.waitingSinceMs ?? nowMs);
+  const waits = waitsOf(state, queue, tenants);
+  const waitedMs = nowMs - (waits.waitingSinceMs ?? nowMs);
   // Items that are retried without end never die, and need not have other items behind them.
-  const retriedMs = nowMs - (retryingSinceMs(state, name) ?? nowMs);
+  const retriedMs = nowMs - (waits.retryingSinceMs ?? nowMs);
   const isRetried = retriedMs > declaredMs;
   // Without ready items, the waiting items are behind the retries of their groups.
-  const isSlow = waitedMs > declaredMs && !hasStuckWorker && (counts.ready > 0 || !isRetried);
+  const isSlow = waitedMs > declaredMs && !hasStuckWorker && (waits.ready > 0 || !isRetried);
   if (!isSlow && !isRetried) return null;
-  const late = countLateItems(state, name, nowMs - declaredMs);
+  const late = waits.countLate(nowMs - declaredMs);
   const retries = retriesOf(state, name);
   const longestMs = Math.max(waitedMs, retriedMs);
+  const worst = tenants?.late.worst?.name ?? "";
+  const whose =
+    worst === "" ? "" : ` Tenant "${shownText(moment.bytes, worst)}" has waited longest.`;
   const overdue =
     `${late.isExact ? "" : "At least "}${waiting(late.count, "item")} for up to ` +
-    `${formatDuration(longestMs)}, but at most ${formatDuration(declaredMs)} is expected.`;
-  const waitingCount = counts.ready + counts.blocked;
+    `${formatDuration(longestMs)}, but at most ${formatDuration(declaredMs)} is expected.${whose}`;
+  const { waitingCount } = waits;
   const total = waitingCount > late.count ? ` In total, ${waitingCount} items are waiting.` : "";
   const advice = [...(isSlow ? [slowAdvice(moment, queue)] : []), ...retryAdvice(retries, isSlow)];
   if (isRetried && retries.returned > 0)
     advice.push("If such delays are normal, declare a longer wait with holdfast expect.");
-  return {
+  const listing = groupCount > 0 ? "groups" : isRetried ? "items" : "inspect";
+  const finding: Finding = {
     kind: "queue",
     name,
     code: "backlog-old",
@@ -59,8 +99,9 @@ export function oldBacklog(
     waitingCount,
     affectedCount: late.count,
     advice: advice.join(" "),
-    ...command(moment, "queue", groupCount > 0 ? "groups" : isRetried ? "items" : "inspect", name),
+    ...command(moment, "queue", tenants === null ? listing : "tenants", name),
   };
+  return withTenants(finding, tenants?.late.tenants);
 }
 
 /** Returns "" if no item is waiting for a retry. */

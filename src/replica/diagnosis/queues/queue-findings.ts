@@ -7,33 +7,40 @@ import {
   expectationOf,
   filledAtMs,
   type ReadonlyState,
+  type TenantSummary,
   viewGroup,
   type WorkQueueView,
 } from "../../../state/index.js";
 import { command, type Finding, type Moment, stated } from "../findings/finding.js";
 import { groupsText, shownText, waiting } from "../findings/words.js";
+import { withTenants } from "./tenant-findings.js";
+import { BRIEF_MS, RECENT_DEATH_MS } from "./times.js";
 
-/** Dead items may be kept on purpose, so they are a warning only for this long after a death. */
-const RECENT_DEATH_MS = 24 * 3_600_000;
-/** A pause for a deployment, or back-pressure, may last this long without a warning. */
-const BRIEF_MS = 5 * 60_000;
 const NO_ERROR =
   "The last failure recorded no error, so check the workers' logs for crashes and timeouts.";
 
 export function queueFindings(
   state: ReadonlyState,
   moment: Moment,
-  queue: WorkQueueView,
+  view: WorkQueueView,
+  tenants: TenantSummary | null,
 ): Finding[] {
+  // A pause and a full queue concern all waiting items, also those that a tenant's limit holds back.
+  const queue =
+    tenants === null ? view : { ...view, waitingSinceMs: tenants.waiting.worst?.sinceMs ?? null };
   const blocking = deadItemsOf(state, queue.name, "blocking");
   const others = deadItemsOf(state, queue.name, "others");
-  const found: (Finding | null)[] = [
-    queue.settings.paused ? pausedQueue(state, moment, queue) : null,
-    fullQueue(state, moment, queue),
+  const blocked =
     blocking?.count === 1
       ? blockedGroup(state, moment, queue, blocking)
-      : blocking && blockedGroups(moment, queue, blocking),
-    others && deadItems(state, moment, queue, others),
+      : blocking && blockedGroups(moment, queue, blocking);
+  const found: (Finding | null)[] = [
+    queue.settings.paused
+      ? withTenants(pausedQueue(state, moment, queue), tenants?.waiting.tenants)
+      : null,
+    fullQueue(state, moment, queue),
+    blocked && withTenants(blocked, tenants?.blocked),
+    others && withTenants(deadItems(state, moment, queue, others), tenants?.recentlyFailed),
   ];
   return found.filter(one => one !== null);
 }
@@ -59,8 +66,8 @@ function fullQueue(state: ReadonlyState, moment: Moment, queue: WorkQueueView): 
     ),
     sinceMs,
     waitingCount: queue.counts.ready + queue.counts.blocked,
-    advice: "Process or delete items, or raise the limit. Delayed and dead items count too.",
-    ...command(moment, "queue", "inspect", queue.name),
+    advice: `Process or delete items, or raise the limit. Delayed and dead items count too.${queue.tenancy === null ? "" : " Give the tenants a maxItems, so that one tenant cannot fill the queue."}`,
+    ...command(moment, "queue", queue.tenancy === null ? "inspect" : "tenants", queue.name),
   };
 }
 

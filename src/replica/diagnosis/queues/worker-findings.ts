@@ -5,6 +5,7 @@ import {
   lastWorkedMs,
   type QueueItem,
   type ReadonlyState,
+  type TenantSummary,
   usualOf,
   type WorkQueueView,
 } from "../../../state/index.js";
@@ -12,6 +13,7 @@ import { command, type Finding, type Moment } from "../findings/finding.js";
 import { overdue, warningAfterMs } from "../findings/overdue.js";
 import { groupsText, ownerText, waiting } from "../findings/words.js";
 import { oldBacklog } from "./old-backlog.js";
+import { withTenants } from "./tenant-findings.js";
 
 /**
  * A waiting worker claims an item immediately. If an item has waited longer than this, no worker is
@@ -26,6 +28,8 @@ export interface Claims {
   oldest: QueueItem;
   /** When each claim began. */
   readonly startsMs: number[];
+  /** The tenant of each claim, in the same order. */
+  readonly tenants: number[];
 }
 
 /** `claims` is undefined if no item is claimed, or if a silent worker already explains a delay. */
@@ -34,29 +38,39 @@ export function workerFindings(
   moment: Moment,
   queue: WorkQueueView,
   claims: Claims | undefined,
+  tenants: TenantSummary | null,
 ): Finding[] {
-  const stuck = claims === undefined ? null : stuckWorker(state, moment, queue, claims);
+  const stuck = claims === undefined ? null : stuckWorker(state, moment, queue, claims, tenants);
   if (queue.settings.paused || moment.isQuiet) return stuck === null ? [] : [stuck];
   const slow =
-    withoutWorker(state, moment, queue) ??
-    oldBacklog(state, moment, queue, stuck?.severity === "warning");
+    withoutWorker(state, moment, queue, tenants) ??
+    oldBacklog(state, moment, queue, stuck?.severity === "warning", tenants);
   return [stuck, slow].filter(one => one !== null);
 }
 
-function withoutWorker(state: ReadonlyState, moment: Moment, queue: WorkQueueView): Finding | null {
+/** Counts the waiting items, except those that wait for their tenant's pause, delay or rate. */
+const waitingForWorkers = ({ counts }: WorkQueueView, tenants: TenantSummary | null): number =>
+  tenants?.served.waiting ?? counts.ready + counts.blocked;
+
+function withoutWorker(
+  state: ReadonlyState,
+  moment: Moment,
+  queue: WorkQueueView,
+  tenants: TenantSummary | null,
+): Finding | null {
   const { name, counts, readySinceMs } = queue;
   if (counts.ready === 0 || counts.claimed > 0 || readySinceMs === null) return null;
   // A worker that works through a backlog holds no item between two claims.
   const sinceMs =
     moment.nowMs - Math.max(readySinceMs, lastWorkedMs(state, name), queue.rateLimitedUntilMs);
   const waitedMs = moment.nowMs - (queue.waitingSinceMs ?? readySinceMs);
-  const waitingCount = counts.ready + counts.blocked;
+  const waitingCount = waitingForWorkers(queue, tenants);
   const declaredMs = expectationOf(state, "queue", name)?.waitMs ?? 0;
   if (sinceMs < NO_WORKER_NOTICE_MS || (declaredMs > 0 && waitedMs <= declaredMs)) return null;
   // Items regularly wait for long in a queue that a scheduled job drains.
   const usualMs = usualOf(state, "wait", name)?.usualMs ?? 0;
   const isLate = sinceMs >= Math.max(NO_WORKER_WARNING_MS, 1.5 * usualMs);
-  return {
+  const finding: Finding = {
     kind: "queue",
     name,
     code: "no-worker",
@@ -69,14 +83,17 @@ function withoutWorker(state: ReadonlyState, moment: Moment, queue: WorkQueueVie
       "Start a worker, or find out why the workers are not running. If the queue is drained on a schedule, use holdfast expect.",
     ...command(moment, "queue", "items", name),
   };
+  return withTenants(finding, tenants?.served.tenants);
 }
 
 function stuckWorker(
   state: ReadonlyState,
   moment: Moment,
-  { name, counts, groupCount, rateLimitedUntilMs }: WorkQueueView,
-  { oldest, startsMs }: Claims,
+  queue: WorkQueueView,
+  { oldest, startsMs, tenants: claimedBy }: Claims,
+  tenants: TenantSummary | null,
 ): Finding | null {
+  const { name, counts, groupCount, rateLimitedUntilMs } = queue;
   const declaredMs = expectationOf(state, "queue", name)?.holdMs ?? 0;
   // With `maxRunMs`, the claim ends without an operator unless the worker keeps extending it.
   if (declaredMs === 0 && oldest.dueMs > 0) return null;
@@ -84,7 +101,7 @@ function stuckWorker(
   const usual = usualOf(state, "claim", name);
   const late = overdue(heldMs, declaredMs, usual);
   if (late === null) return null;
-  const waitingCount = counts.ready + counts.blocked;
+  const waitingCount = waitingForWorkers(queue, tenants);
   const newestMs = startsMs.reduce((a, b) => Math.max(a, b));
   const stillMs = moment.nowMs - Math.max(newestMs, lastWorkedMs(state, name), rateLimitedUntilMs);
   const isStill = waitingCount > 0 && overdue(stillMs, 0, usual)?.severity === "warning";
@@ -99,7 +116,9 @@ function stuckWorker(
     waitingCount === 0
       ? ""
       : ` ${plural(waitingCount, "item")} ${waitingCount === 1 ? "is" : "are"} waiting.${groupsText(groupCount)}`;
-  return {
+  const overdueTenants = claimedBy.filter((_, at) => (startsMs[at] as number) < stuckBeforeMs);
+  const affected = new Set([oldest.tenant, ...overdueTenants].filter(number => number > 0)).size;
+  const finding: Finding = {
     kind: "queue",
     name,
     code: "worker-stuck",
@@ -113,4 +132,5 @@ function stuckWorker(
       "Check what the worker is doing. If it hangs, restart it, and the item is retried. If this is normal, use holdfast expect.",
     ...command(moment, "queue", "items", name),
   };
+  return withTenants(finding, Math.max(affected, isStill ? (tenants?.served.tenants ?? 0) : 0));
 }

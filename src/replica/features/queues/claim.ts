@@ -10,7 +10,7 @@ import {
   isRestoredLease,
   NEED,
   type QueueItem,
-  viewRate,
+  throttledForMs,
 } from "../../../state/index.js";
 import { type Handler, unexpectedResult } from "../../kernel/calls/call.js";
 import type { ReplicaCore } from "../../kernel/core.js";
@@ -44,10 +44,8 @@ export const claimItems: Handler<"queue.claim"> = (
         ? itemsOf(core, name, result)
         : unexpectedResult("queue.claim", result.kind),
     answerNone: () => {
-      const { machine } = core;
-      const rate = viewRate(machine.state, name, machine.clusterTimeMs);
-      const limited = rate?.isHoldingBack === true ? { limitedForMs: rate.limitedForMs } : {};
-      call.succeed({ items: [], ...limited });
+      const limitedForMs = throttledForMs(core.machine.state, name) || undefined;
+      call.succeed({ items: [], ...given({ limitedForMs }) });
     },
   }).start();
 };

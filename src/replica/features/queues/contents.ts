@@ -1,7 +1,6 @@
 /** Lists the items and the groups of a work queue. */
 import type { ResultOf } from "holdfast-protocol";
 import {
-  type GroupItemsQuery,
   type GroupView,
   type ItemNumbers,
   type ItemState,
@@ -10,6 +9,7 @@ import {
   listQueueItems,
   type QueueItem,
   type QueueItemList,
+  type Refusal,
   stateOf,
   viewGroup,
 } from "../../../state/index.js";
@@ -22,9 +22,8 @@ const DEFAULT_GROUPS = 100;
 type Group = ResultOf<"queue.groups">["groups"][number];
 
 export const items: Handler<"queue.items"> = (call, params) => {
-  const { name, group, state: only, afterId = 0, limit = DEFAULT_ITEMS } = params;
-  if (group === undefined) itemsOfQueue(call, params);
-  else readInSteps(call, itemsOfGroup(call.core, { name, group, only, afterId, limit }));
+  if ((params.group ?? params.tenant) === undefined) itemsOfQueue(call, params);
+  else readInSteps(call, searchItems(call));
 };
 
 const itemsOfQueue = reading<"queue.items">(
@@ -35,12 +34,30 @@ const itemsOfQueue = reading<"queue.items">(
   },
 );
 
-function* itemsOfGroup(
-  core: ReplicaCore,
-  query: GroupItemsQuery,
-): Generator<void, ResultOf<"queue.items">, undefined> {
-  return pageView(core, yield* listGroupItems(core.machine.state, query));
+function* searchItems({
+  core,
+  params,
+}: PendingCall<"queue.items">): Generator<void, ResultOf<"queue.items"> | Refusal, undefined> {
+  const { name, group, state: only, afterId = 0, limit = DEFAULT_ITEMS } = params;
+  const { state } = core.machine;
+  const label = state.workQueues.get(name)?.tenancy?.label ?? "";
+  // An empty list would suggest that the tenant has no items, although labelled items may exist.
+  if (params.tenant !== undefined && label === "") return NO_TENANT_LABEL;
+  const tenant = params.tenant === undefined ? undefined : { label, name: params.tenant };
+  return pageView(
+    core,
+    yield* listGroupItems(state, { name, group, tenant, only, afterId, limit }),
+  );
 }
+
+const NO_TENANT_LABEL: Refusal = {
+  kind: "refused",
+  code: "INVALID_PARAMETER",
+  details: {
+    parameter: "tenant",
+    problem: "the queue has no tenants; turn them on first by naming their label",
+  },
+};
 
 const pageView = (core: ReplicaCore, { items, more }: QueueItemList): ResultOf<"queue.items"> => ({
   items: items.map(item => itemView(core, item)),

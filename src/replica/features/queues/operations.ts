@@ -5,6 +5,7 @@
 import { isLongListing, type ParamsOf, type ResultOf } from "holdfast-protocol";
 import {
   type CommandResult,
+  claimableItems,
   claimDeadline,
   countDedupeKeys,
   countSequenceKeys,
@@ -19,6 +20,7 @@ import {
   type PushedItem,
   type PushedResult,
   readSequences,
+  tenantSettingsOf,
   viewRate,
   viewWorkQueue,
   type WorkQueueView,
@@ -50,6 +52,7 @@ import { DeadlineTiming } from "../waits/deadline-timing.js";
 import { claimItems } from "./claim.js";
 import { groups, items } from "./contents.js";
 import { recentWorkers } from "./recent-workers.js";
+import { configureTenants, limitTenant, tenants } from "./tenants.js";
 
 const DEFAULT_SHOWN = 1000;
 /** A queue has about twenty fields, and a page is encoded without interruption. */
@@ -300,7 +303,7 @@ export const list: Handler<"queue.list"> = (call, params) =>
 
 function viewOf(
   core: ReplicaCore,
-  { name, settings, pause, counts, oldestMs, waitingSinceMs }: WorkQueueView,
+  { name, settings, pause, tenancy, tenantCount, counts, oldestMs, waitingSinceMs }: WorkQueueView,
   workers: WorkersByQueue | null = null,
 ): ResultOf<"queue.inspect"> {
   const since = (ms: number): number => Math.max(0, core.clusterNowMs() - ms);
@@ -310,7 +313,10 @@ function viewOf(
   return {
     name,
     settings,
+    ...tenantSettingsOf(tenancy),
     ...counts,
+    claimable: claimableItems(core.machine.state, name),
+    ...(tenantCount === 0 ? {} : { tenantCount }),
     ...(oldestMs === null ? {} : { oldestMs: since(oldestMs) }),
     ...(waitingSinceMs === null ? {} : { waitingMs: since(waitingSinceMs) }),
     ...(blocking === null ? {} : { blockedGroups: blocking.count }),
@@ -373,6 +379,9 @@ export const QUEUE_OPERATIONS: Operations<"queue" | "sequence"> = {
   "queue.purge": inLog(purge),
   "queue.dropkeys": inLog(dropQueueKeys),
   "queue.configure": inLog(configure),
+  "queue.tenants": needing(({ name }, permissions) => permissions.name(NEED.read, name), tenants),
+  "queue.configuretenants": inLog(configureTenants),
+  "queue.limittenant": inLog(limitTenant),
   "sequence.next": inLog(nextNumbers),
   "sequence.get": needing(seeing, getSequence),
   "sequence.list": needing(seeingList, listSequences),

@@ -274,14 +274,15 @@ export function reading<Name extends OperationName>(
  */
 export function readInSteps<Name extends OperationName>(
   call: PendingCall<Name>,
-  steps: Generator<void, ResultOf<Name>, undefined>,
+  steps: Generator<void, ResultOf<Name> | Refusal, undefined>,
 ): void {
   const step = (): void => {
     if (call.connection.hasLeft) call.onCancel?.();
     if (call.answered) return;
     const next = steps.next();
-    if (next.done === true) call.succeed(next.value);
-    else call.core.reads.readOwn(new Read(call, step, true));
+    if (next.done !== true) call.core.reads.readOwn(new Read(call, step, true));
+    else if (isRefusal(next.value)) call.refuse(next.value);
+    else call.succeed(next.value);
   };
   call.onCancel = () => call.fail({ code: "CANCELLED", message: "the call was cancelled" });
   withState(call, call.params, step, true);

@@ -9,10 +9,17 @@ interface Details {
 
 const WHY = "run holdfast why to see what uses it";
 
-export const queueFullText = ({ name, limit, limitBytes }: Details): string =>
-  limitBytes === undefined
+export function queueFullText({ name, tenant, limit, of, limitBytes }: Details): string {
+  if (of === "tenants") return tenantsText(limit);
+  if (tenant !== undefined)
+    return `tenant ${tenant} of ${name} would exceed its limit of ${limit} items, so nothing was pushed; retry later, or raise the tenant's maxItems`;
+  return limitBytes === undefined
     ? `${name} has reached its limit of ${limit} items; add workers or raise maxItems`
     : `the items and dedupe keys of all work queues have used up their share of the state, ${limitBytes} bytes; ${WHY}`;
+}
+
+const tenantsText = (limit: unknown): string =>
+  `the queue has reached its limit of ${limit} tenants; check that the tenant label names customers and not items, or divide the tenants among several queues`;
 
 export const noRowText = ({ budget }: Details, rows: string): string =>
   budget === "state"
@@ -32,6 +39,7 @@ export function stateFullText(d: Details): string {
 }
 
 function tooManyText({ budget, limit, of }: Details): string {
+  if (of === "tenants") return tenantsText(limit);
   if (of === "workers")
     return `the partition set has reached its limit of ${limit} workers; stop some workers first`;
   if (of !== undefined)

@@ -136,6 +136,7 @@ const CALLS: Partial<Record<OperationName, (known: Known) => object[]>> = {
   "queue.inspect": named,
   "queue.list": () => [...paged(), { workers: true }],
   "queue.groups": named,
+  "queue.tenants": named,
   "queue.items": named,
   "sequence.get": named,
   "sequence.list": paged,

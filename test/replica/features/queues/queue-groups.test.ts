@@ -86,7 +86,7 @@ it("warns about dead items until a day after the last death", () => {
   const { state } = driver.machine;
   const severityAfter = (hours: number) => {
     const moment = { bytes: nodeBytes, nowMs: hours * HOUR, wallMs: 0, isQuiet: false };
-    return queueFindings(state, moment, viewWorkQueue(state, name))[0]?.severity;
+    return queueFindings(state, moment, viewWorkQueue(state, name), null)[0]?.severity;
   };
   expect([33, 35].map(severityAfter)).toEqual(["warning", "notice"]);
 });

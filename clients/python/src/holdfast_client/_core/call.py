@@ -32,6 +32,7 @@ _READS = frozenset(
         "queue.inspect",
         "queue.list",
         "queue.groups",
+        "queue.tenants",
         "queue.items",
         "sequence.get",
         "sequence.list",

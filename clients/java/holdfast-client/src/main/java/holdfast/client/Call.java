@@ -30,7 +30,7 @@ final class Call implements AutoCloseable {
   static final Pattern READ =
       Pattern.compile(
           "\\w+\\.(get|range|list|inspect|check|leader|status|members|whoami|keepalive|jobs|runs"
-              + "|preview|output|groups|items|explain|find|history|expectations|mutes|releases)"
+              + "|preview|output|groups|tenants|items|explain|find|history|expectations|mutes|releases)"
               + "|(live|activity)\\.\\w+");
 
   /** Apart from the reads, the cluster does not deduplicate these operations. */

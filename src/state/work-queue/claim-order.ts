@@ -1,0 +1,152 @@
+/** The order in which the ready items of a queue, or of one of its tenants, are claimed. */
+import { assert } from "../../base/assert.js";
+import { DeadlineHeap } from "../../base/deadline-heap.js";
+import type { QueueItem } from "./item.js";
+
+/** A marker for a removed item. No item has this id. */
+const GONE = 0;
+
+/**
+ * The claimable items, lowest rank first. Each new rank is higher than all earlier ranks, so new
+ * items can be appended to sorted arrays. Only items that become claimable again with an old rank
+ * need a heap.
+ */
+export class ReadyItems {
+  #ranks: number[] = [];
+  /** The id for each rank, or `GONE` if the item was removed. The first id is never `GONE`. */
+  #ids: number[] = [];
+  #first = 0;
+  /** The number of `GONE` markers after the first id. */
+  #gone = 0;
+  /** Created on demand, because it would be a large part of a small queue's memory. */
+  #returned: DeadlineHeap<number> | null = null;
+
+  /** `rank` must be greater than all earlier ranks. */
+  add(id: number, rank: number): void {
+    this.#ranks.push(rank);
+    this.#ids.push(id);
+  }
+
+  /**
+   * Adds an item of a snapshot, where the ranks are in any order. A higher rank at the end moves to
+   * the heap, because a single such rank would otherwise force all later items into the heap.
+   */
+  restore(id: number, rank: number): void {
+    if (this.#lastRank > rank) this.putBack(this.#ids.pop() as number, this.#ranks.pop() as number);
+    if (this.#lastRank > rank) this.putBack(id, rank);
+    else this.add(id, rank);
+  }
+
+  get #lastRank(): number {
+    return this.#ranks.at(-1) ?? 0;
+  }
+
+  putBack(id: number, rank: number): void {
+    this.#returned ??= new DeadlineHeap();
+    this.#returned.set(id, rank);
+  }
+
+  remove(id: number, rank: number): void {
+    if (this.#returned?.delete(id) === true) return;
+    const place = this.#placeOf(rank);
+    assert(this.#ids[place] === id, "an item that can be claimed is found by its rank");
+    this.#ids[place] = GONE;
+    this.#gone++;
+    this.#skipGone();
+    if (this.#gone >= 32 && this.#gone * 2 >= this.#ids.length - this.#first) this.#compact();
+  }
+
+  /** The id that `take` returns next. */
+  get next(): number | undefined {
+    return this.#isReturnedNext ? this.#returned?.nextId() : this.#ids[this.#first];
+  }
+
+  /** Whether any item has not been put back. Only a hint, because a snapshot does not record that. */
+  get hasNew(): boolean {
+    return this.#first < this.#ids.length;
+  }
+
+  take(): number | undefined {
+    if (this.#isReturnedNext) return this.#returned?.popDue(Number.MAX_SAFE_INTEGER);
+    const id = this.#ids[this.#first];
+    if (id === undefined) return undefined;
+    this.#first++;
+    this.#skipGone();
+    return id;
+  }
+
+  get #isReturnedNext(): boolean {
+    if (this.#returned === null) return false;
+    return this.#returned.nextDeadline() < (this.#ranks[this.#first] ?? Number.POSITIVE_INFINITY);
+  }
+
+  #placeOf(rank: number): number {
+    let low = this.#first;
+    let high = this.#ranks.length;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if ((this.#ranks[middle] as number) < rank) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+
+  #skipGone(): void {
+    for (; this.#ids[this.#first] === GONE; this.#first++) this.#gone--;
+    if (this.#first < 32 || this.#first * 2 < this.#ids.length) return;
+    this.#ranks = this.#ranks.slice(this.#first);
+    this.#ids = this.#ids.slice(this.#first);
+    this.#first = 0;
+  }
+
+  /**
+   * Drops `GONE` markers. They accumulate if items other than the first item are purged while the
+   * queue is paused.
+   */
+  #compact(): void {
+    const isThere = (_: number, at: number) => at >= this.#first && this.#ids[at] !== GONE;
+    this.#ranks = this.#ranks.filter(isThere);
+    this.#ids = this.#ids.filter(isThere);
+    this.#first = 0;
+    this.#gone = 0;
+  }
+}
+
+export class ClaimOrder {
+  readonly ready = new ReadyItems();
+  /**
+   * The claimable retries of groups, by `retryRank`. They alternate with `ready`, so neither
+   * throttled groups nor a backlog can starve the other side. Null while there are none, to save
+   * memory.
+   */
+  #retries: ReadyItems | null = null;
+
+  /** Returns the id that is claimed next. `tookRetry` is true if the last claim took a retry. */
+  nextId(tookRetry: boolean): number | undefined {
+    return this.#nextLine(tookRetry).next;
+  }
+
+  #nextLine(tookRetry: boolean): ReadyItems {
+    if (this.#retries === null) return this.ready;
+    return tookRetry && this.ready.next !== undefined ? this.ready : this.#retries;
+  }
+
+  /** Removes `nextId` from the claimable items. */
+  takeNext(tookRetry: boolean): void {
+    this.#nextLine(tookRetry).take();
+    if (this.#retries?.next === undefined) this.#retries = null;
+  }
+
+  /** The items of a snapshot may be added in any order. */
+  addRetry({ id, retryRank }: QueueItem): void {
+    this.#retries ??= new ReadyItems();
+    this.#retries.restore(id, retryRank);
+  }
+
+  /** Removes an item that is ready from the claimable items. */
+  withdraw({ id, rank, retryRank }: QueueItem): void {
+    if (retryRank > 0) this.#retries?.remove(id, retryRank);
+    else this.ready.remove(id, rank);
+    if (this.#retries?.next === undefined) this.#retries = null;
+  }
+}

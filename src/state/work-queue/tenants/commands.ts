@@ -1,0 +1,203 @@
+/** Applies the commands that configure tenants. Each command validates its input first. */
+
+import { checkRoom } from "../../budget/room.js";
+import { SURCHARGE } from "../../budget/surcharges.js";
+import type { CommandOf } from "../../command/command.js";
+import { type CommandResult, type Refusal, refuse } from "../../command/result.js";
+import { invalid } from "../../kv/check.js";
+import type { ReadonlyState, ReplicatedState } from "../../replicated-state.js";
+import { type InSteps, inSteps, type Steps } from "../../steps.js";
+import { WORK } from "../../work.js";
+import { announce } from "../changes.js";
+import { checkQueueName, MAX_DELAY_MS } from "../plan.js";
+import { MAX_RATE_LIMIT } from "../rate.js";
+import { pauseBytes, type QueuePause, type WorkQueue } from "../work-queue.js";
+import {
+  activeLimits,
+  areLimitsEqual,
+  changedLimits,
+  limitsOf,
+  NO_LIMITS,
+  type Tenancy,
+  type TenantLimits,
+  tenantSettingsOf,
+} from "./limits.js";
+import { SHARED } from "./tenant.js";
+import { MAX_TENANTS, tenantBytes } from "./tenant-table.js";
+
+type Configure = CommandOf<"queue.configureTenants">;
+type Limit = CommandOf<"queue.limitTenant">;
+
+// These limits affect the results of commands, so they are part of the log entry format.
+const MAX_CLAIMED = 1_000_000;
+const MAX_ITEMS = 1_000_000_000;
+const TENANTS_PER_STEP = 100;
+
+const reject = (parameter: string, problem: string): Refusal =>
+  refuse("INVALID_PARAMETER", { parameter, problem });
+
+export const sweepWork = ({ name }: { readonly name: string }, state: ReadonlyState): number =>
+  (state.workQueues.get(name)?.tenants?.byName.size ?? 0) * WORK.change;
+
+function checkLimits(change: TenantLimits, result: TenantLimits): Refusal | null {
+  const { maxClaimed = 0, maxItems = 0, rateLimit = 0, rateWindowMs } = change;
+  if (maxClaimed > MAX_CLAIMED) return invalid("maxClaimed");
+  if (maxItems > MAX_ITEMS) return invalid("maxItems");
+  if (rateLimit > MAX_RATE_LIMIT) return invalid("rateLimit");
+  if (rateWindowMs === undefined) return null;
+  if (rateWindowMs === 0 || rateWindowMs > MAX_DELAY_MS) return invalid("rateWindowMs");
+  return result.rateLimit === undefined
+    ? reject("rateWindowMs", "there is no rate limit; also give rateLimit")
+    : null;
+}
+
+export function applyConfigureTenants(
+  state: ReplicatedState,
+  command: Configure,
+): CommandResult | InSteps {
+  const { workQueues } = state;
+  const refused = checkQueueName(state, command.name);
+  if (refused !== null) return refused;
+  const found = workQueues.get(command.name);
+  const before = found?.tenancy ?? null;
+  const next = command.off === true ? turnedOff(before, command) : turnedOn(state, found, command);
+  if (next === null) return { kind: "tenantsConfigured" };
+  if ("kind" in next) return next;
+  // Programs set the same defaults at every start, which must not visit the tenants.
+  const visitsTenants = before !== null && !haveEqualRules(before, next);
+  const full =
+    (before === null ? checkFirstRoom(state, command.name) : null) ??
+    (visitsTenants ? state.applying.take(sweepWork(command, state)) : null);
+  if (full !== null) return full;
+  const queue = workQueues.open(command.name);
+  workQueues.setTenancy(queue, next);
+  workQueues.tenants.open(queue, SHARED);
+  const result = { kind: "tenantsConfigured", ...tenantSettingsOf(next) } as const;
+  return visitsTenants ? inSteps(applyToAll(state, queue, result)) : result;
+}
+
+const haveEqualRules = (a: Tenancy, b: Tenancy): boolean =>
+  a.isOn === b.isOn &&
+  a.returnDelaysTenant === b.returnDelaysTenant &&
+  areLimitsEqual(a.defaults, b.defaults);
+
+function checkFirstRoom(state: ReplicatedState, name: string): Refusal | null {
+  const queueBytes = state.workQueues.growth(name);
+  const growth = tenantBytes(SHARED) + SURCHARGE.tenant;
+  return queueBytes === 0
+    ? checkRoom(state, "setup", growth)
+    : checkRoom(state, "overhead", growth + queueBytes + SURCHARGE.queue);
+}
+
+/** Returns null if there is nothing to turn off. */
+function turnedOff(before: Tenancy | null, command: Configure): Tenancy | Refusal | null {
+  const { label, returnDelaysTenant, limits } = command;
+  if ((label ?? returnDelaysTenant) !== undefined || !areLimitsEqual(limits, NO_LIMITS))
+    return reject("off", "it cannot be combined with other settings");
+  return before && { ...before, isOn: false, returnDelaysTenant: false, defaults: NO_LIMITS };
+}
+
+function turnedOn(
+  state: ReplicatedState,
+  queue: WorkQueue | undefined,
+  command: Configure,
+): Tenancy | Refusal {
+  const before = queue?.tenancy;
+  const label = command.label ?? (before?.isOn === true ? before.label : undefined);
+  if (label === undefined)
+    return reject("label", "the queue has no tenants; name the label that contains the tenant");
+  if (label === "" || label.length > state.limits.maxLabelNameBytes) return invalid("label");
+  // A tenant would otherwise contain items of two labels, and purging it would delete both.
+  if (queue?.tenants && before?.label !== label && queue.size > queue.tenants.shared.size) {
+    const problem = `items still belong to tenants of the label ${before?.label}; turn tenants off, and retry when those items have finished or been purged`;
+    return reject("label", problem);
+  }
+  const defaults = changedLimits(before?.defaults ?? NO_LIMITS, command.limits);
+  const returnDelaysTenant = command.returnDelaysTenant ?? before?.returnDelaysTenant ?? false;
+  return (
+    checkLimits(command.limits, defaults) ?? {
+      label,
+      isOn: true,
+      returnDelaysTenant,
+      defaults: activeLimits(defaults),
+    }
+  );
+}
+
+const UNLIMITED = { exception: null, pause: null };
+
+function* applyToAll(
+  state: ReplicatedState,
+  queue: WorkQueue,
+  result: CommandResult,
+): Steps<CommandResult> {
+  const { workQueues } = state;
+  const isOn = queue.tenancy?.isOn === true;
+  let visited = 0;
+  for (const tenant of queue.tenants?.byName.values() ?? []) {
+    workQueues.tenants.configure(queue, tenant, isOn ? tenant.record : UNLIMITED);
+    if (++visited % TENANTS_PER_STEP === 0) yield;
+  }
+  workQueues.tenants.finishTurningOff(queue);
+  announce(state, queue);
+  workQueues.closeIfUnused(queue);
+  return result;
+}
+
+export function applyLimitTenant(state: ReplicatedState, command: Limit): CommandResult {
+  const { workQueues, limits } = state;
+  const { name, tenant: tenantName, by = "", why = "" } = command;
+  if (tenantName === SHARED || tenantName.length > limits.maxLabelValueBytes)
+    return invalid("tenant");
+  if (by.length > limits.maxOwnerBytes) return invalid("by");
+  if (why.length > limits.maxProgressBytes) return invalid("why");
+  const queue = workQueues.get(name);
+  if (queue?.tenancy?.isOn !== true || queue.tenants === null)
+    return reject("tenant", "the queue has no tenants; turn them on first by naming their label");
+  const { defaults } = queue.tenancy;
+  const before = queue.tenants.byName.get(tenantName)?.record;
+  const kept = command.clear === true ? NO_LIMITS : (before?.exception ?? NO_LIMITS);
+  const changed = changedLimits(kept, command.limits, defaults);
+  const exception = areLimitsEqual(changed, NO_LIMITS) ? null : changed;
+  const pause = pauseOf(state, before?.pause ?? null, command);
+  const isStored = before !== undefined || exception !== null || pause !== null;
+  const pauseGrowth = pauseBytes(pause) - pauseBytes(before?.pause ?? null);
+  const refused =
+    checkLimits(command.limits, changed) ??
+    (before === undefined && isStored
+      ? checkNewTenant(state, queue, tenantName, pauseGrowth)
+      : checkRoom(state, "setup", pauseGrowth));
+  if (refused !== null) return refused;
+  if (isStored) {
+    const tenant = workQueues.tenants.open(queue, tenantName);
+    workQueues.tenants.configure(queue, tenant, { exception, pause });
+    announce(state, queue);
+  }
+  return {
+    kind: "tenantLimited",
+    limits: limitsOf(defaults, exception),
+    ...(exception === null ? {} : { exception }),
+    paused: pause !== null,
+  };
+}
+
+function checkNewTenant(
+  state: ReplicatedState,
+  { tenants }: WorkQueue,
+  name: string,
+  pauseGrowth: number,
+): Refusal | null {
+  if ((tenants?.byName.size ?? 0) >= MAX_TENANTS)
+    return refuse("STATE_FULL", { limit: MAX_TENANTS, of: "tenants" });
+  return checkRoom(state, "overhead", tenantBytes(name) + SURCHARGE.tenant + pauseGrowth);
+}
+
+/** If the tenant is already paused and the command gives no reason, the original reason is kept. */
+function pauseOf(
+  { clusterTimeMs }: ReplicatedState,
+  before: QueuePause | null,
+  { paused, by = "", why = "" }: Limit,
+): QueuePause | null {
+  if (paused !== true) return paused === false ? null : before;
+  return before !== null && by === "" && why === "" ? before : { atMs: clusterTimeMs, by, why };
+}

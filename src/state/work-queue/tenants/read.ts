@@ -1,0 +1,152 @@
+/** Lists the tenants of a work queue. Entries may be applied between two steps of a listing. */
+import { ByteBudget } from "../../byte-budget.js";
+import type { ReadonlyState } from "../../replicated-state.js";
+import type { ItemState } from "../item.js";
+import { limitedUntilMs } from "../rate.js";
+import type { QueuePause, WorkQueue } from "../work-queue.js";
+import { NO_LIMITS, type TenantLimits } from "./limits.js";
+import type { Hold, Tenant } from "./tenant.js";
+import { tenantKey } from "./tenant-table.js";
+
+const TENANTS_PER_STEP = 1_000;
+const VIEW_BYTES = 400;
+
+export interface TenantView {
+  readonly name: string;
+  readonly counts: Readonly<Record<ItemState, number>>;
+  readonly claimable: number;
+  readonly waitingSinceMs: number | null;
+  readonly heldBy: Hold | null;
+  /** The cluster time at which `heldBy` ends, or 0 if that time is unknown. */
+  readonly heldUntilMs: number;
+  readonly isFull: boolean;
+  readonly limits: TenantLimits;
+  readonly exception: TenantLimits | null;
+  readonly pause: QueuePause | null;
+}
+
+export interface TenantList {
+  readonly tenants: readonly TenantView[];
+  readonly total: number;
+  readonly more: boolean;
+}
+
+export const NO_TENANTS: TenantList = { tenants: [], total: 0, more: false };
+
+function viewOf(tenant: Tenant): TenantView {
+  const { counts, claimable, waitingSinceMs, heldBy, isFull, settings: limits } = tenant;
+  const { name, exception, pause } = tenant.record;
+  const heldUntilMs =
+    heldBy === "returned"
+      ? tenant.delayedUntilMs
+      : heldBy === "rateLimit"
+        ? limitedUntilMs(tenant)
+        : 0;
+  const hold = { heldBy, heldUntilMs, isFull };
+  return {
+    name,
+    counts: { ...counts },
+    claimable,
+    waitingSinceMs,
+    ...hold,
+    limits,
+    exception,
+    pause,
+  };
+}
+
+/** Returns the items without a tenant, or null if there are none or the queue has no tenants. */
+export function viewSharedTenant({ workQueues }: ReadonlyState, name: string): TenantView | null {
+  const shared = workQueues.get(name)?.tenants?.shared;
+  return shared === undefined || shared.size === 0 ? null : viewOf(shared);
+}
+
+/** A tenant that is not stored has no items and the default limits. */
+export function viewTenant(state: ReadonlyState, name: string, tenant: string): TenantView | null {
+  const queue = state.workQueues.get(name);
+  if (!queue?.tenants) return null;
+  const found = queue.tenants.byName.get(tenant);
+  if (found !== undefined) return viewOf(found);
+  return {
+    name: tenant,
+    counts: { ready: 0, blocked: 0, delayed: 0, claimed: 0, dead: 0 },
+    claimable: 0,
+    waitingSinceMs: null,
+    heldBy: null,
+    heldUntilMs: 0,
+    isFull: false,
+    limits: queue.tenancy?.defaults ?? NO_LIMITS,
+    exception: null,
+    pause: null,
+  };
+}
+
+/** Returns the first `count` names after `after`. The shared tenant's name is never after it. */
+function namesAfter(
+  state: ReadonlyState,
+  queue: WorkQueue,
+  after: string,
+  count: number,
+): string[] {
+  const names: string[] = [];
+  const [from, to] = [tenantKey(queue.number, `${after}\0`), tenantKey(queue.number + 1, "")];
+  state.workQueues.tenants.records.scan(from, to, (_key, { name }) => names.push(name) < count);
+  return names;
+}
+
+interface Ranked {
+  readonly name: string;
+  readonly sinceMs: number;
+  readonly size: number;
+}
+
+const worstFirst = (a: Ranked, b: Ranked): number =>
+  a.sinceMs - b.sinceMs || b.size - a.size || (a.name < b.name ? -1 : 1);
+
+/** Keeps at most twice `count` tenants in memory. */
+function* worstNames(queue: WorkQueue, count: number): Generator<void, string[], undefined> {
+  const all = queue.tenants?.byName ?? new Map<string, Tenant>();
+  let kept: Ranked[] = [];
+  let cutoff: Ranked | undefined;
+  // New tenants are appended to the map, so the loop needs a bound to finish on a busy queue.
+  let left = all.size;
+  for (const [name, { waitingSinceMs, retryingSinceMs, size }] of all) {
+    if (left-- === 0) break;
+    const ranked = { name, sinceMs: waitingSinceMs ?? retryingSinceMs ?? Number.MAX_VALUE, size };
+    if (left % TENANTS_PER_STEP === TENANTS_PER_STEP - 1) yield;
+    if (cutoff !== undefined && worstFirst(ranked, cutoff) > 0) continue;
+    if (kept.push(ranked) < 2 * count) continue;
+    kept = kept.sort(worstFirst).slice(0, count);
+    cutoff = kept.at(-1);
+  }
+  // A tenant that was deleted and created between two steps may have been examined twice.
+  return [...new Set(kept.sort(worstFirst).map(({ name }) => name))].slice(0, count);
+}
+
+/** Lists tenants in order of name after `after`, or without `after` the longest wait first. */
+export function* listTenants(
+  state: ReadonlyState,
+  name: string,
+  limit: number,
+  after?: string,
+): Generator<void, TenantList, undefined> {
+  const queue = state.workQueues.get(name);
+  if (!queue?.tenants) return NO_TENANTS;
+  const { byName } = queue.tenants;
+  const names =
+    after === undefined
+      ? yield* worstNames(queue, limit + 1)
+      : namesAfter(state, queue, after, limit + 1);
+  const budget = new ByteBudget(state.limits.maxRangeBytes);
+  const tenants: TenantView[] = [];
+  for (const one of names) {
+    const tenant = byName.get(one);
+    if (tenant === undefined) continue;
+    const bytes = VIEW_BYTES + one.length + (tenant.record.pause?.why.length ?? 0);
+    if (tenants.length === limit || !budget.take(bytes))
+      return { tenants, total: byName.size, more: true };
+    tenants.push(viewOf(tenant));
+  }
+  const more = after === undefined && byName.size > tenants.length;
+  return { tenants, total: byName.size, more };
+}

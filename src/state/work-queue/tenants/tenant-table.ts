@@ -1,0 +1,218 @@
+/**
+ * The tenants of all work queues. A tenant exists while it has items, an exception, a pause or
+ * claims that count against its rate, so the tenants of a queue never need to be registered.
+ */
+import { DeadlineHeap } from "../../../base/deadline-heap.js";
+import { SURCHARGE } from "../../budget/surcharges.js";
+import type { Labels } from "../../command/command.js";
+import { KeyMap } from "../../kv/key-map.js";
+import { ClaimOrder } from "../claim-order.js";
+import { eightBytes, type QueueItem, stateOf } from "../item.js";
+import { claimsInWindow, NO_RATE, rateDeadlineMs, withClaims } from "../rate.js";
+import { awaitsRetry, type RetryWaits, type Waits } from "../waits.js";
+import { pauseBytes, type WorkQueue } from "../work-queue.js";
+import { limitsOf, NO_LIMITS, type Tenancy } from "./limits.js";
+import { place, QueueTenants } from "./queue-tenants.js";
+import { SHARED, Tenant, type TenantRecord } from "./tenant.js";
+
+// These limits affect the results of commands, so they are part of the log entry format.
+/** A change of the default limits visits every tenant of the queue. */
+export const MAX_TENANTS = 250_000;
+/** Fewer than for a queue, because `SURCHARGE.tenant` reserves the memory for every tenant. */
+const BATCHES_PER_WINDOW = 16;
+export const MAX_TENANT_BATCHES = BATCHES_PER_WINDOW + 2;
+const TENANT_BYTES = 200;
+
+/** The size of a tenant without its surcharge. The record and its key both contain the name. */
+export const tenantBytes = (name: string): number => TENANT_BYTES + 2 * name.length;
+
+/** Unlike `+`, `join` returns a flat string, which needs less memory. */
+export const tenantKey = (queue: number, name: string): string =>
+  [eightBytes(queue), name].join("");
+
+/** Returns the value of a label, or "" if there is no such label. */
+export const labelOf = (labels: Labels | null | undefined, label: string): string =>
+  labels && Object.hasOwn(labels, label) ? (labels[label] as string) : "";
+
+/** Returns the tenant that a push with these labels would join. */
+export const tenantToJoin = (tenancy: Tenancy | null, labels: Labels | null | undefined): string =>
+  tenancy?.isOn === true ? labelOf(labels, tenancy.label) : SHARED;
+
+/** The parts of `WorkQueues` that the table uses. */
+interface Owner {
+  readonly waits: Waits;
+  readonly retryWaits: RetryWaits;
+  next(): number;
+  grow(queue: WorkQueue, bytes: number, surcharge: number): void;
+  setTenancy(queue: WorkQueue, tenancy: Tenancy | null): void;
+}
+
+export class TenantTable {
+  readonly records = new KeyMap<TenantRecord>();
+  /** The deadlines of the tenants' rate limits (`rateDeadlineMs`), by tenant number. */
+  readonly ratesDue = new DeadlineHeap<number>();
+  readonly #byNumber = new Map<number, Tenant>();
+  readonly #owner: Owner;
+  readonly #nowMs: () => number;
+
+  constructor(owner: Owner, nowMs: () => number) {
+    this.#owner = owner;
+    this.#nowMs = nowMs;
+  }
+
+  get(number: number): Tenant | undefined {
+    return this.#byNumber.get(number);
+  }
+
+  /** Returns the tenant, creating it behind all other tenants if necessary. */
+  open(queue: WorkQueue, name: string): Tenant {
+    const found = name === SHARED ? queue.tenants?.shared : queue.tenants?.byName.get(name);
+    if (found !== undefined) return found;
+    const turn = this.#owner.next();
+    return this.add(queue, {
+      queue: queue.number,
+      number: name === SHARED ? queue.number : turn,
+      name,
+      turn,
+      tookRetry: false,
+      recentClaims: NO_RATE.recentClaims,
+      exception: null,
+      pause: null,
+    });
+  }
+
+  /** The shared tenant must come first. It takes over the queue's items without visiting them. */
+  add(queue: WorkQueue, record: TenantRecord): Tenant {
+    const { name, number } = record;
+    const order = name === SHARED ? queue.order : new ClaimOrder();
+    const tenant = new Tenant(record, order, this.#nowMs());
+    if (queue.tenants === null) {
+      queue.tenants = new QueueTenants(tenant, this.#byNumber);
+      Object.assign(tenant.counts, queue.counts);
+      tenant.size = queue.size;
+      tenant.waitingSinceMs = this.#owner.waits.earliestMs(number);
+      tenant.retryingSinceMs = this.#owner.retryWaits.earliestMs(number);
+    } else {
+      queue.tenants.byName.set(name, tenant);
+    }
+    this.#byNumber.set(number, tenant);
+    this.#owner.grow(queue, tenantBytes(name) + pauseBytes(record.pause), SURCHARGE.tenant);
+    this.records.set(tenantKey(queue.number, name), record);
+    this.#applyLimits(queue, tenant);
+    return tenant;
+  }
+
+  /** Also call this function after the queue's defaults have changed. */
+  configure(
+    queue: WorkQueue,
+    tenant: Tenant,
+    { exception, pause }: Pick<TenantRecord, "exception" | "pause">,
+  ): void {
+    const { record } = tenant;
+    const { rateLimit } = limitsOf(queue.tenancy?.defaults ?? NO_LIMITS, exception);
+    const dropsClaims = rateLimit === undefined && record.recentClaims.length > 0;
+    if (dropsClaims || exception !== record.exception || pause !== record.pause) {
+      const { recentClaims } = dropsClaims ? NO_RATE : record;
+      this.#owner.grow(queue, pauseBytes(pause) - pauseBytes(record.pause), 0);
+      this.#store(tenant, { ...record, exception, pause, recentClaims });
+    }
+    this.#applyLimits(queue, tenant);
+    this.#closeIfUnused(queue, tenant);
+  }
+
+  #applyLimits(queue: WorkQueue, tenant: Tenant): void {
+    const { name, exception } = tenant.record;
+    if (name !== SHARED)
+      tenant.settings = limitsOf(queue.tenancy?.defaults ?? NO_LIMITS, exception);
+    this.#scheduleRate(tenant);
+    this.#update(queue, tenant);
+  }
+
+  /**
+   * Sends the tenant behind all others, and counts the claim against its rate. The claimed item must
+   * be stored next, because only that updates the indexes.
+   */
+  noteClaim(tenant: Tenant, token: number, tookRetry: boolean): void {
+    const { record, settings } = tenant;
+    let { recentClaims } = record;
+    if (settings.rateLimit !== undefined) {
+      const nowMs = this.#nowMs();
+      const counted = { settings, recentClaims: claimsInWindow(tenant, nowMs) };
+      recentClaims = withClaims(counted, nowMs, 1, BATCHES_PER_WINDOW, MAX_TENANT_BATCHES);
+    }
+    this.#store(tenant, { ...record, turn: token, tookRetry, recentClaims });
+    this.#scheduleRate(tenant);
+  }
+
+  /** Drops the claims that no longer count against the tenant's rate. */
+  dropOldClaims(queue: WorkQueue, tenant: Tenant): void {
+    this.#store(tenant, { ...tenant.record, recentClaims: claimsInWindow(tenant, this.#nowMs()) });
+    this.#scheduleRate(tenant);
+    this.#update(queue, tenant);
+    this.#closeIfUnused(queue, tenant);
+  }
+
+  /** Follows the change of an item, after the indexes of waits. See `WorkQueues.put`. */
+  put(queue: WorkQueue, tenant: Tenant, prev: QueueItem | null, item: QueueItem | null): void {
+    const { waits, retryWaits } = this.#owner;
+    const { counts, record } = tenant;
+    const waitingBefore = counts.ready + counts.blocked;
+    if (prev !== null) count(tenant, prev, -1);
+    if (item !== null) count(tenant, item, 1);
+    const waiting = counts.ready + counts.blocked;
+    if (waiting === 0) tenant.waitingSinceMs = null;
+    else if (waiting !== waitingBefore || (prev !== null && item !== null))
+      tenant.waitingSinceMs = waits.earliestMs(record.number);
+    if ((prev !== null && awaitsRetry(prev)) || (item !== null && awaitsRetry(item)))
+      tenant.retryingSinceMs = retryWaits.earliestMs(record.number);
+    this.#update(queue, tenant);
+    if (item === null) this.#closeIfUnused(queue, tenant);
+  }
+
+  #store(tenant: Tenant, record: TenantRecord): void {
+    tenant.record = record;
+    this.records.set(tenantKey(record.queue, record.name), record);
+  }
+
+  #scheduleRate(tenant: Tenant): void {
+    place(this.ratesDue, tenant.record.number, rateDeadlineMs(tenant) || null);
+  }
+
+  #update({ tenants, tenancy }: WorkQueue, tenant: Tenant): void {
+    tenants?.update(tenant, tenancy?.returnDelaysTenant === true, this.#nowMs());
+  }
+
+  #closeIfUnused(queue: WorkQueue, tenant: Tenant): void {
+    if (!tenant.isUnused) return;
+    this.#delete(queue, tenant);
+    queue.tenants?.byName.delete(tenant.record.name);
+    this.finishTurningOff(queue);
+  }
+
+  /** Makes the queue an ordinary queue once its tenants are turned off and only `shared` is left. */
+  finishTurningOff(queue: WorkQueue): void {
+    const { tenancy, tenants } = queue;
+    if (tenancy?.isOn !== false || tenants?.byName.size !== 0) return;
+    this.#delete(queue, tenants.shared);
+    queue.tenants = null;
+    this.#owner.setTenancy(queue, null);
+  }
+
+  #delete(queue: WorkQueue, { record: { name, number } }: Tenant): void {
+    this.records.delete(tenantKey(queue.number, name));
+    this.#byNumber.delete(number);
+    this.#owner.grow(queue, -tenantBytes(name), -SURCHARGE.tenant);
+  }
+}
+
+function count(tenant: Tenant, item: QueueItem, by: 1 | -1): void {
+  tenant.size += by;
+  tenant.counts[stateOf(item)] += by;
+  if (item.blocks) tenant.blocking += by;
+  if (item.delaysTenant) tenant.delaying += by;
+  if (by === -1) return;
+  tenant.lastPushMs = Math.max(tenant.lastPushMs, item.pushedMs);
+  if (item.dead) tenant.lastDeathMs = Math.max(tenant.lastDeathMs, item.sinceMs);
+  if (item.delaysTenant)
+    tenant.delayedUntilMs = Math.max(tenant.delaying > 1 ? tenant.delayedUntilMs : 0, item.dueMs);
+}

@@ -1,0 +1,69 @@
+/** Compares the indexes of a queue's tenants with a search of all items. */
+import type { ReadonlyState } from "../../../src/state/index.js";
+import { type QueueItem, stateOf } from "../../../src/state/work-queue/item.js";
+import type { Tenant } from "../../../src/state/work-queue/tenants/tenant.js";
+import type { WorkQueue } from "../../../src/state/work-queue/work-queue.js";
+
+/** The start of the longest wait among the items. */
+export function waitOf(items: readonly QueueItem[]): number | null {
+  const waits = items
+    .filter(item => stateOf(item) === "ready" || stateOf(item) === "blocked")
+    .map(one =>
+      one.group !== "" && one.attempt === 0 && one.place === one.id ? one.pushedMs : one.sinceMs,
+    );
+  return waits.length === 0 ? null : Math.min(...waits);
+}
+
+const inState = (items: readonly QueueItem[], state: string) =>
+  items.filter(item => stateOf(item) === state).length;
+
+function claimableOf({ tenancy }: WorkQueue, { record }: Tenant, own: readonly QueueItem[]) {
+  if (record.name === "") return inState(own, "ready");
+  const isDelayed = tenancy?.returnDelaysTenant && own.some(item => item.delaysTenant);
+  if (record.pause !== null || isDelayed) return 0;
+  const { maxClaimed, rateLimit } = { ...tenancy?.defaults, ...record.exception };
+  const counted = record.recentClaims.reduce((sum, { count }) => sum + count, 0);
+  const slots = (maxClaimed || Infinity) - inState(own, "claimed");
+  return Math.max(0, Math.min(inState(own, "ready"), slots, (rateLimit || Infinity) - counted));
+}
+
+function wrongTenant(queue: WorkQueue, tenant: Tenant, own: readonly QueueItem[]): string | null {
+  const { name, exception, pause, recentClaims } = tenant.record;
+  const hasSettings = exception !== null || pause !== null || recentClaims.length > 0;
+  if (name !== "" && own.length === 0 && !hasSettings) return "is stored without a reason";
+  if (hasSettings && (name === "" || !queue.tenancy?.isOn)) return "has limits that cannot apply";
+  if (name !== "" && own.some(({ labels }) => labels?.[queue.tenancy?.label ?? ""] !== name))
+    return "contains an item of another tenant";
+  if (own.some(item => item.delaysTenant && stateOf(item) !== "delayed"))
+    return "is delayed by an item that is not delayed";
+  const counts = Object.keys(tenant.counts).map(state => inState(own, state));
+  const wanted = String([counts, own.length, claimableOf(queue, tenant, own), waitOf(own)]);
+  const { size, claimable, waitingSinceMs } = tenant;
+  const found = String([Object.values(tenant.counts), size, claimable, waitingSinceMs]);
+  return found === wanted ? null : `is summarized as ${found}, not ${wanted}`;
+}
+
+export function wrongTenants(
+  { workQueues }: ReadonlyState,
+  name: string,
+  items: readonly QueueItem[],
+): string | null {
+  const queue = workQueues.get(name);
+  if (!queue?.tenants)
+    return queue?.tenancy || items.some(item => item.tenant > 0) ? "has lost its tenants" : null;
+  const { shared, byName, claimable } = queue.tenants;
+  if (!queue.tenancy?.isOn && byName.size === 0) return "keeps tenants that are turned off";
+  const all = [shared, ...byName.values()];
+  const numberOf = (item: QueueItem) => item.tenant || queue.number;
+  for (const tenant of all) {
+    const own = items.filter(item => numberOf(item) === tenant.record.number);
+    const problem = wrongTenant(queue, tenant, own);
+    if (problem !== null) return `tenant "${tenant.record.name}" ${problem}`;
+  }
+  if (claimable !== all.reduce((sum, one) => sum + one.claimable, 0))
+    return `says that ${claimable} items are claimable`;
+  const [due] = all.filter(one => one.claimable > 0).sort((a, b) => a.record.turn - b.record.turn);
+  const next = items.find(({ id }) => id === queue.nextId);
+  const isRight = next ? numberOf(next) === due?.record.number && stateOf(next) === "ready" : !due;
+  return isRight ? null : `would deliver item ${next?.id} out of its tenant's turn`;
+}
