@@ -136,6 +136,15 @@ test("a request that needs a newer format fails without effect, and names the re
   expect(s.code(ask())).toBe("ok");
 });
 
+test("tenants need a finalized upgrade", () => {
+  const s = MixedCluster.upgraded();
+  s.loop.advance(3_000);
+  const ask = () => s.client(2).call("queue.configuretenants", { name: "q", label: "tenant" });
+  expect(() => s.result(ask())).toThrow(/needs a newer log format .* upgrade finalize/);
+  s.result(s.client(2).call("cluster.finalize", {}));
+  expect(s.code(ask())).toBe("ok");
+});
+
 test("a member that is still catching up accepts the previous release's operations in full", () => {
   const s = new Cluster(3);
   s.log(3).lagging = true;

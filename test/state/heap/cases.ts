@@ -154,7 +154,7 @@ function claimAll(world: World, name: (n: number) => string): void {
   }));
 }
 
-function nackAll(world: World, outcome: "retry" | "dead", error: string): void {
+function nackAll(world: World, outcome: "retry" | "return" | "dead", error: string): void {
   const claims = [...world.driver.machine.state.workQueues.claims()];
   world.each(n => {
     const [name, { token }] = claims[n] as (typeof claims)[number];
@@ -201,7 +201,42 @@ function itemCase(
   };
 }
 
+/** Every tenant has one item, and later as many recent claims as a rate keeps apart. */
+function tenantCase(): Case {
+  const name = "mails";
+  const items = itemCase(n => ({ group: uuid(n), labels: { tenant: uuid(n) } }));
+  const limits = { rateLimit: 1_000_000, rateWindowMs: 16 * 24 * HOUR_MS };
+  const { "dead with a long error": _, ...stages } = items.stages;
+  return {
+    ...items,
+    count: 2_100,
+    prepare: world => {
+      items.prepare?.(world);
+      world.do({ kind: "queue.configureTenants", name, label: "tenant", limits });
+    },
+    stages: {
+      ...stages,
+      "with recent claims": world => {
+        for (let day = 0; day < 17; day++) {
+          nackAll(world, "return", "");
+          world.pass(24 * HOUR_MS);
+          claimAll(world, () => name);
+        }
+      },
+      "with exceptions": world =>
+        world.each(n => ({
+          kind: "queue.limitTenant",
+          name,
+          tenant: uuid(n),
+          limits,
+          paused: true,
+        })),
+    },
+  };
+}
+
 const QUEUES: Record<string, Case> = {
+  tenants: tenantCase(),
   items: itemCase(() => ({})),
   "items with labels": itemCase(() => ({ labels: LABELS })),
   "items with a group each": itemCase(n => ({ group: uuid(n) }), { blockOnDead: true }),

@@ -1,0 +1,365 @@
+/** The turns, limits and memory of a queue's tenants. */
+import { describe, expect, it } from "vitest";
+import {
+  type Command,
+  claimableItems,
+  claimedItems,
+  listTenants,
+  nextDeadlineMs,
+  type StateLimits,
+  type TenantLimits,
+  throttledForMs,
+  viewTenant,
+} from "../../src/state/index.js";
+import { runToEnd } from "../../src/state/steps.js";
+import type { QueueItem } from "../../src/state/work-queue/item.js";
+import { MAX_TENANTS } from "../../src/state/work-queue/tenants/tenant-table.js";
+import { Driver, restored } from "./driver.js";
+import { wrongQueue } from "./random/invariants.js";
+
+const name = "q";
+
+/** An item's value is its tenant, or "-", followed by anything. "a1/g" is in the group g. */
+const itemOf = (text: string) => {
+  const [value = "", group = ""] = text.split("/");
+  return { value, group, ...(value[0] === "-" ? {} : { labels: { tenant: value[0]! } }) };
+};
+
+class Queue extends Driver {
+  readonly held = new Map<string, QueueItem>();
+  readonly #reloads: boolean;
+
+  constructor(reloads = false, limits: Partial<StateLimits> = {}) {
+    super(limits);
+    this.#reloads = reloads;
+    this.recorder.endsSlices = true;
+    this.do({ kind: "lease.grant", lease: "a", ttlMs: 600_000, owner: "", labels: {} });
+  }
+
+  get state() {
+    return this.machine.state;
+  }
+
+  run(command: Command) {
+    const result = this.do(command);
+    if (this.#reloads) this.machine = restored(this.machine, 64);
+    expect(wrongQueue(this.machine, name)).toBeNull();
+    return result;
+  }
+
+  on(limits: TenantLimits = {}, more = {}) {
+    return this.run({ kind: "queue.configureTenants", name, label: "tenant", limits, ...more });
+  }
+
+  off() {
+    return this.run({ kind: "queue.configureTenants", name, off: true, limits: {} });
+  }
+
+  limit(tenant: string, limits: TenantLimits, more = {}) {
+    return this.run({ kind: "queue.limitTenant", name, tenant, limits, ...more });
+  }
+
+  push(items: string) {
+    return this.run({ kind: "queue.push", name, items: items.split(" ").map(itemOf) });
+  }
+
+  claim(limit = 100) {
+    const result = this.run({ kind: "queue.claim", name, lease: "a", limit, asksAgain: false });
+    const items = result.kind === "claimed" ? claimedItems(this.state, result) : [];
+    for (const item of items) this.held.set(item.value, item);
+    return items.map(({ value }) => value).join(" ");
+  }
+
+  ack(values: string) {
+    for (const value of values.split(" "))
+      this.run({ kind: "queue.ack", name, token: this.held.get(value)!.token, puts: [] });
+  }
+
+  nack(value: string, outcome: "retry" | "return" | "dead", delayMs = 0) {
+    this.run({ kind: "queue.nack", name, token: this.held.get(value)!.token, outcome, delayMs });
+  }
+
+  pass(ms: number) {
+    this.nowMs += ms;
+    this.apply();
+  }
+
+  names() {
+    return runToEnd(listTenants(this.state, name, 100, "")).tenants.map(one => one.name);
+  }
+}
+
+describe.each([
+  ["in memory", false],
+  ["with a snapshot after each command", true],
+])("tenants %s", (_, reloads) => {
+  it("take turns, within one claim and across claims", () => {
+    const q = new Queue(reloads);
+    q.on();
+    q.push("a1 a2 a3 a4 b1 b2 -1 -2");
+    expect([q.claim(2), q.claim(1), q.claim(1)]).toEqual(["-1 a1", "b1", "-2"]);
+    q.push("c1");
+    expect(q.claim()).toBe("a2 b2 c1 a3 a4");
+  });
+
+  it("keep the order of a group, even if the group spans tenants", () => {
+    const q = new Queue(reloads);
+    q.on();
+    q.push("a1/g b1/g a2/g b2");
+    expect(q.claim()).toBe("a1 b2");
+    q.limit("b", {}, { paused: true });
+    q.ack("a1");
+    expect(q.claim()).toBe("");
+    q.limit("b", {}, { paused: false });
+    expect(q.claim()).toBe("b1");
+  });
+
+  it("alternate between their own retries and untried items", () => {
+    const q = new Queue(reloads);
+    q.on();
+    q.push("a1/g a2/h a3/i a4/j b1 b2 b3 b4 b5 b6");
+    expect(q.claim(4)).toBe("a1 b1 a2 b2");
+    for (const value of ["a1", "a2"]) q.nack(value, "return");
+    expect(q.claim()).toBe("a1 b3 a3 b4 a2 b5 a4 b6");
+  });
+
+  it("have a default maxClaimed with exceptions, within the queue's own limit", () => {
+    const q = new Queue(reloads);
+    q.on({ maxClaimed: 1 });
+    q.limit("b", { maxClaimed: 2 });
+    q.limit("c", { maxClaimed: 0 });
+    q.push("a1 a2 b1 b2 b3 c1 c2 c3 -1 -2");
+    expect(claimableItems(q.state, name)).toBe(8);
+    q.run({ kind: "queue.configure", name, settings: { maxClaimed: 7 } });
+    expect(q.claim()).toBe("-1 b1 c1 a1 -2 b2 c2");
+    q.ack("a1 -1");
+    expect(q.claim()).toBe("a2 c3");
+  });
+
+  it("follow a changed default immediately, and keep the claims that exceed it", () => {
+    const q = new Queue(reloads);
+    q.on({ maxClaimed: 1 });
+    q.push("a1 a2 a3 a4 a5");
+    expect(q.claim()).toBe("a1");
+    q.on({ maxClaimed: 3 });
+    expect(q.claim()).toBe("a2 a3");
+    q.on({ maxClaimed: 2 });
+    q.ack("a1");
+    expect(q.claim()).toBe("");
+    q.ack("a2");
+    expect(q.claim()).toBe("a4");
+  });
+
+  it("have a sliding rate that counts retries, and outlives their last item", () => {
+    const q = new Queue(reloads);
+    q.on({ rateLimit: 2, rateWindowMs: 1_000 });
+    q.push("a1");
+    expect(q.claim()).toBe("a1");
+    q.pass(600);
+    q.nack("a1", "return");
+    expect(q.claim()).toBe("a1");
+    q.ack("a1");
+    q.push("a2 a3 b1");
+    expect(q.claim()).toBe("b1");
+    expect([throttledForMs(q.state, name), nextDeadlineMs(q.state)]).toEqual([401, 1_001]);
+    q.pass(400);
+    expect(q.claim()).toBe("");
+    q.pass(1);
+    expect(q.claim()).toBe("a2");
+    q.on({ rateLimit: 0 });
+    expect(q.claim()).toBe("a3");
+  });
+
+  it("wait for a returned item only with returnDelaysTenant, and never for a failure", () => {
+    const q = new Queue(reloads);
+    q.on();
+    q.push("a1 a2 a3 a4 a5 b1 b2 b3 -1 -2 -3");
+    expect(q.claim(3)).toBe("-1 a1 b1");
+    q.nack("a1", "return", 9_000);
+    q.on({}, { returnDelaysTenant: true });
+    expect(q.claim(3)).toBe("-2 a2 b2");
+    q.nack("a2", "return", 1_000);
+    q.nack("b1", "retry", 5_000);
+    q.nack("-1", "return", 5_000);
+    expect(q.claim()).toBe("-3 b3");
+    expect(viewTenant(q.state, name, "a")).toMatchObject({
+      heldBy: "returned",
+      heldUntilMs: 1_000,
+    });
+    q.pass(1_000);
+    expect(q.claim()).toBe("a2 a3 a4 a5");
+  });
+
+  it.each([
+    ["requeued", (ids: number[]) => ({ kind: "queue.requeue", name, ids }), "a1 a2"],
+    ["purged", (ids: number[]) => ({ kind: "queue.purge", name, ids, onlyDead: false }), "a2"],
+    [
+      "no longer meant to delay them",
+      () => ({ kind: "queue.configureTenants", name, limits: {}, returnDelaysTenant: false }),
+      "a2",
+    ],
+  ])("continue when the returned item is %s", (_, commandOf, claimed) => {
+    const q = new Queue(reloads);
+    q.on({}, { returnDelaysTenant: true });
+    q.push("a1 a2");
+    q.claim(1);
+    q.nack("a1", "return", 9_000);
+    q.run(commandOf([q.held.get("a1")!.id]) as Command);
+    expect(q.claim()).toBe(claimed);
+  });
+
+  it("reject a whole push beyond maxItems, which counts dead items", () => {
+    const q = new Queue(reloads);
+    q.on({ maxItems: 2 });
+    q.push("a1 a2 -1 -2 -3");
+    q.claim();
+    q.nack("a1", "dead");
+    const full = (tenant: string) => ({ code: "QUEUE_FULL", details: { name, tenant, limit: 2 } });
+    expect(q.push("b1 a3")).toMatchObject(full("a"));
+    expect(q.push("b1 b2 b3")).toMatchObject(full("b"));
+    expect(q.names()).toEqual(["a"]);
+    const ack = { op: "ack", name, token: q.held.get("a2")!.token } as const;
+    const success = [{ op: "push", name, items: [itemOf("a3")] } as const, ack];
+    expect(q.run({ kind: "kv.txn", compare: [], success, failure: [] }).kind).toBe("txn");
+    q.limit("a", { maxItems: 3 });
+    expect(q.push("a4").kind).toBe("pushed");
+  });
+
+  it("leave an earlier backlog without limits, and lose their limits when turned off", () => {
+    const q = new Queue(reloads);
+    q.push("a1/g a2 a3");
+    q.on({ maxClaimed: 1, rateLimit: 1 });
+    q.push("a4 a5 a6/g b1");
+    q.limit("b", {}, { paused: true });
+    q.limit("c", { maxClaimed: 5 });
+    expect(q.claim()).toBe("a1 a4 a2 a3");
+    q.off();
+    q.push("a7");
+    expect([q.names(), q.claim()]).toEqual([["a", "b"], "b1 a5 a7"]);
+    q.ack("a1 a2 a3 a4 a5 b1");
+    expect(q.claim()).toBe("a6");
+    q.ack("a6");
+    expect(q.state.workQueues.get(name)).toMatchObject({ tenancy: null, tenants: null });
+    q.ack("a7");
+    expect(q.state.workQueues.get(name)).toBeUndefined();
+  });
+
+  it("use no memory once they have no items, exception, pause or counted claims", () => {
+    const q = new Queue(reloads);
+    const bytes = () => q.state.workQueues.bytes + q.state.workQueues.surcharge;
+    q.on({ rateLimit: 5, rateWindowMs: 1_000 });
+    const empty = bytes();
+    q.push("a1");
+    q.limit("b", { maxClaimed: 1 }, { paused: true, by: "ana", why: "unpaid" });
+    q.claim();
+    q.ack("a1");
+    expect(q.names()).toEqual(["a", "b"]);
+    q.pass(1_001);
+    expect(q.limit("b", {}, { clear: true })).toMatchObject({ paused: true });
+    q.limit("b", {}, { paused: false });
+    expect([q.names(), bytes(), nextDeadlineMs(q.state)]).toEqual([[], empty, Infinity]);
+    q.off();
+    expect(bytes()).toBe(0);
+  });
+});
+
+it("lets an exception follow the defaults that it does not replace", () => {
+  const q = new Queue();
+  q.on({ maxClaimed: 1, rateLimit: 5, rateWindowMs: 1_000 });
+  expect(q.limit("a", { rateLimit: 9 })).toEqual({
+    kind: "tenantLimited",
+    limits: { maxClaimed: 1, rateLimit: 9, rateWindowMs: 1_000 },
+    exception: { rateLimit: 9, rateWindowMs: 1_000 },
+    paused: false,
+  });
+  q.limit("b", { rateLimit: 0 });
+  q.limit("c", { rateWindowMs: 2_000 });
+  q.on({ maxClaimed: 2, rateLimit: 6, rateWindowMs: 3_000 });
+  expect(["a", "b", "c", "d"].map(one => viewTenant(q.state, name, one)?.limits)).toEqual([
+    { maxClaimed: 2, rateLimit: 9, rateWindowMs: 1_000 },
+    { maxClaimed: 2 },
+    { maxClaimed: 2, rateLimit: 5, rateWindowMs: 2_000 },
+    { maxClaimed: 2, rateLimit: 6, rateWindowMs: 3_000 },
+  ]);
+});
+
+it("never exceeds a large rate, and delivers at least 93% of it", () => {
+  const q = new Queue();
+  q.on({ rateLimit: 100, rateWindowMs: 1_000 });
+  q.push(Array(900).fill("a").join(" "));
+  const times: number[] = [];
+  for (; q.nowMs < 9_000; q.pass(7)) {
+    const result = q.do({ kind: "queue.claim", name, lease: "a", limit: 1, asksAgain: false });
+    if (result.kind === "claimed" && result.count > 0) times.push(q.nowMs);
+  }
+  expect(Math.min(...times.slice(100).map((ms, at) => ms - times[at]!))).toBeGreaterThan(1_000);
+  expect(times[800]).toBeLessThan(8_000 / 0.93);
+});
+
+it("rejects settings that cannot apply, and changes nothing", () => {
+  const q = new Queue();
+  const problem = (parameter: string) => ({ code: "INVALID_PARAMETER", details: { parameter } });
+  expect(q.limit("a", { maxClaimed: 1 })).toMatchObject(problem("tenant"));
+  expect(q.on({ maxClaimed: 1 }, { label: undefined })).toMatchObject(problem("label"));
+  expect(q.on({ rateWindowMs: 5 })).toMatchObject(problem("rateWindowMs"));
+  expect(q.off()).toEqual({ kind: "tenantsConfigured" });
+  expect(q.state.workQueues.get(name)).toBeUndefined();
+  q.on({}, { label: "misspelt" });
+  q.push("a1");
+  expect(q.on().kind).toBe("tenantsConfigured");
+  q.push("a2");
+  expect(q.on({}, { off: true })).toMatchObject(problem("off"));
+  expect(q.limit("", { maxClaimed: 1 })).toMatchObject(problem("tenant"));
+  expect(q.on({}, { label: "other" })).toMatchObject(problem("label"));
+  q.off();
+  expect(q.on({}, { label: "other" })).toMatchObject(problem("label"));
+  expect(q.limit("a", { maxClaimed: 1 })).toMatchObject(problem("tenant"));
+});
+
+it("finds no tenant in a label that only objects inherit", () => {
+  const q = new Queue();
+  q.on({}, { label: "constructor" });
+  q.push("a1");
+  expect([q.names(), q.claim()]).toEqual([[], "a1"]);
+});
+
+const pushTenants = (q: Queue, from: number, count: number) =>
+  q.do({
+    kind: "queue.push",
+    name,
+    items: Array.from({ length: count }, (_, n) => ({
+      value: "",
+      labels: { tenant: `customer-${from + n}` },
+    })),
+  });
+
+it("counts tenants in the queues' share, and lets a full state pause and drain them", () => {
+  const maxStateBytes = 200_000;
+  const q = new Queue(false, { maxStateBytes });
+  q.on({ rateLimit: 1_000 });
+  let count = 0;
+  while (pushTenants(q, count, 1).kind === "pushed") count++;
+  expect(q.state.workQueues.get(name)?.bytes).toBeLessThanOrEqual(0.75 * maxStateBytes);
+  expect([count > 40, q.names().length]).toEqual([true, count]);
+  while (q.do({ kind: "kv.put", key: `k${q.state.revision}`, value: "" }).kind !== "refused");
+  expect(q.limit("customer-0", {}, { paused: true, why: "full" }).kind).toBe("tenantLimited");
+  expect(q.on({ maxClaimed: 1 }).kind).toBe("tenantsConfigured");
+  expect(claimableItems(q.state, name)).toBe(count - 1);
+  let exceptions = 0;
+  while (q.limit(`new-${exceptions}`, { maxClaimed: 9 }).kind !== "refused") exceptions++;
+  expect(exceptions).toBeLessThan(2);
+  expect(q.off().kind).toBe("tenantsConfigured");
+});
+
+it("supports 250,000 tenants with the default state limit, and rejects the next one", () => {
+  const q = new Queue();
+  q.on({ rateLimit: 1_000 });
+  for (let from = 0; from < MAX_TENANTS; from += 1_000) pushTenants(q, from, 1_000);
+  const details = { limit: 250_000, of: "tenants" };
+  expect(pushTenants(q, MAX_TENANTS - 1, 2)).toMatchObject({ code: "QUEUE_FULL", details });
+  expect(
+    q.do({ kind: "queue.limitTenant", name, tenant: "x", limits: {}, paused: true }),
+  ).toMatchObject({ code: "STATE_FULL", details });
+  expect(claimableItems(q.state, name)).toBe(MAX_TENANTS);
+  expect(pushTenants(q, 0, 1).kind).toBe("pushed");
+}, 60_000);
