@@ -23,7 +23,7 @@ test("a purge of a group deletes all of its pages and nothing else", async () =>
   expect(await queue.inspect()).toMatchObject({ ready: 2, blocked: 0, delayed: 0 });
 });
 
-test("a user who may not list items can requeue all dead items, but not those of a group", async () => {
+test("a user who may not list items can requeue only all dead items at once", async () => {
   const request = async (op: string) => {
     if (op === "queue.items")
       throw new HoldfastError({ code: "PERMISSION_DENIED", message: "denied" });
@@ -32,6 +32,8 @@ test("a user who may not list items can requeue all dead items, but not those of
   const contents = new QueueContents({ request } as never, "q");
   expect(await contents.requeue()).toBe(3);
   await expect(contents.requeue("dead", { group: "g" })).rejects.toThrow("denied");
+  for (const which of ["dead", undefined] as const)
+    await expect(contents.requeue(which, { tenant: "t" })).rejects.toThrow("denied");
 });
 
 test("the calls of release 0.5.0 still accept an object with further properties", async () => {

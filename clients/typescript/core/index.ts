@@ -26,6 +26,7 @@ export { partitionOf } from "./partition/partition-of.js";
 export type * from "./partition/partition-types.js";
 export type { Cancel, Platform, Wire, WireEvents } from "./platform.js";
 export type * from "./queue/queue-types.js";
+export type * from "./queue/tenant-types.js";
 export { type Barrier, barrier } from "./recipes/barrier.js";
 export { type Counter, counter } from "./recipes/counter.js";
 export { type DoubleBarrier, doubleBarrier, type Round } from "./recipes/double-barrier.js";

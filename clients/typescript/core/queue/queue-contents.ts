@@ -5,9 +5,11 @@ import { HoldfastError } from "../errors.js";
 import { type Page, pageOf } from "../protocol/parse.js";
 import { textOf } from "../protocol/text.js";
 import type { CallOptions } from "../types.js";
+import { checkTenant } from "./queue-tenants.js";
 import type {
   GroupFilter,
   GroupsOptions,
+  ItemFilter,
   ItemsOptions,
   PurgeOptions,
   QueueGroup,
@@ -16,8 +18,8 @@ import type {
 } from "./queue-types.js";
 
 const GROUPS_OPTIONS = callOptions("group", "limit");
-const REQUEUE_OPTIONS = callOptions("group");
-const PURGE_OPTIONS = callOptions("group", "by", "reason", "why");
+const REQUEUE_OPTIONS = callOptions("group", "tenant");
+const PURGE_OPTIONS = callOptions("group", "tenant", "by", "reason", "why");
 
 type Change = "queue.requeue" | "queue.purge";
 
@@ -38,21 +40,22 @@ export class QueueContents {
   }
 
   async *items(options: ItemsOptions = {}): AsyncGenerator<StoredItem, void, undefined> {
-    const { state, group } = options;
-    for await (const page of this.#pages({ state, group }, options)) yield* page;
+    const { state, group, tenant } = options;
+    if (tenant !== undefined) checkTenant(tenant);
+    for await (const page of this.#pages({ state, group, tenant }, options)) yield* page;
   }
 
-  async requeue(which?: readonly number[] | "dead", options: GroupFilter = {}): Promise<number> {
+  async requeue(which?: readonly number[] | "dead", options: ItemFilter = {}): Promise<number> {
     // The other forms ignore unknown options, as they did in release 0.5.0.
     if (which === "dead") checkOptions(options, REQUEUE_OPTIONS);
-    const group = groupToChange(which === undefined ? "dead" : which, options);
+    const part = partToChange(which === undefined ? "dead" : which, options);
     if (which !== undefined && which !== "dead")
       return this.#change("queue.requeue", { ids: which }, options);
     try {
-      return await this.#changeListed("queue.requeue", { state: "dead", group }, {}, options);
+      return await this.#changeListed("queue.requeue", { state: "dead", ...part }, {}, options);
     } catch (error) {
       // Listing needs the permission `read`, but requeueing all items needs only `write`.
-      if (group !== undefined || !hasCode(error, "PERMISSION_DENIED")) throw error;
+      if (part !== null || !hasCode(error, "PERMISSION_DENIED")) throw error;
       return this.#change("queue.requeue", {}, options);
     }
   }
@@ -63,11 +66,11 @@ export class QueueContents {
   ): Promise<number> {
     checkOptions(options, PURGE_OPTIONS);
     const filter = itemsToPurge(which);
-    const group = groupToChange(which, options);
+    const part = partToChange(which, options);
     const params = { ...filter, by: options.by, why: reasonOf(options) };
-    return group === undefined
+    return part === null
       ? this.#change("queue.purge", params, options)
-      : this.#changeListed("queue.purge", { ...filter, group }, params, options);
+      : this.#changeListed("queue.purge", { ...filter, ...part }, params, options);
   }
 
   /** Yields pages that are not empty. */
@@ -125,6 +128,12 @@ export class QueueContents {
 const hasCode = (error: unknown, code: HoldfastError["code"]): boolean =>
   error instanceof HoldfastError && error.code === code;
 
+/** Returns the filter for `queue.items`, or null if the caller has named no group or tenant. */
+function partToChange(which: unknown, options: ItemFilter): object | null {
+  const [group, tenant] = [groupToChange(which, options), tenantToChange(which, options)];
+  return group === undefined && tenant === undefined ? null : { group, tenant };
+}
+
 /** Rejects even `{ group: undefined }`, because a missing name must not select the whole queue. */
 function groupToChange(which: unknown, options: GroupFilter): string | undefined {
   if (!("group" in options)) return undefined;
@@ -132,6 +141,15 @@ function groupToChange(which: unknown, options: GroupFilter): string | undefined
   if (typeof group !== "string" || group === "") throw invalid("group", "a non-empty string");
   if (typeof which !== "string") throw invalid("group", "omitted if item ids are given");
   return group;
+}
+
+/** Rejects even `{ tenant: undefined }`, like `groupToChange`. */
+function tenantToChange(which: unknown, options: ItemFilter): string | undefined {
+  if (!("tenant" in options)) return undefined;
+  const { tenant } = options;
+  checkTenant(tenant);
+  if (typeof which !== "string") throw invalid("tenant", "omitted if item ids are given");
+  return tenant;
 }
 
 /**

@@ -3,6 +3,15 @@ import type { ResultOf } from "holdfast-protocol";
 import type { Guard, Txn } from "../kv/kv-types.js";
 import type { Key, Value } from "../protocol/text.js";
 import type { CallOptions } from "../types.js";
+import type {
+  LimitedTenant,
+  QueueTenants,
+  TenantChange,
+  TenantSettings,
+  TenantSettingsChange,
+  TenantsOff,
+  TenantsOptions,
+} from "./tenant-types.js";
 
 /** Encodes and decodes values. Default: JSON. */
 export interface QueueCodec<T> {
@@ -16,7 +25,17 @@ export interface GroupFilter extends CallOptions {
   readonly group?: string;
 }
 
-export interface ItemsOptions extends GroupFilter {
+/** With both `group` and `tenant`, an item must match both. */
+export interface ItemFilter extends GroupFilter {
+  /**
+   * Limits the call to the items whose tenant label has this value, even if they were pushed before
+   * tenants were turned on. The call fails with `INVALID_PARAMETER` if the queue has no tenant
+   * label. The caller needs the permission `read`.
+   */
+  readonly tenant?: string;
+}
+
+export interface ItemsOptions extends ItemFilter {
   readonly state?: "dead";
 }
 
@@ -32,7 +51,7 @@ export interface DropKeysOptions extends CallOptions {
 }
 
 /** `by` and `reason` record who deleted the items and why. */
-export interface PurgeOptions extends GroupFilter {
+export interface PurgeOptions extends ItemFilter {
   readonly by?: string;
   readonly reason?: string;
   /** The same as `reason`. */
@@ -258,19 +277,40 @@ export interface Queue<T = unknown> {
   /** Changes the given settings and leaves the others unchanged. */
   configure(settings: Partial<QueueSettings>, options?: CallOptions): Promise<QueueSettings>;
   /**
+   * Makes the values of a label the queue's tenants, which take turns, or changes their default
+   * limits. Omitted settings stay unchanged. Resolves with the new settings, or with undefined
+   * after `{ off: true }`.
+   */
+  configureTenants(
+    settings: TenantSettingsChange | TenantsOff,
+    options?: CallOptions,
+  ): Promise<TenantSettings | undefined>;
+  /**
+   * Gives one tenant limits of its own, or pauses or resumes it. Omitted settings stay unchanged.
+   * Tenants must be turned on, but the tenant need not have items.
+   */
+  limitTenant(
+    tenant: string,
+    settings: TenantChange,
+    options?: CallOptions,
+  ): Promise<LimitedTenant>;
+  /** Lists the tenants with their backlog and limits, by default the longest wait first. */
+  tenants(options?: TenantsOptions): Promise<QueueTenants>;
+  /**
    * Tells `holdfast why` and the web UI what is normal for this queue, and replaces any earlier
    * declaration. Nothing is enforced. Pass `{}` to remove the declaration.
    */
   expect(normal: QueueExpectation, options?: CallOptions): Promise<void>;
   /**
    * Requeues the given dead or delayed items, or by default all dead items. Resolves with the
-   * number of requeued items. `requeue("dead", { group })` requeues the dead items of one group.
+   * number of requeued items. `requeue("dead", { group })` requeues the dead items of one group,
+   * and `{ tenant }` the dead items of one tenant. An undefined or empty name is rejected.
    */
-  requeue(which?: readonly number[] | "dead", options?: GroupFilter): Promise<number>;
+  requeue(which?: readonly number[] | "dead", options?: ItemFilter): Promise<number>;
   /**
    * Deletes the given items, all dead items, or all items. Resolves with the number of deleted
-   * items. `group` limits "dead" or "all" to one group. `by` and `why` are recorded in the audit
-   * log.
+   * items. `group` and `tenant` limit "dead" or "all" to one group or tenant, and an undefined or
+   * empty name is rejected. `by` and `why` are recorded in the audit log.
    */
   purge(which: readonly number[] | "dead" | "all", options?: PurgeOptions): Promise<number>;
   /**

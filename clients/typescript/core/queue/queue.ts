@@ -12,12 +12,13 @@ import { jsonCodec } from "./json-codec.js";
 import { QueueClaims } from "./queue-claims.js";
 import { QueueContents } from "./queue-contents.js";
 import { QueuePushes } from "./queue-pushes.js";
+import { configureTenants, limitTenant, listTenants } from "./queue-tenants.js";
 import type {
   ClaimOptions,
   DropKeysOptions,
-  GroupFilter,
   GroupsOptions,
   Item,
+  ItemFilter,
   ItemsOptions,
   NextOptions,
   PurgeOptions,
@@ -36,6 +37,15 @@ import type {
   WorkOptions,
 } from "./queue-types.js";
 import { QueueWorker } from "./queue-worker.js";
+import type {
+  LimitedTenant,
+  QueueTenants,
+  TenantChange,
+  TenantSettings,
+  TenantSettingsChange,
+  TenantsOff,
+  TenantsOptions,
+} from "./tenant-types.js";
 
 const QUEUE_OPTIONS = new Set(["codec"]);
 const CLAIM_OPTIONS = callOptions("limit", "waitMs");
@@ -135,11 +145,30 @@ export class QueueImpl<T> implements Queue<T> {
     );
   }
 
+  configureTenants(
+    settings: TenantSettingsChange | TenantsOff,
+    options?: CallOptions,
+  ): Promise<TenantSettings | undefined> {
+    return configureTenants(this.#context, this.name, settings, options);
+  }
+
+  limitTenant(
+    tenant: string,
+    settings: TenantChange,
+    options?: CallOptions,
+  ): Promise<LimitedTenant> {
+    return limitTenant(this.#context, this.name, tenant, settings, options);
+  }
+
+  tenants(options?: TenantsOptions): Promise<QueueTenants> {
+    return listTenants(this.#context, this.name, options);
+  }
+
   expect(normal: QueueExpectation, options?: CallOptions): Promise<void> {
     return declareNormal(this.#context, "queue", [this.name], normal, options);
   }
 
-  requeue(which?: readonly number[] | "dead", options?: GroupFilter): Promise<number> {
+  requeue(which?: readonly number[] | "dead", options?: ItemFilter): Promise<number> {
     return this.#contents.requeue(which, options);
   }
 
