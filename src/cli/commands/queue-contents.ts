@@ -1,6 +1,6 @@
 /** `queue groups|items|requeue|purge`. */
 
-import { type Command, InvalidArgumentError } from "commander";
+import type { Command } from "commander";
 import type { Client, QueueGroup, StoredItem } from "holdfast-client";
 import { formatDuration } from "holdfast-protocol";
 import { isoTime } from "../../cron/index.js";
@@ -11,21 +11,30 @@ import { EXIT } from "../output/exit-codes.js";
 import { printable, table, textOf } from "../output/table.js";
 import { allPages } from "../pages.js";
 import { action, clusterCommand, wholeNumber } from "../program.js";
+import { tenantName } from "./queue-tenant-text.js";
+import { oneName } from "./queue-values.js";
 
-interface GroupOptions extends CommonOptions {
+interface FilterOptions extends CommonOptions {
   readonly group?: string;
+  readonly tenant?: string;
 }
 
-/** Rejects an empty name, which usually comes from a shell variable that is not set. */
-function groupName(text: string, previous: string | undefined): string {
-  if (text === "") throw new InvalidArgumentError("The name must not be empty.");
-  if (previous !== undefined) throw new InvalidArgumentError("Specify only one group.");
-  return text;
-}
+const groupName = oneName("group");
+const oneTenant = oneName("tenant");
 
-const groupOf = ({ group }: GroupOptions) => (group === undefined ? {} : { group });
+const filterOf = ({ group, tenant }: FilterOptions) => ({
+  ...(group === undefined ? {} : { group }),
+  ...(tenant === undefined ? {} : { tenant }),
+});
 
-const inGroup = ({ group }: GroupOptions): string =>
+/** Returns the flag that limits the command to a part of the queue, or null. */
+const filterFlag = ({ group, tenant }: FilterOptions): string | null =>
+  tenant !== undefined ? "--tenant" : group !== undefined ? "--group" : null;
+
+const ofTenant = ({ tenant }: FilterOptions): string =>
+  tenant === undefined ? "" : ` of tenant ${tenantName(tenant)}`;
+
+const inGroup = ({ group }: FilterOptions): string =>
   group === undefined ? "" : ` in group ${printable(group)}`;
 
 function groupStateText({ state, owner, dueInMs }: QueueGroup): string {
@@ -51,7 +60,7 @@ export function groups(): Command {
   return action<ItemsOptions>(command, ([name = ""], options) =>
     withContext(options, async ({ client, json, print, printJson, say }) => {
       const { limit = 20 } = options;
-      const { groups, total } = await client.queue(name).groups({ limit, ...groupOf(options) });
+      const { groups, total } = await client.queue(name).groups({ limit, ...filterOf(options) });
       const head = ["GROUP", "STATE", "BACKLOG", "DEAD", "AGE", "ITEM", "LAST ERROR"];
       if (json) printJson(groups);
       else if (groups.length > 0) print(table(head, groups.map(groupRow)));
@@ -95,7 +104,7 @@ function itemsTable(found: readonly StoredItem[]): string {
   return table([...head, ...(withLabels ? ["LABELS"] : []), "VALUE"], rows);
 }
 
-interface ItemsOptions extends GroupOptions {
+interface ItemsOptions extends FilterOptions {
   readonly dead?: boolean;
   readonly limit?: number;
 }
@@ -104,6 +113,7 @@ export function items(): Command {
   const command = clusterCommand("items", "List the items of a queue, oldest first.")
     .argument("<name>")
     .option("--group <name>", "only the items of this group", groupName)
+    .option("--tenant <name>", "only the items of this tenant", oneTenant)
     .option("--dead", "only dead items, which have used up their attempts")
     .option("--limit <n>", "maximum number of items (default 20)", wholeNumber);
   return action<ItemsOptions>(command, ([name = ""], options) =>
@@ -112,21 +122,22 @@ export function items(): Command {
       const found: StoredItem[] = [];
       let more = false;
       const which = dead === true ? ({ state: "dead" } as const) : {};
-      for await (const item of client.queue(name).items({ ...which, ...groupOf(options) })) {
+      for await (const item of client.queue(name).items({ ...which, ...filterOf(options) })) {
         more = found.length >= limit;
         if (more) break;
         found.push(item);
       }
+      const kind = `${dead === true ? "dead " : ""}items${ofTenant(options)}${inGroup(options)}`;
       if (json) printJson(found);
       else if (found.length > 0) print(itemsTable(found));
-      else say(`${printable(name)} has no ${dead === true ? "dead " : ""}items${inGroup(options)}`);
+      else say(`${printable(name)} has no ${kind}`);
       if (more && !json) say(`only the first ${limit} are shown; raise --limit to see more`);
       return found.length > 0 ? EXIT.done : EXIT.negative;
     }),
   );
 }
 
-interface ChoiceOptions extends GroupOptions {
+interface ChoiceOptions extends FilterOptions {
   readonly all?: boolean;
   readonly dead?: boolean;
   readonly reason?: string;
@@ -143,15 +154,16 @@ export function requeue(): Command {
     .argument("<name>")
     .argument("[id...]", "item IDs; delayed items are retried immediately")
     .option("--group <name>", "the dead items of this group", groupName)
+    .option("--tenant <name>", "the dead items of this tenant", oneTenant)
     .option("--all", "all dead items");
   return action<ChoiceOptions>(command, async ([name = "", ...words], options) => {
     const ids = idsOf(words);
     if (ids === null) return complain("item IDs must be positive integers", options);
-    if (ids.length > 0 === (options.all === true || options.group !== undefined))
-      return complain("specify either item IDs, or --all or --group", options);
+    if (ids.length > 0 === (options.all === true || filterFlag(options) !== null))
+      return complain("specify either item IDs, or --all, --group or --tenant", options);
     return withContext(options, async ({ client, json, print, printJson }) => {
       const which = ids.length > 0 ? ids : "dead";
-      const requeued = await client.queue(name).requeue(which, groupOf(options));
+      const requeued = await client.queue(name).requeue(which, filterOf(options));
       if (json) printJson({ requeued });
       else print(`requeued ${requeued}`);
       return requeued > 0 ? EXIT.done : EXIT.negative;
@@ -179,6 +191,7 @@ export function purge(): Command {
     .option("--dead", "all dead items")
     .option("--all", "all items, including claimed ones")
     .option("--group <name>", "limit --dead or --all to this group", groupName)
+    .option("--tenant <name>", "limit --dead or --all to this tenant", oneTenant)
     .option("--prefix", "apply --dead or --all to every queue whose name begins with NAME")
     .option("--reason <text>", "reason to record in the audit log");
   return action<PurgeOptions>(command, async ([name = "", ...words], options) => {
@@ -188,8 +201,9 @@ export function purge(): Command {
     if (options.prefix === true && ids.length > 0)
       return complain("use --prefix with either --dead or --all, and without item IDs", options);
     const choices = [ids.length > 0, options.dead === true, options.all === true];
-    if (options.group !== undefined && (ids.length > 0 || !choices.includes(true)))
-      return complain("use --group with either --dead or --all, and without item IDs", options);
+    const flag = filterFlag(options);
+    if (flag !== null && (ids.length > 0 || !choices.includes(true)))
+      return complain(`use ${flag} with either --dead or --all, and without item IDs`, options);
     if (choices.filter(Boolean).length !== 1)
       return complain("specify exactly one of item IDs, --dead and --all", options);
     return withContext(options, async context => {
@@ -201,7 +215,7 @@ export function purge(): Command {
         context,
         options.prefix === true ? await queuesBelow(client, name) : [name],
         {
-          remove: queue => client.queue(queue).purge(which, { ...said, ...groupOf(options) }),
+          remove: queue => client.queue(queue).purge(which, { ...said, ...filterOf(options) }),
           text: count => `deleted ${count}`,
           field: "purged",
         },

@@ -1,4 +1,4 @@
-/** Parses the values of `queue push --at` and `queue configure --rate`. */
+/** Parses the values of the options of the `queue` commands. */
 import { InvalidArgumentError } from "commander";
 import { LIMITS, parseDuration } from "holdfast-protocol";
 
@@ -47,6 +47,15 @@ export function rate(input: string): Rate {
     throw new InvalidArgumentError("the window must be between 1ms and 366d.");
   return { rateLimit, rateWindowMs };
 }
+
+/** Rejects a second name, and an empty name, which usually comes from an unset shell variable. */
+export const oneName =
+  (kind: string) =>
+  (text: string, previous: string | undefined): string => {
+    if (text === "") throw new InvalidArgumentError("The name must not be empty.");
+    if (previous !== undefined) throw new InvalidArgumentError(`Specify only one ${kind}.`);
+    return text;
+  };
 
 export type Labels = Readonly<Record<string, string>>;
 

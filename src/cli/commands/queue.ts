@@ -1,7 +1,7 @@
 /** The `queue` commands. */
 import { type Command, Option } from "commander";
 import { type Client, HoldfastError, type QueueSettings } from "holdfast-client";
-import { formatDuration, type WireResultOf } from "holdfast-protocol";
+import { formatDuration, plural, type WireResultOf } from "holdfast-protocol";
 import { type CommonOptions, withContext } from "../context.js";
 import { defaultAsker } from "../held/owner.js";
 import { consistencyOf, LAST_KNOWN } from "../last-known.js";
@@ -13,6 +13,8 @@ import { action, clusterCommand, durationMs, familyCommand, wholeNumber } from "
 import { dropQueueKeys } from "./drop-keys.js";
 import { groups, items, purge, requeue } from "./queue-contents.js";
 import { push } from "./queue-push.js";
+import { limitsText, pauseText } from "./queue-tenant-text.js";
+import { tenants } from "./queue-tenants.js";
 import { type Rate, rate } from "./queue-values.js";
 import { work } from "./queue-work.js";
 import { seq } from "./seq.js";
@@ -33,13 +35,16 @@ const rowOf = (queue: Shown): string[] => [
   queue.workerCount === undefined ? "" : String(queue.workerCount),
 ];
 
-/** Returns text such as "paused by ana for 3 h: deploy". */
-function pauseText({ settings, pause }: Shown): string {
+function queuePauseText({ settings, pause }: Shown): string {
   if (!settings.paused) return "";
-  if (pause === undefined) return "paused";
-  const by = pause.by === undefined ? "" : ` by ${pause.by}`;
-  const why = pause.why === undefined ? "" : `: ${pause.why}`;
-  return `paused${by} for ${formatDuration(pause.sinceMs)}${why}`;
+  return pause === undefined ? "paused" : pauseText(pause);
+}
+
+/** Returns text such as "12 tenants by label customer; default limits: 3 claimed". */
+function tenantsText({ tenantSettings: settings, tenantCount = 0 }: Shown): string {
+  if (settings === undefined) return "";
+  const tenants = `${plural(tenantCount, "tenant")} by label ${settings.label}`;
+  return `${tenants}; default limits: ${limitsText(settings)}`;
 }
 
 /** Returns text such as "rate limit 100 per 1 min: 100 used, next claim in 12 s". */
@@ -64,7 +69,7 @@ const HEAD = [
 /** In a terminal, these columns are omitted if they are zero for every queue. */
 const RARE: ReadonlySet<string> = new Set(["BLOCKED", "DELAYED", "DEAD"]);
 
-/** Formats one row per queue, with an extra line below a paused or rate-limited queue. */
+/** Formats one row per queue, with extra lines for its tenants, its rate limit and its pause. */
 export function queuesTable(queues: readonly Shown[], columns = terminalColumns()): string {
   const all = queues.map(rowOf);
   const isShown = (name: string, at: number): boolean =>
@@ -79,10 +84,10 @@ export function queuesTable(queues: readonly Shown[], columns = terminalColumns(
     const queue = queues[at];
     if (queue === undefined) return line;
     const indented = (text: string): string => wrap(printable(text), columns, PAUSE_INDENT);
-    const [limit, pause] = [rateText(queue), pauseText(queue)];
+    const pause = queuePauseText(queue);
     return [
       line,
-      ...(limit === "" ? [] : [indented(limit)]),
+      ...[tenantsText(queue), rateText(queue)].filter(text => text !== "").map(indented),
       ...(pause === "" ? [] : [painted(indented(pause), "yellow")]),
     ].join("\n");
   });
@@ -137,8 +142,13 @@ function inspect(): Command {
         if (json) printJson(found);
         else {
           const workers = (found.workers ?? []).map(owner => `\n  ${printable(owner)}`).join("");
-          const keys = found.dedupeKeys === undefined ? "" : `\n\nDedupe keys: ${found.dedupeKeys}`;
-          print(queuesTable([found]) + keys + (workers === "" ? "" : `\n\nWorkers:${workers}`));
+          const parts = [
+            queuesTable([found]),
+            ...(found.claimable === undefined ? [] : [`Claimable now: ${found.claimable}`]),
+            ...(found.dedupeKeys === undefined ? [] : [`Dedupe keys: ${found.dedupeKeys}`]),
+            ...(workers === "" ? [] : [`Workers:${workers}`]),
+          ];
+          print(parts.join("\n\n"));
           if (found.recentWorkers !== undefined) print(attemptsTable(found.recentWorkers));
         }
         return EXIT.done;
@@ -287,6 +297,7 @@ const queue: MakeCommand = command =>
     list(),
     inspect(),
     groups(),
+    tenants(),
     items(),
     requeue(),
     purge(),
