@@ -25,7 +25,7 @@ export function queueFindings(
   view: WorkQueueView,
   tenants: TenantSummary | null,
 ): Finding[] {
-  // A pause and a full queue concern all waiting items, also those that a tenant's limit holds back.
+  // A pause and a full queue also concern the items that a tenant's limit holds back.
   const queue =
     tenants === null ? view : { ...view, waitingSinceMs: tenants.waiting.worst?.sinceMs ?? null };
   const blocking = deadItemsOf(state, queue.name, "blocking");

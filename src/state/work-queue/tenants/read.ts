@@ -5,8 +5,7 @@ import type { ItemState } from "../item.js";
 import { limitedUntilMs } from "../rate.js";
 import type { QueuePause, WorkQueue } from "../work-queue.js";
 import { NO_LIMITS, type TenantLimits } from "./limits.js";
-import type { Hold, Tenant } from "./tenant.js";
-import { tenantKey } from "./tenant-table.js";
+import { type Hold, type Tenant, tenantKey } from "./tenant.js";
 
 const TENANTS_PER_STEP = 1_000;
 const VIEW_BYTES = 400;

@@ -1,6 +1,6 @@
 /**
  * Sorts the tenants of a queue by what keeps their items waiting, for the diagnosis. The summary
- * reads a few fields of each tenant and no items, which takes about 5 ms for 100,000 tenants.
+ * reads a few fields of each tenant and no items.
  */
 import type { ReadonlyState } from "../../replicated-state.js";
 import type { WaitCount } from "../waits.js";
@@ -120,7 +120,8 @@ function addWaits(
   const retryingMs = tenant.retryingSinceMs ?? nowMs;
   const sinceMs = Math.min(waitingMs, retryingMs);
   if (sinceMs >= lateBeforeMs) return;
-  const [limit, limitedMs] = [tenant.lastLimit(nowMs), tenant.limitedUntilMs(nowMs)];
+  const limit = tenant.lastLimit(nowMs);
+  const limitedMs = tenant.limitedUntilMs(nowMs);
   const slowMs = Math.max(waitingMs, limitedMs);
   // A rate or `maxClaimed` does not explain why an item keeps failing.
   const retriedMs = limit === "returned" ? Math.max(retryingMs, limitedMs) : retryingMs;

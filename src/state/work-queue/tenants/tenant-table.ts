@@ -7,7 +7,7 @@ import { SURCHARGE } from "../../budget/surcharges.js";
 import type { Labels } from "../../command/command.js";
 import { KeyMap } from "../../kv/key-map.js";
 import { ClaimOrder } from "../claim-order.js";
-import { eightBytes, type QueueItem, stateOf } from "../item.js";
+import { type QueueItem, stateOf } from "../item.js";
 import { claimsInWindow, NO_RATE, rateDeadlineMs, withClaims } from "../rate.js";
 import { awaitsRetry, type RetryWaits, type Waits } from "../waits.js";
 import { pauseBytes, type WorkQueue } from "../work-queue.js";
@@ -25,10 +25,6 @@ const TENANT_BYTES = 200;
 
 /** The size of a tenant without its surcharge. The record and its key both contain the name. */
 export const tenantBytes = (name: string): number => TENANT_BYTES + 2 * name.length;
-
-/** Unlike `+`, `join` returns a flat string, which needs less memory. */
-export const tenantKey = (queue: number, name: string): string =>
-  [eightBytes(queue), name].join("");
 
 /** Returns the value of a label, or "" if there is no such label. */
 export const labelOf = (labels: Labels | null | undefined, label: string): string =>
@@ -97,7 +93,7 @@ export class TenantTable {
     }
     this.#byNumber.set(number, tenant);
     this.#owner.grow(queue, tenantBytes(name) + pauseBytes(record.pause), SURCHARGE.tenant);
-    this.records.set(tenantKey(queue.number, name), record);
+    this.records.set(tenant.key, record);
     this.#applyLimits(queue, tenant);
     return tenant;
   }
@@ -129,8 +125,8 @@ export class TenantTable {
   }
 
   /**
-   * Sends the tenant behind all others, and counts the claim against its rate. The claimed item must
-   * be stored next, because only that updates the indexes.
+   * Sends the tenant behind all others, and counts the claim against its rate. The claimed item
+   * must be stored next, because only that updates the indexes.
    */
   noteClaim(tenant: Tenant, token: number, tookRetry: boolean): void {
     const { record, settings } = tenant;
@@ -141,7 +137,7 @@ export class TenantTable {
       recentClaims = withClaims(counted, nowMs, 1, BATCHES_PER_WINDOW, MAX_TENANT_BATCHES);
     }
     this.#store(tenant, { ...record, turn: token, tookRetry, recentClaims });
-    this.#scheduleRate(tenant);
+    if (recentClaims.length > 0) this.#scheduleRate(tenant);
   }
 
   /** Drops the claims that no longer count against the tenant's rate. */
@@ -171,7 +167,7 @@ export class TenantTable {
 
   #store(tenant: Tenant, record: TenantRecord): void {
     tenant.record = record;
-    this.records.set(tenantKey(record.queue, record.name), record);
+    this.records.set(tenant.key, record);
   }
 
   #scheduleRate(tenant: Tenant): void {
@@ -198,8 +194,8 @@ export class TenantTable {
     this.#owner.setTenancy(queue, null);
   }
 
-  #delete(queue: WorkQueue, { record: { name, number } }: Tenant): void {
-    this.records.delete(tenantKey(queue.number, name));
+  #delete(queue: WorkQueue, { key, record: { name, number } }: Tenant): void {
+    this.records.delete(key);
     this.#byNumber.delete(number);
     this.#owner.grow(queue, -tenantBytes(name), -SURCHARGE.tenant);
   }

@@ -1,6 +1,6 @@
 /** One tenant of a work queue: its stored record, and the data that is derived from its items. */
 import type { ClaimOrder } from "../claim-order.js";
-import type { ItemState } from "../item.js";
+import { eightBytes, type ItemState } from "../item.js";
 import { type ClaimBatch, capacityOf, type Rated } from "../rate.js";
 import type { QueuePause } from "../work-queue.js";
 import { NO_LIMITS, type TenantLimits } from "./limits.js";
@@ -28,8 +28,14 @@ export interface TenantRecord {
 /** A limit of the tenant itself. `returned` is the delay of an item that a worker has returned. */
 export type Hold = "paused" | "returned" | "rateLimit" | "maxClaimed";
 
+/** Unlike `+`, `join` returns a flat string, which needs less memory. */
+export const tenantKey = (queue: number, name: string): string =>
+  [eightBytes(queue), name].join("");
+
 export class Tenant implements Rated {
   record: TenantRecord;
+  /** The storage key of the record. */
+  readonly key: string;
   /** The limits that apply to the tenant. */
   settings: TenantLimits = NO_LIMITS;
   readonly order: ClaimOrder;
@@ -68,6 +74,7 @@ export class Tenant implements Rated {
 
   constructor(record: TenantRecord, order: ClaimOrder, nowMs: number) {
     this.record = record;
+    this.key = tenantKey(record.queue, record.name);
     this.order = order;
     this.changedMs = nowMs;
   }
