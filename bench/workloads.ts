@@ -25,6 +25,7 @@ export const WORKLOADS: readonly Workload[] = [
   { workload: "go-lock-cycle", workers: 1, connections: 1, by: "go-client", isExtra: true },
   { workload: "hand-over", workers: 64, connections: 8 },
   { workload: "hand-over", workers: 64, connections: 64, isExtra: true },
+  { workload: "queue-cycle", workers: 64, connections: 8, isExtra: true },
   { workload: "http-put", workers: 64, connections: 64 },
   { workload: "http-lock-cycle", workers: 64, connections: 64 },
   { workload: "etcd-put", workers: 256, connections: 8, by: "etcd-client" },

@@ -66,6 +66,17 @@ function cycle(client: Client, name: string): Operation {
   };
 }
 
+/** Each worker pushes before it claims, so a claim never waits for an item. */
+function queueCycle(client: Client, name: string): Operation {
+  const queue = client.queue<string>(name);
+  return async () => {
+    await queue.push(value);
+    const [item] = await queue.claim({ limit: 1 });
+    if (item === undefined) throw new Error("the claim was empty");
+    await item.ack();
+  };
+}
+
 function overHttp(): Promise<Operation[]> {
   const each = Math.ceil(connections / endpoints.length);
   const origins = endpoints.map(endpoint => endpoint.replace(/^(?!https?:)/, "http://"));
@@ -98,6 +109,8 @@ async function operations(): Promise<Operation[]> {
           return cycle(client, key);
         case "hand-over":
           return cycle(client, `bench/${run}/hot`);
+        case "queue-cycle":
+          return queueCycle(client, `bench/${run}/queue`);
         default:
           throw new Error(`unknown workload "${flags.workload}"`);
       }

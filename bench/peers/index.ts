@@ -32,7 +32,7 @@ async function etcd(directory: string): Promise<System> {
     cluster: await startEtcd(program, directory),
     driver({ workload }) {
       if (workload === "http-lock-cycle") return [process.execPath, HOLDFAST_DRIVER, "--gateway"];
-      return workload === "http-put" ? null : [driver];
+      return workload === "http-put" || workload === "queue-cycle" ? null : [driver];
     },
   };
 }
