@@ -13,7 +13,8 @@ import { isBalancer } from "../silent-faults/cases.js";
 import { MEASURED_KINDS, seconds } from "../silent-faults/figures.js";
 import type { SilentFaults } from "../silent-faults/main.js";
 import { PARTS, type PartName } from "./parts.js";
-import { longest, SECTIONS, table } from "./sections.js";
+import { longest, SECTIONS } from "./sections.js";
+import { table } from "./table.js";
 
 export const BEGIN = "<!-- figures: npm run bench -- docs writes them -->";
 export const END = "<!-- end of the figures -->";

@@ -23,15 +23,7 @@ import {
 } from "../silent-faults/figures.js";
 import type { SilentFaults } from "../silent-faults/main.js";
 import type { PartName } from "./parts.js";
-
-type Cells = readonly (string | number)[];
-
-export const table = (head: Cells, rows: readonly Cells[]): string =>
-  [
-    `| ${head.join(" | ")} |`,
-    `|${"---|".repeat(head.length)}`,
-    ...rows.map(cells => `| ${cells.join(" | ")} |`),
-  ].join("\n");
+import { type Cells, table } from "./table.js";
 
 /** Returns the groups of trials that have the same key, in the order of their first trials. */
 function groups<Trial>(trials: readonly Trial[], keyOf: (trial: Trial) => string): Trial[][] {

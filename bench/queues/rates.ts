@@ -7,12 +7,11 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { connect } from "holdfast-client";
-import { startHoldfast } from "../load/cluster.js";
 import { BULLMQ_VERSION, startBullmq } from "../peers/bullmq/queue.js";
 import { redisVersion } from "../peers/versions.js";
 import { commandOf, type Measured, measured, writeResult } from "../result-file.js";
-import type { MeasuredQueue } from "./measured-queue.js";
+import { startHoldfastQueue } from "./holdfast-queue.js";
+import { type MeasuredQueue, measureRound } from "./measured-queue.js";
 
 export interface Rates extends Measured {
   readonly items: number;
@@ -34,44 +33,6 @@ const about = measured(commandOf("queue-rates"), Number(flags.rounds));
 const peers = { bullmq: BULLMQ_VERSION, redis: await redisVersion() };
 const items = Number(flags.items);
 const concurrency = Number(flags.concurrency);
-const VALUE = JSON.stringify({ id: "a7", text: "x".repeat(80) });
-
-async function startHoldfastQueue(directory: string): Promise<MeasuredQueue> {
-  const cluster = await startHoldfast(directory);
-  const hf = connect(cluster.endpoints, { timeoutMs: 60_000 });
-  const codec = { encode: (value: string) => value, decode: () => "" };
-  const queue = hf.queue<string>("bench", { codec });
-  return {
-    name: "holdfast",
-    push: value => queue.push(value),
-    async work(count, most) {
-      const stop = new AbortController();
-      let done = 0;
-      const handle = async (): Promise<void> => {
-        if (++done === count) stop.abort();
-      };
-      await queue.work(handle, { concurrency: most, signal: stop.signal });
-    },
-    async stop() {
-      await hf.close();
-      await cluster.stop();
-    },
-  };
-}
-
-const perSecond = async (work: () => Promise<unknown>): Promise<number> => {
-  const begunMs = performance.now();
-  await work();
-  return Math.round((1_000 * items) / (performance.now() - begunMs));
-};
-
-async function pushAll(queue: MeasuredQueue): Promise<void> {
-  let left = items;
-  const push = async (): Promise<void> => {
-    while (left-- > 0) await queue.push(VALUE);
-  };
-  await Promise.all(Array.from({ length: concurrency }, push));
-}
 
 const directory = mkdtempSync(join(tmpdir(), "holdfast-queues-"));
 const queues: MeasuredQueue[] = [];
@@ -83,8 +44,7 @@ try {
   );
   for (let round = -Number(flags["warm-up-rounds"]); round < Number(flags.rounds); round++) {
     for (const queue of queues) {
-      const push = await perSecond(() => pushAll(queue));
-      const work = await perSecond(() => queue.work(items, concurrency));
+      const { push, work } = await measureRound(queue, items, concurrency);
       const rates = found.get(queue.name);
       if (round < 0 || rates === undefined) continue;
       rates.push.push(push);
