@@ -25,6 +25,7 @@ const BENCHMARKS = {
   "job-kills": node("dist/bench/jobs/kill-run.js"),
   "queue-kills": node("dist/bench/queues/kill-run.js"),
   "queue-rates": node("dist/bench/queues/rates.js"),
+  tenants: node("dist/bench/tenants/main.js"),
   "lock-queues": node("--expose-gc", "dist/bench/micro/line.js"),
   apply: node("--expose-gc", "dist/bench/micro/apply.js"),
   python: node("dist/bench/peers/python/main.js"),

@@ -115,7 +115,7 @@ export const PROJECTS: Readonly<Record<string, Project>> = {
   "clients/typescript/redlock": open(["src/protocol", "clients/typescript/core"]),
   "clients/typescript/opentelemetry": open(["clients/typescript/core"], ["@opentelemetry/api"]),
   bench: open(
-    [...ALL_OF_SRC, "src/server", ...CLIENT],
+    [...ALL_OF_SRC, "src/server", "src/testing", ...CLIENT],
     ["ioredis", "msgpackr", "redlock", "undici", "ws"],
   ),
   "test/sim": open(
