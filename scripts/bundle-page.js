@@ -23,16 +23,29 @@ const withoutErrorTexts = {
       : null,
 };
 
-/** Workers, and the other parts that the type `PageClient` in src/ui/connection.ts does not offer. */
-const UNUSED =
-  /\/clients\/typescript\/core\/(hook\/hook|kv\/kv|kv\/registry|job\/schedule|lock\/election|partition\/partitions|queue\/queue-(claims|pushes|worker))\.ts$/;
+/** The parts of the client that the type `PageClient` in src/ui/connection.ts does not offer. */
+const UNUSED = [
+  "hook/hook",
+  "job/schedule",
+  "kv/kv",
+  "kv/registry",
+  "lock/acquire",
+  "lock/election",
+  "lock/held",
+  "partition/partitions",
+  "queue/queue-claims",
+  "queue/queue-pushes",
+  "queue/queue-worker",
+].map(name => `/clients/typescript/core/${name}.ts`);
 
 /** Empties those classes, because a bundler keeps whatever any method of the client refers to. */
 const withoutUnusedClasses = {
   name: "without-unused-classes",
   enforce: "pre",
   transform: (code, id) =>
-    UNUSED.test(id) ? code.replace(/^(export class \w+).*?^\}$/gms, "$1 {}") : null,
+    UNUSED.some(path => id.endsWith(path))
+      ? code.replace(/^(export class \w+).*?^\}$/gms, "$1 {}")
+      : null,
 };
 
 export async function makePage(root) {

@@ -15,7 +15,8 @@ import { ALLOW_STANDBY } from "holdfast-protocol";
 import { clusterIdAt, mayDial } from "./failover.js";
 
 /** The rest of the client is left out of the bundle; see scripts/bundle-page.js. */
-type PageClient = Pick<Client, "call" | "lock" | "state" | "onState" | "close"> & {
+type PageClient = Pick<Client, "call" | "state" | "onState" | "close"> & {
+  lock(name: string): Pick<ReturnType<Client["lock"]>, "break">;
   queue(name: string): Pick<ReturnType<Client["queue"]>, "purge" | "requeue">;
 };
 
