@@ -6,7 +6,7 @@ import { gzipSync } from "node:zlib";
 
 const OUTPUT = "dist/cjs/ui";
 /** These files are concatenated in this order. */
-const STYLES = ["page.css", "figures.css", "jobs.css", "problems.css", "narrow.css"];
+const STYLES = ["page.css", "figures.css", "jobs.css", "problems.css", "tenants.css", "narrow.css"];
 
 /**
  * Empties the descriptions in the error table. Only nodes and the manual use them, whereas the web

@@ -23,7 +23,13 @@ export type List = (typeof LISTS)[number];
 
 export type Place =
   | { readonly view: "overview" }
-  | { readonly view: Thing; readonly name: Text; readonly group?: string; readonly item?: number }
+  | {
+      readonly view: Thing;
+      readonly name: Text;
+      readonly group?: string;
+      readonly tenant?: string;
+      readonly item?: number;
+    }
   | {
       readonly view: List;
       readonly search: string;
@@ -46,6 +52,8 @@ function parse(query: string): Place {
     const name = fields.get(view);
     const item = Number(fields.get("item"));
     if (name && Number.isSafeInteger(item) && item > 0) return { view, name, item };
+    const tenant = fields.get("tenant");
+    if (name && tenant) return { view, name, tenant };
     if (name) return { view, name, group: fields.get("group") ?? "" };
     const bytes = fields.get(`${view}-hex`);
     if (bytes) return { view, name: fromHex(bytes) };
@@ -71,10 +79,11 @@ const encoded = (text: string): string =>
 export function urlOf(place: Place): string {
   if (place.view === "overview") return location.pathname;
   if ("name" in place) {
-    const { view, name, group = "", item } = place;
+    const { view, name, group = "", tenant, item } = place;
     const field =
       typeof name === "string" ? `${view}=${encoded(name)}` : `${view}-hex=${toHex(name)}`;
     if (item !== undefined) return `${location.pathname}?${field}&item=${item}`;
+    if (tenant) return `${location.pathname}?${field}&tenant=${encoded(tenant)}`;
     return `${location.pathname}?${field}${group === "" ? "" : `&group=${encoded(group)}`}`;
   }
   const search = place.search === "" ? "" : `&search=${encoded(place.search)}`;

@@ -12,7 +12,7 @@ const MAX_GAP_MS = 30_000;
 /** The gap between two reads, as a multiple of a read's duration. */
 const REST = 20;
 
-type Operation = "queue.groups" | "queue.items";
+type Operation = "queue.groups" | "queue.items" | "queue.tenants";
 
 interface SlowReading<Result> {
   readonly result: Result | null;

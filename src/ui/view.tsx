@@ -16,6 +16,7 @@ import { QueuesView } from "./views/queues.js";
 import { SequencesView } from "./views/sequences.js";
 import { SetView } from "./views/set.js";
 import { SetsView } from "./views/sets.js";
+import { TenantView } from "./views/tenant.js";
 import { shown } from "./words.js";
 
 export function View({ place }: { readonly place: Place }) {
@@ -27,6 +28,8 @@ export function View({ place }: { readonly place: Place }) {
     case "queue":
       if (place.item !== undefined)
         return <ItemView key={urlOf(place)} name={place.name} id={place.item} />;
+      if (place.tenant)
+        return <TenantView key={urlOf(place)} queue={place.name} tenant={place.tenant} />;
       if (place.group)
         return <GroupView key={urlOf(place)} name={place.name} group={place.group} />;
       return <QueueView key={shown(place.name)} name={place.name} />;

@@ -1,6 +1,7 @@
-/** The web UI's conversions of times, output and values, which need no browser. */
+/** The web UI's conversions of times, output, values and limits, which need no browser. */
 import { expect, test } from "vitest";
 import { jobTime, runText, spanOfField, withJobTimes } from "../../src/ui/job-times.js";
+import { limitTexts, tenantCommand } from "../../src/ui/tenant-text.js";
 import { formatBytes, formatText } from "../../src/ui/value-text.js";
 import { outputText } from "../../src/ui/words.js";
 
@@ -50,4 +51,25 @@ test("other values keep every character, with escapes for the invisible characte
     "0000  30 31 32 33 34 35 36 37 38 39 61 62 63 64 65 66  0123456789abcdef",
     `0010  ${"ff 41".padEnd(48)} .A`,
   ]);
+});
+
+test("a tenant's limits state the exact window, and mark the exceptions", () => {
+  const limits = { rateLimit: 1_000, rateWindowMs: 1_500, maxItems: 1 };
+  expect(limitTexts(limits, { maxClaimed: 0, maxItems: 1 })).toEqual([
+    ["no concurrency limit", true],
+    ["1,000 per 1.5 s", false],
+    ["1 item", true],
+  ]);
+  expect(limitTexts({})).toEqual([]);
+});
+
+test.each([
+  ["acme", "holdfast queue items q --tenant acme"],
+  ["--all", "holdfast queue items q --tenant=--all"],
+  ["it's $(id) #1", "holdfast queue items q --tenant 'it'\\''s $(id) #1'"],
+  ["a\nb", null],
+  ["a\u001b[2J", null],
+  ["a\u202eb", null],
+])("the tenant %j is one word of a command, or has no command", (tenant, command) => {
+  expect(tenantCommand("items", "q", tenant)).toBe(command);
 });

@@ -13,8 +13,11 @@ export interface Said {
 export interface Field {
   readonly name: string;
   readonly label: string;
-  /** The value of a `flag` is "yes" or "". A `time` has no zone, and a `text` may be empty. */
-  readonly kind: "number" | "flag" | "time" | "text";
+  /**
+   * The value of a `flag` is "yes" or "". A `time` has no zone, and a `text` may be empty. A
+   * `limit` is a whole number or empty, and `seconds` are at least a millisecond.
+   */
+  readonly kind: "number" | "limit" | "seconds" | "flag" | "time" | "text";
   readonly value: string;
   readonly hint?: string;
 }

@@ -136,6 +136,8 @@ const Reason = ({ isWanted, user }: ReasonProps) => (
 
 const INPUTS = {
   number: { type: "number", min: 0, step: "any", required: true },
+  limit: { type: "number", min: 0 },
+  seconds: { type: "number", min: 0.001, step: "any", required: true },
   time: {
     type: "datetime-local",
     min: "2000-01-01T00:00",

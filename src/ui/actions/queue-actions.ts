@@ -60,13 +60,15 @@ export const requeue = (name: Text, id?: number): Action => ({
 export interface Chosen {
   readonly name: string;
   readonly group: string | undefined;
+  readonly tenant?: string | undefined;
   readonly state: "dead" | "delayed";
   readonly ids: readonly number[] | null;
+  /** Infinity if the number of items is unknown. */
   readonly count: number;
 }
 
 /** The node rejects a batch if all of its items have left the state since they were read. */
-function noneLeft(error: unknown): number {
+export function noneLeft(error: unknown): number {
   if (codeOf(error) === "NO_SUCH_ITEM") return 0;
   throw error;
 }
@@ -76,12 +78,12 @@ function noneLeft(error: unknown): number {
  * batch is read just before it is changed, so that items that have left the state are skipped.
  */
 async function inBatches(
-  { name, group, state, ids, count }: Chosen,
+  { name, group, tenant, state, ids, count }: Chosen,
   change: (ids: number[]) => Promise<number>,
 ): Promise<number> {
   const lastId = ids === null ? Number.POSITIVE_INFINITY : Math.max(...ids);
   let afterId = ids === null ? 0 : Math.min(...ids) - 1;
-  const filter = { name, state, ...(group === undefined ? {} : { group }) };
+  const filter = { name, state, ...(group && { group }), ...(tenant && { tenant }) };
   let changed = 0;
   while (changed < count && afterId < lastId) {
     const { items, more } = await hf().call("queue.items", { ...filter, afterId, limit: 500 });
@@ -92,8 +94,10 @@ async function inBatches(
   return changed;
 }
 
-const chosenText = ({ count, state, group }: Chosen): string =>
-  countText(count, `${state} item`) + (group === undefined ? "" : ` of group ${shown(group)}`);
+const chosenText = ({ count, state, group, tenant }: Chosen): string =>
+  (Number.isFinite(count) ? countText(count, `${state} item`) : `all ${state} items`) +
+  (group === undefined ? "" : ` of group ${shown(group)}`) +
+  (tenant === undefined ? "" : ` of tenant ${shown(tenant)}`);
 
 export const retryItems = (chosen: Chosen): Action => ({
   title: `Retry ${chosenText(chosen)}`,

@@ -126,31 +126,32 @@ interface Props {
   readonly title: string;
   readonly name: string;
   readonly state?: Chosen["state"];
+  /** The number of items in `state`, if it is known. */
   readonly count?: number;
   readonly group?: string;
+  readonly tenant?: string;
 }
 
-export function Items({ title, name, state, count = 0, group }: Props) {
+function useItems({ title, count, ...filter }: Props, afterId: number) {
+  // The filter never changes for a mounted component, so the order of the hooks is constant.
+  const isSearch = (filter.group ?? filter.tenant) !== undefined;
+  const useList = isSearch ? useSlowRead<"queue.items"> : useRead<"queue.items">;
+  return useList("queue.items", { ...filter, limit: PAGE, afterId });
+}
+
+export function Items(props: Props) {
+  const { title, name, state, count = Number.POSITIVE_INFINITY, group, tenant } = props;
   /** The last id of each earlier page. */
   const [pages, setPages] = useState<readonly number[]>([]);
   const [ticked, setTicked] = useState<readonly number[]>([]);
-  const only = state === undefined ? {} : { state };
-  // `group` never changes for a mounted component, so the order of the hooks is constant.
-  const useItems = group === undefined ? useRead<"queue.items"> : useSlowRead<"queue.items">;
-  const reading = useItems("queue.items", {
-    name,
-    limit: PAGE,
-    afterId: pages.at(-1) ?? 0,
-    ...only,
-    ...(group === undefined ? {} : { group }),
-  });
+  const reading = useItems(props, pages.at(-1) ?? 0);
   const ids = ticked.filter(id => reading.result?.items.some(item => item.id === id));
   const chosen =
     state === undefined || !mayWork(name)
       ? null
       : ids.length > 0
-        ? { name, group, state, ids, count: ids.length }
-        : { name, group, state, ids: null, count };
+        ? { name, group, tenant, state, ids, count: ids.length }
+        : { name, group, tenant, state, ids: null, count };
   const toggle = (id: number): void =>
     setTicked(ids.includes(id) ? ids.filter(one => one !== id) : [...ids, id]);
   return (

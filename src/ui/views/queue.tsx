@@ -8,6 +8,7 @@ import { asText, commandText, countText, numberText, shown, type Text } from "..
 import { QueueActivity } from "./activity.js";
 import { Groups } from "./groups.js";
 import { Items } from "./items.js";
+import { Tenants } from "./tenants.js";
 import { DeclareButton, Explained, Title } from "./title.js";
 import { RecentWorkers } from "./workers.js";
 
@@ -20,6 +21,10 @@ const PARTS = [
   ["delayed", "delayed", "delayed"],
   ["dead", "dead", "bad"],
 ] as const;
+
+/** Tenants that were turned off remain until their items have finished. */
+const hasTenants = (queue: Queue | null): boolean =>
+  (queue?.tenantSettings ?? queue?.tenantCount) !== undefined;
 
 function Amounts({ queue }: { readonly queue: Queue }) {
   const total = PARTS.reduce((sum, [part]) => sum + queue[part], 0);
@@ -42,6 +47,11 @@ function Amounts({ queue }: { readonly queue: Queue }) {
           </li>
         ))}
       </ul>
+      {hasTenants(queue) && (
+        <p class="soft">
+          Limits and pauses allow {countText(queue.claimable ?? 0, "item")} to be claimed now.
+        </p>
+      )}
       {queue.rate !== undefined && (
         <p class={queue.rate.limitedForMs > 0 ? "warn" : "soft"}>
           Rate limit: {numberText(queue.rate.used)} of{" "}
@@ -88,6 +98,7 @@ const QueueBody = ({ queue }: { readonly queue: Queue }) => {
       >
         <Amounts queue={queue} />
       </Card>
+      {hasTenants(queue) && <Tenants name={name} settings={queue.tenantSettings} />}
       {queue.recentWorkers !== undefined && <RecentWorkers workers={queue.recentWorkers} />}
       <Groups name={name} />
       <QueueActivity name={name} />
@@ -110,6 +121,7 @@ export function QueueView({ name }: { readonly name: Text }) {
       <Card title="On the command line">
         <Command text={commandText("why", name)} />
         <Command text={commandText("queue", "items", name)} />
+        {hasTenants(queue.result) && <Command text={commandText("queue", "tenants", name)} />}
       </Card>
     </>
   );

@@ -26,6 +26,9 @@ export const QueueTable = ({ queues }: { readonly queues: Queues }) => (
         <tr key={name}>
           <td data-label="">
             <Named kind="queue" name={name} />
+            {queue.tenantCount !== undefined && (
+              <span class="soft"> {countText(queue.tenantCount, "tenant")}</span>
+            )}
             {settings.paused && <span class="warn"> paused</span>}
             {queue.blockedGroups !== undefined && (
               <span class="bad"> {countText(queue.blockedGroups, "blocked group")}</span>
@@ -40,6 +43,9 @@ export const QueueTable = ({ queues }: { readonly queues: Queues }) => (
           </td>
           <td class="n" data-label="Ready">
             {numberText(ready)}
+            {queue.tenantCount !== undefined && queue.claimable !== ready && (
+              <span class="soft"> ({numberText(queue.claimable ?? 0)} claimable)</span>
+            )}
           </td>
           <td class="n" data-label="Waiting in group">
             {numberText(blocked)}
