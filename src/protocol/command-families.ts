@@ -23,7 +23,7 @@ export const COMMAND_FAMILIES: ReadonlyMap<string, CommandFamily> = new Map<stri
   ["lease", { actsOnName: true }],
   ["member", {}],
   ["partitions", { actsOnName: true, hasWorker: true, shownInUi: ["show", "list"] }],
-  ["queue", { actsOnName: true, hasWorker: true }],
+  ["queue", { actsOnName: true, hasWorker: true, shownInUi: ["tenants"] }],
   ["recovery", {}],
   ["role", {}],
   ["sequence", { actsOnName: true }],

@@ -87,7 +87,9 @@ const backlog = {
   claimed: count("Items that workers have claimed."),
   dead: count("Items that are no longer retried."),
   claimable: count("The ready items that the tenant's own limits allow to be claimed now."),
-  waitingMs: Type.Optional(count("The longest current wait of a ready or blocked item.")),
+  waitingMs: Type.Optional(
+    count("The longest current wait of a ready or blocked item, or of an item for its retries."),
+  ),
 };
 export const QueueTenantsParams = record({
   name: QueueName,

@@ -87,8 +87,9 @@ function limitText({
   limits: { maxClaimed = 0, rateLimit, rateWindowMs = 0 },
 }: WorstTenant): string {
   if (limit === "returned") return "because workers return its items with a delay";
+  const window = rateWindowMs % 1_000 === 0 ? formatDuration(rateWindowMs) : `${rateWindowMs} ms`;
   return limit === "rateLimit"
-    ? `for its rate limit of ${rateLimit} per ${formatDuration(rateWindowMs)}`
+    ? `for its rate limit of ${rateLimit} per ${window}`
     : `for its limit of ${plural(maxClaimed, "claimed item")}`;
 }
 

@@ -14,6 +14,7 @@ export interface TenantView {
   readonly name: string;
   readonly counts: Readonly<Record<ItemState, number>>;
   readonly claimable: number;
+  /** The start of the longest wait for a claim or for retries. */
   readonly waitingSinceMs: number | null;
   readonly heldBy: Hold | null;
   /** The cluster time at which `heldBy` ends, or 0 if that time is unknown. */
@@ -32,8 +33,14 @@ export interface TenantList {
 
 export const NO_TENANTS: TenantList = { tenants: [], total: 0, more: false };
 
+const longestWaitOf = ({ waitingSinceMs, retryingSinceMs }: Tenant): number | null =>
+  waitingSinceMs === null || retryingSinceMs === null
+    ? (waitingSinceMs ?? retryingSinceMs)
+    : Math.min(waitingSinceMs, retryingSinceMs);
+
 function viewOf(tenant: Tenant): TenantView {
-  const { counts, claimable, waitingSinceMs, heldBy, isFull, settings: limits } = tenant;
+  const waitingSinceMs = longestWaitOf(tenant);
+  const { counts, claimable, heldBy, isFull, settings: limits } = tenant;
   const { name, exception, pause } = tenant.record;
   const heldUntilMs =
     heldBy === "returned"
@@ -109,9 +116,9 @@ function* worstNames(queue: WorkQueue, count: number): Generator<void, string[],
   let cutoff: Ranked | undefined;
   // New tenants are appended to the map, so the loop needs a bound to finish on a busy queue.
   let left = all.size;
-  for (const [name, { waitingSinceMs, retryingSinceMs, size }] of all) {
+  for (const [name, tenant] of all) {
     if (left-- === 0) break;
-    const ranked = { name, sinceMs: waitingSinceMs ?? retryingSinceMs ?? Number.MAX_VALUE, size };
+    const ranked = { name, sinceMs: longestWaitOf(tenant) ?? Number.MAX_VALUE, size: tenant.size };
     if (left % TENANTS_PER_STEP === TENANTS_PER_STEP - 1) yield;
     if (cutoff !== undefined && worstFirst(ranked, cutoff) > 0) continue;
     if (kept.push(ranked) < 2 * count) continue;
