@@ -24,6 +24,7 @@ from .context import Context, log
 from .expect import declare_normal
 from .item import Item
 from .kv import HeldBy, conditions
+from .queue_tenants import ANY_TENANT, limit_fields, tenant_name, tenant_to_change, tenant_to_list
 from .session import Session
 from .worker import Worker
 
@@ -311,10 +312,15 @@ class Queue(HidesInternals, Generic[V]):
         return await self._context.request("queue.groups", params, timeout)
 
     async def items(
-        self, state: Literal["dead"] | None = None, *, group: str | None = None
+        self,
+        state: Literal["dead"] | None = None,
+        *,
+        group: str | None = None,
+        tenant: str | None = None,
     ) -> AsyncIterator[dict[str, Any]]:
         """Yields the items, oldest first, without claiming them."""
-        async for page in self._pages({"state": state, "group": group}, None):
+        only = {"state": state, "group": group, "tenant": tenant_to_list(tenant)}
+        async for page in self._pages(only, None):
             for one in page:
                 yield one
 
@@ -336,6 +342,83 @@ class Queue(HidesInternals, Generic[V]):
         ok = await self._context.request("queue.configure", params, timeout)
         return dict(ok["settings"])
 
+    async def configure_tenants(
+        self,
+        *,
+        label: str | None = None,
+        max_claimed: int | None = None,
+        max_items: int | None = None,
+        rate_limit: int | None = None,
+        rate_window: Duration | None = None,
+        return_delays_tenant: bool | None = None,
+        off: bool = False,
+        timeout: Duration | None = None,
+    ) -> dict[str, Any] | None:
+        """Makes the values of `label` the queue's tenants, or changes their default limits.
+
+        Tenants take turns. Each tenant can have `max_claimed` claimed items, `max_items` items, and
+        `rate_limit` claims in any `rate_window`. A limit of 0 means no limit, and None leaves a
+        setting unchanged. With `return_delays_tenant`, an item that is returned with a delay makes
+        its whole tenant wait. Returns the new settings.
+
+        `off` deletes the tenants' limits and pauses, and keeps their items. The result is None.
+        """
+        params = {
+            "name": self.name,
+            "label": label,
+            **limit_fields(max_claimed, max_items, rate_limit, rate_window),
+            "returnDelaysTenant": return_delays_tenant,
+            "off": off or None,
+        }
+        ok = await self._context.request("queue.configuretenants", params, timeout)
+        return ok.get("tenantSettings")
+
+    async def limit_tenant(
+        self,
+        tenant: str,
+        *,
+        max_claimed: int | None = None,
+        max_items: int | None = None,
+        rate_limit: int | None = None,
+        rate_window: Duration | None = None,
+        paused: bool | None = None,
+        clear: bool = False,
+        reason: str | None = None,
+        timeout: Duration | None = None,
+    ) -> dict[str, Any]:
+        """Gives one tenant limits of its own, or pauses or resumes it.
+
+        A limit of 0 means no limit, and None leaves a setting unchanged. `clear` returns the tenant
+        to the default limits first, but does not resume it. A pause records `reason` and this
+        client's owner. Returns the tenant's ``limits``, its ``exception``, and ``paused``.
+        """
+        params = {
+            "name": self.name,
+            "tenant": tenant_name(tenant),
+            **limit_fields(max_claimed, max_items, rate_limit, rate_window),
+            "paused": paused,
+            "clear": clear or None,
+            "by": self._context.settings.shown()["owner"] if paused else None,
+            **audit_fields(self._context, reason),
+        }
+        return await self._context.request("queue.limittenant", params, timeout)
+
+    async def tenants(
+        self,
+        *,
+        tenant: str | None = None,
+        after: str | None = None,
+        limit: int = 100,
+        timeout: Duration | None = None,
+    ) -> dict[str, Any]:
+        """Returns the ``tenants`` with their backlog and limits, the longest wait first.
+
+        With `after`, the list is in order of name and starts after that name. Pass "" for the first
+        page, and continue while ``more`` is true. ``shared`` counts the items without a tenant.
+        """
+        only = {"tenant": tenant_to_list(tenant), "after": after, "limit": limit}
+        return await self._context.request("queue.tenants", {"name": self.name, **only}, timeout)
+
     async def expect(
         self,
         *,
@@ -356,12 +439,14 @@ class Queue(HidesInternals, Generic[V]):
         timeout: Duration | None = None,
         *,
         group: str = ANY_GROUP,
+        tenant: str = ANY_TENANT,
     ) -> int:
-        """Requeues the given items, the dead items of `group`, or by default all dead items.
+        """Requeues the given items, or by default all dead items. Returns the count.
 
-        Returns the count.
+        `group` and `tenant` limit the dead items to one group or tenant. None is rejected.
         """
-        only = {"state": "dead", "group": _group(group, ids)}
+        part = _part(group, tenant, ids)
+        only = {"state": "dead", **part}
         if ids is not None:
             chosen = _ids("ids", ids, "a list of item ids")
             return await self._change("queue.requeue", "requeued", {"ids": chosen}, timeout)
@@ -369,7 +454,7 @@ class Queue(HidesInternals, Generic[V]):
             return await self._change_listed("queue.requeue", "requeued", only, {}, timeout)
         except HoldfastError as error:
             # Listing needs the permission `read`, but requeueing all items needs only `write`.
-            if group is not ANY_GROUP or error.code != "PERMISSION_DENIED":
+            if part or error.code != "PERMISSION_DENIED":
                 raise
         return await self._change("queue.requeue", "requeued", {}, timeout)
 
@@ -379,13 +464,14 @@ class Queue(HidesInternals, Generic[V]):
         timeout: Duration | None = None,
         *,
         group: str = ANY_GROUP,
+        tenant: str = ANY_TENANT,
         reason: str | None = None,
         why: str | None = None,
     ) -> int:
         """Deletes the given items, all dead items, or all items. Returns the count.
 
-        `group` limits "dead" or "all" to one group. `reason` is recorded in the audit log, and
-        `why` means the same.
+        `group` and `tenant` limit "dead" or "all" to one group or tenant. None is rejected.
+        `reason` is recorded in the audit log, and `why` means the same.
         """
         params: dict[str, Any] = {}
         if which == "dead":
@@ -393,9 +479,10 @@ class Queue(HidesInternals, Generic[V]):
         elif which != "all":
             params["ids"] = _ids("which", which, 'a list of item ids, "dead" or "all"')
         params.update(audit_fields(self._context, reason_of(reason, why)))
-        if group is ANY_GROUP:
+        part = _part(group, tenant, params.get("ids"))
+        if not part:
             return await self._change("queue.purge", "purged", params, timeout)
-        only = {"state": params.get("state"), "group": _group(group, params.get("ids"))}
+        only = {"state": params.get("state"), **part}
         return await self._change_listed("queue.purge", "purged", only, params, timeout)
 
     async def drop_keys(self, timeout: Duration | None = None, *, reason: str | None = None) -> int:
@@ -449,6 +536,12 @@ def _ms_of_time(at: object) -> int:
     if isinstance(at, bool) or not isinstance(at, (int, float)) or not math.isfinite(at):
         raise invalid("at", f"a datetime with a time zone, or seconds since 1970, not {at!r:.60}")
     return math.ceil(round(at * 1000, 3))
+
+
+def _part(group: object, tenant: object, ids: object) -> dict[str, str]:
+    """Returns the filter for a listing, which is empty only if both arguments were omitted."""
+    names = {"group": _group(group, ids), "tenant": tenant_to_change(tenant, ids)}
+    return {field: name for field, name in names.items() if name is not None}
 
 
 def _group(group: object, ids: object) -> str | None:

@@ -12,6 +12,7 @@ from .._aio.item import Item as AioItem
 from .._aio.kv import Guard, HeldBy
 from .._aio.queue import ANY_GROUP, WORKER_TTL, Pushed, longest_pause
 from .._aio.queue import Queue as AioQueue
+from .._aio.queue_tenants import ANY_TENANT
 from .._aio.sequence import Sequence as AioSequence
 from .._durations import Duration
 from .._threads import starter
@@ -230,14 +231,102 @@ class Queue(Bridge[AioQueue[V]]):
         return self._run(lambda queue: queue.groups(group=group, limit=limit, timeout=timeout))
 
     def items(
-        self, state: Literal["dead"] | None = None, *, group: str | None = None
+        self,
+        state: Literal["dead"] | None = None,
+        *,
+        group: str | None = None,
+        tenant: str | None = None,
     ) -> Iterator[dict[str, Any]]:
         """Yields the items, oldest first, without claiming them."""
-        return self.each(lambda queue: queue.items(state, group=group))
+        return self.each(lambda queue: queue.items(state, group=group, tenant=tenant))
 
     def configure(self, timeout: Duration | None = None, **settings: Any) -> dict[str, Any]:
         """Changes settings, named as in docs/reference/protocol.md (``maxAttempts=5``)."""
         return self._run(lambda queue: queue.configure(timeout, **settings))
+
+    def configure_tenants(
+        self,
+        *,
+        label: str | None = None,
+        max_claimed: int | None = None,
+        max_items: int | None = None,
+        rate_limit: int | None = None,
+        rate_window: Duration | None = None,
+        return_delays_tenant: bool | None = None,
+        off: bool = False,
+        timeout: Duration | None = None,
+    ) -> dict[str, Any] | None:
+        """Makes the values of `label` the queue's tenants, or changes their default limits.
+
+        Tenants take turns. Each tenant can have `max_claimed` claimed items, `max_items` items, and
+        `rate_limit` claims in any `rate_window`. A limit of 0 means no limit, and None leaves a
+        setting unchanged. With `return_delays_tenant`, an item that is returned with a delay makes
+        its whole tenant wait. Returns the new settings.
+
+        `off` deletes the tenants' limits and pauses, and keeps their items. The result is None.
+        """
+        return self._run(
+            lambda queue: queue.configure_tenants(
+                label=label,
+                max_claimed=max_claimed,
+                max_items=max_items,
+                rate_limit=rate_limit,
+                rate_window=rate_window,
+                return_delays_tenant=return_delays_tenant,
+                off=off,
+                timeout=timeout,
+            )
+        )
+
+    def limit_tenant(
+        self,
+        tenant: str,
+        *,
+        max_claimed: int | None = None,
+        max_items: int | None = None,
+        rate_limit: int | None = None,
+        rate_window: Duration | None = None,
+        paused: bool | None = None,
+        clear: bool = False,
+        reason: str | None = None,
+        timeout: Duration | None = None,
+    ) -> dict[str, Any]:
+        """Gives one tenant limits of its own, or pauses or resumes it.
+
+        A limit of 0 means no limit, and None leaves a setting unchanged. `clear` returns the tenant
+        to the default limits first, but does not resume it. A pause records `reason` and this
+        client's owner. Returns the tenant's ``limits``, its ``exception``, and ``paused``.
+        """
+        return self._run(
+            lambda queue: queue.limit_tenant(
+                tenant,
+                max_claimed=max_claimed,
+                max_items=max_items,
+                rate_limit=rate_limit,
+                rate_window=rate_window,
+                paused=paused,
+                clear=clear,
+                reason=reason,
+                timeout=timeout,
+            )
+        )
+
+    def tenants(
+        self,
+        *,
+        tenant: str | None = None,
+        after: str | None = None,
+        limit: int = 100,
+        timeout: Duration | None = None,
+    ) -> dict[str, Any]:
+        """Returns the ``tenants`` with their backlog and limits, the longest wait first.
+
+        With `after`, the list is in order of name and starts after that name. Pass "" for the first
+        page, and continue while ``more`` is true. ``shared`` counts the items without a tenant.
+        """
+        return self._run(
+            lambda queue: queue.tenants(tenant=tenant, after=after, limit=limit, timeout=timeout)
+        )
 
     def expect(
         self,
@@ -259,12 +348,13 @@ class Queue(Bridge[AioQueue[V]]):
         timeout: Duration | None = None,
         *,
         group: str = ANY_GROUP,
+        tenant: str = ANY_TENANT,
     ) -> int:
-        """Requeues the given items, the dead items of `group`, or by default all dead items.
+        """Requeues the given items, or by default all dead items. Returns the count.
 
-        Returns the count.
+        `group` and `tenant` limit the dead items to one group or tenant. None is rejected.
         """
-        return self._run(lambda queue: queue.requeue(ids, timeout, group=group))
+        return self._run(lambda queue: queue.requeue(ids, timeout, group=group, tenant=tenant))
 
     def purge(
         self,
@@ -272,16 +362,19 @@ class Queue(Bridge[AioQueue[V]]):
         timeout: Duration | None = None,
         *,
         group: str = ANY_GROUP,
+        tenant: str = ANY_TENANT,
         reason: str | None = None,
         why: str | None = None,
     ) -> int:
         """Deletes the given items, all dead items, or all items. Returns the count.
 
-        `group` limits "dead" or "all" to one group. `reason` is recorded in the audit log, and
-        `why` means the same.
+        `group` and `tenant` limit "dead" or "all" to one group or tenant. None is rejected.
+        `reason` is recorded in the audit log, and `why` means the same.
         """
         return self._run(
-            lambda queue: queue.purge(which, timeout, group=group, reason=reason, why=why)
+            lambda queue: queue.purge(
+                which, timeout, group=group, tenant=tenant, reason=reason, why=why
+            )
         )
 
     def drop_keys(self, timeout: Duration | None = None, *, reason: str | None = None) -> int:
