@@ -16,8 +16,10 @@ export interface Details {
   readonly command?: string;
   /** The scheduled time of the failed run. */
   readonly slot?: number;
-  /** The size of a problem that can grow, in items, workers, partitions or waiting requests. */
+  /** The size of a problem, in items, workers, tenants, partitions or waiting requests. */
   readonly affectedCount?: number;
+  /** The number of a queue's tenants that the problem affects, if it affects any. */
+  readonly tenantCount?: number;
 }
 
 /** How the crontab or the worker describes a job. */
@@ -45,6 +47,8 @@ export interface Event extends Subject, Details, Label {
   readonly gone?: true;
   /** The earlier `affectedCount`, in a reminder about a problem that has grown tenfold. */
   readonly grownFrom?: number;
+  /** The earlier `tenantCount`, in a reminder about a problem whose tenants have grown tenfold. */
+  readonly tenantsGrownFrom?: number;
   /** The number of scheduled times that `command` repeats, when a job's problem ends. */
   readonly unrepeated?: number;
 }

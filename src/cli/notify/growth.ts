@@ -1,21 +1,36 @@
 /** Decides when an open problem has grown enough to be reported again. */
+import type { Details, Event, Subject } from "./events.js";
 
 const FACTOR = 10;
 /** A problem must stay small for this long, so that a fluctuating size causes no messages. */
 const SHRUNK_MS = 3_600_000;
 
 /** The size with which a problem is compared. It is part of the stored progress. */
-export interface Baseline {
-  /** The `affectedCount` of the last message, or the size to which the problem has since shrunk. */
+interface Baseline {
+  /** The count in the last message, or the size to which the problem has since shrunk. */
   readonly count: number;
   /** The wall-clock time since which the problem has had at most a tenth of that size. */
   readonly smallSinceMs?: number;
 }
 
+/** Each count grows separately, so that one tenant's many items do not hide many tenants' few. */
+export interface Baselines {
+  /** The baseline of `affectedCount`. */
+  baseline?: Baseline | undefined;
+  tenantBaseline?: Baseline | undefined;
+}
+
+type Sized = Baselines & Subject;
+type Growth = Pick<Event, "grownFrom" | "tenantsGrownFrom">;
+
+/** A finding that has a size omits `tenantCount` if only items without a tenant are affected. */
+const tenantsOf = ({ kind }: Subject, { affectedCount, tenantCount }: Details) =>
+  tenantCount ?? (kind === "queue" && affectedCount !== undefined ? 0 : undefined);
+
 const isTenfold = (from: number, to: number): boolean => to >= FACTOR * Math.max(1, from);
 
 /** Returns the baseline after an observation. Nodes before release 0.9.0 report no `count`. */
-export function nextBaseline(
+function nextBaseline(
   baseline: Baseline | undefined,
   count: number | undefined,
   wallMs: number,
@@ -27,9 +42,30 @@ export function nextBaseline(
   return wallMs - smallSinceMs >= SHRUNK_MS ? { count } : { ...baseline, smallSinceMs };
 }
 
-/** Returns the field that marks a reminder as growth, or null unless the growth is tenfold. */
-export function growthOf(baseline: Baseline | undefined, count = 0): { grownFrom: number } | null {
-  return baseline !== undefined && isTenfold(baseline.count, count)
-    ? { grownFrom: baseline.count }
-    : null;
+/** Updates the baselines after an observation of the problem's finding. */
+export function noteObserved(problem: Sized, details: Details, wallMs: number): void {
+  problem.baseline = nextBaseline(problem.baseline, details.affectedCount, wallMs);
+  const tenants = tenantsOf(problem, details);
+  problem.tenantBaseline = nextBaseline(problem.tenantBaseline, tenants, wallMs);
+}
+
+/** Makes the counts in a message the new baselines. */
+export function noteTold(problem: Sized, details: Details): void {
+  const [count, tenants] = [details.affectedCount, tenantsOf(problem, details)];
+  if (count !== undefined) problem.baseline = { count };
+  if (tenants !== undefined) problem.tenantBaseline = { count: tenants };
+}
+
+/** Returns the fields that mark a reminder as growth, or null unless a count has grown tenfold. */
+export function growthOf(
+  { baseline, tenantBaseline }: Baselines,
+  { affectedCount = 0, tenantCount = 0 }: Details = {},
+): Growth | null {
+  const growth: Growth = {
+    ...(baseline && isTenfold(baseline.count, affectedCount) ? { grownFrom: baseline.count } : {}),
+    ...(tenantBaseline && isTenfold(tenantBaseline.count, tenantCount)
+      ? { tenantsGrownFrom: tenantBaseline.count }
+      : {}),
+  };
+  return Object.keys(growth).length === 0 ? null : growth;
 }

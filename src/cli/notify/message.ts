@@ -68,21 +68,32 @@ function subjectOf({ kind, name, description, source }: Event): string {
 
 const lengthOf = ({ beganAtMs, endedAtMs = beganAtMs }: Event): number => endedAtMs - beganAtMs;
 
-function growthText({ code, kind, grownFrom, affectedCount }: Event): string {
-  if (grownFrom === undefined) return "";
-  const ofQueue = code === "worker-failing" ? "workers" : "items";
-  const unit = kind === "queue" ? ofQueue : kind === "partitions" ? kind : "waiting requests";
-  return `, up from ${grownFrom} to ${affectedCount} ${unit}`;
+/** Returns what `affectedCount` counts. */
+function unitOf({ code, kind }: Event): string {
+  if (kind !== "queue") return kind === "partitions" ? kind : "waiting requests";
+  if (code.startsWith("tenant-")) return "tenants";
+  return code === "worker-failing" ? "workers" : "items";
+}
+
+function growthText(event: Event): string {
+  const { grownFrom, affectedCount, tenantsGrownFrom, tenantCount } = event;
+  // The two parts are equal if `affectedCount` counts tenants.
+  const parts = new Set<string>();
+  if (grownFrom !== undefined) parts.add(`from ${grownFrom} to ${affectedCount} ${unitOf(event)}`);
+  if (tenantsGrownFrom !== undefined)
+    parts.add(`from ${tenantsGrownFrom} to ${tenantCount} tenants`);
+  return parts.size === 0 ? "" : `, up ${[...parts].join(" and ")}`;
 }
 
 function headingOf(event: Event): string {
   if (event.event === "test") return `Test message about ${subjectOf(event)}`;
   const problem = event.severity === "critical" ? "critical problem" : "problem";
-  const trend = event.grownFrom === undefined ? "continuing " : "growing ";
+  const growth = growthText(event);
+  const trend = growth === "" ? "continuing " : "growing ";
   const tense = event.event === "reminder" ? trend : event.gone ? "past " : "";
   const heading = `${tense}${problem}`;
   const subject = event.kind === "cluster" ? "" : ` with ${subjectOf(event)}`;
-  return `${heading.charAt(0).toUpperCase()}${heading.slice(1)}${subject}${growthText(event)}`;
+  return `${heading.charAt(0).toUpperCase()}${heading.slice(1)}${subject}${growth}`;
 }
 
 /** Returns the advice, followed by the command unless the advice already contains it. */

@@ -19,7 +19,7 @@ import {
   type Subject,
   within,
 } from "./events.js";
-import { type Baseline, growthOf, nextBaseline } from "./growth.js";
+import { type Baselines, growthOf, noteObserved, noteTold } from "./growth.js";
 
 /** Further problems are reported together, as one problem with the code `more-problems`. */
 export const MAX_PROBLEMS = 500;
@@ -86,7 +86,7 @@ export interface Observation {
   readonly hasTotals: boolean;
 }
 
-interface Problem extends Subject {
+interface Problem extends Subject, Baselines {
   readonly id: string;
   readonly beganMs: number;
   /** How often in a row the problem began again soon after its end. */
@@ -98,7 +98,6 @@ interface Problem extends Subject {
   reminders?: number;
   /** Whether the problem has become critical or has a new cause since it was told. */
   isWorse?: boolean;
-  baseline?: Baseline | undefined;
   /** Whether the problem began with a run that was still being retried. */
   isRetried?: boolean | undefined;
   /** The number of failed repairs since the last regular reminder. */
@@ -252,8 +251,7 @@ export function observe(progress: Progress, seen: Observation, rules: Rules): vo
     } else if (job !== undefined) problem.successAfterMs ??= job.lastSuccessMs;
     if (listed.has(key)) {
       problem.wasListed = true;
-      const count = listed.get(key)?.details.affectedCount;
-      problem.baseline = nextBaseline(problem.baseline, count, seen.wallMs);
+      noteObserved(problem, listed.get(key)?.details ?? {}, seen.wallMs);
       if (job !== undefined && seen.wallMs - job.lastSuccessMs > FINDING_LAG_MS)
         problem.successAfterMs = Math.max(problem.successAfterMs ?? 0, job.lastSuccessMs);
     }
@@ -434,7 +432,7 @@ function tell(problem: Problem, found: Found | undefined, wallMs: number, rules:
   const isOpen = found === undefined ? needsNoFinding && !end : found.isMuted !== true;
   // A loss of data is a single event, which is neither gone nor resolved afterwards.
   const isSingle = code === CLUSTER_REPLACED || code === CLUSTER_RESTORED;
-  const growth = growthOf(problem.baseline, found?.details.affectedCount);
+  const growth = growthOf(problem, found?.details);
   const isWorse = problem.isWorse === true || growth !== null;
   if (toldMs === undefined) {
     const details = found?.details ?? problem.details;
@@ -460,8 +458,7 @@ function tell(problem: Problem, found: Found | undefined, wallMs: number, rules:
   }
   if (events.length > 0)
     Object.assign(problem, { toldMs: wallMs, details: undefined, isWorse: undefined });
-  const count = events[0]?.affectedCount;
-  if (count !== undefined) problem.baseline = { count };
+  noteTold(problem, events[0] ?? {});
   if (end !== undefined && end.isTold !== true) {
     end.isTold = true;
     const { atMs: endedAtMs, ending } = end;

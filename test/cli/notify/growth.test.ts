@@ -24,7 +24,7 @@ async function begin(maxAttempts: number, newestFormat = ENTRY_FORMAT) {
     await rig.advance(4 * MINUTE, () => rig.received.length > length);
     return rig.received[length]?.text;
   };
-  return { rig, push, nextText, notifier: rig.start() };
+  return { rig, queue, push, nextText, notifier: rig.start() };
 }
 
 test("a successor reports the items that died while no notifier was running, once", async () => {
@@ -43,6 +43,25 @@ test("a successor reports the items that died while no notifier was running, onc
     { event: "began", affectedCount: 1 },
     { event: "reminder", affectedCount: 71, grownFrom: 1, problem: rig.events[0]?.problem },
   ]);
+});
+
+test("one tenant's many failures do not hide one failure in each of many tenants", async () => {
+  const { rig, queue, nextText, notifier } = await begin(1);
+  let running = notifier;
+  // A running notifier could report the failures while only some of the items have failed.
+  const fail = async (tenants: string[]): Promise<void> => {
+    running.stop.abort();
+    await rig.until(queue.pushAll(tenants.map(tenant => ({ value: "bug", labels: { tenant } }))));
+    await rig.advance(5_000);
+    running = rig.start();
+  };
+  await rig.until(queue.configureTenants({ label: "tenant" }));
+  await fail(Array(30).fill("large"));
+  expect(await nextText()).toContain("30 items failed");
+  await fail([..."abcdefghijk"]);
+  expect(await nextText()).toMatch(/^Growing problem with queue `q`, up from 1 to 12 tenants: 41 /);
+  expect(rig.events[1]).toMatchObject({ tenantCount: 12, tenantsGrownFrom: 1, affectedCount: 41 });
+  expect(rig.events[1]).not.toHaveProperty("grownFrom");
 });
 
 test("a returned item does not hide that all other items fail", async () => {

@@ -322,3 +322,41 @@ test("a growing number of failing workers is not called a number of items", () =
   look(sized(10, more), false);
   expect(messageOf(progress().sending).text).toContain("up from 1 to 10 workers:");
 });
+
+const spread = (affectedCount: number, tenantCount?: number, code = "dead-items") =>
+  sized(undefined, {
+    kind: "queue",
+    code,
+    details: { affectedCount, ...(tenantCount === undefined ? {} : { tenantCount }) },
+  });
+
+test.for<[string, (number | undefined)[], number[]]>([
+  ["grow steadily", [1, 9, 10, 10, 99, 100], [10, 100]],
+  ["are absent at first", [undefined, 10], [10]],
+  ["fluctuate", [50, ...lasting(50, 1), 50], []],
+  ["stay few for an hour", [50, ...lasting(61, 2), 19, 20], [20]],
+])("affected tenants that %s cause reminders only for tenfold growth", ([, counts, repeated]) => {
+  const { look } = begin();
+  const told = counts.filter(count => look(spread(500, count)).length > 0);
+  expect(told).toEqual([counts[0], ...repeated]);
+});
+
+test("stored progress without a number of tenants is measured from the next observation", () => {
+  const { look, progress } = begin();
+  look(spread(500, 1));
+  for (const problem of Object.values(progress().problems)) delete problem.tenantBaseline;
+  expect([20, 199, 200].map(count => look(spread(500, count)).length)).toEqual([0, 0, 1]);
+});
+
+test.for([
+  ["dead-items", 10, 1, "1 to 10 items"],
+  ["dead-items", 20, 10, "1 to 20 items and from 1 to 10 tenants"],
+  ["tenant-limited", 10, 10, "1 to 10 tenants"],
+  ["tenant-paused", 10, 10, "1 to 10 tenants"],
+  ["tenant-full", 10, 10, "1 to 10 tenants"],
+] as const)("a reminder about %s with size %i names its units", ([code, size, tenants, text]) => {
+  const { look, progress } = begin();
+  look(spread(1, 1, code));
+  look(spread(size, tenants, code), false);
+  expect(messageOf(progress().sending).text).toContain(`queue \`a\`, up from ${text}:`);
+});
