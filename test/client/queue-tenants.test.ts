@@ -145,3 +145,14 @@ test("a purge of a tenant includes items that were pushed before tenants were on
   expect(await queue.purge("all", { tenant: "a" })).toBe(1_001);
   expect(await valuesOf(queue)).toEqual(["other", "none"]);
 });
+
+test("a worker gets tenants in turn, and a claim respects a tenant's limit", async () => {
+  const queue = await withTenants();
+  await queue.pushAll(["a1", "a2", "a3", "b1", "b2"].map(value => of(value.charAt(0), value)));
+  const seen: string[] = [];
+  await queue.work(({ value }) => void seen.push(value), { untilEmpty: true });
+  expect(seen).toEqual(["a1", "b1", "a2", "b2", "a3"]);
+  await queue.configureTenants({ maxClaimed: 1 });
+  await queue.pushAll([of("a", "a4"), of("a", "a5"), of("b", "b3")]);
+  expect(await queue.claim({ limit: 10, waitMs: 0 })).toHaveLength(2);
+});
