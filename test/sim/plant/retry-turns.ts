@@ -29,8 +29,8 @@ export const RETRY_TURN_BUGS: readonly Bug[] = [
   },
   {
     name: "turns: retries wait for the whole backlog",
-    file: `${STATE}/work-queue.js`,
-    find: "this.record.tookRetry && this.ready.next",
+    file: `${STATE}/claim-order.js`,
+    find: "tookRetry && this.ready.next",
     replace: "this.ready.next",
     withinSeeds: 2,
     why: "a backlog starves the retries",
@@ -40,8 +40,8 @@ export const RETRY_TURN_BUGS: readonly Bug[] = [
   {
     name: "turns: retries are served by their old ranks",
     file: `${STATE}/retry.js`,
-    find: "queue.addRetry(retry);",
-    replace: "queue.addRetry({ ...retry, retryRank: retry.rank });",
+    find: ".addRetry(retry);",
+    replace: ".addRetry({ ...retry, retryRank: retry.rank });",
     withinSeeds: 5,
     why: "the oldest throttled groups starve the retries of other groups",
     by: /retry \d+ has overtaken/,
