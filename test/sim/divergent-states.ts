@@ -6,7 +6,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { gunzipSync } from "node:zlib";
 import { DecodeError, Reader } from "../../src/base/codec.js";
 import { nodeBytes } from "../../src/server/ports/index.js";
-import { SILENT, STATE_LIMITS, StateMachine } from "../../src/state/index.js";
+import { SILENT, SINCE, STATE_LIMITS, StateMachine } from "../../src/state/index.js";
 import type { ReplicatedState } from "../../src/state/replicated-state.js";
 import { ITEM } from "../../src/state/snapshot/format.js";
 import { bytesOf, load } from "./disaster/backup.js";
@@ -34,6 +34,11 @@ function fillRareTables(state: ReplicatedState): void {
   const texts = { owner: "", command: "", text: "", note: "", isTruncated: false };
   const kept = [{ slot: 1, token: 8, state: "done" as const, endedWallMs: 1, ...texts }];
   state.outputs.set({ job: "job", kept, droppedDone: 0, droppedFailed: 0 });
+  state.upgrade(SINCE.tenants);
+  const queue = state.workQueues.open("tenants");
+  const tenancy = { label: "customer", isOn: true, returnDelaysTenant: false, defaults: {} };
+  state.workQueues.setTenancy(queue, tenancy);
+  state.workQueues.tenants.open(queue, "");
 }
 
 function* snapshots(): Generator<Uint8Array> {
