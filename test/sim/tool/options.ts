@@ -48,6 +48,8 @@ export const HELP = `The simulator: a whole cluster in one thread, under faults 
   --operator     membership changes in every seed                 (as drawn)
   --upgrade U    the upgrade from the previous release, one of    (as drawn)
                  ${UPGRADES.join(" ")}
+  --workloads LIST  the workload of each client, by the names in  (as drawn)
+                 workloads.ts, such as queue-tenants,queue-tenants,locker
   --fleet LIST   run fleets under overload instead: any, or some of
                  silent=${SILENT_FAULTS.join("|")},
                  fault=${FLEET_FAULTS.join("|")},
@@ -78,6 +80,7 @@ export interface Options {
   readonly slow: readonly SlowPart[] | null;
   readonly operator: boolean;
   readonly upgrade: Upgrade | null;
+  readonly workloads: readonly string[] | null;
   readonly fleet: Partial<FleetPlan> | null;
   readonly disaster: Partial<DisasterPlan> | null;
   readonly twice: boolean;
@@ -109,6 +112,7 @@ export function parseOptions(args: readonly string[]): Options {
       slow: text,
       operator: flag,
       upgrade: text,
+      workloads: text,
       fleet: text,
       disaster: text,
       twice: flag,
@@ -137,6 +141,7 @@ export function parseOptions(args: readonly string[]): Options {
     slow: values.slow === undefined ? null : slowOf(values.slow),
     operator: values.operator === true,
     upgrade: values.upgrade === undefined ? null : oneOf("upgrade", UPGRADES, values.upgrade),
+    workloads: values.workloads?.split(",") ?? null,
     fleet: values.fleet === undefined ? null : parsePlan(values.fleet),
     disaster: values.disaster === undefined ? null : parseDisaster(values.disaster),
     twice: values.twice === true,
@@ -153,6 +158,7 @@ export const drawOf = ({
   slow,
   operator,
   upgrade,
+  workloads,
   fleet,
   disaster,
   scenario,
@@ -161,6 +167,7 @@ export const drawOf = ({
   ...(slow === null ? {} : { slow }),
   ...(operator ? { operator } : {}),
   ...(upgrade === null ? {} : { upgrade }),
+  ...(workloads === null ? {} : { workloads }),
   ...(fleet === null ? {} : { fleet }),
   ...(disaster === null ? {} : { disaster }),
   ...(scenario === null ? {} : { scenario }),
@@ -172,6 +179,7 @@ export function flagsOf({
   slow,
   operator,
   upgrade,
+  workloads,
   fleet,
   disaster,
   scenario,
@@ -184,6 +192,7 @@ export function flagsOf({
     slow === undefined ? "" : ` --slow ${slow.join(",") || "none"}`,
     operator === true ? " --operator" : "",
     upgrade === undefined ? "" : ` --upgrade ${upgrade}`,
+    workloads === undefined ? "" : ` --workloads ${workloads.join(",")}`,
   ].join("");
 }
 

@@ -130,6 +130,7 @@ test("a violation keeps its category if it is wrapped, and any other error is on
 test.each<Overrides>([
   { plan: "none", slow: ["links", "disks"], operator: true },
   { slow: [] },
+  { workloads: ["queue-tenants", "locker"] },
   { fleet: {} },
   { disaster: {} },
   { disaster: { first: "force" } },
