@@ -342,8 +342,8 @@ class Run implements Simulation {
 
   /** The clients are still open, so a grant that never reached its client would remain. */
   #stillTaken(): readonly string[] {
-    const { machine, items } = this.cluster.truth;
-    const taken = machine.counters().entries + items.claimed;
+    const { machine, items, tenants } = this.cluster.truth;
+    const taken = machine.counters().entries + items.claimed + tenants.backlog.claimed.length;
     return taken === 0 ? [] : [`${taken} requests and claims`];
   }
 

@@ -19,7 +19,8 @@ test("a cluster under random faults keeps its guarantees, twice in the same way"
 });
 
 test("programs keep running through a takeover and a restore, twice in the same way", async () => {
-  const disaster = parseDisaster("first=standby,second=restore,outage=short,sequences=hold");
+  const plan = "first=standby,second=restore,outage=short,sequences=hold,tenants=off";
+  const disaster = parseDisaster(plan);
   const digest = await passes({ disaster });
   expect(await passes({ disaster })).toBe(digest);
 });

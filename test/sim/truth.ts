@@ -7,7 +7,9 @@ import { nodeBytes } from "../../src/server/ports/index.js";
 import {
   type Change,
   type ClaimEnd,
+  type Command,
   type CommandResult,
+  claimedItems,
   type EndReason,
   type Grant,
   inspectLock,
@@ -32,6 +34,8 @@ import { LockModel } from "./lock-model.js";
 import { raiseStateLimits } from "./ordinary-limits.js";
 import { OutputModel } from "./output-model.js";
 import { toSkip } from "./poison.js";
+import { NAME as TENANTS_QUEUE } from "./queue-tenants/backlog.js";
+import { isForTenants, TenantModel } from "./queue-tenants/model.js";
 import { ClaimTimes } from "./rate-limited-items.js";
 import { RetryTurns } from "./retry-turns.js";
 import { RunHistory } from "./run-history.js";
@@ -91,6 +95,7 @@ export class Truth implements MachineOutput, Conditions {
   readonly #reports: ReportModel;
   readonly jobs: JobModel;
   readonly items: Items;
+  readonly tenants: TenantModel;
   readonly #turns: RetryTurns;
   readonly claimTimes: ClaimTimes;
   readonly #diagnosis: DiagnosisModel;
@@ -140,6 +145,7 @@ export class Truth implements MachineOutput, Conditions {
     this.#output = new OutputModel(this.machine, fail);
     this.jobs = new JobModel(this.machine, fail);
     this.items = new Items(fail);
+    this.tenants = new TenantModel(fail);
     this.#turns = new RetryTurns(this.machine, fail);
     this.claimTimes = new ClaimTimes(fail);
     this.#diagnosis = new DiagnosisModel(this.machine, fail);
@@ -218,6 +224,7 @@ export class Truth implements MachineOutput, Conditions {
     this.#output.entryOver();
     this.#size.entryOver();
     this.#turns.look();
+    this.tenants.entryOver(this.machine.clusterTimeMs);
     this.claimTimes.sawTime(this.machine.wallTimeMs);
   }
 
@@ -253,12 +260,19 @@ export class Truth implements MachineOutput, Conditions {
     this.#output.answered(command, result, again);
     this.#reports.answered(command, result, again);
     this.jobs.answered(command, result, again);
-    this.items.answered(this.machine, command, result, again);
+    if (isForTenants(command)) this.#answerTenants(command, result, again);
+    else this.items.answered(this.machine, command, result, again);
     this.#turns.answered(result);
     this.claimTimes.answered(this.machine, command, result);
     this.#diagnosis.answered(command, result, again);
     if (command?.kind === "kv.compact" && result.kind === "compacted")
       this.compacted = Math.max(this.compacted, command.revision);
+  }
+
+  #answerTenants(command: Command, result: CommandResult, again: boolean): void {
+    const { state, clusterTimeMs } = this.machine;
+    const claimed = result.kind === "claimed" ? claimedItems(state, result) : [];
+    this.tenants.answered(clusterTimeMs, { command, result, again, claimed });
   }
 
   wrote(change: Change): void {
@@ -305,6 +319,7 @@ export class Truth implements MachineOutput, Conditions {
   leaseEnded(lease: LeaseView, reason: EndReason): void {
     this.#audit.leaseEnded();
     this.items.leaseEnded(lease.id);
+    this.tenants.leaseEnded(this.machine.clusterTimeMs, lease.id);
     // A lock below a directory ends with the directory's lease, whatever its own TTL.
     const { command } = this.#audit;
     const isNamed = command?.kind === "lease.expire" && command.leases.includes(lease.id);
@@ -357,7 +372,15 @@ export class Truth implements MachineOutput, Conditions {
 
   yieldAsked(): void {}
 
-  itemsClaimable(): void {}
+  itemsClaimable(queue: string): void {
+    if (queue === TENANTS_QUEUE) this.tenants.announced();
+  }
+
+  itemsClaimed(queue: string, _lease: string, token: number): void {
+    if (queue === TENANTS_QUEUE && token === 0)
+      this.tenants.foundNothing(this.machine.clusterTimeMs);
+  }
+
   claimExecuted(): void {}
 
   claimEnded({ token, reason }: ClaimEnd): void {

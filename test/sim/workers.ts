@@ -117,7 +117,7 @@ export async function pushAndWork(
 }
 
 /** Restarts a worker whose handlers are all stuck, as a supervisor would. */
-async function supervised(
+export async function supervised(
   queue: Queue<string>,
   ...how: Parameters<Queue<string>["work"]>
 ): Promise<void> {

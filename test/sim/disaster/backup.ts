@@ -3,6 +3,7 @@ import { nodeBytes } from "../../../src/server/ports/index.js";
 import { SILENT, SnapshotLoader, type StateMachine } from "../../../src/state/index.js";
 import { oneOf } from "./choice.js";
 import type { Site } from "./site.js";
+import type { TenantInput } from "./tenant-history.js";
 
 const SLICE_BYTES = 65_536;
 const RETRY_MS = 200;
@@ -11,6 +12,7 @@ const MAX_TRIES = 200;
 export interface Backup {
   readonly state: Uint8Array;
   readonly wallMs: number;
+  readonly tenants: readonly TenantInput[];
 }
 
 /** Asks random nodes for a copy until one succeeds. One in four copies is local and may lag. */
@@ -24,7 +26,10 @@ export async function takeBackup(site: Site): Promise<Backup> {
       replica?.coordinator.copyState(isLocal, copy => {
         if (!("next" in copy)) return;
         // A member that has just joined has no state yet.
-        if (copy.index > 0) taken.push({ state: bytesOf(copy), wallMs: copy.wallMs });
+        if (copy.index > 0) {
+          const tenants = site.era.tenants.upTo(copy.index);
+          taken.push({ state: bytesOf(copy), wallMs: copy.wallMs, tenants });
+        }
         copy.release();
       }),
     );

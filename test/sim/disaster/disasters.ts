@@ -105,7 +105,8 @@ export class Disasters {
     await site.mustCome("the restore ends", STEP_WITHIN_MS, () => restoring === 0);
     site.note(`the backup is restored on ${names.join(" ")} with ${quietMs} ms of quiet time`);
     site.count("restores");
-    site.era = Era.restored(site, state, quietMs, load(backup.state).entryFormat);
+    const base = { state, tenants: backup.tenants };
+    site.era = Era.restored(site, base, quietMs, load(backup.state).entryFormat);
     for (const machine of machines) machine.start();
     this.operator = new Operator(site);
   }

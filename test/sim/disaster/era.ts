@@ -16,6 +16,7 @@ import { load } from "./backup.js";
 import { SEQUENCES } from "./ledger.js";
 import { Precautions } from "./precautions.js";
 import type { Site } from "./site.js";
+import { TenantHistory, type TenantInput } from "./tenant-history.js";
 
 export const HASH_EVERY = 32;
 
@@ -27,13 +28,20 @@ interface Fork {
   hasDiverged: boolean;
 }
 
+/** A restored state, and the inputs of the tenants' model that led to that state. */
+interface Base {
+  readonly state: Uint8Array;
+  readonly tenants: readonly TenantInput[];
+}
+
 export class Era {
   readonly number: number;
   readonly machine: StateMachine;
   readonly precautions: Precautions;
+  readonly tenants: TenantHistory;
   readonly #site: Site;
   /** The restored state that precedes the log, or null if the log begins with an empty state. */
-  readonly #base: Uint8Array | null;
+  readonly #base: Base | null;
   readonly #entries = new Map<number, Uint8Array>();
   readonly #hashes = new Map<number, string>();
   #fork: Fork | null = null;
@@ -42,11 +50,12 @@ export class Era {
   #format: number | null = null;
   isLost = false;
 
-  private constructor(site: Site, before: Era | null, base: Uint8Array | null, quietMs: number) {
+  private constructor(site: Site, before: Era | null, base: Base | null, quietMs: number) {
     this.#site = site;
     this.#base = base;
     this.number = before === null ? 0 : before.number + 1;
-    this.machine = base === null ? new StateMachine(nodeBytes) : load(base);
+    this.machine = base === null ? new StateMachine(nodeBytes) : load(base.state);
+    this.tenants = new TenantHistory(this.machine, base?.tenants ?? [], site.fail.bind(site));
     this.precautions = new Precautions(site, this.machine, before?.precautions ?? null, quietMs);
   }
 
@@ -54,8 +63,8 @@ export class Era {
     return new Era(site, null, null, 0).#begin();
   }
 
-  static restored(site: Site, state: Uint8Array, quietMs: number, format: number): Era {
-    const era = new Era(site, site.era, state, quietMs);
+  static restored(site: Site, base: Base, quietMs: number, format: number): Era {
+    const era = new Era(site, site.era, base, quietMs);
     era.#keep(format);
     return era.#begin();
   }
@@ -145,7 +154,7 @@ export class Era {
     const { machine } = this;
     const index = machine.appliedIndex + 1;
     this.#entries.set(index, payload);
-    machine.apply(index, payload, this.#output);
+    this.tenants.apply(payload, this.#output);
     this.#checkFormat();
     if (index % HASH_EVERY === 0) this.#hashes.set(index, machine.hash());
   }

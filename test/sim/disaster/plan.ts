@@ -13,6 +13,7 @@ const VALUES = {
   sequences: ["hold", "hold", "setBack", "jump", "keep"],
   crashes: ["none", "leader"],
   format: ["newest", "previous"],
+  tenants: ["off", "on"],
 } as const;
 
 type Parameter = keyof typeof VALUES;

@@ -12,6 +12,7 @@ import { type DisasterPlan, drawDisaster, formatDisaster, MAX_TTL_MS } from "./p
 import { Program } from "./program.js";
 import { QueuePrograms } from "./queue-programs.js";
 import { Site } from "./site.js";
+import { tenantProgram } from "./tenant-program.js";
 import { etcdHolder, httpHolder, pollingHolder } from "./thin-holders.js";
 
 const BELIEFS_EVERY_MS = 20;
@@ -84,6 +85,7 @@ class DisasterRun {
     this.#start("etcd", 1, etcdHolder);
     this.#start("poller", 1, pollingHolder);
     this.#start("invoicer", 2, invoicer);
+    if (this.#site.plan.tenants === "on") this.#start("tenants", 2, tenantProgram);
     this.#mishaps.disturb(this.#programs, pausable);
   }
 

@@ -19,6 +19,9 @@ export const ROOMY = {
   maxPeerBacklogBytes: PLAIN.maxPeerBacklogBytes,
 };
 
+/** With a window of two entries, a learner cannot keep up with the additional writes. */
+const ROOMY_FOR_TENANTS = { ...ROOMY, windowEntries: PLAIN.windowEntries };
+
 const AFTERMATH_MS = 1_000;
 
 export class Site extends World {
@@ -35,7 +38,7 @@ export class Site extends World {
   isOver = false;
 
   constructor(seed: number, plan: DisasterPlan) {
-    super(seed, ROOMY);
+    super(seed, plan.tenants === "on" ? ROOMY_FOR_TENANTS : ROOMY);
     this.plan = plan;
     this.era = Era.first(this);
     this.machines = MACHINES.map(name => new Machine(this, name));

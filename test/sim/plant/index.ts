@@ -15,6 +15,7 @@ import { LOCKS } from "./locks.js";
 import { MEMBERSHIP } from "./membership.js";
 import { OVERLOAD } from "./overload.js";
 import { PARTITION_BUGS } from "./partitions.js";
+import { QUEUE_TENANT_BUGS } from "./queue-tenants.js";
 import { QUEUES } from "./queues.js";
 import { RAFT } from "./raft.js";
 import { REPLICA } from "./replica.js";
@@ -38,6 +39,7 @@ export const BUGS: readonly Bug[] = [
   ...LOCKS,
   ...QUEUES,
   ...RETRY_TURN_BUGS,
+  ...QUEUE_TENANT_BUGS,
   ...JOB_BUGS,
   ...JOB_OUTPUT_BUGS,
   ...JOB_REPORT_BUGS,

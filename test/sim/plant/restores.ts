@@ -8,7 +8,7 @@ const JUMP = "dist/state/system/jump.js";
 
 const inDisaster = (plan: string, withinSeeds = 3) => ({
   withinSeeds,
-  overrides: { disaster: parseDisaster(plan) },
+  overrides: { disaster: parseDisaster(`${plan},tenants=off`) },
 });
 
 export const RESTORE_BUGS: readonly Bug[] = [

@@ -99,6 +99,6 @@ export const UPGRADE_BUGS: readonly Bug[] = [
     withinSeeds: 1,
     why: "a recovery ends the rollback",
     by: /recovered cluster has format/,
-    overrides: { disaster: parseDisaster(`first=${first},format=previous`) },
+    overrides: { disaster: parseDisaster(`first=${first},format=previous,tenants=off`) },
   })),
 ];

@@ -28,7 +28,10 @@ const DISASTERS: readonly Task[] = [
   "first=restore,second=sameBackup,outage=short,quiet=shortened,sequences=setBack,crashes=leader,format=newest",
   "first=standby,second=force,outage=short,quiet=covers,sequences=jump,crashes=none,format=previous",
   "first=force,second=restore,outage=long,quiet=tooShort,sequences=keep,crashes=none,format=newest",
-].map((plan, at) => ({ seed: at + 1, overrides: { disaster: parseDisaster(plan) } }));
+].map((plan, at) => {
+  const tenants = at === 1 ? "on" : "off";
+  return { seed: at + 1, overrides: { disaster: { ...parseDisaster(plan), tenants } } };
+});
 /** The number of further seeds that may be tried for each idle plan, and for the idle faults. */
 const MAX_FURTHER = 100;
 /** The greatest share of histories that the checker may leave undecided. */

@@ -24,6 +24,7 @@ const NAMES = [
   "upgrade: a leader opens the newest format unasked",
   "upgrade: a leader forgets the format that it has opened",
   "turns: a retry keeps its old rank",
+  "tenants: a claim does not advance the turn",
   "silence: a client stops probing after one response",
 ];
 

@@ -1,0 +1,127 @@
+/** The items of the queue with tenants, and their groups. Only commands and time change them. */
+import type { CommandOf } from "../../../src/state/command/command.js";
+import type { PushedItem } from "../../../src/state/index.js";
+
+export const NAME = "shared-by-tenants";
+export const LABEL = "customer";
+/** The tenant of the items that were pushed without a label, or while tenants were turned off. */
+export const SHARED = "";
+
+export interface Known {
+  readonly id: number;
+  readonly tenant: string;
+  /** The value of the tenant label, even if the item belongs to the shared tenant. */
+  readonly label: string;
+  readonly group: string;
+  state: "waiting" | "delayed" | "claimed" | "dead";
+  /** False while the push is delayed, and while the item is dead. */
+  hasPlace: boolean;
+  dueMs: number;
+  delaysTenant: boolean;
+  attempts: number;
+  token: number;
+  lease: string;
+}
+
+type Failure = Pick<CommandOf<"queue.nack">, "outcome" | "delayMs">;
+
+export class Backlog {
+  readonly #items = new Map<number, Known>();
+  /** The items that have a place in a group, in the order in which they joined. */
+  #line: Known[] = [];
+  /** The documented defaults apply until the queue is configured. */
+  settings = { maxAttempts: 10, retryMs: 1_000, retryMaxMs: 600_000, maxClaimed: 0 };
+  nowMs = 0;
+
+  get all(): Known[] {
+    return [...this.#items.values()];
+  }
+
+  get(id: number): Known | undefined {
+    return this.#items.get(id);
+  }
+
+  of(tenant: string): Known[] {
+    return this.all.filter(item => item.tenant === tenant);
+  }
+
+  get claimed(): Known[] {
+    return this.all.filter(({ state }) => state === "claimed");
+  }
+
+  /** Returns the earlier item of the same group that must finish first, if there is any. */
+  blockerOf(item: Known): Known | undefined {
+    const first = this.#line.find(({ group }) => group === item.group);
+    return first === item ? undefined : first;
+  }
+
+  isReady(item: Known): boolean {
+    return item.state === "waiting" && this.blockerOf(item) === undefined;
+  }
+
+  advance(nowMs: number): void {
+    this.nowMs = nowMs;
+    const due = this.all.filter(({ state, dueMs }) => state === "delayed" && dueMs <= nowMs);
+    for (const item of due.sort((a, b) => a.dueMs - b.dueMs || a.id - b.id)) this.#offer(item);
+  }
+
+  push(id: number, { group = "", delayMs = 0, labels }: PushedItem, hasTenants: boolean): Known {
+    const label = labels?.[LABEL] ?? SHARED;
+    const item: Known = {
+      id,
+      tenant: hasTenants ? label : SHARED,
+      label,
+      group,
+      state: "delayed",
+      hasPlace: false,
+      dueMs: this.nowMs + delayMs,
+      delaysTenant: false,
+      attempts: 0,
+      token: 0,
+      lease: "",
+    };
+    this.#items.set(id, item);
+    if (delayMs === 0) this.#offer(item);
+    return item;
+  }
+
+  claim(item: Known, token: number, lease: string): void {
+    Object.assign(item, { state: "claimed", token, lease, attempts: item.attempts + 1 });
+  }
+
+  fail(item: Known, { outcome, delayMs }: Failure, returnDelaysTenant: boolean): void {
+    const { maxAttempts, retryMs, retryMaxMs } = this.settings;
+    const isReturned = outcome === "return";
+    if (isReturned) item.attempts -= 1;
+    if (outcome === "dead" || (!isReturned && item.attempts >= maxAttempts)) {
+      item.state = "dead";
+      this.#leaveGroup(item);
+      return;
+    }
+    const backoffMs = isReturned ? 0 : Math.min(retryMs * 2 ** (item.attempts - 1), retryMaxMs);
+    item.state = "delayed";
+    item.dueMs = this.nowMs + (delayMs ?? backoffMs);
+    item.delaysTenant = isReturned && returnDelaysTenant && item.tenant !== SHARED;
+    if (item.dueMs === this.nowMs) this.#offer(item);
+  }
+
+  requeue(item: Known): void {
+    if (item.state === "dead") item.attempts = 0;
+    if (item.state === "dead" || item.state === "delayed") this.#offer(item);
+  }
+
+  remove(item: Known): void {
+    this.#items.delete(item.id);
+    this.#leaveGroup(item);
+  }
+
+  #offer(item: Known): void {
+    if (!item.hasPlace && item.group !== "") this.#line.push(item);
+    Object.assign(item, { state: "waiting", hasPlace: true, delaysTenant: false });
+  }
+
+  #leaveGroup(item: Known): void {
+    item.hasPlace = false;
+    this.#line = this.#line.filter(other => other !== item);
+  }
+}
