@@ -7,6 +7,7 @@ import {
   EntryBuilder,
   listTenants,
   type MachineOutput,
+  runToEnd,
   SILENT,
   StateMachine,
   summarizeTenants,
@@ -107,7 +108,7 @@ class ThrottledQueue {
     const nowMs = this.#timeMs + 60_000;
     const moment = { nowMs, lateBeforeMs: nowMs - 10_000, recentAfterMs: nowMs };
     const summarize = (): void => {
-      if (summarizeTenants(state, QUEUE, moment)?.limited.tenants !== this.#throttled)
+      if (runToEnd(summarizeTenants(state, QUEUE, moment))?.limited.tenants !== this.#throttled)
         throw new Error("some tenants are not throttled");
     };
     const list = (endStep: () => void): void => {

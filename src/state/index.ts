@@ -65,6 +65,7 @@ export * from "./slot/read.js";
 export { StateDigest } from "./snapshot/digest.js";
 export { SnapshotLoader } from "./snapshot/loader.js";
 export type { StateView } from "./snapshot/stream.js";
+export { runToEnd } from "./steps.js";
 export { type Imported, type ImportProblem, StateImport } from "./system/import.js";
 export { isPlausibleTime, jumpTarget } from "./system/jump.js";
 export { longestHoldMs } from "./system/quiet-time.js";

@@ -120,7 +120,7 @@ describe.each([
     q.push("a1/g a2/h a3/i a4/j b1 b2 b3 b4 b5 b6");
     expect(q.claim(4)).toBe("a1 b1 a2 b2");
     for (const value of ["a1", "a2"]) q.nack(value, "return");
-    expect(q.claim()).toBe("a1 b3 a3 b4 a2 b5 a4 b6");
+    expect([q.claim(2), q.claim()]).toEqual(["a1 b3", "a3 b4 a2 b5 a4 b6"]);
   });
 
   it("have a default maxClaimed with exceptions, within the queue's own limit", () => {
@@ -207,6 +207,58 @@ describe.each([
     q.run(commandOf([q.held.get("a1")!.id]) as Command);
     expect(q.claim()).toBe(claimed);
   });
+
+  it("follow a change of any single default, and keep the other settings", () => {
+    const q = new Queue(reloads);
+    q.on({ maxItems: 3, rateLimit: 1, rateWindowMs: 9_000 }, { returnDelaysTenant: true });
+    q.push("a1 a2 a3");
+    q.claim();
+    q.on({ rateWindowMs: 2_000 });
+    expect(nextDeadlineMs(q.state)).toBe(2_001);
+    expect(q.on({ maxItems: 4 })).toMatchObject({ tenantSettings: { returnDelaysTenant: true } });
+    expect(q.push("a4").kind).toBe("pushed");
+    q.limit("a", { maxClaimed: 7 });
+    expect(q.limit("a", { maxItems: 9 })).toMatchObject({ exception: { maxClaimed: 7 } });
+  });
+
+  it("get back a dead item that was blocking its group", () => {
+    const q = new Queue(reloads);
+    q.on();
+    q.run({ kind: "queue.configure", name, settings: { blockOnDead: true } });
+    q.push("a1/g a2/g");
+    q.claim();
+    q.nack("a1", "dead");
+    q.run({ kind: "queue.requeue", name, ids: [] });
+    expect(q.claim()).toBe("a1");
+  });
+
+  it.each([
+    ["first", "a", "after", ["b1", "c1"]],
+    ["in the middle", "b", "after", ["a1", "c1"]],
+    ["first", "a", "during", ["b1", "c1"]],
+  ])(
+    "do not wait for an isolated item that is %s, if %s is paused %s a crash",
+    (_, paused, when, order) => {
+      const q = new Queue(reloads);
+      q.on();
+      q.run({ kind: "queue.configure", name, settings: { maxAttempts: 6, retryMs: 0 } });
+      q.push("a1 b1 c1");
+      for (const lease of ["b", "c", "d"]) {
+        q.run({ kind: "lease.grant", lease, ttlMs: 60_000 });
+        q.run({ kind: "queue.claim", name, lease, limit: 3, asksAgain: false });
+        if (lease === "d" && when === "during") q.limit(paused, {}, { paused: true });
+        q.run({ kind: "lease.revoke", lease });
+      }
+      if (when === "after") q.limit(paused, {}, { paused: true });
+      for (const value of order) {
+        expect(q.claim()).toBe(value);
+        q.ack(value);
+      }
+      q.limit(paused, {}, { paused: false });
+      expect(q.claim()).toBe(`${paused}1`);
+      expect(q.state.workQueues.awaited.size).toBeLessThan(2);
+    },
+  );
 
   it("reject a whole push beyond maxItems, which counts dead items", () => {
     const q = new Queue(reloads);
@@ -316,6 +368,24 @@ it("rejects settings that cannot apply, and changes nothing", () => {
   expect(q.limit("a", { maxClaimed: 1 })).toMatchObject(problem("tenant"));
 });
 
+it("gives a new label none of the old label's pauses", () => {
+  const q = new Queue();
+  q.on();
+  q.limit("a", {}, { paused: true });
+  expect(q.on({}, { label: "other" })).toMatchObject({ code: "INVALID_PARAMETER" });
+  q.off();
+  expect(q.on({}, { label: "other" }).kind).toBe("tenantsConfigured");
+});
+
+it("lists only the tenants of one queue", () => {
+  const q = new Queue();
+  q.on();
+  q.push("a1");
+  q.on({}, { name: "r" });
+  q.run({ kind: "queue.push", name: "r", items: [itemOf("a1")] });
+  expect(q.names()).toEqual(["a"]);
+});
+
 it("finds no tenant in a label that only objects inherit", () => {
   const q = new Queue();
   q.on({}, { label: "constructor" });
@@ -348,7 +418,27 @@ it("counts tenants in the queues' share, and lets a full state pause and drain t
   let exceptions = 0;
   while (q.limit(`new-${exceptions}`, { maxClaimed: 9 }).kind !== "refused") exceptions++;
   expect(exceptions).toBeLessThan(2);
+  expect(q.on({}, { name: "another" })).toMatchObject({ code: "STATE_FULL" });
   expect(q.off().kind).toBe("tenantsConfigured");
+});
+
+it("rejects a push whose items fit, but whose new tenants do not", () => {
+  const q = new Queue(false, { maxStateBytes: 200_000 });
+  q.on();
+  expect(pushTenants(q, 0, 80)).toMatchObject({ code: "QUEUE_FULL" });
+  expect(q.push(Array(80).fill("a").join(" ")).kind).toBe("pushed");
+});
+
+it("counts a change of the defaults as work, unless nothing changes", () => {
+  const q = new Queue();
+  q.on();
+  for (let from = 0; from < 4_000; from += 1_000) pushTenants(q, from, 1_000);
+  const step = (maxClaimed: number) => ({
+    command: { kind: "queue.configureTenants", name, limits: { maxClaimed } } as const,
+  });
+  const answers = q.apply(step(1), step(1), step(2)).filter(one => one.event === "answer");
+  const kinds = answers.map(({ result }) => result.kind);
+  expect(kinds).toEqual(["tenantsConfigured", "tenantsConfigured", "refused"]);
 });
 
 it("supports 250,000 tenants with the default state limit, and rejects the next one", () => {

@@ -59,6 +59,7 @@ const Code = Type.Union(
     Type.Literal("queue-paused"),
     Type.Literal("queue-full"),
     Type.Literal("tenant-limited"),
+    Type.Literal("tenant-delayed"),
     Type.Literal("tenant-paused"),
     Type.Literal("tenant-full"),
     Type.Literal("no-worker"),

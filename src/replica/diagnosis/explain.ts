@@ -8,6 +8,7 @@ import { formatDuration, jobOfLock, type ResultOf } from "holdfast-protocol";
 import {
   lockFacts,
   type ReadonlyState,
+  runToEnd,
   type StateMachine,
   scanLocks,
   viewWorkQueue,
@@ -186,7 +187,14 @@ function ownFindings(
     ...surveyed,
     ...setFindings(state, moment, name, diagnosed),
     ...failingWorker(moment, viewWorkQueue(state, name)),
-    ...findingsOfQueue(machine, moment, viewWorkQueue(state, name), isClaimed ? claims : undefined),
+    ...runToEnd(
+      findingsOfQueue(
+        () => machine,
+        moment,
+        viewWorkQueue(state, name),
+        isClaimed ? claims : undefined,
+      ),
+    ),
     ...examineJob(state, moment, name, diagnosed.observations.get(name), true).findings,
   ];
 }

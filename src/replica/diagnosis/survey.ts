@@ -365,7 +365,7 @@ function* queues({ machine, moment }: SurveyInput, all: Collected) {
     for (const queue of found) {
       all.others.push({ kind: "queue", name: queue.name });
       const claims = all.claims.get(queue.name);
-      for (const one of findingsOfQueue(machine(), moment, queue, claims)) all.add(one);
+      for (const one of yield* findingsOfQueue(machine, moment, queue, claims)) all.add(one);
     }
     yield;
     if (!more) return;
@@ -374,14 +374,15 @@ function* queues({ machine, moment }: SurveyInput, all: Collected) {
   all.isPartial = true;
 }
 
-export function findingsOfQueue(
-  machine: StateMachine,
+export function* findingsOfQueue(
+  machine: () => StateMachine,
   moment: Moment,
-  queue: WorkQueueView,
+  listed: WorkQueueView,
   claims: Claims | undefined,
-): Finding[] {
-  const { state } = machine;
-  const tenants = tenantsOf(state, moment, queue);
+): Generator<void, Finding[], undefined> {
+  const tenants = listed.tenancy && (yield* tenantsOf(machine().state, moment, listed.name));
+  const { state } = machine();
+  const queue = tenants === null ? listed : viewWorkQueue(state, listed.name);
   return [
     ...workerFindings(state, moment, queue, claims, tenants),
     ...queueFindings(state, moment, queue, tenants),

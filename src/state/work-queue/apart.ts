@@ -14,6 +14,7 @@
  */
 import { SINCE } from "../formats.js";
 import type { ReplicatedState } from "../replicated-state.js";
+import { WORK } from "../work.js";
 import { itemKey, type QueueItem, stateOf } from "./item.js";
 import { offerRetry } from "./retry.js";
 
@@ -37,6 +38,10 @@ const MAX_APART = 1_000;
 
 const keyOf = ({ queue, id }: QueueItem): string => itemKey(queue, id);
 
+/** A chain can span tenants, so it passes over the items of a paused tenant. */
+const isPaused = ({ workQueues }: ReplicatedState, { tenant }: QueueItem): boolean =>
+  (workQueues.tenants.get(tenant)?.record.pause ?? null) !== null;
+
 /** An item whose worker died. */
 export interface Ended {
   readonly item: QueueItem;
@@ -50,6 +55,7 @@ export function tryApart(state: ReplicatedState, ended: readonly Ended[]): void 
   for (const { item, waited } of ended) {
     const { maxAttempts } = state.workQueues.ofItem(item).settings;
     if (item.dead || item.deaths < Math.max(MIN_DEATHS, maxAttempts / 2)) continue;
+    if (isPaused(state, item)) continue;
     const waiting = waited === undefined ? undefined : lastAfter(state, keyOf(waited));
     holdBehind(state, waiting ?? items.get(last), items.get(keyOf(item)));
     if (waiting === undefined) last = keyOf(item);
@@ -71,8 +77,22 @@ export function waitingFor(
 
 /** Releases the next item in the chain, because `over` is done, dead or postponed. */
 export function tryNext(state: ReplicatedState, over: QueueItem): void {
-  const item = waitingFor(state, over);
-  if (item === undefined) return;
+  for (let item = waitingFor(state, over); item !== undefined; item = waitingFor(state, item)) {
+    release(state, item);
+    if (!isPaused(state, item)) return;
+  }
+}
+
+/** Releases the items that wait for an attempt that the tenant's new pause prevents. */
+export function passOverTenant(state: ReplicatedState, tenant: number): void {
+  const { applying, workQueues } = state;
+  applying.spend(workQueues.awaited.size * WORK.record);
+  const own = [...workQueues.awaited.values()].filter(item => item.tenant === tenant);
+  for (const item of own.sort((a, b) => a.id - b.id))
+    if (!item.isHeld && item.token === 0) tryNext(state, item);
+}
+
+function release(state: ReplicatedState, item: QueueItem): void {
   const { applying, clusterTimeMs: sinceMs, isQuiet, workQueues } = state;
   const queue = workQueues.ofItem(item);
   const backoffEndMs = item.dueMs - HELD_MS;

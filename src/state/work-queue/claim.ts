@@ -96,7 +96,8 @@ function take(state: ReplicatedState, queue: WorkQueue, lease: string, maxItems:
     order.takeNext(record.tookRetry);
     if (tenant === undefined) workQueues.setTookRetry(queue, item.retryRank > 0);
     else workQueues.tenants.noteClaim(tenant, token, item.retryRank > 0);
-    recordWait(state, queue.name, item.sinceMs);
+    // One tenant's waits for its limit must not make long waits look normal for all tenants.
+    if (item.tenant === 0) recordWait(state, queue.name, item.sinceMs);
     workQueues.put(queue, item, {
       ...item,
       retryRank: 0,

@@ -62,6 +62,7 @@ export const FINDING_CODES: readonly FindingCode[] = [
   "queue-paused",
   "queue-full",
   "tenant-full",
+  "tenant-delayed",
   "tenant-limited",
   "tenant-paused",
   "run-failed",

@@ -26,9 +26,8 @@ const declaredWaitMs = (state: ReadonlyState, name: string): number =>
 export const tenantsOf = (
   state: ReadonlyState,
   { nowMs }: Moment,
-  { name, tenancy }: WorkQueueView,
-): TenantSummary | null =>
-  tenancy &&
+  name: string,
+): Generator<void, TenantSummary | null, undefined> =>
   summarizeTenants(state, name, {
     nowMs,
     lateBeforeMs: nowMs - (declaredWaitMs(state, name) || LIMITED_NOTICE_MS),
@@ -48,7 +47,7 @@ export function tenantFindings(
   state: ReadonlyState,
   moment: Moment,
   { name, settings }: WorkQueueView,
-  { limited, paused, full }: TenantSummary,
+  { limited, delayed, paused, full }: TenantSummary,
 ): Finding[] {
   const declaredMs = declaredWaitMs(state, name);
   const describe = (affected: Affected, words: (problem: Problem) => Words): Finding[] => {
@@ -63,7 +62,9 @@ export function tenantFindings(
   };
   return [
     // A paused queue or a quiet time holds every tenant back, whatever its limits are.
-    ...(settings.paused || moment.isQuiet ? [] : describe(limited, limitedTenants)),
+    ...(settings.paused || moment.isQuiet
+      ? []
+      : [...describe(limited, limitedTenants), ...describe(delayed, delayedTenants)]),
     ...describe(paused, pausedTenants),
     ...describe(full, fullTenants),
   ];
@@ -86,34 +87,45 @@ function limitText({
   limit,
   limits: { maxClaimed = 0, rateLimit, rateWindowMs = 0 },
 }: WorstTenant): string {
-  if (limit === "returned") return "because workers return its items with a delay";
   const window = rateWindowMs % 1_000 === 0 ? formatDuration(rateWindowMs) : `${rateWindowMs} ms`;
   return limit === "rateLimit"
     ? `for its rate limit of ${rateLimit} per ${window}`
     : `for its limit of ${plural(maxClaimed, "claimed item")}`;
 }
 
-function limitedTenants({
-  declaredMs,
-  tenants,
-  waitingCount,
-  worst,
-  who,
-  sinceMs,
-}: Problem): Words {
+function waitText({ declaredMs, waitingCount, sinceMs }: Problem, reason: string): string {
   const expected = declaredMs > 0 ? ` At most ${formatDuration(declaredMs)} is expected.` : "";
   const total = waitingCount === 0 ? "" : ` The backlog is ${plural(waitingCount, "item")}.`;
-  const wait = `has been waiting ${formatDuration(sinceMs)} ${limitText(worst)}.${expected}${total}`;
+  return `has been waiting ${formatDuration(sinceMs)} ${reason}.${expected}${total}`;
+}
+
+function limitedTenants(problem: Problem): Words {
+  const { declaredMs, tenants, worst, who } = problem;
+  const wait = waitText(problem, limitText(worst));
   return {
     code: "tenant-limited",
     severity: declaredMs > 0 ? "warning" : "notice",
     ...(tenants === 1
       ? stated(`Tenant ${who} is held back by its own limit.`, `It ${wait}`)
       : stated(`${tenants} tenants are held back by their own limits.`, `Tenant ${who} ${wait}`)),
+    advice: "If the wait is too long, raise the tenant's limit, or push fewer of its items.",
+  };
+}
+
+function delayedTenants(problem: Problem): Words {
+  const { declaredMs, tenants, who } = problem;
+  const wait = waitText(problem, "for those delays");
+  return {
+    code: "tenant-delayed",
+    severity: declaredMs > 0 ? "warning" : "notice",
+    ...(tenants === 1
+      ? stated(`Workers return the items of tenant ${who} with a delay.`, `The tenant ${wait}`)
+      : stated(
+          `Workers return the items of ${tenants} tenants with a delay.`,
+          `Tenant ${who} ${wait}`,
+        )),
     advice:
-      worst.limit === "returned"
-        ? "Find out why the workers return the tenant's items, for example because its service is down or throttles them. The items are retried automatically."
-        : "If the wait is too long, raise the tenant's limit, or push fewer of its items.",
+      "Find out why, for example because the tenant's service is down or throttles the workers. The items are retried automatically.",
   };
 }
 

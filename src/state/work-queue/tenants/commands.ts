@@ -8,6 +8,7 @@ import { invalid } from "../../kv/check.js";
 import type { ReadonlyState, ReplicatedState } from "../../replicated-state.js";
 import { type InSteps, inSteps, type Steps } from "../../steps.js";
 import { WORK } from "../../work.js";
+import { passOverTenant } from "../apart.js";
 import { announce } from "../changes.js";
 import { checkQueueName, MAX_DELAY_MS } from "../plan.js";
 import { MAX_RATE_LIMIT } from "../rate.js";
@@ -107,9 +108,9 @@ function turnedOn(
   if (label === undefined)
     return reject("label", "the queue has no tenants; name the label that contains the tenant");
   if (label === "" || label.length > state.limits.maxLabelNameBytes) return invalid("label");
-  // A tenant would otherwise contain items of two labels, and purging it would delete both.
-  if (queue?.tenants && before?.label !== label && queue.size > queue.tenants.shared.size) {
-    const problem = `items still belong to tenants of the label ${before?.label}; turn tenants off, and retry when those items have finished or been purged`;
+  // Equal values of two labels would otherwise share their items, limits and pause.
+  if (before?.label !== label && (queue?.tenants?.byName.size ?? 0) > 0) {
+    const problem = `the queue has tenants of the label ${before?.label}; turn tenants off, and retry when their items have finished or been purged`;
     return reject("label", problem);
   }
   const defaults = changedLimits(before?.defaults ?? NO_LIMITS, command.limits);
@@ -171,6 +172,7 @@ export function applyLimitTenant(state: ReplicatedState, command: Limit): Comman
   if (isStored) {
     const tenant = workQueues.tenants.open(queue, tenantName);
     workQueues.tenants.configure(queue, tenant, { exception, pause });
+    if (command.paused === true) passOverTenant(state, tenant.record.number);
     announce(state, queue);
   }
   return {

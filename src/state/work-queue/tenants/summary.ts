@@ -1,6 +1,6 @@
 /**
  * Sorts the tenants of a queue by what keeps their items waiting, for the diagnosis. The summary
- * reads a few fields of each tenant and no items.
+ * reads a few fields of each tenant and no items. Entries may be applied between two steps.
  */
 import type { ReadonlyState } from "../../replicated-state.js";
 import type { WaitCount } from "../waits.js";
@@ -12,6 +12,7 @@ import { type Hold, SHARED, type Tenant } from "./tenant.js";
 const RECENT_HOLD_MS = 30_000;
 /** Limits the work of counting late items. Each further tenant counts as one item. */
 const MAX_COUNTED_TENANTS = 100;
+const TENANTS_PER_STEP = 5_000;
 
 /** The tenants that have one problem. */
 export class Affected {
@@ -62,8 +63,10 @@ export class TenantSummary {
   readonly waiting = new Affected();
   /** The part of `waiting` that is neither paused nor held back by a delay or a rate. */
   readonly served = new Affected();
-  /** Tenants that have waited too long because of their own limit. */
+  /** Tenants that have waited too long because of their own rate or `maxClaimed`. */
   readonly limited = new Affected();
+  /** Tenants that have waited too long because of the delays of returned items. */
+  readonly delayed = new Affected();
   /** Tenants that have waited too long for a worker, or in their groups. */
   readonly slow = new Affected();
   /** Tenants whose retries have taken too long. */
@@ -82,21 +85,25 @@ export class TenantSummary {
 }
 
 /** Returns null if the queue has no tenants. */
-export function summarizeTenants(
+export function* summarizeTenants(
   state: ReadonlyState,
   name: string,
   times: SummaryTimes,
-): TenantSummary | null {
+): Generator<void, TenantSummary | null, undefined> {
   const tenants = state.workQueues.get(name)?.tenants;
   if (!tenants) return null;
   const summary = new TenantSummary();
   addWaits(state, summary, tenants.shared, times);
+  // New tenants are appended to the map, so the loop needs a bound to finish on a busy queue.
+  let left = tenants.byName.size;
   for (const tenant of tenants.byName.values()) {
+    if (left-- === 0) break;
     const { counts, blocking, lastDeathMs, lastPushMs, waitingSinceMs } = tenant;
     addWaits(state, summary, tenant, times);
     if (tenant.isFull) summary.full.add(tenant, Math.min(waitingSinceMs ?? lastPushMs, lastPushMs));
     if (blocking > 0) summary.blocked++;
     if (counts.dead > blocking && lastDeathMs > times.recentAfterMs) summary.recentlyFailed++;
+    if (left % TENANTS_PER_STEP === 0 && left > 0) yield;
   }
   return summary;
 }
@@ -128,8 +135,10 @@ function addWaits(
   if (slowMs < lateBeforeMs) summary.slow.add(tenant, slowMs);
   if (retriedMs < lateBeforeMs) summary.retried.add(tenant, retriedMs);
   if (Math.min(slowMs, retriedMs) >= lateBeforeMs) {
-    const isLimited = limit !== null && limit !== "paused" && nowMs - limitedMs <= RECENT_HOLD_MS;
-    if (isLimited) summary.limited.add(tenant, sinceMs, limit);
+    if (limit === null || limit === "paused" || nowMs - limitedMs > RECENT_HOLD_MS) return;
+    if (limit === "returned") summary.delayed.add(tenant, sinceMs);
+    // The limit may have been lifted since.
+    else if (tenant.settings[limit] !== undefined) summary.limited.add(tenant, sinceMs, limit);
     return;
   }
   const { late, lateItems } = summary;

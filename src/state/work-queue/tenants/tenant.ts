@@ -32,6 +32,9 @@ export type Hold = "paused" | "returned" | "rateLimit" | "maxClaimed";
 export const tenantKey = (queue: number, name: string): string =>
   [eightBytes(queue), name].join("");
 
+/** After a long outage of the workers, a hold must still become the cause of a wait in time. */
+const MAX_UNSERVED_MS = 120_000;
+
 export class Tenant implements Rated {
   record: TenantRecord;
   /** The storage key of the record. */
@@ -66,8 +69,9 @@ export class Tenant implements Rated {
   lastDeathMs = 0;
   /** When the tenant last became held or free. */
   changedMs: number;
-  /** How long the tenant had waited for workers before its current hold. */
-  #waitedFreeMs = 0;
+  #updatedMs = 0;
+  /** How long the tenant has had claimable items since its previous hold or empty backlog. */
+  #unservedMs = 0;
   /** The hold that last slowed the tenant down, and the time at which that hold ended. */
   #lastLimit: Hold | null = null;
   #lastLimitedMs = 0;
@@ -99,6 +103,9 @@ export class Tenant implements Rated {
     const { ready, claimed } = this.counts;
     const slots = (this.settings.maxClaimed ?? Number.POSITIVE_INFINITY) - claimed;
     const capacity = capacityOf(this);
+    if (this.claimable > 0)
+      this.#unservedMs = Math.min(this.#unservedMs + nowMs - this.#updatedMs, MAX_UNSERVED_MS);
+    this.#updatedMs = nowMs;
     let heldBy: Hold | null = null;
     if (this.record.pause !== null) heldBy = "paused";
     else if (returnDelaysTenant && this.delaying > 0) heldBy = "returned";
@@ -106,6 +113,7 @@ export class Tenant implements Rated {
     else if (ready > 0 && slots <= 0) heldBy = "maxClaimed";
     this.claimable = heldBy === null && ready > 0 ? Math.min(ready, slots, capacity) : 0;
     if (heldBy !== this.heldBy) this.#changeHold(heldBy, nowMs);
+    if (this.waitingSinceMs === null) this.#unservedMs = 0;
   }
 
   #changeHold(heldBy: Hold | null, nowMs: number): void {
@@ -113,19 +121,20 @@ export class Tenant implements Rated {
       this.#lastLimit = this.heldBy;
       this.#lastLimitedMs = nowMs;
     }
-    const freeSinceMs = Math.max(this.changedMs, this.waitingSinceMs ?? nowMs);
-    this.#waitedFreeMs = this.heldBy === null ? nowMs - freeSinceMs : 0;
+    if (this.heldBy !== null && heldBy === null) this.#unservedMs = 0;
     this.changedMs = nowMs;
     this.heldBy = heldBy;
   }
 
   /**
-   * With `maxClaimed: 1`, every claim holds a tenant back. If the tenant waits longer for its turn
-   * than for its claim, the cause of its backlog is a lack of workers, and not the limit.
+   * With a limit of 1, every claim holds a tenant back. If the tenant has waited longer for its
+   * turn than for its limit, the cause of its backlog is a lack of workers. A rate that is reached
+   * has also been the limit throughout its window.
    */
   #isLimited(nowMs: number): boolean {
-    if (this.heldBy !== "maxClaimed") return this.heldBy !== null;
-    return nowMs - this.changedMs >= this.#waitedFreeMs;
+    if (this.heldBy === null || this.heldBy === "paused") return this.heldBy !== null;
+    const windowMs = this.heldBy === "rateLimit" ? (this.settings.rateWindowMs ?? 0) : 0;
+    return nowMs - this.changedMs + windowMs >= this.#unservedMs;
   }
 
   /** The time at which the tenant's own limit last slowed it down, or 0. */

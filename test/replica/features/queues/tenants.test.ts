@@ -26,7 +26,7 @@ class Service extends Situation {
   work(ms: number, outcomeOf = (_: string): object | null => null, limit = 100) {
     for (let passed = 0; passed < ms; passed += 10_000) {
       for (const { token, labels } of this.claim(limit)) {
-        const outcome = outcomeOf(labels!.tenant!);
+        const outcome = outcomeOf(labels?.tenant ?? "");
         if (outcome === null) this.do("queue.ack", { name, token });
         else this.do("queue.nack", { name, token, ...outcome });
       }
@@ -68,8 +68,10 @@ it("tells a draining worker how long a tenant's rate holds items back", () => {
   const w = new Service();
   w.configure({ rateLimit: 1 });
   w.push("a", 2);
-  w.claim();
+  const { token } = w.claim()[0]!;
   const limitedForMs = () => w.do("queue.claim", { name, lease: w.lease }).limitedForMs;
+  expect(limitedForMs()).toBe(250);
+  w.do("queue.ack", { name, token });
   expect(limitedForMs()).toBeCloseTo(MINUTE, -3);
   w.do("queue.configure", { name, paused: true });
   expect(limitedForMs()).toBeUndefined();
@@ -124,14 +126,18 @@ it("lists the longest wait first, with the limit that holds each tenant back", (
 it("finds the worst of many tenants on an idle node", () => {
   const w = new Service();
   w.configure();
-  for (const from of [0, 1_000, 2_000]) {
+  for (const from of [0, 1_000, 2_000, 3_000, 4_000, 5_000]) {
     const labelled = (n: number) => ({ value: "", labels: { tenant: `t${from + n}` } });
     w.do("queue.push", { name, items: Array.from({ length: 1_000 }, (_, n) => labelled(n)) });
     w.pass(10);
   }
   w.push("t999");
   const found = w.do("queue.tenants", { name, limit: 1 });
-  expect(found).toMatchObject({ tenants: [{ tenant: "t999" }], total: 3_000, more: true });
+  expect(found).toMatchObject({ tenants: [{ tenant: "t999" }], total: 6_000, more: true });
+  w.pass(MINUTE);
+  expect(w.finding("no-worker")?.tenantCount).toBe(6_000);
+  const { findings } = w.do("diagnosis.explain", { name });
+  expect(findings).toMatchObject([{ code: "no-worker", tenantCount: 6_000 }]);
 });
 
 it("lists a tenant's items from before tenants were turned on, or says that it cannot", () => {
@@ -145,6 +151,15 @@ it("lists a tenant's items from before tenants were turned on, or says that it c
   w.configure({ label: undefined, off: true });
   w.push("a");
   expect(w.do("queue.items", { name, tenant: "a" }).items).toHaveLength(3);
+});
+
+it("lists only a tenant's dead items if asked", () => {
+  const w = new Service();
+  w.configure();
+  w.push("a", 3);
+  const { id, token } = w.claim()[1]!;
+  w.do("queue.nack", { name, token, outcome: "dead" });
+  expect(w.do("queue.items", { name, tenant: "a", state: "dead" }).items).toMatchObject([{ id }]);
 });
 
 it("names the tenant and its limit when it rejects a push", () => {
@@ -193,18 +208,77 @@ describe("the diagnosis", () => {
     expect(w.codes()).toEqual(["tenant-limited warning"]);
   });
 
-  it("asks for workers if tenants reach maxClaimed only briefly, and then wait for their turn", () => {
+  it.each([{ maxClaimed: 1 }, { rateLimit: 1, rateWindowMs: 1_000 }])(
+    "asks for workers if tenants reach %o only briefly, and then wait for their turn",
+    limits => {
+      const w = new Service();
+      w.configure(limits);
+      w.expectWait(MINUTE);
+      for (const tenant of "abcd") w.push(tenant, 50);
+      for (let round = 0; round < 20; round++) {
+        const { token } = w.claim(1)[0]!;
+        w.pass(10_000);
+        w.do("queue.ack", { name, token });
+      }
+      expect(w.findings()).toMatchObject([{ code: "backlog-old", tenantCount: 4 }]);
+      expect(w.finding("backlog-old")?.advice).toMatch(/^Add workers/);
+    },
+  );
+
+  it("blames a rate that the workers need most of its window to use up", () => {
+    const w = new Service();
+    w.configure({ rateLimit: 5 });
+    w.expectWait(MINUTE);
+    w.push("big", 500);
+    w.work(10 * MINUTE, () => null, 1);
+    expect(w.codes()).toEqual(["tenant-limited warning"]);
+  });
+
+  it("blames maxClaimed again soon after a long outage of the workers", () => {
     const w = new Service();
     w.configure({ maxClaimed: 1 });
     w.expectWait(MINUTE);
-    for (const tenant of "abcd") w.push(tenant, 50);
-    for (let round = 0; round < 20; round++) {
-      const { token } = w.claim(1)[0]!;
-      w.pass(10_000);
-      w.do("queue.ack", { name, token });
+    w.push("big", 5);
+    w.pass(HOUR);
+    w.claim();
+    w.pass(3 * MINUTE);
+    expect(w.codes()).toEqual(["tenant-limited warning"]);
+  });
+
+  it("does not blame a limit that was lifted, or the limits of a paused queue", () => {
+    const w = throttled();
+    w.work(MINUTE / 2);
+    w.do("queue.configure", { name, paused: true });
+    expect(w.codes()).toEqual(["queue-paused notice"]);
+    w.do("queue.configure", { name, paused: false });
+    expect(w.codes()).toEqual(["tenant-limited notice"]);
+    w.limit("big", { clear: true });
+    expect(w.codes()).toEqual([]);
+  });
+
+  it("reports late items without a tenant, and the failures of a limited tenant", () => {
+    const w = throttled();
+    w.expectWait(MINUTE);
+    w.work(10_000, () => ({ error: "bug", delayMs: HOUR }));
+    w.work(2 * MINUTE);
+    expect(w.findings()).toMatchObject([{ code: "backlog-old", tenantCount: 1 }]);
+    w.do("queue.purge", { name });
+    w.do("queue.push", { name, items: Array(13).fill({ value: "" }) });
+    w.work(2 * MINUTE, () => null, 1);
+    expect(w.finding("backlog-old")).toMatchObject({ affectedCount: 1 });
+  });
+
+  it("does not learn from a tenant's waits that items may wait for a worker", () => {
+    const w = new Service();
+    w.configure({ rateLimit: 1, rateWindowMs: 10 * MINUTE });
+    w.push("big", 30);
+    for (let round = 0; round < 30; round++) {
+      w.do("queue.ack", { name, token: w.claim()[0]!.token });
+      w.pass(11 * MINUTE);
     }
-    expect(w.findings()).toMatchObject([{ code: "backlog-old", tenantCount: 4 }]);
-    expect(w.finding("backlog-old")?.advice).toMatch(/^Add workers/);
+    w.push("a");
+    w.pass(3 * MINUTE);
+    expect(w.codes()).toEqual(["no-worker warning"]);
   });
 
   it("reports missing workers for the tenants that could be served", () => {
@@ -235,7 +309,10 @@ describe("the diagnosis", () => {
     w.push("down");
     const outcomes: Record<string, object> = { down: { outcome: "return", delayMs: 55_000 } };
     w.work(4.5 * MINUTE, tenant => outcomes[tenant] ?? null);
-    expect(w.findings()).toMatchObject([{ code: "tenant-limited", tenantCount: 2 }]);
+    expect(w.findings()).toMatchObject([{ code: "tenant-delayed" }, { code: "tenant-limited" }]);
+    expect(w.finding("tenant-delayed")?.cause).toMatch(
+      /^Workers return the items of tenant "down"/,
+    );
     w.work(30_000, tenant => outcomes[tenant] ?? null);
     for (const tenant of "abc") {
       outcomes[tenant] = { error: "bug", delayMs: 55_000 };
@@ -244,7 +321,8 @@ describe("the diagnosis", () => {
     w.work(4.5 * MINUTE, tenant => outcomes[tenant] ?? null);
     expect(w.findings()).toMatchObject([
       { code: "backlog-old", tenantCount: 3, affectedCount: 3 },
-      { code: "tenant-limited", tenantCount: 2 },
+      { code: "tenant-delayed", tenantCount: 1 },
+      { code: "tenant-limited", tenantCount: 1 },
     ]);
   });
 
