@@ -52,7 +52,7 @@ const { port } = /** @type {import("node:net").AddressInfo} */ (server.address()
  */
 function push(tenant, event) {
   const url = `http://127.0.0.1:${port}/${tenant}/${event % 10}`;
-  return webhooks.push({ url, event }, { labels: { tenant }, group: url });
+  return webhooks.push({ url, event }, { labels: { tenant }, group: `${tenant}/${event % 10}` });
 }
 
 const finished = once(server, "close");

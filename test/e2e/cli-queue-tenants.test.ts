@@ -54,6 +54,8 @@ test("one tenant is limited, paused and resumed", async () => {
   );
   expect(await one()).toMatch(/\n007 .* pause +5 claimed\n {2}paused by ana for .*: unpaid\n$/);
   expect(JSON.parse(await one("--json"))).toMatchObject({ tenants: [{ tenant: "007" }], total: 1 });
+  const again = await queue("tenants", name, "--tenant", "007", "--pause");
+  expect(again.err).toContain("no limit or pause applies to 1 item without the label");
   expect(await one("--clear", "--resume")).toBe(
     "Tenant 007 is not paused. Default limits: 3 claimed.\n",
   );

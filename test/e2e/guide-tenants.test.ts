@@ -67,7 +67,7 @@ test("Retry-After holds back a tenant, which the autoscaler ignores and the comm
   const webhooks = hf.queue("webhooks");
   await setUp(hf);
   for (const tenant of ["acme", "other"])
-    for (let n = 0; n < 5; n++) await send(hf, tenant, url + n, "{}");
+    for (let n = 0; n < 5; n++) await send(hf, { id: n, tenant, url }, "{}");
   expect(await wantedWorkers(hf, 2, 10)).toBe(3);
   await deliver((await webhooks.claim())[0]);
   expect(await wantedWorkers(hf, 2, 10)).toBe(2);

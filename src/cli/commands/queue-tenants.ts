@@ -1,5 +1,6 @@
 /** `queue tenants` lists the tenants of a queue, or changes their settings. */
 import { type Command, Option } from "commander";
+import { plural } from "holdfast-protocol";
 import { type CommonOptions, type Context, complain, withContext } from "../context.js";
 import { defaultAsker } from "../held/owner.js";
 import { EXIT } from "../output/exit-codes.js";
@@ -87,6 +88,21 @@ async function list(context: Context, name: string, options: Options): Promise<n
   return hasRows ? EXIT.done : EXIT.negative;
 }
 
+/** An operator who turns tenants on because of a burst expects the limits to apply to that burst. */
+async function mentionShared({ client, say }: Context, name: string): Promise<void> {
+  // The change has succeeded, even if the caller may not list the tenants.
+  const found = await client
+    .queue(name)
+    .tenants({ after: "", limit: 1 })
+    .catch(() => null);
+  const { ready = 0, blocked = 0, delayed = 0 } = found?.shared ?? {};
+  const count = ready + blocked + delayed;
+  if (count > 0)
+    say(
+      `no limit or pause applies to ${plural(count, "item")} without the label or from before tenants were turned on`,
+    );
+}
+
 async function configure(context: Context, name: string, options: Options): Promise<number> {
   const { client, json, print, printJson } = context;
   const { label, returnDelays, off } = options;
@@ -98,15 +114,17 @@ async function configure(context: Context, name: string, options: Options): Prom
   const tenantSettings = await client.queue(name).configureTenants(off ? { off } : changes);
   if (json) printJson({ tenantSettings });
   else print(tenantSettings ? settingsText(tenantSettings) : "Tenants are turned off.");
+  if (label !== undefined) await mentionShared(context, name);
   return EXIT.done;
 }
 
 async function limitOne(
-  { client, json, print, printJson }: Context,
+  context: Context,
   name: string,
   tenant: string,
   options: Options,
 ): Promise<number> {
+  const { client, json, print, printJson } = context;
   const { clear, pause, resume, reason, owner } = options;
   const changed = await client.queue(name).limitTenant(tenant, {
     ...limitsOf(options),
@@ -119,6 +137,7 @@ async function limitOne(
   const limits = changed.exception === undefined ? "Default limits" : "Limits";
   if (json) printJson(changed);
   else print(`Tenant ${tenantName(tenant)} is ${state}. ${limits}: ${limitsText(changed.limits)}.`);
+  if (pause) await mentionShared(context, name);
   return EXIT.done;
 }
 

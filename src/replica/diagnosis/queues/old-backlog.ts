@@ -80,7 +80,10 @@ export function oldBacklog(
     `${formatDuration(longestMs)}, but at most ${formatDuration(declaredMs)} is expected.${whose}`;
   const { waitingCount } = waits;
   const total = waitingCount > late.count ? ` In total, ${waitingCount} items are waiting.` : "";
-  const advice = [...(isSlow ? [slowAdvice(moment, queue)] : []), ...retryAdvice(retries, isSlow)];
+  const advice = [
+    ...(isSlow ? [slowAdvice(moment, queue, tenants)] : []),
+    ...retryAdvice(retries, isSlow),
+  ];
   if (isRetried && retries.returned > 0)
     advice.push("If such delays are normal, declare a longer wait with holdfast expect.");
   const listing = groupCount > 0 ? "groups" : isRetried ? "items" : "inspect";
@@ -130,10 +133,15 @@ function retryAdvice({ failed, withError, returned }: Retries, isSlow: boolean):
   return advice;
 }
 
-function slowAdvice({ nowMs }: Moment, { rateLimitedUntilMs, groupCount }: WorkQueueView): string {
+function slowAdvice(
+  { nowMs }: Moment,
+  { rateLimitedUntilMs, groupCount, counts }: WorkQueueView,
+  tenants: TenantSummary | null,
+): string {
   if (rateLimitedUntilMs > nowMs)
     return "The queue's rate limit is holding items back. Raise the limit, or push fewer items.";
-  return groupCount > 0
+  const areManyReady = (tenants?.slow.ready ?? 0) > counts.claimed;
+  return groupCount > 0 && !areManyReady
     ? "Check which groups are behind, and why. More workers help only if many groups are ready."
     : "Add workers, and check whether a setting of the queue limits them.";
 }

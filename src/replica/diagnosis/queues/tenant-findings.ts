@@ -47,7 +47,7 @@ export function tenantFindings(
   state: ReadonlyState,
   moment: Moment,
   { name, settings }: WorkQueueView,
-  { limited, delayed, paused, full }: TenantSummary,
+  { limited, delayed, paused, full, sharedWaiting }: TenantSummary,
 ): Finding[] {
   const declaredMs = declaredWaitMs(state, name);
   const describe = (affected: Affected, words: (problem: Problem) => Words): Finding[] => {
@@ -55,7 +55,16 @@ export function tenantFindings(
     if (worst === null) return [];
     const sinceMs = Math.max(0, moment.nowMs - worst.sinceMs);
     const who = `"${shownText(moment.bytes, worst.name)}"`;
-    const problem = { moment, declaredMs, tenants, waitingCount, worst, who, sinceMs };
+    const problem = {
+      moment,
+      declaredMs,
+      tenants,
+      waitingCount,
+      worst,
+      who,
+      sinceMs,
+      sharedWaiting,
+    };
     const size = { sinceMs, waitingCount, affectedCount: tenants, tenantCount: tenants };
     const next = command(moment, "queue", "tenants", name);
     return [{ kind: "queue", name, ...size, ...next, ...words(problem) }];
@@ -75,6 +84,7 @@ interface Problem {
   readonly declaredMs: number;
   readonly tenants: number;
   readonly waitingCount: number;
+  readonly sharedWaiting: number;
   readonly worst: WorstTenant;
   /** The quoted name of `worst`. */
   readonly who: string;
@@ -93,22 +103,30 @@ function limitText({
     : `for its limit of ${plural(maxClaimed, "claimed item")}`;
 }
 
-function waitText({ declaredMs, waitingCount, sinceMs }: Problem, reason: string): string {
+function waitText({ declaredMs, tenants, waitingCount, sinceMs }: Problem, reason: string): string {
   const expected = declaredMs > 0 ? ` At most ${formatDuration(declaredMs)} is expected.` : "";
-  const total = waitingCount === 0 ? "" : ` The backlog is ${plural(waitingCount, "item")}.`;
+  const total =
+    waitingCount === 0
+      ? ""
+      : ` ${tenants === 1 ? "Its" : "Their total"} backlog is ${plural(waitingCount, "item")}.`;
   return `has been waiting ${formatDuration(sinceMs)} ${reason}.${expected}${total}`;
 }
 
 function limitedTenants(problem: Problem): Words {
-  const { declaredMs, tenants, worst, who } = problem;
-  const wait = waitText(problem, limitText(worst));
+  const { moment, declaredMs, tenants, worst, who } = problem;
+  const heldMs = worst.limit === "maxClaimed" ? moment.nowMs - worst.changedMs : 0;
+  const isStill = heldMs > (declaredMs || LIMITED_NOTICE_MS);
+  const still = isStill ? `, and none of its claims has ended for ${formatDuration(heldMs)}` : "";
+  const wait = waitText(problem, limitText(worst) + still);
   return {
     code: "tenant-limited",
     severity: declaredMs > 0 ? "warning" : "notice",
     ...(tenants === 1
       ? stated(`Tenant ${who} is held back by its own limit.`, `It ${wait}`)
       : stated(`${tenants} tenants are held back by their own limits.`, `Tenant ${who} ${wait}`)),
-    advice: "If the wait is too long, raise the tenant's limit, or push fewer of its items.",
+    advice: isStill
+      ? "Check whether the tenant's items hang or their worker has died, because a higher limit would then occupy more workers. Otherwise raise the limit if the wait is too long."
+      : "If the wait is too long, raise the tenant's limit, or push fewer of its items.",
   };
 }
 
@@ -130,15 +148,17 @@ function delayedTenants(problem: Problem): Words {
 }
 
 function pausedTenants(problem: Problem): Words {
-  const { moment, declaredMs, tenants, waitingCount, worst, who, sinceMs } = problem;
+  const { moment, declaredMs, tenants, waitingCount, worst, who, sinceMs, sharedWaiting } = problem;
   const { atMs = 0, by = "", why = "" } = worst.pause ?? {};
   const pausedBy = by === "" ? "" : ` by ${shownText(moment.bytes, by)}`;
   const pause = `Tenant ${who} was paused${pausedBy} ${formatDuration(Math.max(0, moment.nowMs - atMs))} ago.`;
   const reason = why === "" ? "" : `Reason: "${shownText(moment.bytes, why)}". `;
-  const items =
+  const own =
     waitingCount === 0
-      ? "No items are waiting."
+      ? "The pause holds no items back."
       : `${waiting(waitingCount, "item")} for up to ${formatDuration(sinceMs)} of the pause.`;
+  const shared = ` The pause does not apply to ${plural(sharedWaiting, "waiting item")} without a tenant, such as those from before tenants were turned on.`;
+  const items = own + (sharedWaiting > 0 ? shared : "");
   return {
     code: "tenant-paused",
     severity: waitingCount > 0 && sinceMs >= (declaredMs || BRIEF_MS) ? "warning" : "notice",

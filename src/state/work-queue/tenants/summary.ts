@@ -25,7 +25,7 @@ export class Affected {
   worst: WorstTenant | null = null;
 
   add(tenant: Tenant, sinceMs: number, limit: Hold | null = null): void {
-    const { counts, record, settings: limits, waitingSinceMs } = tenant;
+    const { counts, record, settings: limits, changedMs } = tenant;
     const { name, pause } = record;
     if (name !== SHARED) this.tenants++;
     this.ready += counts.ready;
@@ -37,14 +37,15 @@ export class Affected {
       sinceMs < worst.sinceMs ||
       (sinceMs === worst.sinceMs && name < worst.name)
     )
-      this.worst = { name, sinceMs, waitingSinceMs, limit, limits, pause };
+      this.worst = { name, sinceMs, changedMs, limit, limits, pause };
   }
 }
 
 export interface WorstTenant {
   readonly name: string;
   readonly sinceMs: number;
-  readonly waitingSinceMs: number | null;
+  /** When the tenant last became held or free. */
+  readonly changedMs: number;
   readonly limit: Hold | null;
   readonly limits: TenantLimits;
   readonly pause: QueuePause | null;
@@ -77,11 +78,15 @@ export class TenantSummary {
     count: 0,
     isExact: true,
   };
+  /** Tenants that have reached `maxClaimed`, since the time when one of their claims last ended. */
+  readonly occupied = new Affected();
   readonly paused = new Affected();
   readonly full = new Affected();
   /** The numbers of tenants with dead items that block their groups, and with recent others. */
   blocked = 0;
   recentlyFailed = 0;
+  /** The number of ready and blocked items without a tenant. */
+  sharedWaiting = 0;
 }
 
 /** Returns null if the queue has no tenants. */
@@ -94,6 +99,7 @@ export function* summarizeTenants(
   if (!tenants) return null;
   const summary = new TenantSummary();
   addWaits(state, summary, tenants.shared, times);
+  summary.sharedWaiting = summary.waiting.waiting;
   // New tenants are appended to the map, so the loop needs a bound to finish on a busy queue.
   let left = tenants.byName.size;
   for (const tenant of tenants.byName.values()) {
@@ -101,6 +107,7 @@ export function* summarizeTenants(
     const { counts, blocking, lastDeathMs, lastPushMs, waitingSinceMs } = tenant;
     addWaits(state, summary, tenant, times);
     if (tenant.isFull) summary.full.add(tenant, Math.min(waitingSinceMs ?? lastPushMs, lastPushMs));
+    if (tenant.heldBy === "maxClaimed") summary.occupied.add(tenant, tenant.changedMs);
     if (blocking > 0) summary.blocked++;
     if (counts.dead > blocking && lastDeathMs > times.recentAfterMs) summary.recentlyFailed++;
     if (left % TENANTS_PER_STEP === 0 && left > 0) yield;

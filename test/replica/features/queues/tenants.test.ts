@@ -263,9 +263,10 @@ describe("the diagnosis", () => {
     w.work(2 * MINUTE);
     expect(w.findings()).toMatchObject([{ code: "backlog-old", tenantCount: 1 }]);
     w.do("queue.purge", { name });
-    w.do("queue.push", { name, items: Array(13).fill({ value: "" }) });
+    w.do("queue.push", { name, items: Array(30).fill({ value: "" }) });
     w.work(2 * MINUTE, () => null, 1);
-    expect(w.finding("backlog-old")).toMatchObject({ affectedCount: 1 });
+    w.claim(1);
+    expect(w.finding("backlog-old")).toMatchObject({ affectedCount: 17 });
   });
 
   it("does not learn from a tenant's waits that items may wait for a worker", () => {
@@ -279,6 +280,31 @@ describe("the diagnosis", () => {
     w.push("a");
     w.pass(3 * MINUTE);
     expect(w.codes()).toEqual(["no-worker warning"]);
+  });
+
+  it("warns about hung handlers that occupy one tenant's maxClaimed while others move", () => {
+    const w = new Service();
+    w.configure({ maxClaimed: 3 });
+    for (let round = 0; round < 15; round++) {
+      w.push("quick", 3);
+      w.work(10_000);
+    }
+    w.push("hung", 20);
+    w.claim();
+    for (let round = 0; round < 18; round++) {
+      w.push("quick");
+      w.work(10_000);
+    }
+    expect(w.codes()).toEqual(["worker-stuck warning", "tenant-limited notice"]);
+    expect(w.finding("tenant-limited")?.advice).toMatch(/^Check whether the tenant's items hang/);
+  });
+
+  it("says that a pause does not apply to an earlier backlog", () => {
+    const w = new Service();
+    w.push("a", 5);
+    w.configure();
+    w.limit("a", { paused: true });
+    expect(w.finding("tenant-paused")?.cause).toMatch(/does not apply to 5 waiting items/);
   });
 
   it("reports missing workers for the tenants that could be served", () => {
