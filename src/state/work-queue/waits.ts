@@ -49,7 +49,7 @@ class WaitStarts {
 }
 
 /** Returns null if the item is not waiting. Reaching the front of a group does not end a wait. */
-function waitingSinceMs(item: QueueItem | null): number | null {
+export function waitingSinceMs(item: QueueItem | null): number | null {
   if (item === null) return null;
   const state = stateOf(item);
   if (state !== "ready" && state !== "blocked") return null;

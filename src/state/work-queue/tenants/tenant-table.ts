@@ -9,7 +9,7 @@ import { KeyMap } from "../../kv/key-map.js";
 import { ClaimOrder } from "../claim-order.js";
 import { type QueueItem, stateOf } from "../item.js";
 import { claimsInWindow, NO_RATE, rateDeadlineMs, withClaims } from "../rate.js";
-import { awaitsRetry, type RetryWaits, type Waits } from "../waits.js";
+import { awaitsRetry, type RetryWaits, type Waits, waitingSinceMs } from "../waits.js";
 import { pauseBytes, type WorkQueue } from "../work-queue.js";
 import { limitsOf, NO_LIMITS, type Tenancy } from "./limits.js";
 import { place, QueueTenants } from "./queue-tenants.js";
@@ -152,13 +152,15 @@ export class TenantTable {
   put(queue: WorkQueue, tenant: Tenant, prev: QueueItem | null, item: QueueItem | null): void {
     const { waits, retryWaits } = this.#owner;
     const { counts, record } = tenant;
-    const waitingBefore = counts.ready + counts.blocked;
     if (prev !== null) count(tenant, prev, -1);
     if (item !== null) count(tenant, item, 1);
-    const waiting = counts.ready + counts.blocked;
-    if (waiting === 0) tenant.waitingSinceMs = null;
-    else if (waiting !== waitingBefore || (prev !== null && item !== null))
+    const longestMs = tenant.waitingSinceMs;
+    const sinceMs = waitingSinceMs(item);
+    // The index is searched only if the longest wait may have ended.
+    if (counts.ready + counts.blocked === 0) tenant.waitingSinceMs = null;
+    else if (longestMs !== null && waitingSinceMs(prev) === longestMs)
       tenant.waitingSinceMs = waits.earliestMs(record.number);
+    else if (sinceMs !== null) tenant.waitingSinceMs = Math.min(sinceMs, longestMs ?? sinceMs);
     if ((prev !== null && awaitsRetry(prev)) || (item !== null && awaitsRetry(item)))
       tenant.retryingSinceMs = retryWaits.earliestMs(record.number);
     this.#update(queue, tenant);
