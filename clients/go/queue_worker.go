@@ -113,7 +113,12 @@ func (w *queueWorker[T]) claimItems() error {
 			}
 		case len(got.items)+len(got.undecodable) > 0 || !w.untilEmpty:
 		case got.limitedFor > 0:
-			sleep(w.claiming, min(got.limitedFor, maxRateLimitBackoff))
+			// The rate may be that of one tenant, and a finished item can free another tenant.
+			select {
+			case <-time.After(min(got.limitedFor, maxRateLimitBackoff)):
+			case <-w.changed:
+			case <-w.claiming.Done():
+			}
 		case running == 0:
 			return nil
 		default:

@@ -17,6 +17,7 @@ const KINDS = [
   "lock settings",
   "scheduled runs",
   "work queues",
+  "tenants of a queue",
   "partitions",
   "sequence keys",
 ];

@@ -232,33 +232,60 @@ describe.each([
     expect(q.claim()).toBe("a1");
   });
 
+  /** Three workers crash with all items, which are then retried one at a time. */
+  const crashed = (items: string, beforeLastCrash = (_: Queue): unknown => null) => {
+    const q = new Queue(reloads);
+    q.on({ rateLimit: 100, rateWindowMs: 600_000 });
+    q.run({ kind: "queue.configure", name, settings: { maxAttempts: 4, retryMs: 0 } });
+    q.push(items);
+    for (const lease of ["b", "c", "d"]) {
+      q.run({ kind: "lease.grant", lease, ttlMs: 60_000 });
+      q.run({ kind: "queue.claim", name, lease, limit: 9, asksAgain: false });
+      if (lease === "d") beforeLastCrash(q);
+      q.run({ kind: "lease.revoke", lease });
+    }
+    return q;
+  };
+  const pause = (tenant: string) => (q: Queue) => q.limit(tenant, {}, { paused: true });
+  const throttle = (q: Queue) => q.limit("a", { rateLimit: 3 });
+
   it.each([
-    ["first", "a", "after", ["b1", "c1"]],
-    ["in the middle", "b", "after", ["a1", "c1"]],
-    ["first", "a", "during", ["b1", "c1"]],
-  ])(
-    "do not wait for an isolated item that is %s, if %s is paused %s a crash",
-    (_, paused, when, order) => {
-      const q = new Queue(reloads);
-      q.on();
-      q.run({ kind: "queue.configure", name, settings: { maxAttempts: 6, retryMs: 0 } });
-      q.push("a1 b1 c1");
-      for (const lease of ["b", "c", "d"]) {
-        q.run({ kind: "lease.grant", lease, ttlMs: 60_000 });
-        q.run({ kind: "queue.claim", name, lease, limit: 3, asksAgain: false });
-        if (lease === "d" && when === "during") q.limit(paused, {}, { paused: true });
-        q.run({ kind: "lease.revoke", lease });
-      }
-      if (when === "after") q.limit(paused, {}, { paused: true });
-      for (const value of order) {
-        expect(q.claim()).toBe(value);
-        q.ack(value);
-      }
-      q.limit(paused, {}, { paused: false });
-      expect(q.claim()).toBe(`${paused}1`);
-      expect(q.state.workQueues.awaited.size).toBeLessThan(2);
-    },
-  );
+    ["is paused after the crash", undefined, pause("a"), ["b1", "c1"]],
+    ["is paused in the middle of the chain", undefined, pause("b"), ["a1", "c1"]],
+    ["is paused before the crash", pause("a"), undefined, ["b1", "c1"]],
+    ["has used up its rate", throttle, undefined, ["b1", "c1"]],
+  ])("do not wait for an isolated item whose tenant %s", (_, before, after, order) => {
+    const q = crashed("a1 b1 c1", before);
+    after?.(q);
+    for (const value of order) {
+      expect(q.claim()).toBe(value);
+      q.ack(value);
+    }
+  });
+
+  it("keep their isolated items apart through a pause", () => {
+    const q = crashed("a1 a2 a3");
+    pause("a")(q);
+    q.limit("a", {}, { paused: false });
+    for (const value of ["a1", "a2", "a3"]) {
+      expect(q.claim()).toBe(value);
+      q.ack(value);
+    }
+    expect(q.state.workQueues.awaited.size).toBe(0);
+  });
+
+  it("regain the expired part of their rate with their next claim", () => {
+    const q = new Queue(reloads);
+    q.on({ rateLimit: 3, rateWindowMs: 1_000 });
+    q.push("a1 a2 a3 a4 a5");
+    for (const _ of [1, 2]) {
+      q.claim(1);
+      q.pass(600);
+    }
+    let woken = 0;
+    q.recorder.itemsClaimable = () => void woken++;
+    expect([q.claim(), woken, q.claim()]).toEqual(["a3", 1, "a4"]);
+  });
 
   it("reject a whole push beyond maxItems, which counts dead items", () => {
     const q = new Queue(reloads);

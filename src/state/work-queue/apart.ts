@@ -16,6 +16,7 @@ import { SINCE } from "../formats.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { WORK } from "../work.js";
 import { itemKey, type QueueItem, stateOf } from "./item.js";
+import { capacityOf } from "./rate.js";
 import { offerRetry } from "./retry.js";
 
 // These limits affect the results of commands, so they are part of the log entry format.
@@ -38,9 +39,16 @@ const MAX_APART = 1_000;
 
 const keyOf = ({ queue, id }: QueueItem): string => itemKey(queue, id);
 
-/** A chain can span tenants, so it passes over the items of a paused tenant. */
 const isPaused = ({ workQueues }: ReplicatedState, { tenant }: QueueItem): boolean =>
   (workQueues.tenants.get(tenant)?.record.pause ?? null) !== null;
+
+/** A chain can span tenants, so it should not begin with an item that cannot be claimed soon. */
+function goesLast(state: ReplicatedState, item: QueueItem): boolean {
+  const tenant = state.workQueues.tenants.get(item.tenant);
+  return tenant !== undefined && (isPaused(state, item) || capacityOf(tenant) === 0);
+}
+
+const isWaiting = (item: QueueItem): boolean => item.isHeld && stateOf(item) === "delayed";
 
 /** An item whose worker died. */
 export interface Ended {
@@ -52,10 +60,10 @@ export interface Ended {
 export function tryApart(state: ReplicatedState, ended: readonly Ended[]): void {
   const { items } = state.workQueues;
   let last = "";
-  for (const { item, waited } of ended) {
+  const placeOf = ({ item }: Ended): number => Number(goesLast(state, item));
+  for (const { item, waited } of ended.toSorted((a, b) => placeOf(a) - placeOf(b))) {
     const { maxAttempts } = state.workQueues.ofItem(item).settings;
     if (item.dead || item.deaths < Math.max(MIN_DEATHS, maxAttempts / 2)) continue;
-    if (isPaused(state, item)) continue;
     const waiting = waited === undefined ? undefined : lastAfter(state, keyOf(waited));
     holdBehind(state, waiting ?? items.get(last), items.get(keyOf(item)));
     if (waiting === undefined) last = keyOf(item);
@@ -72,15 +80,18 @@ export function waitingFor(
   item: QueueItem,
 ): QueueItem | undefined {
   const next = item.next === "" ? undefined : workQueues.items.get(item.next);
-  return next?.isHeld === true && stateOf(next) === "delayed" ? next : undefined;
+  return next !== undefined && isWaiting(next) ? next : undefined;
 }
 
-/** Releases the next item in the chain, because `over` is done, dead or postponed. */
+/**
+ * Releases the next item in the chain, because `over` is done, dead or postponed. The items of a
+ * paused tenant are passed over. They stay held, so that a resume does not retry them together.
+ */
 export function tryNext(state: ReplicatedState, over: QueueItem): void {
-  for (let item = waitingFor(state, over); item !== undefined; item = waitingFor(state, item)) {
-    release(state, item);
-    if (!isPaused(state, item)) return;
-  }
+  let item = waitingFor(state, over);
+  for (let seen = 1; seen < MAX_APART && item !== undefined && isPaused(state, item); seen++)
+    item = waitingFor(state, item);
+  if (item !== undefined) release(state, item);
 }
 
 /** Releases the items that wait for an attempt that the tenant's new pause prevents. */
@@ -89,7 +100,7 @@ export function passOverTenant(state: ReplicatedState, tenant: number): void {
   applying.spend(workQueues.awaited.size * WORK.record);
   const own = [...workQueues.awaited.values()].filter(item => item.tenant === tenant);
   for (const item of own.sort((a, b) => a.id - b.id))
-    if (!item.isHeld && item.token === 0) tryNext(state, item);
+    if (!isWaiting(item) && item.token === 0) tryNext(state, item);
 }
 
 function release(state: ReplicatedState, item: QueueItem): void {

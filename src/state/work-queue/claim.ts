@@ -97,7 +97,8 @@ function take(state: ReplicatedState, queue: WorkQueue, lease: string, maxItems:
     if (tenant === undefined) workQueues.setTookRetry(queue, item.retryRank > 0);
     else workQueues.tenants.noteClaim(tenant, token, item.retryRank > 0);
     // One tenant's waits for its limit must not make long waits look normal for all tenants.
-    if (item.tenant === 0) recordWait(state, queue.name, item.sinceMs);
+    const isLimited = (tenant?.settings.rateLimit ?? tenant?.settings.maxClaimed) !== undefined;
+    if (!isLimited) recordWait(state, queue.name, item.sinceMs);
     workQueues.put(queue, item, {
       ...item,
       retryRank: 0,

@@ -285,20 +285,10 @@ export function viewRate(state: ReadonlyState, name: string, nowMs: number): Rat
 }
 
 /**
- * A worker that drains a queue sleeps for `limitedForMs`, although the end of its own claims can
- * make the items of other tenants claimable.
- */
-const BUSY_WORKER_WAITS_MS = 250;
-
-/**
  * Returns the time until the rate limits of a queue and its tenants allow a claim. Returns 0 unless
  * they are the only reason that a worker cannot claim an item now.
  */
-export function throttledForMs(
-  { workQueues, clusterTimeMs }: ReadonlyState,
-  name: string,
-  lease = "",
-): number {
+export function throttledForMs({ workQueues, clusterTimeMs }: ReadonlyState, name: string): number {
   const queue = workQueues.get(name);
   if (queue === undefined || queue.freeSlots === 0) return 0;
   const ownMs = limitedUntilMs(queue.record);
@@ -306,8 +296,7 @@ export function throttledForMs(
   const tenantMs = queue.tenants?.throttledUntilMs ?? Number.POSITIVE_INFINITY;
   if (!Number.isFinite(tenantMs)) return 0;
   // The deadline may have passed already, because an entry handles only a portion of the deadlines.
-  const forMs = Math.max(1, Math.max(ownMs, tenantMs) - clusterTimeMs);
-  return workQueues.countClaims(lease) > 0 ? Math.min(forMs, BUSY_WORKER_WAITS_MS) : forMs;
+  return Math.max(1, Math.max(ownMs, tenantMs) - clusterTimeMs);
 }
 
 /** Returns how many items of a work queue a worker could claim now. */

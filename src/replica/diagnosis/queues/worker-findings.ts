@@ -103,9 +103,7 @@ function stuckWorker(
   if (late === null) return null;
   const waitingCount = waitingForWorkers(queue, tenants);
   const newestMs = startsMs.reduce((a, b) => Math.max(a, b));
-  const movedMs = Math.max(newestMs, lastWorkedMs(state, name), rateLimitedUntilMs);
-  // Hung handlers can stop one tenant completely while the rest of the queue moves.
-  const stillMs = moment.nowMs - Math.min(movedMs, tenants?.occupied.worst?.sinceMs ?? movedMs);
+  const stillMs = moment.nowMs - Math.max(newestMs, lastWorkedMs(state, name), rateLimitedUntilMs);
   const isStill = waitingCount > 0 && overdue(stillMs, 0, usual)?.severity === "warning";
   // While the rest of the queue moves, one slow item is given as much time as an unknown item.
   const isLost = late.basis === "usual" && overdue(heldMs, 0, undefined)?.severity === "warning";

@@ -44,7 +44,7 @@ export const claimItems: Handler<"queue.claim"> = (
         ? itemsOf(core, name, result)
         : unexpectedResult("queue.claim", result.kind),
     answerNone: () => {
-      const limitedForMs = throttledForMs(core.machine.state, name, own) || undefined;
+      const limitedForMs = throttledForMs(core.machine.state, name) || undefined;
       call.succeed({ items: [], ...given({ limitedForMs }) });
     },
   }).start();

@@ -172,7 +172,7 @@ export function applyLimitTenant(state: ReplicatedState, command: Limit): Comman
   if (isStored) {
     const tenant = workQueues.tenants.open(queue, tenantName);
     workQueues.tenants.configure(queue, tenant, { exception, pause });
-    if (command.paused === true) passOverTenant(state, tenant.record.number);
+    if (pause !== null && !before?.pause) passOverTenant(state, tenant.record.number);
     announce(state, queue);
   }
   return {

@@ -78,8 +78,6 @@ export class TenantSummary {
     count: 0,
     isExact: true,
   };
-  /** Tenants that have reached `maxClaimed`, since the time when one of their claims last ended. */
-  readonly occupied = new Affected();
   readonly paused = new Affected();
   readonly full = new Affected();
   /** The numbers of tenants with dead items that block their groups, and with recent others. */
@@ -107,7 +105,6 @@ export function* summarizeTenants(
     const { counts, blocking, lastDeathMs, lastPushMs, waitingSinceMs } = tenant;
     addWaits(state, summary, tenant, times);
     if (tenant.isFull) summary.full.add(tenant, Math.min(waitingSinceMs ?? lastPushMs, lastPushMs));
-    if (tenant.heldBy === "maxClaimed") summary.occupied.add(tenant, tenant.changedMs);
     if (blocking > 0) summary.blocked++;
     if (counts.dead > blocking && lastDeathMs > times.recentAfterMs) summary.recentlyFailed++;
     if (left % TENANTS_PER_STEP === 0 && left > 0) yield;

@@ -32,9 +32,6 @@ export type Hold = "paused" | "returned" | "rateLimit" | "maxClaimed";
 export const tenantKey = (queue: number, name: string): string =>
   [eightBytes(queue), name].join("");
 
-/** After a long outage of the workers, a hold must still become the cause of a wait in time. */
-const MAX_UNSERVED_MS = 120_000;
-
 export class Tenant implements Rated {
   record: TenantRecord;
   /** The storage key of the record. */
@@ -103,8 +100,7 @@ export class Tenant implements Rated {
     const { ready, claimed } = this.counts;
     const slots = (this.settings.maxClaimed ?? Number.POSITIVE_INFINITY) - claimed;
     const capacity = capacityOf(this);
-    if (this.claimable > 0)
-      this.#unservedMs = Math.min(this.#unservedMs + nowMs - this.#updatedMs, MAX_UNSERVED_MS);
+    if (this.claimable > 0) this.#unservedMs += nowMs - this.#updatedMs;
     this.#updatedMs = nowMs;
     let heldBy: Hold | null = null;
     if (this.record.pause !== null) heldBy = "paused";

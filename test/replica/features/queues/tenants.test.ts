@@ -68,10 +68,8 @@ it("tells a draining worker how long a tenant's rate holds items back", () => {
   const w = new Service();
   w.configure({ rateLimit: 1 });
   w.push("a", 2);
-  const { token } = w.claim()[0]!;
+  w.claim();
   const limitedForMs = () => w.do("queue.claim", { name, lease: w.lease }).limitedForMs;
-  expect(limitedForMs()).toBe(250);
-  w.do("queue.ack", { name, token });
   expect(limitedForMs()).toBeCloseTo(MINUTE, -3);
   w.do("queue.configure", { name, paused: true });
   expect(limitedForMs()).toBeUndefined();
@@ -231,18 +229,21 @@ describe("the diagnosis", () => {
     w.expectWait(MINUTE);
     w.push("big", 500);
     w.work(10 * MINUTE, () => null, 1);
+    w.claim(1);
     expect(w.codes()).toEqual(["tenant-limited warning"]);
   });
 
-  it("blames maxClaimed again soon after a long outage of the workers", () => {
+  it("asks for workers if long items wait even longer for their turn", () => {
     const w = new Service();
     w.configure({ maxClaimed: 1 });
-    w.expectWait(MINUTE);
-    w.push("big", 5);
-    w.pass(HOUR);
-    w.claim();
-    w.pass(3 * MINUTE);
-    expect(w.codes()).toEqual(["tenant-limited warning"]);
+    w.expectWait(15 * MINUTE);
+    for (const tenant of "abcd") w.push(tenant, 50);
+    for (let round = 0; round < 12; round++) {
+      const { token } = w.claim(1)[0]!;
+      w.pass(3 * MINUTE);
+      w.do("queue.ack", { name, token });
+    }
+    expect(w.codes()).toEqual(["backlog-old warning"]);
   });
 
   it("does not blame a limit that was lifted, or the limits of a paused queue", () => {
@@ -269,20 +270,26 @@ describe("the diagnosis", () => {
     expect(w.finding("backlog-old")).toMatchObject({ affectedCount: 17 });
   });
 
-  it("does not learn from a tenant's waits that items may wait for a worker", () => {
-    const w = new Service();
-    w.configure({ rateLimit: 1, rateWindowMs: 10 * MINUTE });
-    w.push("big", 30);
-    for (let round = 0; round < 30; round++) {
-      w.do("queue.ack", { name, token: w.claim()[0]!.token });
-      w.pass(11 * MINUTE);
-    }
-    w.push("a");
-    w.pass(3 * MINUTE);
-    expect(w.codes()).toEqual(["no-worker warning"]);
-  });
+  it.each([
+    [{ rateLimit: 1, rateWindowMs: 10 * MINUTE }, "warning"],
+    [{}, "notice"],
+  ])(
+    "learns only from tenants without limits that long waits are usual: %o",
+    (limits, severity) => {
+      const w = new Service();
+      w.configure(limits);
+      for (let round = 0; round < 8; round++) {
+        w.push("big");
+        w.pass(11 * MINUTE);
+        w.work(10_000);
+      }
+      w.push("a");
+      w.pass(3 * MINUTE);
+      expect(w.codes()).toEqual([`no-worker ${severity}`]);
+    },
+  );
 
-  it("warns about hung handlers that occupy one tenant's maxClaimed while others move", () => {
+  it("does not advise a higher limit first if hung handlers occupy maxClaimed", () => {
     const w = new Service();
     w.configure({ maxClaimed: 3 });
     for (let round = 0; round < 15; round++) {
@@ -295,7 +302,7 @@ describe("the diagnosis", () => {
       w.push("quick");
       w.work(10_000);
     }
-    expect(w.codes()).toEqual(["worker-stuck warning", "tenant-limited notice"]);
+    expect(w.codes()).toEqual(["worker-stuck notice", "tenant-limited notice"]);
     expect(w.finding("tenant-limited")?.advice).toMatch(/^Check whether the tenant's items hang/);
   });
 

@@ -120,7 +120,10 @@ class Worker(BaseWorker[tuple[Item, Attempt]]):
         if items or items.undecodable or not self.until_empty:
             return True
         if items.limited_for > 0:
-            await asyncio.sleep(min(items.limited_for, MAX_LIMITED))
+            # The rate may be that of one tenant, and a finished item can free another tenant.
+            if ended == self._ended:
+                self._change.clear()
+                await wait_for(self._change, min(items.limited_for, MAX_LIMITED))
             return True
         # A finished item may make the next item of its group claimable, even during this claim.
         if running > 0 and ended == self._ended:
