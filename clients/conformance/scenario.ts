@@ -255,6 +255,11 @@ export class Player {
         throw new Error(`params.${name} is ${found.params[name]}`);
     }
     this.#checkContents(step, found);
+    if (
+      step.since !== undefined &&
+      found.atMs > this.#named(step.since).atMs + Number(step.withinMs)
+    )
+      throw new Error(`the request arrived more than ${step.withinMs} ms after ${step.since}`);
     if (former === undefined) return;
     if (same !== undefined)
       expectEqual(`params.${same}`, found.params[String(same)], former.params[String(same)]);

@@ -316,6 +316,7 @@ class Driver:
             drain=command.get("drainMs", 30_000) / 1000,
             ttl=command.get("ttlMs", 30_000) / 1000,
             max_pause=command.get("maxPauseMs", 10_000) / 1000,
+            until_empty=command.get("untilEmpty", False),
             on_error=self.on_error(command),
         )
 

@@ -194,10 +194,13 @@ const ACTIONS = {
       .get(client)
       .election(election)
       .runWhileLeading(value, functionOf({ as, client, ...kind }), { signal }),
-  consume({ as, client, queue, concurrency, drainMs, maxPauseMs, ttlMs, ...how }, signal) {
+  consume(
+    { as, client, queue, concurrency, drainMs, maxPauseMs, untilEmpty, ttlMs, ...how },
+    signal,
+  ) {
     const handle = functionOf({ as, client, ...how }, ({ attempt, value }) => ({ attempt, value }));
     const onError = errorCallback({ as, ...how });
-    const options = { signal, concurrency, drainMs, maxPauseMs, ttlMs, onError };
+    const options = { signal, concurrency, drainMs, maxPauseMs, untilEmpty, ttlMs, onError };
     return clients.get(client).queue(queue).work(handle, options);
   },
   work({ as, drainMs, ...job }, signal) {

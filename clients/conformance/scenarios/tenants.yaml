@@ -42,3 +42,20 @@
     - { answer: ack }
     - { answer: third, items: [{ token: 9, id: 2, labels: { customer: a } }] }
     - { told: worker, event: run, token: 9 }
+
+- name: a draining worker that waits for a rate claims again when its item has finished
+  why: the rate may be that of one tenant, and the finished item can free another tenant
+  hold: [queue.claim, queue.ack]
+  steps:
+    - { call: worker, do: consume, queue: q, concurrency: 2, untilEmpty: true }
+    - { request: first, op: queue.claim }
+    - { answer: first, items: [{ token: 7 }] }
+    - { told: worker, event: run, token: 7 }
+    - { request: second, op: queue.claim }
+    - { answer: second, ok: { items: [], limitedForMs: 60000 } }
+    - { untold: queue.claim }
+    - { call: returns, do: finish, of: worker }
+    - { request: ack, op: queue.ack, params: { token: 7 } }
+    - { answer: ack }
+    # Without the finished item, a worker claims again after five seconds.
+    - { request: third, op: queue.claim, since: second, withinMs: 4900 }

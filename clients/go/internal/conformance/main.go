@@ -41,7 +41,7 @@ type command struct {
 	TZ, OnAbandon, Progress                     string
 	EveryMs, AtMs, FromMs, ToMs, ForMs, GraceMs *int64
 	Description, Reason, Logs                   string
-	Private, DryRun, Quits                      bool
+	Private, DryRun, Quits, UntilEmpty          bool
 	Params                                      fields
 	Length, Concurrency                         int
 	TTLMs, MarginMs, TimeoutMs, WaitMs, DrainMs *int64
@@ -112,6 +112,9 @@ func (c *command) workOptions(t *task) []holdfast.WorkOption {
 			}
 			panic("a faulty callback")
 		}))
+	}
+	if c.UntilEmpty {
+		options = append(options, holdfast.UntilEmpty())
 	}
 	if c.Concurrency > 0 {
 		options = append(options, holdfast.Concurrency(c.Concurrency))
