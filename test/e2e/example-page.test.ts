@@ -55,6 +55,7 @@ const SERVING: readonly (readonly [RegExp, RegExp])[] = [
   [/scheduler\.js/, /is done/],
   [/worker-fleet\/worker\.js/, /leads/],
   [/orders\/worker\.js/, /ready/],
+  [/tenants\/worker\.js/, /ready/],
   [/python\/worker\.py/, /ready/],
   [/follower/, /continues at/],
   [/instance\.js/, /ready/],
@@ -100,6 +101,7 @@ test("the commands have the described results, in their order", async () => {
     expect(of("yield fleet/leader")).toContain("asked");
     expect(of("shop.js")).toContain("ada has bought for 210");
     expect(of("range accounts/")).toContain("edsger-20");
+    expect(of("customers.js")).toContain("acme has received everything");
     expect(of("holdfastotel")).toContain("for acme in trace");
     expect(of("cron.sh")).toBe("hello\n");
     const ends = running.map(({ child }) => new Promise(resolve => child.once("exit", resolve)));

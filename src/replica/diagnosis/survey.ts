@@ -151,7 +151,7 @@ class Collected {
     const found: Claims = this.claims.get(queue) ?? { oldest: item, startsMs: [], tenants: [] };
     if (item.sinceMs < found.oldest.sinceMs) found.oldest = item;
     found.startsMs.push(item.sinceMs);
-    found.tenants.push(item.tenant);
+    found.tenants.push(item.tenant ?? 0);
     this.claims.set(queue, found);
   }
 

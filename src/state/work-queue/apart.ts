@@ -39,12 +39,12 @@ const MAX_APART = 1_000;
 
 const keyOf = ({ queue, id }: QueueItem): string => itemKey(queue, id);
 
-const isPaused = ({ workQueues }: ReplicatedState, { tenant }: QueueItem): boolean =>
+const isPaused = ({ workQueues }: ReplicatedState, { tenant = 0 }: QueueItem): boolean =>
   (workQueues.tenants.get(tenant)?.record.pause ?? null) !== null;
 
 /** A chain can span tenants, so it should not begin with an item that cannot be claimed soon. */
 function goesLast(state: ReplicatedState, item: QueueItem): boolean {
-  const tenant = state.workQueues.tenants.get(item.tenant);
+  const tenant = state.workQueues.tenants.get(item.tenant ?? 0);
   return tenant !== undefined && (isPaused(state, item) || capacityOf(tenant) === 0);
 }
 

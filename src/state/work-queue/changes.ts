@@ -9,7 +9,7 @@ import { SINCE } from "../formats.js";
 import type { AttemptEnd, ClaimEnd, ItemOutcome } from "../output.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { type Ended, tryApart, tryNext, waitingFor } from "./apart.js";
-import { isInGroup, type QueueItem, stateOf } from "./item.js";
+import { inTenant, isInGroup, type QueueItem, stateOf } from "./item.js";
 import { offerRetry } from "./retry.js";
 import { backoffMs } from "./settings.js";
 import { errorWithinRoom } from "./share.js";
@@ -129,11 +129,11 @@ export function fail(
     return dead;
   }
   const waitMs = delayMs ?? (isReturned ? 0 : backoffMs(settings, attempt));
-  const delaysTenant = isReturned && item.tenant > 0 && queue.tenancy?.returnDelaysTenant === true;
+  const delaysTenant = isReturned && queue.tenancy?.returnDelaysTenant === true;
   const waiting =
     waitMs === 0
       ? offerRetry(state, queue, item, free)
-      : { ...free, dueMs: nowMs + waitMs, delaysTenant };
+      : inTenant({ ...free, dueMs: nowMs + waitMs }, item.tenant ?? 0, delaysTenant);
   if (waitMs > 0) workQueues.put(queue, item, waiting);
   if (!isReturned) {
     reportBacklog(state, queue, 0, "failed");
@@ -156,9 +156,9 @@ export function endDelay(
   if (item.place === 0) {
     enter(state, queue, item, { ...item, dueMs: 0, atMs: 0, sinceMs, place: workQueues.next() });
   } else if (why === "due") {
-    offerRetry(state, queue, item, { ...item, dueMs: 0, delaysTenant: false, sinceMs });
+    offerRetry(state, queue, item, inTenant({ ...item, dueMs: 0, sinceMs }, item.tenant ?? 0));
   } else {
-    workQueues.put(queue, item, { ...item, dueMs: 0, delaysTenant: false, sinceMs });
+    workQueues.put(queue, item, inTenant({ ...item, dueMs: 0, sinceMs }, item.tenant ?? 0));
     queue.orderOf(item).ready.putBack(item.id, item.rank);
   }
 }

@@ -25,10 +25,6 @@ export interface QueueItem {
   readonly dedupeKey: string;
   /** Null if the item has no labels. */
   readonly labels: Labels | null;
-  /** The number of the tenant that the item joined at its push, or 0 if it joined none. */
-  readonly tenant: number;
-  /** Whether the item was returned with a delay that its whole tenant must wait for. */
-  readonly delaysTenant: boolean;
   readonly pushedMs: number;
   /** The item's position in its group, or 0 while its push is delayed. */
   readonly place: number;
@@ -66,7 +62,16 @@ export interface QueueItem {
   readonly isHeld: boolean;
   /** The key of the item that is waiting for this item to finish, or "". */
   readonly next: string;
+  // Only the items of tenants have these fields, because the size of other items has no room.
+  /** The number of the tenant that the item joined at its push. */
+  readonly tenant?: number;
+  /** Whether the item was returned with a delay that its whole tenant must wait for. */
+  readonly delaysTenant?: boolean;
 }
+
+/** Returns the item as a member of a tenant. The number 0 stands for no tenant. */
+export const inTenant = (item: QueueItem, tenant: number, delaysTenant = false): QueueItem =>
+  tenant === 0 ? item : { ...item, tenant, delaysTenant };
 
 export type ItemState = "ready" | "blocked" | "delayed" | "claimed" | "dead";
 

@@ -20,6 +20,7 @@ import { withDoubtedTime } from "./doubted-time.js";
 import { endClaimLease } from "./due.js";
 import {
   type ItemNumbers,
+  inTenant,
   itemBytes,
   MAX_SEQUENCES_PER_ITEM,
   NO_NUMBERS,
@@ -176,7 +177,7 @@ export class QueuePlan {
     this.#acked.add(token);
     this.changes++;
     this.#sizes.set(name, (this.#sizes.get(name) ?? 0) - 1);
-    const tenant = workQueues.tenants.get(item.tenant);
+    const tenant = workQueues.tenants.get(item.tenant ?? 0);
     if (tenant !== undefined) this.#countInTenant(workQueues.ofItem(item), tenant.record.name, -1);
     this.#growth -= itemBytes(item);
     this.#surcharge -= itemSurcharge(item);
@@ -330,8 +331,6 @@ function newItem({ clusterTimeMs, wallTimeMs }: ReplicatedState, item: PushedIte
     group,
     dedupeKey,
     labels: item.labels ?? null,
-    tenant: 0,
-    delaysTenant: false,
     pushedMs: clusterTimeMs,
     place: 0,
     rank: 0,
@@ -357,7 +356,7 @@ function push(state: ReplicatedState, queue: WorkQueue, pushed: PushedItem): num
   const name = tenantToJoin(queue.tenancy, pushed.labels);
   const tenant = name === SHARED ? 0 : workQueues.tenants.open(queue, name).record.number;
   const id = workQueues.next();
-  const item = { ...newItem(state, pushed), queue: queue.number, id, tenant };
+  const item = inTenant({ ...newItem(state, pushed), queue: queue.number, id }, tenant);
   if (item.dueMs > 0 || item.atMs > 0) workQueues.put(queue, null, item);
   else enter(state, queue, null, { ...item, place: id });
   reportBacklog(state, queue, 1);

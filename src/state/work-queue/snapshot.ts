@@ -7,7 +7,13 @@ import { SINCE } from "../formats.js";
 import { ITEM, readText } from "../snapshot/format.js";
 import type { ReadField, Section } from "../snapshot/section.js";
 import { IndexLoader } from "./index-loader.js";
-import { type ItemNumbers, MAX_SEQUENCES_PER_ITEM, NO_NUMBERS, type QueueItem } from "./item.js";
+import {
+  type ItemNumbers,
+  inTenant,
+  MAX_SEQUENCES_PER_ITEM,
+  NO_NUMBERS,
+  type QueueItem,
+} from "./item.js";
 import { batchRecord, MAX_BATCHES, NO_RATE } from "./rate.js";
 import type { KeyedNumbers } from "./sequence-keys.js";
 import { COUNTED_SETTINGS, DEFAULT_SETTINGS, type QueueSettings } from "./settings.js";
@@ -73,10 +79,6 @@ function writeQueueItem(into: Writer, item: QueueItem, format: number): void {
   into.string(item.group);
   into.string(item.dedupeKey);
   if (format >= SINCE.itemLabels) labels.write(into, item.labels ?? undefined);
-  if (format >= SINCE.tenants) {
-    into.count(item.tenant);
-    into.boolean(item.delaysTenant);
-  }
   into.count(item.pushedMs);
   into.count(item.place);
   into.count(item.rank);
@@ -100,18 +102,18 @@ function writeQueueItem(into: Writer, item: QueueItem, format: number): void {
   into.count(item.deaths);
   into.boolean(item.isHeld);
   into.string(item.next);
+  if (format >= SINCE.tenants) into.count(item.tenant ?? 0);
+  if (item.tenant !== undefined) into.boolean(item.delaysTenant === true);
 }
 
 function readQueueItem(from: Reader, format: number, read: ReadField): QueueItem {
-  return {
+  const item = {
     queue: from.count("queue"),
     id: from.count("id"),
     value: readText(from, "value"),
     group: readText(from, "group"),
     dedupeKey: readText(from, "dedupeKey"),
     labels: format < SINCE.itemLabels ? null : (read(labels, from) ?? null),
-    tenant: format < SINCE.tenants ? 0 : from.count("tenant"),
-    delaysTenant: format >= SINCE.tenants && from.boolean("delaysTenant"),
     pushedMs: from.count("pushedMs"),
     place: from.count("place"),
     rank: from.count("rank"),
@@ -130,6 +132,8 @@ function readQueueItem(from: Reader, format: number, read: ReadField): QueueItem
     isHeld: format < SINCE.isolatedItems ? false : from.boolean("isHeld"),
     next: format < SINCE.isolatedItems ? "" : readText(from, "next"),
   };
+  const tenant = format < SINCE.tenants ? 0 : from.count("tenant");
+  return inTenant(item, tenant, tenant > 0 && from.boolean("delaysTenant"));
 }
 
 function readNumbers(from: Reader): readonly ItemNumbers[] {
@@ -206,7 +210,7 @@ export const WORK_QUEUES: Section = {
         if (!workQueues.has(item)) throw from.error("item", "belongs to no queue");
         if (item.token > 0 && !leases.has(item.lease))
           throw from.error("item", "has no live lease");
-        if (item.tenant > 0 && workQueues.tenants.get(item.tenant)?.record.queue !== item.queue)
+        if (item.tenant && workQueues.tenants.get(item.tenant)?.record.queue !== item.queue)
           throw from.error("item", "belongs to no tenant");
         const queue = workQueues.ofItem(item);
         workQueues.put(queue, null, item);

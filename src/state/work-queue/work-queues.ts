@@ -229,7 +229,7 @@ export class WorkQueues {
    */
   put(queue: WorkQueue, prev: QueueItem | null, item: QueueItem | null): void {
     const either = (item ?? prev) as QueueItem;
-    const { id, tenant } = either;
+    const { id, tenant = 0 } = either;
     const key = itemKey(queue.number, id);
     if (prev !== null) this.#count(queue, prev, -1);
     if (item !== null) this.#count(queue, item, 1);

@@ -50,7 +50,7 @@ export function wrongTenants(
 ): string | null {
   const queue = workQueues.get(name);
   if (!queue?.tenants)
-    return queue?.tenancy || items.some(item => item.tenant > 0) ? "has lost its tenants" : null;
+    return queue?.tenancy || items.some(item => item.tenant) ? "has lost its tenants" : null;
   const { shared, byName, claimable } = queue.tenants;
   if (!queue.tenancy?.isOn && byName.size === 0) return "keeps tenants that are turned off";
   const all = [shared, ...byName.values()];

@@ -117,7 +117,8 @@ function stuckWorker(
       ? ""
       : ` ${plural(waitingCount, "item")} ${waitingCount === 1 ? "is" : "are"} waiting.${groupsText(groupCount)}`;
   const overdueTenants = claimedBy.filter((_, at) => (startsMs[at] as number) < stuckBeforeMs);
-  const affected = new Set([oldest.tenant, ...overdueTenants].filter(number => number > 0)).size;
+  const affected = new Set([oldest.tenant ?? 0, ...overdueTenants].filter(number => number > 0))
+    .size;
   const finding: Finding = {
     kind: "queue",
     name,

@@ -27,8 +27,8 @@ export class QueueTenants {
   }
 
   /** Returns the tenant of an item. */
-  of({ tenant }: { readonly tenant: number }): Tenant {
-    return tenant === 0 ? this.shared : (this.#byNumber.get(tenant) as Tenant);
+  of({ tenant }: { readonly tenant?: number }): Tenant {
+    return tenant === undefined ? this.shared : (this.#byNumber.get(tenant) as Tenant);
   }
 
   /** The tenant whose item is claimed next. */
