@@ -236,7 +236,6 @@ function tenantCase(): Case {
 }
 
 const QUEUES: Record<string, Case> = {
-  tenants: tenantCase(),
   items: itemCase(() => ({})),
   "items with labels": itemCase(() => ({ labels: LABELS })),
   "items with a group each": itemCase(n => ({ group: uuid(n) }), { blockOnDead: true }),
@@ -247,6 +246,7 @@ const QUEUES: Record<string, Case> = {
   "items with long groups": itemCase(n => ({ group: uuid(n).padEnd(256, "x") })),
   "items with a queue each": itemCase(() => ({}), {}, uuid),
   "items with a queue and a group each": itemCase(() => ({ group: "g" }), {}, uuid),
+  tenants: tenantCase(),
   "dedupe keys": {
     tables: ["workQueues"],
     prepare: grantFew,
