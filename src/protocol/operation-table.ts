@@ -47,7 +47,7 @@ export interface OperationProperties {
    * - `value`, `span`, `history`: with a large `value`, a range of keys, or a past `revision`.
    * - `successor`, `items`: with `toKey`, or without `ids`, because many entries change.
    * - `range`, `push`, `txn`: depending on the size of the range, the items or the transaction.
-   * - `set`: always, because the command may look up the lock of every partition of a set.
+   * - `set`: always, because the command may visit all partitions of a set or tenants of a queue.
    * - `hash`: it hashes a password. The node limits hashing separately, and clients wait longer.
    */
   readonly cost:
@@ -166,7 +166,7 @@ export const OPERATION_TABLE = {
   "queue.dropkeys":     write("dedup",    "prompt",   "quorum",  "items",     "user",   "audit", "normal"),
   "queue.configure":    write("dedup",    "prompt",   "quorum",  "cheap",     "user",   "audit", "normal"),
   "queue.tenants":       read("get",      "prompt",   "quorum",  "search",    "user",   "quiet", "normal"),
-  "queue.configuretenants": write("dedup", "prompt",  "quorum",  "cheap",     "user",   "audit", "normal"),
+  "queue.configuretenants": write("dedup", "prompt",  "quorum",  "set",       "user",   "audit", "normal"),
   "queue.limittenant":  write("dedup",    "prompt",   "quorum",  "cheap",     "user",   "audit", "normal"),
   "sequence.next":      write("dedup",    "prompt",   "quorum",  "cheap",     "user",   "quiet", "normal"),
   "sequence.get":        read("get",      "prompt",   "quorum",  "cheap",     "user",   "quiet", "normal"),

@@ -39,15 +39,15 @@ async function pushKeyed(world: World): Promise<void> {
 
 const TENANTS = { name: "tenants" };
 
-/** Gives the queue `tenants` as many tenants as the manual promises. */
+/** Gives the queue `tenants` 15,000 tenants, which fill half of the queues' share here. */
 const withTenants = {
   async prepare(world: World): Promise<void> {
     await world.call("queue.configuretenants", { ...TENANTS, label: "tenant" });
-    await world.each("queue.push", 100, () => ({
+    await world.each("queue.push", 15, batch => ({
       ...TENANTS,
-      items: times(world.scaled(LIMITS.itemsPerPush), () => ({
+      items: times(world.scaled(LIMITS.itemsPerPush), n => ({
         value: "",
-        labels: { tenant: String(world.unique()) },
+        labels: { tenant: `${batch}-${n}` },
       })),
     }));
   },
