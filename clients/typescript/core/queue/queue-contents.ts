@@ -48,9 +48,12 @@ export class QueueContents {
   async requeue(which?: readonly number[] | "dead", options: ItemFilter = {}): Promise<number> {
     // The other forms ignore unknown options, as they did in release 0.5.0.
     if (which === "dead") checkOptions(options, REQUEUE_OPTIONS);
-    const part = partToChange(which === undefined ? "dead" : which, options);
-    if (which !== undefined && which !== "dead")
+    if (which !== undefined && which !== "dead") {
+      // Programs may pass a request's context as options, so a `tenant` beside ids is ignored.
+      groupToChange(which, options);
       return this.#change("queue.requeue", { ids: which }, options);
+    }
+    const part = partToChange("dead", options);
     try {
       return await this.#changeListed("queue.requeue", { state: "dead", ...part }, {}, options);
     } catch (error) {
