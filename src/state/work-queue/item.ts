@@ -75,6 +75,14 @@ export const inTenant = (item: QueueItem, tenant: number, delaysTenant = false):
 
 export type ItemState = "ready" | "blocked" | "delayed" | "claimed" | "dead";
 
+export const noItems = (): Record<ItemState, number> => ({
+  ready: 0,
+  blocked: 0,
+  delayed: 0,
+  claimed: 0,
+  dead: 0,
+});
+
 const ITEM_BYTES = 240;
 const NUMBERS_BYTES = 80;
 const LABEL_BYTES = 80;

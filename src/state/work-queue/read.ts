@@ -4,7 +4,7 @@ import { ByteBudget, type Page, pageByName } from "../byte-budget.js";
 import type { ReadonlyState } from "../replicated-state.js";
 import type { DeadItems } from "./deaths.js";
 import type { ClaimedResult } from "./declarations.js";
-import { type ItemState, itemBytes, itemKey, type QueueItem } from "./item.js";
+import { type ItemState, itemBytes, itemKey, noItems, type QueueItem } from "./item.js";
 import { claimsInWindow, countClaims, limitedUntilMs } from "./rate.js";
 import { storageKey } from "./sequence-keys.js";
 import { DEFAULT_SETTINGS, type QueueSettings } from "./settings.js";
@@ -54,7 +54,6 @@ const QUEUE_BYTES = 400;
 const SEQUENCE_BYTES = 60;
 /** If a queue starts with this many dead items, `oldestMs` switches to a binary search. */
 const MAX_SCANNED_DEAD = 20;
-const NO_ITEMS = { ready: 0, blocked: 0, delayed: 0, claimed: 0, dead: 0 };
 
 export function viewWorkQueue(state: ReadonlyState, name: string): WorkQueueView {
   const queue = state.workQueues.get(name);
@@ -65,7 +64,7 @@ export function viewWorkQueue(state: ReadonlyState, name: string): WorkQueueView
       pause: null,
       tenancy: null,
       tenantCount: 0,
-      counts: NO_ITEMS,
+      counts: noItems(),
       oldestMs: null,
       readySinceMs: null,
       waitingSinceMs: null,

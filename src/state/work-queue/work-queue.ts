@@ -6,7 +6,7 @@
 import { count, type Of, struct } from "../command/field.js";
 import { storedText } from "../snapshot/fields.js";
 import { ClaimOrder } from "./claim-order.js";
-import type { ItemState, QueueItem } from "./item.js";
+import { noItems, type QueueItem } from "./item.js";
 import { capacityOf, type Rated } from "./rate.js";
 import type { QueueSettings } from "./settings.js";
 import type { Tenancy } from "./tenants/limits.js";
@@ -108,13 +108,7 @@ export class WorkQueue {
   tenants: QueueTenants | null = null;
   /** The ids of each group's unfinished items, in order of `place`. */
   readonly groups = new Map<string, IdQueue>();
-  readonly counts: Record<ItemState, number> = {
-    ready: 0,
-    blocked: 0,
-    delayed: 0,
-    claimed: 0,
-    dead: 0,
-  };
+  readonly counts = noItems();
   size = 0;
   dedupeKeys = 0;
   /** The size of the queue with its items and dedupe keys, including surcharges. */

@@ -1,7 +1,7 @@
 /** Lists the tenants of a work queue. Entries may be applied between two steps of a listing. */
 import { ByteBudget } from "../../byte-budget.js";
 import type { ReadonlyState } from "../../replicated-state.js";
-import type { ItemState } from "../item.js";
+import { type ItemState, noItems } from "../item.js";
 import { limitedUntilMs } from "../rate.js";
 import type { QueuePause, WorkQueue } from "../work-queue.js";
 import { NO_LIMITS, type TenantLimits } from "./limits.js";
@@ -75,7 +75,7 @@ export function viewTenant(state: ReadonlyState, name: string, tenant: string): 
   if (found !== undefined) return viewOf(found);
   return {
     name: tenant,
-    counts: { ready: 0, blocked: 0, delayed: 0, claimed: 0, dead: 0 },
+    counts: noItems(),
     claimable: 0,
     waitingSinceMs: null,
     heldBy: null,

@@ -1,6 +1,6 @@
 /** One tenant of a work queue: its stored record, and the data that is derived from its items. */
 import type { ClaimOrder } from "../claim-order.js";
-import { eightBytes, type ItemState } from "../item.js";
+import { eightBytes, noItems } from "../item.js";
 import { type ClaimBatch, capacityOf, type Rated } from "../rate.js";
 import type { QueuePause } from "../work-queue.js";
 import { NO_LIMITS, type TenantLimits } from "./limits.js";
@@ -39,13 +39,7 @@ export class Tenant implements Rated {
   /** The limits that apply to the tenant. */
   settings: TenantLimits = NO_LIMITS;
   readonly order: ClaimOrder;
-  readonly counts: Record<ItemState, number> = {
-    ready: 0,
-    blocked: 0,
-    delayed: 0,
-    claimed: 0,
-    dead: 0,
-  };
+  readonly counts = noItems();
   size = 0;
   /** The number of items with `delaysTenant`. */
   delaying = 0;
