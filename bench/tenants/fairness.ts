@@ -71,7 +71,7 @@ export interface Fairness {
   readonly longestWaitMs: number;
   readonly rejectedCalls: number;
   readonly burstMs: number;
-  /** The most handlers that ran for one tenant at once, including those of rejected calls. */
+  /** The peak number of concurrent handlers for one tenant, including rejected calls. */
   readonly mostAtOnce: number;
 }
 

@@ -12,7 +12,7 @@ import { blocksOf, PageFiles } from "./harness/page-files.js";
 import { Program } from "./harness/program.js";
 
 const PAGE = "docs/guides/tenants.md";
-/** The page's files use the package's client, whose errors differ from those of the workspace. */
+/** The guide's code checks errors with `instanceof`, so the test must use the packaged client. */
 const CLIENT = 'export { connect } from "holdfast/client";';
 
 let cluster: Cluster;

@@ -226,8 +226,11 @@ describe("the diagnosis", () => {
   it("blames a rate that the workers need most of its window to use up", () => {
     const w = new Service();
     w.configure({ rateLimit: 5 });
-    w.expectWait(MINUTE);
+    w.expectWait(MINUTE / 2);
     w.push("big", 500);
+    w.work(50_000, () => null, 1);
+    expect(w.codes()).toEqual(["tenant-limited warning"]);
+    w.expectWait(MINUTE);
     w.work(10 * MINUTE, () => null, 1);
     w.claim(1);
     expect(w.codes()).toEqual(["tenant-limited warning"]);
