@@ -250,29 +250,34 @@ describe.each([
   const throttle = (q: Queue) => q.limit("a", { rateLimit: 3 });
 
   it.each([
-    ["is paused after the crash", undefined, pause("a"), ["b1", "c1"]],
-    ["is paused in the middle of the chain", undefined, pause("b"), ["a1", "c1"]],
-    ["is paused before the crash", pause("a"), undefined, ["b1", "c1"]],
-    ["has used up its rate", throttle, undefined, ["b1", "c1"]],
-  ])("do not wait for an isolated item whose tenant %s", (_, before, after, order) => {
+    ["was paused before the crash", pause("a")],
+    ["has used up its rate", throttle],
+  ])("do not wait for an isolated item whose tenant %s", (_, before) => {
     const q = crashed("a1 b1 c1", before);
-    after?.(q);
-    for (const value of order) {
+    for (const value of ["b1", "c1"]) {
       expect(q.claim()).toBe(value);
       q.ack(value);
     }
   });
 
-  it("keep their isolated items apart through a pause", () => {
-    const q = crashed("a1 a2 a3");
-    pause("a")(q);
-    q.limit("a", {}, { paused: false });
-    for (const value of ["a1", "a2", "a3"]) {
-      expect(q.claim()).toBe(value);
-      q.ack(value);
-    }
-    expect(q.state.workQueues.awaited.size).toBe(0);
-  });
+  it.each(["a1 a2 a3", "a1 b1 c1", "b1 a1 a2"])(
+    "keep the isolated items %s apart through a pause",
+    items => {
+      const q = crashed(items);
+      const claims: string[] = [];
+      const drain = () => {
+        for (let claimed = q.claim(); claimed !== ""; claimed = q.claim()) {
+          claims.push(claimed);
+          q.ack(claimed);
+        }
+      };
+      pause("a")(q);
+      drain();
+      q.limit("a", {}, { paused: false });
+      drain();
+      expect(claims).toEqual(items.split(" "));
+    },
+  );
 
   it("regain the expired part of their rate with their next claim", () => {
     const q = new Queue(reloads);

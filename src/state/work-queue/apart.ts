@@ -14,7 +14,6 @@
  */
 import { SINCE } from "../formats.js";
 import type { ReplicatedState } from "../replicated-state.js";
-import { WORK } from "../work.js";
 import { itemKey, type QueueItem, stateOf } from "./item.js";
 import { capacityOf } from "./rate.js";
 import { offerRetry } from "./retry.js";
@@ -39,16 +38,14 @@ const MAX_APART = 1_000;
 
 const keyOf = ({ queue, id }: QueueItem): string => itemKey(queue, id);
 
-const isPaused = ({ workQueues }: ReplicatedState, { tenant = 0 }: QueueItem): boolean =>
-  (workQueues.tenants.get(tenant)?.record.pause ?? null) !== null;
-
-/** A chain can span tenants, so it should not begin with an item that cannot be claimed soon. */
-function goesLast(state: ReplicatedState, item: QueueItem): boolean {
-  const tenant = state.workQueues.tenants.get(item.tenant ?? 0);
-  return tenant !== undefined && (isPaused(state, item) || capacityOf(tenant) === 0);
+/**
+ * A chain can span tenants, so it should not begin with an item that cannot be claimed soon. Once
+ * formed, a chain keeps its order, because passing over an item would later retry two at once.
+ */
+function goesLast({ workQueues }: ReplicatedState, item: QueueItem): boolean {
+  const tenant = workQueues.tenants.get(item.tenant ?? 0);
+  return tenant !== undefined && (tenant.record.pause !== null || capacityOf(tenant) === 0);
 }
-
-const isWaiting = (item: QueueItem): boolean => item.isHeld && stateOf(item) === "delayed";
 
 /** An item whose worker died. */
 export interface Ended {
@@ -80,30 +77,13 @@ export function waitingFor(
   item: QueueItem,
 ): QueueItem | undefined {
   const next = item.next === "" ? undefined : workQueues.items.get(item.next);
-  return next !== undefined && isWaiting(next) ? next : undefined;
+  return next?.isHeld === true && stateOf(next) === "delayed" ? next : undefined;
 }
 
-/**
- * Releases the next item in the chain, because `over` is done, dead or postponed. The items of a
- * paused tenant are passed over. They stay held, so that a resume does not retry them together.
- */
+/** Releases the next item in the chain, because `over` is done, dead or postponed. */
 export function tryNext(state: ReplicatedState, over: QueueItem): void {
-  let item = waitingFor(state, over);
-  for (let seen = 1; seen < MAX_APART && item !== undefined && isPaused(state, item); seen++)
-    item = waitingFor(state, item);
-  if (item !== undefined) release(state, item);
-}
-
-/** Releases the items that wait for an attempt that the tenant's new pause prevents. */
-export function passOverTenant(state: ReplicatedState, tenant: number): void {
-  const { applying, workQueues } = state;
-  applying.spend(workQueues.awaited.size * WORK.record);
-  const own = [...workQueues.awaited.values()].filter(item => item.tenant === tenant);
-  for (const item of own.sort((a, b) => a.id - b.id))
-    if (!isWaiting(item) && item.token === 0) tryNext(state, item);
-}
-
-function release(state: ReplicatedState, item: QueueItem): void {
+  const item = waitingFor(state, over);
+  if (item === undefined) return;
   const { applying, clusterTimeMs: sinceMs, isQuiet, workQueues } = state;
   const queue = workQueues.ofItem(item);
   const backoffEndMs = item.dueMs - HELD_MS;

@@ -62,8 +62,6 @@ export class WorkQueues {
   readonly timedClaims = new TimedHolds<number>();
   /** Ids of dead items, by the items' keys. */
   readonly dead = new KeyMap<number>();
-  /** The items of tenants that have a successor in a chain (see `apart.ts`), by id. */
-  readonly awaited = new Map<number, QueueItem>();
   readonly deaths = new Deaths();
   /** Both indexes of waits use the number of an item's tenant, or else that of its queue. */
   readonly waits = new Waits();
@@ -239,8 +237,6 @@ export class WorkQueues {
     this.waits.put(tenant || queue.number, prev, item);
     this.retryWaits.put(tenant || queue.number, prev, item);
     if (queue.tenants !== null) this.tenants.put(queue, queue.tenants.of(either), prev, item);
-    if (tenant > 0 && item !== null && item.next !== "") this.awaited.set(id, item);
-    else if (tenant > 0 && prev !== null && prev.next !== "") this.awaited.delete(id);
     this.retryCounts.put(prev, item);
     reschedule(this.due, key, prev?.dueMs, item?.dueMs);
     reschedule(this.dueByWall, key, prev?.atMs, item?.atMs);

@@ -104,8 +104,8 @@ const TURNS: readonly Bug[] = [
   {
     name: "tenants: resuming a tenant wakes no worker",
     file: `${STATE}/tenants/commands.js`,
-    find: "tenant.record.number);\n        announce(state, queue);",
-    replace: "tenant.record.number);",
+    find: "{ exception, pause });\n        announce(state, queue);",
+    replace: "{ exception, pause });",
     withinSeeds: 5,
     why: "the tenant's items remain queued while workers wait",
     by: /no worker was woken/,

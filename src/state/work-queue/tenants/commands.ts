@@ -8,7 +8,6 @@ import { invalid } from "../../kv/check.js";
 import type { ReadonlyState, ReplicatedState } from "../../replicated-state.js";
 import { type InSteps, inSteps, type Steps } from "../../steps.js";
 import { WORK } from "../../work.js";
-import { passOverTenant } from "../apart.js";
 import { announce } from "../changes.js";
 import { checkQueueName, MAX_DELAY_MS } from "../plan.js";
 import { MAX_RATE_LIMIT } from "../rate.js";
@@ -172,7 +171,6 @@ export function applyLimitTenant(state: ReplicatedState, command: Limit): Comman
   if (isStored) {
     const tenant = workQueues.tenants.open(queue, tenantName);
     workQueues.tenants.configure(queue, tenant, { exception, pause });
-    if (pause !== null && !before?.pause) passOverTenant(state, tenant.record.number);
     announce(state, queue);
   }
   return {
