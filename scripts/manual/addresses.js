@@ -5,6 +5,20 @@ import { posix } from "node:path";
 /** The table of contents, from which all other pages are found. */
 export const CONTENTS = "docs/README.md";
 
+/** The table of contents of the contributors' handbook. */
+export const HANDBOOK = "docs/internals/README.md";
+
+const HANDBOOK_PAGES = [
+  /^(docs\/internals\/|docs\/ARCHITECTURE|CONTRIBUTING)/,
+  /^(src\/(?!testing\/)|test\/|bench\/|scripts\/|clients\/(conformance|typescript\/core)\/)/,
+];
+
+/**
+ * Returns true if a file describes how Holdfast is built, not how it is used.
+ * @param {string} path
+ */
+export const isInHandbook = path => HANDBOOK_PAGES.some(pattern => pattern.test(path));
+
 /** @param {string} path */
 export const isImage = path => path.endsWith(".png");
 

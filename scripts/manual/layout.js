@@ -1,5 +1,5 @@
 // Puts a page into its frame: the search, the chapters of the manual, and the page's sections.
-import { linkTo } from "./addresses.js";
+import { addressOf, HANDBOOK, isInHandbook, linkTo } from "./addresses.js";
 import { escapeHtml } from "./html.js";
 
 /**
@@ -51,6 +51,16 @@ function sectionList({ headings }) {
 }
 
 /**
+ * Tells a reader who has followed a link from the manual that the page is for contributors.
+ * @param {Page} page
+ */
+function handbookNote({ path, address }) {
+  if (path === HANDBOOK || !isInHandbook(path)) return "";
+  const link = `<a href="${linkTo(address, addressOf(HANDBOOK))}">contributors' handbook</a>`;
+  return `<p class="handbook">This page is part of the ${link}.</p>\n`;
+}
+
+/**
  * @param {Page} page
  * @param {Site} site
  */
@@ -80,7 +90,7 @@ ${hasWebUi ? `<a class="web-ui" href="${top}../ui">Web UI</a>` : ""}
 </header>
 <div class="frame">
 <main>
-${page.html}</main>
+${handbookNote(page)}${page.html}</main>
 <nav class="chapters" id="_chapters" aria-label="Chapters" tabindex="-1">${chapters.map(one => chapterList(one, page)).join("")}</nav>
 ${sectionList(page)}
 </div>

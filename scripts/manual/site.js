@@ -2,15 +2,12 @@
 // that the script searches.
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { addressOf, CONTENTS } from "./addresses.js";
+import { addressOf, CONTENTS, isInHandbook } from "./addresses.js";
 import { chaptersOf, layOut } from "./layout.js";
 import { collectPages } from "./pages.js";
 
-/** These pages describe the code or the past. The search ranks them below the others. */
-const BACKGROUND = [
-  /^(src\/(?!testing)|test|bench|scripts|clients\/conformance|CONTRIBUTING)/,
-  /^docs\/(internals|ARCHITECTURE|CHANGELOG|.*\/older-)/,
-];
+/** These pages describe earlier releases, so they would answer a search with outdated behaviour. */
+const HISTORY = ["docs/CHANGELOG.md", "docs/operating/older-upgrades.md"];
 
 /**
  * Returns the script, and the licences of the libraries in it.
@@ -51,14 +48,13 @@ export async function buildSite(root, { hasWebUi }) {
   const { version } = JSON.parse(read("package.json"));
   const site = { chapters: chaptersOf(pages), version, hasWebUi };
   const passages = pages
-    .filter(({ path }) => path !== CONTENTS)
+    .filter(({ path }) => path !== CONTENTS && !HISTORY.includes(path) && !isInHandbook(path))
     .flatMap(page =>
       page.passages.map(({ anchor, title, text }) => ({
         link: `${page.address}#${anchor}`,
         page: page.title,
         title,
         text: text.trim(),
-        isBackground: BACKGROUND.some(pattern => pattern.test(page.path)),
       })),
     );
   const colours = /^:root \{.*?^\}\n/ms.exec(read("src/ui/page.css"))?.[0] ?? "";

@@ -4,6 +4,7 @@ import { findingPage } from "holdfast-protocol";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { BuiltFiles } from "../../src/api/http/built-files.js";
 import { FINDING_CODES } from "../../src/replica/diagnosis/findings/finding.js";
+import { indexPassages, type Passage } from "../../src/ui/manual/passages.js";
 import { filesLike, readJson } from "../tidy/repository.js";
 import { type Answer, type NodeUnderTest, startNode } from "./node-under-test.js";
 
@@ -30,6 +31,44 @@ async function exists(link: string): Promise<boolean> {
   const { status, text } = await answerTo(path);
   return status === 200 && (anchor === undefined || text.includes(` id="${decodeURI(anchor)}"`));
 }
+
+describe("the manual's search", () => {
+  const passages = async (): Promise<Passage[]> => (await answerTo("docs/passages.json")).json;
+
+  test("leaves out the handbook and earlier releases, whose pages are still served", async () => {
+    const indexed = new Set((await passages()).map(({ link }) => link.replace(/#.*/, "")));
+    const others = [
+      "architecture",
+      "internals/raft",
+      "src/state/index",
+      "bench/index",
+      "changelog",
+    ];
+    for (const page of [...others, "operating/older-upgrades"].map(name => `${name}.html`)) {
+      expect(indexed, page).not.toContain(page);
+      expect(await exists(`docs/${page}`), page).toBe(true);
+    }
+    expect(indexed).toContain("src/testing/index.html");
+    expect((await answerTo("docs/internals/raft.html")).text).toContain('class="handbook"');
+    expect((await answerTo("docs/guides/queues.html")).text).not.toContain('class="handbook"');
+  });
+
+  test("has the answer to a question among the first three results", async () => {
+    const find = await indexPassages(await passages());
+    const QUORUM = "operating/troubleshooting.html#the-cluster-is-down-lost-quorum-no-leader";
+    for (const [question, answer] of [
+      ["two nodes are down", QUORUM],
+      ["lost quorum", QUORUM],
+      ["why did my job run twice?", "operating/troubleshooting.html#a-job-ran-twice"],
+      ["change log level", "reference/configuration.html#log-level"],
+      ["HOLDFAST_SCHEDULED_DATE", "reference/cli.html#holdfast_scheduled_date"],
+    ] as const) {
+      const links = find(question).map(({ link }) => link);
+      expect(links.slice(0, 3), question).toContain(answer);
+    }
+    expect(find("holdfast_zzzzzz_leader")).toEqual([]);
+  });
+});
 
 describe("the manual's links", () => {
   test("all lead to a file and an anchor on the node, and reach every page", async () => {

@@ -128,7 +128,7 @@ describe.skipIf(!canEmbed)("the package (needs Linux and a Node without libnode)
         .flatMap(name => [...read(`${dist}/${name}`).matchAll(MODULE)].map(([, path]) => path)),
     );
     // The scripts of the web UI and the manual are minified, and have no such comments.
-    const ofUi = ["preact", "@preact/signals", "@preact/signals-core", "minisearch"];
+    const ofUi = ["preact", "@preact/signals", "@preact/signals-core", "minisearch", "stemmer"];
     const urls = [...new Set(folders), ...ofUi.map(name => `node_modules/${name}`)].map(path => {
       const { name, version } = readJson(`${path}/package.json`) as Record<string, string>;
       return `pkg:npm/${name?.replace("@", "%40")}@${version}`;

@@ -100,7 +100,7 @@ export const PROJECTS: Readonly<Record<string, Project>> = {
   "src/cli": open(["src/protocol", "src/cron", "src/zoneinfo", ...CLIENT], ["commander", "nanoid"]),
   "src/ui": sandboxed(
     ["src/protocol", ...CLIENT, "clients/typescript/browser"],
-    ["preact", "@preact/signals", "minisearch"],
+    ["preact", "@preact/signals", "minisearch", "stemmer"],
   ),
   "src/testing": open([...ALL_OF_SRC, "src/server", ...CLIENT]),
   "clients/typescript/core": sandboxed(["src/protocol"], CLIENT_PACKAGES),
