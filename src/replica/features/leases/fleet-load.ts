@@ -6,7 +6,7 @@
 /**
  * The part of a TTL that a member may spend on reconnects. A client has at least 45% of its TTL
  * left when its node fails, and the member also has an election and its own clients to serve.
- * Real fleets have lost locks from about this share (bench/fleet/RUNS.md).
+ * Real fleets have lost locks from about this share (see "Fleet" in bench/README.md).
  */
 const USABLE_TTL = 0.3;
 /**
