@@ -16,7 +16,7 @@ export const UNRELEASED = "not released";
 /** `BASE_ENTRY_FORMAT`. A cluster can stay on this format under every later release. */
 const BASE_FORMAT = 8;
 
-const PAGES_WITH_TABLE = ["SECURITY.md", "docs/operating/upgrades.md"];
+const TABLE_PAGE = "docs/operating/upgrades.md";
 const TABLE_HEAD =
   "| Release | Log format | Rolling upgrade from | Rollback at any time | " +
   "Rollback until the format changes |\n|---|---|---|---|---|\n";
@@ -68,12 +68,11 @@ export function withUpgradeTable(files) {
     const previous = peers.filter(older => older.format < format);
     return `| ${version} | ${format} | ${[peers, same, previous].map(listOf).join(" | ")} |\n`;
   });
-  const result = new Map(files);
-  for (const path of PAGES_WITH_TABLE) {
-    const [before, after] = (files.get(path) ?? "").split(TABLE_HEAD);
-    if (after === undefined)
-      throw new Error(`${path} does not contain the table of upgrades; restore its heading row`);
-    result.set(path, before + TABLE_HEAD + rows.join("") + after.replace(/^(\|.*\n)*/, ""));
-  }
-  return result;
+  const [before, after] = (files.get(TABLE_PAGE) ?? "").split(TABLE_HEAD);
+  if (after === undefined)
+    throw new Error(
+      `${TABLE_PAGE} does not contain the table of upgrades; restore its heading row`,
+    );
+  const page = before + TABLE_HEAD + rows.join("") + after.replace(/^(\|.*\n)*/, "");
+  return new Map(files).set(TABLE_PAGE, page);
 }

@@ -19,6 +19,7 @@ import { filesLike, PATHS, ROOT, read } from "./repository.js";
 
 const FILES = new Map(filesLike(/(?<!\.gz|\.png)$/).map(({ path, text }) => [path, text]));
 const VERSION = versionOf(FILES);
+const UPGRADES = "docs/operating/upgrades.md";
 const DATE = "2030-01-02";
 
 describe("the version", () => {
@@ -48,13 +49,13 @@ describe("the version", () => {
   });
 });
 
-test("the tables of upgrades and rollbacks agree with the changelog and the log formats", () => {
+test("the table of upgrades and rollbacks agrees with the changelog and the log formats", () => {
   const expected = withUpgradeTable(FILES);
   for (const path of changedPaths(FILES, expected)) {
     if (process.env.REWRITE === "1") writeFileSync(join(ROOT, path), expected.get(path) ?? "");
     else expect(read(path), "run this test with REWRITE=1").toBe(expected.get(path));
   }
-  expect(read("SECURITY.md")).toContain("| 0.7.0 | 8 | 0.6.0 | – | 0.6.0 |\n");
+  expect(read(UPGRADES)).toContain("| 0.7.0 | 8 | 0.6.0 | – | 0.6.0 |\n");
 });
 
 describe("the release script", () => {
@@ -141,7 +142,7 @@ describe("the release script", () => {
     await moveThrough("90.99.0", "90.100.0-dev");
     expect(text(FORMATS)).toContain(`// Format ${NEXT} (90.99.0)`);
     expect(text(RULES)).toBe(`${pinned}${NEXT} novelty\n`);
-    const rows = text("SECURITY.md").match(/^\| 90\.(99|100).*/gm);
+    const rows = text(UPGRADES).match(/^\| 90\.(99|100).*/gm);
     expect(rows?.map(row => row.split(/ ?\| ?/).slice(1, -1))).toEqual([
       ["90.100.0", `${NEXT}`, expect.stringMatching(/ 90.99.0$/), "90.99.0", expect.any(String)],
       ["90.99.0", `${NEXT}`, expect.any(String), "–", expect.stringMatching(/ 90.98.0$/)],
@@ -153,7 +154,7 @@ describe("the release script", () => {
     expect(releases().slice(0, 3)).toMatchObject(
       ["90.98.2", "90.98.1", "90.98.0"].map(version => ({ version, format: ENTRY_FORMAT })),
     );
-    expect(text("docs/operating/upgrades.md")).toContain("## Upgrading to 90.98.1\n");
+    expect(text(UPGRADES)).toContain("## Upgrading to 90.98.1\n");
     expect(git("grep", "--count", "-E", "90\\.?99\\.?0\\b|^## 90.98.1", "--", "*.md")).toBe(
       "docs/CHANGELOG.md:1",
     );
@@ -195,7 +196,7 @@ describe("the release script", () => {
   });
 
   test.each([
-    ["SECURITY.md", "does not contain"],
+    [UPGRADES, "does not contain"],
     ["test/compat/releases/90.99.0.json", "already exists"],
   ])("changes nothing if %s is unexpected", async (path, problem) => {
     write(path, "unexpected");
