@@ -27,6 +27,7 @@ export const FLAG_GROUPS: readonly FlagGroup[] = [
       "initial-cluster-state",
       "initial-cluster-token",
       "preferred-leader",
+      "zone-dir",
     ],
   },
   {
@@ -79,7 +80,7 @@ export const FLAG_GROUPS: readonly FlagGroup[] = [
   },
   {
     subject: "Rarely needed",
-    flags: ["zone-dir", "tls-min-version", "cipher-suites", "expect-access-control"],
+    flags: ["tls-min-version", "cipher-suites", "expect-access-control"],
   },
   { subject: "After a restore", flags: ["quiet-time", "hold-sequences"] },
   { subject: "Dangerous", flags: ["insecure", "force-new-cluster", "skip-command"] },
