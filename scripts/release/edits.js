@@ -67,7 +67,7 @@ export function opened(before, version, commit) {
   const files = withVersion(before, version);
   const dated = new RegExp(`^## ${last}\\n\\nReleased on [\\d-]+`, "m");
   replace(files, CHANGELOG, dated, `${changelogHead(next)}\n\n$& (commit ${commit})`);
-  const section = `## Upgrading to ${next}\n\nWorking programs need no change.`;
+  const section = `## Upgrading to ${next}\n\nThis release has no upgrade notes yet.`;
   replace(files, UPGRADES, /^## Upgrading to/m, `${section}\n\n$&`);
   return withUpgradeTable(files);
 }
