@@ -18,10 +18,11 @@ export interface Match extends Passage {
 
 export type Find = (query: string) => Match[];
 
-/** English stop words. The letters are the remainders of contractions such as "won't". */
+/** English stop words, including the halves of contractions such as "didn't". */
 const FILLERS = new Set(
-  `a an and are be can did do does for from get has have how i if in is it its me my of on or s
-  should t that the there they this to use we what when where which why will with`.split(/\s+/),
+  `a an and are be can did didn do does doesn don for from get has have how i if in is isn it its
+  me my of on or s should t that the there they this to use we what when where which why will
+  with`.split(/\s+/),
 );
 /** Puts the definition of a flag or a code before the passages that mention its words. */
 const EXACT_TITLE_WEIGHT = 10;
