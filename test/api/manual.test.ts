@@ -66,6 +66,8 @@ describe("the manual's search", () => {
       const links = find(question).map(({ link }) => link);
       expect(links.slice(0, 3), question).toContain(answer);
     }
+    for (let length = 2; length <= "authentication".length; length++)
+      expect(find("authentication".slice(0, length)), `${length} letters`).not.toEqual([]);
     expect(find("holdfast_zzzzzz_leader")).toEqual([]);
   });
 });

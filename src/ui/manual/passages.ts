@@ -31,33 +31,42 @@ const BM25 = { k: 1.2, b: 0.3, d: 0.5 };
 /** The share of a word's letters that a typing error may change. */
 const FUZZINESS = 0.25;
 
-export const wordsOf = (text: string): string[] => text.match(/[\p{L}\p{N}]+/gu) ?? [];
+const keywordsOf = (text: string): string[] =>
+  (text.toLowerCase().match(/[\p{L}\p{N}]+/gu) ?? []).filter(word => !FILLERS.has(word));
 
 /** Reduces a word to its lower-case stem, so that "expired" finds "expiration". */
 export const termOf = (word: string): string => stemmer(word);
 
 export async function indexPassages(passages: readonly Passage[]): Promise<Find> {
-  const vocabulary = new Set<string>();
-  const indexedTermOf = (word: string): string | null =>
-    FILLERS.has(word.toLowerCase()) ? null : termOf(word);
+  const termsByWord = new Map<string, string>();
   const index = new MiniSearch<Passage>({
     idField: "link",
     fields: ["title", "page", "text"],
-    tokenize: wordsOf,
+    tokenize: keywordsOf,
     processTerm: word => {
-      const term = indexedTermOf(word);
-      if (term !== null) vocabulary.add(term);
+      const term = termsByWord.get(word) ?? termOf(word);
+      termsByWord.set(word, term);
       return term;
     },
   });
   await index.addAllAsync(passages, { chunkSize: 200 });
   const byLink = new Map(passages.map(one => [one.link, one]));
+  const known = new Set(termsByWord.values());
+  // A partly typed word can be longer than its stem, as "authenticat" is longer than "authent".
+  const askedTermOf = (word: string): string => {
+    const term = termOf(word);
+    if (known.has(term)) return term;
+    const [, completed] =
+      [...termsByWord].find(([whole, stem]) => whole.startsWith(word) && word.startsWith(stem)) ??
+      [];
+    return completed ?? term;
+  };
   return query => {
     const wanted = query.trim().toLowerCase();
     const results = index.search(query, {
       // A question contains words that its answer lacks, but each part of an identifier matters.
       combineWith: wanted.includes(" ") ? "OR" : "AND",
-      processTerm: indexedTermOf,
+      processTerm: askedTermOf,
       bm25: BM25,
       boost: { title: 2, page: 2 },
       boostDocument: (link: string) => {
@@ -65,7 +74,7 @@ export async function indexPassages(passages: readonly Passage[]): Promise<Find>
         return name === wanted || name.startsWith(`${wanted} `) ? EXACT_TITLE_WEIGHT : 1;
       },
       prefix: (term, at, terms) => at === terms.length - 1 && term.length > 1,
-      fuzzy: term => !vocabulary.has(term) && FUZZINESS,
+      fuzzy: term => !known.has(term) && FUZZINESS,
     });
     return results.flatMap(({ id, terms }) => {
       const passage = byLink.get(id);
