@@ -137,7 +137,7 @@ func (w *queueWorker[T]) claimed(isFailing bool) {
 	w.mu.Unlock()
 	if begins {
 		w.c.settings.Logger.WarnContext(w.claiming, "holdfast: the worker gives way to others until an "+
-			"item succeeds, because they succeed with the items that it fails (see MaxPause)",
+			"item succeeds, because it keeps failing while they succeed (see MaxPause)",
 			"queue", w.queue.name)
 	}
 }

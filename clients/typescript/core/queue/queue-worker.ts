@@ -260,7 +260,7 @@ export class QueueWorker<T> {
 
   #logPause(): void {
     this.#context.log.incident(
-      `other workers succeed with the items of queue ${this.#claims.name} that this worker fails, ` +
+      `this worker keeps failing items of queue ${this.#claims.name} while other workers succeed, ` +
         "so this worker gives way to other workers until an item succeeds (see maxPauseMs)",
     );
   }

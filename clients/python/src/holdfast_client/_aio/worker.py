@@ -105,7 +105,7 @@ class Worker(BaseWorker[tuple[Item, Attempt]]):
         items = await self._queue.take(self._session, limit, wait_ms, 10_000, self._failed)
         if self._backoff.claimed(self._context.now(), is_failing=items.is_failing):
             log.warning(
-                "other workers succeed with the items of queue %s that this worker fails, so this "
+                "this worker keeps failing items of queue %s while other workers succeed, so this "
                 "worker gives way to other workers until an item succeeds (see max_pause)",
                 self._queue.name,
             )

@@ -36,7 +36,7 @@ final class QueueWorker<T> extends ClaimingWorker {
       warnRarely(
           "the worker for "
               + name
-              + " gives way to others until an item succeeds, because they succeed with the items that it fails (see maxPause)");
+              + " gives way to others until an item succeeds, because it keeps failing while they succeed (see maxPause)");
       awaitChange(pausesUntilMs);
     } else {
       stuckSinceMs = Clock.NEVER;
