@@ -138,12 +138,14 @@ EXECUTORS = [asyncio.to_thread, in_executor, in_anyio]
     [(call, False) for call in EXECUTORS]
     + [(call, True) for call in [*EXECUTORS, aio.run_blocking, in_subtask]],
 )
-def test_a_cancelled_block_tells_its_thread_to_stop(node, call, aborts, caplog):
+def test_a_cancelled_block_tells_its_thread_to_stop(node, call, aborts, monkeypatch, caplog):
     sets_lost = aborts or call is not in_anyio
+    monkeypatch.setattr(tenancy.Tenancy, "stop_within", PATIENCE if aborts else 0.01)
 
     async def main():
         hf, probe = aio.connect(ENDPOINT, abort_on_failure=aborts), Probe()
         await cancel(hf, hold(hf, lambda held: call(probe, held)), probe)
+        await soon(lambda: aborts or not probe.held.is_held)
         assert node.of("lock.release") == []
         assert await probe.read() == ({*CHECKS, "lost"} if sets_lost else CHECKS)
         await soon(lambda: node.of("lock.release"))
@@ -152,7 +154,23 @@ def test_a_cancelled_block_tells_its_thread_to_stop(node, call, aborts, caplog):
     asyncio.run(main())
 
 
-def test_by_default_the_function_of_run_blocking_finishes_despite_a_cancellation():
+@pytest.mark.parametrize("call", EXECUTORS)
+def test_by_default_a_thread_has_a_margin_to_finish_after_a_cancellation(node, call, monkeypatch):
+    monkeypatch.setattr(tenancy.Tenancy, "stop_within", PATIENCE)
+
+    async def main():
+        hf, probe = aio.connect(ENDPOINT), Probe()
+        await cancel(hf, hold(hf, lambda held: call(probe, held)), probe)
+        assert (in_another_thread(stop_signals, probe.held), node.of("lock.release")) == (set(), [])
+        assert await probe.read() == set()
+        await soon(lambda: node.of("lock.release"))
+
+    asyncio.run(main())
+
+
+def test_by_default_the_function_of_run_blocking_finishes_despite_a_cancellation(monkeypatch):
+    monkeypatch.setattr(tenancy.Tenancy, "stop_within", 0)
+
     async def main():
         hf, probe = aio.connect(ENDPOINT), Probe()
         await cancel(hf, hold(hf, lambda held: aio.run_blocking(probe, held)), probe)
@@ -162,7 +180,9 @@ def test_by_default_the_function_of_run_blocking_finishes_despite_a_cancellation
 
 
 @pytest.mark.parametrize(("call", "aborts"), [(asyncio.to_thread, False), (aio.run_blocking, True)])
-def test_a_cancelled_block_does_not_set_lost_for_a_watchdog(call, aborts):
+def test_a_cancelled_block_does_not_set_lost_for_a_watchdog(call, aborts, monkeypatch):
+    monkeypatch.setattr(tenancy.Tenancy, "stop_within", 0)
+
     async def main():
         hf = aio.connect(ENDPOINT, abort_on_failure=aborts)
         probe, watchdog, tasks = Probe(), Probe(), []

@@ -83,7 +83,8 @@ def connect(
 
     With `abort_on_failure`, a lock's `lost` becomes true for other threads and tasks when its block
     raises an exception. By default, they must use `check` or `is_held` to stop with the block.
-    The option also makes a cancelled block tell the thread of :func:`run_blocking` to stop.
+    With the option, a cancelled block also tells its threads to stop immediately, including the
+    thread of :func:`run_blocking`.
 
     With `close_on_signal`, SIGTERM and SIGHUP close the client before they terminate the process,
     unless the program handles these signals itself.

@@ -85,11 +85,11 @@ class Held(Tenancy):
 
     @property
     def is_held(self) -> bool:
-        """True until the lock is released or lost, or its block is cancelled."""
+        """True until the lock is released or lost, or a cancelled block's threads must stop."""
         return not (self.is_released or self._must_stop or self._is_cancelled)
 
     def check(self) -> None:
-        """Raises :class:`LockLost` if the lock is lost or released, or its block is cancelled."""
+        """Raises :class:`LockLost` unless :attr:`is_held` is true."""
         super().check()
         if self.is_released:
             raise self.released_error()

@@ -6,6 +6,7 @@ The task is cancelled before another client can acquire the lock.
 from __future__ import annotations
 
 import asyncio
+import math
 from typing import Any
 
 from ..errors import LockLost
@@ -29,6 +30,8 @@ class Scope:
         #: Whether a thread has outlived the cancelled block. Valid after `leave`. The scope then
         #: gives the hold back when that thread has finished.
         self.is_outlived = False
+        #: When the threads that have outlived the block must stop, on the client's clock.
+        self._stops_threads_at = math.inf
         self._observed: Cancellations | None = None
         if self._task is None:
             return
@@ -67,16 +70,33 @@ class Scope:
         is_cancellation = isinstance(error, asyncio.CancelledError)
         if self._calls.close(was_cancelled=self._has_cancelled or is_cancellation):
             # The block does not wait, because the code after it may be what stops the thread.
+            context, grace = self._tenancy._context, self._time_to_finish()
+            self._stops_threads_at = context.now() + grace * 1000
             self.is_outlived = True
             self._tenancy.runs_in = self._calls
-            self._tenancy._expect_stop()
+            context.loop.call_later(grace, self._tenancy._expect_stop)
             self._calls.when_finished(self._give_back)
         return is_cancellation and self._has_cancelled and not self.is_cancelled_from_outside
 
+    def _time_to_finish(self) -> float:
+        """Returns the seconds until the threads of a lock's cancelled block are told to stop.
+
+        Programs rely both on a short function finishing, and on an endless loop being stopped.
+        """
+        tenancy = self._tenancy
+        if tenancy._block is not self or tenancy._context.settings.aborts_on_failure:
+            return 0
+        return tenancy.stop_within
+
+    @property
+    def is_overdue(self) -> bool:
+        """Whether the threads that have outlived the block have used up their time to finish."""
+        return self._tenancy._context.now() >= self._stops_threads_at
+
     def is_delayed_by_caller(self) -> bool:
-        """Whether the block is cancelled and waits for the calling thread."""
+        """Whether the block is cancelled, and the calling thread must stop for that reason."""
         if self.is_outlived:
-            return self._calls.is_in_abandoned_call()
+            return self.is_overdue and self._calls.is_in_abandoned_call()
         # By default, `run_blocking` defers the cancellation, and programs rely on that to finish.
         if not self._tenancy._context.settings.aborts_on_failure:
             return False

@@ -34,7 +34,8 @@ def _caller() -> object:
 class AsyncBlock(Protocol):
     """The state of an `async with` block. Safe to read from any thread."""
 
-    is_outlived: bool
+    @property
+    def is_overdue(self) -> bool: ...
 
     def is_delayed_by_caller(self) -> bool: ...
 
@@ -154,9 +155,9 @@ class Tenancy(HidesInternals):
 
     @property
     def _is_cancelled(self) -> bool:
-        """Whether the lock of a cancelled block is kept only until its threads have stopped."""
+        """Whether the threads of a cancelled block must stop, although the lock is still held."""
         block = self._block
-        return block is not None and (block.is_outlived or block.is_delayed_by_caller())
+        return block is not None and (block.is_overdue or block.is_delayed_by_caller())
 
     @property
     def _is_interrupted(self) -> bool:
