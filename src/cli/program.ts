@@ -214,13 +214,18 @@ function warnOfMonths(option: Option, value: unknown): void {
   else say(message);
 }
 
-/** Sets a command's action, which returns the exit code. */
+/**
+ * Sets a command's action, which returns the exit code. The system's cron mails any output, so a
+ * command that is not a service warns about a valid option only in a terminal.
+ */
 export function action<Options extends CommonOptions>(
   command: Command,
   act: (args: readonly string[], options: Options) => Promise<number>,
+  { isService = false } = {},
 ): Command {
-  for (const option of command.options)
-    command.on(`option:${option.name()}`, value => warnOfMonths(option, value));
+  if (isService || process.stderr.isTTY)
+    for (const option of command.options)
+      command.on(`option:${option.name()}`, value => warnOfMonths(option, value));
   return command.action(async () => {
     process.exitCode = await act(command.args, command.opts<Options>());
   });

@@ -1,6 +1,7 @@
 /** Follows the advice for the schedules of other systems literally, and checks where it leads. */
 import { durationWarning, parseDuration } from "holdfast-protocol";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { onceCommand } from "../../src/cli/commands/once.js";
 import { parseCrontab } from "../../src/cli/crontab/parse.js";
 import { workCommand } from "../../src/cli/job/work.js";
 import { interval, timeoutMs } from "../../src/cli/program.js";
@@ -145,6 +146,18 @@ describe("an interval", () => {
     onTestFinished(() => write.mockRestore());
     workCommand([]).parseOptions(["--every", "1M", "--ttl", "1M", "--owner", "1M", "--late", "1m"]);
     expect(write.mock.calls).toEqual([[expect.stringMatching(/--every "1M".*@monthly/s)]]);
+  });
+
+  test.each([
+    [true, 1],
+    [false, 0],
+  ])("of a command that cron may start warns only in a terminal: %s", (isTTY, warnings) => {
+    const write = vi.fn(() => true);
+    const stderr = { isTTY, write } as never;
+    const replaced = vi.spyOn(process, "stderr", "get").mockReturnValue(stderr);
+    onTestFinished(() => replaced.mockRestore());
+    onceCommand([]).parseOptions(["--every", "5M"]);
+    expect(write).toHaveBeenCalledTimes(warnings);
   });
 
   test("of the client causes that warning once", async () => {

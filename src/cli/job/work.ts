@@ -77,11 +77,12 @@ export function workCommand(command: readonly string[]): Command {
     .addOption(zoneOption())
     .addHelpText("after", HELP + WINDOWS_HELP);
   for (const option of settingOptions()) work.addOption(option);
-  return action<WorkOptions>(withHostOptions(work), async ([job = ""], options) => {
+  const act = async ([job = ""]: readonly string[], options: WorkOptions): Promise<number> => {
     if (options.cron === undefined && options.every === undefined)
       return complain(`the schedule is missing; add --cron or --every, as in ${EXAMPLE}`, options);
     if (command.length === 0)
       return complain(`the command to run is missing; put it after --, as in ${EXAMPLE}`, options);
     return workOn(job, options, command);
-  });
+  };
+  return action(withHostOptions(work), act, { isService: true });
 }
