@@ -146,6 +146,43 @@ async function labelItems({ write }, name) {
 }
 
 /**
+ * Writes what needs log format 9: tenants with limits, a used rate, a pause and a delay, and the
+ * retry of a group, which waits in a line of its own.
+ * @type {(node: Recorder, leases: any[], name: string) => Promise<Read[]>}
+ */
+async function shareQueue({ write, done }, [{ lease }], name) {
+  const rate = { rateLimit: 100, rateWindowMs: 86_400_000 };
+  const defaults = { label: "tenant", maxClaimed: 3, ...rate, returnDelaysTenant: true };
+  await write("queue/configuretenants", { name, ...defaults });
+  await write("queue/limittenant", { name, tenant: "Müller", maxItems: 5, maxClaimed: 1 });
+  await write("queue/limittenant", {
+    name,
+    tenant: "paused",
+    paused: true,
+    by: "ana",
+    why: "debt",
+  });
+  const items = ["Müller", "Müller", "delayed", "retried", "paused"].map((tenant, at) => ({
+    value: `item ${at}`,
+    group: `group ${at}`,
+    labels: { tenant },
+  }));
+  await write("queue/push", { name, items });
+  const claimed = await done("queue/claim", { name, lease, limit: items.length });
+  for (const { token, labels } of claimed.items) {
+    const delayMs = labels.tenant === "delayed" ? 86_400_000 : 0;
+    if (labels.tenant !== "Müller")
+      await done("queue/nack", { name, token, outcome: "return", delayMs });
+  }
+  await write("queue/push", { name, value: "without a tenant" });
+  return [
+    ["queue/inspect", { name }],
+    ["queue/items", { name }],
+    ["queue/tenants", { name, after: "" }],
+  ];
+}
+
+/**
  * Only a second request with the same key shows that the sequence remembers the key.
  * @type {(node: Recorder, name: string) => Promise<Read[]>}
  */
@@ -179,9 +216,10 @@ async function dropKeys({ write, done }, name) {
 
 /**
  * Snapshots and log entries have separate encodings, so both must contain these features.
- * @type {(node: Recorder, leases: any[], name: string) => Promise<Read[]>}
+ * @type {(node: Recorder, leases: any[], name: string, isFinalized: boolean) => Promise<Read[]>}
  */
-const writeFeatures = async (node, leases, place) => [
+const writeFeatures = async (node, leases, place, isFinalized) => [
+  ...(isFinalized ? await shareQueue(node, leases, `tenants-${place}`) : []),
   ...(await defineJob(node, leases, place)),
   ...(await dividePartitions(node, leases, `feeds-${place}`)),
   ...(await labelItems(node, `labelled-${place}`)),
@@ -317,18 +355,19 @@ const readsOf = ({ writes }, { held, over, leases: [session] }) => [
 
 /**
  * Returns the writes with their responses, and the reads that show their effects. `afterSnapshot`
- * runs between the writes that a snapshot must contain and the remaining writes.
- * @type {(node: Recorder, afterSnapshot: () => Promise<void>) => Promise<any>}
+ * runs between the writes that a snapshot must contain and the remaining writes. Unless the
+ * cluster `isFinalized`, it gets only the writes that the base format allows.
+ * @type {(node: Recorder, afterSnapshot: () => unknown, isFinalized?: boolean) => Promise<any>}
  */
-export async function writeEverything(node, afterSnapshot) {
+export async function writeEverything(node, afterSnapshot, isFinalized = false) {
   await fill(node, "before");
   await writeKeys(node);
   const locks = await writeLocks(node);
   const { held, leases } = locks;
-  const inSnapshot = await writeFeatures(node, leases, "in-snapshot");
+  const inSnapshot = await writeFeatures(node, leases, "in-snapshot", isFinalized);
   await fill(node, "between");
   await afterSnapshot();
-  const inLog = await writeFeatures(node, leases, "in-log");
+  const inLog = await writeFeatures(node, leases, "in-log", isFinalized);
   const claims = await claimRuns(node, leases);
   await writeQueues(node, leases);
   await writeUsers(node);

@@ -100,12 +100,13 @@ async function restore() {
 }
 const restoreReads = await restore();
 
-const content = await writeEverything(recorder, async () => {
-  // With the default threshold, the node takes no further snapshot, so the rest is only in the log.
+/** With the default threshold, the node takes no further snapshot, so the rest is only in the log. */
+async function stopSnapshots() {
   await stop("SIGTERM");
   node = start();
   await ready();
-});
+}
+const content = await writeEverything(recorder, stopSnapshots, earlier === undefined);
 await done("recovery/update", { releaseSequences: true });
 // The standby is removed again, so that a node that opens the directory does not dial its address.
 const peerUrls = [`http://127.0.0.1:${await freePort()}`];

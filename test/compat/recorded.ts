@@ -26,6 +26,7 @@ const PASSING = new Set([
   "graceMs",
   "remainingMs",
   "heldMs",
+  "heldForMs",
   "sinceMs",
   "waitingMs",
   "waitedMs",
