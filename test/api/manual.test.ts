@@ -68,6 +68,9 @@ describe("the manual's search", () => {
     }
     for (let length = 2; length <= "authentication".length; length++)
       expect(find("authentication".slice(0, length)), `${length} letters`).not.toEqual([]);
+    expect(find("kv get")[0]?.link).toBe("reference/operations.html#kvget");
+    expect(find("semaph")[0]?.terms).toEqual(["semaphor"]);
+    expect(find("revoked")[0]?.terms).toEqual(find("revoking")[0]?.terms);
     expect(find("holdfast_zzzzzz_leader")).toEqual([]);
   });
 });

@@ -20,7 +20,7 @@ export type Find = (query: string) => Match[];
 
 /** English stop words, including the halves of contractions such as "didn't". */
 const FILLERS = new Set(
-  `a an and are be can did didn do does doesn don for from get has have how i if in is isn it its
+  `a an and are be can did didn do does doesn don for from has have how i if in is isn it its
   me my of on or s should t that the there they this to use we what when where which why will
   with`.split(/\s+/),
 );
