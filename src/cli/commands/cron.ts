@@ -220,7 +220,7 @@ export function cronCommand(): Command {
     .option("--name <name>", "prefix of derived job names (default: the file's name)", crontabName)
     .addHelpText("after", HELP);
   withReportingOptions(withHostOptions(command));
-  return action<CronOptions>(command, async ([path = ""], options) => {
+  const act = async ([path = ""]: readonly string[], options: CronOptions): Promise<number> => {
     try {
       if (options.check !== true) return await run(path, options);
       const crontab = parse(path, await readCrontabText(path), options);
@@ -230,5 +230,6 @@ export function cronCommand(): Command {
       if (!(error instanceof CrontabError)) throw error;
       return complain(printable(`${path}: ${error.message}`), options);
     }
-  });
+  };
+  return action(command, act, { isService: true });
 }
