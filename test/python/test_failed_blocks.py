@@ -168,6 +168,24 @@ def test_by_default_a_thread_has_a_margin_to_finish_after_a_cancellation(node, c
     asyncio.run(main())
 
 
+def test_the_margin_of_a_cancelled_block_is_measured_on_the_clients_clock(monkeypatch):
+    monkeypatch.setattr(tenancy.Tenancy, "stop_within", 1_000)
+
+    async def main():
+        hf, probe, states = aio.connect(ENDPOINT), Probe(), []
+        await cancel(hf, hold(hf, lambda held: asyncio.to_thread(probe, held)), probe)
+        context = probe.held._context
+        cancelled_at = context.now()
+        for seconds in [900, 1_000]:
+            with monkeypatch.context() as patch:
+                patch.setattr(context, "now", lambda s=seconds: cancelled_at + s * 1000)
+                states.append(probe.held._is_cancelled)
+        await probe.read()
+        assert states == [False, True]
+
+    asyncio.run(main())
+
+
 def test_by_default_the_function_of_run_blocking_finishes_despite_a_cancellation(monkeypatch):
     monkeypatch.setattr(tenancy.Tenancy, "stop_within", 0)
 
@@ -251,6 +269,24 @@ def test_the_report_of_a_stuck_thread_gives_only_advice_that_works(
     asyncio.run(main())
     phrases = ["was told to stop", "was cancelled", "`check()`", "abort_on_failure"]
     assert [one for one in phrases if one in caplog.text] == expected
+
+
+@pytest.mark.parametrize(
+    ("form", "aborts", "is_told"), [(hold, False, False), (hold, True, True), (lead, False, True)]
+)
+def test_the_time_until_a_stuck_report_starts_with_the_order(form, aborts, is_told, monkeypatch):
+    expected = []
+    monkeypatch.setattr(tenancy.Tenancy, "stop_within", PATIENCE)
+    monkeypatch.setattr(tenancy.Tenancy, "_expect_stop", lambda *_: expected.append(True))
+
+    async def main():
+        hf, probe = aio.connect(ENDPOINT, abort_on_failure=aborts), Probe()
+        await cancel(hf, form(hf, lambda held: asyncio.to_thread(probe, held)), probe)
+        was_told = bool(expected)
+        await probe.read()
+        assert was_told == is_told
+
+    asyncio.run(main())
 
 
 def test_a_thread_that_ignores_a_loss_is_reported_as_told_to_stop(node, monkeypatch, caplog):
