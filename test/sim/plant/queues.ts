@@ -3,6 +3,16 @@ import type { Bug } from "./bug.js";
 
 const WORKERS = { workloads: Array(6).fill("worker") } as const;
 const RATE_LIMITED = { workloads: Array(3).fill("paced") } as const;
+/** A single node, because the other members would outvote one wrong clock. */
+const JUMPING_CLOCK = {
+  ...RATE_LIMITED,
+  workMs: 12_000,
+  operator: false,
+  calm: false,
+  single: true,
+  plan: "none",
+  faults: ["wallJump"],
+} as const;
 const INVOICES = { workloads: Array(3).fill("invoice") } as const;
 const STATE = "dist/state/work-queue";
 
@@ -56,7 +66,7 @@ export const QUEUES: readonly Bug[] = [
     withinSeeds: 40,
     why: "an item is claimed before its time if the leader's clock is set back",
     by: /ms early/,
-    overrides: RATE_LIMITED,
+    overrides: JUMPING_CLOCK,
   },
   {
     name: "an item for a doubted time is released at once",
@@ -66,15 +76,7 @@ export const QUEUES: readonly Bug[] = [
     withinSeeds: 40,
     why: "after a suspension, a single node delivers new items early",
     by: /early by a doubted clock/,
-    overrides: {
-      ...RATE_LIMITED,
-      workMs: 12_000,
-      operator: false,
-      calm: false,
-      single: true,
-      plan: "none",
-      faults: ["wallJump"],
-    },
+    overrides: JUMPING_CLOCK,
   },
   {
     name: "the window of a rate limit is fixed",
