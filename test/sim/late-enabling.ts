@@ -3,24 +3,45 @@
  * lag. Once the change is acknowledged, no node may renew a user's lease for an anonymous caller.
  */
 import type { SimClient } from "./client.js";
+import { waysBetween } from "./network.js";
 import { isDone } from "./users.js";
 import { pick, resultOf, type Work, type Workload } from "./work.js";
 
 const ENDED = ["LEASE_ENDED", "NO_SUCH_LEASE"] as const;
 
 export const lateEnabling: Workload = async (me, work) => {
-  const user = me.name;
-  if (!(await isDone(me, work, "user.add", { user: "root" }))) return;
-  if (!(await isDone(me, work, "user.add", { user }))) return;
-  const lease = await leaseOf(me, work, user);
+  const lease = await leaseOfNewUser(me, work);
   if (lease === null) return;
   for (let left = me.random.below(100); left > 0 && !work.isOver(); left--) await me.sleep(100);
   if (!(await isDone(me, work, "auth.configure", { mode: "on" }))) return;
   await Promise.all(me.cluster.names.map(node => renewAnonymously(me, work, node, lease)));
 };
 
+/**
+ * Cuts off a follower during the change, and reconnects it while an anonymous keep-alive waits
+ * there. Random faults rarely have this timing.
+ */
+export const missedEnabling: Workload = async (me, work) => {
+  const lease = await leaseOfNewUser(me, work);
+  if (lease === null) return;
+  const { names, network, nodes } = me.cluster;
+  const follower = nodes.find(node => node.isUp && !node.leads)?.name;
+  if (follower === undefined) return;
+  const others = names.filter(name => name !== follower);
+  me.cluster.note(`cut off ${follower}`);
+  const reconnect = network.cutOff(waysBetween(follower, others));
+  const enable = { op: "auth.configure", params: { mode: "on" } } as const;
+  const leader = nodes.find(node => node.leads)?.name ?? pick(me, others);
+  const isEnabled = resultOf(await me.plainCall(leader, enable, 5_000), work, []) !== null;
+  me.cluster.loop.after(100 + me.random.below(2_000), reconnect);
+  if (isEnabled) await renewAnonymously(me, work, follower, lease);
+};
+
 /** Returns null if work is over. */
-async function leaseOf(me: SimClient, work: Work, user: string): Promise<string | null> {
+async function leaseOfNewUser(me: SimClient, work: Work): Promise<string | null> {
+  const user = me.name;
+  if (!(await isDone(me, work, "user.add", { user: "root" }))) return null;
+  if (!(await isDone(me, work, "user.add", { user }))) return null;
   while (!work.isOver()) {
     const call = { op: "lease.grant", params: { ttlMs: 20_000 }, user } as const;
     const outcome = await me.plainCall(pick(me, me.cluster.names), call, 5_000);

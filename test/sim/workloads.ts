@@ -22,7 +22,7 @@ import { invoices } from "./invoices.js";
 import { jobOperators } from "./job-operators.js";
 import { jobAdministrators, jobWorkers } from "./job-workers.js";
 import { knownLeases } from "./known-leases.js";
-import { lateEnabling } from "./late-enabling.js";
+import { lateEnabling, missedEnabling } from "./late-enabling.js";
 import { multiLocks } from "./multi-locks.js";
 import { oneLease } from "./one-lease.js";
 import { partitionWorkers } from "./partition-workers.js";
@@ -131,6 +131,9 @@ const HEAVY: Readonly<Record<SlowPart, readonly Part[]>> = {
   distance: [],
 };
 
+/** These cause faults of their own, so they run only if they are named. */
+const NAMED_ONLY: readonly Part[] = [["cutter", missedEnabling]];
+
 // Each kind is drawn from a random stream of its own, so that other draws are unchanged.
 
 const runs = (seed: number, kind: keyof typeof RARE): boolean =>
@@ -174,12 +177,12 @@ export function clientsOf(
 }
 
 export const hasUsers = (seed: number, { workloads }: Overrides): boolean =>
-  workloads?.some(name => name === "user" || name === "enabler") ??
+  workloads?.some(name => ["user", "enabler", "cutter"].includes(name)) ??
   (runs(seed, "users") || runs(seed, "lateEnabling"));
 
 function partNamed(wanted: string): Part {
   const rare = Object.values(RARE).flatMap(({ parts }) => parts);
-  const all = [...MIX, ...TURNS, ...rare, ...Object.values(HEAVY).flat()];
+  const all = [...MIX, ...TURNS, ...rare, ...Object.values(HEAVY).flat(), ...NAMED_ONLY];
   const part = all.find(([name]) => name === wanted);
   if (part === undefined) throw new Error(`no workload is called ${wanted}`);
   return part;
