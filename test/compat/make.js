@@ -100,8 +100,19 @@ async function restore() {
 }
 const restoreReads = await restore();
 
+const isInSnapshot = text =>
+  readdirSync(join(directory, "n1"))
+    .filter(file => /^snapshot-[\da-f-]+$/.test(file))
+    .some(file => readFileSync(join(directory, "n1", file)).includes(text));
+
 /** With the default threshold, the node takes no further snapshot, so the rest is only in the log. */
 async function stopSnapshots() {
+  // A snapshot is written in the background, and a stop abandons it.
+  await until(async () => {
+    if (isInSnapshot("between/")) return true;
+    await done("kv/put", { key: "between/padding", value: "x".repeat(4_000) });
+    return false;
+  });
   await stop("SIGTERM");
   node = start();
   await ready();
@@ -119,10 +130,6 @@ const saved = await download();
 await stop("SIGKILL");
 
 const files = readdirSync(join(directory, "n1"));
-const isInSnapshot = text =>
-  files
-    .filter(file => file.startsWith("snapshot-"))
-    .some(file => readFileSync(join(directory, "n1", file)).includes(text));
 if (!isInSnapshot("between/") || isInSnapshot("in-log"))
   throw new Error(`the last snapshot must be taken before the writes for the log: ${files}`);
 const archive = ["--sparse", "--owner=0", "--group=0", "-C", directory, "-cf", "-", "n1"];
