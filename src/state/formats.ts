@@ -302,7 +302,7 @@ export const SINCE = {
    */
   windowsPerUser: 8,
 
-  // Format 9 (not released)
+  // Format 9 (0.9.0)
 
   /**
    * A group's item that is retried or returned waits in line with the other retries of groups, and
