@@ -16,3 +16,11 @@
   why: >-
     It matches the wording of an error's advice, whereas programs read the error's code. The advice
     no longer uses npx, and the current version of the test checks the same error.
+- release: 0.8.0
+  file: clients/java/holdfast-client/src/test/java/holdfast/client/RestoreTest.java
+  tests:
+    - "holdfast.client.RestoreTest: holdersAreToldAndWaitersContinueOnNewLeases"
+  reason: fails-on-release
+  why: >-
+    It revokes the waiters' old leases without waiting for the waiters to reconnect, so it sometimes
+    fails with 0.8.0 too. The current version of the test waits, and checks the same results.
