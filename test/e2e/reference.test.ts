@@ -21,7 +21,9 @@ const scratch = mkdtempSync(join(tmpdir(), "holdfast-reference-test-"));
 afterAll(() => rmSync(scratch, { recursive: true, force: true }));
 
 const reference = (args: string[], env: NodeJS.ProcessEnv = {}) =>
-  run([process.execPath, "scripts/reference/main.js", ...args], { env });
+  run([process.execPath, "scripts/reference/main.js", ...args], {
+    env: { NODE_EXTRA_CA_CERTS: process.env.REGISTRY_CA_CERTS, ...env },
+  });
 
 const read = (...path: string[]) => readFileSync(join(scratch, ...path), "utf8");
 
