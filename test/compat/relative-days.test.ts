@@ -36,9 +36,12 @@ test.each(WITHOUT_SUPPORT)("$version keeps a job that it cannot evaluate", async
   const untilNewRun = (afterMs = Date.now()) =>
     cluster.until("a new run", async () => (await latestSlot()) > afterMs);
 
-  first.start();
-  second.start(released);
-  await cluster.ready();
+  // A cluster without any state is new, and would choose a format that the release cannot read.
+  await restart(released, first, second);
+  await cluster.until("a first write", async () => {
+    return (await first.post("/v1/kv/put", { key: "key", value: "value" })).status === 200;
+  });
+  await restart(PROGRAMS.server, first);
   expect((await defined(first)).status).toBe(503);
   await restart(PROGRAMS.server, second);
   expect((await defined(first)).body).toMatchObject({ changed: true });
