@@ -11,8 +11,8 @@ const (
 	defaultMaxPause     = 10 * time.Second
 )
 
-// A failureBackoff delays the claims of a worker while the node reports that other workers succeed
-// with the items that this worker fails. See "Queue workers" in docs/internals/client-rules.md.
+// A failureBackoff delays the claims of a worker while the node reports that it keeps failing and
+// other workers succeed. See "Queue workers" in docs/internals/client-rules.md.
 type failureBackoff struct {
 	limit time.Duration // 0 turns the backoff off
 	pause time.Duration

@@ -59,7 +59,7 @@ type delivery[T any] struct {
 	undecodable []failedItem[T]
 	// limitedFor is the time until the rate limit allows a claim, if only that limit prevented one.
 	limitedFor time.Duration
-	isFailing  bool // other workers succeed with the items that this worker fails
+	isFailing  bool // this worker keeps failing while other workers succeed
 }
 
 type failedItem[T any] struct {

@@ -25,7 +25,7 @@ const stuckTTLs = 2
 // cancelled before the item can pass to another worker. A handler that consults its context may
 // then return early, so its nil no longer means that the item is done, and it must call [Item.Ack]
 // if it did finish. If the worker's lease could not be renewed in time, the attempt counts. While
-// other workers succeed with the items that it fails, the worker pauses for up to [MaxPause].
+// it keeps failing and other workers succeed, the worker pauses for up to [MaxPause].
 //
 // A handler that is still running a margin after its context was cancelled is reported as stuck,
 // to the log and to [OnError]. If the worker has waited for twice its [WorkerTTL] only for stuck

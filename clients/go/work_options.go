@@ -58,8 +58,8 @@ func WorkerTTL(d time.Duration) WorkOption {
 // Delayed items, including those that wait for a retry, stay in the queue.
 func UntilEmpty() WorkOption { return func(w *worker) { w.untilEmpty = true } }
 
-// MaxPause limits how long a queue's worker pauses its claims while other workers succeed with the
-// items that it fails. The pause doubles from 250 milliseconds, and ends when a handler returns
+// MaxPause limits how long a queue's worker pauses its claims while it keeps failing and other
+// workers succeed. The pause doubles from 250 milliseconds, and ends when a handler returns
 // nil. The default is 10 seconds, or 0 with [UntilEmpty], and 0 turns the pause off.
 func MaxPause(d time.Duration) WorkOption {
 	return named("MaxPause", func(w *worker) { w.maxPause = d })

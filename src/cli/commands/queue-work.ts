@@ -145,7 +145,7 @@ export function work(command: readonly string[]): Command {
     )
     .option(
       "--max-pause <duration>",
-      "longest pause while other workers succeed with the items that CMD fails (default 10s, or 0 with --until-empty)",
+      "longest pause while CMD keeps failing and other workers succeed (default 10s, or 0 with --until-empty)",
       durationWithin("0", "24h"),
     )
     .addOption(

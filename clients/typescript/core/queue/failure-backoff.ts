@@ -1,6 +1,6 @@
 /**
- * Delays the claims of a worker while the node reports that other workers succeed with the items
- * that this worker fails. See "Queue workers" in docs/internals/client-rules.md.
+ * Delays the claims of a worker while the node reports that it keeps failing and other workers
+ * succeed. See "Queue workers" in docs/internals/client-rules.md.
  */
 
 export const MAX_PAUSE_MS = 10_000;

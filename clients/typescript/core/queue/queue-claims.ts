@@ -25,7 +25,7 @@ export interface Claimed<T> {
   readonly undecodable: { readonly item: ClaimedItem<T>; readonly error: Error }[];
   /** If only the queue's rate limit prevented a claim, the time until it allows one. Otherwise 0. */
   readonly limitedForMs: number;
-  /** Whether other workers succeed with the items that this worker fails. */
+  /** Whether this worker keeps failing while other workers succeed. */
   readonly isFailing: boolean;
 }
 

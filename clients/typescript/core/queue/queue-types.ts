@@ -132,8 +132,8 @@ export interface WorkOptions<T = unknown> {
    */
   readonly ttlMs?: number;
   /**
-   * The longest pause between claims while other workers succeed with the items that this worker
-   * fails. 0 turns the pause off. Default: 10,000, or 0 with `untilEmpty`.
+   * The longest pause between claims while this worker keeps failing and other workers succeed.
+   * 0 turns the pause off. Default: 10,000, or 0 with `untilEmpty`.
    */
   readonly maxPauseMs?: number;
   /**

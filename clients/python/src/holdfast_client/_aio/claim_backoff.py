@@ -1,4 +1,4 @@
-"""Delays the claims of a worker while other workers succeed with the items that it fails.
+"""Delays the claims of a worker while it keeps failing and other workers succeed.
 
 The node decides whether that is the case. Times are in milliseconds.
 """

@@ -196,7 +196,7 @@ class Queue(HidesInternals, Generic[V]):
         `value` is None. Raises :class:`Stuck` if all handlers stay stuck for twice `ttl` beyond
         the queue's ``maxRunMs``.
 
-        While other workers succeed with the items that it fails, the worker pauses for up to
+        While it keeps failing and other workers succeed, the worker pauses for up to
         `max_pause`. The default is 10 seconds, or 0 with `until_empty`, and 0 turns the pauses off.
         """
         reject_generator("handle", handle)

@@ -34,7 +34,7 @@ class Taken(Protocol):
 
     #: If only the queue's rate limit prevented a claim, the seconds until it allows one.
     limited_for: float
-    #: Whether other workers succeed with the items that this worker fails.
+    #: Whether this worker keeps failing while other workers succeed.
     is_failing: bool
 
     @property

@@ -147,7 +147,7 @@ class Queue(Bridge[AioQueue[V]]):
         back even if `handle` returns, so such a handler must call `ack` if it did finish. Raises
         :class:`Stuck` if all handlers stay stuck for twice `ttl` beyond the queue's ``maxRunMs``.
 
-        While other workers succeed with the items that it fails, the worker pauses for up to
+        While it keeps failing and other workers succeed, the worker pauses for up to
         `max_pause`. The default is 10 seconds, or 0 with `until_empty`, and 0 turns the pauses off.
 
         If `on_error` is given, it receives the failures of handlers and acknowledgements, which are

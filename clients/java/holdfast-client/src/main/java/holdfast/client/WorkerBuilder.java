@@ -58,8 +58,8 @@ public final class WorkerBuilder {
   }
 
   /**
-   * Limits how long a queue's worker pauses while other workers succeed with the items that it
-   * fails. The default is 10 seconds, and zero turns the pause off.
+   * Limits how long a queue's worker pauses while it keeps failing and other workers succeed. The
+   * default is 10 seconds, and zero turns the pause off.
    */
   public WorkerBuilder maxPause(Duration limit) {
     requireQueue("maxPause");
