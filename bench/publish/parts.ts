@@ -57,6 +57,13 @@ export const PARTS = [
     peers: ["bullmq", "redis"],
   },
   {
+    name: "tenants",
+    options: [],
+    quick: ["--tenants=100", "--items=200", "--rounds=1"],
+    seconds: 200,
+    peers: ["bullmq", "redis"],
+  },
+  {
     name: "partitions",
     options: ["--sizes=1024/100,4096/1000", "--trials=3", "--measure-ms=10000"],
     quick: ["--sizes=16/4", "--settle-ms=500", "--ttl-ms=3000", "--measure-ms=500"],

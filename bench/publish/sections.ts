@@ -22,6 +22,8 @@ import {
   TTLS_S,
 } from "../silent-faults/figures.js";
 import type { SilentFaults } from "../silent-faults/main.js";
+import type { Tenants } from "../tenants/main.js";
+import { fairnessTable, tenantRatesTable, throttledTables } from "../tenants/tables.js";
 import type { PartName } from "./parts.js";
 import { type Cells, table } from "./table.js";
 
@@ -203,6 +205,19 @@ function workQueues({ rounds, concurrency, rates: { holdfast, bullmq } }: Rates)
   ];
 }
 
+function tenants({ rounds, fairness, throughput, throttled }: Required<Tenants>): string[] {
+  return [
+    "One tenant pushes a burst while small tenants push single items. These times are virtual. " +
+      "The [benchmark README](../bench/README.md#tenants) defines the cases.",
+    fairnessTable(fairness),
+    `The rates are the medians of ${rounds} rounds. Each \`ratio\` is the rate with tenants ` +
+      `divided by the rate to its left in the same round, with its range. ${UNDECIDED}`,
+    tenantRatesTable(throughput),
+    "The remaining tables show the state machine's time, without network or disk.",
+    ...throttledTables(throttled),
+  ];
+}
+
 function partitions({ rounds, trials }: Partitions): string[] {
   const inSeconds = (values: number[]): string =>
     `${range(values, ms => (ms / 1_000).toFixed(1))} s`;
@@ -332,6 +347,7 @@ export const SECTIONS: Readonly<Record<PartName, Section>> = {
   fleet: { heading: "Large fleets", blocks: fleet },
   jobs: { heading: "Scheduled jobs", blocks: jobs },
   "queue-rates": { heading: "Work queues", blocks: workQueues },
+  tenants: { heading: "Tenants", blocks: tenants },
   partitions: { heading: "Partitions", blocks: partitions },
   "lock-queues": { heading: "Long lock queues", blocks: lockQueues },
   security: { heading: "Cost of TLS and access control", blocks: security },
