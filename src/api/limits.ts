@@ -14,14 +14,32 @@ export const API_LIMITS = {
   maxMessagesPerFrame: LIMITS.messagesPerFrame,
   /** The maximum number of connections per listener. */
   maxConnections: 10_000,
+  /** On a WebSocket, this limit applies separately to each `CallClass`. */
   maxPendingPerConnection: LIMITS.outstandingRequests,
   maxLeasesPerConnection: LIMITS.leasesPerMessage,
   /** Above this much unsent data, a connection's streams and requests are paused. */
   maxWatchBacklogBytes: 8 * MIB,
   /** The maximum total size of the incomplete and queued requests on one connection. */
   maxBufferedRequestBytes: 64 * MIB,
-  /** The maximum total size of the expensive calls that are queued. */
+  /**
+   * The upper bound of the slots for expensive writes, and separately for expensive reads. The
+   * bound is high because a running call may spend most of its time waiting for a distant leader.
+   */
+  maxRunningCalls: 100,
+  /** The maximum total size of the calls in those slots. A single call may be larger. */
+  maxRunningCallBytes: 16 * MIB,
+  /**
+   * The maximum total size of the queued calls. Above the limit, the client with the most queued
+   * data has its newest call rejected.
+   */
   maxQueuedCallBytes: 64 * MIB,
+  /** How long a read may stay queued. This matches the usual client timeout. */
+  maxQueuedReadMs: 30_000,
+  /**
+   * How long a write may stay queued. This is shorter than the usual client timeout, so that the
+   * client is still waiting for the response and learns that nothing was written.
+   */
+  maxQueuedWriteMs: 8_000,
   maxConnectionBacklogBytes: SHARED_LIMITS.maxConnectionBacklogBytes,
 } as const;
 

@@ -19,6 +19,11 @@ export class LinkedList<T> {
     return this.#size;
   }
 
+  /** The oldest value, or undefined if the list is empty. */
+  get first(): T | undefined {
+    return this.#first?.value;
+  }
+
   /** Appends the value, and returns the link with which to remove it. */
   add(value: T): Link<T> {
     const link = { value, before: this.#last, after: null };

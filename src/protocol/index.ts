@@ -27,6 +27,8 @@ export {
 export {
   BYTE_FIELDS,
   type ByteField,
+  type CallClass,
+  callClassOf,
   type Immutable,
   isDoneAnew,
   isOfNode,

@@ -33,6 +33,25 @@ export const isDoneAnew = (name: OperationName): boolean => NOT_DEDUPLICATED.has
  */
 export const isOfNode = (name: OperationName): boolean => LOCAL.has(name);
 
+/**
+ * How long a call can stay open. A connection's limit on calls applies to each class separately, so
+ * that its streams and waits cannot use up the calls with which a holder renews and releases.
+ * - `stream`: until it is cancelled.
+ * - `wait`: until another client acts.
+ * - `prompt`: within the node's usual timeouts.
+ */
+export type CallClass = "stream" | "wait" | "prompt";
+
+const CALL_CLASSES = new Map(
+  OPERATION_NAMES.map((name): [OperationName, CallClass] => {
+    const { kind, wait } = OPERATION_TABLE[name];
+    if (kind === "stream") return [name, "stream"];
+    return [name, wait === "prompt" || wait === "longPoll" ? "prompt" : "wait"];
+  }),
+);
+
+export const callClassOf = (name: OperationName): CallClass => CALL_CLASSES.get(name) as CallClass;
+
 /** Makes a type deeply read-only. */
 export type Immutable<T> = T extends string | number | boolean | null | undefined
   ? T

@@ -6,8 +6,9 @@
 import { FieldCodec } from "../api/calls/byte-strings.js";
 import { checkedOperations, type Operations } from "../api/calls/validation.js";
 import { API_LIMITS } from "../api/limits.js";
+import { FairCalls } from "../api/overload/calls.js";
 import { decodeMsgpack, encodeMsgpack } from "../api/websocket/msgpack.js";
-import { FrameSession } from "../api/websocket/session.js";
+import { FrameSession, type SessionContext } from "../api/websocket/session.js";
 import type { Connection } from "../base/network.js";
 import type { Random } from "../base/ports.js";
 import { randomStream } from "../base/random.js";
@@ -116,9 +117,10 @@ export class TestNode {
     replica.start(failure => {
       if (failure !== null) this.#failed(process, failure);
     });
+    const sessions = sessionContext(process, replica.coordinator);
     network.host(this.name).listen(
       { host: this.name, port: CLIENT_PORT },
-      connection => accept(connection, process, replica.coordinator),
+      connection => accept(connection, sessions),
       () => {},
     );
   }
@@ -175,19 +177,23 @@ export class TestNode {
 
 export const clientUrl = (name: string): string => `http://${name}:${CLIENT_PORT}`;
 
-function accept(connection: Connection, process: Process, coordinator: Coordinator): void {
+function sessionContext(process: Process, coordinator: Coordinator): SessionContext {
   operations ??= checkedOperations();
   let requests = 0;
-  const context = {
+  return {
     coordinator,
     operations,
     codec,
     clock: process,
     endOfTurn: process,
     limits: API_LIMITS,
+    calls: new FairCalls({ clock: process, coordinator }),
     observe: () => {},
     nextRequestId: () => `${++requests}`,
   };
+}
+
+function accept(connection: Connection, context: SessionContext): void {
   const session: FrameSession = new FrameSession(context, {
     send: messages => void connection.write([encodeMsgpack(messages)]),
     bufferedBytes: () => connection.bufferedBytes,

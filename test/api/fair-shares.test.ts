@@ -323,8 +323,8 @@ describe("expensive calls", () => {
     calls.connected();
     thread.waiting.shift()?.();
     expect(thread.waiting.length).toBe(before - 1);
-    expect(timers.length).toBe(1);
-    for (const { run } of timers.splice(0)) run();
+    expect(timers.map(({ atMs }) => atMs)).toEqual([30_000, 1]);
+    timers.pop()?.run();
     expect(thread.waiting.length).toBeGreaterThan(before - 1);
   });
 

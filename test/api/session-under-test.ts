@@ -3,7 +3,9 @@ import type { ServerMessage } from "holdfast-protocol";
 import { FieldCodec } from "../../src/api/calls/byte-strings.js";
 import { checkedOperations } from "../../src/api/calls/validation.js";
 import { API_LIMITS, type ApiLimits } from "../../src/api/limits.js";
+import { FairCalls } from "../../src/api/overload/calls.js";
 import { FrameSession } from "../../src/api/websocket/session.js";
+import type { Clock } from "../../src/base/ports.js";
 import { nodeBytes } from "../../src/server/ports/index.js";
 import { ClientSource } from "../../src/transport/fairness/source.js";
 import { type FakeConnection, FakeCoordinator } from "./fake-coordinator.js";
@@ -29,22 +31,24 @@ export function makeSession(limits: Partial<ApiLimits> = {}) {
   const pausing = (paused: boolean) => () => {
     state.paused = paused;
   };
+  const clock: Clock = {
+    monotonicMs: () => state.nowMs,
+    wallMs: () => 0,
+    after: (_delayMs, callback) => {
+      timers.push(callback);
+      return () => {
+        if (timers.includes(callback)) timers.splice(timers.indexOf(callback), 1);
+      };
+    },
+  };
   let requests = 0;
   const session = new FrameSession(
     {
       coordinator,
       operations,
       codec: new FieldCodec(nodeBytes, "msgpack"),
-      clock: {
-        monotonicMs: () => state.nowMs,
-        wallMs: () => 0,
-        after: (_delayMs, callback) => {
-          timers.push(callback);
-          return () => {
-            if (timers.includes(callback)) timers.splice(timers.indexOf(callback), 1);
-          };
-        },
-      },
+      clock,
+      calls: new FairCalls({ clock }),
       endOfTurn: { schedule: callback => void turns.push(callback) },
       limits: { ...API_LIMITS, ...limits },
       observe: () => {},

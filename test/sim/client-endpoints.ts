@@ -6,6 +6,7 @@ import type { OperationName } from "holdfast-protocol";
 import { FieldCodec } from "../../src/api/calls/byte-strings.js";
 import { checkedOperations, type Operations } from "../../src/api/calls/validation.js";
 import { API_LIMITS } from "../../src/api/limits.js";
+import { FairCalls } from "../../src/api/overload/calls.js";
 import { decodeMsgpack, encodeMsgpack } from "../../src/api/websocket/msgpack.js";
 import { FrameSession, type SessionContext } from "../../src/api/websocket/session.js";
 import type { Connection } from "../../src/base/network.js";
@@ -52,6 +53,7 @@ export function sessionContext(loop: Clock & EndOfTurn, coordinator: Coordinator
     clock: loop,
     endOfTurn: loop,
     limits: API_LIMITS,
+    calls: new FairCalls({ clock: loop, coordinator }),
     observe: () => {},
     nextRequestId: () => `r${++requests}`,
   };

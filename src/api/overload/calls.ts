@@ -1,10 +1,13 @@
 /**
- * Passes all short calls to the coordinator. Cheap calls run immediately. Expensive calls are
+ * Passes calls to the coordinator. Cheap calls run immediately. Expensive calls are
  * scheduled fairly among clients, so that an expensive call mainly delays the client that sent it.
  *
  * The writes of a connection must reach the log in the order in which they were sent, so later
  * writes wait behind a queued write. Keep-alives and cheap reads do not wait. The exception is a
  * read-only transaction, which waits because it must see the writes that were sent before it.
+ *
+ * Only expensive calls take a slot. Every operation that can wait for another client is cheap, so a
+ * waiter never has a slot that the holder needs.
  */
 import { OPERATION_TABLE, type OperationName, type ParamsOf } from "holdfast-protocol";
 import type { Clock } from "../../base/ports.js";
@@ -18,18 +21,9 @@ import type {
 } from "../../replica/coordinator/index.js";
 import type { ClientSource, Source } from "../../transport/fairness/source.js";
 import type { Params } from "../calls/validation.js";
-import { type Cost, costOf, type KeysIn } from "./cost.js";
+import { API_LIMITS, type ApiLimits } from "../limits.js";
+import { costOf, type KeysIn } from "./cost.js";
 import { CallLimiter, type Ending } from "./limiter.js";
-
-/** How long a read may stay queued. This matches the usual client timeout. */
-const READS_WAIT_MS = 30_000;
-/**
- * How long a write may stay queued. This is shorter than the usual client timeout, so that a client
- * whose write is rejected is still waiting for the response and learns that nothing was written.
- */
-const WRITES_WAIT_MS = 8_000;
-
-const CHEAP_WRITE: Cost = { isRead: false, bytes: 0 };
 
 const overloaded = (what: string): Failure => ({
   code: "OVERLOADED",
@@ -58,6 +52,7 @@ interface FairCallsOptions {
   readonly clock: Clock;
   /** If absent, every range is assumed to be large. */
   readonly coordinator?: Pick<Coordinator, "keysIn">;
+  readonly limits?: ApiLimits;
 }
 
 export class FairCalls {
@@ -65,20 +60,27 @@ export class FairCalls {
   readonly #writes: CallLimiter;
   readonly #keysIn: KeysIn | undefined;
 
-  constructor({ clock, coordinator }: FairCallsOptions) {
+  constructor({ clock, coordinator, limits = API_LIMITS }: FairCallsOptions) {
     this.#keysIn = coordinator && (range => coordinator.keysIn(range));
     this.#reads = new CallLimiter({
       clock,
       firstRunning: 4,
-      maxWaitMs: READS_WAIT_MS,
+      limits,
+      waitLimit: "maxQueuedReadMs",
       blocksThread: true,
     });
     this.#writes = new CallLimiter({
       clock,
       firstRunning: 2,
-      maxWaitMs: WRITES_WAIT_MS,
+      limits,
+      waitLimit: "maxQueuedWriteMs",
       blocksThread: false,
     });
+  }
+
+  /** How long the oldest call in each queue has waited, or 0 for an empty queue. */
+  get oldestWaitMs(): { readonly read: number; readonly write: number } {
+    return { read: this.#reads.oldestWaitMs, write: this.#writes.oldestWaitMs };
   }
 
   /** Like `connection.call`, but schedules expensive calls fairly. */
@@ -95,13 +97,14 @@ export class FairCalls {
     if (name === "lease.keepalive" && account !== undefined)
       return connection.call(name, params, { ...context, account }, done);
     const isBehind = isOrdered(name) && this.#writes.has(source);
-    const cost = costOf(name, params as Params, this.#keysIn) ?? (isBehind ? CHEAP_WRITE : null);
-    if (cost === null) return connection.call(name, params, context, done);
-    const isRead = cost.isRead && !isBehind;
+    const cost = costOf(name, params as Params, this.#keysIn);
+    if (cost === null && !isBehind) return connection.call(name, params, context, done);
+    const isRead = cost?.isRead === true && !isBehind;
     const deferred = new DeferredCall();
     (isRead ? this.#reads : this.#writes).run({
       source,
-      bytes: cost.bytes,
+      bytes: cost?.bytes ?? 0,
+      takesSlot: cost !== null,
       start: over => {
         const call = connection.call(name, params, context, outcome => {
           over(endingOf(outcome));
@@ -131,6 +134,7 @@ export class FairCalls {
     this.#reads.run({
       source,
       bytes: 0,
+      takesSlot: true,
       start: over => start(() => over("done")),
       refuse: () => refuse(overloaded("reads")),
     });

@@ -8,19 +8,18 @@
  * - With 1,000 sorted reads of 25 ms each, the limit falls from 4 to 2, so a keep-alive waits for
  *   only one read.
  * - With 1,000 page reads of 1 ms each, the limit grows from 4 to 100, so hardly any call waits.
+ *
+ * A running call keeps its slot until it has a response, so a call that waits for other clients
+ * must never take a slot. A call without a slot is queued only behind an earlier call of its
+ * connection, and starts as soon as that call has left the queue.
  */
+import { assert } from "../../base/assert.js";
 import { type Link, LinkedList } from "../../base/linked-list.js";
 import type { Cancel, Clock } from "../../base/ports.js";
 import { FairQueue } from "../../transport/fairness/queue.js";
 import type { Source } from "../../transport/fairness/source.js";
-import { API_LIMITS } from "../limits.js";
+import type { ApiLimits } from "../limits.js";
 
-/**
- * The upper bound of the concurrency limit. The bound is high because a running call may spend most
- * of its time waiting for a distant leader.
- */
-const MAX_RUNNING = 100;
-const MAX_RUNNING_BYTES = 16 * 1024 * 1024;
 /** If a call takes this much longer than the fastest call, it was delayed by other calls. */
 const LATE_MS = 50;
 const SLIGHTLY_LATE_MS = 12;
@@ -29,11 +28,6 @@ const SLIGHTLY_LATE_MS = 12;
  * state grows or the leader moves.
  */
 const MEASURE_EVERY_MS = 30_000;
-/**
- * The memory limit for queued calls. Above the limit, the client with the most queued data has its
- * newest call rejected.
- */
-const MAX_WAITING_BYTES = API_LIMITS.maxQueuedCallBytes;
 /** The fixed overhead that is counted for each call, in addition to the size of its values. */
 const CALL_BYTES = 4 * 1024;
 /**
@@ -51,6 +45,8 @@ export interface LimitedCall {
   readonly source: Source;
   /** The total size of the values in the call's parameters. */
   readonly bytes: number;
+  /** False for a call that is queued only to keep the order of its connection. */
+  readonly takesSlot: boolean;
   /** Starts the call, which must call `over` when it has its response. */
   start(over: (ending: Ending) => void): void;
   /** Called instead of `start` if the queue is full or the call has waited too long. */
@@ -72,8 +68,9 @@ export interface LimiterOptions {
   readonly clock: Clock;
   /** The initial concurrency limit, before any duration is known. */
   readonly firstRunning: number;
-  /** How long a call may stay queued. */
-  readonly maxWaitMs: number;
+  readonly limits: ApiLimits;
+  /** The limit that determines how long a call may stay queued. */
+  readonly waitLimit: "maxQueuedReadMs" | "maxQueuedWriteMs";
   /** Whether the calls block the event loop, which delays new connections. */
   readonly blocksThread: boolean;
 }
@@ -81,7 +78,10 @@ export interface LimiterOptions {
 export class CallLimiter {
   readonly #options: LimiterOptions;
   readonly #clock: Clock;
-  readonly #queue = new FairQueue<Waiting>();
+  /** The queued calls, oldest first. */
+  readonly #byAge = new LinkedList<Waiting>();
+  /** The same calls, in the order of their turns. */
+  readonly #queue = new FairQueue<Link<Waiting>>();
   readonly #running = new LinkedList<Running>();
   #runningBytes = 0;
   #maxRunning: number;
@@ -96,6 +96,7 @@ export class CallLimiter {
   #startedMs = 0;
   #hasNewConnection = false;
   #cancelLook: Cancel | null = null;
+  #cancelExpiry: Cancel | null = null;
 
   constructor(options: LimiterOptions) {
     this.#options = options;
@@ -112,6 +113,12 @@ export class CallLimiter {
     this.#hasNewConnection = this.#options.blocksThread;
   }
 
+  /** How long the oldest queued call has waited, or 0 if no call is queued. */
+  get oldestWaitMs(): number {
+    const oldest = this.#byAge.first;
+    return oldest === undefined ? 0 : this.#clock.monotonicMs() - oldest.sinceMs;
+  }
+
   /** Whether this connection has a queued call. */
   has(source: Source): boolean {
     return this.#queue.size > 0 && this.#queue.has(source);
@@ -123,17 +130,19 @@ export class CallLimiter {
       this.#start(call);
       return;
     }
-    const waiting = { call, sinceMs: this.#clock.monotonicMs() };
-    this.#queue.push(call.source, waiting, CALL_BYTES + call.bytes);
-    while (this.#queue.bytes > MAX_WAITING_BYTES) {
-      const refused = this.#queue.takeFromLargest()?.call;
-      this.#clock.after(0, () => refused?.refuse());
+    const link = this.#byAge.add({ call, sinceMs: this.#clock.monotonicMs() });
+    this.#queue.push(call.source, link, CALL_BYTES + call.bytes);
+    while (this.#queue.bytes > this.#options.limits.maxQueuedCallBytes) {
+      const refused = this.#dequeued(this.#queue.takeFromLargest());
+      this.#clock.after(0, () => refused.refuse());
     }
+    this.#scheduleExpiry();
   }
 
   rejectWaiting(source: Source): void {
     if (!this.has(source)) return;
-    for (const { call } of this.#queue.drop(source)) call.refuse();
+    const calls = this.#queue.drop(source).map(link => this.#dequeued(link));
+    for (const call of calls) call.refuse();
   }
 
   /**
@@ -147,17 +156,33 @@ export class CallLimiter {
 
   /** Discards all queued calls. */
   stop(): void {
-    this.#queue.clear();
+    while (this.#queue.size > 0) this.#dequeued(this.#queue.take());
     this.#cancelLook?.();
   }
 
   #hasRoom({ bytes }: LimitedCall): boolean {
     if (this.#running.size === 0) return true;
-    const hasBytes = this.#runningBytes + bytes <= MAX_RUNNING_BYTES;
-    return this.#running.size < this.#maxRunning && hasBytes;
+    const { maxRunningCalls, maxRunningCallBytes } = this.#options.limits;
+    const hasBytes = this.#runningBytes + bytes <= maxRunningCallBytes;
+    return this.#running.size < Math.min(this.#maxRunning, maxRunningCalls) && hasBytes;
+  }
+
+  /** Completes the removal of a call that was taken from the queue, and returns the call. */
+  #dequeued(link: Link<Waiting> | undefined): LimitedCall {
+    assert(link !== undefined, "a call was taken from an empty queue");
+    this.#byAge.remove(link);
+    if (this.#byAge.size === 0) {
+      this.#cancelExpiry?.();
+      this.#cancelExpiry = null;
+    }
+    return link.value.call;
   }
 
   #start(call: LimitedCall): void {
+    if (!call.takesSlot) {
+      call.start(() => {});
+      return;
+    }
     const running: Running = { call, startedMs: this.#clock.monotonicMs(), link: null };
     this.#startedMs = running.startedMs;
     running.link = this.#running.add(running);
@@ -190,7 +215,7 @@ export class CallLimiter {
     // Failures raise the limit too. When there is no leader, more calls then run at once, so all
     // queued calls get their error quickly.
     if (ending === "failed" || lateMs < SLIGHTLY_LATE_MS)
-      this.#maxRunning = Math.min(MAX_RUNNING, this.#maxRunning + 1);
+      this.#maxRunning = Math.min(this.#options.limits.maxRunningCalls, this.#maxRunning + 1);
     else if (lateMs > LATE_MS) this.#allow(Math.max(1, this.#maxRunning >> 1), nowMs);
   }
 
@@ -200,14 +225,46 @@ export class CallLimiter {
   }
 
   #startNext(): void {
+    // The timer can be late on a busy node, and an expired call must not start.
+    this.#rejectExpired();
     if (this.#cancelLook !== null) return;
     for (let next = this.#queue.peek(); next !== undefined; next = this.#queue.peek()) {
-      if (!this.#hasRoom(next.call) || this.#yieldsToAccepts()) return;
-      this.#queue.take();
-      const isTooLate = this.#clock.monotonicMs() - next.sinceMs > this.#options.maxWaitMs;
-      if (isTooLate) next.call.refuse();
-      else this.#start(next.call);
+      if (!this.#hasRoom(next.value.call) || this.#yieldsToAccepts()) return;
+      const call = this.#dequeued(this.#queue.take());
+      this.#start(call);
+      this.#startFollowers(call.source);
     }
+  }
+
+  /** Starts the calls of a connection that waited only for a call that has left the queue. */
+  #startFollowers(source: Source): void {
+    while (this.#queue.peekOf(source)?.value.call.takesSlot === false)
+      this.#start(this.#dequeued(this.#queue.takeOf(source)));
+  }
+
+  /** The time until the oldest queued call expires. */
+  get #expiresInMs(): number {
+    const { limits, waitLimit } = this.#options;
+    return limits[waitLimit] - this.oldestWaitMs;
+  }
+
+  #rejectExpired(): void {
+    while (this.#byAge.first !== undefined && this.#expiresInMs <= 0) {
+      // The oldest call of all is also the first call of its connection.
+      const { source } = this.#byAge.first.call;
+      this.#dequeued(this.#queue.takeOf(source)).refuse();
+      this.#startFollowers(source);
+    }
+  }
+
+  /** Makes sure that queued calls get a response even if no running call ever finishes. */
+  #scheduleExpiry(): void {
+    if (this.#cancelExpiry !== null || this.#byAge.size === 0) return;
+    this.#cancelExpiry = this.#clock.after(Math.max(1, Math.ceil(this.#expiresInMs)), () => {
+      this.#cancelExpiry = null;
+      this.#startNext();
+      this.#scheduleExpiry();
+    });
   }
 
   /**

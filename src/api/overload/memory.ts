@@ -1,6 +1,11 @@
 /** Connects the node's memory budget to logins, errors and the log. */
 import type { FastifyBaseLogger } from "fastify";
-import { OPERATION_NAMES, OPERATION_TABLE, type OperationName } from "holdfast-protocol";
+import {
+  callClassOf,
+  OPERATION_NAMES,
+  OPERATION_TABLE,
+  type OperationName,
+} from "holdfast-protocol";
 import type { Clock } from "../../base/ports.js";
 import type { Caller, Coordinator, Failure } from "../../replica/coordinator/index.js";
 import type { ClientSource } from "../../transport/fairness/source.js";
@@ -23,9 +28,8 @@ export const NO_MEMORY = {
 
 const PURPOSES = new Map(
   OPERATION_NAMES.map((name): [OperationName, Purpose] => {
-    const { kind, wait, priority } = OPERATION_TABLE[name];
-    const mayLast = kind === "stream" || (wait !== "prompt" && wait !== "longPoll");
-    return [name, mayLast ? "lasting" : priority];
+    const mayLast = callClassOf(name) !== "prompt";
+    return [name, mayLast ? "lasting" : OPERATION_TABLE[name].priority];
   }),
 );
 

@@ -3,7 +3,14 @@
  * passed to the coordinator in order of arrival. Its outcome and its events become messages.
  */
 
-import type { AnswerMessage, EventMessage, PushedEvent, ServerMessage } from "holdfast-protocol";
+import {
+  type AnswerMessage,
+  type CallClass,
+  callClassOf,
+  type EventMessage,
+  type PushedEvent,
+  type ServerMessage,
+} from "holdfast-protocol";
 import { NumberMap } from "../../base/number-map.js";
 import type {
   Call,
@@ -17,7 +24,6 @@ import { TextError } from "../calls/byte-strings.js";
 import { plainFailure, responsesUnread, wireError } from "../calls/failure.js";
 import { parameterBytes, TOO_MANY_PARAMETERS } from "../calls/measure.js";
 import { type CheckedOperation, type Params, unknownOperation } from "../calls/validation.js";
-import { FairCalls } from "../overload/calls.js";
 import { CALL_BYTES, NO_MEMORY, purposeOf, WATCH_BYTES } from "../overload/memory.js";
 import { type Hello, MessageError, type Request } from "./messages.js";
 import type { Outgoing } from "./outgoing.js";
@@ -29,6 +35,7 @@ const NO_PARAMS = {};
 
 interface OpenCall {
   readonly call: Call;
+  readonly callClass: CallClass;
   /** The amount that the call is charged with. */
   readonly bytes: number;
 }
@@ -57,9 +64,9 @@ export class OpenCalls {
   readonly #outgoing: CallsOwner["outgoing"];
   readonly #queue: CallsOwner["queue"];
   readonly #onStream: () => void;
-  readonly #fairCalls: FairCalls;
   /** The unanswered calls and the open streams. */
   readonly #calls = new NumberMap<OpenCall>();
+  readonly #counts: Record<CallClass, number> = { stream: 0, wait: 0, prompt: 0 };
   #low = 1;
   #open = true;
 
@@ -73,7 +80,6 @@ export class OpenCalls {
     this.#outgoing = outgoing;
     this.#queue = queue;
     this.#onStream = onStream;
-    this.#fairCalls = context.calls ?? new FairCalls(context);
   }
 
   /** `client` is the ID from the hello, under which the request is deduplicated. */
@@ -88,8 +94,9 @@ export class OpenCalls {
       return;
     }
     const params = request.params ?? NO_PARAMS;
+    const callClass = callClassOf(operation.name);
     const refusal =
-      this.#calls.size >= limit
+      this.#counts[callClass] >= limit
         ? { ...plainFailure("TOO_MANY_REQUESTS"), details: { limit } }
         : this.#unfit(operation, params, client);
     const { account } = this.#source;
@@ -104,7 +111,8 @@ export class OpenCalls {
     }
     account.charge(bytes);
     const call = this.#begin(operation, id, client, params, nowMs);
-    this.#calls.set(id, { call, bytes });
+    this.#calls.set(id, { call, callClass, bytes });
+    this.#counts[callClass]++;
   }
 
   cancel(id: number): void {
@@ -130,7 +138,7 @@ export class OpenCalls {
     this.#open = false;
     this.#calls.clear();
     this.#connection.close(false);
-    this.#fairCalls.connectionClosed(this.#source);
+    this.#context.calls.connectionClosed(this.#source);
   }
 
   #checkUnused(id: number): void {
@@ -138,14 +146,17 @@ export class OpenCalls {
   }
 
   #forget(id: number): void {
-    this.#source.account.charge(-(this.#calls.get(id)?.bytes ?? 0));
+    const open = this.#calls.get(id);
+    if (open === undefined) return;
+    this.#source.account.charge(-open.bytes);
+    this.#counts[open.callClass]--;
     this.#calls.delete(id);
   }
 
   #discount(id: number, bytes: number): void {
     const open = this.#calls.get(id);
     if (open === undefined) return;
-    this.#calls.set(id, { call: open.call, bytes: open.bytes - bytes });
+    this.#calls.set(id, { ...open, bytes: open.bytes - bytes });
     this.#source.account.charge(-bytes);
   }
 
@@ -161,7 +172,7 @@ export class OpenCalls {
     const context = this.#callContext(id, client);
     // The cast is safe, because the parameters were validated against the schema from which their
     // type is derived.
-    return this.#fairCalls.call(
+    return this.#context.calls.call(
       this.#source,
       this.#connection,
       name,

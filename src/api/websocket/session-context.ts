@@ -33,8 +33,8 @@ export interface SessionContext {
   readonly endOfTurn: EndOfTurn;
   readonly limits: ApiLimits;
   readonly observe: ObserveCall;
-  /** If absent, the session creates its own scheduler for expensive calls. */
-  readonly calls?: FairCalls;
+  /** The node's only scheduler for expensive calls. */
+  readonly calls: FairCalls;
   /** If absent, a connection whose backlog has drained resumes immediately. */
   readonly slices?: Slices;
   /** The budget that the accounts of the sessions' sources belong to. */

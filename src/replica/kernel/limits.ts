@@ -68,6 +68,7 @@ export const REPLICA_LIMITS = {
   maxPendingKeepAlives: 1_000_000,
   /** The maximum number of leases in one request or one expiry command. */
   maxLeasesPerBatch: 10_000,
+  /** This limit applies separately to each `CallClass`. */
   maxCallsPerConnection: LIMITS.outstandingRequests as number,
   maxLeasesPerConnection: LIMITS.leasesPerMessage as number,
   /**

@@ -87,6 +87,11 @@ export class FairQueue<Item> {
     return this.#ring.next.ring.next.items.peek()?.item;
   }
 
+  /** Returns the oldest item of this connection without removing it. */
+  peekOf({ address, connection }: Source): Item | undefined {
+    return this.#addresses.get(address)?.connections.get(connection)?.items.peek()?.item;
+  }
+
   /** Removes and returns the next item, and moves its connection and address to the back. */
   take(): Item | undefined {
     const queue = this.#ring.next;

@@ -8,6 +8,7 @@ import { Compile } from "typebox/compile";
 import { FieldCodec, type Spelling } from "../../../src/api/calls/byte-strings.js";
 import { checkedOperations } from "../../../src/api/calls/validation.js";
 import { API_LIMITS } from "../../../src/api/limits.js";
+import { FairCalls } from "../../../src/api/overload/calls.js";
 import { DecodeError, decodeMsgpack, encodeMsgpack } from "../../../src/api/websocket/msgpack.js";
 import { CLOSE, FrameSession } from "../../../src/api/websocket/session.js";
 import type { Replica } from "../../../src/replica/index.js";
@@ -55,6 +56,7 @@ export class SocketClient {
       clock: loop,
       endOfTurn: loop,
       limits: { ...API_LIMITS, maxPendingPerConnection: 20 },
+      calls: new FairCalls({ clock: loop, coordinator: replica.coordinator }),
       observe: () => {},
       nextRequestId: () => `r${++requests}`,
     };

@@ -113,7 +113,7 @@ export class PendingCall<Name extends OperationName> implements Call, OutboxItem
 
   deliver(): void {
     if (this.#chargedBytes > 0) this.charge(-this.#chargedBytes);
-    this.connection.finished();
+    this.connection.finished(this.operation);
     const done = this.#done;
     this.#done = null;
     if (this.#outcome !== null && !this.connection.hasLeft) done?.(this.#outcome);

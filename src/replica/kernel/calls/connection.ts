@@ -5,6 +5,8 @@
  */
 
 import {
+  type CallClass,
+  callClassOf,
   OPERATION_TABLE,
   type OperationName,
   type ParamsOf,
@@ -95,7 +97,7 @@ export class ClientConnection implements Connection, Listener, Recipient {
   #session: string | null = null;
   /** The shortest TTL in the last successful keep-alive, or null if there is no lease. */
   #renewedTtlMs: number | null = null;
-  #open = 0;
+  readonly #open: Record<CallClass, number> = { stream: 0, wait: 0, prompt: 0 };
   #held: HeldInput | null = null;
   #paused = false;
   #postponed: ReadTask[] | null = null;
@@ -224,9 +226,9 @@ export class ClientConnection implements Connection, Listener, Recipient {
     context: CallContext,
     done: (outcome: Outcome<Name>) => void,
   ): Call {
-    this.#open++;
+    const open = ++this.#open[callClassOf(operation)];
     const limit = this.#core.limits.maxCallsPerConnection;
-    const isFull = this.takesEvents && this.#open > limit;
+    const isFull = this.takesEvents && open > limit;
     const failure = isFull ? tooMany("calls in progress", limit) : null;
     return this.#dispatcher.serve({ operation, params, context, done }, this, failure);
   }
@@ -398,8 +400,8 @@ export class ClientConnection implements Connection, Listener, Recipient {
   }
 
   /** Called when a call has received its response. */
-  finished(): void {
-    this.#open--;
+  finished(operation: OperationName): void {
+    this.#open[callClassOf(operation)]--;
   }
 
   push(event: PushedEvent): void {
