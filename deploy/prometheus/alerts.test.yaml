@@ -315,3 +315,20 @@ tests:
               summary: the standby far is 1m 30s behind
               description: A takeover would lose the writes of that time. Run holdfast why.
       - { alertname: HoldfastStandbyBehind, eval_time: 15m, exp_alerts: [] }
+
+  - name: queued calls that keep expiring raise an alert, and a single burst does not
+    interval: 30s
+    input_series:
+      - series: 'holdfast_oldest_queued_call_seconds{job="holdfast",instance="n1",kind="write"}'
+        values: "0x10 6 4 2 0 6 4 2 0 6 4 2 0 6 4 2 0 0x20"
+      - series: 'holdfast_oldest_queued_call_seconds{job="holdfast",instance="n2",kind="write"}'
+        values: "0x16 7 7 0x30"
+    alert_rule_test:
+      - alertname: HoldfastCallsWait
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: { job: holdfast, instance: n1, kind: write, severity: warning }
+            exp_annotations:
+              summary: expensive writes are waiting for their turn on n1
+              description: The node is overloaded or stalled. See "Requests wait in a node's queue" in docs/operating/troubleshooting.md.
+      - { alertname: HoldfastCallsWait, eval_time: 18m, exp_alerts: [] }

@@ -177,6 +177,15 @@ groups:
           summary: "the event loop of {{ $labels.instance }} lags by {{ $value | humanizeDuration }}"
           description: A lag this long is close to the election timeout.
 
+      # A queued write expires after 8 s and is retried, so the wait on a stalled node keeps falling to 0.
+      - alert: HoldfastCallsWait
+        expr: avg_over_time(holdfast_oldest_queued_call_seconds[3m]) > 2
+        for: 3m
+        labels: { severity: warning }
+        annotations:
+          summary: "expensive {{ $labels.kind }}s are waiting for their turn on {{ $labels.instance }}"
+          description: The node is overloaded or stalled. See "Requests wait in a node's queue" in docs/operating/troubleshooting.md.
+
       - alert: HoldfastCertificateExpires
         expr: holdfast_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         labels: { severity: warning }

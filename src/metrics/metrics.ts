@@ -86,6 +86,11 @@ export class Metrics {
     return [
       ...listenerMetrics(this.#sources),
       ...memoryMetrics(this.#context.memory.usage()),
+      gauge(
+        "holdfast_oldest_queued_call_seconds",
+        "How long the oldest call has waited in the queue for expensive reads or writes.",
+        byKind(this.#context.calls.oldestWaitMs, 1_000),
+      ),
       ...diskMetrics(this.#sources),
       ...this.#nodeFamilies(status),
       ...standbyMetrics(coordinator),
