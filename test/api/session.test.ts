@@ -242,6 +242,35 @@ describe("requests", () => {
     expect(state.closed).toEqual([1008, "INVALID_FRAME"]);
   });
 
+  test("that wait or stream have their own limits, and leave room for the holder", async () => {
+    const { session, coordinator, connection, settle } = await greeted({
+      maxPendingPerConnection: 2,
+    });
+    coordinator.scripts["lock.acquire"] = () => {};
+    for (const op of ["watch.start", "lease.keepalive", "lock.release"] as const)
+      coordinator.scripts[op] = call => call.succeed({});
+    const watch = (id: number) => ({ id, op: "watch.start", params: { key: "a" } });
+    const params = { name: "a", lease: "6a1f", waitMs: -1 };
+    const acquire = (id: number) => ({ id, op: "lock.acquire", params });
+    const rejected = async (...requests: object[]) => {
+      session.receive(requests);
+      return (await settle()).filter(message => "error" in message && !("event" in message));
+    };
+    const tooMany = (id: number) => ({ id, error: { code: "TOO_MANY_REQUESTS" } });
+    expect(await rejected(watch(1), watch(2), acquire(3), acquire(4))).toEqual([]);
+    const waiter = coordinator.lastCall;
+    expect(await rejected(watch(5), acquire(6))).toMatchObject([5, 6].map(tooMany));
+    const keepAlive = { id: 7, op: "lease.keepalive", params: { lease: "6a1f" } };
+    const release = { id: 8, op: "lock.release", params: { key: "a/1" } };
+    expect(await rejected(keepAlive, release)).toEqual([]);
+
+    waiter.succeed({});
+    connection.push({ event: "end", id: 1 });
+    await settle();
+    const later = await rejected(watch(9), watch(10), acquire(11), acquire(12));
+    expect(later).toMatchObject([10, 12].map(tooMany));
+  });
+
   test("are cancelled by id, and answered once, with the final outcome", async () => {
     const { session, coordinator, settle } = await greeted();
     coordinator.scripts["lock.acquire"] = () => {};

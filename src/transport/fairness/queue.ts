@@ -149,13 +149,6 @@ export class FairQueue<Item> {
     return dropped;
   }
 
-  clear(): void {
-    for (const queue of this.#addresses.values()) queue.leave();
-    this.#addresses.clear();
-    this.#size = 0;
-    this.#bytes = 0;
-  }
-
   #removed(
     queue: AddressQueue<Item>,
     own: ConnectionQueue<Item>,

@@ -147,6 +147,18 @@ describe("operations", () => {
     expect(s.code(s.client().call("kv.put", { key: "x", value: "" }))).toBe("ok");
   });
 
+  it("waiting calls have a limit of their own, so the holder can still release", () => {
+    const s = new Cluster(1, { maxCallsPerConnection: 2 });
+    const client = s.client();
+    const acquire = () => client.call("lock.acquire", { name: "a", ttlMs: 60_000, waitMs: -1 });
+    const { key } = s.result(acquire()) as { key: string };
+    const [next, , surplus] = [acquire(), acquire(), acquire()];
+    expect(s.code(surplus)).toBe("TOO_MANY_REQUESTS");
+    expect(s.code(client.call("lock.release", { key }))).toBe("ok");
+    expect(s.code(next)).toBe("ok");
+    expect(s.code(client.call("lock.acquire", { name: "b", ttlMs: 60_000 }))).toBe("ok");
+  });
+
   it("the same request id means the same command, an Idempotency-Key the same parameters", () => {
     const s = new Cluster(1);
     s.result(s.client().call("lock.acquire", { name: "a", ttlMs: 60_000 }));
