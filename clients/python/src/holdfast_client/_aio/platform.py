@@ -14,6 +14,7 @@ from typing import Any, Callable
 
 from .._core.platform import Cancel, WireEvents
 from .._settings import Settings, authorization
+from .own_thread import in_own_thread
 from .shared_request import SharedRequest
 from .socket import Socket, look_up
 
@@ -95,7 +96,7 @@ class AsyncioPlatform:
 
     def _resolve(self, host: str, port: int) -> asyncio.Future[Any]:
         lookup = self._lookups.setdefault((host, port), SharedRequest(partial(look_up, host, port)))
-        return asyncio.shield(lookup.join(self.loop))
+        return asyncio.shield(self._settings.variables.copy().run(lookup.join, self.loop))
 
     def token(self, callback: Callable[[str | None, str | None], None]) -> None:
         secret, user = self._settings.secret, self._settings.user
@@ -118,7 +119,7 @@ class AsyncioPlatform:
             text = await source()
         else:
             # Call the user's token function in another thread, because it may block.
-            found = await asyncio.to_thread(source)
+            found = await in_own_thread(source)
             text = await found if inspect.isawaitable(found) else found
         if not isinstance(text, str):
             raise TypeError("the token or password function must return a string")

@@ -6,6 +6,7 @@ import asyncio
 import ipaddress
 import json
 import logging
+import os
 import socket as sockets
 import ssl
 from collections.abc import Awaitable
@@ -22,6 +23,7 @@ from websockets.uri import parse_uri
 from .._core.platform import Fields, WireEvents
 from .._files import tls_context
 from .._settings import Tls
+from .own_thread import in_own_thread
 
 MAX_BYTES = 64 * 1024 * 1024
 CLOSE_WITHIN = 1.0
@@ -31,6 +33,8 @@ BUFFER_BYTES = 65_536
 #: Timeouts and rate limits are temporary. Other 4xx responses are permanent.
 _PASSING = (408, 425, 429)
 _DATA = (Opcode.TEXT, Opcode.BINARY, Opcode.CONT)
+#: The loops of these modules resolve names in a thread pool that the application can fill.
+_POOLED_RESOLVERS = ("asyncio.base_events", "uvloop.loop")
 _quiet = logging.getLogger("holdfast.websocket")
 _quiet.setLevel(logging.ERROR)
 
@@ -41,7 +45,13 @@ _UNTRUSTED = (
 
 
 async def look_up(host: str, port: int) -> Any:
-    return await asyncio.get_running_loop().getaddrinfo(host, port, type=sockets.SOCK_STREAM)
+    """Uses the system's resolver, unless the loop has been given another resolver."""
+    resolve = asyncio.get_running_loop().getaddrinfo
+    if getattr(resolve, "__module__", None) not in _POOLED_RESOLVERS:
+        return await resolve(host, port, type=sockets.SOCK_STREAM)
+    return await in_own_thread(
+        lambda: sockets.getaddrinfo(host, port, 0, sockets.SOCK_STREAM, 0, 0)
+    )
 
 
 class Socket(asyncio.BufferedProtocol):
@@ -99,7 +109,7 @@ class Socket(asyncio.BufferedProtocol):
     async def _reach(self) -> sockets.socket:
         """Opens a TCP connection to the address that the core chooses."""
         host, port = self._uri.host, self._uri.port
-        if _is_address(host):  # The resolver needs a thread, and all threads may be busy.
+        if _is_address(host):
             return await self._connect((host, port))
         self._events.on_lookup()
         resolved = await self._resolve(host, port)
@@ -117,7 +127,10 @@ class Socket(asyncio.BufferedProtocol):
         raw = sockets.socket(family, sockets.SOCK_STREAM, sockets.IPPROTO_TCP)
         try:
             raw.setblocking(False)
-            await self._loop.sock_connect(raw, target)
+            if getattr(self._loop.sock_connect, "__module__", None) == "uvloop.loop":
+                await _connect_directly(raw, target)
+            else:
+                await self._loop.sock_connect(raw, target)
         except BaseException:
             raw.close()
             raise
@@ -219,6 +232,20 @@ class Socket(asyncio.BufferedProtocol):
         if not self._is_closed:
             self._is_closed = True
             self._events.on_close(reason, refusal)
+
+
+async def _connect_directly(raw: sockets.socket, target: tuple[Any, ...]) -> None:
+    """Replaces uvloop's `sock_connect`, which resolves even an IP address in libuv's pool."""
+    loop, writable = asyncio.get_running_loop(), asyncio.Event()
+    with suppress(BlockingIOError, InterruptedError):
+        raw.connect(target)
+    loop.add_writer(raw.fileno(), writable.set)
+    try:
+        await writable.wait()
+    finally:
+        loop.remove_writer(raw.fileno())
+    if code := raw.getsockopt(sockets.SOL_SOCKET, sockets.SO_ERROR):
+        raise OSError(code, os.strerror(code))
 
 
 def _is_address(host: str) -> bool:
