@@ -24,6 +24,11 @@ CLOSE_WITHIN = 2.0
 LONGEST_WAIT_MS = 2_147_483_647
 
 
+def margin_of(ttl: float, margin: float | None) -> float:
+    """Returns the time that the work has to stop after a lock is reported as lost."""
+    return ttl / 5 if margin is None else margin
+
+
 class Session(HidesInternals):
     """A lease and the locks acquired on it.
 
@@ -41,8 +46,7 @@ class Session(HidesInternals):
             raise invalid("ttl", "from 1 to 86,400 seconds")
         self.context = context
         self.ttl = int(ttl)
-        # The time that the work has to stop after a lock is reported as lost.
-        self.margin = ttl / 5 if margin is None else margin
+        self.margin = margin_of(ttl, margin)
         if not 0 <= self.margin <= ttl / 2:
             raise invalid("margin", "from 0 to half of ttl")
         self.renews = renews

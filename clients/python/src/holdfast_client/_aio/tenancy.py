@@ -121,6 +121,11 @@ class Tenancy(HidesInternals):
         return self.is_watched or self.calls_close or self._context.newest_closed > self._serial
 
     @property
+    def _margin_ms(self) -> float:
+        """A short time limit has a shorter margin than the lease."""
+        return (self.deadline or self._lease).margin
+
+    @property
     def stop_within(self) -> float:
         """How many seconds a function has to return once it has been told to stop."""
         return max(self._lease.margin / 1000, MIN_STOP)

@@ -11,11 +11,13 @@ import threading
 import weakref
 from collections.abc import Awaitable, Coroutine, Mapping
 from contextvars import copy_context
+from functools import partial
 from typing import Any, Callable, TypeVar
 
 from .._aio.client import Client as AioClient
 from .._aio.context import log
 from .._aio.job_worker import Workers
+from .._aio.session import margin_of
 from .._aio.tenancy import MIN_STOP, Tenancy
 from .._core.failures import closed
 from .._core.labels import item_count_of, queue_of
@@ -89,8 +91,10 @@ class Connection(HidesInternals):
 
     def _start(self) -> tuple[Runner, AioClient]:
         runner, client = Runner(), AioClient(self._settings)
-        client.on_lost(_forward(runner, self, lambda one: one._on_lost))
-        client.on_state(_forward(runner, self, lambda one: one._on_state))
+        margin_ms = margin_of(self._settings.ttl, self._settings.margin)
+        notify_loss = partial(runner.callbacks.submit_loss, margin_ms=margin_ms)
+        client.on_lost(_forward(notify_loss, self, lambda one: one._on_lost))
+        client.on_state(_forward(runner.notify, self, lambda one: one._on_state))
         self._made = runner, client
         for work in list(self.followers):
             runner.start(work(client))
@@ -234,7 +238,7 @@ async def _called(work: Callable[[AioClient], Awaitable[T]], client: AioClient) 
 
 
 def _forward(
-    runner: Runner,
+    notify: Callable[[Callable[[T], None], T], None],
     connection: Connection,
     listeners: Callable[[Connection], list[Callable[[T], None]]],
 ) -> Callable[[T], None]:
@@ -244,7 +248,7 @@ def _forward(
     def forward(event: T) -> None:
         one = reference()
         for listener in list(listeners(one)) if one is not None else ():
-            runner.notify(listener, event)
+            notify(listener, event)
 
     return forward
 

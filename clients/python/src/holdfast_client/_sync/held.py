@@ -106,11 +106,15 @@ class Holding(HidesInternals, Generic[A]):
             raise self._inner.loss or self._inner._aborted or self._inner.unproven()
 
     def on_lost(self, callback: Callable[[LockLost], None]) -> None:
-        """Calls `callback` once, in another thread, if the lock or item is lost."""
+        """Calls `callback` once, in another thread, if the lock or item is lost.
+
+        The callbacks of one lock or item run one at a time. Any other callback delays `callback`
+        only briefly, so the two may overlap.
+        """
         require_blocking("callback", callback)
 
         def told(error: LockLost) -> None:
-            self._runner.notify(callback, error)
+            self._runner.notify_loss(self._inner, callback, error)
 
         self._runner.soon(self._watch().on_lost, told)
 
@@ -172,7 +176,7 @@ class Held(Holding[AioHeld]):
         require_blocking("callback", callback)
 
         def told(asked: YieldAsked) -> None:
-            self._runner.notify(callback, asked)
+            self._runner.callbacks.submit(callback, asked, hold=self._inner)
 
         self._runner.soon(self._watch().on_yield_asked, told)
 

@@ -17,7 +17,7 @@ from .._durations import Duration
 from .._holds import Block, Hold, Holds, per_block
 from .._hook import Interception, Operation
 from .._threads import current
-from ..errors import HoldfastError, WaitTimeout, reason_of
+from ..errors import HoldfastError, LockLost, WaitTimeout, reason_of
 from .blocking import call_blocking, require_blocking
 from .bridge import Bridge
 from .connection import Connection
@@ -39,10 +39,12 @@ class Lock(Bridge[AioLock]):
         make: Callable[[AioClient], AioLock],
         name: str,
         first_name: str = "",
+        on_lost: Callable[[LockLost], None] | None = None,
     ) -> None:
         super().__init__(client, make)
         self.name = name
         self._first_name = first_name or name
+        self._on_lost = on_lost
         self._holds: Holds[Held] = Holds(name)
         #: The counterpart and its client. A forked process has another client.
         self._made: tuple[AioClient, AioLock] | None = None
@@ -94,6 +96,9 @@ class Lock(Bridge[AioLock]):
                 self._made = hf, self._make(hf)
             lock = self._made[1]
             granted.append(await lock.grant(patience(lock), operation))
+            if (on_lost := self._on_lost) is not None:
+                client, hold = self._client, granted[0]
+                hold.on_lost(lambda error: client.runner.notify_loss(hold, on_lost, error))
             return granted[0]
 
         try:

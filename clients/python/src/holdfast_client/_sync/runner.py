@@ -8,9 +8,12 @@ import selectors
 from collections.abc import Coroutine
 from typing import Any, Callable, TypeVar
 
-from .._aio.context import Report, log
+from .._aio.context import Report
 from .._aio.platform import clock
+from .._aio.tenancy import Tenancy
 from .._threads import Wakeup, native_id, original, start_native, starter
+from ..errors import LockLost
+from .callbacks import Callbacks
 from .pending import LoopCall, LoopTask, Pending
 from .pool import Pool
 
@@ -52,7 +55,7 @@ class Runner:
     def __init__(self) -> None:
         self._selector = original("selectors", "DefaultSelector")()
         self.loop = _Loop(self._selector)
-        self._callbacks = Pool(starter(), "holdfast-callbacks", size=1, keeps_threads=True)
+        self.callbacks = Callbacks()
         #: The tasks that have no result yet. Each change to this set is atomic, so a signal handler
         #: may also call the client.
         self._tasks: set[Pending[Any]] = set()
@@ -157,20 +160,19 @@ class Runner:
 
     def notify(self, callback: Callable[..., Any], *args: Any) -> None:
         """Calls an application callback. Callbacks run one at a time and never in the loop."""
+        self.callbacks.submit(callback, *args)
 
-        def call() -> None:
-            try:
-                callback(*args)
-            except BaseException:  # Even sys.exit() must not stop later callbacks.
-                log.exception("a callback raised an exception")
-
-        self._callbacks.submit(call)
+    def notify_loss(
+        self, hold: Tenancy, callback: Callable[[LockLost], None], error: LockLost
+    ) -> None:
+        """Like `notify`, but only the callbacks of `hold` can delay this callback for long."""
+        self.callbacks.submit_loss(callback, error, margin_ms=hold._margin_ms, hold=hold)
 
     def halt(self) -> None:
         """Stops the loop. Must be called in the loop."""
         if not self._is_stopping:
             self._is_stopping = True
-            self._callbacks.close()
+            self.callbacks.close()
             self.loop.stop()
 
     def stop(self) -> None:

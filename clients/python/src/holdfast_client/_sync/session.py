@@ -33,9 +33,13 @@ def lock_of(
         require_blocking("callback", callback)
         return lambda what: client.runner.notify(callback, what)
 
-    how = {**how, "on_lost": other_thread(on_lost), "on_waiting": other_thread(on_waiting)}
+    if on_lost is not None:
+        require_blocking("callback", on_lost)
+    how = {**how, "on_waiting": other_thread(on_waiting)}
     names = names_of(name)
-    return Lock(client, lambda hf: session(hf).lock(names, **how), ", ".join(names), names[0])
+    return Lock(
+        client, lambda hf: session(hf).lock(names, **how), ", ".join(names), names[0], on_lost
+    )
 
 
 class Session(HidesInternals):
