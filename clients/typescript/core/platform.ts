@@ -36,6 +36,11 @@ export interface WireEvents {
   choose?(addresses: readonly string[]): string | null;
   /** A lookup of the host name has begun. It ends with `choose` or `onClose`. */
   onLookup?(): void;
+  /**
+   * The lookup is late. Returns which of the name's earlier addresses may replace its result. If
+   * the list is empty, the platform keeps waiting.
+   */
+  onLateLookup?(known: readonly string[]): readonly string[];
   /** The TCP connection is established. Platforms that cannot observe this never call it. */
   onReached?(): void;
   /** The connection is open and uses the subprotocol `holdfast.v1.msgpack`. */
@@ -100,6 +105,8 @@ export interface Platform {
   below(bound: number): number;
   /** Connects to `url` (`ws://host:port/v1/ws`). */
   dial(url: string, events: WireEvents): Wire;
+  /** Announces URLs that a reconnect may dial, so that their names can be resolved in advance. */
+  expectDials?(urls: readonly string[]): void;
   /** True if the user has configured TLS. Endpoints without a scheme then use TLS. */
   readonly hasTlsOptions?: boolean;
   /** If this method is absent, both facts are assumed to be false. */

@@ -1,8 +1,37 @@
-/** Lets the client choose among a name's addresses. TLS and the `Host` header keep the name. */
+/**
+ * Lets the client choose among a name's addresses. TLS and the `Host` header keep the name.
+ *
+ * The system's resolver runs in Node's thread pool, where a lookup can wait behind the
+ * application's work for longer than a lease lasts. A late lookup is therefore replaced by the
+ * name's previous result.
+ */
 import dns, { type LookupAddress, type LookupOptions } from "node:dns";
-import type { LookupFunction } from "node:net";
+import { isIP, type LookupFunction } from "node:net";
+import * as timers from "node:timers";
 import { SharedRequest } from "../core/base/shared-request.js";
 import type { WireEvents } from "../core/index.js";
+
+/** These are the real timers even in tests with fake timers. */
+const { clearTimeout, setTimeout } = timers;
+
+/** A lookup is late after this time, which is a tenth of the shortest TTL. */
+const LATE_AFTER_MS = 100;
+/** A running lookup delays the process's exit, so a short command makes no lookup in advance. */
+const ADVANCE_AFTER_MS = 1_000;
+const MAX_KNOWN_NAMES = 1_000;
+/** The options with which `net.connect` resolves a name. */
+const CONNECT_OPTIONS = { hints: process.platform === "win32" ? 0 : dns.ADDRCONFIG };
+
+/** The last successful result for each name, oldest first. */
+const known = new Map<string, LookupAddress[]>();
+
+function remember(host: string, found: LookupAddress[]): LookupAddress[] {
+  known.delete(host);
+  known.set(host, found);
+  const [oldest = host] = known.keys();
+  if (known.size > MAX_KNOWN_NAMES) known.delete(oldest);
+  return found;
+}
 
 /**
  * The pending lookups. Node cannot cancel a lookup, and each occupies one of a few threads, so a
@@ -13,7 +42,7 @@ const pending = new Map<string, SharedRequest<LookupAddress[]>>();
 const lookUp = (host: string, options: LookupOptions): Promise<LookupAddress[]> =>
   new Promise((resolve, reject) =>
     dns.lookup(host, { ...options, all: true }, (error, found) =>
-      error ? reject(error) : resolve(found),
+      error ? reject(error) : resolve(remember(host, found)),
     ),
   );
 
@@ -26,11 +55,45 @@ function sharedLookup(host: string, options: LookupOptions): Promise<LookupAddre
     .finally(() => pending.get(key)?.isIdle && pending.delete(key));
 }
 
+const timelyLookup = (host: string, options: LookupOptions, events: WireEvents) =>
+  new Promise<LookupAddress[]>((resolve, reject) => {
+    const timer = setTimeout(() => {
+      const earlier = known.get(host) ?? [];
+      const usable = events.onLateLookup?.(earlier.map(({ address }) => address)) ?? [];
+      if (usable.length > 0) resolve(earlier.filter(({ address }) => usable.includes(address)));
+    }, LATE_AFTER_MS);
+    sharedLookup(host, options)
+      .finally(() => clearTimeout(timer))
+      .then(resolve, reject);
+  });
+
+const pause = (ms: number) => new Promise(resolve => setTimeout(resolve, ms).unref());
+
+/** Returns null for an IP address, and for a URL that cannot be dialled. */
+function nameIn(url: string): string | null {
+  if (!URL.canParse(url)) return null;
+  const { hostname } = new URL(url);
+  return hostname.startsWith("[") || isIP(hostname) !== 0 ? null : hostname;
+}
+
+/**
+ * Resolves the names that have no known addresses, so that a failover can reach a node that the
+ * client has never dialled. Uses one thread at a time, and lets the process exit between lookups.
+ */
+export async function lookUpInAdvance(urls: readonly string[]): Promise<void> {
+  const names = urls.flatMap(url => nameIn(url) ?? []).filter(name => !known.has(name));
+  for (const [at, name] of [...new Set(names)].entries()) {
+    await pause(at === 0 ? ADVANCE_AFTER_MS : 0);
+    // A connection attempt reports the failure if the name is ever needed.
+    if (!known.has(name)) await sharedLookup(name, CONNECT_OPTIONS).catch(() => {});
+  }
+}
+
 export const lookupFor =
   (events: WireEvents): LookupFunction =>
   (host, options, done) => {
     events.onLookup?.();
-    sharedLookup(host, options).then(
+    timelyLookup(host, options, events).then(
       found => {
         const chosen = events.choose?.(found.map(({ address }) => address)) ?? null;
         const usable = found.filter(({ address }) => chosen === null || address === chosen);

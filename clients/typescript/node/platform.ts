@@ -6,7 +6,7 @@ import * as timers from "node:timers";
 import { ALLOW_STANDBY, takePlainFrames } from "holdfast-protocol";
 import { WebSocket } from "ws";
 import type { Cancel, Platform, Wire, WireEvents } from "../core/index.js";
-import { lookupFor } from "./lookup.js";
+import { lookUpInAdvance, lookupFor } from "./lookup.js";
 import { defaultOwner } from "./owner.js";
 import { reasonOf, refusalOf } from "./refusal.js";
 import { scopes } from "./scopes.js";
@@ -167,6 +167,7 @@ export const nodePlatform: Platform = {
   },
   below: bound => randomInt(bound),
   dial: (url, events) => scopes.empty(() => dial(url, events, { options: {}, haveWorked: false })),
+  expectDials: urls => void scopes.empty(() => lookUpInAdvance(urls)),
   owner: defaultOwner,
   ...(process.stderr.isTTY === true
     ? { notice: (message: string) => void process.stderr.write(`holdfast: ${message}\n`) }

@@ -39,6 +39,11 @@ export class AddressBook {
       this.#indexes.set(parseAddress(url)?.key ?? url, at);
   }
 
+  /** The URLs without those of former members. */
+  get currentUrls(): string[] {
+    return this.urls.filter((_, at) => this.#isMember(at) || this.#configured.includes(at));
+  }
+
   /** Replaces the learned addresses with those that the node at index `via` has reported. */
   learn(clusterId: string, members: readonly MemberAddress[], via: number): void {
     const before = this.#clusterId === null ? this.#configured : this.#voters;

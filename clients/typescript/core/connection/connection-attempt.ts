@@ -8,6 +8,7 @@ import { errorFrom, type HoldfastError } from "../errors.js";
 import type { Cancel, Platform, Wire } from "../platform.js";
 import { decodeFrame, encodeFrame, FrameError } from "../protocol/codec.js";
 import { fieldsOf, isFields, MessageError } from "../protocol/parse.js";
+import type { KnownAddresses } from "./known-addresses.js";
 import { LONGEST_WAIT_MS } from "./policy.js";
 import type { Renewal } from "./renewal.js";
 
@@ -24,6 +25,7 @@ export interface AttemptTarget {
   readonly withinMs: number;
   /** If true, the hello message is not sent until the owner calls `greet`. */
   readonly defersHello: boolean;
+  readonly known: KnownAddresses;
 }
 
 export interface HelloFields {
@@ -91,6 +93,8 @@ export class ConnectionAttempt {
   /** The messages other than the welcome that have arrived before `use`. */
   #early: readonly unknown[] = [];
   #leasesInHello: readonly string[] = [];
+  /** The earlier addresses that have replaced the result of a late lookup, if any. */
+  #unconfirmed: readonly string[] = [];
 
   constructor(platform: Platform, target: AttemptTarget, hello: HelloFields, owner: AttemptOwner) {
     this.#platform = platform;
@@ -190,6 +194,10 @@ export class ConnectionAttempt {
     this.#beginStep();
     this.#wire = this.#platform.dial(this.target.url, {
       onLookup: () => this.#beginStep("the name was not resolved"),
+      onLateLookup: known => {
+        this.#unconfirmed = this.#isOver ? [] : this.target.known.usable(known);
+        return this.#unconfirmed;
+      },
       choose: addresses => {
         this.#beginStep();
         if (!this.#isOver) this.address = this.#owner.choose?.(this, addresses) ?? null;
@@ -215,9 +223,16 @@ export class ConnectionAttempt {
         if (this.#isOver) return;
         if (this.#listener !== null) this.#listener.onClose(reason);
         else if (refusal === undefined) this.fail(reason);
+        else if (this.#unconfirmed.length > 0) this.#failUnconfirmed(reason);
         else this.fail(reason, errorFrom(refusal));
       },
     });
+  }
+
+  /** The failure is never permanent, because the name may have other addresses by now. */
+  #failUnconfirmed(reason: string): void {
+    this.target.known.suspect(this.address === null ? this.#unconfirmed : [this.address]);
+    this.fail(`the name was not resolved in time, and its earlier address failed: ${reason}`);
   }
 
   #helloMessage(token: string | undefined): HelloMessage {
@@ -244,7 +259,8 @@ export class ConnectionAttempt {
       this.#early = [...this.#early, ...messages.filter(one => one !== greeting)];
       if (greeting !== undefined) this.#greeted(isFields(greeting) ? greeting : {});
       // Another cluster would report that the leases have ended, so its welcome is checked first.
-      const isChecked = this.welcome !== null || this.#hello.objectionTo === undefined;
+      const needsCheck = this.#hello.objectionTo !== undefined || this.#unconfirmed.length > 0;
+      const isChecked = this.welcome !== null || !needsCheck;
       if (isChecked && !this.#isOver) this.renewal?.receive(this.#early);
     } catch (error) {
       if (!(error instanceof FrameError || error instanceof MessageError)) throw error;
@@ -263,7 +279,9 @@ export class ConnectionAttempt {
     const welcome = fieldsOf(body, "a welcome") as unknown as Welcome;
     const objection = this.#hello.objectionTo?.(String(welcome.clusterId)) ?? null;
     this.roundTripMs = this.#platform.monotonicMs() - this.#greetedAtMs;
-    if (objection === null) this.welcome = welcome;
+    if (this.#unconfirmed.length > 0 && !this.target.known.isLastCluster(welcome.clusterId))
+      this.#failUnconfirmed("the node belongs to another cluster");
+    else if (objection === null) this.welcome = welcome;
     else this.fail(objection);
   }
 }

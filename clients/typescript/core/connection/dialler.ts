@@ -4,6 +4,7 @@ import { LIMITS } from "holdfast-protocol";
 import { SharedRequest } from "../base/shared-request.js";
 import type { Platform } from "../platform.js";
 import { type AttemptOwner, ConnectionAttempt } from "./connection-attempt.js";
+import { KnownAddresses } from "./known-addresses.js";
 import type { LinkOptions, LinkOwner } from "./link-types.js";
 import type { Policy } from "./policy.js";
 import { Renewal } from "./renewal.js";
@@ -15,6 +16,7 @@ export class Dialler {
   readonly #owner: LinkOwner;
   readonly #policy: Policy;
   readonly #tokens = new SharedRequest<string>();
+  readonly #known = new KnownAddresses();
 
   constructor(platform: Platform, policy: Policy, options: LinkOptions, owner: LinkOwner) {
     const { preferred, urls } = options;
@@ -45,6 +47,13 @@ export class Dialler {
         : (book?.orderAfter(last) ?? this.#orderAfter(last));
     const first = [home, ...all.filter(at => preferred.includes(at))];
     return [...new Set([...first.filter(at => at !== last && all.includes(at)), ...all])];
+  }
+
+  /** Prepares for the next reconnect, which must not depend on a lookup. */
+  connected(clusterId: string): void {
+    const { book, urls } = this.#options;
+    this.#known.connected(clusterId);
+    this.#platform.expectDials?.(book?.currentUrls ?? urls);
   }
 
   /** Returns an order that starts at a random other endpoint and ends with `left`. */
@@ -83,7 +92,7 @@ export class Dialler {
     const url = urls[at] ?? "";
     const isSlow = hasPassword || url.startsWith("wss:");
     const withinMs = Math.ceil(this.#policy.handshakeMs(isSlow));
-    const target = { at, url, withinMs, defersHello: isMove };
+    const target = { at, url, withinMs, defersHello: isMove, known: this.#known };
     return new ConnectionAttempt(this.#platform, target, hello, owner);
   }
 

@@ -242,6 +242,7 @@ export class Link {
     this.#wire = wire;
     this.#at = attempt.target.at;
     this.#clusterId = welcome.clusterId;
+    this.#dialler.connected(welcome.clusterId);
     this.hasItemLabels = welcome.features?.includes("itemLabels") === true;
     this.#state = "open";
     this.#openedAtMs = this.#platform.monotonicMs();

@@ -1,0 +1,128 @@
+/** A lookup that waits in Node's thread pool does not prevent a reconnect. */
+import dns from "node:dns";
+import { afterEach, describe, expect, test, vi } from "vitest";
+import type { WireEvents } from "../../clients/typescript/core/index.js";
+import { encodeFrame } from "../../clients/typescript/core/protocol/codec.js";
+import { lookupFor } from "../../clients/typescript/node/lookup.js";
+import { nodePlatform } from "../../clients/typescript/node/platform.js";
+import { Cluster, watchFate } from "./cluster.js";
+
+afterEach(() => vi.restoreAllMocks());
+
+describe("Node's platform", () => {
+  function heldLookups() {
+    const lookup = vi.spyOn(dns, "lookup").mockImplementation((() => {}) as never);
+    const answer = (address: string) => {
+      const done = (lookup.mock.lastCall as unknown[]).at(-1) as (...all: unknown[]) => void;
+      done(null, [{ address, family: 4 }]);
+      return new Promise(resolve => setImmediate(resolve));
+    };
+    return { answer, names: () => lookup.mock.calls.map(([name]) => name) };
+  }
+
+  const addressOf = (name: string, onLateLookup: WireEvents["onLateLookup"] = known => known) =>
+    new Promise(resolve =>
+      lookupFor({ onLateLookup } as WireEvents)(name, {}, (_error, address) => resolve(address)),
+    );
+
+  test("replaces a late lookup with the newest result, if the client agrees", async () => {
+    const { answer } = heldLookups();
+    for (const address of ["127.0.0.1", "127.0.0.2"]) {
+      const timely = addressOf("a.test");
+      await answer(address);
+      expect(await timely).toBe(address);
+    }
+    expect(await addressOf("a.test")).toBe("127.0.0.2");
+    await answer("127.0.0.3");
+    expect(await addressOf("a.test")).toBe("127.0.0.3");
+    const decline = () => {
+      setImmediate(answer, "127.0.0.4");
+      return [];
+    };
+    expect(await addressOf("a.test", decline)).toBe("127.0.0.4");
+  });
+
+  test("resolves the names of other endpoints in advance, one at a time", async () => {
+    const { answer, names } = heldLookups();
+    const hosts = ["127.0.0.1", "[::1]", "b.test", "c.test"];
+    nodePlatform.expectDials?.(hosts.map(host => `ws://${host}:1/v1/ws`));
+    expect(names()).toEqual([]);
+    await expect.poll(names, { timeout: 30_000 }).toEqual(["b.test"]);
+    await answer("127.0.0.2");
+    await expect.poll(names, { timeout: 30_000 }).toEqual(["b.test", "c.test"]);
+    expect(await addressOf("b.test")).toBe("127.0.0.2");
+  });
+});
+
+describe("the client", () => {
+  const SLOW_MS = 2000;
+
+  /** Each lookup takes `SLOW_MS`. `stranger` is a server that has taken over the earlier address. */
+  async function holderWithSlowLookups(stranger?: (events: WireEvents) => void) {
+    const cluster = new Cluster();
+    const { dial, after } = cluster.platform;
+    vi.spyOn(cluster.platform, "dial").mockImplementation((url, events) => {
+      let wire: ReturnType<typeof dial> | undefined;
+      const reach = (address: string): void => {
+        events.choose?.([address]);
+        if (address === "earlier" && stranger) stranger(events);
+        else wire = dial(url, events);
+      };
+      events.onLookup?.();
+      let cancel = after(100, () => {
+        if (events.onLateLookup?.(["earlier"]).length) reach("earlier");
+        else cancel = after(SLOW_MS - 100, () => reach("current"));
+      });
+      return { send: frame => wire?.send(frame), close: () => (wire ? wire.close() : cancel()) };
+    });
+    const client = cluster.connect();
+    const held = watchFate(client.lock("a").acquire());
+    await cluster.advance(SLOW_MS - 1);
+    expect(cluster.node.hellos, "a first connection waits for its lookup").toHaveLength(0);
+    await cluster.advance(2000);
+    cluster.node.connection.cut();
+    return { cluster, client, held };
+  }
+
+  test("reconnects to an earlier address", async () => {
+    const { cluster, client } = await holderWithSlowLookups();
+    const next = watchFate(client.lock("b").acquire());
+    await cluster.advance(SLOW_MS / 2);
+    expect(next.value?.name).toBe("b");
+    await cluster.close();
+  });
+
+  test.each<[string, (events: WireEvents) => void]>([
+    ["rejects it", events => events.onClose("404", { code: "UNAVAILABLE", message: "404" })],
+    [
+      "belongs to another cluster",
+      events => {
+        events.onOpen();
+        events.onFrame(encodeFrame([{ welcome: { clusterId: "other", nodeId: "1", leases: [] } }]));
+      },
+    ],
+  ])("waits for the lookup if the earlier address %s", async (_, behaviour) => {
+    const stranger = vi.fn(behaviour);
+    const { cluster, client, held } = await holderWithSlowLookups(stranger);
+    const next = watchFate(client.lock("b").acquire());
+    await cluster.advance(SLOW_MS + 1000);
+    expect([next.value?.name, held.value?.signal.aborted]).toEqual(["b", false]);
+    expect(stranger).toHaveBeenCalledOnce();
+    cluster.node.connection.cut();
+    await cluster.advance(SLOW_MS + 1000);
+    expect(stranger).toHaveBeenCalledTimes(2);
+    await cluster.close();
+  });
+
+  test.each([false, true])("announces its addresses (discover: %s)", async discover => {
+    const cluster = new Cluster(2);
+    const expectDials = vi.fn();
+    cluster.platform.expectDials = expectDials;
+    const members = [{ name: "new", role: "voter", clientUrls: ["http://new.test:1"] }];
+    cluster.scripts["cluster.status"] = one => one.ok({ clusterId: "1", state: "ready", members });
+    watchFate(cluster.connect({ discover }).lock("a").acquire());
+    await cluster.advance(10);
+    expect(expectDials.mock.lastCall?.[0]).toHaveLength(discover ? 3 : 2);
+    await cluster.close();
+  });
+});
