@@ -56,16 +56,17 @@ describe("Node's platform", () => {
 
 describe("the client", () => {
   const SLOW_MS = 2000;
+  type Stranger = (events: WireEvents, cluster: Cluster) => void;
 
   /** Each lookup takes `SLOW_MS`. `stranger` is a server that has taken over the earlier address. */
-  async function holderWithSlowLookups(stranger?: (events: WireEvents) => void) {
+  async function holderWithSlowLookups(stranger?: Stranger) {
     const cluster = new Cluster();
     const { dial, after } = cluster.platform;
     vi.spyOn(cluster.platform, "dial").mockImplementation((url, events) => {
       let wire: ReturnType<typeof dial> | undefined;
       const reach = (address: string): void => {
         events.choose?.([address]);
-        if (address === "earlier" && stranger) stranger(events);
+        if (address === "earlier" && stranger) stranger(events, cluster);
         else wire = dial(url, events);
       };
       events.onLookup?.();
@@ -92,12 +93,16 @@ describe("the client", () => {
     await cluster.close();
   });
 
-  test.each<[string, (events: WireEvents) => void]>([
+  test.each<[string, Stranger]>([
     ["rejects it", events => events.onClose("404", { code: "UNAVAILABLE", message: "404" })],
     [
       "belongs to another cluster",
-      events => {
+      (events, { node }) => {
         events.onOpen();
+        // The response to the hello's keep-alive precedes the welcome, whichever id it has.
+        const { lease } = node.last("lock.acquire").params;
+        const ok = { leases: [{ lease, ended: { reason: "expired" } }] };
+        events.onFrame(encodeFrame(Array.from({ length: 50 }, (_, n) => ({ id: n + 1, ok }))));
         events.onFrame(encodeFrame([{ welcome: { clusterId: "other", nodeId: "1", leases: [] } }]));
       },
     ],
