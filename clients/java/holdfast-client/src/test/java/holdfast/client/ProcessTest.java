@@ -179,6 +179,9 @@ class ProcessTest extends ClientFixture {
       boolean isHeld = held.isHeld();
       hf.call("lock.break", Map.of("key", held.key(), "force", true));
       System.out.println("renewed " + isHeld + ", lost " + awaitLoss(held).reason());
+      // A new client needs a lookup and new connections, as a reconnect does.
+      String byName = System.getenv("HOLDFAST_ENDPOINTS").replace("127.0.0.1", "localhost");
+      renewNow(Holdfast.builder().endpoints(byName).connect().lock(arguments[0]).acquire());
       assertThat(starved).as("a virtual thread without a carrier").isNotDone();
     }
 
