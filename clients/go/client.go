@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"log/slog"
 	mathrand "math/rand/v2"
 	"sync"
 	"sync/atomic"
@@ -166,7 +167,8 @@ func (c *Client) timeout(ctx context.Context) time.Duration {
 //
 // Close finally revokes the client's leases. It returns an error if a function was still running
 // at that point. It also returns an error if the cluster does not confirm the revocation within two
-// seconds, and the locks then expire after their TTL. Later calls of Close return nil.
+// seconds, and the locks then expire after their TTL. Close logs each lease that may still hold a
+// lock or an item. Later calls of Close return nil.
 func (c *Client) Close() (err error) {
 	c.closeOnce.Do(func() {
 		overrun := c.stopWork()
@@ -253,10 +255,22 @@ func (c *Client) hasPendingResult() bool {
 func (c *Client) revokeLeases() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	holding := map[*lease]*call{}
 	for _, l := range c.leases {
-		c.revoke(l, closedLoss)
+		mayHold := l.proven && len(l.holds)+l.waits+l.releases > 0
+		if k := c.revoke(l, closedLoss); mayHold {
+			holding[l] = k
+		}
 	}
-	if !c.waitUntil(c.closed, closeWithin, func() bool { return c.calls.revocations == 0 }) {
+	answered := c.waitUntil(c.closed, closeWithin, func() bool { return c.calls.revocations == 0 })
+	for l, k := range holding {
+		if k.state != finished || k.err != nil { // A deferred Close discards its error.
+			c.log(slog.LevelWarn, fmt.Sprintf("holdfast: the release of lease %s was not confirmed "+
+				"while closing; its locks and items may stay held until it expires (TTL %g s)",
+				l.id, l.ttl.Seconds()))
+		}
+	}
+	if !answered {
 		return unavailable("lease.revoke", c.outage()+"; the locks expire after their TTL")
 	}
 	return nil

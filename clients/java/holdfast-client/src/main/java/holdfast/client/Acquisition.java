@@ -27,6 +27,9 @@ final class Acquisition {
   private volatile boolean isCancelled;
   private boolean hasWaited;
 
+  /** True from giving up a request that may be granted until the cluster confirms its end. */
+  volatile boolean isWithdrawing;
+
   /** The lease of the current request, once a response has named it. */
   private String leaseId;
 
@@ -65,13 +68,17 @@ final class Acquisition {
     }
   }
 
+  String name() {
+    return lock.text("name");
+  }
+
   private boolean isLock() {
     return operation.equals("lock.acquire");
   }
 
   /** Another thread may still release the grant, so this is no error. */
   private void warnIfBehindOwnGrant() {
-    String name = lock.text("name");
+    String name = name();
     if (isLock()
         && Clock.now() >= core.selfWaitQuietUntilMs
         && core.countOwnGrants(name) >= Math.max(1, lock.number("permits"))) {
@@ -197,7 +204,8 @@ final class Acquisition {
       if (!isAccepted) {
         hold.endWork();
         hold.finish();
-        awaitBriefly(core.cleanUp(() -> core.transport.revoke(lease.id, Clock.now() + ttlMs)));
+        isWithdrawing = true;
+        awaitBriefly(core.cleanUp(() -> revoke(lease.id, Clock.now() + ttlMs)));
       }
     }
   }
@@ -208,6 +216,7 @@ final class Acquisition {
       call.close();
       return;
     }
+    isWithdrawing = true;
     String known = leaseId;
     CountDownLatch withdrawn =
         core.cleanUp(
@@ -221,14 +230,19 @@ final class Acquisition {
                     known != null
                         ? known
                         : Threads.uninterruptibly(() -> call.send(poll, 0, untilMs)).text("lease");
-                core.transport.revoke(lease, untilMs);
+                revoke(lease, untilMs);
               } catch (HoldfastException e) {
                 // The request has ended, or will end with its lease.
+                isWithdrawing = !(e instanceof LockHeldException || hasExpired(e));
               }
             });
     if (waits) {
       awaitBriefly(withdrawn);
     }
+  }
+
+  private void revoke(String lease, long untilMs) {
+    isWithdrawing = !core.transport.revoke(lease, untilMs);
   }
 
   /** The caller's next request should not find the withdrawn one in the queue. */

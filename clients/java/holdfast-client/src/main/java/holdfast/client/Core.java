@@ -10,6 +10,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedDeque;
 import java.util.concurrent.CountDownLatch;
+import java.util.stream.Stream;
 
 /** What the parts of one client share, and the order in which they close. */
 final class Core {
@@ -142,7 +143,7 @@ final class Core {
           .filter(HoldState::isEnding)
           .forEach(hold -> Threads.await(hold.finished, untilMs));
       awaitCleanups(untilMs);
-      revokeAll();
+      reportUnreleased(held, waiting, revokeAll());
     } finally {
       transport.close();
       threads.close();
@@ -163,7 +164,28 @@ final class Core {
     }
   }
 
-  private void revokeAll() {
+  private static void reportUnreleased(
+      List<HoldState> held, List<Acquisition> waiting, Set<Lease> revoked) {
+    Stream.concat(
+            held.stream()
+                .filter(hold -> hold.finished.getCount() > 0 && !hold.isLost())
+                .filter(hold -> !revoked.contains(hold.lease))
+                .map(hold -> hold.name),
+            waiting.stream().filter(wait -> wait.isWithdrawing).map(Acquisition::name))
+        .distinct()
+        .forEach(
+            name ->
+                Threads.LOG.log(
+                    WARNING,
+                    "the release of "
+                        + name
+                        + " was not confirmed while closing; it may stay held until its lease"
+                        + " expires"));
+  }
+
+  /** Returns the leases whose revocation the cluster has confirmed. */
+  private Set<Lease> revokeAll() {
+    Set<Lease> revoked = ConcurrentHashMap.newKeySet();
     long untilMs = Clock.now() + CLEANUP_MS;
     Deque<Lease> leases = new ConcurrentLinkedDeque<>(renewer.stop());
     for (int i = Math.min(leases.size(), 16); i > 0; i--) {
@@ -172,11 +194,14 @@ final class Core {
             for (Lease lease = leases.poll();
                 lease != null && Clock.now() < untilMs;
                 lease = leases.poll()) {
-              transport.revoke(lease.id, untilMs);
+              if (transport.revoke(lease.id, untilMs)) {
+                revoked.add(lease);
+              }
             }
           });
     }
     awaitCleanups(untilMs);
+    return revoked;
   }
 
   void awaitCleanups(long untilMs) {

@@ -85,12 +85,14 @@ final class Transport implements Route {
     }
   }
 
-  /** Revokes a lease that is no longer renewed. If that fails, the lease expires instead. */
-  void revoke(String lease, long untilMs) {
+  /** Revokes a lease that is no longer renewed. Returns false if the lease is left to expire. */
+  boolean revoke(String lease, long untilMs) {
     try {
       settle("lease.revoke", Fields.of("lease", lease), untilMs);
+      return true;
     } catch (HoldfastException e) {
       Threads.LOG.log(System.Logger.Level.DEBUG, "lease " + lease + " is left to expire", e);
+      return e.is("NO_SUCH_LEASE", "LEASE_ENDED");
     }
   }
 
