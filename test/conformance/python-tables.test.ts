@@ -37,6 +37,11 @@ test("operations whose responses do not prove a quorum", () => {
   expect(tableOf("_core/call.py", "_LOCAL")).toEqual(namesWhere(({ needs }) => needs !== "quorum"));
 });
 
+test("operations that can wait for other clients", () => {
+  const waiting = namesWhere(({ wait }) => wait !== "prompt" && wait !== "longPoll");
+  expect(tableOf("_core/call.py", "_WAITING")).toEqual(waiting);
+});
+
 test("errors after which the same request is repeated", () => {
   const codes = Object.keys(ERRORS) as (keyof typeof ERRORS)[];
   expect(tableOf("errors.py", "TRANSIENT")).toEqual(codes.filter(isTransient).sort());

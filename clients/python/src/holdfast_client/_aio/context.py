@@ -14,7 +14,7 @@ from contextvars import copy_context
 from functools import cached_property
 from typing import Any, Callable, Optional, Protocol, TypeVar, overload
 
-from .._core.call import Call, State
+from .._core.call import Call, State, generic_policy
 from .._core.engine import Engine
 from .._core.failures import closed
 from .._core.labels import item_count_of, labelled_pushes, queue_of
@@ -123,7 +123,7 @@ class Context:
         decode: Callable[[Fields], Any] = dict,
     ) -> Any:
         """Sends a request. `decode` runs on the response before any later event is handled."""
-        call = Call(op, params, lambda _ok, _error: None)
+        call = Call(op, params, lambda _ok, _error: None, generic_policy(op, params))
         return await self.run(call, self.timeout_ms(timeout), decode)
 
     async def request_as(

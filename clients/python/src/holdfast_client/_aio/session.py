@@ -14,7 +14,7 @@ from .._core.lease import Lease
 from .._core.platform import FOREVER, Fields
 from .._private import HidesInternals
 from ..errors import HoldfastError, LockLost, OutcomeUnknown, Unavailable, invalid
-from .context import Context
+from .context import Context, log
 from .held import Held
 from .stopping import exempt, stop_functions, wait_for_others
 from .waiting import result_within, wait_for
@@ -197,9 +197,11 @@ class Session(HidesInternals):
         finally:
             ended = [self.context.spawn(self._end(lease)) for lease in leases]
         if ended:
-            await asyncio.wait(ended, timeout=CLOSE_WITHIN)
+            await asyncio.wait(ended)
 
     async def _end(self, lease: Lease) -> None:
+        """Revokes `lease`, and waits up to `CLOSE_WITHIN` for the confirmation."""
+        end = self.context.loop.time() + CLOSE_WITHIN
         # A cancelled claim may still have received items. Return those items to the queue first,
         # because revoking the lease would count a failed attempt for each item. Finished work would
         # be repeated if the revocation overtook the retry of its result.
@@ -207,14 +209,19 @@ class Session(HidesInternals):
             idle = asyncio.Event()
             lease.on_idle = idle.set
             await wait_for(idle, CLOSE_WITHIN / 2)
-        revoked: asyncio.Future[None] = self.context.loop.create_future()
-
-        def done() -> None:
-            if not revoked.done():
-                revoked.set_result(None)
-
-        self.context.engine.keepalive.revoke(lease, "the session was closed", done)
-        await revoked
+        may_hold = lease.may_hold
+        revoked: asyncio.Future[bool] = self.context.loop.create_future()
+        self.context.engine.keepalive.revoke(lease, "the session was closed", revoked.set_result)
+        try:
+            await asyncio.wait([revoked], timeout=end - self.context.loop.time())
+        finally:
+            if may_hold and not (revoked.done() and revoked.result()):
+                log.warning(
+                    "the release of lease %s was not confirmed while closing; "
+                    "its locks and items may stay held until it expires (TTL %g s)",
+                    lease.id,
+                    lease.ttl / 1000,
+                )
 
     # The following methods acquire locks.
 

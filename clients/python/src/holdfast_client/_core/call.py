@@ -110,6 +110,10 @@ _LOCAL = frozenset(
         "cluster.transfer",
     ]
 )
+#: These operations can wait for other clients.
+_WAITING = frozenset(
+    ["lock.acquire", "lock.wait", "lock.break", "election.campaign", "queue.claim", "job.claim"]
+)
 
 
 @dataclass(frozen=True, eq=False)
@@ -132,6 +136,9 @@ class Policy:
 ORDINARY = Policy(is_limited=True)
 #: The policy for requests that wait for a lock, for an item, or for the release of a grant.
 QUEUED = Policy(is_queued=True)
+#: The policy for a waiting request from `Client.call`. The request is admitted in order with the
+#: ordinary calls, but then stops counting towards their limit.
+GENERIC_WAIT = Policy(is_limited=True, is_queued=True)
 #: The policy for releases, which other clients may be waiting for.
 RELEASE = Policy(until_answered=True, overtakes=True)
 #: The policy for `ack` and `nack`. These requests count towards the in-flight limit, so that a node
@@ -143,6 +150,15 @@ GRANT = Policy(overtakes=True)
 KEEPALIVE = Policy(overtakes=True, per_connection=True)
 #: The policy for requests that start a stream or verify a grant on the current connection.
 STREAM = Policy(per_connection=True)
+
+
+def generic_policy(op: str, params: Fields) -> Policy:
+    """Returns the policy for a request from `Client.call`."""
+    if op not in _WAITING or params.get("force") is True:
+        return ORDINARY
+    wait_ms = params.get("waitMs")
+    waits = op in ("lock.wait", "lock.break") if wait_ms is None else wait_ms != 0
+    return GENERIC_WAIT if waits else ORDINARY
 
 
 class State(Enum):

@@ -69,13 +69,22 @@ class KeepAlive:
             self._requests.forget_lease(lease.id)
         lease.end(loss_reason(ended), cause, for_waiting)
 
-    def revoke(self, lease: Lease, cause: str, done: Callable[[], None] = lambda: None) -> None:
-        """Marks the lease as ended, and revokes it in the cluster in the background."""
+    def revoke(
+        self, lease: Lease, cause: str, done: Callable[[bool], None] = lambda _is_gone: None
+    ) -> None:
+        """Marks the lease as ended, and revokes it in the cluster in the background.
+
+        `done` receives False if the cluster has not confirmed the revocation.
+        """
         if lease.has_ended:
-            done()
+            done(True)
             return
+
+        def answered(_ok: Fields | None, error: HoldfastError | None) -> None:
+            done(error is None or error.code in ("NO_SUCH_LEASE", "LEASE_ENDED"))
+
         self.end(lease, "revoked", cause)
-        call = Call("lease.revoke", {"lease": lease.id}, lambda _ok, _error: done(), RELEASE)
+        call = Call("lease.revoke", {"lease": lease.id}, answered, RELEASE)
         # In another cluster, the call then stays behind the results that wait for a check.
         call.lease = lease.id
         # By then, the lease has expired anyway.

@@ -107,6 +107,11 @@ class Lease:
         """True if a revocation cannot overtake a request that needs the lease."""
         return self.waits == 0 and self.finishes == 0
 
+    @property
+    def may_hold(self) -> bool:
+        """True if the cluster may count a grant or item as held on this valid lease."""
+        return self.is_proven and bool(self.grants or self.items or not self.is_idle)
+
     def leave(self) -> None:
         """Records that one of the requests counted in `waits` has finished."""
         self.waits -= 1

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import deque
 
-from .call import Call, State
+from .call import GENERIC_WAIT, Call, State
 
 #: The maximum number of requests in flight. A node stores at least the last 768 responses to a
 #: client's writes. When a request is retried after a lost connection, its response must still be
@@ -13,6 +13,8 @@ MAX_IN_FLIGHT = 700
 #: The maximum number of waiting requests. A connection allows 10,000 requests in flight, and the
 #: rest of that limit is reserved for other requests.
 MAX_WAITS = 8_600
+#: Generic waits use the room that both limits leave.
+MAX_TOGETHER = MAX_WAITS + MAX_IN_FLIGHT
 
 
 class OpenCalls:
@@ -21,6 +23,7 @@ class OpenCalls:
         self._held_back: deque[Call] = deque()
         self._counted = 0
         self._waits = 0
+        self._generic_waits = 0
         self._next_id = 1
         self._low = 1
 
@@ -45,18 +48,19 @@ class OpenCalls:
         return [*self.numbered(), *self._held_back]
 
     def has_room_for_wait(self) -> bool:
-        return self._waits < MAX_WAITS
+        # Prompt calls are not counted, because a burst of them must not make a wait fail.
+        return self._waits < min(MAX_WAITS, MAX_TOGETHER - self._generic_waits)
+
+    def _has_room_for_call(self) -> bool:
+        return self._counted < min(MAX_IN_FLIGHT, MAX_TOGETHER - self._generic_waits - self._waits)
 
     def admit(self, call: Call) -> bool:
         """Assigns an id to `call`. Returns False if the call must wait behind other calls."""
-        if call.policy.is_limited:
-            if self._counted >= MAX_IN_FLIGHT or self._held_back:
-                call.state = State.HELD_BACK
-                self._held_back.append(call)
-                return False
-            self._counted += 1
-        elif call.policy.is_queued:
-            self._waits += 1
+        if call.policy.is_limited and (self._held_back or not self._has_room_for_call()):
+            call.state = State.HELD_BACK
+            self._held_back.append(call)
+            return False
+        self._count(call, 1)
         self.renumber(call)
         return True
 
@@ -69,21 +73,25 @@ class OpenCalls:
         call.id = self.next_id()
         self._numbered[call.id] = call
 
-    def remove(self, call: Call) -> Call | None:
-        """Removes `call`, and returns the held-back call that is admitted in its place, if any."""
+    def remove(self, call: Call) -> None:
         if call.state is State.HELD_BACK:
             self._held_back.remove(call)
+        elif self._numbered.pop(call.id, None) is not None:
+            self._count(call, -1)
+
+    def admit_next(self) -> Call | None:
+        """Admits and returns the first held-back call, if there is room for it."""
+        if not self._held_back or not self._has_room_for_call():
             return None
-        if self._numbered.pop(call.id, None) is None:
-            return None
-        if call.policy.is_queued:
-            self._waits -= 1
-        if not call.policy.is_limited:
-            return None
-        self._counted -= 1
-        if not self._held_back:
-            return None
-        following = self._held_back.popleft()
-        self._counted += 1
-        self.renumber(following)
-        return following
+        call = self._held_back.popleft()
+        self._count(call, 1)
+        self.renumber(call)
+        return call
+
+    def _count(self, call: Call, change: int) -> None:
+        if call.policy is GENERIC_WAIT:
+            self._generic_waits += change
+        elif call.policy.is_limited:
+            self._counted += change
+        elif call.policy.is_queued:
+            self._waits += change

@@ -101,7 +101,7 @@ class Outbox:
             params = call.params
             if call.labelled is not None and "itemLabels" in self.features:
                 params = call.labelled
-            size = size_of(params) if call.policy.is_limited else 0
+            size = size_of(params) if call.policy.is_limited and not call.policy.is_queued else 0
             is_full = self.bytes > 0 and self.bytes + size > MAX_BYTES
             # Releases and keep-alives are always sent. Requests that wait in the cluster do not
             # count towards the limit while they wait.

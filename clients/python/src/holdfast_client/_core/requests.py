@@ -9,7 +9,7 @@ import math
 from typing import Callable
 
 from ..errors import TRANSIENT, HoldfastError, Unavailable, error_from
-from .call import KEEPALIVE, RELEASE, STREAM, Call, State
+from .call import KEEPALIVE, QUEUED, RELEASE, STREAM, Call, State
 from .earlier_leases import EarlierLeases
 from .failures import out_of_time, outcome_unknown, rejected_in_doubt, wait_over
 from .link import Link
@@ -115,9 +115,9 @@ class Requests:
 
     @property
     def is_drained(self) -> bool:
-        """True if no write is in flight, except for requests that wait in the cluster."""
+        """True if no write is in flight, except for waits that the client can resume."""
         return not any(
-            call.state is State.IN_FLIGHT and call.is_write and not call.policy.is_queued
+            call.state is State.IN_FLIGHT and call.is_write and call.policy is not QUEUED
             for call in self._calls.numbered()
         )
 
@@ -139,7 +139,7 @@ class Requests:
         except HoldfastError as error:
             self.fail(call, error)
             return
-        if call.policy.is_queued and not self._calls.has_room_for_wait():
+        if call.policy is QUEUED and not self._calls.has_room_for_wait():
             message = f"{call.op}: this client has too many waiting requests; use another client"
             self.fail(call, Unavailable(message, code="TOO_MANY_REQUESTS"))
             return
@@ -432,14 +432,14 @@ class Requests:
         if call.state is State.DONE:
             return
         self._outbox.settled(call)
-        following = self._calls.remove(call)
+        self._calls.remove(call)
         call.state = State.DONE
         if call is self._ahead:
             self._ahead = None
             self._deadlines.add(self._platform.now())
         if call.on_removed is not None:
             call.on_removed()
-        if following is not None:
+        while (following := self._calls.admit_next()) is not None:
             self._enqueue(following)
 
     # Timers.
