@@ -94,3 +94,45 @@ test("an outage is logged once, and so is its end", async () => {
 test("a logger without a warn method is rejected", () => {
   expect(() => cluster.connect({ logger: {} as never })).toThrow("logger must be");
 });
+
+test.for([
+  { response: "none", quiet: false, warnings: 1 },
+  { response: "none", quiet: true, warnings: 0 },
+  { response: "NO_SUCH_LEASE", quiet: false, warnings: 0 },
+] as const)(
+  "closing logs $warnings warnings if the revocation's response is $response and quiet is $quiet",
+  async ({ response, quiet, warnings }) => {
+    const scripted = new Cluster();
+    scripted.scripts["lease.revoke"] = revoke => {
+      if (response !== "none") revoke.fail(response);
+    };
+    const hf = scripted.connect({ logger, quiet });
+    const closed = watchFate(
+      hf
+        .lock("a")
+        .acquire()
+        .then(() => hf.close()),
+    );
+    await scripted.settle();
+    await scripted.advance(2000);
+    expect(closed).toHaveProperty("value");
+    expect(lines.filter(line => line.includes("was not confirmed"))).toHaveLength(warnings);
+    await scripted.close();
+  },
+);
+
+test("closing logs no unconfirmed release for a lease that was reported as lost", async () => {
+  const scripted = new Cluster();
+  scripted.scripts["lease.revoke"] = () => {};
+  scripted.scripts["lease.keepalive"] = () => {};
+  const hf = scripted.connect({ logger });
+  void hf.lock("a").acquire();
+  await scripted.settle();
+  await scripted.advance(12_000);
+  const closed = watchFate(hf.close());
+  await scripted.advance(2000);
+  expect(closed).toHaveProperty("value");
+  expect(lines.join()).toContain("lost a");
+  expect(lines.join()).not.toContain("was not confirmed");
+  await scripted.close();
+});

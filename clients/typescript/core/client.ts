@@ -48,6 +48,7 @@ import { type Platform, randomId } from "./platform.js";
 import { type Page, pageOf } from "./protocol/parse.js";
 import { QueueImpl, SequenceImpl } from "./queue/queue.js";
 import type { Queue, QueueCodec, Sequence } from "./queue/queue-types.js";
+import { Call, genericPolicy } from "./request/call.js";
 import { noLocalNode, refusedByAll } from "./request/failures.js";
 import { Requests } from "./request/requests.js";
 import { closeLeases } from "./session/close-leases.js";
@@ -293,12 +294,8 @@ class ClientImpl implements Client {
     options?: CallOptions,
   ): Promise<WireResultOf<Name>> {
     const wire = { ...params } as unknown as Readonly<Record<string, unknown>>;
-    return this.#context.request(
-      operation,
-      wire,
-      options,
-      ok => ok as unknown as WireResultOf<Name>,
-    );
+    const call = new Call(operation, wire, ok => ok, genericPolicy(operation, wire));
+    return this.#context.run(call, options) as Promise<WireResultOf<Name>>;
   }
 
   close(): Promise<void> {

@@ -80,8 +80,10 @@ export class HeldGrant implements Held, LeasedGrant, WorkedHold {
     this.key = textOf(granted.key);
     this.token = granted.token as number;
     this.#keys = textsOf(granted.keys);
-    if (lease.ended !== null) this.#lost = lease.ended;
-    else lease.grants.add(this);
+    this.#lost = lease.ended;
+    if (this.#lost !== null) return;
+    lease.grants.add(this);
+    context.requests.noteGrant(this);
   }
 
   get keyId(): string {
@@ -284,6 +286,7 @@ export class HeldGrant implements Held, LeasedGrant, WorkedHold {
     if (this.#lost !== null || this.#release !== null) return;
     this.#lost = error;
     this.#lease.grantLost();
+    this.context.requests.forgetGrant(this);
     const isExpected = this.#lease.wasClosed || this.context.closing !== null;
     const isLogged = !isExpected && (this.logsLossOfLease || !this.#lease.isOrphan);
     this.scope(() => {
@@ -346,6 +349,7 @@ export class HeldGrant implements Held, LeasedGrant, WorkedHold {
 
   readonly #gone = (): void => {
     this.#lease.grants.remove(this);
+    this.context.requests.forgetGrant(this);
     this.#lease.deadlines.forget(this);
     if (this.#lease.isOrphan) this.context.keepAlive.tidy(this.#lease);
   };

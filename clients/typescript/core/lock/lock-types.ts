@@ -9,7 +9,8 @@ export interface WaitOptions extends CallOptions {
    *
    * A client can have 8,600 waiting requests. Beyond that limit, a request without `waitMs` fails
    * immediately with `TOO_MANY_REQUESTS`. A request with `waitMs` is held back in the client until
-   * there is room or `waitMs` expires.
+   * there is room or `waitMs` expires. A client that holds something can also wait for 200 further
+   * locks, with one request for each lock.
    */
   readonly waitMs?: number;
   /**

@@ -2,7 +2,13 @@
  * The state of one request, from the call to its final outcome. A `Call` holds only data and list
  * links; `Requests` sends the request.
  */
-import { isDoneAnew, isOfNode, OPERATION_KINDS, type OperationName } from "holdfast-protocol";
+import {
+  isDoneAnew,
+  isOfNode,
+  OPERATION_KINDS,
+  OPERATION_TABLE,
+  type OperationName,
+} from "holdfast-protocol";
 import { onAbort } from "../base/callbacks.js";
 import type { HoldfastError } from "../errors.js";
 import type { Sending } from "../session/clock.js";
@@ -24,8 +30,8 @@ export interface CallPolicy {
   /** The request is sent ahead of requests that are held back by the limit on bytes in flight. */
   readonly overtakes?: true;
   /**
-   * The request waits in a queue at the cluster, so its response may take arbitrarily long. Such
-   * requests have a separate in-flight limit.
+   * The request waits in a queue at the cluster, so its response may take arbitrarily long. Other
+   * requests never wait for that response.
    */
   readonly isQueued?: true;
 }
@@ -33,6 +39,11 @@ export interface CallPolicy {
 export const ORDINARY: CallPolicy = {};
 /** The policy for requests that wait for a lock, for an election, or for the end of a grant. */
 export const QUEUED: CallPolicy = { isQueued: true };
+/**
+ * The policy for a waiting request from `Client.call`. The request is admitted in order with the
+ * ordinary calls, but then stops counting towards their limit.
+ */
+export const GENERIC_WAIT: CallPolicy = { isQueued: true };
 /**
  * The policy for releases. Other clients may be waiting for the lock, so a release is sent even if
  * its caller has given up.
@@ -62,6 +73,15 @@ export const LEASE_CHECK: CallPolicy = { bypassLimit: true, perConnection: true 
 export const STREAM: CallPolicy = { bypassLimit: true, perConnection: true };
 /** The policy for requests that check, after a reconnect, whether a lock is still held. */
 export const GRANT_CHECK: CallPolicy = { perConnection: true };
+
+/** Returns the policy for a request from `Client.call`. Only a newer node may know `op`. */
+export function genericPolicy(op: OperationName, { waitMs, force }: Fields): CallPolicy {
+  const wait = OPERATION_TABLE[op]?.wait;
+  if (wait === "blocking") return force === true ? ORDINARY : GENERIC_WAIT;
+  if (wait !== "queued" && wait !== "pollable") return ORDINARY;
+  const defaultMs = op === "lock.wait" ? -1 : 0;
+  return (waitMs ?? defaultMs) === 0 ? ORDINARY : GENERIC_WAIT;
+}
 
 const STALLED_AFTER_MS = 4000;
 

@@ -7,7 +7,7 @@ import { DeadlineTimer } from "../base/deadline-timer.js";
 import type { Link } from "../connection/link.js";
 import { type HoldfastError, UnavailableError } from "../errors.js";
 import type { Platform } from "../platform.js";
-import { Call, HEALTH_CHECK } from "./call.js";
+import { Call, HEALTH_CHECK, QUEUED } from "./call.js";
 import { outcomeUnknown, tooManyWaits } from "./failures.js";
 import { MAX_WAITS_IN_FLIGHT, OpenCalls } from "./open-calls.js";
 import { isOrdered, Outage } from "./outage.js";
@@ -51,7 +51,9 @@ export class Dispatcher {
       this.enqueue(call);
       return;
     }
-    if (call.policy.isQueued && call.deadlineMs === Number.POSITIVE_INFINITY) {
+    this.#fillReserve();
+    if (call.state !== "heldBack") return;
+    if (call.policy === QUEUED && call.deadlineMs === Number.POSITIVE_INFINITY) {
       this.fail(call, tooManyWaits(call, MAX_WAITS_IN_FLIGHT));
       return;
     }
@@ -95,7 +97,7 @@ export class Dispatcher {
     this.sinks.renumbered(before, call.id);
   }
 
-  /** Removes `call` from all lists, and sends the next held-back call. */
+  /** Removes `call` from all lists, and sends the held-back calls that now have room. */
   drop(call: Call): void {
     this.outbox.settled(call);
     this.calls.remove(call);
@@ -104,10 +106,25 @@ export class Dispatcher {
     call.onDone = null;
     onDone?.(call);
     this.outage.dropped(call);
-    const next = this.calls.admitAfter(call);
-    if (next === null) return;
-    next.shortenWait(this.#platform.monotonicMs());
-    this.enqueue(next);
+    while (this.#sendLate(this.calls.admitNext()));
+    this.reviewReserve();
+  }
+
+  /** Fills the reserve soon. A response that is being handled must first create its grant. */
+  reviewReserve(): void {
+    if (this.calls.reserve?.hasCandidate) this.#platform.schedule(this.#fillReserve);
+  }
+
+  readonly #fillReserve = (): void => {
+    while (this.#sendLate(this.calls.admitToReserve()));
+  };
+
+  /** Sends a call that was held back. Returns false if there is no call. */
+  #sendLate(call: Call | null): boolean {
+    if (call === null) return false;
+    call.shortenWait(this.#platform.monotonicMs());
+    this.enqueue(call);
+    return true;
   }
 
   /** Removes `call` and rejects its promise with `error`. */

@@ -4,8 +4,9 @@
  */
 import { LIMITS } from "holdfast-protocol";
 import { LinkedList } from "../base/lists.js";
-import type { Call } from "./call.js";
+import { type Call, GENERIC_WAIT, QUEUED } from "./call.js";
 import { CallTable } from "./call-table.js";
+import { type Holdings, WaitReserve } from "./wait-reserve.js";
 
 /**
  * The maximum number of requests in flight. A node stores at least the last 768 responses to a
@@ -22,12 +23,29 @@ const MAX_CALLS_IN_FLIGHT = 700;
  * limit is reached, requests with a `waitMs` are held back and other waiting requests fail.
  */
 export const MAX_WAITS_IN_FLIGHT = LIMITS.outstandingRequests - 2 * MAX_CALLS_IN_FLIGHT;
+/**
+ * Generic waits use the room that both limits leave. A node before 0.10.0 has one limit for all
+ * requests, whose remainder is for the {@link WaitReserve}, releases, keep-alives and streams.
+ */
+const MAX_TOGETHER = MAX_WAITS_IN_FLIGHT + MAX_CALLS_IN_FLIGHT;
 
 export class OpenCalls {
   readonly #numbered = new CallTable();
-  readonly #calls = new InFlightLimit(MAX_CALLS_IN_FLIGHT);
-  readonly #waits = new InFlightLimit(MAX_WAITS_IN_FLIGHT);
+  readonly #calls: InFlightLimit = new InFlightLimit(
+    MAX_CALLS_IN_FLIGHT,
+    () => MAX_TOGETHER - this.#genericWaits - this.#waits.count,
+  );
+  /** Prompt calls are not subtracted, because a burst of them must not make a wait fail. */
+  readonly #waits = new InFlightLimit(MAX_WAITS_IN_FLIGHT, () => MAX_TOGETHER - this.#genericWaits);
+  #genericWaits = 0;
+  #reserve: WaitReserve | null = null;
   #nextId = 1;
+  holdings: Holdings = { holdsAnything: () => false, heldGrants: () => [] };
+
+  /** Exists only near the limit on waits, so that other programs do not pay for its index. */
+  get reserve(): WaitReserve | null {
+    return this.#reserve;
+  }
 
   /** The number of calls that have an id. */
   get size(): number {
@@ -61,9 +79,24 @@ export class OpenCalls {
    * returns false.
    */
   admit(call: Call): boolean {
-    if (!call.policy.bypassLimit && !this.#limitOf(call).enter(call)) return false;
+    if (call.policy.bypassLimit || this.#limitOf(call).enter(call)) {
+      this.#admitted(call);
+      return true;
+    }
+    if (call.policy === QUEUED) {
+      this.#reserve ??= new WaitReserve(this.holdings, this.#numbered);
+      this.#reserve.heldBack(call);
+    }
+    return false;
+  }
+
+  #admitted(call: Call): void {
+    if (call.policy === GENERIC_WAIT) {
+      this.#calls.leave(call);
+      this.#genericWaits += 1;
+    }
+    this.#reserve?.sent(call);
     this.renumber(call);
-    return true;
   }
 
   nextId(): number {
@@ -78,36 +111,57 @@ export class OpenCalls {
 
   remove(call: Call): void {
     this.#limitOf(call).leave(call);
-    this.#numbered.remove(call);
+    if (this.#numbered.remove(call) && call.policy === GENERIC_WAIT) this.#genericWaits -= 1;
+    if (this.#reserve === null) return;
+    this.#reserve.finished(call);
+    // The gap keeps a client that stays near the limit from rebuilding the index for each request.
+    if (this.size < MAX_WAITS_IN_FLIGHT / 2 && this.#reserve.isUnused) this.#reserve = null;
   }
 
-  /**
-   * Admits and returns a held-back call, if the completion of `removed` has made room for another
-   * call.
-   */
-  admitAfter(removed: Call): Call | null {
-    const next = this.#limitOf(removed).next();
-    if (next !== null) this.renumber(next);
+  /** Admits and returns a held-back call for which there is room. */
+  admitNext(): Call | null {
+    const next = this.#calls.next() ?? this.#waits.next();
+    if (next !== null) this.#admitted(next);
+    return next;
+  }
+
+  /** Admits and returns a held-back lock request that gets a place in the reserve. */
+  admitToReserve(): Call | null {
+    const next = this.#reserve?.take() ?? null;
+    if (next === null) return null;
+    this.#waits.leave(next);
+    this.#admitted(next);
     return next;
   }
 
   #limitOf(call: Call): InFlightLimit {
-    return call.policy.isQueued ? this.#waits : this.#calls;
+    return call.policy === QUEUED ? this.#waits : this.#calls;
   }
 }
 
 export class InFlightLimit {
   readonly #limit: number;
+  readonly #share: () => number;
   readonly #heldBack = new LinkedList<Call>();
   #count = 0;
 
-  constructor(limit: number) {
+  /** `share` returns a second limit, which depends on the calls that are counted elsewhere. */
+  constructor(limit: number, share = (): number => limit) {
     this.#limit = limit;
+    this.#share = share;
+  }
+
+  get count(): number {
+    return this.#count;
+  }
+
+  get #hasRoom(): boolean {
+    return this.#count < Math.min(this.#limit, this.#share());
   }
 
   /** Admits `call`, or holds it back behind earlier calls. */
   enter(call: Call): boolean {
-    if (this.#count < this.#limit && this.#heldBack.first === null) {
+    if (this.#hasRoom && this.#heldBack.first === null) {
       this.#admit(call);
       return true;
     }
@@ -129,7 +183,7 @@ export class InFlightLimit {
   /** Admits the first held-back call, if the limit allows another call. */
   next(): Call | null {
     const { first } = this.#heldBack;
-    if (first === null || this.#count >= this.#limit) return null;
+    if (first === null || !this.#hasRoom) return null;
     this.#heldBack.remove(first);
     this.#admit(first);
     return first;

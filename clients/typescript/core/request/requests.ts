@@ -1,13 +1,13 @@
 /**
  * The request layer's interface to the rest of the client. {@link Dispatcher} sends requests,
- * {@link Responses} handles responses, and timeouts.ts enforces timeouts. This layer knows nothing
- * about locks, and only routes the events of streams (see streams.ts).
+ * {@link Responses} handles responses, and timeouts.ts enforces timeouts. This layer knows locks
+ * only by name (see wait-reserve.ts), and only routes the events of streams (see streams.ts).
  */
 import type { Link } from "../connection/link.js";
 import type { HoldfastError } from "../errors.js";
 import type { Platform } from "../platform.js";
 import { packable } from "../protocol/codec.js";
-import { type Call, type Fields, SETTLE } from "./call.js";
+import { type Call, type Fields, QUEUED, SETTLE } from "./call.js";
 import { Dispatcher } from "./dispatcher.js";
 import { EarlierLeases } from "./earlier-leases.js";
 import {
@@ -20,6 +20,7 @@ import {
 import { type RequestsWatcher, Responses } from "./responses.js";
 import type { StreamSink } from "./stream-sinks.js";
 import { checkTimeouts } from "./timeouts.js";
+import type { Holdings, NamedGrant } from "./wait-reserve.js";
 
 export class Requests {
   readonly #platform: Platform;
@@ -49,6 +50,10 @@ export class Requests {
     this.#responses.onLost = listener;
   }
 
+  set holdings(holdings: Holdings) {
+    this.#dispatcher.calls.holdings = holdings;
+  }
+
   get isBusy(): boolean {
     return this.#dispatcher.isBusy;
   }
@@ -65,10 +70,11 @@ export class Requests {
   /**
    * Whether the connection could be replaced now without affecting any call. Reads and waiting
    * requests can always be resent. A stream cannot, because its history may have been compacted.
+   * A generic wait cannot either, because the client does not shorten its `waitMs`.
    */
   get isDrained(): boolean {
     for (const call of this.#dispatcher.calls.numbered())
-      if (call.state === "inFlight" && call.isWrite && call.policy.isQueued !== true) return false;
+      if (call.state === "inFlight" && call.isWrite && call.policy !== QUEUED) return false;
     return !this.hasStreamsWithHistory;
   }
 
@@ -203,6 +209,24 @@ export class Requests {
 
   removeSink(sink: StreamSink): void {
     this.#dispatcher.sinks.remove(sink);
+  }
+
+  noteGrant(grant: NamedGrant): void {
+    this.#dispatcher.calls.reserve?.granted(grant);
+  }
+
+  /** Called when `grant` is released or lost. */
+  forgetGrant(grant: NamedGrant): void {
+    this.#dispatcher.calls.reserve?.grantEnded(grant);
+    this.#dispatcher.reviewReserve();
+  }
+
+  /** Returns the leases on which an unanswered request may have taken, or not yet ended, a hold. */
+  leasesInDoubt(): Set<string> {
+    const calls = this.#dispatcher.calls
+      .all()
+      .filter(call => call.policy.untilAnswered || (call.undo !== null && call.mayHaveTakenEffect));
+    return new Set(calls.map(call => call.lease));
   }
 
   /** Called for each lease that the current cluster grants. */

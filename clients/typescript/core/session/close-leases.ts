@@ -15,7 +15,7 @@ export const CLOSE_WITHIN_MS = 2000;
 /**
  * Stops the functions that run on the leases, revokes the leases, and rejects the requests that
  * wait on them with `closed`. The revocation takes at most {@link CLOSE_WITHIN_MS}, and then
- * continues in the background. Never rejects.
+ * continues in the background. Logs the leases that may still hold something. Never rejects.
  */
 export async function closeLeases(
   context: ClientContext,
@@ -44,6 +44,8 @@ async function closeOwn(
   const functions = context.functions.on(leases);
   // Signals fire first, so that they can abort the requests that the functions are waiting for.
   const stopping = functions.length > 0 ? stopFunctions(context, leases, functions, cause) : null;
+  // Without functions, `endWaits` forgets the lock requests, which the cluster may still grant.
+  const waitedOn = stopping === null ? requests.leasesInDoubt() : [];
   const rejections = leases.map(lease => requests.endWaits(lease.id, closed, stopping !== null));
   if (stopping !== null) await stopping;
   // A cancelled claim may still have taken items. Return those items to the queue first. Otherwise
@@ -58,13 +60,32 @@ async function closeOwn(
     withinMs /= 2;
     await within(platform, withinMs, Promise.all([...claiming, ...acknowledging]));
   }
-  const revoked = leases.map(lease => keepAlive.revokeAtCluster(lease, withinMs));
+  const inDoubt = new Set([...waitedOn, ...requests.leasesInDoubt()]);
+  const revoked = leases.map(lease => revoke(context, lease, withinMs, inDoubt.has(lease.id)));
   // Send the requests before firing the holders' signals, whose listeners may terminate the
   // process.
   requests.flush();
   for (const lease of leases) keepAlive.end(lease, "revoked", cause, closed);
   await Promise.all(revoked);
   for (const reject of rejections) context.rejectLast(reject);
+}
+
+async function revoke(
+  { platform, keepAlive, log }: ClientContext,
+  lease: Lease,
+  withinMs: number,
+  isInDoubt: boolean,
+): Promise<void> {
+  // The holds of a lease that has missed its deadline are reported as lost instead.
+  const isValid = !lease.hasEnded && platform.monotonicMs() < lease.deadlineMs;
+  const mayHold = isValid && (isInDoubt || lease.hasHolds);
+  if ((await keepAlive.revokeAtCluster(lease, withinMs)) || !mayHold) return;
+  log.incident(
+    `the release of lease ${lease.id} was not confirmed while closing; ` +
+      `its locks and items may stay held until it expires (TTL ${lease.ttlMs / 1000} s)`,
+  );
+  // Node prints a warning in the next tick, and the program may exit as soon as `close()` returns.
+  await new Promise<void>(resolve => platform.schedule(resolve));
 }
 
 /** Tells all holders to stop, and waits for `functions` up to the longest of their margins. */

@@ -17,7 +17,7 @@ import { textOf } from "../protocol/text.js";
 import { Call, type Fields, GRANT_CHECK, KEEPALIVE, RELEASE } from "../request/call.js";
 import type { Requests } from "../request/requests.js";
 import { type Sending, sendingNow } from "./clock.js";
-import type { Lease, LeasedItem } from "./lease.js";
+import type { Lease, LeasedGrant, LeasedItem } from "./lease.js";
 
 /** The errors returned when the login has expired or the lease belongs to another user. */
 const DENIED: ReadonlySet<string> = new Set(["NOT_AUTHENTICATED", "PERMISSION_DENIED"]);
@@ -41,6 +41,7 @@ export class LeaseKeepAlive {
   constructor(platform: Platform, requests: Requests, policy: Policy) {
     this.#platform = platform;
     this.#requests = requests;
+    requests.holdings = this;
     this.#policy = policy;
     this.#deadlines = new DeadlineTimer(platform, nowMs => this.#look(nowMs));
   }
@@ -84,6 +85,15 @@ export class LeaseKeepAlive {
     this.#plan(lease, this.#platform.monotonicMs());
   }
 
+  holdsAnything(): boolean {
+    for (const lease of this.#leases.values()) if (lease.hasHolds) return true;
+    return false;
+  }
+
+  heldGrants(): LeasedGrant[] {
+    return [...this.#leases.values()].flatMap(one => one.grants.all()).filter(one => !one.isLost);
+  }
+
   /** Ends the lease locally and marks its grants as lost. See {@link Lease.end} for `closed`. */
   end(lease: Lease, endReason: unknown, cause: string, closed?: HoldfastError): void {
     this.#leases.delete(lease.id);
@@ -97,18 +107,21 @@ export class LeaseKeepAlive {
    * until the lease would have expired anyway. Do not call this method while requests are waiting
    * on the lease; close-leases.ts handles that case.
    */
-  revoke(lease: Lease, cause: string, timeoutMs: number): Promise<void> {
+  async revoke(lease: Lease, cause: string, timeoutMs: number): Promise<void> {
     this.end(lease, "revoked", cause);
-    return this.revokeAtCluster(lease, timeoutMs);
+    await this.revokeAtCluster(lease, timeoutMs);
   }
 
-  /** Like {@link revoke}, but does not end the lease locally. */
-  revokeAtCluster(lease: Lease, timeoutMs: number): Promise<void> {
+  /** Like {@link revoke}, but does not end the lease locally. The result is true if confirmed. */
+  revokeAtCluster(lease: Lease, timeoutMs: number): Promise<boolean> {
     const call = new Call("lease.revoke", { lease: lease.id }, nothing, RELEASE);
     call.lease = lease.id;
     // After one TTL the lease has expired anyway.
     call.pointlessAtMs = this.#platform.monotonicMs() + lease.ttlMs;
-    return this.#requests.run(call, timeoutMs, undefined).then(nothing, nothing);
+    return this.#requests.run(call, timeoutMs, undefined).then(
+      () => true,
+      ({ code }) => code === "NO_SUCH_LEASE" || code === "LEASE_ENDED",
+    );
   }
 
   /**

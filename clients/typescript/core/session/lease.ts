@@ -27,6 +27,7 @@ const SLEEP_GRAIN = (1 - CLOCK_RATE) / 2;
 
 /** A grant that is attached to a lease and is lost when the lease ends. */
 export interface LeasedGrant extends Linked<LeasedGrant>, TimedHold {
+  readonly name: string;
   readonly isWorkersHold: boolean;
   readonly keyId: string;
   readonly isLost: boolean;
@@ -169,6 +170,10 @@ export class Lease {
   /** The error that ended the lease, if any. */
   get ended(): LockLostError | null {
     return this.#ended;
+  }
+
+  get hasHolds(): boolean {
+    return this.grants.first !== null || this.items.size > 0;
   }
 
   /** Returns whether `actor` holds a grant on this lease. */
