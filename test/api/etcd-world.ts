@@ -1,5 +1,6 @@
 /** Three nodes in virtual time that serve etcd's KV, Lock and Election services. */
 import { expect, vi } from "vitest";
+import { FairCalls } from "../../src/api/overload/calls.js";
 import type { Caller } from "../../src/replica/coordinator/index.js";
 import { restoreEntry } from "../../src/server/offline/restore-entry.js";
 import { Cluster } from "../replica/cluster.js";
@@ -10,7 +11,10 @@ export const NAME = "report";
 export const [OTHER, OWN] = ["1", "2"];
 
 export class World extends Cluster {
-  readonly #services = this.replicas.map(one => new EtcdServices(one.coordinator, this.loop));
+  readonly #services = this.replicas.map(({ coordinator }) => {
+    const node = { coordinator, clock: this.loop };
+    return new EtcdServices({ ...node, calls: new FairCalls(node) });
+  });
 
   /** The client that inspects the lock. */
   observer = this.client();

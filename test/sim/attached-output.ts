@@ -1,5 +1,5 @@
 /** A workload that attaches output to attempts. output-model.ts checks what the cluster keeps. */
-import type { ErrorCode } from "holdfast-protocol";
+import { type ErrorCode, LIMITS } from "holdfast-protocol";
 import type { SimClient } from "./client.js";
 import { PLAIN } from "./defaults.js";
 import { tolerateLockErrors } from "./lock-kinds.js";
@@ -20,7 +20,7 @@ async function attempt(me: SimClient, work: Work): Promise<void> {
   const claim = await me.client.schedule(pick(me, JOBS), {}).claim(slot);
   if (claim === null) return;
   const { key, token } = claim;
-  const output = `${token} ${"x".repeat(me.random.below(1_500))}`;
+  const output = me.sized(`${token} ${"x".repeat(me.random.below(1_500))}`, LIMITS.outputBytes);
   // Workers do not wait for this call, and rely on the order of their writes.
   const attached = me.client.call("job.attach", { key, output }).catch(error => error);
   const ending = pick(me, ["done", "fail", "fail", "release"] as const);

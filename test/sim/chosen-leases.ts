@@ -42,7 +42,7 @@ async function granted(me: SimClient, work: Work, lease: string): Promise<boolea
 
 async function use(me: SimClient, work: Work, lease: string): Promise<void> {
   const { truth } = me.cluster;
-  const value = `once:${me.name}:${work.nextNumber()}`;
+  const value = me.sized(`once:${me.name}:${work.nextNumber()}`);
   const key = `leased/${lease}`;
   const askedAt = truth.revision;
   const put = { op: "kv.put" as const, params: { key, value, lease } };

@@ -24,12 +24,14 @@ export class ClientProcess {
   readonly random: SeededRandom;
   /** How many connections were established. */
   connections = 0;
+  readonly #world: World;
   readonly #network: ReturnType<typeof networkOf>;
   /** The open connections, each with a function that tells its user that it has broken. */
   readonly #wires = new Map<FrameWire, () => void>();
 
   constructor(world: World, name: string, life: number) {
     this.name = name;
+    this.#world = world;
     this.random = randomStream(world.seed, `${name}/${life}`);
     const { random } = this;
     this.process = world.process(name, random.below(1_000_000_000), drawDrift(random));
@@ -97,6 +99,11 @@ export class ClientProcess {
         };
       },
     };
+  }
+
+  /** Pads a value to a drawn size. */
+  sized(text: string, maxBytes?: number): string {
+    return this.#world.sizes?.pad(text, maxBytes) ?? text;
   }
 
   /** In the client's own time. Never resolves once it is dead. */

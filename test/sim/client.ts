@@ -39,8 +39,7 @@ export class SimClient extends ClientProcess {
   framesSent = 0;
   /** What keeps its workload from finishing, if the workload knows. */
   waitsFor = "";
-  /** Receives the frames, if set. */
-  onFrame: ((frame: Uint8Array, cameIn: boolean) => void) | null = null;
+  readonly frameListeners = new Set<(frame: Uint8Array, cameIn: boolean) => void>();
   /** The margin of its sessions: the time a holder has to stop after it lost a grant. */
   readonly marginMs: number;
   readonly #believers = new Set<Believer>();
@@ -58,9 +57,11 @@ export class SimClient extends ClientProcess {
     const own = { owner: name, marginMs: this.marginMs, ...token };
     const sent = (frame: Uint8Array): void => {
       this.framesSent += 1;
-      this.onFrame?.(frame, false);
+      for (const listener of this.frameListeners) listener(frame, false);
     };
-    const received = (frame: Uint8Array): void => this.onFrame?.(frame, true);
+    const received = (frame: Uint8Array): void => {
+      for (const listener of this.frameListeners) listener(frame, true);
+    };
     this.client = this.connect(cluster.namesTried, { ...own, ...options }, { sent, received });
   }
 

@@ -8,6 +8,7 @@ import { LogFormat } from "./log-format.js";
 import { Membership } from "./membership.js";
 import type { MessageFaults, MessageFaultsHost } from "./message-faults.js";
 import { SimNode } from "./node.js";
+import { raiseApiLimits } from "./ordinary-limits.js";
 import { Truth } from "./truth.js";
 import { World } from "./world.js";
 
@@ -88,6 +89,7 @@ export class SimCluster extends World {
   /** Raises the limits of all nodes, without the restart that would also free a stuck node. */
   raiseLimits(): void {
     this.truth.ordinaryFromIndex = this.truth.index + 1;
+    raiseApiLimits(this.settings);
     this.equip(node => node.raiseLimits());
   }
 

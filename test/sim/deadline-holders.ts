@@ -67,7 +67,7 @@ export const deadlineWorkers: Workload = async (me, work) => {
   if (!(await isConfigured(me, work, QUEUE, { maxRunMs: MAX_RUN_MS }))) return;
   const takeOne = async (): Promise<void> => {
     try {
-      if (!work.isOver()) await queue.push(`item:${me.name}:${work.nextNumber()}`);
+      if (!work.isOver()) await queue.push(me.sized(`item:${me.name}:${work.nextNumber()}`));
       const limit = work.isOver() ? 100 : 1;
       const items = await queue.claim({ waitMs: 500, limit });
       await Promise.all(items.map(item => (work.isOver() ? item.ack() : overrun(item, me, work))));

@@ -26,7 +26,9 @@ const mute: Step = me =>
   });
 
 const push: Step = me =>
-  me.client.queue(DELAYING).push("", { delayMs: me.random.below(2) * me.random.below(MAX_MS) });
+  me.client
+    .queue(DELAYING)
+    .push(me.sized(""), { delayMs: me.random.below(2) * me.random.below(MAX_MS) });
 
 const STEPS: readonly Step[] = [
   mute,

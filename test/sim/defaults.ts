@@ -34,11 +34,23 @@ export interface DrawnNode {
   readonly watchProgressMs: number;
 }
 
+/** The defaults of the API's limits that are drawn. */
+export const PLAIN_API = {
+  maxRunningCalls: 100,
+  maxRunningCallBytes: 16 * MIB,
+  maxQueuedCallBytes: 64 * MIB,
+  maxQueuedReadMs: 30_000,
+  maxQueuedWriteMs: 8_000,
+  maxPendingPerConnection: 10_000,
+  maxWatchBacklogBytes: 8 * MIB,
+};
+export type DrawnApi = Readonly<typeof PLAIN_API>;
+
 /**
  * Settings that all nodes share: the state's limits, and sizes that both ends of a link must
  * accept.
  */
-export interface Drawn extends DrawnNode {
+export interface Drawn extends DrawnNode, DrawnApi {
   readonly bulkWindowBytes: number;
   readonly maxPendingProposals: number;
   readonly historyRevisions: number;
@@ -60,6 +72,7 @@ export interface Drawn extends DrawnNode {
 
 /** The defaults: a reduced run returns to them where it can. */
 export const PLAIN: Drawn = {
+  ...PLAIN_API,
   snapshotAfterBytes: 1_000_000,
   snapshotSliceBytes: 16 * KIB,
   tailBytes: 16 * MIB,

@@ -36,7 +36,9 @@ async function endManyLocks(me: SimClient, work: Work): Promise<void> {
   if (typeof lease !== "string") return;
   const [key, last] = [`grove/${lease}/`, `grove/${lease}/z`];
   const put = { key, value: "", directory: true, lease };
-  await asked(me, work, "kv.txn", { success: [{ put }, { put: { key: last, value: "" } }] });
+  await asked(me, work, "kv.txn", {
+    success: [{ put }, { put: { key: last, value: me.sized("") } }],
+  });
   const names = Array.from({ length: MANY_LOCKS }, (_, n) => `${key}${n}`);
   await asked(me, work, "lock.acquire", { names, ttlMs: TTL_MS, waitMs: 0 });
   await asked(me, work, "lease.revoke", { lease });

@@ -12,14 +12,17 @@ export const elections: Workload = async (me, work) => {
   while (!work.isOver()) {
     try {
       const signal = abortAfter(me, 500 + me.random.below(4_000));
-      const campaign = { key: election.name, value: `campaign:${me.name}:${work.nextNumber()}` };
+      const campaign = {
+        key: election.name,
+        value: me.sized(`campaign:${me.name}:${work.nextNumber()}`),
+      };
       const standing = election.campaign(campaign.value, { signal });
       const leadership = await work.history.lead(me, campaign, standing);
       const forget = me.believe(leadership);
       work.count("elected");
       try {
         await me.sleep(me.random.below(200));
-        const value = `once:${me.name}:${work.nextNumber()}`;
+        const value = me.sized(`once:${me.name}:${work.nextNumber()}`);
         await leadership
           .proclaim(value)
           .catch(error => tolerate(error, work, value, me, ["NOT_HELD"]));

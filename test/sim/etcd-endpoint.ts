@@ -1,15 +1,14 @@
 /** Serves the real KV, Lock and Election services of etcd's API, with one call per connection. */
 import type { ApiContext } from "../../src/api/context.js";
-import { FairCalls } from "../../src/api/overload/calls.js";
+import type { FairCalls } from "../../src/api/overload/calls.js";
 import type { Connection } from "../../src/base/network.js";
-import type { Clock } from "../../src/base/ports.js";
 import type { Method, RpcCall } from "../../src/etcd/grpc/method.js";
 import { RpcError } from "../../src/etcd/grpc/status.js";
 import { Backend } from "../../src/etcd/v3/backend.js";
 import { electionService } from "../../src/etcd/v3/election.js";
 import { kvService } from "../../src/etcd/v3/kv.js";
 import { lockService } from "../../src/etcd/v3/lock.js";
-import type { Caller, Coordinator } from "../../src/replica/coordinator/index.js";
+import type { Caller } from "../../src/replica/coordinator/index.js";
 import { localAdminAt } from "../../src/replica/kernel/permissions/caller.js";
 import { ClientSource } from "../../src/transport/fairness/source.js";
 import { FrameWire } from "./framing.js";
@@ -40,10 +39,16 @@ export interface EtcdReply {
 
 export class EtcdServices {
   readonly #methods: ReadonlyMap<string, Method>;
+  readonly #calls: FairCalls;
+  readonly #onPromise: () => void;
 
   /** `onPromise` is called whenever a promise of the services may have become ready to continue. */
-  constructor(coordinator: Coordinator, clock: Clock, onPromise: () => void = () => {}) {
-    const calls = new FairCalls({ clock, coordinator });
+  constructor(
+    { coordinator, clock, calls }: Pick<ApiContext, "coordinator" | "clock" | "calls">,
+    onPromise: () => void = () => {},
+  ) {
+    this.#calls = calls;
+    this.#onPromise = onPromise;
     const context: Partial<ApiContext> = { coordinator, clock, calls, observe: onPromise };
     const backend = new Backend(context as ApiContext);
     this.#methods = new Map([
@@ -62,13 +67,14 @@ export class EtcdServices {
     done: (reply: EtcdReply) => void,
     caller: Caller = localAdminAt(""),
     ping: ((replied: () => void) => void) | null = replied => replied(),
+    source = new ClientSource({ address: "", connection: {} }),
   ): () => void {
     const method = this.#methods.get(name);
     if (method?.kind !== "unary") throw new Error(`${name} is not a unary method`);
     const callbacks: (() => void)[] = [];
     const call = {
       metadata: {},
-      source: new ClientSource({ address: "", connection: {} }),
+      source,
       caller,
       isOver: false as boolean,
       whenOver: (callback): void => void (call.isOver ? callback() : callbacks.push(callback)),
@@ -95,16 +101,9 @@ export class EtcdServices {
     );
     return () => finish();
   }
-}
 
-export function etcdEndpoint(
-  coordinator: Coordinator,
-  clock: Clock,
-  onPromise: () => void,
-): (connection: Connection) => void {
-  // Most runs have no client for these services.
-  let services: EtcdServices | null = null;
-  return connection => {
+  /** Serves the call of a newly accepted connection. */
+  serve(connection: Connection, source: ClientSource): void {
     let cancel = (): void => {};
     let onEcho = (): void => {};
     const ping = (replied: () => void): void => {
@@ -117,17 +116,17 @@ export function etcdEndpoint(
     };
     const wire: FrameWire = new FrameWire(connection, {
       frame: bytes => {
-        services ??= new EtcdServices(coordinator, clock, onPromise);
         const text = Buffer.from(bytes).toString();
         if (text === PING) onEcho();
-        else cancel = services.call(JSON.parse(text) as EtcdCall, respond, undefined, ping);
-        onPromise();
+        else cancel = this.call(JSON.parse(text) as EtcdCall, respond, undefined, ping, source);
+        this.#onPromise();
       },
       drained: () => {},
       closed: () => {
         cancel();
-        onPromise();
+        this.#calls.disconnected(source);
+        this.#onPromise();
       },
     });
-  };
+  }
 }

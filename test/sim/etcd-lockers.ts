@@ -9,11 +9,19 @@ export interface Locker {
 
 export const LOCKERS = ["Lock", "Campaign", "Mutex", "Election"] as const;
 
-export function lockerOf(kind: (typeof LOCKERS)[number], name: string, hex: string): Locker {
+/** `text` is a candidate's value, which locks do not have. */
+export function lockerOf(
+  kind: (typeof LOCKERS)[number],
+  name: string,
+  hex: string,
+  text = "",
+): Locker {
   const lease = BigInt(`0x${hex}`).toString();
-  if (kind === "Mutex" || kind === "Election") return recipe(kind, name, hex, lease);
+  const hasValue = text !== "" && (kind === "Campaign" || kind === "Election");
+  const entry = { lease, ...(hasValue && { value: btoa(text) }) };
+  if (kind === "Mutex" || kind === "Election") return recipe(kind, name, hex, entry);
   return {
-    enter: { method: kind, request: { name: btoa(name), lease } },
+    enter: { method: kind, request: { name: btoa(name), ...entry } },
     leave: ({ key, leader, error }) => {
       if (error !== undefined) return null;
       return kind === "Lock"
@@ -24,14 +32,14 @@ export function lockerOf(kind: (typeof LOCKERS)[number], name: string, hex: stri
 }
 
 /** Go's package concurrency, except that a waiter repeats the transaction instead of watching. */
-function recipe(kind: "Mutex" | "Election", name: string, hex: string, lease: string): Locker {
+function recipe(kind: "Mutex" | "Election", name: string, hex: string, entry: object): Locker {
   const key = btoa(`${name}/${hex}`);
   const createdAt = (create_revision: string) => [{ key, target: "CREATE", create_revision }];
   const below = { key: btoa(`${name}/`), range_end: btoa(`${name}0`) };
   const holder = {
     request_range: { ...below, limit: 1, sort_target: "CREATE", sort_order: "ASCEND" },
   };
-  const success = [{ request_put: { key, lease } }, holder];
+  const success = [{ request_put: { key, ...entry } }, holder];
   const failure = [{ request_range: { key } }, holder];
   return {
     enter: { method: "Txn", request: { compare: createdAt("0"), success, failure } },

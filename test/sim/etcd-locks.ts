@@ -59,7 +59,7 @@ async function hold(me: SimClient, work: Work, grant: PlainGrant): Promise<void>
  * Writes at random: a put that keeps the key's lease, a compaction up to the grant, or an append.
  */
 async function write(me: SimClient, work: Work, { key, token }: PlainGrant): Promise<void> {
-  const value = `once:${me.name}:${work.nextNumber()}`;
+  const value = me.sized(`once:${me.name}:${work.nextNumber()}`);
   const calls = [
     { op: "kv.put" as const, params: { key, value: me.name, keepLease: true } },
     { op: "kv.compact" as const, params: { revision: token } },

@@ -12,6 +12,8 @@ import { pick, resultOf, type Work, type Workload } from "./work.js";
 const NAME = "lock/retried";
 /** No keep-alives are sent, so a client uses a lease for only a part of this time. */
 const TTL_MS = 6_000;
+/** A candidate sends its value with each of its many attempts. */
+const MAX_VALUE_BYTES = 17_000;
 
 export const etcdRetries: Workload = async (me, work) => {
   const plain = (op: "lease.grant" | "lease.revoke", params: Record<string, unknown>) =>
@@ -35,7 +37,7 @@ async function useLease(
 ): Promise<void> {
   const send = (call: EtcdCall, withinMs: number): Promise<EtcdReply | null> =>
     me.etcdCall(pick(me, me.cluster.names), call, withinMs);
-  const locker = lockerOf(pick(me, LOCKERS), NAME, lease);
+  const locker = lockerOf(pick(me, LOCKERS), NAME, lease, me.sized("", MAX_VALUE_BYTES));
   const attempt = () => send(locker.enter, 1 + me.random.below(pick(me, [20, 300])));
   while (isLive() && !work.isOver()) {
     const replies = await Promise.all(Array.from({ length: pick(me, [1, 1, 2]) }, attempt));

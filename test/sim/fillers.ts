@@ -19,7 +19,7 @@ export const fillers: Workload = (me, work) =>
 async function pushSome(me: SimClient, work: Work): Promise<void> {
   if (me.cluster.truth.items.leftIn(NAME) >= MAX_BACKLOG) return;
   const items = Array.from({ length: 8 }, () => ({
-    value: JSON.stringify(`item:${me.name}:${work.nextNumber()}`),
+    value: JSON.stringify(me.sized(`item:${me.name}:${work.nextNumber()}`)),
     // A delay keeps the backlog from the workers until the keys have filled the state.
     delayMs: pick(me, [0, 1_500]),
   }));

@@ -97,7 +97,7 @@ async function guardedWork(held: Held, me: SimClient, work: Work): Promise<void>
     }
   }
   if (me.random.below(3) > 0) return;
-  const value = `once:${me.name}:${work.nextNumber()}:${held.key}`;
+  const value = me.sized(`once:${me.name}:${work.nextNumber()}:${held.key}`);
   const { truth } = me.cluster;
   const askedAt = truth.revision;
   const key = `guarded/${held.name.slice(-1)}`;

@@ -13,7 +13,7 @@ async function bill(me: SimClient, work: Work): Promise<void> {
   if (random.below(16) === 0) return dropKeys(me, work);
   const options = { key: `order${random.below(12)}`, keepMs: pick(me, [1_000, 3_000]) };
   const draw = { name: "numbers", ...options };
-  const value = JSON.stringify(`invoice:${me.name}:${work.nextNumber()}`);
+  const value = JSON.stringify(me.sized(`invoice:${me.name}:${work.nextNumber()}`));
   const dedupe = random.below(2) === 0 ? { dedupeKey: draw.key, dedupeMs: draw.keepMs } : {};
   const push = { name: NAME, value, labels: { order: draw.key }, ...dedupe };
   if (random.below(3) === 0) await client.call("kv.txn", { success: [{ draw }, { push }] });

@@ -27,7 +27,7 @@ export async function workUnder(held: Held, me: SimClient, work: Work): Promise<
 
 export async function guardedWrite(held: Held, me: SimClient, work: Work): Promise<void> {
   const { truth } = me.cluster;
-  const value = `once:${me.name}:${work.nextNumber()}:${held.key}`;
+  const value = me.sized(`once:${me.name}:${work.nextNumber()}:${held.key}`);
   const key = `guarded/${held.name}`;
   const askedAt = truth.revision;
   try {

@@ -4,7 +4,6 @@
  * delivers is checked against the truth first.
  */
 
-import type { FrameSession } from "../../src/api/websocket/session.js";
 import { DEFAULT_ELECTION_TIMING, type ElectionTiming } from "../../src/base/election-timing.js";
 import type { Connection } from "../../src/base/network.js";
 import { randomStream } from "../../src/base/random.js";
@@ -20,17 +19,11 @@ import {
 import { nodeBytes, nodeChecksum } from "../../src/server/ports/index.js";
 import { BASE_ENTRY_FORMAT, CommandFailure, StateMachine } from "../../src/state/index.js";
 import { quickSecrets } from "../../src/testing/secrets.js";
-import {
-  ADMIN_TOKEN,
-  CALL_PORT,
-  serveCall,
-  sessionOver,
-  WEBSOCKET_PORT,
-} from "./client-endpoints.js";
+import { ADMIN_TOKEN, CALL_PORT, ClientEndpoints, WEBSOCKET_PORT } from "./client-endpoints.js";
 import type { SimCluster } from "./cluster.js";
 import { applyMs } from "./computing.js";
 import { sometimes } from "./coverage.js";
-import { ETCD_PORT, etcdEndpoint } from "./etcd-endpoint.js";
+import { ETCD_PORT } from "./etcd-endpoint.js";
 import { checkingFingerprints, isAlarm } from "./fingerprints.js";
 import { networkOf, type Taps } from "./framing.js";
 import { FaultyConnection } from "./message-faults.js";
@@ -63,7 +56,7 @@ export class SimNode {
   #replica: Replica | null = null;
   #host: LogHost | null = null;
   #log: ReplicatedLog | null = null;
-  #sessions = new Set<FrameSession>();
+  #endpoints: ClientEndpoints | null = null;
   #coverage: NodeCoverage | null = null;
   /**
    * The names in its initial configuration: all first members, or the members it asks for its
@@ -514,19 +507,24 @@ export class SimNode {
     const network = networkOf(this.#cluster.network.host(this.name), process);
     const open = (port: number, accepted: (connection: Connection) => void): void =>
       network.listen({ host: this.name, port }, accepted, () => {});
-    open(WEBSOCKET_PORT, connection => this.#accept(connection, process, replica));
-    open(CALL_PORT, connection => serveCall(connection, replica, this.#cluster.hasUsers));
-    open(ETCD_PORT, etcdEndpoint(replica.coordinator, process, this.#cluster.runPromises));
+    const endpoints = new ClientEndpoints(this.#cluster, process, replica.coordinator);
+    this.#endpoints = endpoints;
+    open(WEBSOCKET_PORT, connection => {
+      if (this.stopping || replica.coordinator.status().state === "starting") {
+        connection.start({ received: () => {}, drained: () => {}, closed: () => {} });
+        connection.destroy();
+      } else endpoints.serveSession(connection);
+    });
+    open(CALL_PORT, connection => endpoints.serveCall(connection, this.#cluster.hasUsers));
+    open(ETCD_PORT, connection => endpoints.serveEtcd(connection));
   }
 
-  #accept(connection: Connection, process: Process, { coordinator }: Replica): void {
-    if (this.stopping || coordinator.status().state === "starting") {
-      connection.start({ received: () => {}, drained: () => {}, closed: () => {} });
-      connection.destroy();
-      return;
-    }
-    const closed = (session: FrameSession): void => void this.#sessions.delete(session);
-    this.#sessions.add(sessionOver(connection, process, coordinator, closed));
+  checkLimiter(): void {
+    if (this.#endpoints?.calls.isStalled === true)
+      this.#cluster.truth.fail(
+        `${this.name} queues writes, but runs no expensive call`,
+        "liveness",
+      );
   }
 
   // Ways in which the process ends.
@@ -556,7 +554,7 @@ export class SimNode {
     this.trap = null;
     this.#replica = null;
     this.#log = null;
-    this.#sessions = new Set();
+    this.#endpoints = null;
   }
 
   /** Orderly stop: sessions are notified, leadership is transferred, files are closed. */
@@ -564,7 +562,7 @@ export class SimNode {
     const { process, replica } = this;
     this.stopping = true;
     process.enter(() => {
-      for (const session of this.#sessions) session.stop();
+      this.#endpoints?.stopSessions();
       replica?.stop(() => {
         if (this.#process !== process) return;
         this.kill();

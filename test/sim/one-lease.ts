@@ -41,7 +41,8 @@ class Use {
   async put(name: string, lease?: string): Promise<void> {
     const key = this.path + name;
     const on = lease === undefined ? {} : { lease };
-    const { revision } = await this.me.client.call("kv.put", { key, value: name, ...on });
+    const value = this.me.sized(name);
+    const { revision } = await this.me.client.call("kv.put", { key, value, ...on });
     const isEnding =
       lease !== undefined || (name.startsWith("dir/") && this.#hadDirectory(revision));
     (isEnding ? this.ending : this.staying).set(key, revision);
@@ -86,7 +87,7 @@ const DOINGS: readonly Doing[] = [
     await use.acquire(["one/a", "one/c"], use.me.random.below(500));
   },
   async ({ me, lease, path }) => {
-    await me.client.call("queue.push", { name: QUEUE, value: `item:${path}` });
+    await me.client.call("queue.push", { name: QUEUE, value: me.sized(`item:${path}`) });
     const claimed = await me.client.call("queue.claim", { name: QUEUE, lease });
     const [item] = claimed.items;
     if (item !== undefined && me.random.below(2) === 0)

@@ -33,7 +33,7 @@ export const rateLimitedWorkers: Workload = async (me, work) => {
     const isLocal = other === undefined && node?.isUp === true && me.random.below(2) === 0;
     const nowMs = isLocal ? Math.floor(node.process.wallMs()) : truth.machine.wallTimeMs;
     const at = nowMs + me.random.below(AHEAD_MS) - 300;
-    await queue.push(`paced:${me.name}:${work.nextNumber()}`, { at }).catch(tolerate);
+    await queue.push(me.sized(`paced:${me.name}:${work.nextNumber()}`), { at }).catch(tolerate);
   }
   for (; truth.items.leftIn(NAME) > 0; await me.sleep(1_000)) {
     const stranded = truth.claimTimes.stranded(truth.machine);

@@ -10,7 +10,7 @@ export const registers: Workload = async (me, work) => {
   while (!work.isOver()) {
     await me.sleep(me.random.below(60));
     const key = pick(me, ["reg/a", "reg/b", "reg/c"]);
-    const value = `once:${me.name}:${work.nextNumber()}`;
+    const value = me.sized(`once:${me.name}:${work.nextNumber()}`);
     const signal = me.random.below(6) === 0 ? { signal: abortAfter(me, me.random.below(200)) } : {};
     const patience = { timeoutMs: pick(me, [100, 1_000, 10_000]), ...signal };
     const askedAt = truth.revision;
@@ -96,7 +96,7 @@ export const appends: Workload = async (me, work) => {
       Array.from({ length: many }, async () => {
         // Some fill several sectors of a disk and messages of their own.
         const padding = me.random.below(4) === 0 ? `:${"x".repeat(me.random.below(3_000))}` : "";
-        const value = `once:${me.name}:${work.nextNumber()}${padding}`;
+        const value = me.sized(`once:${me.name}:${work.nextNumber()}${padding}`);
         try {
           const { key, revision } = await me.client.kv.append("log", value, patience);
           truth.keys.acknowledged(key, value, revision, askedAt);

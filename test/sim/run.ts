@@ -21,13 +21,14 @@ import { leaksOf } from "./leaks.js";
 import type { SimNode } from "./node.js";
 import { Operator } from "./operator.js";
 import { ORDINARY } from "./ordinary-limits.js";
-import { pausedHolders, suspendedHolders } from "./paused-holders.js";
 import { expectPromptWrites, forgetJobs, writeThrough } from "./probes.js";
 import { Resources } from "./resource.js";
 import type { Overrides } from "./script.js";
+import { type ClientPlan, pausesItself, shareClients } from "./shared-clients.js";
 import { SLOW_TTL_MS, slowPartsOf, slowSettings } from "./slow.js";
 import { Violation } from "./truth.js";
 import { Upgrader } from "./upgrader.js";
+import { ValueSizes } from "./value-sizes.js";
 import {
   type Broken,
   brokenBy,
@@ -37,8 +38,8 @@ import {
   verdictOf,
 } from "./verdict.js";
 import { WallClocks } from "./wall-clocks.js";
-import type { Work, Workload } from "./work.js";
-import { clientsOf, fillsHistory, fillsState, hasUsers } from "./workloads.js";
+import type { Work } from "./work.js";
+import { clientsOf, fillsHistory, fillsState, hasUsers, padsValues } from "./workloads.js";
 
 /** One cluster in this many begins with a single node, unless a plan is set, which needs three. */
 const SINGLE_ONE_IN = 16;
@@ -72,9 +73,7 @@ const LOOK_MS = 10;
 const DIAGNOSIS_MS = 400;
 
 /** A client's position, taken by one process after the other. */
-interface Slot {
-  readonly name: string;
-  readonly workload: Workload;
+interface Slot extends ClientPlan {
   life: number;
   current: { readonly me: SimClient; done: boolean } | null;
 }
@@ -136,6 +135,8 @@ class Run implements Simulation {
     this.cluster.truth.isCalm = isCalm;
     this.cluster.truth.isSlow = isSlow;
     this.cluster.truth.hasSlowLinks = this.#slow.includes("links");
+    if (padsValues(seed, this.#slow, overrides))
+      this.cluster.sizes = new ValueSizes(seed, () => this.cluster.nowMs);
     if (isSlow) this.cluster.note(`slow for the whole run: ${this.#slow.join(" ")}`);
     this.cluster.onNote = onNote ?? null;
     this.cluster.truth.comparesStates = overrides.comparesStates ?? true;
@@ -181,12 +182,10 @@ class Run implements Simulation {
   async #safetyPhase(): Promise<void> {
     const { cluster } = this;
     for (const node of cluster.nodes) node.start();
-    const { clients, workMs, faultsAfterMs } = this.#overrides;
-    const parts = clientsOf(cluster.seed, this.#random, this.#slow, this.#overrides);
-    parts.forEach(([name, workload], at) => {
-      if (clients !== undefined && !clients.includes(at)) return;
-      this.#slots.push({ name: `${name}${at}`, workload, life: 0, current: null });
-    });
+    const { workMs, faultsAfterMs } = this.#overrides;
+    const drawn = clientsOf(cluster.seed, this.#random, this.#slow, this.#overrides);
+    const clients = shareClients(cluster.seed, drawn, this.#overrides, what => cluster.note(what));
+    for (const client of clients) this.#slots.push({ ...client, life: 0, current: null });
     for (const slot of this.#slots) this.#begin(slot);
     this.#watchBeliefs();
     const drawnAfterMs = this.#random.below(2_000);
@@ -279,6 +278,7 @@ class Run implements Simulation {
     this.cluster.loop.after(BELIEFS_EVERY_MS, () => {
       this.cluster.truth.checkBeliefs();
       this.#wallClocks.check(this.cluster);
+      for (const node of this.cluster.nodes) node.checkLimiter();
       if (look % BELIEFS_FOR_MEMBERS === 0)
         for (const node of this.cluster.nodes) this.cluster.membership.compare(node);
       if (!this.#isClosing) this.#watchBeliefs(look + 1);
@@ -309,13 +309,12 @@ class Run implements Simulation {
     const me = new SimClient(this.cluster, slot.name, ++slot.life, { ttlMs });
     const current = { me, done: false };
     slot.current = current;
-    const isPaused = slot.workload === pausedHolders || slot.workload === suspendedHolders;
-    if (!isPaused) this.cluster.truth.leases.keeps(slot.name);
+    if (!pausesItself(slot)) this.cluster.truth.leases.keeps(slot.name);
     const count = (what: string): void => {
       this.#count(what);
       if (me.process.isAlive) this.cluster.note(`${me.name} ${what}`);
     };
-    slot.workload(me, { ...this.#work, count }).then(
+    Promise.all(slot.workloads.map(workload => workload(me, { ...this.#work, count }))).then(
       () => {
         current.done = true;
       },

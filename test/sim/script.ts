@@ -20,10 +20,14 @@ export interface Overrides {
   readonly single?: boolean;
   /** Strikes that are left out, by their number from 1. */
   readonly skip?: readonly number[];
-  /** Replaces the drawn workloads, one per client, by the names of run.ts. */
+  /** Replaces the drawn workloads, by the names of workloads.ts. "a+b" is one client with both. */
   readonly workloads?: readonly string[];
   /** Whether workloads with shared, permit and multi-name locks and so on are added. */
   readonly turns?: boolean;
+  /** Whether clients are merged, so that each runs several workloads. */
+  readonly sharing?: boolean;
+  /** Whether values are padded to the sizes of value-sizes.ts. */
+  readonly sizes?: boolean;
   /** Of the clients drawn, only these run, by their number from 0. */
   readonly clients?: readonly number[];
   /** Replaces the drawn parts that are slow for the whole run. */
@@ -64,6 +68,8 @@ const KNOWN = [
   "scenario",
   "leaderSettings",
   "upgrade",
+  "sharing",
+  "sizes",
 ];
 
 /** Parses a script; throws on anything unknown. */

@@ -2,11 +2,12 @@
  * The settings of one seed's cluster: limits are reduced at random, so that rare paths and refusals
  * are frequent. What is drawn has names in defaults.ts.
  */
+import { API_LIMITS, type ApiLimits } from "../../src/api/limits.js";
 import type { SeededRandom } from "../../src/base/random.js";
 import { DEFAULT_LOG_LIMITS, type LogLimits } from "../../src/log/index.js";
 import type { ReplicaLimits } from "../../src/replica/kernel/limits.js";
 import { STATE_LIMITS, type StateLimits } from "../../src/state/index.js";
-import { type Drawn, type DrawnNode, PLAIN } from "./defaults.js";
+import { type Drawn, type DrawnApi, type DrawnNode, PLAIN, PLAIN_API } from "./defaults.js";
 import { FINGERPRINT_LIMITS } from "./fingerprints.js";
 
 /** The settings of one start of a node: its operator may choose others the next time. */
@@ -17,6 +18,7 @@ export interface NodeLimits {
 
 export interface Settings extends NodeLimits {
   readonly stateLimits: StateLimits;
+  readonly apiLimits: ApiLimits;
   /** The number of entries between two comparisons of the states' hashes. */
   readonly hashEvery: number;
   readonly delayMs: readonly [number, number];
@@ -30,7 +32,7 @@ const pickOf =
   (...from) =>
     from[random.below(from.length)] as (typeof from)[number];
 
-export function draw(random: SeededRandom): Drawn {
+export function draw(random: SeededRandom): Omit<Drawn, keyof DrawnApi> {
   const pick = pickOf(random);
   return {
     ...drawNode(random),
@@ -83,11 +85,32 @@ export function drawNode(random: SeededRandom): DrawnNode {
   };
 }
 
+export function drawApi(random: SeededRandom): DrawnApi {
+  const pick = pickOf(random);
+  const seldom = (name: keyof DrawnApi, ...small: number[]): number =>
+    pick(pick(...small), PLAIN[name], PLAIN[name]);
+  return {
+    maxRunningCalls: pick(1, 1, 2, PLAIN.maxRunningCalls),
+    maxRunningCallBytes: seldom("maxRunningCallBytes", 20_000, 50_000),
+    maxQueuedCallBytes: seldom("maxQueuedCallBytes", 30_000, 150_000),
+    maxQueuedReadMs: seldom("maxQueuedReadMs", 20, 500),
+    maxQueuedWriteMs: seldom("maxQueuedWriteMs", 20, 500),
+    maxPendingPerConnection: seldom("maxPendingPerConnection", 4, 12),
+    maxWatchBacklogBytes: seldom("maxWatchBacklogBytes", 2_000),
+  };
+}
+
+function apiLimitsOf(drawn: DrawnApi): ApiLimits {
+  const names = Object.keys(PLAIN_API) as (keyof DrawnApi)[];
+  return { ...API_LIMITS, ...Object.fromEntries(names.map(name => [name, drawn[name]])) };
+}
+
 export function settingsOf(drawn: Drawn): Settings {
   const { historyRevisions, maxStateBytes, maxIdempotencyKeys, requestWindowPerClient } = drawn;
   const { maxRequestClients, maxLeases, endedLeasesKept, endedEntriesKept, recentPerLine } = drawn;
   return {
     ...nodeLimitsOf(drawn),
+    apiLimits: apiLimitsOf(drawn),
     stateLimits: {
       ...STATE_LIMITS,
       historyRevisions,

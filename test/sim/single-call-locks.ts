@@ -74,7 +74,7 @@ export const singleCallLocks: Workload = async (me, work) => {
 /** A late holder may write even so, if nothing checks its grant. */
 async function lateWrite(me: SimClient, work: Work, name: string, grant: string): Promise<void> {
   if (me.random.below(3) > 0) return;
-  const value = `once:${me.name}:${work.nextNumber()}:${grant}`;
+  const value = me.sized(`once:${me.name}:${work.nextNumber()}:${grant}`);
   const params = { key: `guarded/${name.slice(-1)}`, value, heldBy: { key: grant } };
   const outcome = await me.plainCall(pick(me, me.cluster.names), { op: "kv.put", params }, 20_000);
   notDone(me, outcome, value);

@@ -4,7 +4,7 @@
  * run, or none, as chosen. Which runs are over is checked against the log (runs-of-jobs.ts); this
  * file checks the responses.
  */
-import type { ErrorCode } from "holdfast-protocol";
+import { type ErrorCode, LIMITS } from "holdfast-protocol";
 import type { Claim } from "../../clients/typescript/core/index.js";
 import type { SimClient } from "./client.js";
 import { tolerateLockErrors } from "./lock-kinds.js";
@@ -46,7 +46,8 @@ async function run(claim: Claim, name: string, me: SimClient, work: Work): Promi
       work.count("run abandoned");
       return;
     }
-    await (what === 1 ? claim.fail("no disk") : claim.done("all of it"));
+    const note = me.sized(what === 1 ? "no disk" : "all of it", LIMITS.remarkBytes);
+    await (what === 1 ? claim.fail(note) : claim.done(note));
     const outcome = truth.outcomeOf(name);
     if (outcome !== (what === 1 ? "failed" : "done"))
       truth.fail(`${name} was finished, and is ${outcome ?? "open"}`);

@@ -14,7 +14,9 @@ export const tenants: Workload = (me, work) =>
   pushAndWork(me, work, false, async () => {
     const queue = me.client.queue<string>(NAME);
     for (let left = PUSHES; left > 0 && me.cluster.truth.items.leftIn(NAME) < MAX_LEFT; left -= 1) {
-      await queue.push(`item:${me.name}:${work.nextNumber()}`, { group: pick(me, GROUPS) });
+      await queue.push(me.sized(`item:${me.name}:${work.nextNumber()}`), {
+        group: pick(me, GROUPS),
+      });
       work.count("item pushed");
     }
   });

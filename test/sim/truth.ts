@@ -303,7 +303,7 @@ export class Truth implements MachineOutput, Conditions {
   /** A write that names its grant or claim must have been made while that was valid. */
   #checkGuard(key: string, value: string): void {
     if (key.startsWith("guarded/")) {
-      const grant = value.slice(value.lastIndexOf(":") + 1);
+      const grant = value.slice(value.lastIndexOf(":") + 1).trimEnd();
       const name = grant.slice(0, grant.lastIndexOf("/"));
       if (!this.locks.holds(grant))
         this.fail(`${value} was written while ${String(this.holder(name))} holds`);

@@ -192,7 +192,7 @@ class User {
   }
 
   async #writesAt(node: string): Promise<void> {
-    const value = `once:${this.#me.name}:${this.#work.nextNumber()}`;
+    const value = this.#me.sized(`once:${this.#me.name}:${this.#work.nextNumber()}`);
     const numbered = this.#me.random.below(2) === 0;
     const params = { key: this.#key, value };
     await this.#asks(node, { op: "kv.put", params, numbered }, value);

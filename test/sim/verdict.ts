@@ -2,6 +2,7 @@
 import { takeHits } from "./coverage.js";
 import type { RunOptions } from "./run.js";
 import { type Category, Violation } from "./truth.js";
+import { withoutPadding } from "./value-sizes.js";
 import { ENOUGH, type World } from "./world.js";
 
 export interface Broken {
@@ -66,9 +67,10 @@ export const contextOf = (world: Simulation["world"]): string =>
 
 export function brokenBy(error: unknown, context: string): Broken {
   const { name, message, stack } = error as Error;
-  const what = error instanceof Violation ? message : `${name}: ${message}`;
+  const what = withoutPadding(error instanceof Violation ? message : `${name}: ${message}`);
   const shown = error instanceof Violation ? message : String(stack);
-  return { category: categoryOf(error), kind: kindOf(what), what, details: `${shown}\n${context}` };
+  const details = withoutPadding(`${shown}\n${context}`);
+  return { category: categoryOf(error), kind: kindOf(what), what, details };
 }
 
 /** The product may wrap a violation. Any other exception counts as a violation of safety. */

@@ -8,27 +8,31 @@ import type { SimClient } from "./client.js";
 interface Message {
   readonly id?: number;
   readonly op?: string;
-  readonly params?: { readonly from?: number };
+  readonly params?: { readonly from?: number; readonly prefix?: string };
   readonly ok?: { readonly revision?: number };
   readonly changes?: readonly { readonly modRevision: number }[];
 }
 
 export class WatchStart {
   readonly #me: SimClient;
+  readonly #prefix: string;
   readonly #askedAt: number;
   readonly #ids = new Set<number>();
   #revision: number | null = null;
 
-  /** Observes the watch that `me` begins next; it must begin no other meanwhile. */
-  constructor(me: SimClient) {
+  /** Observes the next watch of `prefix`. The client must not watch that prefix twice at once. */
+  constructor(me: SimClient, prefix: string) {
     this.#me = me;
     this.#askedAt = me.cluster.truth.revision;
-    me.onFrame = (frame, cameIn) => {
-      for (const message of decodeFrame(frame) as readonly Message[])
-        if (cameIn) this.#came(message);
-        else this.#sent(message);
-    };
+    this.#prefix = prefix;
+    me.frameListeners.add(this.#onFrame);
   }
+
+  readonly #onFrame = (frame: Uint8Array, cameIn: boolean): void => {
+    for (const message of decodeFrame(frame) as readonly Message[])
+      if (cameIn) this.#came(message);
+      else this.#sent(message);
+  };
 
   /** All later changes must be delivered; null: the watch has not begun. */
   get revision(): number | null {
@@ -37,11 +41,12 @@ export class WatchStart {
 
   /** Once an event was delivered, the start is final. */
   end(): void {
-    this.#me.onFrame = null;
+    this.#me.frameListeners.delete(this.#onFrame);
   }
 
   #sent({ id, op, params }: Message): void {
-    if (op === "watch.start" && params?.from === undefined && id !== undefined) this.#ids.add(id);
+    const isOwn = op === "watch.start" && params?.prefix === this.#prefix;
+    if (isOwn && params.from === undefined && id !== undefined) this.#ids.add(id);
   }
 
   #came({ id, ok, changes }: Message): void {

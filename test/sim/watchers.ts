@@ -58,7 +58,7 @@ class Watch {
   constructor(me: SimClient, prefix: string, from: number | null) {
     this.#me = me;
     this.#prefix = prefix;
-    this.#watchStart = from === null ? new WatchStart(me) : null;
+    this.#watchStart = from === null ? new WatchStart(me, prefix) : null;
     this.#from = from ?? me.cluster.truth.revision;
     this.#next = this.#from;
     this.#connections = me.connections;

@@ -53,7 +53,7 @@ export function tolerate(
     sometimes("client's proof expired");
   if (error.code === "OUTCOME_UNKNOWN") sometimes("outcome unknown");
   if (error.code === "HISTORY_GONE") sometimes("history gone for a watcher");
-  if (!isExpected(error.code, also, work) && !isForgotten(error.code, me))
+  if (!isExpected(error.code, also, work) && !isOfSmallLimit(error.code, me))
     throw new Violation(`${me.name} fails with ${error.code} (${error.message})`, "liveness");
   if (value !== null) doubt(error, value, me);
 }
@@ -107,11 +107,13 @@ export const TAKING: readonly ErrorCode[] = [
 ];
 
 /**
- * A session's own lease may have ended so long ago that its end is forgotten, where the limits are
- * small.
+ * With small limits, a session's own lease may have ended so long ago that its end is forgotten,
+ * and a connection may have too many calls.
  */
-const isForgotten = (code: ErrorCode, { cluster }: SimClient): boolean =>
-  code === "NO_SUCH_LEASE" && cluster.drawn.endedLeasesKept < PLAIN.endedLeasesKept;
+const isOfSmallLimit = (code: ErrorCode, { cluster }: SimClient): boolean =>
+  (code === "NO_SUCH_LEASE" && cluster.drawn.endedLeasesKept < PLAIN.endedLeasesKept) ||
+  (code === "TOO_MANY_REQUESTS" &&
+    cluster.drawn.maxPendingPerConnection < PLAIN.maxPendingPerConnection);
 
 /** Any other code would be a bug. */
 const isExpected = (code: ErrorCode, also: readonly ErrorCode[], work: Work): boolean =>

@@ -29,7 +29,7 @@ async function pushItem(me: SimClient, work: Work): Promise<void> {
   const queue = me.client.queue<string>(NAME);
   const group = pick(me, GROUPS);
   const delayMs = me.random.below(4) === 0 ? me.random.below(300) : 0;
-  await queue.push(`item:${me.name}:${work.nextNumber()}`, { group, delayMs });
+  await queue.push(me.sized(`item:${me.name}:${work.nextNumber()}`), { group, delayMs });
   work.count("item pushed");
   if (me.random.below(4) === 0) await me.client.sequence("numbers").next();
 }
@@ -59,7 +59,9 @@ export async function pushAndWork(
       const dice = work.isOver() ? 9 : me.random.below(12);
       if (dice % 2 === 0) await me.client.sequence("numbers").next({ item });
       if (dice === 5)
-        await me.client.kv.put(`claimed/${item.id}`, String(item.token), { heldBy: item });
+        await me.client.kv.put(`claimed/${item.id}`, me.sized(String(item.token)), {
+          heldBy: item,
+        });
       if (dice === 10) {
         // Refused as a whole, for its last step.
         const put = { key: "claimed/never", value: "", lease: "dead" };
@@ -74,7 +76,7 @@ export async function pushAndWork(
       if (dice === 1) await item.nack({ outcome: "return" });
       if (dice === 2) await item.nack({ outcome: "dead", error: "no use" });
       if (dice === 4) {
-        const put = [{ key: `result/${item.id}`, value: `once:item:${item.id}` }];
+        const put = [{ key: `result/${item.id}`, value: me.sized(`once:item:${item.id}`) }];
         await item.ack({ put });
       }
       if (dice === 3) {
@@ -82,7 +84,9 @@ export async function pushAndWork(
         await item.nack({ delayMs: 0 });
         await me.sleep(me.random.below(100));
         if (me.random.below(2) === 0)
-          await me.client.kv.put(`claimed/${item.id}`, String(item.token), { heldBy: item });
+          await me.client.kv.put(`claimed/${item.id}`, me.sized(String(item.token)), {
+            heldBy: item,
+          });
         else await item.ack();
         truth.fail(`item ${item.id} was served under ${item.token}, which was given back`);
       }

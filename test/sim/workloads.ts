@@ -10,6 +10,7 @@ import { deadlineHolders, deadlineWorkers, stoppedWorkers } from "./deadline-hol
 import { declarations, timedHolders } from "./declarations.js";
 import type { SlowPart } from "./defaults.js";
 import { directories } from "./directories.js";
+import { editors } from "./editors.js";
 import { elections, observers } from "./elections.js";
 import { etcdLocks } from "./etcd-locks.js";
 import { etcdRetries } from "./etcd-retries.js";
@@ -35,10 +36,12 @@ import { rateLimitedWorkers } from "./rate-limited-workers.js";
 import { readers } from "./readers.js";
 import { appends, registers } from "./registers.js";
 import type { Overrides } from "./script.js";
+import type { ClientPlan } from "./shared-clients.js";
 import { singleCallLocks } from "./single-call-locks.js";
 import { slots } from "./slots.js";
 import { tenants } from "./tenants.js";
 import { users } from "./users.js";
+import { drawsSizes } from "./value-sizes.js";
 import { watches } from "./watchers.js";
 import type { Workload } from "./work.js";
 import { idleWorkers, workers } from "./workers.js";
@@ -46,7 +49,7 @@ import { bulks, crowds, elsewhere } from "./writers.js";
 import { yieldAndBreak } from "./yield-and-break.js";
 
 /** The name of a client, without its number, and what it does. */
-export type Part = readonly [name: string, workload: Workload];
+type Part = readonly [name: string, workload: Workload];
 
 const times = (count: number, ...part: Part): Part[] => new Array<Part>(count).fill(part);
 
@@ -131,6 +134,9 @@ const HEAVY: Readonly<Record<SlowPart, readonly Part[]>> = {
   distance: [],
 };
 
+/** In runs that pad their values, these run in addition. */
+const SIZED: readonly Part[] = [["editor", editors]];
+
 /** These cause faults of their own, so they run only if they are named. */
 const NAMED_ONLY: readonly Part[] = [["cutter", missedEnabling]];
 
@@ -152,8 +158,18 @@ function turnsOf(seed: number, wanted: boolean | undefined): Part[] {
 export const fillsHistory = (seed: number, { workloads, turns }: Overrides): boolean =>
   workloads === undefined && turns === undefined && randomStream(seed, "history").below(25) === 0;
 
-export const fillsState = (seed: number, { workloads }: Overrides): boolean =>
-  workloads?.includes("filler") ?? runs(seed, "fillers");
+const namesIn = ({ workloads }: Overrides): readonly string[] | undefined =>
+  workloads?.flatMap(names => names.split("+"));
+
+export const fillsState = (seed: number, overrides: Overrides): boolean =>
+  namesIn(overrides)?.includes("filler") ?? runs(seed, "fillers");
+
+/** With slow links, the workload `hauler` already writes as much as the links can carry. */
+export const padsValues = (
+  seed: number,
+  slow: readonly SlowPart[],
+  { sizes }: Overrides,
+): boolean => sizes ?? (drawsSizes(seed) && !slow.includes("links"));
 
 /** What the clients of a run do. `random` is the run's own stream. */
 export function clientsOf(
@@ -161,28 +177,33 @@ export function clientsOf(
   random: SeededRandom,
   slow: readonly SlowPart[],
   overrides: Overrides,
-): readonly Part[] {
-  const { turns } = overrides;
+): readonly ClientPlan[] {
+  const { turns, clients } = overrides;
   const workloads = fillsHistory(seed, overrides) ? ["frequent", "frequent"] : overrides.workloads;
   const mix = MIX.filter(() => random.below(4) > 0);
   const drawnTurns = turnsOf(seed, turns);
   const rare = RARE_KINDS.filter(kind => runs(seed, kind));
   const drawn = [
+    // The first clients are the most likely to find room in a tiny table of leases.
+    ...(padsValues(seed, slow, overrides) ? SIZED : []),
     ...mix,
     ...drawnTurns,
     ...rare.flatMap(kind => RARE[kind].parts),
     ...slow.flatMap(part => HEAVY[part]),
   ];
-  return workloads === undefined ? drawn : workloads.map(partNamed);
+  const named = workloads?.map(names => names.split("+").map(partNamed));
+  return (named ?? drawn.map(part => [part]))
+    .map((parts, at) => ({ name: `${parts[0]?.[0]}${at}`, workloads: parts.map(([, one]) => one) }))
+    .filter((_, at) => clients?.includes(at) ?? true);
 }
 
-export const hasUsers = (seed: number, { workloads }: Overrides): boolean =>
-  workloads?.some(name => ["user", "enabler", "cutter"].includes(name)) ??
+export const hasUsers = (seed: number, overrides: Overrides): boolean =>
+  namesIn(overrides)?.some(name => ["user", "enabler", "cutter"].includes(name)) ??
   (runs(seed, "users") || runs(seed, "lateEnabling"));
 
 function partNamed(wanted: string): Part {
   const rare = Object.values(RARE).flatMap(({ parts }) => parts);
-  const all = [...MIX, ...TURNS, ...rare, ...Object.values(HEAVY).flat(), ...NAMED_ONLY];
+  const all = [...MIX, ...TURNS, ...rare, ...Object.values(HEAVY).flat(), ...SIZED, ...NAMED_ONLY];
   const part = all.find(([name]) => name === wanted);
   if (part === undefined) throw new Error(`no workload is called ${wanted}`);
   return part;

@@ -9,8 +9,9 @@ import type { Drawn } from "./defaults.js";
 import { SimNetwork } from "./network.js";
 import type { NodeDisk } from "./node-disk.js";
 import { Process } from "./process.js";
-import { draw, type Settings, settingsOf } from "./settings.js";
+import { draw, drawApi, type Settings, settingsOf } from "./settings.js";
 import { Violation } from "./truth.js";
+import type { ValueSizes } from "./value-sizes.js";
 
 /**
  * Steps in which promises may run between two events: enough for nearly all chains; a longer one
@@ -40,6 +41,8 @@ export class World {
   /** Newest last; printed with a failure. */
   readonly notes: string[] = [];
   readonly random: SeededRandom;
+  /** Null in a run whose values are not padded. */
+  sizes: ValueSizes | null = null;
   events = 0;
   /** The run ends early at this time. */
   endsAtMs = Number.POSITIVE_INFINITY;
@@ -59,7 +62,7 @@ export class World {
   constructor(seed: number, overrides: Partial<Drawn>) {
     this.seed = seed;
     this.random = randomStream(seed, "cluster");
-    this.drawn = { ...draw(this.random), ...overrides };
+    this.drawn = { ...draw(this.random), ...drawApi(randomStream(seed, "api")), ...overrides };
     this.settings = settingsOf(this.drawn);
     this.network = new SimNetwork(this.loop, { random: randomStream(seed, "network") });
     const delays = randomStream(seed, "delays");

@@ -57,7 +57,7 @@ export const elsewhere: Workload = async (me, work) => {
   const { truth } = me.cluster;
   while (!work.isOver()) {
     await me.sleep(me.random.below(300));
-    const value = `once:${me.name}:${work.nextNumber()}`;
+    const value = me.sized(`once:${me.name}:${work.nextNumber()}`);
     const call = {
       op: "kv.append" as const,
       params: { prefix: "log", value },

@@ -100,7 +100,7 @@ async function again(lock: Lock, token: number, me: SimClient, work: Work): Prom
 async function lead(me: SimClient, work: Work): Promise<void> {
   const election = me.client.election(CHIEF);
   const signal = abortAfter(me, 500 + me.random.below(3_000));
-  const value = `campaign:${me.name}:${work.nextNumber()}`;
+  const value = me.sized(`campaign:${me.name}:${work.nextNumber()}`);
   const leadership = await election.campaign(value, { signal });
   // With two more candidates waiting, the second is chosen before the first.
   const rivals = me.random.below(2) === 0 ? [stand(me, work), stand(me, work)] : [];
@@ -119,7 +119,7 @@ async function lead(me: SimClient, work: Work): Promise<void> {
 async function stand(me: SimClient, work: Work): Promise<void> {
   const signal = abortAfter(me, 500 + me.random.below(3_000));
   try {
-    const value = `rival:${me.name}:${work.nextNumber()}`;
+    const value = me.sized(`rival:${me.name}:${work.nextNumber()}`);
     await me.release(await me.client.election(CHIEF).campaign(value, { signal }));
   } catch (error) {
     tolerateLockErrors(error, me, work, CHANGED);

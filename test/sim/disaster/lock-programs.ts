@@ -23,7 +23,7 @@ export const locker = (me: Program): Promise<void> =>
 
 export const candidate = (me: Program): Promise<void> =>
   me.repeat(async () => {
-    await hold(me, await me.client.election(ELECTION).campaign(me.name));
+    await hold(me, await me.client.election(ELECTION).campaign(me.sized(me.name)));
     me.progressed("elections won");
   });
 

@@ -13,8 +13,8 @@ import { nodeBytes, nodeChecksum } from "../../../src/server/ports/index.js";
 import { BASE_ENTRY_FORMAT } from "../../../src/state/index.js";
 import type { MemoryDisk } from "../../../src/testing/memory-disk.js";
 import { quickSecrets } from "../../../src/testing/secrets.js";
-import { CALL_PORT, serveCall, sessionOver, WEBSOCKET_PORT } from "../client-endpoints.js";
-import { ETCD_PORT, etcdEndpoint } from "../etcd-endpoint.js";
+import { CALL_PORT, ClientEndpoints, WEBSOCKET_PORT } from "../client-endpoints.js";
+import { ETCD_PORT } from "../etcd-endpoint.js";
 import { checkingFingerprints, isAlarm } from "../fingerprints.js";
 import { networkOf } from "../framing.js";
 import { NodeDisk } from "../node-disk.js";
@@ -163,9 +163,10 @@ export class Machine {
       this.replica = replica;
       const open = (port: number, accepted: (connection: Connection) => void): void =>
         network.listen({ host: name, port }, accepted, () => {});
-      open(WEBSOCKET_PORT, one => sessionOver(one, process, replica.coordinator, () => {}));
-      open(ETCD_PORT, etcdEndpoint(replica.coordinator, process, site.runPromises));
-      open(CALL_PORT, one => serveCall(one, replica, false));
+      const endpoints = new ClientEndpoints(site, process, replica.coordinator);
+      open(WEBSOCKET_PORT, one => endpoints.serveSession(one));
+      open(ETCD_PORT, one => endpoints.serveEtcd(one));
+      open(CALL_PORT, one => endpoints.serveCall(one, false));
     });
   }
 

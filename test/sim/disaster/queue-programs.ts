@@ -19,7 +19,7 @@ export class QueuePrograms {
     await me.repeat(async () => {
       const era = site.era.number;
       const value = `order${++this.#pushes}`;
-      await me.client.queue<string>(NAME).push(value);
+      await me.client.queue<string>(NAME).push(me.sized(value));
       if (this.#pushed.era !== era) this.#pushed = { era, values: [] };
       this.#pushed.values.push(value);
       me.progressed("items pushed");
@@ -49,7 +49,8 @@ export class QueuePrograms {
 
   async #process(me: Program, item: Item<string>): Promise<void> {
     const { site } = me;
-    const { id, value, token } = item;
+    const { id, token } = item;
+    const value = item.value.trimEnd();
     const era = site.era.number;
     if ((this.#processed.get(value) ?? era) < era)
       sometimes("an item was repeated after a restore");

@@ -1,7 +1,8 @@
 /** The machines of a disaster run, and the cluster that currently runs on them. */
 import type { LogFailure } from "../../../src/log/port/index.js";
-import { PLAIN } from "../defaults.js";
+import { PLAIN, PLAIN_API } from "../defaults.js";
 import { type Category, Violation } from "../truth.js";
+import { drawsSizes, ValueSizes } from "../value-sizes.js";
 import { World } from "../world.js";
 import { Beliefs } from "./beliefs.js";
 import { Era } from "./era.js";
@@ -14,6 +15,7 @@ export const MACHINES = ["n1", "n2", "n3", "n4", "n5"];
 
 /** Overload would only hide whether a program has recovered. Snapshots stay frequent. */
 export const ROOMY = {
+  ...PLAIN_API,
   maxAsksPerPeer: PLAIN.maxAsksPerPeer,
   maxPendingProposals: PLAIN.maxPendingProposals,
   maxPeerBacklogBytes: PLAIN.maxPeerBacklogBytes,
@@ -40,6 +42,7 @@ export class Site extends World {
   constructor(seed: number, plan: DisasterPlan) {
     super(seed, plan.tenants === "on" ? ROOMY_FOR_TENANTS : ROOMY);
     this.plan = plan;
+    if (drawsSizes(seed)) this.sizes = new ValueSizes(seed, () => this.nowMs);
     this.era = Era.first(this);
     this.machines = MACHINES.map(name => new Machine(this, name));
   }

@@ -10,6 +10,7 @@ export const tenantProgram = (me: Program): Promise<void> =>
     isOver: () => me.site.isOver,
     isInDisaster: () => me.site.isInDisaster,
     sleep: ms => me.sleep(ms),
+    sized: text => me.sized(text),
     count: what => me.progressed(what),
     tolerate: (error, also) => me.tolerate(error, also),
     fail: what => me.site.fail(what),

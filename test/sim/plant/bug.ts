@@ -17,6 +17,8 @@ export interface Bug extends Change {
   readonly by?: RegExp;
   /** Restricts the draw to seeds in which the bug can show itself, where those are rare. */
   readonly overrides?: Overrides;
+  /** The bug must be found by seeds as `npm run sim` runs them, with no draw disabled. */
+  readonly inDefaultMix?: true;
 }
 
 /** Plays a scenario in each seed, without random faults in between. */

@@ -15,6 +15,7 @@ import { LOCKS } from "./locks.js";
 import { MEMBERSHIP } from "./membership.js";
 import { OVERLOAD } from "./overload.js";
 import { PARTITION_BUGS } from "./partitions.js";
+import { PROGRESS } from "./progress.js";
 import { QUEUE_TENANT_BUGS } from "./queue-tenants.js";
 import { QUEUES } from "./queues.js";
 import { RAFT } from "./raft.js";
@@ -50,6 +51,7 @@ export const BUGS: readonly Bug[] = [
   ...DEADLINE_BUGS,
   ...SLOW,
   ...OVERLOAD,
+  ...PROGRESS,
   ...SILENCE,
   ...SLICES,
   ...PARTITION_BUGS,

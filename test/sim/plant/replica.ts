@@ -141,6 +141,7 @@ export const REPLICA: readonly Bug[] = [
     replace: "make(from > 0 ? from : revision + 30)",
     withinSeeds: 10,
     why: "changes during its start are missing",
+    overrides: { workloads: ["register+appender+locker", ...Array(6).fill("watcher")] },
   },
   {
     name: "observers only get the first leader",

@@ -16,6 +16,8 @@ export interface Host {
   /** Whether the cluster is lost, or has only just been recovered. */
   isInDisaster(): boolean;
   sleep(ms: number): Promise<void>;
+  /** Pads a value to a drawn size. */
+  sized(text: string): string;
   count(what: string): void;
   /** Ends the run, unless the error is one that faults cause or has one of the codes in `also`. */
   tolerate(error: unknown, also: readonly ErrorCode[]): void;

@@ -33,6 +33,7 @@ export const queueTenants: Workload = (me, work) =>
     isOver: work.isOver,
     isInDisaster: () => false,
     sleep: ms => me.sleep(ms),
+    sized: text => me.sized(text),
     count: work.count,
     tolerate: (error, also) => tolerateLockErrors(error, me, work, also),
     fail: what => me.cluster.truth.fail(what),
@@ -64,11 +65,11 @@ export async function useTenants(host: Host): Promise<void> {
 }
 
 /** The group `all` spans tenants. One item in eight has no tenant. */
-function someItem({ random }: Host) {
+function someItem({ random, sized }: Host) {
   const tenant = oneOf(random, TENANTS);
   const labels = random.below(8) === 0 ? {} : { labels: { [LABEL]: tenant } };
   const group = oneOf(random, ["", "", "", "all", `of ${tenant}`]);
-  return { value: "1", ...labels, ...(group === "" ? {} : { group }) };
+  return { value: sized("1"), ...labels, ...(group === "" ? {} : { group }) };
 }
 
 async function produce(host: Host): Promise<void> {

@@ -49,7 +49,7 @@ export const HELP = `The simulator: a whole cluster in one thread, under faults 
   --upgrade U    the upgrade from the previous release, one of    (as drawn)
                  ${UPGRADES.join(" ")}
   --workloads LIST  the workload of each client, by the names in  (as drawn)
-                 workloads.ts, such as queue-tenants,queue-tenants,locker
+                 workloads.ts, such as locker,crowd+bulk for two clients
   --fleet LIST   run fleets under overload instead: any, or some of
                  silent=${SILENT_FAULTS.join("|")},
                  fault=${FLEET_FAULTS.join("|")},

@@ -2,6 +2,7 @@
  * Injects each bug in turn and runs seeds until one finds it; and runs the same seeds for as long
  * without a bug, which must find nothing.
  */
+import { PLAIN_API } from "../defaults.js";
 import type { Bug } from "../plant/bug.js";
 import { BUGS } from "../plant/index.js";
 import type { Overrides } from "../script.js";
@@ -26,7 +27,7 @@ interface Hunt {
 }
 
 /** Draws that a bug does not request are disabled, so that seeds remain valid when those change. */
-const PLAINLY: Overrides = { turns: false, slow: [] };
+const PLAINLY: Overrides = { turns: false, slow: [], sharing: false, sizes: false };
 /** How much longer than with its bug a seed runs without it: what that delays may come later. */
 const CONTROL_MORE_MS = 1_000;
 /** A seed that is busy for this long counts as hung, which also finds the bug. */
@@ -94,10 +95,15 @@ export const allowedSeeds = (bug: Bug): number =>
 export const isCodeError = ({ by }: Pick<Bug, "by">, what: string): boolean =>
   CODE_ERRORS.test(what) && !CODE_ERRORS.test(by?.source ?? "");
 
+function overridesOf({ overrides = {}, inDefaultMix }: Bug): Overrides {
+  if (inDefaultMix) return overrides;
+  return { ...PLAINLY, ...overrides, settings: { ...PLAIN_API, ...overrides.settings } };
+}
+
 async function hunt(bug: Bug, change: number, pool: Pool): Promise<Hunt> {
   let events = 0;
   let refused: string | null = null;
-  const overrides = { ...PLAINLY, ...bug.overrides };
+  const overrides = overridesOf(bug);
   for (let seed = 1; seed <= bug.withinSeeds; seed += 1) {
     const verdict = await pool.runOne({ seed, overrides, change });
     const { violation, events: ran, simulatedMs: atMs } = verdict;
@@ -115,7 +121,7 @@ export function controlsOf(hunts: readonly Pick<Hunt, "bug" | "found">[]): reado
   const tasks = new Map<string, Task & { readonly untilMs: number }>();
   for (const { bug, found } of hunts) {
     if (found === null) continue;
-    const task = { seed: found.seed, overrides: { ...PLAINLY, ...bug.overrides } };
+    const task = { seed: found.seed, overrides: overridesOf(bug) };
     const key = JSON.stringify(task);
     const wholeMs = Number.MAX_SAFE_INTEGER;
     const untilMs = found.atMs === 0 ? wholeMs : found.atMs + CONTROL_MORE_MS;

@@ -1,6 +1,6 @@
 /**
  * The injected bugs that CI hunts, to notice a check or a workload that has stopped working. Each
- * of them shows a different check, and most seeds find it. Every bug must be found, with as many
+ * of them shows a different check, and needs few seeds. Every bug must be found, with as many
  * seeds as in the full hunt, so the sample costs little and does not fail by chance.
  */
 import type { Bug } from "../plant/bug.js";
@@ -26,6 +26,8 @@ const NAMES = [
   "turns: a retry keeps its old rank",
   "tenants: a claim does not advance the turn",
   "silence: a client stops probing after one response",
+  "progress: a write that only keeps its order takes a slot",
+  "progress: waits and streams use up a connection's calls",
 ];
 
 export const SAMPLE: readonly Bug[] = NAMES.map(name => {

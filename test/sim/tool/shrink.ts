@@ -52,6 +52,8 @@ export async function shrink(
   await accept({ operator: false });
   await accept({ upgrade: "none" });
   await accept({ turns: false });
+  await accept({ sharing: false });
+  await accept({ sizes: false });
   for (const workMs of TIMES_MS) if (await accept({ workMs })) break;
   const clients = await fewest(upTo(0, MAX_CLIENTS), kept => accept({ clients: kept }));
   if (clients !== null) await accept({ clients });

@@ -1,0 +1,25 @@
+/** Bugs through which a call that waits for other clients holds something that they need. */
+import type { Bug } from "./bug.js";
+
+export const PROGRESS: readonly Bug[] = [
+  {
+    name: "progress: a write that only keeps its order takes a slot",
+    file: "dist/api/overload/calls.js",
+    find: "takesSlot: cost !== null",
+    replace: "takesSlot: true",
+    withinSeeds: 20,
+    why: "lock requests keep all slots, and the holder's writes and release are queued",
+    by: /queues writes/,
+    inDefaultMix: true,
+  },
+  {
+    name: "progress: waits and streams use up a connection's calls",
+    file: "dist/api/websocket/open-calls.js",
+    find: "this.#counts[callClass] >= limit",
+    replace: "this.#calls.size >= limit",
+    withinSeeds: 3,
+    why: "the node rejects a holder's keep-alives and releases",
+    by: /used up a connection's calls/,
+    overrides: { workloads: ["crowd+watcher+editor"], settings: { maxPendingPerConnection: 4 } },
+  },
+];
