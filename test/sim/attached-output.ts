@@ -7,6 +7,14 @@ import { JOBS } from "./output-model.js";
 import { pick, type Work, type Workload } from "./work.js";
 
 const EXPECTED: readonly ErrorCode[] = ["SLOT_CLOSED", "NO_SUCH_GRANT", "NO_SUCH_JOB"];
+/** At these limits a node rejects single writes, which the client then retries in any order. */
+const REJECTING_LIMITS = [
+  "maxPendingProposals",
+  "maxAsksPerPeer",
+  "maxRequestClients",
+  "maxPendingPerConnection",
+  "maxQueuedCallBytes",
+] as const;
 
 export const attachedOutput: Workload = async (me, work) => {
   while (!work.isOver()) {
@@ -25,12 +33,7 @@ async function attempt(me: SimClient, work: Work): Promise<void> {
   const attached = me.client.call("job.attach", { key, output }).catch(error => error);
   const ending = pick(me, ["done", "fail", "fail", "release"] as const);
   await claim[ending]();
-  // A node that is overloaded rejects single writes, which the client then retries in any order.
-  const { maxPendingProposals, maxAsksPerPeer, maxRequestClients } = me.cluster.drawn;
-  const isRoomy =
-    maxPendingProposals === PLAIN.maxPendingProposals &&
-    maxAsksPerPeer === PLAIN.maxAsksPerPeer &&
-    maxRequestClients === PLAIN.maxRequestClients;
+  const isRoomy = REJECTING_LIMITS.every(name => me.cluster.drawn[name] === PLAIN[name]);
   if (isRoomy && ending !== "release" && (await attached).code === "NOT_HELD")
     me.cluster.truth.fail(`the outcome of ${key} has overtaken its output`);
   work.count("output attached");

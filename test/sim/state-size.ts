@@ -24,9 +24,11 @@ const LARGEST_REQUEST_BYTES = 5_000;
 const SMALL_TABLES_BYTES = 4_096;
 /** A longer lease without an owner counts as data. */
 const MAX_SESSION_TTL_MS = 60_000;
+/** A lock request with a larger value counts as data. */
+const MAX_REQUEST_VALUE_BYTES = 4_096;
 
 const isCoordination = (command: Command): boolean =>
-  command.kind === "lock.acquire" ||
+  (command.kind === "lock.acquire" && (command.value ?? "").length <= MAX_REQUEST_VALUE_BYTES) ||
   command.kind === "queue.claim" ||
   (command.kind === "lease.grant" && command.ttlMs <= MAX_SESSION_TTL_MS);
 const alwaysSucceeds = (command: Command): boolean =>
