@@ -86,6 +86,7 @@ async function runSuites() {
   // The simulator uses every core, and the benchmarks need an idle machine.
   if (hasStep(ready, "seeds")) await steps.seeds(tally);
   if (hasStep(ready, "bugs")) await steps.bugs(tally);
+  if (hasStep(ready, "mixes")) await steps.mixes(tally);
   for (const { name, benchmark } of ready)
     if (benchmark !== undefined) await steps.benchmark(tally, name, benchmark);
 }

@@ -1,20 +1,18 @@
-/** Compiles the Java client and its worker without Maven's build, which other tests may be using. */
+/** Compiles the Java client and a worker without Maven's build, which other tests may be using. */
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { homedir } from "node:os";
-import { delimiter, join } from "node:path";
-import { fileURLToPath } from "node:url";
+import { basename, delimiter, join } from "node:path";
 import { runToEnd } from "../processes.js";
 
-const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
-const CLIENT = join(ROOT, "clients/java/holdfast-client/src/main/java/holdfast/client");
+const CLIENT = "clients/java/holdfast-client/src/main/java/holdfast/client";
 const COPY = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy";
 
 /** These flags save CPU time in short runs. */
 const JVM_FLAGS = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"];
 
 /** Returns the client's only dependency. Maven downloads it unless its repository contains it. */
-async function jackson(folder: string, maven: string): Promise<string> {
-  const pom = readFileSync(join(ROOT, "clients/java/pom.xml"), "utf8");
+async function jackson(checkout: string, folder: string, maven: string): Promise<string> {
+  const pom = readFileSync(join(checkout, "clients/java/pom.xml"), "utf8");
   const version = /jackson-core<\/artifactId>\s*<version>([^<]+)/.exec(pom)?.[1];
   if (version === undefined) throw new Error("clients/java/pom.xml does not list jackson-core");
   const jar = `jackson-core-${version}.jar`;
@@ -25,15 +23,25 @@ async function jackson(folder: string, maven: string): Promise<string> {
   return join(folder, jar);
 }
 
-/** Returns the command that starts the worker. The JDK is in `JAVA_HOME`, or else on the `PATH`. */
-export async function buildJavaWorker(folder: string, maven: string): Promise<string[]> {
-  const home = process.env.JAVA_HOME;
-  const tool = (name: string): string => (home ? join(home, "bin", name) : name);
+interface JavaWorker {
+  /** The checkout whose client is compiled. */
+  readonly checkout: string;
+  readonly source: string;
+  /** If undefined, the JDK is on the `PATH`. */
+  readonly javaHome: string | undefined;
+}
+
+/** Returns the command that starts the worker. */
+export async function buildJavaWorker(
+  folder: string,
+  maven: string,
+  { checkout, source, javaHome }: JavaWorker,
+): Promise<string[]> {
+  const tool = (name: string): string => (javaHome ? join(javaHome, "bin", name) : name);
   const classes = join(folder, "classes");
-  const path = ["-cp", [classes, await jackson(folder, maven)].join(delimiter)];
-  const sources = readdirSync(CLIENT).map(name => join(CLIENT, name));
+  const path = ["-cp", [classes, await jackson(checkout, folder, maven)].join(delimiter)];
+  const sources = readdirSync(join(checkout, CLIENT)).map(name => join(checkout, CLIENT, name));
   const flags = [...JVM_FLAGS.map(flag => `-J${flag}`), "-encoding", "UTF-8", "-d", classes];
-  const worker = join(ROOT, "bench/languages/JavaWorker.java");
-  await runToEnd(tool("javac"), [...flags, ...path, ...sources, worker]);
-  return [tool("java"), ...JVM_FLAGS, ...path, "JavaWorker"];
+  await runToEnd(tool("javac"), [...flags, ...path, ...sources, source]);
+  return [tool("java"), ...JVM_FLAGS, ...path, basename(source, ".java")];
 }

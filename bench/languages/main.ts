@@ -47,7 +47,11 @@ async function buildWorkers(): Promise<Record<string, string[]>> {
   const go = join(folder, "worker");
   const source = inRepository("bench/languages/worker.go");
   const [java] = await Promise.all([
-    buildJavaWorker(folder, flags.maven),
+    buildJavaWorker(folder, flags.maven, {
+      checkout: inRepository("."),
+      source: inRepository("bench/languages/JavaWorker.java"),
+      javaHome: process.env.JAVA_HOME,
+    }),
     runToEnd("go", ["-C", inRepository("clients/go"), "build", "-o", go, source]),
   ]);
   process.env.PYTHONPATH = inRepository("clients/python/src");

@@ -16,6 +16,8 @@ import { goFiles, goModules, looseGoFiles, pythonFiles } from "./sources.js";
 
 const FIXED_SEEDS = 200;
 const FRESH_MINUTES = 5;
+/** A mix spends much of its time waiting for delayed links and elections. */
+const LONG_MIXES = { MIX_SEEDS: "1-100", MIX_PARALLEL: "3" };
 /** A benchmark may retry forever if the cluster stops accepting writes. */
 const BENCHMARK_TIMEOUT_MS = 2 * 3_600_000;
 /** Only ends a test that hangs, and prints the stacks of its threads. */
@@ -100,6 +102,10 @@ export async function seeds(tally) {
 
 /** @param {Tally} tally */
 export const bugs = tally => longCheck(tally, "injected bugs", "dist/sim/main.js", "plant");
+
+/** @param {Tally} tally */
+export const mixes = tally =>
+  vitest(tally, "mixes", ["test/e2e/mixes.test.ts"], { env: LONG_MIXES, isShown: true });
 
 /** @type {(tally: Tally, name: string, program: string) => Promise<void>} */
 export async function benchmark(tally, name, program) {

@@ -11,7 +11,7 @@
  * @property {readonly string[]} [files] Its vitest files. A file belongs to the longest prefix.
  * @property {boolean} [runsWithUnit] Whether its files share the workers of the `unit` suite.
  * @property {"lint" | "node20" | "pytest" | "go" | "java" | "simulator" | "seeds" | "bugs"
- *   | "released" | "released-all"} [step] What it runs besides those.
+ *   | "released" | "released-all" | "mixes"} [step] What it runs besides those.
  * @property {string} [benchmark] A built benchmark that exits with 1 if it finds a fault.
  * @property {readonly import("./programs.js").ProgramName[]} [needs]
  * @property {readonly string[]} covers A change to these paths selects the suite. So does a change
@@ -36,6 +36,8 @@ const LOCKS = src("state/lock", "state/lease", "replica/features/locks", "replic
 const EVERY_CLIENT = [...src("protocol", "api"), "clients/conformance/", "test/conformance/"];
 /** @type {NonNullable<Suite["needs"]>} */
 const FOR_RELEASED_TESTS = ["git-history", "python", "go", "java17", "java25", "maven", "openssl"];
+/** @type {NonNullable<Suite["needs"]>} */
+const FOR_MIXES = ["python", "go", "java", "maven"];
 
 /** @type {readonly Suite[]} */
 export const SUITES = [
@@ -224,6 +226,19 @@ export const SUITES = [
     ],
   },
   {
+    name: "mixes",
+    about: "random mixes of ordinary programs make progress on real nodes",
+    files: e2e("mixes."),
+    needs: FOR_MIXES,
+    covers: [
+      ...src("transport", "api", "etcd", "replica"),
+      "clients/",
+      "bench/languages/java.ts",
+      "test/e2e/mixes/",
+      "test/etcd/program/",
+    ],
+  },
+  {
     name: "released",
     about: "the previous release's client tests that have changed since, against this build",
     step: "released",
@@ -332,6 +347,14 @@ export const SUITES = [
     about: "the hunt for every injected bug (release check)",
     isForRelease: true,
     step: "bugs",
+    covers: [],
+  },
+  {
+    name: "mixes-long",
+    about: "100 random mixes of ordinary programs (release check)",
+    isForRelease: true,
+    step: "mixes",
+    needs: FOR_MIXES,
     covers: [],
   },
   {

@@ -66,7 +66,7 @@ describe("npm test", () => {
 
   test("leaves only the long suites to the release check, which runs every suite", () => {
     expect(select(["--all", "--release"])).toEqual({ suites: SUITES, isThorough: true });
-    const long = ["seeds", "bugs", "limits", "memory", "job-kills", "job-history"];
+    const long = ["seeds", "bugs", "mixes-long", "limits", "memory", "job-kills", "job-history"];
     const withFiles = ["file-systems", "artifacts", "reference", "platforms"];
     expect([...selected(["--all"]), "released-all", ...long, ...withFiles]).toEqual(
       selected(["--release"]),
@@ -97,9 +97,9 @@ describe("npm test", () => {
     ["CONTRIBUTING.md", []],
     [
       "clients/python/src/holdfast_client/__init__.py",
-      ["examples", "python", "languages", "released"],
+      ["examples", "python", "languages", "mixes", "released"],
     ],
-    ["clients/java/pom.xml", ["examples", "java", "languages", "released"]],
+    ["clients/java/pom.xml", ["examples", "java", "languages", "mixes", "released"]],
     ["src/cli/held/watchdog.ts", ["slow-cli", "cli", "cron", "node20"]],
     ["src/ui/main.tsx", ["browser"]],
     ["test/e2e/cli-why.test.ts", ["cli"]],
