@@ -59,6 +59,10 @@ type Client struct {
 	changed   signal // fires when workers decreases, and when a lease or a session changes
 	timer     *time.Timer
 	wakeAt    instant // when timer fires
+
+	// lastRevocations were sent during Close, for leases that may hold something. A worker can revoke
+	// its lease before Close does. mu guards the slice.
+	lastRevocations []revocation
 }
 
 // Connect returns a client for the cluster that options describe. It fails only if the options are
@@ -255,15 +259,12 @@ func (c *Client) hasPendingResult() bool {
 func (c *Client) revokeLeases() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	holding := map[*lease]*call{}
 	for _, l := range c.leases {
-		mayHold := l.proven && len(l.holds)+l.waits+l.releases > 0
-		if k := c.revoke(l, closedLoss); mayHold {
-			holding[l] = k
-		}
+		c.revoke(l, closedLoss)
 	}
 	answered := c.waitUntil(c.closed, closeWithin, func() bool { return c.calls.revocations == 0 })
-	for l, k := range holding {
+	for _, r := range c.lastRevocations {
+		l, k := r.lease, r.call
 		if k.state != finished || k.err != nil { // A deferred Close discards its error.
 			c.log(slog.LevelWarn, fmt.Sprintf("holdfast: the release of lease %s was not confirmed "+
 				"while closing; its locks and items may stay held until it expires (TTL %g s)",

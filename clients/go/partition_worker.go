@@ -116,6 +116,9 @@ func (w *partitionWorker) followShare(ctx context.Context) error {
 	c := w.c
 	c.mu.Lock()
 	l, failure := w.session.obtain(ctx, join, c.settings.Timeout)
+	if failure == nil {
+		l.isMember = true
+	}
 	c.mu.Unlock()
 	if failure != nil {
 		return failure

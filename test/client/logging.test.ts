@@ -136,3 +136,24 @@ test("closing logs no unconfirmed release for a lease that was reported as lost"
   expect(lines.join()).not.toContain("was not confirmed");
   await scripted.close();
 });
+
+test("closing waits for the revocation of a session that is already closing", async () => {
+  const scripted = new Cluster();
+  let confirm = (): void => {};
+  scripted.scripts["lease.revoke"] = revoke => {
+    confirm = () => revoke.ok({});
+  };
+  const hf = scripted.connect({ logger });
+  const session = hf.session();
+  void session.lock("a").acquire();
+  await scripted.settle();
+  void session.close();
+  const closed = watchFate(hf.close());
+  await scripted.advance(1000);
+  expect(closed).not.toHaveProperty("value");
+  confirm();
+  await scripted.settle();
+  expect(closed).toHaveProperty("value");
+  expect(lines).toEqual([]);
+  await scripted.close();
+});

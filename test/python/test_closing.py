@@ -8,6 +8,7 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
+from granting_node import ENDPOINT, GrantingNode
 from until import PATIENCE, until
 
 from holdfast_client import HoldfastError, LockLost, aio, connect
@@ -170,3 +171,25 @@ def test_a_loop_shutdown_finishes_a_close_in_the_background(holdfast):
     for turns in range(4):
         asyncio.run(main(f"other-{turns}", turns))
     until(lambda: not list(holdfast.locks("other-")))
+
+
+def test_close_waits_for_the_revocation_of_a_session_that_is_already_closing(monkeypatch, caplog):
+    node = GrantingNode(monkeypatch)
+    node.unanswered.add("lease.revoke")
+
+    async def main():
+        hf = aio.connect(ENDPOINT, ttl=LONG_TTL)
+        session = hf.session()
+        await session.lock("a").acquire()
+        first = asyncio.ensure_future(session.close())
+        while not node.of("lease.revoke"):
+            await asyncio.sleep(0)
+        second = asyncio.ensure_future(hf.close())
+        for _ in range(100):
+            await asyncio.sleep(0)
+        assert not second.done()
+        node.answer(node.of("lease.revoke")[0])
+        await asyncio.gather(first, second)
+
+    asyncio.run(main())
+    assert "was not confirmed" not in caplog.text

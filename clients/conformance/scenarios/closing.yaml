@@ -62,3 +62,13 @@
     - { call: closing, do: close }
     - { result: closing }
     - { untold: log }
+
+- name: closing logs an unanswered revocation for a partition worker that owns nothing yet
+  why: the cluster assigns partitions to the worker until its lease expires
+  client: { logs: (TTL 606 s), ttlMs: 606000 }
+  hold: [partition.join, lease.revoke]
+  steps:
+    - { call: worker, do: own, set: s, count: 8 }
+    - { request: join, op: partition.join }
+    - { call: closing, do: close }
+    - { told: log, event: logged }

@@ -21,7 +21,7 @@ export class ClientContext {
   readonly timeoutMs: number;
   readonly shown: Readonly<Record<string, unknown>>;
   /**
-   * The close functions of workers, and of sessions that are still requesting a lease. The
+   * The close functions of workers, and of sessions that are requesting or revoking a lease. The
    * client finds all other sessions through their leases when it closes.
    */
   readonly requesting = new Set<() => Promise<void>>();

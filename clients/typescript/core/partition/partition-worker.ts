@@ -94,7 +94,9 @@ export class PartitionWorker {
     onAbort(session.signal, () => membership.abort(session.signal.reason));
     let member: Fields | null = null;
     try {
-      const { id: lease } = await session.obtain({ signal });
+      const obtained = await session.obtain({ signal });
+      obtained.isMember = true;
+      const lease = obtained.id;
       await context.request("partition.join", { ...set, lease }, { signal }, asIs);
       member = { name: set.name, lease };
       await this.#followShare(session, member);

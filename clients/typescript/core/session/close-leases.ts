@@ -78,7 +78,7 @@ async function revoke(
 ): Promise<void> {
   // The holds of a lease that has missed its deadline are reported as lost instead.
   const isValid = !lease.hasEnded && platform.monotonicMs() < lease.deadlineMs;
-  const mayHold = isValid && (isInDoubt || lease.hasHolds);
+  const mayHold = isValid && (isInDoubt || lease.hasHolds || lease.isMember);
   if ((await keepAlive.revokeAtCluster(lease, withinMs)) || !mayHold) return;
   log.incident(
     `the release of lease ${lease.id} was not confirmed while closing; ` +

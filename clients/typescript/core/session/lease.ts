@@ -83,6 +83,8 @@ export class Lease {
    * grant or waiting request has finished.
    */
   isOrphan = false;
+  /** True if the cluster may assign partitions to this lease, even while it holds no lock. */
+  isMember = false;
   /** When the last keep-alive for the lease was sent. */
   keptAliveAtMs: number;
   /** The cluster's reason for rejecting keep-alives, or "" if the cluster accepts them. */

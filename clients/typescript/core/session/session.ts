@@ -106,7 +106,12 @@ export class SessionImpl implements Session {
     const cause = "the session was closed";
     const revoked = closeLeases(this.#context, [...this.#leases], cause, closed);
     if (this.#lost === null) this.#lose(lossByClose());
-    await Promise.all([abandoned, revoked]);
+    const released = Promise.all([abandoned, revoked]);
+    // The leases may already have ended locally, but their revocations still need the connection.
+    const wait = async (): Promise<void> => void (await released);
+    this.#context.requesting.add(wait);
+    await released;
+    this.#context.requesting.delete(wait);
   }
 
   [Symbol.asyncDispose](): Promise<void> {

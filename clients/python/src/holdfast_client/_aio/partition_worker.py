@@ -123,6 +123,7 @@ class PartitionWorker:
         context = self._context
         try:
             lease = await session.obtain(context.settings.timeout)
+            lease.is_member = True
             await context.request("partition.join", {**self._joining, "lease": lease.id})
             member = self._member = {"name": self._name, "lease": lease.id}
             shares = Reader(

@@ -54,6 +54,7 @@ class Session(HidesInternals):
         self.is_closed = False
         #: Finishes a `close` that one of the session's own functions has called.
         self._closing: asyncio.Task[None] | None = None
+        self._revoking: list[asyncio.Task[None]] = []
         self._lease: Lease | None = None
         self._leases: set[Lease] = set()
         self._granting: asyncio.Task[Lease] | None = None
@@ -179,6 +180,9 @@ class Session(HidesInternals):
         if self.is_closed:
             if self._closing is not None and not is_inside:
                 await asyncio.wait([self._closing])
+            if not all(task.done() for task in self._revoking):
+                # The client must not disconnect before the revocations have reached the cluster.
+                await asyncio.wait(self._revoking)
             return
         self.is_closed = True
         if self._granting is not None:
@@ -195,9 +199,9 @@ class Session(HidesInternals):
         try:
             await stop_functions(self.context, leases, "the session was closed")
         finally:
-            ended = [self.context.spawn(self._end(lease)) for lease in leases]
-        if ended:
-            await asyncio.wait(ended)
+            self._revoking = [self.context.spawn(self._end(lease)) for lease in leases]
+        if self._revoking:
+            await asyncio.wait(self._revoking)
 
     async def _end(self, lease: Lease) -> None:
         """Revokes `lease`, and waits up to `CLOSE_WITHIN` for the confirmation."""

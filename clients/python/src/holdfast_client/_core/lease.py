@@ -43,6 +43,8 @@ class Lease:
         self.id = number
         self.ttl = ttl
         self.margin = margin
+        #: True if the cluster may assign partitions to this lease, even while it holds no lock.
+        self.is_member = False
         #: The time at which the newest acknowledged keep-alive was first sent.
         self.stamp = stamp
         self.kept_alive_at = stamp
@@ -109,8 +111,9 @@ class Lease:
 
     @property
     def may_hold(self) -> bool:
-        """True if the cluster may count a grant or item as held on this valid lease."""
-        return self.is_proven and bool(self.grants or self.items or not self.is_idle)
+        """True if the cluster may count a grant, item or partition as held on this valid lease."""
+        has_holds = bool(self.grants or self.items)
+        return self.is_proven and (has_holds or self.is_member or not self.is_idle)
 
     def leave(self) -> None:
         """Records that one of the requests counted in `waits` has finished."""
