@@ -429,6 +429,7 @@ export const ON_NODE_20 = [
   ...tests(
     "client",
     "discovery",
+    "late-lookup",
     "leaks",
     "loading",
     "logging",
