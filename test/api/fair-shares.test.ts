@@ -323,7 +323,7 @@ describe("expensive calls", () => {
     calls.connected();
     thread.waiting.shift()?.();
     expect(thread.waiting.length).toBe(before - 1);
-    expect(timers.map(({ atMs }) => atMs)).toEqual([30_000, 1]);
+    expect(timers.map(({ atMs }) => atMs)).toEqual([30_100, 1]);
     timers.pop()?.run();
     expect(thread.waiting.length).toBeGreaterThan(before - 1);
   });

@@ -119,12 +119,15 @@ describe("a write that is queued only for its order", () => {
     expect(node.cancelled).toEqual(["a3"]);
   });
 
-  test("starts when its predecessor expires", () => {
+  test("expires with a predecessor that was sent just before it, and otherwise starts", () => {
     const node = makeNode();
     node.sendLarge("b1", "a1");
-    node.send("a2", "lock.release");
-    node.advance(8_000);
-    expect([node.started(), node.rejected]).toEqual(["b1 a2", ["a1 OVERLOADED"]]);
+    node.advance(5);
+    node.send("a2", "queue.ack");
+    node.advance(1_000);
+    node.send("a3", "lock.release");
+    for (let ms = 0; ms < 7_500; ms++) node.advance(1);
+    expect([node.started(), node.rejected]).toEqual(["b1 a3", ["a1 OVERLOADED", "a2 OVERLOADED"]]);
   });
 });
 
@@ -142,9 +145,9 @@ describe("a queued call", () => {
     node.advance(limitMs - 1_001);
     expect(node.rejected).toEqual([]);
     expect(node.calls.oldestWaitMs).toEqual({ read: 0, write: 0, [kind]: limitMs - 1 });
-    node.advance(1);
+    node.advance(101);
     expect(node.rejected).toEqual(["a2 OVERLOADED"]);
-    expect(node.calls.oldestWaitMs[kind]).toBe(limitMs - 1_000);
+    expect(node.calls.oldestWaitMs[kind]).toBe(limitMs - 900);
     node.advance(1_000);
     expect(node.rejected).toEqual(["a2 OVERLOADED", "b1 OVERLOADED"]);
     expect([node.started(), node.calls.oldestWaitMs[kind]]).toEqual(["a1", 0]);

@@ -37,6 +37,11 @@ const CALL_BYTES = 4 * 1024;
  */
 const MAX_YIELD_MS = 100;
 const RECHECK_MS = 1;
+/**
+ * The timer for expired calls fires this much later, so that calls that were sent together expire
+ * together. An acknowledgement would otherwise always overtake the rejected write before it.
+ */
+const EXPIRY_SLACK_MS = 100;
 
 /** `failed` means that the call was rejected, so its duration says nothing about the load. */
 export type Ending = "done" | "failed";
@@ -225,7 +230,7 @@ export class CallLimiter {
   }
 
   #startNext(): void {
-    // The timer can be late on a busy node, and an expired call must not start.
+    // An expired call must not start, even if the timer has not fired yet.
     this.#rejectExpired();
     if (this.#cancelLook !== null) return;
     for (let next = this.#queue.peek(); next !== undefined; next = this.#queue.peek()) {
@@ -249,18 +254,20 @@ export class CallLimiter {
   }
 
   #rejectExpired(): void {
-    while (this.#byAge.first !== undefined && this.#expiresInMs <= 0) {
+    const sources: Source[] = [];
+    while (this.#byAge.first !== undefined && this.#expiresInMs < 0) {
       // The oldest call of all is also the first call of its connection.
       const { source } = this.#byAge.first.call;
       this.#dequeued(this.#queue.takeOf(source)).refuse();
-      this.#startFollowers(source);
+      sources.push(source);
     }
+    for (const source of sources) this.#startFollowers(source);
   }
 
   /** Makes sure that queued calls get a response even if no running call ever finishes. */
   #scheduleExpiry(): void {
     if (this.#cancelExpiry !== null || this.#byAge.size === 0) return;
-    this.#cancelExpiry = this.#clock.after(Math.max(1, Math.ceil(this.#expiresInMs)), () => {
+    this.#cancelExpiry = this.#clock.after(Math.max(0, this.#expiresInMs) + EXPIRY_SLACK_MS, () => {
       this.#cancelExpiry = null;
       this.#startNext();
       this.#scheduleExpiry();
