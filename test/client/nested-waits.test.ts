@@ -108,3 +108,13 @@ test("generic waits and other waits share one bound", async () => {
   await start(400, () => hf.lock("busy").acquire(WAIT));
   expect(requestsFor("busy")).toHaveLength(300);
 });
+
+test("a burst of generic waits delays a lock request, and does not make it fail", async () => {
+  await start(1, () => hf.lock("first").run(() => {}));
+  await start(9300, () => claim());
+  const [lock] = await start(1, () => hf.lock("free").acquire());
+  expect(lock).toEqual({});
+  cluster.node.of("queue.claim")[0]?.ok({ items: [] });
+  await cluster.settle();
+  expect(lock?.value?.name).toBe("free");
+});

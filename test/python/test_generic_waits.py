@@ -72,6 +72,8 @@ def test_surplus_generic_waits_are_held_back_and_not_rejected():
 
 def test_generic_waits_and_other_waits_share_one_bound():
     client = Unanswered()
-    client.start(9000, "queue.claim", GENERIC_WAIT)
+    claims = client.start(9000, "queue.claim", GENERIC_WAIT)
     client.start(400, "lock.acquire", QUEUED)
     assert client.sent().count("lock.acquire") == 300
+    client.answer(claims[:100])
+    assert client.sent().count("lock.acquire") == 400

@@ -53,7 +53,8 @@ export class Dispatcher {
     }
     this.#fillReserve();
     if (call.state !== "heldBack") return;
-    if (call.policy === QUEUED && call.deadlineMs === Number.POSITIVE_INFINITY) {
+    const isSurplus = call.policy === QUEUED && this.calls.hasMostWaits;
+    if (isSurplus && call.deadlineMs === Number.POSITIVE_INFINITY) {
       this.fail(call, tooManyWaits(call, MAX_WAITS_IN_FLIGHT));
       return;
     }

@@ -47,6 +47,11 @@ export class OpenCalls {
     return this.#reserve;
   }
 
+  /** If false, a wait is held back only by generic waits, which must not make it fail. */
+  get hasMostWaits(): boolean {
+    return this.#waits.count >= MAX_WAITS_IN_FLIGHT;
+  }
+
   /** The number of calls that have an id. */
   get size(): number {
     return this.#numbered.size;

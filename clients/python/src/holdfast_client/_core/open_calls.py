@@ -48,15 +48,20 @@ class OpenCalls:
         return [*self.numbered(), *self._held_back]
 
     def has_room_for_wait(self) -> bool:
-        # Prompt calls are not counted, because a burst of them must not make a wait fail.
-        return self._waits < min(MAX_WAITS, MAX_TOGETHER - self._generic_waits)
+        return self._waits < MAX_WAITS
+
+    def _must_hold_back(self, call: Call) -> bool:
+        if call.policy.is_limited:
+            return bool(self._held_back) or not self._has_room_for_call()
+        # Generic waits can delay another wait, but must not make it fail.
+        return call.policy.is_queued and self._waits + self._generic_waits >= MAX_TOGETHER
 
     def _has_room_for_call(self) -> bool:
         return self._counted < min(MAX_IN_FLIGHT, MAX_TOGETHER - self._generic_waits - self._waits)
 
     def admit(self, call: Call) -> bool:
         """Assigns an id to `call`. Returns False if the call must wait behind other calls."""
-        if call.policy.is_limited and (self._held_back or not self._has_room_for_call()):
+        if self._must_hold_back(call):
             call.state = State.HELD_BACK
             self._held_back.append(call)
             return False
