@@ -91,12 +91,17 @@ def test_quick_callbacks_keep_their_order_and_their_thread(program):
     assert seen == [(name, seen[0][1]) for name in "abc"]
 
 
-def test_the_clients_own_loss_callbacks_move_too(program):
+def test_the_clients_own_loss_callbacks_move_later_and_stay_serial(program):
     program.hf.on_lost(program.blocking("first"))
-    program.hf.on_lost(program.blocking("second"))
-    program.hold("a", on_lost=program.quick("a"))
+    program.hf.on_lost(program.quick("second"))
+    program.hold("a", on_lost=program.blocking("a"))
+    program.tell("lost", "a")
     program.tell("leaseEnded", "")
-    assert sorted(program.after(WAIT)) == ["a", "first", "second"]
+    assert program.after(0.99) == ["a"]
+    assert program.after(0.02) == ["a", "first"]
+    assert program.after(5) == ["a", "first"]
+    program.unblock("first")
+    assert program.started == ["a", "first", "second"]
 
 
 def test_only_a_loss_overtakes_another_kind_of_callback(program):

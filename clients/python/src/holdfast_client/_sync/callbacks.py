@@ -24,6 +24,8 @@ from .pool import Pool
 MARGIN_SHARE = 1 / 10
 SHORTEST_WAIT = 0.005
 LONGEST_WAIT = 0.1
+#: The client's listeners often exit the process, so they give the holds' callbacks more time.
+LEASE_MARGIN_SHARE = 1 / 3
 
 
 class _Lane:
@@ -73,11 +75,23 @@ class Callbacks:
         self._shared.submit(job)
 
     def submit_loss(
-        self, callback: Callable[..., Any], *args: Any, margin_ms: float, hold: object = None
+        self, callback: Callable[..., Any], *args: Any, margin_ms: float, hold: object
     ) -> None:
         """Queues a callback that moves to another thread if it has to wait."""
-        wait = min(max(margin_ms / 1000 * MARGIN_SHARE, SHORTEST_WAIT), LONGEST_WAIT)
-        loss = _Loss(clock() + wait, _Lane() if hold is None else self._lane_of(hold))
+        wait = min(margin_ms / 1000 * MARGIN_SHARE, LONGEST_WAIT)
+        self._submit_moving(wait, self._lane_of(hold), callback, *args)
+
+    def submit_lease_loss(
+        self, callback: Callable[..., Any], error: Exception, *, margin_ms: float
+    ) -> None:
+        """Like `submit_loss`, for the client's listeners. The listeners of one loss stay serial."""
+        wait = margin_ms / 1000 * LEASE_MARGIN_SHARE
+        self._submit_moving(wait, self._lane_of(error), callback, error)
+
+    def _submit_moving(
+        self, wait: float, lane: _Lane, callback: Callable[..., Any], *args: Any
+    ) -> None:
+        loss = _Loss(clock() + max(wait, SHORTEST_WAIT), lane)
         with self._mutex:
             loss.lane.losses.append((loss, partial(copy_context().run, _call, callback, *args)))
             heapq.heappush(self._waiting, loss)

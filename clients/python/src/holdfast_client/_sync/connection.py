@@ -92,7 +92,7 @@ class Connection(HidesInternals):
     def _start(self) -> tuple[Runner, AioClient]:
         runner, client = Runner(), AioClient(self._settings)
         margin_ms = margin_of(self._settings.ttl, self._settings.margin)
-        notify_loss = partial(runner.callbacks.submit_loss, margin_ms=margin_ms)
+        notify_loss = partial(runner.callbacks.submit_lease_loss, margin_ms=margin_ms)
         client.on_lost(_forward(notify_loss, self, lambda one: one._on_lost))
         client.on_state(_forward(runner.notify, self, lambda one: one._on_state))
         self._made = runner, client
