@@ -1,6 +1,9 @@
 /** A lookup that waits in Node's thread pool does not prevent a reconnect. */
 import dns from "node:dns";
-import { afterEach, describe, expect, test, vi } from "vitest";
+import { once } from "node:events";
+import type { AddressInfo } from "node:net";
+import { afterEach, describe, expect, onTestFinished, test, vi } from "vitest";
+import { WebSocketServer } from "ws";
 import type { WireEvents } from "../../clients/typescript/core/index.js";
 import { encodeFrame } from "../../clients/typescript/core/protocol/codec.js";
 import { lookupFor } from "../../clients/typescript/node/lookup.js";
@@ -12,9 +15,10 @@ afterEach(() => vi.restoreAllMocks());
 describe("Node's platform", () => {
   function heldLookups() {
     const lookup = vi.spyOn(dns, "lookup").mockImplementation((() => {}) as never);
-    const answer = (address: string) => {
+    const answer = (address: string | { code: string }) => {
       const done = (lookup.mock.lastCall as unknown[]).at(-1) as (...all: unknown[]) => void;
-      done(null, [{ address, family: 4 }]);
+      if (typeof address === "string") done(null, [{ address, family: 4 }]);
+      else done(address);
       return new Promise(resolve => setImmediate(resolve));
     };
     return { answer, names: () => lookup.mock.calls.map(([name]) => name) };
@@ -22,7 +26,9 @@ describe("Node's platform", () => {
 
   const addressOf = (name: string, onLateLookup: WireEvents["onLateLookup"] = known => known) =>
     new Promise(resolve =>
-      lookupFor({ onLateLookup } as WireEvents)(name, {}, (_error, address) => resolve(address)),
+      lookupFor({ onLateLookup, lookupLateAfterMs: 1 } as WireEvents)(name, {}, (_error, address) =>
+        resolve(address),
+      ),
     );
 
   test("replaces a late lookup with the newest result, if the client agrees", async () => {
@@ -40,6 +46,37 @@ describe("Node's platform", () => {
       return [];
     };
     expect(await addressOf("a.test", decline)).toBe("127.0.0.4");
+  });
+
+  test.each([
+    { result: "127.0.0.1", next: "an echo", known: ["127.0.0.1"] },
+    { result: { code: "EAI_AGAIN" }, next: "an echo", known: ["127.0.0.1"] },
+    { result: "127.0.0.2", next: "no longer resolves", known: ["127.0.0.2"] },
+    { result: { code: "ENOTFOUND" }, next: "no longer resolves", known: [] },
+  ])("checks a connection against the late result $result", async ({ result, next, known }) => {
+    const server = new WebSocketServer({ host: "127.0.0.1", port: 0 });
+    server.on("connection", socket => socket.on("message", data => socket.send(data)));
+    await once(server, "listening");
+    onTestFinished(() => server.close());
+    const { answer } = heldLookups();
+    await Promise.all([addressOf("moved.test"), answer("127.0.0.1")]);
+    const seen: string[] = [];
+    const wire = nodePlatform.dial(`ws://moved.test:${(server.address() as AddressInfo).port}`, {
+      lookupLateAfterMs: 1,
+      onLateLookup: earlier => earlier,
+      onOpen: () => void answer(result).then(() => wire.send(Uint8Array.of(1))),
+      onFrame: () => seen.push("an echo"),
+      onClose: reason => seen.push(reason),
+    });
+    onTestFinished(() => wire.close());
+    await expect.poll(() => seen[0] ?? "", { timeout: 30_000 }).toContain(next);
+
+    const offered = vi.fn(() => {
+      void answer("127.0.0.1");
+      return [];
+    });
+    await addressOf("moved.test", offered);
+    expect(offered).toHaveBeenCalledWith(known);
   });
 
   test("resolves the names of other endpoints in advance, one at a time", async () => {
@@ -84,6 +121,23 @@ describe("the client", () => {
     cluster.node.connection.cut();
     return { cluster, client, held };
   }
+
+  test.each([
+    [60_000, 1_000, 1_000],
+    [5_000, 200, 500],
+    [1_000, 100, 100],
+  ])("with a TTL of %i ms waits %i to %i ms for a lookup", async (ttlMs, least, most) => {
+    const cluster = new Cluster();
+    watchFate(cluster.connect({ ttlMs }).lock("a").acquire());
+    await cluster.advance(10);
+    const dial = vi.spyOn(cluster.platform, "dial");
+    cluster.node.connection.cut();
+    await cluster.advance(300);
+    const waitMs = dial.mock.lastCall?.[1].lookupLateAfterMs;
+    expect(waitMs).toBeGreaterThanOrEqual(least);
+    expect(waitMs).toBeLessThanOrEqual(most);
+    await cluster.close();
+  });
 
   test("reconnects to an earlier address", async () => {
     const { cluster, client } = await holderWithSlowLookups();

@@ -36,6 +36,8 @@ export interface WireEvents {
   choose?(addresses: readonly string[]): string | null;
   /** A lookup of the host name has begun. It ends with `choose` or `onClose`. */
   onLookup?(): void;
+  /** The time after which the platform calls `onLateLookup`. */
+  readonly lookupLateAfterMs?: number;
   /**
    * The lookup is late. Returns which of the name's earlier addresses may replace its result. If
    * the list is empty, the platform keeps waiting.

@@ -3,7 +3,8 @@
  *
  * The system's resolver runs in Node's thread pool, where a lookup can wait behind the
  * application's work for longer than a lease lasts. A late lookup is therefore replaced by the
- * name's previous result.
+ * name's previous result. Operators move clients to another cluster by changing a name, so such a
+ * connection lasts only until the lookup contradicts it.
  */
 import dns, { type LookupAddress, type LookupOptions } from "node:dns";
 import { isIP, type LookupFunction } from "node:net";
@@ -14,8 +15,6 @@ import type { WireEvents } from "../core/index.js";
 /** These are the real timers even in tests with fake timers. */
 const { clearTimeout, setTimeout } = timers;
 
-/** A lookup is late after this time, which is a tenth of the shortest TTL. */
-const LATE_AFTER_MS = 100;
 /** A running lookup delays the process's exit, so a short command makes no lookup in advance. */
 const ADVANCE_AFTER_MS = 1_000;
 const MAX_KNOWN_NAMES = 1_000;
@@ -24,6 +23,9 @@ const CONNECT_OPTIONS = { hints: process.platform === "win32" ? 0 : dns.ADDRCONF
 
 /** The last successful result for each name, oldest first. */
 const known = new Map<string, LookupAddress[]>();
+
+/** Other failures, such as a timeout, say nothing about the name's addresses. */
+const isUnknownName = (error: NodeJS.ErrnoException | null): boolean => error?.code === "ENOTFOUND";
 
 function remember(host: string, found: LookupAddress[]): LookupAddress[] {
   known.delete(host);
@@ -41,9 +43,11 @@ const pending = new Map<string, SharedRequest<LookupAddress[]>>();
 
 const lookUp = (host: string, options: LookupOptions): Promise<LookupAddress[]> =>
   new Promise((resolve, reject) =>
-    dns.lookup(host, { ...options, all: true }, (error, found) =>
-      error ? reject(error) : resolve(remember(host, found)),
-    ),
+    dns.lookup(host, { ...options, all: true }, (error, found) => {
+      if (isUnknownName(error)) known.delete(host);
+      if (error) reject(error);
+      else resolve(remember(host, found));
+    }),
   );
 
 function sharedLookup(host: string, options: LookupOptions): Promise<LookupAddress[]> {
@@ -55,17 +59,21 @@ function sharedLookup(host: string, options: LookupOptions): Promise<LookupAddre
     .finally(() => pending.get(key)?.isIdle && pending.delete(key));
 }
 
-const timelyLookup = (host: string, options: LookupOptions, events: WireEvents) =>
+const timelyResult = (host: string, lookup: Promise<LookupAddress[]>, events: WireEvents) =>
   new Promise<LookupAddress[]>((resolve, reject) => {
     const timer = setTimeout(() => {
       const earlier = known.get(host) ?? [];
       const usable = events.onLateLookup?.(earlier.map(({ address }) => address)) ?? [];
       if (usable.length > 0) resolve(earlier.filter(({ address }) => usable.includes(address)));
-    }, LATE_AFTER_MS);
-    sharedLookup(host, options)
-      .finally(() => clearTimeout(timer))
-      .then(resolve, reject);
+    }, events.lookupLateAfterMs);
+    lookup.finally(() => clearTimeout(timer)).then(resolve, reject);
   });
+
+const contradicts = (lookup: Promise<LookupAddress[]>, dialled: LookupAddress[]) =>
+  lookup.then(
+    current => !dialled.every(({ address }) => current.some(one => one.address === address)),
+    isUnknownName,
+  );
 
 const pause = (ms: number) => new Promise(resolve => setTimeout(resolve, ms).unref());
 
@@ -89,14 +97,17 @@ export async function lookUpInAdvance(urls: readonly string[]): Promise<void> {
   }
 }
 
+/** `onOutdated` is called if a late lookup shows that the name has lost the dialled address. */
 export const lookupFor =
-  (events: WireEvents): LookupFunction =>
+  (events: WireEvents, onOutdated?: () => void): LookupFunction =>
   (host, options, done) => {
     events.onLookup?.();
-    timelyLookup(host, options, events).then(
+    const lookup = sharedLookup(host, options);
+    timelyResult(host, lookup, events).then(
       found => {
         const chosen = events.choose?.(found.map(({ address }) => address)) ?? null;
         const usable = found.filter(({ address }) => chosen === null || address === chosen);
+        void contradicts(lookup, usable).then(isOutdated => isOutdated && onOutdated?.());
         if (options.all === true) done(null, usable);
         else done(null, usable[0]?.address ?? "", usable[0]?.family);
       },

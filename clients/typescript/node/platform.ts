@@ -44,9 +44,12 @@ function dial(url: string, events: WireEvents, tls: Certificates): Wire {
     setImmediate(() => events.onClose(`cannot load the certificates: ${(error as Error).message}`));
     return NO_WIRE;
   }
-  const socket = new WebSocket(url, SUBPROTOCOL, {
+  const socket: WebSocket = new WebSocket(url, SUBPROTOCOL, {
     ...certificates,
-    lookup: lookupFor(events),
+    lookup: lookupFor(events, () => {
+      failure = "the name no longer resolves to this address";
+      socket.terminate();
+    }),
     perMessageDeflate: false,
     maxPayload: MAX_FRAME_BYTES,
     skipUTF8Validation: true,

@@ -26,6 +26,7 @@ export interface AttemptTarget {
   /** If true, the hello message is not sent until the owner calls `greet`. */
   readonly defersHello: boolean;
   readonly known: KnownAddresses;
+  readonly lookupLateAfterMs: number;
 }
 
 export interface HelloFields {
@@ -194,6 +195,7 @@ export class ConnectionAttempt {
     this.#beginStep();
     this.#wire = this.#platform.dial(this.target.url, {
       onLookup: () => this.#beginStep("the name was not resolved"),
+      lookupLateAfterMs: this.target.lookupLateAfterMs,
       onLateLookup: known => {
         this.#unconfirmed = this.#isOver ? [] : this.target.known.usable(known);
         return this.#unconfirmed;

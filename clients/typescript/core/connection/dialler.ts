@@ -4,7 +4,7 @@ import { LIMITS } from "holdfast-protocol";
 import { SharedRequest } from "../base/shared-request.js";
 import type { Platform } from "../platform.js";
 import { type AttemptOwner, ConnectionAttempt } from "./connection-attempt.js";
-import { KnownAddresses } from "./known-addresses.js";
+import { KnownAddresses, lookupPatienceMs } from "./known-addresses.js";
 import type { LinkOptions, LinkOwner } from "./link-types.js";
 import type { Policy } from "./policy.js";
 import { Renewal } from "./renewal.js";
@@ -92,7 +92,15 @@ export class Dialler {
     const url = urls[at] ?? "";
     const isSlow = hasPassword || url.startsWith("wss:");
     const withinMs = Math.ceil(this.#policy.handshakeMs(isSlow));
-    const target = { at, url, withinMs, defersHello: isMove, known: this.#known };
+    const lookupLateAfterMs = lookupPatienceMs(this.#owner.leaseLeftMs());
+    const target = {
+      at,
+      url,
+      withinMs,
+      defersHello: isMove,
+      known: this.#known,
+      lookupLateAfterMs,
+    };
     return new ConnectionAttempt(this.#platform, target, hello, owner);
   }
 

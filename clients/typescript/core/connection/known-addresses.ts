@@ -1,4 +1,11 @@
 /**
+ * Returns how long to wait for a lookup. A working resolver should win, because its result is
+ * current, but a lease must have time for several attempts.
+ */
+export const lookupPatienceMs = (leaseLeftMs: number): number =>
+  Math.min(Math.max(leaseLeftMs / 10, 100), 1_000);
+
+/**
  * Decides whether an attempt may use the addresses of an earlier lookup. Such an address may since
  * have passed to another server, so it can only lead back to the cluster of the last connection.
  */
