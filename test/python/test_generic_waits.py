@@ -77,3 +77,27 @@ def test_generic_waits_and_other_waits_share_one_bound():
     assert client.sent().count("lock.acquire") == 300
     client.answer(claims[:100])
     assert client.sent().count("lock.acquire") == 400
+
+
+def test_held_back_waits_count_towards_their_limit_and_leave_room_for_a_write():
+    client = Unanswered()
+    claims = client.start(1000, "queue.claim", GENERIC_WAIT)
+    locks = client.start(9400, "lock.acquire", QUEUED)
+    assert sum(call.settled for call in locks) == 800
+    client.answer([*claims, locks[0]])
+    client.start(1, "kv.put", ORDINARY)
+    client.start(1, "lock.acquire", QUEUED)
+    assert client.sent()[-2:] == ["kv.put", "lock.acquire"]
+
+
+def test_a_held_back_wait_keeps_its_time_limit():
+    client, errors = Unanswered(), []
+    claims = client.start(9300, "queue.claim", GENERIC_WAIT)
+    for wait in (100, 500):
+        call = Call("lock.acquire", {"waitMs": wait}, lambda _, error: errors.append(error), QUEUED)
+        call.wait_end = client.platform.now() + wait
+        client.requests.run(call, 60_000)
+    client.platform.pass_time(200)
+    assert [error.code for error in errors] == ["WAIT_TIMEOUT"]
+    client.answer(claims[:1])
+    assert client.platform.sent[-1]["params"] == {"waitMs": 300}

@@ -276,6 +276,11 @@ class Call:
         done, self.done = self.done, _ignore
         done(ok, error)
 
+    @property
+    def times_out_at(self) -> float:
+        """The cluster cannot end the wait of a call that is held back, so the client does."""
+        return min(self.deadline, self.wait_end) if self.state is State.HELD_BACK else self.deadline
+
     def shorten_wait(self, now: float) -> None:
         """Reduces the wait of a delayed request to the remaining time, but not to 0.
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import deque
 
-from .call import GENERIC_WAIT, Call, State
+from .call import GENERIC_WAIT, QUEUED, Call, State
 
 #: The maximum number of requests in flight. A node stores at least the last 768 responses to a
 #: client's writes. When a request is retried after a lost connection, its response must still be
@@ -23,6 +23,7 @@ class OpenCalls:
         self._held_back: deque[Call] = deque()
         self._counted = 0
         self._waits = 0
+        self._held_back_waits = 0
         self._generic_waits = 0
         self._next_id = 1
         self._low = 1
@@ -48,7 +49,7 @@ class OpenCalls:
         return [*self.numbered(), *self._held_back]
 
     def has_room_for_wait(self) -> bool:
-        return self._waits < MAX_WAITS
+        return self._waits + self._held_back_waits < MAX_WAITS
 
     def _must_hold_back(self, call: Call) -> bool:
         if call.policy.is_limited:
@@ -64,6 +65,7 @@ class OpenCalls:
         if self._must_hold_back(call):
             call.state = State.HELD_BACK
             self._held_back.append(call)
+            self._held_back_waits += call.policy is QUEUED
             return False
         self._count(call, 1)
         self.renumber(call)
@@ -81,6 +83,7 @@ class OpenCalls:
     def remove(self, call: Call) -> None:
         if call.state is State.HELD_BACK:
             self._held_back.remove(call)
+            self._held_back_waits -= call.policy is QUEUED
         elif self._numbered.pop(call.id, None) is not None:
             self._count(call, -1)
 
@@ -89,6 +92,7 @@ class OpenCalls:
         if not self._held_back or not self._has_room_for_call():
             return None
         call = self._held_back.popleft()
+        self._held_back_waits -= call.policy is QUEUED
         self._count(call, 1)
         self.renumber(call)
         return call

@@ -149,6 +149,7 @@ class Requests:
         if self._calls.admit(call):
             self._enqueue(call)
         else:
+            self._deadlines.add(call.times_out_at)
             self._link.want()
 
     def give_up(self, call: Call, error: HoldfastError) -> None:
@@ -440,6 +441,7 @@ class Requests:
         if call.on_removed is not None:
             call.on_removed()
         while (following := self._calls.admit_next()) is not None:
+            following.shorten_wait(self._platform.now())
             self._enqueue(following)
 
     # Timers.
@@ -449,14 +451,14 @@ class Requests:
         following = FOREVER
         is_due = False
         for call in self._calls.all():
-            if call.deadline <= now or (call.state is State.PARKED and call.retry_until <= now):
+            if call.times_out_at <= now or (call.state is State.PARKED and call.retry_until <= now):
                 if call.settled:
                     self._remove(call)
                 else:
                     self.give_up(call, self._too_late(call))
             if call.state is State.DONE:
                 continue
-            following = min(following, call.deadline)
+            following = min(following, call.times_out_at)
             if call.state is State.PARKED:
                 is_due = is_due or call.retry_at <= now
                 if call.retry_at > now:
