@@ -39,8 +39,6 @@ describe("Node's platform", () => {
       expect(await timely).toBe(address);
     }
     expect(await addressOf("a.test")).toBe("127.0.0.2");
-    await answer("127.0.0.3");
-    expect(await addressOf("a.test")).toBe("127.0.0.3");
     const decline = () => {
       setImmediate(answer, "127.0.0.4");
       return [];
@@ -48,36 +46,40 @@ describe("Node's platform", () => {
     expect(await addressOf("a.test", decline)).toBe("127.0.0.4");
   });
 
+  let moves = 0;
   test.each([
-    { result: "127.0.0.1", next: "an echo", known: ["127.0.0.1"] },
-    { result: { code: "EAI_AGAIN" }, next: "an echo", known: ["127.0.0.1"] },
-    { result: "127.0.0.2", next: "no longer resolves", known: ["127.0.0.2"] },
-    { result: { code: "ENOTFOUND" }, next: "no longer resolves", known: [] },
-  ])("checks a connection against the late result $result", async ({ result, next, known }) => {
-    const server = new WebSocketServer({ host: "127.0.0.1", port: 0 });
-    server.on("connection", socket => socket.on("message", data => socket.send(data)));
-    await once(server, "listening");
-    onTestFinished(() => server.close());
-    const { answer } = heldLookups();
-    await Promise.all([addressOf("moved.test"), answer("127.0.0.1")]);
-    const seen: string[] = [];
-    const wire = nodePlatform.dial(`ws://moved.test:${(server.address() as AddressInfo).port}`, {
-      lookupLateAfterMs: 1,
-      onLateLookup: earlier => earlier,
-      onOpen: () => void answer(result).then(() => wire.send(Uint8Array.of(1))),
-      onFrame: () => seen.push("an echo"),
-      onClose: reason => seen.push(reason),
-    });
-    onTestFinished(() => wire.close());
-    await expect.poll(() => seen[0] ?? "", { timeout: 30_000 }).toContain(next);
+    { result: "127.0.0.1", next: "an echo", redial: "127.0.0.1", lookups: 3 },
+    { result: { code: "EAI_AGAIN" }, next: "an echo", redial: "127.0.0.1", lookups: 3 },
+    { result: "127.0.0.2", next: "no longer resolves", redial: "127.0.0.2", lookups: 2 },
+    { result: { code: "ENOTFOUND" }, next: "no longer resolves", redial: "127.0.0.3", lookups: 3 },
+  ])(
+    "checks a connection against the late result $result",
+    async ({ result, next, ...expected }) => {
+      const name = `moved${moves++}.test`;
+      const server = new WebSocketServer({ host: "127.0.0.1", port: 0 });
+      server.on("connection", socket => socket.on("message", data => socket.send(data)));
+      await once(server, "listening");
+      onTestFinished(() => server.close());
+      const { answer, names } = heldLookups();
+      await Promise.all([addressOf(name), answer("127.0.0.1")]);
+      const seen: string[] = [];
+      const wire = nodePlatform.dial(`ws://${name}:${(server.address() as AddressInfo).port}`, {
+        lookupLateAfterMs: 1,
+        onLateLookup: earlier => earlier,
+        onOpen: () => void answer(result).then(() => wire.send(Uint8Array.of(1))),
+        onFrame: () => seen.push("an echo"),
+        onClose: reason => seen.push(reason),
+      });
+      onTestFinished(() => wire.close());
+      await expect.poll(() => seen[0] ?? "", { timeout: 30_000 }).toContain(next);
 
-    const offered = vi.fn(() => {
-      void answer("127.0.0.1");
-      return [];
-    });
-    await addressOf("moved.test", offered);
-    expect(offered).toHaveBeenCalledWith(known);
-  });
+      const redial = await addressOf(name, known => {
+        if (known.length === 0) void answer("127.0.0.3");
+        return known;
+      });
+      expect({ redial, lookups: names().length }).toEqual(expected);
+    },
+  );
 
   test("resolves the names of other endpoints in advance, one at a time", async () => {
     const { answer, names } = heldLookups();

@@ -17,6 +17,8 @@ const { clearTimeout, setTimeout } = timers;
 
 /** A running lookup delays the process's exit, so a short command makes no lookup in advance. */
 const ADVANCE_AFTER_MS = 1_000;
+/** This time covers the longest wait before a reconnect. */
+const CORRECTION_MS = 3_000;
 const MAX_KNOWN_NAMES = 1_000;
 /** The options with which `net.connect` resolves a name. */
 const CONNECT_OPTIONS = { hints: process.platform === "win32" ? 0 : dns.ADDRCONFIG };
@@ -77,6 +79,18 @@ const contradicts = (lookup: Promise<LookupAddress[]>, dialled: LookupAddress[])
 
 const pause = (ms: number) => new Promise(resolve => setTimeout(resolve, ms).unref());
 
+/**
+ * The results that have just closed a connection. The reconnect uses them without another lookup,
+ * because a slow resolver with rotating addresses would otherwise close every connection.
+ */
+const corrections = new Map<string, Promise<LookupAddress[]>>();
+
+function keepCorrection(host: string, lookup: Promise<LookupAddress[]>): void {
+  corrections.set(host, lookup);
+  const forget = (): boolean => corrections.delete(host);
+  lookup.then(() => pause(CORRECTION_MS)).then(forget, forget);
+}
+
 /** Returns null for an IP address, and for a URL that cannot be dialled. */
 function nameIn(url: string): string | null {
   if (!URL.canParse(url)) return null;
@@ -102,12 +116,16 @@ export const lookupFor =
   (events: WireEvents, onOutdated?: () => void): LookupFunction =>
   (host, options, done) => {
     events.onLookup?.();
-    const lookup = sharedLookup(host, options);
+    const lookup = corrections.get(host) ?? sharedLookup(host, options);
     timelyResult(host, lookup, events).then(
       found => {
         const chosen = events.choose?.(found.map(({ address }) => address)) ?? null;
         const usable = found.filter(({ address }) => chosen === null || address === chosen);
-        void contradicts(lookup, usable).then(isOutdated => isOutdated && onOutdated?.());
+        void contradicts(lookup, usable).then(isOutdated => {
+          if (!isOutdated) return;
+          keepCorrection(host, lookup);
+          onOutdated?.();
+        });
         if (options.all === true) done(null, usable);
         else done(null, usable[0]?.address ?? "", usable[0]?.family);
       },
