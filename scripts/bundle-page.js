@@ -37,6 +37,8 @@ const UNUSED = [
   "queue/queue-claims",
   "queue/queue-pushes",
   "queue/queue-worker",
+  "request/wait-reserve",
+  "session/lease",
 ].map(name => `/clients/typescript/core/${name}.ts`);
 
 /**
