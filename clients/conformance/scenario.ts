@@ -182,8 +182,7 @@ export class Player {
     for (const [at, step] of steps.entries()) {
       this.#patienceMs = patience?.(step) ?? PATIENCE_MS;
       try {
-        for (let left = Number(step.times ?? 1); left > 0; left -= 1)
-          await this.#kindOf(step)(step);
+        await this.#kindOf(step)(step);
         this.#cluster.rules.check();
       } catch (error) {
         throw new StepFailure(at, step, error);

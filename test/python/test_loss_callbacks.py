@@ -11,6 +11,8 @@ from test_runtimes import output_of
 from virtual_time import Signal
 from work_forms import ThreadedWork
 
+from holdfast_client._sync import callbacks, runner
+
 #: Slightly more than a loss callback waits with the default margin.
 WAIT = 0.101
 
@@ -45,6 +47,13 @@ class Program(ThreadedWork):
     def after(self, seconds):
         self.time.advance(seconds)
         return self.started
+
+
+@pytest.fixture(autouse=True)
+def _spare_threads_in_the_runners_time(monkeypatch):
+    """`VirtualTime` replaces the runner's names later, so each call looks them up."""
+    monkeypatch.setattr(callbacks, "clock", lambda: runner.clock())
+    monkeypatch.setattr(callbacks, "Wakeup", lambda: runner.Wakeup())
 
 
 @pytest.fixture

@@ -15,7 +15,7 @@ from until import PATIENCE
 
 from holdfast_client import _threads
 from holdfast_client._aio import platform, schedule
-from holdfast_client._sync import callbacks, partitions, pending, pool, runner
+from holdfast_client._sync import partitions, pending, pool, runner
 
 #: Each iteration of an event loop takes this long. Otherwise a timer that fires early because of
 #: rounding would be set again forever.
@@ -89,9 +89,9 @@ class VirtualTime:
 
             monkeypatch.setattr(module, name, either)
 
-        for module in (callbacks, platform, runner, schedule):
+        for module in (platform, runner, schedule):
             replace(module, "clock", self.since_boot)
-        for module in (callbacks, partitions, pending, pool, runner):
+        for module in (partitions, pending, pool, runner):
             replace(module, "Wakeup", lambda: Signal(self))
         for module in (_threads, runner):
             replace(module, "start_native", self.start)

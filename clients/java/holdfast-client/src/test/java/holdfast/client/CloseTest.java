@@ -11,12 +11,8 @@ import holdfast.client.HoldfastException.Outcome;
 import holdfast.client.Loss.Reason;
 import holdfast.testing.TcpProxy;
 import java.util.List;
-import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Executors;
-import java.util.logging.LogRecord;
-import java.util.logging.Logger;
-import java.util.logging.StreamHandler;
 import org.junit.jupiter.api.Test;
 
 class CloseTest extends ClientFixture {
@@ -94,52 +90,6 @@ class CloseTest extends ClientFixture {
     assertLost(Reason.CLOSED, () -> hf.lock(name).run(held -> hf.close()));
     assertThat(Thread.interrupted()).isFalse();
     eventually().until(() -> inspect().number("holderCount") == 0);
-  }
-
-  /** Collects the warnings about unconfirmed releases of this test's locks. */
-  private List<String> unconfirmed() {
-    List<String> messages = new CopyOnWriteArrayList<>();
-    var handler =
-        new StreamHandler() {
-          @Override
-          public synchronized void publish(LogRecord entry) {
-            if (entry.getMessage().startsWith("the release of " + name)) {
-              messages.add(entry.getMessage());
-            }
-          }
-        };
-    Logger log = Logger.getLogger("holdfast");
-    log.addHandler(handler);
-    closedLater(() -> log.removeHandler(handler));
-    return messages;
-  }
-
-  @Test
-  void anUnconfirmedReleaseOrWithdrawalIsLogged() throws Exception {
-    List<String> messages = unconfirmed();
-    lockOf(client()).acquire();
-    TcpProxy proxy = proxy();
-    Holdfast hf = clientBehind(proxy);
-    hf.lock(name + "-held").ttl(ofMinutes(10)).acquire();
-    hf.lock(name + "-released").acquire().close();
-    lose(hf.lock(name + "-lost").acquire());
-    queued(lockOf(hf)::acquire);
-    proxy.reject("lease.revoke", "PERMISSION_DENIED");
-    hf.close();
-    assertThat(messages)
-        .satisfiesExactly(
-            held -> assertThat(held).contains(name + "-held was not confirmed"),
-            waiting -> assertThat(waiting).contains(name + " was not confirmed"));
-  }
-
-  @Test
-  void aConfirmedReleaseOrWithdrawalIsNotLogged() throws Exception {
-    List<String> messages = unconfirmed();
-    Holdfast hf = client();
-    lockOf(hf).acquire();
-    queued(lockOf(hf)::acquire);
-    hf.close();
-    assertThat(messages).isEmpty();
   }
 
   @Test

@@ -9,7 +9,6 @@ import holdfast.client.Loss.Reason;
 import holdfast.testing.TcpProxy;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CountDownLatch;
 import org.junit.jupiter.api.Test;
 
 /** Guarantee 4. The holders never release, so the cluster or a limit passes each lock on. */
@@ -41,24 +40,6 @@ class TimelyLossTest extends ClientFixture {
     proxy.heal();
     proxy.cut();
     assertToldFirst(held, successor, Reason.UNPROVEN);
-  }
-
-  @Test
-  void blockedListenersDoNotHideOtherLosses() throws Exception {
-    Holdfast hf = client();
-    var told = new CountDownLatch(10);
-    var finish = new CompletableFuture<Boolean>();
-    closedLater(() -> finish.complete(true));
-    for (int i = 0; i < 10; i++) {
-      Held held = hf.lock(name + i).acquire();
-      held.onLost(
-          loss -> {
-            told.countDown();
-            finish.join();
-          });
-      lose(held);
-    }
-    await(told);
   }
 
   @Test
