@@ -52,8 +52,8 @@ class Program(ThreadedWork):
 @pytest.fixture(autouse=True)
 def _spare_threads_in_the_runners_time(monkeypatch):
     """`VirtualTime` replaces the runner's names later, so each call looks them up."""
-    monkeypatch.setattr(callbacks, "clock", lambda: runner.clock())
-    monkeypatch.setattr(callbacks, "Wakeup", lambda: runner.Wakeup())
+    monkeypatch.setattr(callbacks, "clock", lambda: runner.clock())  # noqa: PLW0108
+    monkeypatch.setattr(callbacks, "Wakeup", lambda: runner.Wakeup())  # noqa: PLW0108
 
 
 @pytest.fixture
