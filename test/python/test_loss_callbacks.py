@@ -100,17 +100,20 @@ def test_quick_callbacks_keep_their_order_and_their_thread(program):
     assert seen == [(name, seen[0][1]) for name in "abc"]
 
 
-def test_the_clients_own_loss_callbacks_move_later_and_stay_serial(program):
+def test_the_clients_own_loss_callbacks_wait_for_earlier_callbacks_that_have_moved(program):
     program.hf.on_lost(program.blocking("first"))
     program.hf.on_lost(program.quick("second"))
-    program.hold("a", on_lost=program.blocking("a"))
-    program.tell("lost", "a")
+    for name in "ab":
+        program.hold(name, on_lost=program.blocking(name))
+    program.tell("lost", "a", "b")
     program.tell("leaseEnded", "")
-    assert program.after(0.99) == ["a"]
-    assert program.after(0.02) == ["a", "first"]
-    assert program.after(5) == ["a", "first"]
+    assert program.after(5) == ["a", "b"]
+    program.unblock("a")
+    assert program.after(5) == ["a", "b"]
+    program.unblock("b")
+    assert program.after(5) == ["a", "b", "first"]
     program.unblock("first")
-    assert program.started == ["a", "first", "second"]
+    assert program.started == ["a", "b", "first", "second"]
 
 
 def test_only_a_loss_overtakes_another_kind_of_callback(program):

@@ -39,7 +39,7 @@ export class AddressBook {
       this.#indexes.set(parseAddress(url)?.key ?? url, at);
   }
 
-  /** The URLs without those of former members. */
+  /** The known URLs, except for the URLs of removed members. */
   get currentUrls(): string[] {
     return this.urls.filter((_, at) => this.#isMember(at) || this.#configured.includes(at));
   }

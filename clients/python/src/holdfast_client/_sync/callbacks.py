@@ -24,8 +24,6 @@ from .pool import Pool
 MARGIN_SHARE = 1 / 10
 SHORTEST_WAIT = 0.005
 LONGEST_WAIT = 0.1
-#: The client's listeners often exit the process, so they give the holds' callbacks more time.
-LEASE_MARGIN_SHARE = 1 / 3
 
 
 class _Lane:
@@ -79,19 +77,7 @@ class Callbacks:
     ) -> None:
         """Queues a callback that moves to another thread if it has to wait."""
         wait = min(margin_ms / 1000 * MARGIN_SHARE, LONGEST_WAIT)
-        self._submit_moving(wait, self._lane_of(hold), callback, *args)
-
-    def submit_lease_loss(
-        self, callback: Callable[..., Any], error: Exception, *, margin_ms: float
-    ) -> None:
-        """Like `submit_loss`, for the client's listeners. The listeners of one loss stay serial."""
-        wait = margin_ms / 1000 * LEASE_MARGIN_SHARE
-        self._submit_moving(wait, self._lane_of(error), callback, error)
-
-    def _submit_moving(
-        self, wait: float, lane: _Lane, callback: Callable[..., Any], *args: Any
-    ) -> None:
-        loss = _Loss(clock() + max(wait, SHORTEST_WAIT), lane)
+        loss = _Loss(clock() + max(wait, SHORTEST_WAIT), self._lane_of(hold))
         with self._mutex:
             loss.lane.losses.append((loss, partial(copy_context().run, _call, callback, *args)))
             heapq.heappush(self._waiting, loss)
@@ -121,10 +107,14 @@ class Callbacks:
 
     def _run_in_turn(self, loss: _Loss) -> None:
         with self._mutex:
-            if loss.has_started or loss.lane.is_busy:
-                return  # A spare thread has taken the lane over.
-            loss.lane.is_busy = True
-            job = self._take(loss.lane)
+            has_moved = loss.has_started or loss.lane.is_busy
+            if not has_moved:
+                loss.lane.is_busy = True
+                job = self._take(loss.lane)
+        if has_moved:
+            # Later callbacks still wait for this one, because they may exit the process.
+            self._run_in_lane(loss.lane, lambda: None)
+            return
         job()
         self._finish(loss.lane)
 

@@ -11,13 +11,11 @@ import threading
 import weakref
 from collections.abc import Awaitable, Coroutine, Mapping
 from contextvars import copy_context
-from functools import partial
 from typing import Any, Callable, TypeVar
 
 from .._aio.client import Client as AioClient
 from .._aio.context import log
 from .._aio.job_worker import Workers
-from .._aio.session import margin_of
 from .._aio.tenancy import MIN_STOP, Tenancy
 from .._core.failures import closed
 from .._core.labels import item_count_of, queue_of
@@ -91,9 +89,7 @@ class Connection(HidesInternals):
 
     def _start(self) -> tuple[Runner, AioClient]:
         runner, client = Runner(), AioClient(self._settings)
-        margin_ms = margin_of(self._settings.ttl, self._settings.margin)
-        notify_loss = partial(runner.callbacks.submit_lease_loss, margin_ms=margin_ms)
-        client.on_lost(_forward(notify_loss, self, lambda one: one._on_lost))
+        client.on_lost(_forward(runner.notify, self, lambda one: one._on_lost))
         client.on_state(_forward(runner.notify, self, lambda one: one._on_state))
         self._made = runner, client
         for work in list(self.followers):
