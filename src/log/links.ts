@@ -282,6 +282,7 @@ export class Links {
    * after the stream is cancelled.
    */
   sendSnapshot(offer: SnapshotOffer, source: FileSource, events: SendEvents): Cancel {
+    const { raft, storage } = this.#options.limits;
     let over = false;
     const end = (outcome: SendOutcome): void => {
       if (over) return;
@@ -289,11 +290,18 @@ export class Links {
       events.ended(outcome);
     };
     const lost = (): void => end(sender.isRefused ? "refused" : "broken");
+    // A broken stream loses its incomplete chunk, so the chunks are smaller than the reads.
+    const write = (stream: BulkStream, rest: Uint8Array): void =>
+      stream.write(rest.subarray(0, storage.pieceBytes), standing => {
+        if (!standing) lost();
+        else if (rest.length > storage.pieceBytes) write(stream, rest.subarray(storage.pieceBytes));
+        else pump(stream);
+      });
     const pump = (stream: BulkStream): void => {
       source.read(slice => {
         if (over) return;
         if (slice === null) stream.finish(taken => (taken ? end("taken") : lost()));
-        else stream.write(slice, standing => (standing ? pump(stream) : lost()));
+        else write(stream, slice);
       });
     };
     const encoded = encodeOffer(offer, this.#options.bytes);
@@ -304,6 +312,8 @@ export class Links {
         return end("refused");
       }
       events.begun(resumeAt);
+      // A busy leader completes only one read per event-loop iteration, so reads must be large.
+      source.sliceBytes = raft.messageBytes;
       source.seek(resumeAt);
       pump(stream);
     });

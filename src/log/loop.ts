@@ -6,7 +6,7 @@
 import { assert } from "../base/assert.js";
 import type { LogIndex, NodeId, Term } from "../base/ids.js";
 import { type EndOfTurn, STAGE } from "../base/ports.js";
-import type { ProposalRefusal, Raft, Ready, SnapshotRequest } from "../raft/index.js";
+import type { Fetch, ProposalRefusal, Raft, Ready, SnapshotRequest } from "../raft/index.js";
 import type { Entry, Message } from "../raft/message/index.js";
 import type { Storage } from "../storage/contract.js";
 import type { ApplyQueue } from "./apply-queue.js";
@@ -76,6 +76,7 @@ export interface LoopEvents {
    * Called when ticks have elapsed but were not passed to raft, because the log is being replaced.
    */
   waited(): void;
+  fetchRequested(request: Fetch): void;
   snapshotRequested(request: SnapshotRequest): void;
   /** Called at the end of each pass, after the host's `turnEnded`. */
   passed(): void;
@@ -317,6 +318,7 @@ export class Loop {
     this.#persistQueue.accept(ready);
     if (ready.snapshot !== null) applyQueue.restore(ready.snapshot);
     applyQueue.push(ready.committed);
+    for (const request of ready.fetches) events.fetchRequested(request);
     for (const request of ready.snapshotRequests) events.snapshotRequested(request);
     if (ready.leadership !== null) reads.retry();
     if (ready.reads.length > 0) reads.onReads(ready.reads, applyQueue.index);

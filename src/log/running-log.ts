@@ -13,6 +13,7 @@ import { DiskLag } from "./disk-lag.js";
 import { Failovers } from "./failovers.js";
 import { fromStorage, logConflict, memberReplaced } from "./failure.js";
 import { HeldLeader } from "./held-leader.js";
+import { LaggingFollowers } from "./lagging-followers.js";
 import { LeadershipTransfer } from "./leadership-transfer.js";
 import type { Links, LinksEvents } from "./links.js";
 import { Loop } from "./loop.js";
@@ -20,6 +21,7 @@ import { LoopbackRpc } from "./loopback-rpc.js";
 import { MemberChanges } from "./members.js";
 import type { OpenedLog } from "./opening.js";
 import type { EmbeddedLogOptions } from "./options.js";
+import { OwnLag } from "./own-lag.js";
 import { nameOf, PeerAdmission } from "./peer-admission.js";
 import { PeerSet } from "./peer-set.js";
 import type {
@@ -52,6 +54,8 @@ export class RunningLog {
   readonly #admission: PeerAdmission;
   readonly #links: Links;
   readonly #loopback: LoopbackRpc;
+  readonly #lagging: LaggingFollowers;
+  readonly #ownLag: OwnLag;
   readonly #snapshots: LogSnapshots;
   #onReady: (() => void) | null = null;
   /**
@@ -84,6 +88,7 @@ export class RunningLog {
     this.#failed = failed;
     const { identity, recovered, storage, base } = opened;
     const { clock, endOfTurn, limits, random } = options;
+    this.#lagging = this.#makeLagging();
     this.#raft = new Raft({
       id: identity.nodeId,
       hardState: recovered.hardState,
@@ -91,6 +96,7 @@ export class RunningLog {
       snapshot: recovered.snapshot ?? { index: 0 as LogIndex, term: 0 as Term },
       entries: recovered.entries,
       committed: recovered.committed,
+      stored: this.#lagging,
       options: limits.raft,
       random: random("raft"),
     });
@@ -115,6 +121,7 @@ export class RunningLog {
       openSnapshot: (_, opened) => readSnapshot(storage, this.#storageFailed, opened),
       resumed: () => this.#resumed(),
     });
+    this.#ownLag = new OwnLag(this.#raft, this.#applyQueue, limits.raft);
     this.#heldLeader = this.#makeHeldLeader();
     this.#peerSet = this.#makePeerSet();
     this.#notes = new ClusterNotes(identity.nodeId, this.#raft, links, options);
@@ -127,14 +134,30 @@ export class RunningLog {
       limits.peer.askTimeoutMs,
       (request, answer) => host.onRequest(identity.nodeId, request, answer),
     );
-    this.#snapshots = new LogSnapshots({
-      options,
+    this.#snapshots = this.#makeSnapshots();
+  }
+
+  #makeLagging(): LaggingFollowers {
+    return new LaggingFollowers({
+      raft: () => this.#raft,
+      storage: this.#opened.storage,
+      note: this.#options.note,
+      nameOf: node => nameOf(this.#peerSet.peers, node),
+      wake: () => this.#loop.wake(),
+    });
+  }
+
+  #makeSnapshots(): LogSnapshots {
+    return new LogSnapshots({
+      options: this.#options,
       opened: this.#opened,
       raft: this.#raft,
       applyQueue: this.#applyQueue,
-      links,
+      links: this.#links,
       loop: this.#loop,
-      host,
+      lagging: this.#lagging,
+      ownLag: this.#ownLag,
+      host: this.#host,
       mayVote: () => this.#admission.mayVote,
       nameOf: node => nameOf(this.#peerSet.peers, node),
       failed: this.#storageFailed,
@@ -217,10 +240,13 @@ export class RunningLog {
       events: {
         mayVote: () => this.#admission.mayVote,
         hasStarted: () => this.#onCaughtUp === null,
-        send: message => this.#links.send(message),
+        send: message => {
+          if (!this.#ownLag.withholds(message)) this.#links.send(message);
+        },
         flush: () => this.#links.flush(),
         ticked: ticks => this.#ticked(ticks),
         waited: () => this.#loopback.expire(),
+        fetchRequested: request => this.#lagging.fetch(request),
         snapshotRequested: request => this.#snapshots.requested(request),
         passed: () => this.#passed(),
         isIdle: () => this.#isIdle(),
@@ -368,6 +394,8 @@ export class RunningLog {
       lastTerm: storage.lastTerm,
       bytesSinceSnapshot: this.#snapshots.bytesSince,
       snapshotIndex: storage.snapshot?.index ?? (0 as LogIndex),
+      installedSnapshots: this.#ownLag.snapshots,
+      snapshotsInRow: this.#ownLag.snapshotsInRow,
       diskTrouble: this.#snapshots.diskTrouble,
       ...(waitingFor === null ? {} : { waitingFor }),
       isNewMember: this.#links.hasAskedToJoin,
@@ -405,6 +433,7 @@ export class RunningLog {
     this.#reads.close();
     this.#loopback.close();
     this.#snapshots.halt();
+    this.#lagging.close();
   }
 
   /** Closes the log's files. Call this after the connections are closed. */
@@ -419,6 +448,7 @@ export class RunningLog {
     this.#failovers.received(message);
     if (this.#halted) return;
     this.#loop.step(message);
+    this.#ownLag.received(message);
     const { conflict } = this.#raft;
     if (conflict !== null)
       this.#failed(logConflict(nameOf(this.#raft.configuration, conflict.leader), conflict));
@@ -448,6 +478,7 @@ export class RunningLog {
     this.#peerSet.ticked(ticks);
     this.#notes.ticked(ticks, this.#peerSet.peers);
     this.#snapshots.ticked(ticks);
+    this.#lagging.ticked();
   }
 
   /** Covers every component in `#ticked` that can act on a tick while nothing is being written. */

@@ -1,14 +1,14 @@
 /**
  * Sends snapshots to lagging followers. When raft requests a snapshot, the newest durable snapshot
  * is streamed over a bulk connection, and the outcome is reported to raft. If that snapshot ends
- * before the log in raft's memory begins, the host is first asked for a new snapshot. Each receiver
+ * before the entries that raft can send, the host is first asked for a new snapshot. Each receiver
  * has its own reader.
  *
  * A broken stream is resumed from the same file, at the offset that the receiver requests. A newer
  * snapshot does not restart a transfer in progress, because a slow transfer might then never
  * complete.
  */
-import type { NodeId } from "../base/ids.js";
+import type { LogIndex, NodeId } from "../base/ids.js";
 import type { Cancel } from "../base/ports.js";
 import type { SnapshotRequest } from "../raft/index.js";
 import type { Snapshot } from "../raft/message/index.js";
@@ -32,6 +32,10 @@ export interface SendEvents {
 export interface OutgoingEvents {
   /** Streams the snapshot from the offset that the receiver requests. */
   send(offer: SnapshotOffer, source: FileSource, events: SendEvents): Cancel;
+  /** Called with the index of the snapshot that will be sent. */
+  chosen(to: NodeId, index: LogIndex): void;
+  /** Called when the follower has accepted the offer. It is not called again for a resumed stream. */
+  accepted(to: NodeId, source: FileSource): void;
   /** True if there is a connection to the follower. */
   isUp(to: NodeId): boolean;
   /** Reports the outcome of raft's snapshot request. */
@@ -87,6 +91,7 @@ export class OutgoingSnapshots {
       if (newest === null || newest.index < request.atLeast) continue;
       if (this.#storage.isSnapshotDamaged) continue;
       this.#waiting.delete(request.to);
+      this.#events.chosen(request.to, newest.index);
       this.#open(request);
     }
     if (this.#waiting.size > 0) this.#events.wanted();
@@ -154,12 +159,14 @@ export class OutgoingSnapshots {
     const { metadata, content } = source;
     const message: Snapshot = { type: "snapshot", from: this.#self, to, term, metadata };
     transfer.cancel = this.#events.send({ message, content }, source, {
-      begun: offset => this.#begun(transfer, offset),
+      begun: offset => this.#begun(transfer, source, offset),
       ended: outcome => this.#ended(transfer, outcome),
     });
   }
 
-  #begun(transfer: Transfer, offset: number): void {
+  #begun(transfer: Transfer, source: FileSource, offset: number): void {
+    if (!transfer.isAccepted) this.#events.accepted(transfer.request.to, source);
+    transfer.isAccepted = true;
     if (offset > transfer.begunAt) transfer.patienceTicks = this.#timing.patienceTicks;
     transfer.begunAt = offset;
   }
@@ -186,6 +193,7 @@ class Transfer {
   patienceTicks: number;
   /** The offset at which the last stream began. */
   begunAt = 0;
+  isAccepted = false;
   isStopped = false;
 
   constructor(request: SnapshotRequest, patienceTicks: number) {

@@ -26,6 +26,8 @@ export function readSnapshot(
 export class FileSource implements SnapshotSource {
   readonly metadata: SnapshotMetadata;
   readonly content: SnapshotContent;
+  /** A slice is one piece of the file, or as many pieces as fit this size. */
+  sliceBytes = 0;
   readonly #reader: SnapshotReader;
   readonly #failed: (failure: StorageFailure) => void;
   #offset = 0;
@@ -76,17 +78,21 @@ export class FileSource implements SnapshotSource {
   #next(): void {
     const seeks = this.#seeks;
     this.#isReading = true;
-    this.#reader.read(this.#offset, (failure, bytes) => {
-      this.#isReading = false;
-      if (this.#isClosed) return this.#reader.close();
-      if (failure !== null || bytes === null)
-        return failure === null ? undefined : this.#failed(failure);
-      const done = this.#wanted;
-      if (done === null) return;
-      if (seeks !== this.#seeks) return this.#next();
-      this.#wanted = null;
-      this.#offset += bytes.length;
-      done(bytes.length === 0 ? null : bytes);
-    });
+    this.#reader.read(
+      this.#offset,
+      (failure, bytes) => {
+        this.#isReading = false;
+        if (this.#isClosed) return this.#reader.close();
+        if (failure !== null || bytes === null)
+          return failure === null ? undefined : this.#failed(failure);
+        const done = this.#wanted;
+        if (done === null) return;
+        if (seeks !== this.#seeks) return this.#next();
+        this.#wanted = null;
+        this.#offset += bytes.length;
+        done(bytes.length === 0 ? null : bytes);
+      },
+      this.sliceBytes,
+    );
   }
 }

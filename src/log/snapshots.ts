@@ -10,10 +10,12 @@ import type { Snapshot } from "../raft/message/index.js";
 import { FAILURE_CODE, type StorageFailure } from "../storage/contract.js";
 import type { ApplyQueue } from "./apply-queue.js";
 import { DiskHealing } from "./disk-healing.js";
+import type { LaggingFollowers } from "./lagging-followers.js";
 import type { Links } from "./links.js";
 import type { Loop } from "./loop.js";
 import type { OpenedLog } from "./opening.js";
 import type { EmbeddedLogOptions } from "./options.js";
+import type { OwnLag } from "./own-lag.js";
 import type { DiskTrouble, LogHost, SnapshotSink } from "./port/index.js";
 import { type Decide, IncomingSnapshots, type SnapshotVerdict } from "./snapshot-incoming.js";
 import { OutgoingSnapshots } from "./snapshot-outgoing.js";
@@ -36,6 +38,8 @@ export interface LogSnapshotsParts {
   readonly applyQueue: ApplyQueue;
   readonly links: Links;
   readonly loop: Loop;
+  readonly lagging: LaggingFollowers;
+  readonly ownLag: OwnLag;
   readonly host: LogHost;
   readonly mayVote: () => boolean;
   /** Returns the node's name for log messages. */
@@ -85,11 +89,14 @@ export class LogSnapshots {
   }
 
   #makeOutgoing(): OutgoingSnapshots {
-    const { opened, options, links, failed } = this.#parts;
+    const { opened, options, links, lagging, nameOf, failed } = this.#parts;
     const { raft, snapshotPatienceTicks: patienceTicks } = options.limits;
     const timing = { retryTicks: raft.heartbeatTicks, patienceTicks };
     return new OutgoingSnapshots(opened.identity.nodeId, opened.storage, timing, {
       send: (offer, source, events) => links.sendSnapshot(offer, source, events),
+      chosen: (to, index) => lagging.keep(to, index),
+      accepted: (to, { index, content: { sizeBytes } }) =>
+        options.note("info", `sending a snapshot to ${nameOf(to)}`, { index, sizeBytes }),
       isUp: to => links.isUp(to),
       sent: (to, ok) => this.#sent(to, ok),
       wanted: () => this.#want(),
@@ -98,7 +105,7 @@ export class LogSnapshots {
   }
 
   #makeIncoming(): IncomingSnapshots {
-    const { opened, options, loop, nameOf } = this.#parts;
+    const { opened, options, loop, ownLag, nameOf } = this.#parts;
     const { storage } = opened;
     const { bytes, limits, note } = options;
     return new IncomingSnapshots(storage, bytes, limits.snapshotKeptTicks, {
@@ -112,6 +119,9 @@ export class LogSnapshots {
       thaw: installed => {
         if (installed !== null && installed.metadata.index === storage.snapshot?.index) {
           this.#countFrom(storage.writtenBytes);
+          ownLag.installed();
+          const details = { index: installed.metadata.index, inRow: ownLag.snapshotsInRow };
+          note("info", `installed a snapshot from ${nameOf(installed.from)}`, details);
         }
         loop.thaw(installed);
       },
@@ -215,7 +225,9 @@ export class LogSnapshots {
 
   #sent(to: NodeId, ok: boolean): void {
     if (this.#halted) return;
-    this.#parts.raft.snapshotSent(to, ok);
-    this.#parts.loop.wake();
+    const { raft, loop, options, nameOf } = this.#parts;
+    if (ok) options.note("info", `sent a snapshot to ${nameOf(to)}`, {});
+    raft.snapshotSent(to, ok);
+    loop.wake();
   }
 }

@@ -52,6 +52,7 @@ const HELP: Readonly<Record<string, string>> = {
   snapshot_bytes_total: "Bytes of snapshots that this node has written.",
   snapshot_index: "The last log index covered by this node's newest snapshot.",
   snapshots_failed_total: "Snapshots that this node failed to write.",
+  snapshots_installed_total: "Snapshots that this node has received from a leader and installed.",
   snapshots_written_total: "Snapshots that this node has written.",
   state_configured_locks: "Locks that have stored settings.",
   state_dead_items: "Queue items that have used up their attempts.",

@@ -8,6 +8,7 @@ import { type LogIndex, logIndex, type NodeId, type Term, term } from "../base/i
 import type { Random } from "../base/ports.js";
 import { Votes } from "./election/votes.js";
 import { MemoryLog } from "./log/memory-log.js";
+import { NOTHING_STORED, type StoredLog } from "./log/stored-log.js";
 import { Membership } from "./membership/membership.js";
 import { decodeConfiguration } from "./message/configuration.js";
 import {
@@ -23,7 +24,7 @@ import { Tracker } from "./progress/tracker.js";
 import { verdict } from "./quorum/quorum.js";
 import { Forwarding } from "./reads/forwarding.js";
 import { type ReadRequest, ReadRounds } from "./reads/rounds.js";
-import type { ReadState, SnapshotRequest } from "./ready.js";
+import type { Fetch, ReadState, SnapshotRequest } from "./ready.js";
 import type { Conflict } from "./replication/conflict.js";
 
 export type Role = "follower" | "pre-candidate" | "candidate" | "leader";
@@ -44,6 +45,8 @@ export interface RaftStart {
    * snapshot's index.
    */
   readonly committed?: LogIndex;
+  /** Without a stored log, a follower needs a snapshot once its entries have left memory. */
+  readonly stored?: StoredLog;
   readonly options: RaftOptions;
   /** A random stream that only this node uses. */
   readonly random: Random;
@@ -69,6 +72,7 @@ export class Core {
   leader: NodeId | null = null;
 
   readonly log: MemoryLog;
+  readonly stored: StoredLog;
   readonly membership: Membership;
   readonly tracker = new Tracker();
   readonly votes = new Votes();
@@ -133,6 +137,7 @@ export class Core {
    * The two logs match up to this index.
    */
   acknowledge: LogIndex | null = null;
+  fetches: Fetch[] = [];
   snapshotRequests: SnapshotRequest[] = [];
   reads: ReadState[] = [];
   confirmations: ReadState[] = [];
@@ -146,6 +151,7 @@ export class Core {
     this.durableTerm = hardState.term;
     this.votedFor = hardState.votedFor;
     this.log = new MemoryLog(snapshot.index, snapshot.term, entries);
+    this.stored = start.stored ?? NOTHING_STORED;
     // A snapshot can become durable before the snapshot's term is stored in the hard state. The
     // node then enters that term without a vote. It cannot have voted in that term, because voting
     // would have stored the term.

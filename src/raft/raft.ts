@@ -18,16 +18,16 @@ import { idleTicks, leaderLost, tick } from "./election/timers.js";
 import { admitted, type ChangeRefusal, isChanging } from "./membership/admission.js";
 import { isSameMembership, type MembershipChange } from "./membership/change.js";
 import { encodeConfiguration } from "./message/configuration.js";
-import { type Configuration, ENTRY_KIND } from "./message/entry.js";
+import { type Configuration, ENTRY_KIND, type Entry } from "./message/entry.js";
 import type { Message } from "./message/message.js";
 import { checkOptions } from "./options.js";
 import { onRead, onReadReply } from "./reads/read-requests.js";
-import type { Leadership, Ready } from "./ready.js";
+import type { Fetch, Leadership, Ready } from "./ready.js";
 import { type Conflict, contradicts } from "./replication/conflict.js";
 import { onAppend, onSnapshot } from "./replication/follow.js";
 import { commitAsLeader, onHeartbeat } from "./replication/heartbeat.js";
 import { advanceCommit, onAppendReply, onHeartbeatReply } from "./replication/replies.js";
-import { wantedFrom } from "./replication/send.js";
+import { sendFetched, wantedFrom } from "./replication/send.js";
 import { bestSuccessor, startTransfer } from "./replication/transfer.js";
 import { isReady, takeReady } from "./take.js";
 import { answerStale, entersTerm } from "./terms.js";
@@ -351,6 +351,14 @@ export class Raft {
     }
   }
 
+  /**
+   * Answers a request of `Ready.fetches`. If the caller could read no entry, its `StoredLog` must no
+   * longer offer the first requested entry, so that the follower gets a snapshot.
+   */
+  fetched(request: Fetch, entries: readonly Entry[]): void {
+    sendFetched(this.core, request, entries);
+  }
+
   /** True if there is work for `take` to return. */
   get hasReady(): boolean {
     return isReady(this.core, this.reported);
@@ -448,6 +456,12 @@ export class Raft {
   get uncommittedBytes(): number {
     const { log } = this.core;
     return log.bytesBetween(log.committed, log.lastIndex);
+  }
+
+  /** The size in bytes of the entries that are committed, but not applied yet. */
+  get backlogBytes(): number {
+    const { log } = this.core;
+    return log.bytesBetween(log.applied, log.committed);
   }
 
   get role(): Role {

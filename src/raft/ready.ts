@@ -35,6 +35,17 @@ export interface SnapshotRequest {
   readonly atLeast: LogIndex;
 }
 
+/** Asks the caller to read durable entries from its disk for a follower, and to call `fetched`. */
+export interface Fetch {
+  readonly to: NodeId;
+  readonly term: Term;
+  readonly from: LogIndex;
+  /** The caller may stop before this entry. */
+  readonly last: LogIndex;
+  /** The limit on the entries' size. A single larger entry is still read. */
+  readonly maxBytes: number;
+}
+
 /**
  * The work that the caller must do. Process Readys in the order in which they were taken. See "The
  * caller's duties" in README.md.
@@ -72,6 +83,7 @@ export interface Ready {
   readonly messagesAfterPersist: readonly Message[];
   /** Newly committed entries, in order. Entries beyond the size limit follow in the next Ready. */
   readonly committed: readonly Entry[];
+  readonly fetches: readonly Fetch[];
   readonly snapshotRequests: readonly SnapshotRequest[];
   readonly reads: readonly ReadState[];
   readonly confirmations: readonly ReadState[];

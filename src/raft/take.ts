@@ -64,6 +64,7 @@ export function takeReady(core: Core, reported: Leadership): Ready {
     messages: taken(core.outbox),
     messagesAfterPersist: taken(core.deferred),
     committed: log.takeCommitted(core.options.committedBytes),
+    fetches: taken(core.fetches),
     snapshotRequests: taken(core.snapshotRequests),
     reads: taken(core.reads),
     confirmations: taken(core.confirmations),
@@ -90,6 +91,7 @@ function handedOver(core: Core): void {
   core.cutFrom = null;
   if (core.outbox.length > 0) core.outbox = [];
   if (core.deferred.length > 0) core.deferred = [];
+  if (core.fetches.length > 0) core.fetches = [];
   if (core.snapshotRequests.length > 0) core.snapshotRequests = [];
   if (core.reads.length > 0) core.reads = [];
   if (core.confirmations.length > 0) core.confirmations = [];

@@ -88,6 +88,11 @@ export interface StorageLimits {
    * snapshot. Beyond that, the snapshot is written in large writes without gaps.
    */
   readonly maxLeadBytes: number;
+  /**
+   * The log is cheaper to send than a snapshot up to this multiple of the snapshot's size. Under
+   * load, a snapshot is followed by about as much log again.
+   */
+  readonly logPerSnapshot: number;
 }
 
 export const DEFAULT_STORAGE_LIMITS: StorageLimits = {
@@ -100,6 +105,7 @@ export const DEFAULT_STORAGE_LIMITS: StorageLimits = {
   gapMs: 2,
   installPieceBytes: 256 * 1024,
   maxLeadBytes: 128 * 1024 * 1024,
+  logPerSnapshot: 2,
 };
 
 /**
@@ -214,6 +220,17 @@ export interface Storage {
   readonly isDamaged: boolean;
   /** True if the newest snapshot is damaged. A new snapshot may then have the same index. */
   readonly isSnapshotDamaged: boolean;
+  /**
+   * The lowest index after which the log is readable and cheaper to send than a snapshot, or
+   * infinity.
+   */
+  readonly recentBase: number;
+
+  /** Returns null if the log does not contain the entry. */
+  termAt(index: LogIndex): Term | null;
+
+  /** Opens a cursor, which keeps the entries after the index on disk. */
+  openCursor(after: LogIndex): LogCursor;
 
   /**
    * Initialises an empty directory with this identity, durably. After a crash before completion,
@@ -270,6 +287,30 @@ export interface Storage {
   close(done: () => void): void;
 }
 
+/** Reads the log for a lagging member. Do not use a cursor again after the log was truncated. */
+export interface LogCursor {
+  /**
+   * The index after which the cursor can read. It becomes infinity if storage stops keeping the
+   * entries, because they are too many, the disk is full or a segment is damaged.
+   */
+  readonly base: number;
+  /**
+   * Reads durable entries from `from` up to at most `last` and `maxBytes`, but at least one entry.
+   * The result is empty after a failure, which does not stop the storage, or if `base` has passed
+   * the entries. `done` may be called before `read` returns. Make one call at a time.
+   */
+  read(
+    from: LogIndex,
+    last: LogIndex,
+    maxBytes: number,
+    done: (failure: StorageFailure | null, entries: readonly Entry[]) => void,
+  ): void;
+  /** Releases the entries up to `after`. */
+  advance(after: LogIndex): void;
+  /** Releases all entries. A read in progress still completes. */
+  close(): void;
+}
+
 /** Identifies a snapshot's content, without its metadata. */
 export interface SnapshotContent {
   readonly sizeBytes: number;
@@ -298,12 +339,13 @@ export interface SnapshotReader {
   readonly content: SnapshotContent;
   /**
    * Returns a copy of the bytes from `offset` (0 to `sizeBytes`) to the end of the piece that
-   * contains that offset. The result is empty at the end of the snapshot. A piece that fails its
-   * checksum is reported as DAMAGED.
+   * contains that offset, and as many further pieces as fit `maxBytes`. The result is empty at the
+   * end of the snapshot. A piece that fails its checksum is reported as DAMAGED.
    */
   read(
     offset: number,
     done: (failure: StorageFailure | null, bytes: Uint8Array | null) => void,
+    maxBytes?: number,
   ): void;
   /** Closes the reader. Call this once, when no read is in progress. */
   close(): void;

@@ -100,12 +100,12 @@ export class DataDirectory {
     });
   }
 
-  /** Runs background work whose failure is ignored. */
-  quietly(coroutine: Coroutine<void>, finished: () => void): void {
+  /** Runs background work whose failure does not stop the storage. */
+  quietly(coroutine: Coroutine<void>, finished: (failure: StorageFailure | null) => void): void {
     this.#background += 1;
-    run(coroutine, () => {
+    run(coroutine, failure => {
       this.#background -= 1;
-      finished();
+      finished(failure);
       if (this.#background === 0) this.#whenQuiet?.();
     });
   }

@@ -9,6 +9,7 @@ import type { SnapshotMetadata } from "../raft/message/entry.js";
 import type {
   AppendRequest,
   Identity,
+  LogCursor,
   SnapshotReader,
   SnapshotSink,
   Storage,
@@ -20,6 +21,7 @@ import type { DataDirectory } from "./data-directory.js";
 import { closed, StorageError } from "./failure.js";
 import { writeIdentity } from "./identity-file.js";
 import { HEAD_BYTES, isHex64 } from "./layout.js";
+import { FileLogCursor } from "./log-cursor.js";
 import { writeLogEnd } from "./log-end.js";
 import { type SnapshotName, snapshotName } from "./names.js";
 import type { RecoveredState } from "./recovery.js";
@@ -92,6 +94,26 @@ export class DurableStorage implements Storage {
 
   get lastTerm(): Term {
     return this.#wal?.runs.lastTerm ?? term(0);
+  }
+
+  get recentBase(): number {
+    const { places, endOffset } = this.#log;
+    const { limits, need } = this.#directory;
+    const least = endOffset - limits.logPerSnapshot * need.snapshotBytes;
+    const first = places.find(({ offset }) => offset >= least);
+    return Math.max(first?.startIndex ?? Number.POSITIVE_INFINITY, this.#files.readableBase);
+  }
+
+  termAt(index: LogIndex): Term | null {
+    const { runs } = this.#log;
+    return index < runs.knownFrom ? null : runs.termAt(index);
+  }
+
+  openCursor(after: LogIndex): LogCursor {
+    const selfRepair = this.#selfRepair;
+    assert(selfRepair !== null, "an empty directory is initialised before it is read");
+    const parts = { directory: this.#directory, wal: this.#log, retention: this.#files };
+    return new FileLogCursor({ ...parts, selfRepair }, after);
   }
 
   /**
@@ -209,7 +231,7 @@ export class DurableStorage implements Storage {
 
   verify(onDone: () => void): void {
     if (this.#selfRepair === null || !this.#isWorking) onDone();
-    else this.#directory.quietly(this.#selfRepair.verify(), onDone);
+    else this.#directory.quietly(this.#selfRepair.verify(), () => onDone());
   }
 
   snapshotFailed(failure: StorageFailure): boolean {
@@ -299,7 +321,10 @@ export class DurableStorage implements Storage {
           settle();
         },
         removeDamaged: () => this.#directory.inBackground(false, this.#removeDamaged()),
-        ended: over => this.#sinks.delete(over),
+        ended: over => {
+          this.#sinks.delete(over);
+          this.#directory.lead.ended(over);
+        },
       },
     );
     this.#sinks.add(sink);

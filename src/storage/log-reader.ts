@@ -98,6 +98,7 @@ class LogReader {
   readonly #places: SegmentPlace[] = [];
   #chain: Chain | null = null;
   #keptBytes = 0;
+  #offset = 0;
   #last: LastSegment | null = null;
   /** The first bad batch. It counts as torn unless a good batch follows it. */
   #torn: TornBatch | null = null;
@@ -127,7 +128,10 @@ class LogReader {
     this.#chain = chain;
     if (ending.kind === "gap") throw this.#gap(path, ending.at, ending.why);
     const hasBatch = end > HEAD_BYTES;
-    if (hasBatch) this.#places.push({ sequence, path, startIndex: this.#replay.segmentStart });
+    const { segmentStart: startIndex, segmentStartTerm: startTerm } = this.#replay;
+    if (hasBatch)
+      this.#places.push({ sequence, path, startIndex, startTerm, offset: this.#offset });
+    this.#offset += bytes.length;
     if (hasBatch || this.#last === null) this.#last = { sequence, path, bytes, end };
     if (ending.kind === "damaged") throw new StorageError(damaged(path, ending.at, ending.why));
     this.#truncation = (hasBatch ? null : this.#truncation) ?? truncation(segment, ending);

@@ -19,6 +19,7 @@ export class Replay {
   flaw: string | null = null;
   /** The last entry before the segment being read. */
   segmentStart: LogIndex = logIndex(0);
+  segmentStartTerm: Term = term(0);
   /**
    * The index of the last entry before the oldest segment, or null until a batch of that segment
    * has been read. The entries up to this index were removed.
@@ -75,6 +76,7 @@ export class Replay {
     }
     this.#atSegmentStart = false;
     this.segmentStart = index;
+    this.segmentStartTerm = atTerm;
     if (this.firstPlace === null) {
       this.firstPlace = index;
       this.runs.reset(index, atTerm);

@@ -2,11 +2,12 @@
  * Decides which snapshots and segments a running storage keeps, and removes the others. Normally
  * the last two snapshots are kept, with the log that follows the older snapshot. Recovery needs
  * only the newest snapshot, so the older snapshot and its log give way if the disk is full, or if
- * a damaged file must be dropped.
+ * a damaged file must be dropped. The log that is held for lagging members gives way last.
  */
 import { type Coroutine, done } from "./coroutine.js";
 import type { DataDirectory } from "./data-directory.js";
 import { isWholeLog } from "./fallback.js";
+import { LogHolds } from "./log-holds.js";
 import type { SnapshotName } from "./names.js";
 import { ROOM_MADE, removeFile, removeSetAside } from "./room.js";
 import type { Wal } from "./wal.js";
@@ -14,6 +15,7 @@ import type { Wal } from "./wal.js";
 const SNAPSHOTS_KEPT = 2;
 
 export class Retention {
+  readonly holds: LogHolds;
   readonly #directory: DataDirectory;
   readonly #wal: Wal;
   /** The snapshots on disk, newest first. */
@@ -36,6 +38,7 @@ export class Retention {
   constructor(directory: DataDirectory, wal: Wal, snapshots: readonly SnapshotName[]) {
     this.#directory = directory;
     this.#wal = wal;
+    this.holds = new LogHolds(directory, wal);
     this.#snapshots = [...snapshots];
   }
 
@@ -61,6 +64,13 @@ export class Retention {
     return this.damagedSegment >= first || this.isNewestDamaged;
   }
 
+  /** The index after which the log is neither damaged nor being removed, or infinity. */
+  get readableBase(): number {
+    const lost = Math.max(this.#removedSegment, this.damagedSegment);
+    const first = this.#wal.places.find(({ sequence }) => sequence > lost);
+    return Math.max(first?.startIndex ?? Number.POSITIVE_INFINITY, this.#wal.runs.knownFrom);
+  }
+
   /** Marks the snapshot as damaged. Returns false if it is already marked or has been dropped. */
   condemnSnapshot(path: string): boolean {
     const snapshot = this.#snapshots.find(({ name }) => this.#directory.file(name) === path);
@@ -74,6 +84,8 @@ export class Retention {
   condemnSegment(sequence: number): boolean {
     if (sequence <= Math.max(this.#removedSegment, this.damagedSegment)) return false;
     this.damagedSegment = sequence;
+    // A hold must not delay the removal of the damaged segment.
+    this.holds.releaseBelow(this.readableBase);
     return true;
   }
 
@@ -83,6 +95,7 @@ export class Retention {
     if (replaced >= 0) this.#snapshots.splice(replaced, 1);
     this.#snapshots.push(snapshot);
     this.#snapshots.sort((a, b) => b.index - a.index);
+    this.holds.releaseOutdated(snapshot.index);
     this.clean();
   }
 
@@ -96,19 +109,26 @@ export class Retention {
   }
 
   /**
-   * Removes every file that recovery does not need.
+   * Removes the files that recovery does not need. The held log is removed only if nothing else can
+   * be, so call this again for as long as it removes a file.
    * @throws StorageError when the storage has stopped
    */
   *makeRoom(): Coroutine<void> {
     const directory = this.#directory;
     directory.check();
     const { removals } = directory;
+    yield* this.#cleanForRoom();
+    if (directory.removals === removals && this.holds.releaseBelow(this.newest?.index ?? 0))
+      yield* this.#cleanForRoom();
+    if (directory.removals > removals) directory.options.onNote?.(ROOM_MADE);
+  }
+
+  *#cleanForRoom(): Coroutine<void> {
     yield* done(end => {
       this.#waiting.push(() => end(null));
       this.clean();
     });
-    directory.check();
-    if (directory.removals > removals) directory.options.onNote?.(ROOM_MADE);
+    this.#directory.check();
   }
 
   /**
@@ -182,7 +202,7 @@ export class Retention {
     // A damaged snapshot that is still being opened is no base for the log.
     const usable = this.#snapshots.filter((each, at) => at === 0 || each !== this.#damagedSnapshot);
     const base = usable[this.#kept - 1];
-    const oldest = base === undefined ? null : this.#wal.oldestBelow(base.index);
+    const oldest = base === undefined ? null : this.#wal.oldestBelow(this.holds.lowest(base.index));
     if (base === undefined || oldest === null) return false;
     this.#removedSegment = oldest.sequence;
     // Make each removal durable before starting the next. Otherwise a crash could undo the
@@ -193,7 +213,7 @@ export class Retention {
       done(end => directory.disk.syncDirectory(directory.path, end)),
     );
     this.#wal.forgetOldest();
-    this.#wal.runs.cut(base.index);
+    this.#wal.runs.cut(this.holds.lowest(base.index));
     return true;
   }
 }

@@ -52,19 +52,34 @@ export interface Haste {
   isUrgent(): boolean;
   /** True if the log cannot write until the segment exists. */
   isAwaited(): boolean;
+  /** The bytes that the log has written since the last call, or has yet to write. */
+  demandBytes(): number;
 }
 
 /**
  * The urgency for a node's first segment. That segment can be written in large pieces, because no
  * other write is in progress.
  */
-export const AT_ONCE: Haste = { isUrgent: () => true, isAwaited: () => false };
+export const AT_ONCE: Haste = {
+  isUrgent: () => true,
+  isAwaited: () => false,
+  demandBytes: () => 0,
+};
 
 /**
  * If the log is waiting for a segment, the segment may be shortened to as little as this fraction
  * of its full size.
  */
 const MIN_SHARE = 1 / 8;
+/** A log with a backlog gets up to this fraction, because it would need the next segment at once. */
+const LOADED_SHARE = 1 / 2;
+
+/**
+ * A piece of zeros is this many times as large as the log's demand. Each disk operation takes at
+ * least one event-loop iteration, so with pieces of a fixed size, the busiest node would have the
+ * slowest log. That node is the leader.
+ */
+const ZEROS_PER_DEMAND = 4;
 
 /**
  * Creates the next segment. Returns null if the disk is full and the log does not need the segment
@@ -161,31 +176,36 @@ function* fill(
   to: number,
   haste: Haste,
 ): Coroutine<number> {
-  const { limits } = directory;
+  const { limits, lead } = directory;
   const least = Math.min(to, Math.max(from + limits.pieceBytes, roundUpToSector(to * MIN_SHARE)));
-  let zeros = directory.bytes.allocate(0);
+  const zeros = directory.bytes.allocate(limits.pieceBytes);
   let at = from;
   while (at < to) {
     // Use large pieces for an urgent segment. They fill the segment sooner, because on a busy
     // machine each piece has a start-up delay regardless of its size. Small pieces could cause a
     // chain of shortened segments, since each shortened segment leaves even less time to prepare
     // the next.
-    let end = Math.min(to, at + (haste.isUrgent() ? limits.installPieceBytes : limits.pieceBytes));
+    const usual = haste.isUrgent() ? limits.installPieceBytes : limits.pieceBytes;
+    const wanted = roundUpToSector(ZEROS_PER_DEMAND * haste.demandBytes());
+    let end = Math.min(to, at + Math.max(usual, Math.min(wanted, lead.maxWriteBytes)));
     if (haste.isAwaited()) {
-      if (at >= least) return at;
+      if (at >= Math.max(least, Math.min(wanted, to * LOADED_SHARE))) return at;
       // The log is waiting for this segment and cannot write, so a large piece delays no other
       // write.
       end = Math.max(end, least);
     }
-    if (zeros.length < end - at) zeros = directory.bytes.allocate(end - at);
-    yield* directory.inBackground(
-      haste.isUrgent(),
-      writePiece(file, [zeros.subarray(0, end - at)], at),
-    );
+    // Urgent writes go first, but they must alternate with a snapshot that is behind.
+    const write = writePiece(file, repeated(zeros, end - at), at);
+    yield* directory.inBackground(haste.isUrgent() && !lead.isBehind, write, lead.isBehind);
     at = end;
   }
   return at;
 }
+
+const repeated = (part: Uint8Array, bytes: number): Uint8Array[] =>
+  Array.from({ length: Math.ceil(bytes / part.length) }, (_, n) =>
+    part.subarray(0, bytes - n * part.length),
+  );
 
 export function* writePiece(
   file: DiskFile,

@@ -57,6 +57,11 @@ export class SelfRepair {
     return true;
   }
 
+  /** Records the failed read of a segment. */
+  segmentFailed(place: SegmentPlace, failure: StorageFailure): void {
+    if (isDamage(failure)) this.#condemn(place, failure);
+  }
+
   /** Takes the next step, and returns the index that a new snapshot must reach, if any. */
   repair(): LogIndex | null {
     const retention = this.#retention;

@@ -5,6 +5,10 @@
  */
 import type { SnapshotSink, StorageLimits } from "./contract.js";
 
+/** The size of a write without gaps, in multiples of `installPieceBytes`. */
+const MIN_PIECES = 2;
+const MAX_PIECES = 8;
+
 export class SnapshotLead {
   readonly #limits: StorageLimits;
   #snapshot: SnapshotSink | null = null;
@@ -23,14 +27,30 @@ export class SnapshotLead {
     this.#loggedBytes += bytes;
   }
 
-  /**
-   * Returns the size in which the snapshot must be written to catch up, or 0 if it is not behind.
-   * The size exceeds the pieces of zeros, with which the snapshot's writes alternate.
-   */
+  ended(snapshot: SnapshotSink): void {
+    if (snapshot === this.#snapshot) this.#snapshot = null;
+  }
+
+  get isBehind(): boolean {
+    return this.#excessBytes > 0;
+  }
+
+  /** The largest write of the snapshot, and of the zeros with which its writes alternate. */
+  get maxWriteBytes(): number {
+    return MAX_PIECES * this.#limits.installPieceBytes;
+  }
+
+  /** Returns the size in which the snapshot must be written to catch up, or 0 if it is not behind. */
   writeBytesOf(snapshot: SnapshotSink): number {
-    const { maxLeadBytes, installPieceBytes } = this.#limits;
-    const leadBytes =
-      snapshot === this.#snapshot ? this.#loggedBytes - snapshot.taken.sizeBytes : 0;
-    return leadBytes > maxLeadBytes ? 2 * installPieceBytes : 0;
+    if (snapshot !== this.#snapshot || !this.isBehind) return 0;
+    return Math.min(
+      MIN_PIECES * this.#limits.installPieceBytes + this.#excessBytes,
+      this.maxWriteBytes,
+    );
+  }
+
+  get #excessBytes(): number {
+    if (this.#snapshot === null) return 0;
+    return this.#loggedBytes - this.#snapshot.taken.sizeBytes - this.#limits.maxLeadBytes;
   }
 }

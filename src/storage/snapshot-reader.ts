@@ -53,31 +53,43 @@ export class FileSnapshotReader implements SnapshotReader {
   read(
     offset: number,
     done: (failure: StorageFailure | null, bytes: Uint8Array | null) => void,
+    maxBytes = 0,
   ): void {
-    assert(!this.#isReading, "a reader reads one piece at a time");
+    assert(!this.#isReading, "a reader has one read at a time");
     assert(offset >= 0 && offset <= this.content.sizeBytes, "an offset lies within the snapshot");
     this.#isReading = true;
-    run(this.readFrom(offset), (failure, bytes) => {
+    run(this.readFrom(offset, maxBytes), (failure, bytes) => {
       this.#isReading = false;
       done(failure, bytes);
     });
   }
 
   /** @throws StorageError DAMAGED */
-  *readFrom(offset: number): Coroutine<Uint8Array> {
+  *readFrom(offset: number, maxBytes = 0): Coroutine<Uint8Array> {
     const { sizeBytes } = this.content;
     if (offset === sizeBytes) return new Uint8Array(0);
-    const capacity = pieceCapacity(this.#head.pieceBytes);
-    const number = Math.floor(offset / capacity);
-    const expected = Math.min(capacity, sizeBytes - number * capacity);
-    const at = piecesOffset(this.#head.configurationBytes) + number * this.#head.pieceBytes;
-    const piece = this.#open.directory.bytes.allocate(PIECE_HEADER_BYTES + expected);
-    const read = yield* value<number>(end => this.#open.file.read(piece, at, end));
-    const isWhole = read === piece.length;
-    if (!isWhole || checkPiece(piece, number, this.#open.directory.checksum) !== expected) {
-      throw new StorageError(damaged(this.#open.path, at, `piece ${number} fails its checksum`));
+    const { directory, file, path } = this.#open;
+    const { pieceBytes, configurationBytes } = this.#head;
+    const capacity = pieceCapacity(pieceBytes);
+    const first = Math.floor(offset / capacity);
+    const most = Math.max(1, Math.floor(maxBytes / pieceBytes));
+    const contentBytes = Math.min(most * capacity, sizeBytes - first * capacity);
+    const count = Math.ceil(contentBytes / capacity);
+    const at = piecesOffset(configurationBytes) + first * pieceBytes;
+    const pieces = directory.bytes.allocate(count * PIECE_HEADER_BYTES + contentBytes);
+    const read = yield* value<number>(end => file.read(pieces, at, end));
+
+    for (let n = 0; n < count; n += 1) {
+      const start = n * pieceBytes;
+      const piece = pieces.subarray(start, start + pieceBytes);
+      const end = start + piece.length;
+      const expected = piece.length - PIECE_HEADER_BYTES;
+      if (read < end || checkPiece(piece, first + n, directory.checksum) !== expected)
+        throw new StorageError(damaged(path, at + start, `piece ${first + n} fails its checksum`));
+      // Move the content over the headers between the pieces.
+      if (n > 0) pieces.copyWithin(PIECE_HEADER_BYTES + n * capacity, end - expected, end);
     }
-    return piece.subarray(PIECE_HEADER_BYTES + offset - number * capacity);
+    return pieces.subarray(PIECE_HEADER_BYTES).subarray(offset - first * capacity, contentBytes);
   }
 
   /**

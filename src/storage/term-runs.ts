@@ -16,6 +16,11 @@ export class TermRuns {
     return this.#starts[0] as LogIndex;
   }
 
+  /** The lowest index whose term is known. Replay gives an unknown base the term 0. */
+  get knownFrom(): number {
+    return this.baseIndex > 0 && this.#terms[0] === 0 ? this.baseIndex + 1 : this.baseIndex;
+  }
+
   get lastIndex(): LogIndex {
     return this.#lastIndex;
   }

@@ -20,11 +20,14 @@ import type { Chain } from "./scan.js";
 import { createNextSegment, type Segment } from "./segment-file.js";
 import type { TermRuns } from "./term-runs.js";
 
-/** A segment on disk, with the index of the last entry that precedes the segment. */
+/** A segment on disk, with the index and term of the last entry that precedes the segment. */
 export interface SegmentPlace {
   readonly sequence: number;
   readonly path: string;
   readonly startIndex: LogIndex;
+  readonly startTerm: Term;
+  /** The size of all earlier segments, including those removed since the directory was opened. */
+  readonly offset: number;
 }
 
 /** The state of the log after recovery or `initialize`. */
@@ -101,6 +104,9 @@ export class Wal {
   #position: number;
   /** The last entry before the segment being written. */
   #startIndex: LogIndex;
+  #startTerm: Term;
+  /** The `offset` of the segment being written. */
+  #offset: number;
   #number: number;
   #previousCrc: number;
   #gathering: Pending[] = [];
@@ -136,6 +142,8 @@ export class Wal {
     this.#lastIndex = start.runs.lastIndex;
     this.#lastTerm = start.runs.lastTerm;
     this.#startIndex = start.runs.lastIndex;
+    this.#startTerm = start.runs.lastTerm;
+    this.#offset = start.places.at(-1)?.offset ?? 0;
     this.#prepareInTime();
   }
 
@@ -204,6 +212,16 @@ export class Wal {
   /** The segments that contain a durable batch, in ascending order. */
   get places(): readonly SegmentPlace[] {
     return this.#places;
+  }
+
+  /** Returns the first segment that the entries after `index` can be in. */
+  placeAfter(index: LogIndex): SegmentPlace | undefined {
+    return this.#places.findLast(({ startIndex }) => startIndex <= index) ?? this.#places[0];
+  }
+
+  /** The end of the durable log, on the scale of `SegmentPlace.offset`. */
+  get endOffset(): number {
+    return this.#offset + this.#position;
   }
 
   /** The prepared segment that the log has not begun yet. */
@@ -456,6 +474,7 @@ export class Wal {
 
   #carry(): void {
     this.#startIndex = this.#lastIndex;
+    this.#startTerm = this.#lastTerm;
     this.#encoder.addPosition(this.#lastIndex, this.#lastTerm);
     this.#encoder.addHardState(this.#hardState);
     for (const [peer, incarnation] of this.#peers) this.#encoder.addPeer(peer, incarnation);
@@ -463,7 +482,13 @@ export class Wal {
 
   #begunSegment(): void {
     const { sequence, path } = this.#segment;
-    this.#places.push({ sequence, path, startIndex: this.#startIndex });
+    this.#places.push({
+      sequence,
+      path,
+      startIndex: this.#startIndex,
+      startTerm: this.#startTerm,
+      offset: this.#offset,
+    });
   }
 
   #keep(pending: Pending): void {
@@ -488,6 +513,7 @@ export class Wal {
     const old = this.#segment;
     // With large batches, the unused ends of the segments take up to half of the log's space.
     this.#directory.lead.logged(Math.max(0, old.sizeBytes - this.#position));
+    this.#offset += Math.max(old.sizeBytes, this.#position);
     this.#segment = next;
     this.#position = HEAD_BYTES;
     this.#next = null;
@@ -505,9 +531,15 @@ export class Wal {
   #prepareNext(damaged: Segment | null = null): void {
     assert(!this.#preparing && this.#next === null, "one segment is prepared at a time");
     this.#preparing = true;
+    let counted = this.writtenBytes;
     const creation = createNextSegment(this.#directory, this.#segment.sequence + 1, {
       isUrgent: () => this.#isLate(),
       isAwaited: () => this.#needsNext,
+      demandBytes: () => {
+        const written = this.writtenBytes - counted;
+        counted = this.writtenBytes;
+        return Math.max(written, this.pendingBytes);
+      },
     });
     const work = damaged === null ? creation : replacing(this.#directory, damaged, creation);
     this.#directory.background(work, (_failure, segment) => {

@@ -28,6 +28,8 @@ export const TEST_LIMITS: LogLimits = {
     pieceBytes: 16 * 1024,
     // Makes syncs take the time that the simulated disk is set to.
     synchronousBytes: 0,
+    // The host's snapshot is as large as its log, so a follower would otherwise never need one.
+    logPerSnapshot: 0,
   },
 };
 

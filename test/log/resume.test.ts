@@ -93,8 +93,8 @@ describe("a stream that breaks", () => {
     cluster.until(() => wire.streams.at(-1)?.begunAt != null && wire.streams.length > 1, "resumed");
     const resumed = wire.streams.at(-1)?.begunAt as number;
     expect(resumed).toBeGreaterThan(9_000 - LOST_BYTES);
-    // The sender's slices are 1,016 bytes of content; the follower's pieces have another size.
-    expect(resumed % (SLICE_BYTES - 8)).toBe(0);
+    // The sender's slices are 1,024 bytes of content; the follower's pieces have another size.
+    expect(resumed % SLICE_BYTES).toBe(0);
     untilCaughtUp(world);
     expect(wire.sentBytes).toBeLessThanOrEqual(sizeBytes + LOST_BYTES);
   });

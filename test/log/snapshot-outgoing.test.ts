@@ -36,6 +36,8 @@ function sender(newest: number) {
       streams.push({ ...events, index: offer.message.metadata.index });
       return cancelled;
     },
+    chosen: vi.fn(),
+    accepted: vi.fn(),
     isUp,
     sent,
     wanted,

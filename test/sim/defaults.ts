@@ -139,6 +139,7 @@ export const FIXED_SCENARIOS = [
   "failedSnapshot",
   "latentDamage",
   "outage",
+  "catchUp",
   "resentItemClaim",
   "resentRunClaim",
   "damagedDisk",

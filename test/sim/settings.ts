@@ -159,6 +159,8 @@ export function nodeLimitsOf(drawn: Drawn): NodeLimits {
         synchronousBytes,
         // With the smallest interval of snapshots, snapshots also have to catch up with the log.
         ...(snapshotAfterBytes === 3_000 ? { maxLeadBytes: 4 * 1024 } : {}),
+        // The states are small, so lagging members would otherwise nearly always get a snapshot.
+        ...(drawn.windowEntries === 64 ? { logPerSnapshot: 100 } : {}),
       },
       peer: { ...peer, maxPeerBacklogBytes, maxAsksPerPeer, askTimeoutMs, bulkWindowBytes },
       sliceEntries,

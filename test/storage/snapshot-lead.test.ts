@@ -31,6 +31,26 @@ function snapshotBeside(entryBytes: number) {
   return { world, logGrowth: world.disk.usedBytes - before - SIZE };
 }
 
+// Every operation takes equally long, as on a node whose event loop is busy.
+it.each([false, true])(
+  "the log keeps up with half a batch per disk operation (snapshot: %s)",
+  hasSnapshot => {
+    const world = new World(1, { ...LIMITS, maxLeadBytes: LEAD });
+    world.takesMs = () => 10;
+    const storage = world.fresh();
+    world.append(storage, { entries: [entry(1, 1)] });
+    const sink = hasSnapshot ? storage.beginSnapshot(metadata(1, 1)) : null;
+    const slice = payload(1, 1, 2_000);
+    const write = (): void => sink?.write(slice, write);
+    write();
+    for (let index = 2; index < 400; index += 1) {
+      storage.append({ entries: [entry(index, 1, 7_000)] }, () => {});
+      world.loop.advance(10);
+    }
+    expect(storage.pendingBytes).toBeLessThan(LIMITS.segmentBytes);
+  },
+);
+
 it.each([4_000, 9_000, 16_000])("a snapshot keeps up with entries of %i bytes", entryBytes => {
   const { world, logGrowth } = snapshotBeside(entryBytes);
   // One segment is prepared in advance.

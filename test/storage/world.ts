@@ -40,6 +40,7 @@ export const SMALL: StorageLimits = {
   gapMs: 1,
   installPieceBytes: 2048,
   maxLeadBytes: 1024 * 1024,
+  logPerSnapshot: 2,
 };
 
 export const CONFIGURATION: Configuration = {

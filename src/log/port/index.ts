@@ -240,6 +240,10 @@ export interface LogStatus {
    */
   readonly bytesSinceSnapshot: number;
   readonly snapshotIndex: LogIndex;
+  /** The number of snapshots that this process has received from a leader and installed. */
+  readonly installedSnapshots?: number;
+  /** The number of snapshots that it has installed since it last had all committed entries. */
+  readonly snapshotsInRow?: number;
   readonly diskTrouble?: DiskTrouble;
   /** A human-readable reason why the node may not vote yet. Absent if the node may vote. */
   readonly waitingFor?: string;

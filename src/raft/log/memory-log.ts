@@ -1,7 +1,7 @@
 /**
  * The in-memory part of the log, and the indexes up to which it has been stored, committed and
- * applied. This class never reads from disk. Entries that were dropped from the front exist only in
- * snapshots. `baseIndex` and `baseTerm` identify the entry just before the first remaining entry.
+ * applied. This class never reads from disk. Entries that were dropped from the front exist only on
+ * disk. `baseIndex` and `baseTerm` identify the entry just before the first remaining entry.
  *
  *   baseIndex <= applied <= applying <= committed <= lastIndex
  *   submittedToStorage <= lastIndex

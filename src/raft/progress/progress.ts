@@ -25,6 +25,10 @@ export class Progress {
   next: LogIndex = logIndex(1);
   /** True while an append is awaiting its reply in the `probe` state. */
   paused = false;
+  /** True while the caller is reading entries for the follower from its disk. */
+  isFetching = false;
+  /** The unacknowledged appends whose entries came from disk. The log in memory lacks their sizes. */
+  private storedAppends: { readonly last: number; readonly bytes: number }[] = [];
   /** The highest commit index sent to the follower. */
   sentCommit: LogIndex = logIndex(0);
   /** The newest read round that the follower has answered. */
@@ -73,6 +77,7 @@ export class Progress {
     this.next = logIndex(lastIndex + 1);
     this.paused = false;
     this.sentCommit = logIndex(0);
+    this.isFetching = false;
     this.answeredRound = 0;
     this.heard();
     this.snapshotTicks = 0;
@@ -110,8 +115,10 @@ export class Progress {
     if (this.next <= this.match) this.next = logIndex(this.match + 1);
     if (this.state === "probe" && index >= this.match) {
       this.state = "replicate";
+      this.storedAppends = [];
       this.next = logIndex(this.match + 1);
     }
+    while ((this.storedAppends[0]?.last ?? this.next) <= this.match) this.storedAppends.shift();
     assert(this.next > this.match, "next stays beyond match");
     return news;
   }
@@ -138,6 +145,18 @@ export class Progress {
   sent(count: number): void {
     if (this.state === "replicate") this.next = logIndex(this.next + count);
     else this.paused = true;
+  }
+
+  /** Like `sent`, for entries from disk. */
+  sentStored(count: number, bytes: number): void {
+    this.sent(count);
+    if (this.state === "replicate") this.storedAppends.push({ last: this.next - 1, bytes });
+  }
+
+  get storedBytesInFlight(): number {
+    let sum = 0;
+    for (const { bytes } of this.storedAppends) sum += bytes;
+    return sum;
   }
 
   get inFlight(): number {

@@ -1,10 +1,11 @@
 /** Handles the followers' replies on the leader, and tracks each follower's log and liveness. */
 import { logIndex } from "../../base/ids.js";
 import type { Core } from "../core.js";
+import { lastStoredNotPast } from "../log/stored-log.js";
 import type { AppendReply, HeartbeatReply } from "../message/message.js";
 import { reachedByQuorum } from "../quorum/quorum.js";
 import { settleRounds } from "../reads/read-requests.js";
-import { nudge } from "./send.js";
+import { nudge, sendableAfter } from "./send.js";
 import { sendTimeoutNow } from "./transfer.js";
 
 export function onAppendReply(core: Core, message: AppendReply): void {
@@ -16,11 +17,15 @@ export function onAppendReply(core: Core, message: AppendReply): void {
     // The logs cannot match beyond `hintIndex`. Up to that index, the follower's entries have terms
     // of at most `hintTerm`, so also skip the leader's entries that have a higher term.
     const agreeing = core.log.lastNotPast(message.hintIndex, message.hintTerm);
-    progress.refused(message.index, agreeing);
+    const isInMemory = agreeing > core.log.baseIndex;
+    progress.refused(
+      message.index,
+      isInMemory ? agreeing : lastStoredNotPast(core.stored, agreeing, message.hintTerm),
+    );
     return;
   }
-  const reachesMemory = message.index >= Math.max(core.log.baseIndex, progress.since);
-  if (progress.state === "snapshot" && reachesMemory) progress.becomeProbe();
+  const hasSnapshot = progress.state === "snapshot" && message.index >= progress.snapshotIndex;
+  if (hasSnapshot && message.index >= sendableAfter(core, progress)) progress.becomeProbe();
   if (progress.accepted(message.index)) advanceCommit(core);
   if (core.transferee === progress.id) sendTimeoutNow(core);
 }

@@ -6,6 +6,7 @@ import { type LogIndex, logIndex } from "../../base/ids.js";
 import type { Core } from "../core.js";
 import type { Entry } from "../message/entry.js";
 import type { Progress } from "../progress/progress.js";
+import type { Fetch } from "../ready.js";
 
 /**
  * Sends each follower its missing entries, up to the limit of its flow-control window. A Ready
@@ -31,14 +32,19 @@ export function hasToSend(core: Core): boolean {
 }
 
 function maySend(core: Core, progress: Progress): boolean {
+  if (progress.isFetching || awaitsOwnDisk(core, progress)) return false;
   if (progress.state === "probe") return !progress.paused && progress.reachable;
   const { windowEntries, windowBytes } = core.options;
-  return (
-    progress.next <= core.log.lastIndex &&
-    progress.inFlight < windowEntries &&
-    core.log.bytesBetween(progress.match, logIndex(progress.next - 1)) < windowBytes
-  );
+  if (progress.next > core.log.lastIndex || progress.inFlight >= windowEntries) return false;
+  const fromMemory = core.log.bytesBetween(progress.match, logIndex(progress.next - 1));
+  return fromMemory + progress.storedBytesInFlight < windowBytes;
 }
+
+/** A majority can commit an entry, which can then leave memory, before this node has written it. */
+const awaitsOwnDisk = (core: Core, progress: Progress): boolean =>
+  progress.next <= core.log.baseIndex &&
+  progress.next > core.durable &&
+  !needsSnapshot(core, progress);
 
 function sendEntries(core: Core, progress: Progress): void {
   if (!maySend(core, progress)) return;
@@ -49,17 +55,52 @@ function sendEntries(core: Core, progress: Progress): void {
   const { lastIndex } = core.log;
   const window = progress.match + core.options.windowEntries;
   const to = progress.state === "replicate" ? Math.min(lastIndex, window) : lastIndex;
+  if (progress.next <= core.log.baseIndex) {
+    requestFetch(core, progress, to);
+    return;
+  }
   const entries = core.log.slice(progress.next, to, core.options.messageBytes);
   sendAppend(core, progress, entries);
   progress.sent(entries.length);
 }
 
 /**
- * True if the follower's next entry is no longer in memory, or is older than the entry that added
- * the follower (`since`). See docs/internals/adr/0004-new-members-start-from-a-snapshot.md.
+ * Returns the index after which the follower can receive entries, from memory or from disk. A new
+ * member cannot receive the entries before its own addition (`since`); see
+ * docs/internals/adr/0004-new-members-start-from-a-snapshot.md.
  */
-const needsSnapshot = (core: Core, { next, since }: Progress): boolean =>
-  next <= Math.max(core.log.baseIndex, since);
+export const sendableAfter = (core: Core, { id, since }: Progress): LogIndex =>
+  logIndex(Math.max(Math.min(core.log.baseIndex, core.stored.baseFor(id)), since));
+
+/** The first comparison saves the look-up in the stored log for a follower that is up to date. */
+const needsSnapshot = (core: Core, progress: Progress): boolean =>
+  progress.next <= Math.max(core.log.baseIndex, progress.since) &&
+  progress.next <= sendableAfter(core, progress);
+
+function requestFetch(core: Core, progress: Progress, to: number): void {
+  progress.isFetching = true;
+  core.fetches.push({
+    to: progress.id,
+    term: core.term,
+    from: progress.next,
+    last: logIndex(Math.min(to, core.log.baseIndex, core.durable)),
+    maxBytes: core.options.messageBytes,
+  });
+}
+
+/** Sends the entries that the caller has read, unless the follower now needs something else. */
+export function sendFetched(core: Core, request: Fetch, entries: readonly Entry[]): void {
+  const progress = core.tracker.find(request.to);
+  if (!core.isLeader || request.term !== core.term || progress === undefined) return;
+  progress.isFetching = false;
+  if (entries[0]?.index !== progress.next) return;
+  // The term of the previous entry may have been dropped during the read.
+  if (needsSnapshot(core, progress)) return;
+
+  sendAppend(core, progress, entries);
+  const bytes = entries.reduce((sum, { payload }) => sum + payload.length, 0);
+  progress.sentStored(entries.length, bytes);
+}
 
 function sendAppend(core: Core, progress: Progress, entries: readonly Entry[]): void {
   const previousIndex = logIndex(progress.next - 1);
@@ -70,7 +111,8 @@ function sendAppend(core: Core, progress: Progress, entries: readonly Entry[]): 
     to: progress.id,
     term: core.term,
     previousIndex,
-    previousTerm: core.log.termAt(previousIndex) ?? core.log.baseTerm,
+    previousTerm:
+      core.log.termAt(previousIndex) ?? core.stored.termAt(previousIndex) ?? core.log.baseTerm,
     commit: committed,
     entries,
   });
@@ -98,7 +140,7 @@ export function wantedFrom(core: Core): LogIndex {
 }
 
 function requestSnapshot(core: Core, progress: Progress): void {
-  const atLeast = logIndex(Math.max(core.log.baseIndex, progress.since));
+  const atLeast = sendableAfter(core, progress);
   progress.becomeSnapshot(atLeast);
   core.snapshotRequests.push({ to: progress.id, term: core.term, atLeast });
 }

@@ -333,6 +333,7 @@ export class Diagnosis {
     return {
       ...health,
       ...log.status().diskTrouble,
+      snapshotsInRow: log.status().snapshotsInRow ?? 0,
       expiringTokens,
       appliedIndex,
       blockedMs,

@@ -327,6 +327,17 @@ describe("the cluster", () => {
     expect(found(s)).toMatchObject({ code: "member-behind", name: "n3" });
   });
 
+  it.each([1, 2])("a member that lags after %i snapshots in a row", snapshotsInRow => {
+    const s = upgraded();
+    const status = s.log(3).status.bind(s.log(3));
+    s.log(3).status = () => ({ ...status(), snapshotsInRow });
+    s.log(3).lagging = true;
+    s.result(s.client().call("kv.put", { key: "a", value: "1" }));
+    s.loop.advance(10_000);
+    expect(found(s)).toMatchObject({ code: "member-behind" });
+    expect(found(s)?.cause.includes("snapshots in a row")).toBe(snapshotsInRow > 1);
+  });
+
   it("no lag from before the restart of a member that replays its log", () => {
     const s = upgraded();
     const watch = new MemberWatch(s.log(1), {

@@ -6,6 +6,7 @@ import { SimCluster } from "../cluster.js";
 import { damagedDiskOf } from "../damage/run.js";
 import { type FixedScenario, PLAIN } from "../defaults.js";
 import type { Simulation } from "../verdict.js";
+import { catchUp } from "./catch-up.js";
 import { divergence } from "./divergence.js";
 import { failedSnapshot } from "./failed-snapshot.js";
 import { fullState } from "./full-state.js";
@@ -19,6 +20,7 @@ const SCENARIOS: Readonly<Record<Exclude<FixedScenario, "damagedDisk">, Steps>> 
   failedSnapshot,
   latentDamage,
   outage,
+  catchUp,
   resentItemClaim,
   resentRunClaim,
   divergence,

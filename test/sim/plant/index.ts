@@ -4,6 +4,7 @@
  */
 import { ACCESS } from "./access.js";
 import type { Bug } from "./bug.js";
+import { CATCH_UP } from "./catch-up.js";
 import { CLIENT } from "./client.js";
 import { COPIES } from "./copies.js";
 import { DEADLINE_BUGS } from "./deadlines.js";
@@ -34,6 +35,7 @@ export const BUGS: readonly Bug[] = [
   ...RAFT,
   ...MEMBERSHIP,
   ...STORAGE,
+  ...CATCH_UP,
   ...REPLICA,
   ...STATE,
   ...STATE_SIZE_BUGS,

@@ -110,8 +110,8 @@ export const MEMBERSHIP: readonly Bug[] = [
   {
     name: "a new member gets the log from its beginning",
     file: "dist/raft/replication/send.js",
-    find: "next <= Math.max(core.log.baseIndex, since)",
-    replace: "next <= core.log.baseIndex",
+    find: "Math.max(core.log.baseIndex, progress.since)",
+    replace: "core.log.baseIndex",
     withinSeeds: 30,
     why: "it reads old configurations without itself, and considers itself removed",
     overrides,

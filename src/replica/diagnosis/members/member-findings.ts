@@ -240,11 +240,19 @@ function behind(moment: Moment, cluster: ClusterView, member: MemberView): Findi
   const { behindMs: lagMs } = member;
   if (member.standby === true) return null;
   if (lagMs < allowingForElection(BEHIND_MS, cluster.electionTimeoutMs)) return null;
+  const snapshots = member.report?.snapshotsInRow ?? 0;
+  const isRepeated = snapshots > 1;
+  const reason = isRepeated
+    ? ` It has installed ${snapshots} snapshots in a row, because more is written during each transfer than the leader keeps for it.`
+    : "";
+  const remedy = isRepeated
+    ? " Also check that the leader's disk is not full. Reduce the writes until the member has caught up."
+    : "";
   return {
     ...about(moment, member, "member-behind", "warning"),
-    cause: `The member is ${formatDuration(lagMs)} behind. Until it catches up, it cannot take over if another member fails.`,
+    cause: `The member is ${formatDuration(lagMs)} behind.${reason} Until it catches up, it cannot take over if another member fails.`,
     sinceMs: lagMs,
-    advice: "Check the member's disk, CPU, network and log.",
+    advice: `Check the member's disk, CPU, network and log.${remedy}`,
     ...command(moment, "status"),
   };
 }

@@ -55,6 +55,8 @@ export interface NodeReport extends NodeHealth, DiskReport, UsageReport {
   readonly blockedMs: number;
   /** How long the node has led without committing a waiting entry; see `LeaderWatch`. */
   readonly stalledMs?: number;
+  /** The number of snapshots that the node has installed without catching up. */
+  readonly snapshotsInRow?: number;
   /** The number of connections that renew leases. */
   readonly holders: number;
   /** The part of the capacity for a failover that those connections use; see `FleetLoad`. */
@@ -109,6 +111,7 @@ function writeReport(to: Writer, report: NodeReport): void {
   writeFingerprints(to, report);
   writeDiskReport(to, report);
   writeUsageReport(to, report);
+  to.count(report.snapshotsInRow ?? 0);
 }
 
 function writeFingerprints(to: Writer, { fingerprints = [] }: NodeReport): void {
@@ -141,6 +144,12 @@ function readStandbys(from: Reader): Partial<NodeReport> {
     behindEntries: from.count("behindEntries"),
   }));
   return length === 0 ? {} : { standbys };
+}
+
+/** A member that runs 0.9.0 neither sends nor reads this part. */
+function readSnapshotsInRow(from: Reader): Partial<NodeReport> {
+  const snapshotsInRow = from.remaining === 0 ? 0 : from.count("snapshotsInRow");
+  return snapshotsInRow === 0 ? {} : { snapshotsInRow };
 }
 
 function readDataAndTokens(from: Reader): Partial<NodeReport> {
@@ -186,6 +195,7 @@ function readReport(from: Reader): NodeReport {
     ...readFingerprints(from),
     ...readDiskReport(from),
     ...readUsageReport(from),
+    ...readSnapshotsInRow(from),
   };
 }
 

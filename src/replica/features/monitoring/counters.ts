@@ -49,6 +49,7 @@ export function countersOf(counted: Counted): Readonly<Record<string, number>> {
     watch_changes_told_total: watches.sent,
     snapshots_written_total: snapshots.written,
     snapshots_failed_total: snapshots.failed,
+    snapshots_installed_total: core.log.status().installedSnapshots ?? 0,
     snapshot_bytes_total: snapshots.bytes,
     disk_damaged_files_total: core.log.status().diskTrouble?.damagedFiles ?? 0,
     copies_aborted_total: core.copies.aborted,
