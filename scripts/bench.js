@@ -15,6 +15,7 @@ const BENCHMARKS = {
   "silent-faults": node("dist/bench/silent-faults/main.js"),
   fleet: node("dist/bench/fleet/main.js"),
   idle: node("dist/bench/idle.js"),
+  "catch-up": node("dist/bench/catch-up/main.js"),
   mixed: node("dist/bench/mixed/main.js"),
   memory: node("dist/bench/memory/main.js"),
   limits: node("dist/bench/limits/main.js"),
