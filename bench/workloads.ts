@@ -10,7 +10,17 @@ export interface Workload {
   readonly by?: "etcd-client" | "go-client";
   /** Measured only when it is named, so that a complete run stays short. */
   readonly isExtra?: true;
+  /** Makes the driver run `operation` with JSON documents of this size, instead of 32 bytes. */
+  readonly documents?: { readonly operation: string; readonly bytes: number };
 }
+
+const withDocuments = (operation: string, kb: number): Workload => ({
+  workload: `${operation}-${kb}kb`,
+  workers: 256,
+  connections: 8,
+  isExtra: true,
+  documents: { operation, bytes: 1_000 * kb },
+});
 
 export const WORKLOADS: readonly Workload[] = [
   { workload: "put", workers: 256, connections: 8 },
@@ -32,6 +42,12 @@ export const WORKLOADS: readonly Workload[] = [
   { workload: "etcd-put", workers: 256, connections: 256, by: "etcd-client", isExtra: true },
   { workload: "etcd-mutex", workers: 256, connections: 8, by: "etcd-client" },
   { workload: "etcd-mutex", workers: 256, connections: 256, by: "etcd-client", isExtra: true },
+  withDocuments("put", 2),
+  withDocuments("put", 20),
+  withDocuments("get", 20),
+  withDocuments("locked-put", 20),
+  { ...withDocuments("etcd-put", 2), by: "etcd-client" },
+  { ...withDocuments("etcd-put", 20), by: "etcd-client" },
 ];
 
 /**

@@ -5,8 +5,13 @@
  * knows the leader.
  */
 import { spawn } from "node:child_process";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
+import { documents } from "../documents.js";
+import { workFolder } from "../processes.js";
+import type { Workload } from "../workloads.js";
 import type { Report } from "./report.js";
 
 /** The driver for Holdfast; it runs in Node. */
@@ -17,11 +22,8 @@ export interface Turn extends Report {
   readonly completed: number;
 }
 
-export interface Work {
+export interface Work extends Workload {
   readonly endpoints: readonly string[];
-  readonly workload: string;
-  readonly workers: number;
-  readonly connections: number;
 }
 
 export interface Driver {
@@ -33,19 +35,28 @@ export interface Driver {
 /** How long a driver may take beyond its time: to connect, and to finish what is under way. */
 const GRACE_MS = 60_000;
 
+/** The documents go through a file, so that the drivers in all languages write the same bytes. */
+function workloadFlags(work: Work): string[] {
+  if (work.documents === undefined) return [`--workload=${work.workload}`];
+  const file = join(workFolder(), "values");
+  writeFileSync(file, documents(work.documents.bytes).join("\n"));
+  return [`--workload=${work.documents.operation}`, `--values=${file}`];
+}
+
 /** `command`: the program and its first arguments. */
 export function startDriver(
   command: readonly [string, ...string[]],
-  { endpoints, workload, workers, connections }: Work,
+  work: Work,
   environment: Readonly<Record<string, string>> = {},
 ): Driver {
+  const { endpoints, workload, workers, connections } = work;
   const [program, ...first] = command;
   const child = spawn(
     program,
     [
       ...first,
       `--endpoints=${endpoints.join(",")}`,
-      `--workload=${workload}`,
+      ...workloadFlags(work),
       `--workers=${workers}`,
       `--connections=${connections}`,
     ],

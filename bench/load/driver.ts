@@ -3,11 +3,13 @@
  * --workers 256 --connections 8`. drive.ts starts it and says what it reads and prints.
  * The drivers below peers/ do the same work for other systems: change them together.
  */
+import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { parseArgs } from "node:util";
 import type * as HoldfastClient from "holdfast-client";
 import type { Client } from "holdfast-client";
 import { Pool } from "undici";
+import { inTurn } from "../documents.js";
 import { gatewayLockCycle, httpLockCycle, httpPut } from "./http-operations.js";
 import { type Operation, serveTurns } from "./turns.js";
 
@@ -18,6 +20,8 @@ const { values: flags } = parseArgs({
     workers: { type: "string", default: "1" },
     connections: { type: "string", default: "1" },
     "value-bytes": { type: "string", default: "32" },
+    /** A file with one value on each line, which overrides `value-bytes`. */
+    values: { type: "string" },
     /** Whether `http-lock-cycle` uses etcd's JSON gateway. */
     gateway: { type: "boolean", default: false },
     /** The client of another build. */
@@ -29,7 +33,11 @@ const { connect } = createRequire(import.meta.url)(flags.client) as typeof Holdf
 const endpoints = flags.endpoints.split(",");
 const workers = Number(flags.workers);
 const connections = Number(flags.connections);
-const value = "v".repeat(Number(flags["value-bytes"]));
+const value = inTurn(
+  flags.values === undefined
+    ? ["v".repeat(Number(flags["value-bytes"]))]
+    : readFileSync(flags.values, "utf8").split("\n"),
+);
 const run = String(process.pid);
 const closers: (() => Promise<unknown>)[] = [];
 
@@ -66,11 +74,20 @@ function cycle(client: Client, name: string): Operation {
   };
 }
 
+function lockedPut(client: Client, name: string): Operation {
+  const lock = client.lock(name);
+  return async () => {
+    const held = await lock.acquire();
+    await client.kv.put(`${name}-value`, value(), { heldBy: held });
+    await held.release();
+  };
+}
+
 /** Each worker pushes before it claims, so a claim never waits for an item. */
 function queueCycle(client: Client, name: string): Operation {
   const queue = client.queue<string>(name);
   return async () => {
-    await queue.push(value);
+    await queue.push(value());
     const [item] = await queue.claim({ limit: 1 });
     if (item === undefined) throw new Error("the claim was empty");
     await item.ack();
@@ -86,7 +103,7 @@ function overHttp(): Promise<Operation[]> {
     Array.from({ length: workers }, async (_, w) => {
       const pool = pools[w % pools.length] as Pool;
       const key = `bench/${run}/${flags.workload}/${w}`;
-      if (flags.workload === "http-put") return httpPut(pool, key, value);
+      if (flags.workload === "http-put") return httpPut(pool, key, value());
       return flags.gateway ? await gatewayLockCycle(pool, key) : httpLockCycle(pool, key);
     }),
   );
@@ -101,12 +118,14 @@ async function operations(): Promise<Operation[]> {
       const key = `bench/${run}/${flags.workload}/${w}`;
       switch (flags.workload) {
         case "put":
-          return () => client.kv.put(key, value);
+          return () => client.kv.put(key, value());
         case "get":
-          await client.kv.put(key, value);
+          await client.kv.put(key, value());
           return () => client.kv.get(key);
         case "lock-cycle":
           return cycle(client, key);
+        case "locked-put":
+          return lockedPut(client, key);
         case "hand-over":
           return cycle(client, `bench/${run}/hot`);
         case "queue-cycle":

@@ -14,6 +14,7 @@ export async function measureRound(
   queue: MeasuredQueue,
   items: number,
   concurrency: number,
+  value: () => string = () => VALUE,
 ): Promise<Record<"push" | "work", number>> {
   const perSecond = async (step: () => Promise<unknown>): Promise<number> => {
     const begunMs = performance.now();
@@ -22,7 +23,7 @@ export async function measureRound(
   };
   let left = items;
   const pushSome = async (): Promise<void> => {
-    while (left-- > 0) await queue.push(VALUE);
+    while (left-- > 0) await queue.push(value());
   };
   const push = await perSecond(() => Promise.all(Array.from({ length: concurrency }, pushSome)));
   return { push, work: await perSecond(() => queue.work(items, concurrency)) };

@@ -7,6 +7,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
+import { positive } from "../arguments.js";
+import { documents, inTurn } from "../documents.js";
 import { BULLMQ_VERSION, startBullmq } from "../peers/bullmq/queue.js";
 import { redisVersion } from "../peers/versions.js";
 import { commandOf, type Measured, measured, writeResult } from "../result-file.js";
@@ -26,6 +28,8 @@ const { values: flags } = parseArgs({
     rounds: { type: "string", default: "5" },
     concurrency: { type: "string", default: "64" },
     "warm-up-rounds": { type: "string", default: "2" },
+    /** Pushes JSON documents of this size, instead of one item of 101 bytes. */
+    "document-kb": { type: "string" },
     output: { type: "string" },
   },
 });
@@ -33,6 +37,8 @@ const about = measured(commandOf("queue-rates"), Number(flags.rounds));
 const peers = { bullmq: BULLMQ_VERSION, redis: await redisVersion() };
 const items = Number(flags.items);
 const concurrency = Number(flags.concurrency);
+const kb = flags["document-kb"];
+const value = kb === undefined ? undefined : inTurn(documents(1_000 * positive("document-kb", kb)));
 
 const directory = mkdtempSync(join(tmpdir(), "holdfast-queues-"));
 const queues: MeasuredQueue[] = [];
@@ -44,7 +50,7 @@ try {
   );
   for (let round = -Number(flags["warm-up-rounds"]); round < Number(flags.rounds); round++) {
     for (const queue of queues) {
-      const { push, work } = await measureRound(queue, items, concurrency);
+      const { push, work } = await measureRound(queue, items, concurrency, value);
       const rates = found.get(queue.name);
       if (round < 0 || rates === undefined) continue;
       rates.push.push(push);

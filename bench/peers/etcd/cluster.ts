@@ -33,6 +33,8 @@ export async function planEtcd(
       `--initial-advertise-peer-urls=${url(2 * i + 1)}`,
       `--initial-cluster=${initial}`,
       "--log-level=error",
+      // etcd keeps every revision, so documents would fill the default of 2 GiB within a run.
+      `--quota-backend-bytes=${64 * 2 ** 30}`,
     ];
     const start = () => startProcess(program, flags, join(directory, `${name}.log`));
     return { name, url: url(2 * i), start };

@@ -4,6 +4,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"log"
@@ -56,26 +57,42 @@ func cycle(mutex *concurrency.Mutex) turns.Operation {
 	}
 }
 
+func lockedPut(session *concurrency.Session, name string, value func() string) turns.Operation {
+	mutex := concurrency.NewMutex(session, name)
+	return func() error {
+		ctx := context.Background()
+		if err := mutex.Lock(ctx); err != nil {
+			return err
+		}
+		put := clientv3.OpPut(name+"-value", value())
+		response, err := session.Client().Txn(ctx).If(mutex.IsOwner()).Then(put).Commit()
+		if err == nil && !response.Succeeded {
+			err = errors.New("the lock was lost before the write")
+		}
+		return errors.Join(err, mutex.Unlock(ctx))
+	}
+}
+
 func main() {
 	flag.Parse()
 	clients := dial()
-	if strings.HasSuffix(*turns.Workload, "lock-cycle") || *turns.Workload == "etcd-mutex" {
+	if strings.HasSuffix(*turns.Workload, "lock-cycle") || *turns.Workload == "etcd-mutex" || *turns.Workload == "locked-put" {
 		for _, client := range clients {
 			newSession(client)
 		}
 	}
-	value := turns.Value()
+	value := turns.Values()
 	turns.Serve(func(w int) turns.Operation {
 		client := clients[w%len(clients)]
 		key := fmt.Sprintf("bench/%s/%s/%d", turns.Run, *turns.Workload, w)
 		switch *turns.Workload {
 		case "put", "etcd-put":
 			return func() error {
-				_, err := client.Put(context.Background(), key, value)
+				_, err := client.Put(context.Background(), key, value())
 				return err
 			}
 		case "get":
-			if _, err := client.Put(context.Background(), key, value); err != nil {
+			if _, err := client.Put(context.Background(), key, value()); err != nil {
 				log.Fatal(err)
 			}
 			return func() error {
@@ -84,6 +101,8 @@ func main() {
 			}
 		case "lock-cycle", "go-lock-cycle", "etcd-mutex":
 			return cycle(concurrency.NewMutex(sessions[w%len(clients)], key))
+		case "locked-put":
+			return lockedPut(sessions[w%len(clients)], key, value)
 		case "hand-over":
 			return cycle(concurrency.NewMutex(newSession(client), "bench/hot/"+turns.Run))
 		}

@@ -26,6 +26,7 @@ var (
 	Workers     = flag.Int("workers", 1, "concurrent workers")
 	Connections = flag.Int("connections", 1, "connections that the workers share")
 	valueBytes  = flag.Int("value-bytes", 32, "size of a value")
+	valuesFile  = flag.String("values", "", "a file with one value on each line, which overrides value-bytes")
 
 	// Run is in all keys, so that no run meets the keys of another.
 	Run = fmt.Sprint(os.Getpid())
@@ -42,6 +43,20 @@ func Endpoint(i int) string { return Endpoints(i)[0] }
 
 // Value is what is written.
 func Value() string { return strings.Repeat("v", *valueBytes) }
+
+// Values returns a function that cycles through the values to write. All workers may call it.
+func Values() func() string {
+	values := []string{Value()}
+	if *valuesFile != "" {
+		content, err := os.ReadFile(*valuesFile)
+		if err != nil {
+			log.Fatal(err)
+		}
+		values = strings.Split(string(content), "\n")
+	}
+	var next atomic.Int64
+	return func() string { return values[next.Add(1)%int64(len(values))] }
+}
 
 // Operation is what is counted: a put, or a lock and its unlock.
 type Operation func() error
