@@ -372,7 +372,11 @@ describe("expensive calls", () => {
     expect(costOf("kv.range", { prefix: "u/" }, () => 1)).not.toBe(null);
     for (const name of ["partition.join", "partition.forget"] as const)
       expect(costOf(name, { name: "p" })).toEqual({ isRead: false, bytes: 0 });
-    expect(costOf("kv.put", { key: "a", value: VALUE })).toEqual({ isRead: false, bytes: 1e6 });
+    expect(costOf("kv.put", { key: "a", value: VALUE })).toEqual({
+      isRead: false,
+      bytes: 1e6,
+      isOnlyLarge: true,
+    });
     expect(isCostly("kv.range", { prefix: "u/" })).toBe(true);
     expect(isCostly("kv.get", { key: "a", revision: 5 })).toBe(true);
     expect(isCostly("kv.delete", { prefix: "" })).toBe(true);
@@ -385,6 +389,7 @@ describe("expensive calls", () => {
     expect(isCostly("kv.txn", { compare: [{ key: "a" }], success: [put] })).toBe(false);
     expect(isCostly("kv.put", put.put)).toBe(false);
     expect(costOf("queue.push", { name: "q", items: [{ value: VALUE }, { value: "a" }] })).toEqual({
+      isOnlyLarge: true,
       isRead: false,
       bytes: 1e6 + 1,
     });

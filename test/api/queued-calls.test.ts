@@ -72,6 +72,30 @@ test("no operation that can wait or stream is ever expensive", () => {
   expect(new Set(lasting.map(({ cost }) => cost))).toEqual(new Set(["cheap"]));
 });
 
+describe("while the adaptive limit is two", () => {
+  const put = { put: { key: "k", value: LARGE } };
+  const items = [{ value: LARGE }, ...Array.from({ length: 100 }, () => ({ value: "" }))];
+
+  test.each([
+    [26, "puts of 20 KB", "kv.put", { value: LARGE }],
+    [26, "pushes of 20 KB", "queue.push", { value: LARGE }],
+    [26, "transactions with such a put", "kv.txn", { success: [put] }],
+    [2, "puts of 200 KB", "kv.put", { value: LARGE.repeat(10) }],
+    [2, "pushes of many items", "queue.push", { items }],
+    [2, "transactions with many items", "kv.txn", { success: [{ push: { items } }] }],
+    [
+      2,
+      "transactions that delete a range",
+      "kv.txn",
+      { success: [put, { delete: { prefix: "" } }] },
+    ],
+  ] as const)("%i %s run at once", (running, _what, name, params) => {
+    const node = makeNode({ maxRunningCalls: 100 });
+    for (let n = 0; n < 40; n++) node.send(`a${n}`, name, params);
+    expect(node.started().split(" ")).toHaveLength(running);
+  });
+});
+
 describe("a write that is queued only for its order", () => {
   test.each([...WAITS, "kv.put" as const])("takes no slot as %s", name => {
     const node = makeNode();

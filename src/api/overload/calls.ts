@@ -104,6 +104,7 @@ export class FairCalls {
     (isRead ? this.#reads : this.#writes).run({
       source,
       bytes: cost?.bytes ?? 0,
+      isOnlyLarge: cost?.isOnlyLarge === true,
       takesSlot: cost !== null,
       start: over => {
         const call = connection.call(name, params, context, outcome => {

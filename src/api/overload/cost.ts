@@ -31,6 +31,8 @@ export interface Cost {
   readonly isRead: boolean;
   /** The total size of the values in the call's parameters. */
   readonly bytes: number;
+  /** Set if the call would be cheap with smaller values, so that `bytes` measures its cost. */
+  readonly isOnlyLarge?: true;
 }
 
 /** Cost classes by operation. Every call needs this lookup, and a Map is faster than an object. */
@@ -49,7 +51,7 @@ export function costOf(name: OperationName, params: Params, keysIn: KeysIn = MAN
       return null;
     case "value": {
       const bytes = (params.value as string | undefined)?.length ?? 0;
-      return bytes > LARGE_VALUE_BYTES ? { isRead: false, bytes } : null;
+      return costOfValues(bytes);
     }
     case "span":
       return isRange(params) ? { isRead: false, bytes: 0 } : null;
@@ -78,10 +80,15 @@ export function costOf(name: OperationName, params: Params, keysIn: KeysIn = MAN
   }
 }
 
+const costOfValues = (bytes: number): Cost | null =>
+  bytes > LARGE_VALUE_BYTES ? { isRead: false, bytes, isOnlyLarge: true } : null;
+
+const isLongPush = (push: ParamsOf<"queue.push">): boolean =>
+  "items" in push && push.items.length > SMALL;
+
 function costOfPush(push: ParamsOf<"queue.push">): Cost | null {
   const bytes = pushedBytes(push);
-  const isLong = "items" in push && push.items.length > SMALL;
-  return bytes > LARGE_VALUE_BYTES || isLong ? { isRead: false, bytes } : null;
+  return isLongPush(push) ? { isRead: false, bytes } : costOfValues(bytes);
 }
 
 function pushedBytes(push: ParamsOf<"queue.push">): number {
@@ -120,11 +127,10 @@ function costOfTxn(txn: TxnBranches, keysIn: KeysIn): Cost | null {
   let bytes = 0;
   for (const step of steps) bytes += valueBytes(step);
   const isCostly =
-    bytes > LARGE_VALUE_BYTES ||
     compare.length + steps.length > FEW_STEPS ||
     compare.some(isRange) ||
     steps.some(step => isCostlyStep(step, keysIn));
-  return isCostly ? { isRead: readsOnly(txn), bytes } : null;
+  return isCostly ? { isRead: readsOnly(txn), bytes } : costOfValues(bytes);
 }
 
 function valueBytes(step: TxnOperation): number {
@@ -135,6 +141,6 @@ function valueBytes(step: TxnOperation): number {
 
 function isCostlyStep(step: TxnOperation, keysIn: KeysIn): boolean {
   if ("range" in step) return isRange(step.range) && isLongRange({ ...step.range }, keysIn);
-  if ("push" in step) return costOfPush(step.push) !== null;
+  if ("push" in step) return isLongPush(step.push);
   return "delete" in step ? isRange(step.delete) : "txn" in step;
 }

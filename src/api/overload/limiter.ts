@@ -28,6 +28,12 @@ const SLIGHTLY_LATE_MS = 12;
  * state grows or the leader moves.
  */
 const MEASURE_EVERY_MS = 30_000;
+/**
+ * Values up to this total size need not wait for the adaptive limit, which falls at every pause of
+ * a disk or of the garbage collector. They delay other writes less than the largest value does,
+ * which even a single slot admits.
+ */
+const ALWAYS_RUNNING_BYTES = 512 * 1024;
 /** The fixed overhead that is counted for each call, in addition to the size of its values. */
 const CALL_BYTES = 4 * 1024;
 /**
@@ -50,6 +56,8 @@ export interface LimitedCall {
   readonly source: Source;
   /** The total size of the values in the call's parameters. */
   readonly bytes: number;
+  /** See `Cost.isOnlyLarge`. */
+  readonly isOnlyLarge?: boolean;
   /** False for a call that is queued only to keep the order of its connection. */
   readonly takesSlot: boolean;
   /** Starts the call, which must call `over` when it has its response. */
@@ -165,11 +173,13 @@ export class CallLimiter {
     this.#cancelLook?.();
   }
 
-  #hasRoom({ bytes }: LimitedCall): boolean {
+  #hasRoom({ bytes, isOnlyLarge }: LimitedCall): boolean {
     if (this.#running.size === 0) return true;
     const { maxRunningCalls, maxRunningCallBytes } = this.#options.limits;
     const hasBytes = this.#runningBytes + bytes <= maxRunningCallBytes;
-    return this.#running.size < Math.min(this.#maxRunning, maxRunningCalls) && hasBytes;
+    const isHarmless = isOnlyLarge === true && this.#runningBytes + bytes <= ALWAYS_RUNNING_BYTES;
+    const slots = isHarmless ? maxRunningCalls : this.#maxRunning;
+    return this.#running.size < Math.min(slots, maxRunningCalls) && hasBytes;
   }
 
   /** Completes the removal of a call that was taken from the queue, and returns the call. */
