@@ -18,6 +18,7 @@ export { findingPage } from "./finding-pages.js";
 export * from "./frames.js";
 export { LIMITS } from "./limits.js";
 export { lockOfKey } from "./lock-keys.js";
+export { applyMask } from "./mask.js";
 export { msgpackProblem } from "./msgpack.js";
 export {
   OPERATION_TABLE,

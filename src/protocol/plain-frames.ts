@@ -5,6 +5,7 @@
  * frames that arrive in pieces. After the first text frame, fragmented frame, close frame or
  * invalid frame, `ws` handles all further input on the connection.
  */
+import { applyMask } from "./mask.js";
 
 /** The parts of a `WebSocket` of `ws` that are needed here. */
 interface Receiver {
@@ -151,11 +152,8 @@ function lengthAt(bytes: Uint8Array, at: number, width: number): number {
 
 /** Unmasks the payload in place. The mask is stored directly before the payload. */
 function unmask(bytes: Uint8Array, payloadAt: number, end: number): void {
-  const maskAt = payloadAt - MASK_BYTES;
-  const view = new DataView(bytes.buffer, bytes.byteOffset + maskAt, end - maskAt);
-  const { byteLength } = view;
-  const mask = view.getInt32(0, true);
-  let at = MASK_BYTES;
-  for (; at + 4 <= byteLength; at += 4) view.setInt32(at, view.getInt32(at, true) ^ mask, true);
-  for (; at < byteLength; at++) view.setUint8(at, view.getUint8(at) ^ view.getUint8(at % 4));
+  let key = 0;
+  for (let at = payloadAt - 1; at >= payloadAt - MASK_BYTES; at--)
+    key = (key << 8) | (bytes[at] as number);
+  applyMask(bytes, payloadAt, end, key);
 }

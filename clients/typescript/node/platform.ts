@@ -6,7 +6,9 @@ import * as timers from "node:timers";
 import { ALLOW_STANDBY, takePlainFrames } from "holdfast-protocol";
 import { WebSocket } from "ws";
 import type { Cancel, Platform, Wire, WireEvents } from "../core/index.js";
+import { recycleFrame } from "../core/protocol/codec.js";
 import { lookUpInAdvance, lookupFor } from "./lookup.js";
+import { LONG_PAYLOAD_BYTES, writeMaskedFrame } from "./masked-frame.js";
 import { defaultOwner } from "./owner.js";
 import { reasonOf, refusalOf } from "./refusal.js";
 import { scopes } from "./scopes.js";
@@ -97,7 +99,13 @@ function dial(url: string, events: WireEvents, tls: Certificates): Wire {
   });
   return {
     send: frame => {
-      if (socket.readyState === WebSocket.OPEN) socket.send(frame, BINARY);
+      if (socket.readyState !== WebSocket.OPEN) return;
+      // Without compression, `ws` writes each frame immediately, so both ways keep the order.
+      if (stream === null || frame.length < LONG_PAYLOAD_BYTES) socket.send(frame, BINARY);
+      else {
+        writeMaskedFrame(stream, frame);
+        recycleFrame(frame);
+      }
     },
     close: () => endSocket(socket),
     get partialBytes() {

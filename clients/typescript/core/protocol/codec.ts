@@ -22,12 +22,33 @@ const packr = new Packr({
   copyBuffers: true,
 });
 
+const LONG_TEXT = 256;
+/**
+ * msgpackr passes long text to the platform's encoder, if there is one. That encoder replaces lone
+ * surrogates with U+FFFD, whose last byte is 0xbd, so the text needs no separate scan.
+ */
+const REPAIRS_LONG_TEXT = packr.pack("\ud800".repeat(LONG_TEXT)).includes(0xbd);
+
 const UINT32_MAX = 0xffff_ffff;
 const INT32_MIN = -0x8000_0000;
 const INT64_END = 2n ** 63n;
 
+let lastFrame: Uint8Array | null = null;
+
 /** Encodes `messages` as one frame. Throws for values that msgpack does not support. */
-export const encodeFrame = (messages: readonly object[]): Uint8Array => packr.pack(messages);
+export function encodeFrame(messages: readonly object[]): Uint8Array {
+  // A failed attempt also moves the encoder past the previous frame.
+  lastFrame = null;
+  const frame: Uint8Array = packr.pack(messages);
+  lastFrame = frame;
+  return frame;
+}
+
+/** Lets the next frame overwrite `frame`, which must have been encoded in this synchronous step. */
+export function recycleFrame(frame: Uint8Array): void {
+  if (frame === lastFrame) packr.position -= frame.length;
+  lastFrame = null;
+}
 
 const isWide = (value: number): boolean =>
   (value > UINT32_MAX || value < INT32_MIN) && Number.isInteger(value);
@@ -87,7 +108,7 @@ export function packable(params: Readonly<Record<string, unknown>>): object {
 function packableValue(value: unknown, field: string, depth: number): unknown {
   switch (typeof value) {
     case "string":
-      return wellFormed(value);
+      return value.length >= LONG_TEXT && REPAIRS_LONG_TEXT ? value : wellFormed(value);
     case "boolean":
       return value;
     case "number":
