@@ -28,6 +28,7 @@ const MAX_COUNT_BYTES = 8;
 /** Up to this length, a loop copies a string faster than a native call does. */
 const SHORT_STRING = 32;
 const BLOCK_BYTES = 32 * 1024;
+const MAX_SHARED_BYTES = BLOCK_BYTES / 4;
 /** `takeShared` starts a new block when the current block has fewer free bytes than this. */
 const MIN_LEFT_BYTES = 4 * 1024;
 
@@ -138,9 +139,10 @@ export class Writer {
   /**
    * Returns the written bytes as a view into a shared block of memory, which is cheaper than
    * allocating a separate array. Use this method only for short-lived data, because each view keeps
-   * the whole block alive.
+   * the whole block alive. Long data gets its own array, which `Bytes.release` can free.
    */
   takeShared(): Uint8Array {
+    if (this.#length > MAX_SHARED_BYTES) return this.finish();
     const buffer = this.#buffer;
     const length = this.#length;
     const isUsedUp = buffer.length - length < MIN_LEFT_BYTES;

@@ -57,6 +57,8 @@ export interface ConnectionEvents {
 }
 
 export interface Connection {
+  /** Frees a received chunk early. The chunk and its views must not be used afterwards. */
+  release?(chunk: Uint8Array): void;
   readonly remote: Address;
   /**
    * Starts delivering events. Call this once, in the event-loop iteration in which you receive the

@@ -46,6 +46,11 @@ export interface Random {
 export interface Bytes {
   /** Allocates a zero-filled array with its own memory. The array is never a view into a pool. */
   allocate(length: number): Uint8Array;
+  /**
+   * May free a large array early, unless the array is only a part of its memory. The array and its
+   * views must not be used afterwards, and must never have been passed to a socket or a file.
+   */
+  release?(array: Uint8Array): void;
   /** Returns the bytes from `start` to `end` as a byte string. */
   latin1Read(from: Uint8Array, start: number, end: number): string;
   /** Writes a byte string at `offset`. The caller must ensure that the string fits. */

@@ -182,9 +182,11 @@ export class Channel implements ConnectionEvents {
     this.#reader.feed(chunk);
     while (!this.#over) {
       const body = this.#next();
-      if (body === null) return;
+      if (body === null) break;
       this.#dispatch(body);
     }
+    // The reader has copied everything that it needs.
+    this.#connection.release?.(chunk);
   }
 
   drained(): void {

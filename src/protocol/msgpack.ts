@@ -24,10 +24,14 @@ const ENDS_EARLY = "the frame ends within a value";
  *
  * `onItem` is called for each item of the outermost container, with the offset at which the item
  * ends and the number of values in the item. The keys of maps are not counted as values.
+ *
+ * `texts` receives the offset of each string with a length field of 16 or 32 bits that is followed
+ * by an even number of items in its container. In a map, these are the values and never the keys.
  */
 export function msgpackProblem(
   frame: Uint8Array,
   onItem?: (end: number, values: number) => void,
+  texts?: number[],
 ): string | null {
   const open: number[] = [];
   let left = 1;
@@ -60,6 +64,8 @@ export function msgpackProblem(
       const width = FIXED[type - 0xc0] ?? -1;
       if (width < 0) return `type 0x${type.toString(16)} at ${at - 1} is not taken`;
       const length = lengthAt(frame, at, width);
+      if ((type === 0xda || type === 0xdb) && left % 2 === 0 && open.length > 0)
+        texts?.push(at - 1);
       at += width;
       if (type >= 0xde) items = length * 2;
       else if (type >= 0xdc) items = length;

@@ -93,6 +93,29 @@ describe("a WebSocket", () => {
     }
   });
 
+  test("passes on long values unchanged, even if their frame waits for the login", async () => {
+    const own = await startNode();
+    onTestFinished(() => own.stop());
+    const { coordinator } = own;
+    const identify = coordinator.identify.bind(coordinator);
+    const logins: (() => void)[] = [];
+    coordinator.identify = (...args) => void logins.push(() => identify(...args));
+    coordinator.scripts["kv.put"] = call => call.succeed({ revision: rev(2) });
+    const { socket, messages, say } = await talk(MSGPACK, own);
+    const value = "größer 📦 ".repeat(10_000);
+    const put = (id: number) => ({ id, op: "kv.put", params: { key: "k", value } });
+    const stored = { key: "k", value: Buffer.from(value).toString("latin1") };
+    say([HELLO, put(1)]);
+    await expect.poll(() => logins.length).toBe(1);
+    logins[0]?.();
+    await expect.poll(() => messages.length).toBe(2);
+    expect(coordinator.lastCall.params).toEqual(stored);
+    say([put(2), put(3)]);
+    await expect.poll(() => messages.length).toBe(4);
+    expect(coordinator.lastCall.params).toEqual(stored);
+    socket.close();
+  });
+
   // The cluster id in the welcome would be wrong, and the client would take it for another cluster.
   test("is refused while the node starts and does not know its cluster yet", async () => {
     const starting = await startNode();

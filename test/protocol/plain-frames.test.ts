@@ -5,9 +5,10 @@
 import { Duplex } from "node:stream";
 import { setImmediate } from "node:timers/promises";
 import fc from "fast-check";
-import { takePlainFrames } from "holdfast-protocol";
+import { applyMask, takePlainFrames } from "holdfast-protocol";
 import { describe, expect, it } from "vitest";
 import { WebSocket } from "ws";
+import { unmaskWith } from "../../src/transport/internals/ws-unmask.js";
 
 const MAX_BYTES = 2_000;
 
@@ -41,6 +42,7 @@ class End {
     opened._isServer = isServer;
     opened.setSocket(this.stream, Buffer.alloc(0), { maxPayload: MAX_BYTES });
     if (!hasShortcut) return;
+    if (isServer) unmaskWith(this.socket, applyMask);
     const { concat } = Buffer;
     takePlainFrames(this.socket, this.stream, { isMasked: isServer, maxBytes: MAX_BYTES, concat });
   }

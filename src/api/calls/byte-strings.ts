@@ -31,11 +31,16 @@ const MAX_INT32 = 0xffff_ffff;
 const MIN_INT32 = -0x8000_0000;
 // biome-ignore lint/suspicious/noControlCharactersInRegex: the range is ASCII.
 const BEYOND_ASCII = /[^\u0000-\u007f]/;
+/** Beyond this length, counting the bytes in native code is faster than the search. */
+const SEARCHED_LENGTH = 256;
 
 type Fields = Record<string, unknown>;
 
 /** Whether `text` is pure ASCII, in which case it is identical to its byte string. */
-const isAscii = (text: string): boolean => !BEYOND_ASCII.test(text);
+const isAscii = (text: string): boolean =>
+  text.length <= SEARCHED_LENGTH
+    ? !BEYOND_ASCII.test(text)
+    : !BEYOND_ASCII.test(text.slice(0, SEARCHED_LENGTH)) && Buffer.byteLength(text) === text.length;
 
 const bytesOf = (array: Uint8Array): string =>
   Buffer.from(array.buffer, array.byteOffset, array.byteLength).toString("latin1");
@@ -120,7 +125,7 @@ export class FieldCodec {
       const value = params[field];
       if (typeof value === "string") {
         if (this.#json && field.endsWith(BASE64_SUFFIX)) this.#takeBase64(params, field, value);
-        else if (BEYOND_ASCII.test(value)) params[field] = this.#bytes.utf8Encode(value);
+        else if (!isAscii(value)) params[field] = this.#bytes.utf8Encode(value);
       } else if (value instanceof Uint8Array) {
         if (BYTES.has(field)) params[field] = bytesOf(value);
       } else if (Array.isArray(value)) {

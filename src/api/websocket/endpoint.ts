@@ -8,6 +8,7 @@ import type { Duplex } from "node:stream";
 import websocket from "@fastify/websocket";
 import type { FastifyInstance } from "fastify";
 import {
+  applyMask,
   type ServerMessage,
   SUBPROTOCOLS,
   type Subprotocol,
@@ -17,6 +18,8 @@ import type { WebSocket } from "ws";
 import type { Failure } from "../../replica/coordinator/index.js";
 import type { ClientSource } from "../../transport/fairness/source.js";
 import { limitMemory, QUEUED_BYTES } from "../../transport/internals/ws-receiver.js";
+import { unmaskWith } from "../../transport/internals/ws-unmask.js";
+import { release } from "../../transport/memory/release.js";
 import { FieldCodec, type Spelling } from "../calls/byte-strings.js";
 import { RequestError } from "../calls/failure.js";
 import type { ApiContext } from "../context.js";
@@ -191,6 +194,7 @@ export class WebSocketEndpoint {
     const stream: Duplex = request.socket;
     const maxBytes = limits.maxFrameBytes;
     takePlainFrames(socket, stream, { isMasked: true, maxBytes, concat: Buffer.concat });
+    unmaskWith(socket, applyMask);
     const sent = (): void => {
       // A paused socket does not receive pongs. While the socket is paused, the client therefore
       // counts as alive as long as it keeps consuming the data that the node sends.
@@ -266,6 +270,7 @@ export class WebSocketEndpoint {
       input.handle(source, () => {
         if (left === 1) account.charge(-bytes);
         if (session.isOpen) pass(session, () => large.next());
+        if (left === 1 && !session.keepsMessages) release(frame);
       });
   }
 }

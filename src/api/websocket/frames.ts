@@ -9,7 +9,7 @@ import type { Failure } from "../../replica/coordinator/index.js";
 import type { Spelling } from "../calls/byte-strings.js";
 import { MAX_VALUES, measureJson, type OnItem, TOO_MANY_VALUES } from "../calls/measure.js";
 import { OversizedRequest } from "./messages.js";
-import { DecodeError, decodeMsgpack } from "./msgpack.js";
+import { DecodeError, decodeRequests } from "./msgpack.js";
 
 /** A slice contains the messages that end within this many bytes, which are at most 1,000. */
 export const SLICE_BYTES = 16 * 1024;
@@ -18,10 +18,12 @@ export const SLICE_BYTES = 16 * 1024;
  * a hello and a keep-alive with 10,000 leases each, and for requests in the same frame.
  */
 const MAX_ANONYMOUS_VALUES = 100_000;
+/** Decoding this many messages one by one is cheaper than copying them into an array. */
+const FEW_MESSAGES = 16;
 
 /** Decodes a whole frame. Throws only {@link DecodeError}. */
 export function decodeFrame(data: Buffer, spelling: Spelling): unknown {
-  if (spelling === "msgpack") return decodeMsgpack(data);
+  if (spelling === "msgpack") return decodeRequests(data);
   try {
     return JSON.parse(data.toString("utf8"));
   } catch {
@@ -145,9 +147,13 @@ export class LargeFrame {
     if (count === this.#ends.length) return decodeFrame(this.#data, this.#spelling) as unknown[];
     const messages = this.#data.subarray(this.#startOf(from), this.#ends[to - 1]);
     if (this.#spelling === "msgpack") {
+      if (count <= FEW_MESSAGES)
+        return this.#ends
+          .slice(from, to)
+          .map((end, at) => decodeRequests(this.#data.subarray(this.#startOf(from + at), end)));
       const head = Buffer.of(ARRAY_32, 0, 0, 0, 0);
       head.writeUInt32BE(count, 1);
-      return decodeMsgpack(Buffer.concat([head, messages])) as unknown[];
+      return decodeRequests(Buffer.concat([head, messages])) as unknown[];
     }
     const decoded = decodeFrame(Buffer.concat([OPEN, messages, CLOSE]), "json") as unknown[];
     // An empty item between two commas is valid only as a slice of its own.

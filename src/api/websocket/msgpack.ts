@@ -4,6 +4,7 @@
  */
 import { msgpackProblem } from "holdfast-protocol";
 import { Packr, RESERVE_START_SPACE } from "msgpackr";
+import { withValuesAsBytes } from "./long-values.js";
 
 /** An invalid frame. The connection is closed. */
 export class DecodeError extends Error {
@@ -23,6 +24,18 @@ const packr = new Packr({
 export function decodeMsgpack(frame: Uint8Array): unknown {
   const problem = msgpackProblem(frame);
   if (problem !== null) throw new DecodeError(problem);
+  return unpack(frame);
+}
+
+/** Like `decodeMsgpack`, but returns long text values as bytes. */
+export function decodeRequests(frame: Buffer): unknown {
+  const texts: number[] = [];
+  const problem = msgpackProblem(frame, undefined, texts);
+  if (problem !== null) throw new DecodeError(problem);
+  return texts.length === 0 ? unpack(frame) : withValuesAsBytes(frame, texts, () => unpack(frame));
+}
+
+function unpack(frame: Uint8Array): unknown {
   try {
     return packr.unpack(frame);
   } catch (error) {

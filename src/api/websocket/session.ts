@@ -130,6 +130,11 @@ export class FrameSession {
     return this.#open && !this.#source.account.isEvicted;
   }
 
+  /** True while received messages, which may contain views of their frames, wait for a login. */
+  get keepsMessages(): boolean {
+    return this.#early !== null;
+  }
+
   #rejectFrame(message: string): void {
     this.fail({ code: "INVALID_FRAME", message }, CLOSE.policy);
   }

@@ -29,6 +29,8 @@ export class MessageReader {
   /** Chunks that arrived after `#bytes`. They are joined only when a message needs them. */
   #more: Buffer[] = [];
   #moreBytes = 0;
+  /** The memory for the whole next message, of which `#bytes` is the part that has arrived. */
+  #whole: Buffer | null = null;
   #isCompressed = false;
 
   /**
@@ -47,11 +49,12 @@ export class MessageReader {
 
   /** The memory used by data that has arrived but was not yet returned by `next`. */
   get memoryBytes(): number {
-    return this.#heldBytes + this.#more.length * PIECE_BYTES;
+    return (this.#whole?.length ?? this.#heldBytes) + this.#more.length * PIECE_BYTES;
   }
 
   /** Discards everything that has arrived. */
   clear(): void {
+    this.#whole = null;
     this.#bytes = EMPTY;
     this.#at = 0;
     if (this.#more.length > 0) this.#more = [];
@@ -63,6 +66,14 @@ export class MessageReader {
   }
 
   push(chunk: Buffer): void {
+    const whole = this.#whole;
+    if (whole !== null) {
+      const copied = chunk.copy(whole, this.#bytes.length);
+      this.#bytes = whole.subarray(0, this.#bytes.length + copied);
+      if (this.#bytes.length === whole.length) this.#whole = null;
+      if (copied < chunk.length) this.push(chunk.subarray(copied));
+      return;
+    }
     if (this.#heldBytes === 0) {
       this.#bytes = chunk;
       this.#at = 0;
@@ -77,10 +88,27 @@ export class MessageReader {
    * `push`.
    */
   keep(): void {
+    if (this.#whole !== null || this.#allocateWhole()) return;
     if (this.#heldBytes === 0) this.#bytes = EMPTY;
     else if (this.#more.length > 0) this.#more.push(compact(this.#more.pop() ?? EMPTY));
     else this.#bytes = compact(this.#bytes.subarray(this.#at));
     if (this.#more.length === 0) this.#at = 0;
+  }
+
+  /**
+   * Moves an incomplete message to its final memory, so that no byte is copied twice. Half of the
+   * message must have arrived, so that a client cannot occupy memory by merely announcing a length.
+   */
+  #allocateWhole(): boolean {
+    const held = this.#heldBytes;
+    if (held < PREFIX_BYTES || this.#more.length > 0) return false;
+    const size = PREFIX_BYTES + this.#bytes.readUInt32BE(this.#at + 1);
+    if (size <= held || size > 2 * held) return false;
+    this.#whole = Buffer.alloc(size);
+    this.#bytes.copy(this.#whole, 0, this.#at);
+    this.#bytes = this.#whole.subarray(0, held);
+    this.#at = 0;
+    return true;
   }
 
   /**

@@ -3,6 +3,7 @@ import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 import { assert } from "../../base/assert.js";
 import type { Address, CloseReason, Connection, ConnectionEvents } from "../../base/network.js";
+import { release } from "../../transport/memory/release.js";
 import { remoteAddressOf } from "../../transport/remote-address.js";
 
 const END_WITHIN_MS = 1_000;
@@ -46,6 +47,10 @@ export class SocketConnection implements Connection {
 
   get bufferedBytes(): number {
     return this.#socket.writableLength;
+  }
+
+  release(chunk: Uint8Array): void {
+    release(chunk);
   }
 
   pause(): void {

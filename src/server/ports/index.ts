@@ -19,14 +19,19 @@ import {
 } from "../../base/ports.js";
 import { TurnEnd } from "../../base/turn-end.js";
 import { latin1Slice, latin1Write } from "../../transport/internals/latin1.js";
+import { release } from "../../transport/memory/release.js";
 
 export { nodeSecrets } from "./secrets.js";
+
+/** Holds the bytes during a conversion, which then needs no buffer of its own. */
+const SCRATCH = Buffer.alloc(256 * 1024);
 
 /** Buffer's own latin1 routines work on any Uint8Array, so nothing is wrapped or copied. */
 export const nodeBytes: Bytes = {
   allocate(length: number): Uint8Array {
     return new Uint8Array(length);
   },
+  release,
   latin1Read(from: Uint8Array, start: number, end: number): string {
     return latin1Slice.call(from, start, end);
   },
@@ -34,10 +39,15 @@ export const nodeBytes: Bytes = {
     latin1Write.call(into, text, offset);
   },
   utf8Encode(text: string): string {
-    return Buffer.from(text, "utf8").toString("latin1");
+    // A UTF-16 code unit takes at most three bytes in UTF-8.
+    if (3 * text.length > SCRATCH.length) return Buffer.from(text, "utf8").toString("latin1");
+    return SCRATCH.toString("latin1", 0, SCRATCH.write(text, "utf8"));
   },
   utf8Decode(bytes: string): string | null {
-    const buffer = Buffer.from(bytes, "latin1");
+    const buffer =
+      bytes.length > SCRATCH.length
+        ? Buffer.from(bytes, "latin1")
+        : SCRATCH.subarray(0, SCRATCH.write(bytes, "latin1"));
     return isUtf8(buffer) ? buffer.toString("utf8") : null;
   },
 };

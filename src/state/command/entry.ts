@@ -98,6 +98,12 @@ export class EntryBuilder {
   /** Replaces the times of the current entry, and keeps its commands. */
   restamp(clusterTimeMs: number, wallTimeMs: number): void {
     const written = this.#into.view();
+    this.#writeHeader(this.#scratch, clusterTimeMs, wallTimeMs);
+    // The commands have to move only if a time needs another number of bytes.
+    if (this.#scratch.length === this.#headerBytes) {
+      written.set(this.#scratch.view());
+      return;
+    }
     this.#scratch.reset();
     this.#scratch.raw(written.subarray(this.#headerBytes));
     this.#startWithHeader(clusterTimeMs, wallTimeMs);
@@ -105,11 +111,15 @@ export class EntryBuilder {
   }
 
   #startWithHeader(clusterTimeMs: number, wallTimeMs: number): void {
-    this.#into.reset();
-    this.#into.count(this.#format);
-    this.#into.count(clusterTimeMs);
-    this.#into.count(wallTimeMs);
+    this.#writeHeader(this.#into, clusterTimeMs, wallTimeMs);
     this.#headerBytes = this.#into.length;
+  }
+
+  #writeHeader(into: Writer, clusterTimeMs: number, wallTimeMs: number): void {
+    into.reset();
+    into.count(this.#format);
+    into.count(clusterTimeMs);
+    into.count(wallTimeMs);
   }
 
   /** Adds a command as returned by `encodeCommand`. */

@@ -60,7 +60,7 @@ export class SnapshotStream implements StateView {
       return this.#ready;
     }
     const end = this.#handedOut + Math.min(left, maxBytes);
-    const slice = this.#ready.slice(this.#handedOut, end);
+    const slice = this.#ready.subarray(this.#handedOut, end);
     this.#handedOut = end;
     return slice;
   }

@@ -76,15 +76,27 @@ export class FrameReader {
    */
   push(chunk: Buffer): Buffer | null {
     let bytes = chunk;
-    if (this.#partBytes > 0 || chunk.length < this.#needed) {
-      this.#parts.push(chunk);
-      this.#partBytes += chunk.length;
-      if (this.#partBytes < this.#needed) return null;
-      bytes = Buffer.concat(this.#parts);
+    // Only the incomplete frame is joined, so that the frames after it are not copied.
+    while (this.#partBytes > 0) {
+      const missing = this.#needed - this.#partBytes;
+      if (bytes.length < missing) {
+        if (bytes.length > 0) this.#parts.push(bytes);
+        this.#partBytes += bytes.length;
+        return null;
+      }
+      const joined = Buffer.concat([...this.#parts, bytes.subarray(0, missing)]);
+      bytes = bytes.subarray(missing);
       this.#parts = [];
       this.#partBytes = 0;
+      // If only a header was completed, it is kept until its payload has been added.
+      this.#take(joined);
     }
-    const read = this.#read(bytes);
+    return this.#take(bytes);
+  }
+
+  /** Handles the complete frames in `bytes`, and keeps an incomplete one. Returns like `push`. */
+  #take(bytes: Buffer): Buffer | null {
+    const read = bytes.length < this.#needed ? 0 : this.#read(bytes);
     if (read === bytes.length) return null;
     if (bytes.length - read >= this.#needed) return bytes.subarray(read);
     this.#parts.push(compact(bytes.subarray(read)));

@@ -57,6 +57,7 @@ export interface ProposalsOptions {
 export class Proposals implements BatchSource, ForwardingOutcome {
   readonly #log: ReplicatedLog;
   readonly #batcher: EntryBatcher;
+  readonly #memory: Bytes;
   readonly #limits: ReplicaLimits;
   readonly #scheduler: FlushScheduler;
   readonly #self: () => NodeId;
@@ -81,6 +82,7 @@ export class Proposals implements BatchSource, ForwardingOutcome {
   constructor(options: ProposalsOptions) {
     this.#log = options.log;
     this.#batcher = options.batcher;
+    this.#memory = options.bytes;
     this.#limits = options.limits;
     this.#scheduler = options.scheduler;
     this.#self = options.self;
@@ -128,7 +130,7 @@ export class Proposals implements BatchSource, ForwardingOutcome {
   /**
    * Proposes a command that was encoded with `nextNumber`. A `repeatable` command can be proposed
    * again even if it may already have taken effect. With `onlyInTerm`, the command fails instead of
-   * being proposed in another term.
+   * being proposed in another term. `encoded` is released when the proposal is settled.
    */
   propose(
     encoded: Uint8Array,
@@ -410,6 +412,8 @@ export class Proposals implements BatchSource, ForwardingOutcome {
     else this.#handed--;
     this.#bytes -= proposal.bytes.length;
     proposal.stage = STAGE.settled;
+    // Entries and forwarded requests contain copies of the command.
+    this.#memory.release?.(proposal.bytes);
     proposal.bytes = NO_BYTES;
     proposal.proposer = NOBODY;
     proposal.followers = null;
