@@ -14,6 +14,8 @@ export interface LaggingFollowersParts {
   readonly note: LogNote;
   readonly nameOf: (node: NodeId) => string;
   readonly wake: () => void;
+  /** How long the log is kept for a silent follower, which may be restarting. */
+  readonly patienceTicks: number;
 }
 
 export class LaggingFollowers implements StoredLog {
@@ -75,7 +77,8 @@ export class LaggingFollowers implements StoredLog {
       const follower = followers.find(each => each.id === id);
       const isBack = follower?.state === "replicate" && follower.match >= baseIndex;
       const isReleased = cursor?.base === Number.POSITIVE_INFINITY;
-      if (follower === undefined || isBack || isReleased) {
+      const isGone = follower === undefined || follower.silentTicks > this.#parts.patienceTicks;
+      if (isGone || isBack || isReleased) {
         cursor?.close();
         this.#cursors.delete(id);
       } else {

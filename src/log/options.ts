@@ -44,7 +44,8 @@ export interface LogLimits {
   readonly snapshotPatienceTicks: number;
   /**
    * How long a follower keeps a partial snapshot. This time is longer than `snapshotPatienceTicks`,
-   * so that the next leader can resume a transfer that the previous sender gave up.
+   * so that the next leader can resume a transfer that the previous sender gave up. A leader keeps
+   * the log on its disk for a silent follower equally long.
    */
   readonly snapshotKeptTicks: number;
   /** The interval at which a running node verifies its files. */

@@ -1,4 +1,5 @@
 /** A follower's view of its own lag behind the leader. */
+import type { LogIndex } from "../base/ids.js";
 import type { Raft, RaftOptions } from "../raft/index.js";
 import type { Message } from "../raft/message/index.js";
 import type { ApplyQueue } from "./apply-queue.js";
@@ -11,12 +12,15 @@ export class OwnLag {
   readonly #raft: Raft;
   readonly #applyQueue: ApplyQueue;
   readonly #options: RaftOptions;
+  /** The entries up to this index were in memory from the start, so they do not count. */
+  readonly #recovered: LogIndex;
   #leaderCommit = 0;
 
   constructor(raft: Raft, applyQueue: ApplyQueue, options: RaftOptions) {
     this.#raft = raft;
     this.#applyQueue = applyQueue;
     this.#options = options;
+    this.#recovered = raft.lastIndex;
   }
 
   /** Call this after raft has processed the message. */
@@ -42,6 +46,6 @@ export class OwnLag {
   withholds(message: Message): boolean {
     if (message.type !== "append-reply" || message.rejected) return false;
     if (message.index >= this.#leaderCommit || this.#applyQueue.isHeld) return false;
-    return this.#raft.backlogBytes > this.#options.unappliedBytes;
+    return this.#raft.backlogAfter(this.#recovered) > this.#options.laggingTailBytes;
   }
 }

@@ -142,6 +142,7 @@ export class RunningLog {
       raft: () => this.#raft,
       storage: this.#opened.storage,
       note: this.#options.note,
+      patienceTicks: this.#options.limits.snapshotKeptTicks,
       nameOf: node => nameOf(this.#peerSet.peers, node),
       wake: () => this.#loop.wake(),
     });

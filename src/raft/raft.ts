@@ -458,10 +458,11 @@ export class Raft {
     return log.bytesBetween(log.committed, log.lastIndex);
   }
 
-  /** The size in bytes of the entries that are committed, but not applied yet. */
-  get backlogBytes(): number {
+  /** Returns the size in bytes of the entries after `index` that are committed but not applied. */
+  backlogAfter(index: LogIndex): number {
     const { log } = this.core;
-    return log.bytesBetween(log.applied, log.committed);
+    const after = index > log.applied ? index : log.applied;
+    return after < log.committed ? log.bytesBetween(after, log.committed) : 0;
   }
 
   get role(): Role {
@@ -485,7 +486,14 @@ export class Raft {
     if (!this.core.isLeader) return [];
     return this.core.tracker.list
       .filter(({ id }) => id !== this.core.id)
-      .map(({ id, state, match, next, reachable }) => ({ id, state, match, next, reachable }));
+      .map(({ id, state, match, next, reachable, silentTicks }) => ({
+        id,
+        state,
+        match,
+        next,
+        reachable,
+        silentTicks,
+      }));
   }
 }
 
@@ -495,4 +503,5 @@ export interface FollowerStatus {
   readonly match: LogIndex;
   readonly next: LogIndex;
   readonly reachable: boolean;
+  readonly silentTicks: number;
 }

@@ -47,7 +47,8 @@ export class FileLogCursor implements LogCursor {
 
   constructor(parts: CursorParts, after: LogIndex) {
     this.#parts = parts;
-    this.after = after;
+    // A hold must not delay the removal of a damaged segment.
+    this.after = Math.max(after, parts.retention.readableBase) as LogIndex;
     parts.retention.holds.all.add(this);
   }
 

@@ -118,8 +118,11 @@ export class Retention {
     directory.check();
     const { removals } = directory;
     yield* this.#cleanForRoom();
-    if (directory.removals === removals && this.holds.releaseBelow(this.newest?.index ?? 0))
-      yield* this.#cleanForRoom();
+    if (directory.removals === removals) {
+      // Another writer may just have released the holds, so wait for a running cleanup too.
+      const hasReleased = this.holds.releaseBelow(this.newest?.index ?? 0);
+      if (hasReleased || this.#isRunning) yield* this.#cleanForRoom();
+    }
     if (directory.removals > removals) directory.options.onNote?.(ROOM_MADE);
   }
 

@@ -194,9 +194,9 @@ function* fill(
       // write.
       end = Math.max(end, least);
     }
-    // Urgent writes go first, but they must alternate with a snapshot that is behind.
+    // Without a gap, a snapshot that is behind starts before the next urgent piece can overtake it.
     const write = writePiece(file, repeated(zeros, end - at), at);
-    yield* directory.inBackground(haste.isUrgent() && !lead.isBehind, write, lead.isBehind);
+    yield* directory.inBackground(haste.isUrgent(), write, lead.isBehind);
     at = end;
   }
   return at;

@@ -6,7 +6,7 @@ const LINE = "x".repeat(1_000);
 
 /** Returns a cluster with a stopped follower, whose next 200 entries are only on disk. */
 function lagging(storage = {}, names = ["a", "b", "c"]) {
-  const memory = { tailBytes: 1_000, laggingTailBytes: 2_000, unappliedBytes: 20_000 };
+  const memory = { tailBytes: 1_000, laggingTailBytes: 20_000 };
   const cluster = new Cluster(names, 1, {
     raft: { ...TEST_LIMITS.raft, ...memory, messageBytes: 3_000, windowBytes: 9_000 },
     storage: { ...TEST_LIMITS.storage, logPerSnapshot: 100, ...storage },
@@ -103,6 +103,25 @@ test("a follower that loads a snapshot still completes the majority", () => {
   expect(leader.host.last).toBe(leader.running.status().lastIndex);
 });
 
+test("a learner that lacks a few large entries is not promoted", () => {
+  const { cluster, leader, away, write } = lagging();
+  away.start();
+  leader.running.changeMembers({ kind: "add", name: "n", peerUrls: ["http://n:2380"] }, () => {});
+  cluster.advance(100);
+  const learner = cluster.newcomer("n");
+  learner.start({ names: ["a", "b", "c", "n"] });
+  cluster.advance(3_000);
+  cluster.syncMs = name => (name === "n" ? 1_000 : 1);
+  write(12);
+  const outcomes: unknown[] = [];
+  const id = learner.running.status().nodeId;
+  leader.running.changeMembers({ kind: "promote", member: id, replacing: null }, outcome =>
+    outcomes.push(outcome),
+  );
+  cluster.advance(100);
+  expect(outcomes).toEqual([{ ok: false, refusal: "learner-behind" }]);
+});
+
 test("a follower whose host declines entries still receives the log", () => {
   const { cluster, leader, away } = lagging();
   away.start();
@@ -114,7 +133,7 @@ test("a follower whose host declines entries still receives the log", () => {
 test("a follower waits for entries that are neither in the leader's memory nor on its disk", () => {
   const { cluster, leader, away, write, catchUp } = lagging({}, ["a", "b", "c", "d", "e"]);
   cluster.syncMs = name => (name === leader.name ? 3_000 : 1);
-  write(20);
+  write(50);
   away.start();
   catchUp();
   expect(away.host.restores).toBe(0);

@@ -8,7 +8,7 @@ const [me, peer, late] = [nodeId(1), nodeId(2), nodeId(3)];
 /** Entries 1 to 50 have term 1, and entries 51 to 100 have term 3. None of them is in memory. */
 const termAt = (index: number) => term(index <= 50 ? 1 : 3);
 
-function leader() {
+function leader(windowEntries = DEFAULT_RAFT_OPTIONS.windowEntries) {
   const disk = { base: 10 };
   const raft = new Raft({
     id: me,
@@ -17,7 +17,13 @@ function leader() {
     snapshot: { index: logIndex(100), term: term(3) },
     entries: [],
     stored: { baseFor: () => disk.base, termAt: at => (at < disk.base ? null : termAt(at)) },
-    options: { ...DEFAULT_RAFT_OPTIONS, windowBytes: 300, tailBytes: 0, laggingTailBytes: 0 },
+    options: {
+      ...DEFAULT_RAFT_OPTIONS,
+      windowEntries,
+      windowBytes: 300,
+      tailBytes: 0,
+      laggingTailBytes: 0,
+    },
     random: seededRandom(7),
   });
   const elect = () => {
@@ -29,10 +35,10 @@ function leader() {
     raft.take();
   };
   /** With a hint, the reply is a rejection. */
-  const reply = (index: number, hint?: [number, number]) =>
+  const reply = (index: number, hint?: [number, number], from = late) =>
     raft.step({
       type: "append-reply",
-      from: late,
+      from,
       to: me,
       term: raft.term,
       index: logIndex(index),
@@ -118,4 +124,43 @@ test("a leader that has stepped down sends no entries", () => {
   while (raft.role === "leader") raft.tick();
   raft.take();
   expect(answer(request).messages).toEqual([]);
+});
+
+test("a voter that receives entries from disk does not count for a new majority", () => {
+  const { raft, reply } = leader();
+  raft.persisted(raft.term, raft.lastIndex);
+  reply(101, undefined, peer);
+  reply(20);
+  expect(raft.changeMembership({ remove: [peer] })).toBe("would-lose-quorum");
+});
+
+test("a read ends with the window", () => {
+  const { reply, fetch } = leader(5);
+  reply(20);
+  expect(fetch()).toMatchObject({ from: 21, last: 25 });
+});
+
+test("a read ends where the entries in memory begin", () => {
+  const { raft, reply, fetch } = leader();
+  raft.persisted(raft.term, raft.lastIndex);
+  reply(20);
+  expect(fetch().last).toBe(100);
+});
+
+test.each([
+  { base: 5, index: 7 },
+  { base: 30, index: 15 },
+])("acknowledging $index does not end a snapshot if the log begins at $base", ({ base, index }) => {
+  const { raft, disk, reply } = leader();
+  reply(100, [5, 1]);
+  raft.take();
+  disk.base = base;
+  reply(index);
+  expect(raft.take()).toMatchObject({ fetches: [], snapshotRequests: [] });
+});
+
+test("a read for a node that is no member is dropped", () => {
+  const { reply, fetch, answer } = leader();
+  reply(20);
+  expect(answer({ ...fetch(), to: nodeId(9) }).messages).toEqual([]);
 });

@@ -72,8 +72,9 @@ it("a cursor returns the current entries after truncations, compactions and rest
 it("a cursor sees the entries that were appended after it read the last segment", () => {
   const world = new World();
   const storage = world.fresh();
+  world.append(storage, { entries: [entry(1, 1)] });
   const cursor = storage.openCursor(logIndex(0));
-  for (const each of entries(1, 12, 1)) {
+  for (const each of entries(2, 12, 1)) {
     world.append(storage, { entries: [each] });
     expect(read(world, cursor, each.index, each.index)).toEqual([each]);
   }
@@ -137,12 +138,33 @@ describe("the log after a cursor", () => {
     expect(world.fatal).toEqual([]);
   });
 
+  it("gives way to a snapshot and a segment that find the disk full together", () => {
+    for (let seed = 1; seed <= 20; seed += 1) {
+      const world = new World(seed, { ...SMALL, segmentBytes: 16_384 });
+      const storage = world.fresh();
+      grow(world, storage, 150, 40_000);
+      storage.openCursor(logIndex(0));
+      world.takesMs = () => 1 + world.random.below(6);
+      world.disk.capacityBytes = world.disk.usedBytes + seed * 2_000;
+      const outcomes: unknown[] = [];
+      storage
+        .beginSnapshot(metadata(150, 1))
+        .write(payload(1, 1, 40_000), failure => outcomes.push(failure));
+      while (outcomes.length === 0) {
+        storage.append({ entries: [entry(storage.lastIndex + 1, 1, 800)] }, () => {});
+        world.loop.advance(15);
+      }
+      expect([...outcomes, ...world.fatal]).toEqual([null]);
+    }
+  });
+
   it("is repaired if a read finds it damaged", () => {
     const { world, storage, cursor } = held();
     world.disk.rot(SEGMENT_1, bytes => flip(bytes, 2_000));
     expect(read(world, cursor, 1, 6, 9_000)).toEqual([entry(1, 1, 800)]);
     expect(read(world, cursor, 2, 6)).toBe("DAMAGED");
     expect([storage.isDamaged, storage.recentBase]).toEqual([true, 3]);
+    storage.openCursor(logIndex(0));
     storage.repair();
     world.settle();
     expect([storage.isDamaged, world.fatal]).toEqual([false, []]);
@@ -154,4 +176,44 @@ describe("the log after a cursor", () => {
     expect(read(world, cursor, 1, 6)).toBe("DISK_ERROR");
     expect([storage.isDamaged, world.fatal]).toEqual([false, []]);
   });
+});
+
+it("a cursor never moves back", () => {
+  const cursor = held().storage.openCursor(logIndex(5));
+  cursor.advance(logIndex(0));
+  expect(cursor.base).toBe(5);
+});
+
+it("a segment that is being removed is not offered", () => {
+  const { world, storage, cursor } = held();
+  grow(world, storage, 3);
+  cursor.close();
+  expect(storage.recentBase).toBe(3);
+});
+
+it("the recent log is still limited after a restart", () => {
+  const world = new World();
+  grow(world, world.fresh(), 30);
+  world.disk.crash();
+  expect(world.open().storage.recentBase).toBe(15);
+});
+
+it("a full disk does not release a cursor at the newest snapshot", () => {
+  const { world, storage } = held();
+  const cursor = storage.openCursor(logIndex(6));
+  world.append(storage, { entries: [entry(7, 1)] });
+  world.settle();
+  world.disk.capacityBytes = world.disk.usedBytes;
+  world.wait(done => storage.beginSnapshot(metadata(7, 1)).write(payload(1, 1, 50_000), done));
+  expect(cursor.base).toBe(6);
+});
+
+it("a read of several pieces of a snapshot checks every piece", () => {
+  const { world, storage } = held();
+  const path = world.disk.paths().find(each => each.includes("snapshot")) as string;
+  world.disk.rot(path, bytes => flip(bytes, 6_000));
+  const code = world.wait(done =>
+    storage.openSnapshot((_, reader) => reader?.read(0, failure => done(failure?.code), 20_000)),
+  );
+  expect(code).toBe("DAMAGED");
 });

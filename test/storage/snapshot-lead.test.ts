@@ -8,9 +8,10 @@ const SIZE = 200_000;
 const LIMITS = { ...SMALL, segmentBytes: 128 * 1024, batchBytes: 16_384, installPieceBytes: 4_096 };
 
 /** Writes a snapshot beside a writer that appends whenever its last entry is durable. */
-function snapshotBeside(entryBytes: number) {
+function snapshotBeside(entryBytes: number, writers = 1, size = SIZE) {
   const world = new World(1, { ...LIMITS, gapMs: 2, maxLeadBytes: LEAD });
-  world.takesMs = () => 1;
+  // With a backlog, the large writes of a snapshot take longer than other operations.
+  world.takesMs = ({ path }) => (writers > 1 && path.includes("snapshot") ? 4 : 1);
   const storage = world.fresh();
   world.append(storage, { entries: [entry(1, 1)] });
   world.settle();
@@ -19,16 +20,16 @@ function snapshotBeside(entryBytes: number) {
     if (isWriting)
       storage.append({ entries: [entry(storage.lastIndex + 1, 1, entryBytes)] }, write);
   };
-  write();
+  for (let n = 0; n < writers; n += 1) write();
   world.loop.advance(200);
   const before = world.disk.usedBytes;
   const sink = storage.beginSnapshot(metadata(1, 1));
-  const content = payload(1, 1, SIZE);
-  for (let at = 0; at < SIZE; at += 2_000)
+  const content = payload(1, 1, size);
+  for (let at = 0; at < size; at += 2_000)
     world.wait(done => sink.write(content.subarray(at, at + 2_000), done));
   world.wait(done => sink.finish(done));
   isWriting = false;
-  return { world, logGrowth: world.disk.usedBytes - before - SIZE };
+  return { world, logGrowth: world.disk.usedBytes - before - size };
 }
 
 // Every operation takes equally long, as on a node whose event loop is busy.
@@ -57,4 +58,24 @@ it.each([4_000, 9_000, 16_000])("a snapshot keeps up with entries of %i bytes", 
   expect(logGrowth).toBeLessThan(SIZE + LEAD + LIMITS.segmentBytes);
   world.disk.crash();
   expect(world.open().recovered.snapshot?.index).toBe(1);
+});
+
+it("a large snapshot keeps up with a backlog of large entries", () => {
+  const { logGrowth } = snapshotBeside(30_000, 8, 10 * SIZE);
+  expect(logGrowth).toBeLessThan(10 * SIZE + LEAD + 2 * LIMITS.segmentBytes);
+});
+
+it("a snapshot that is far behind is written in bounded pieces", () => {
+  const world = new World(1, { ...LIMITS, maxLeadBytes: LEAD });
+  const storage = world.fresh();
+  world.append(storage, { entries: [entry(1, 1)] });
+  const sink = storage.beginSnapshot(metadata(1, 1));
+  world.append(storage, { entries: [entry(2, 1, SIZE)] });
+  let largest = 0;
+  world.takesMs = ({ bytes }) => {
+    largest = Math.max(largest, bytes);
+    return 1;
+  };
+  world.fill(sink, payload(1, 1, SIZE));
+  expect(largest).toBe(8 * LIMITS.installPieceBytes);
 });

@@ -24,7 +24,7 @@ export function admitted(core: Core, change: MembershipChange): Configuration | 
   if (isChanging(core)) return "change-pending";
   const next = changed(core.membership.current, change, (core.log.lastIndex + 1) as LogIndex);
   if (typeof next === "string") return next;
-  for (const id of change.promote ?? []) if (!hasCaughtUp(core, id)) return "learner-behind";
+  for (const id of change.promote ?? []) if (!mayPromote(core, id)) return "learner-behind";
   if (!isJoint(next)) return next;
   const voters = next.members.filter(({ role }) => role === MEMBER_ROLE.voter);
   const ids = voters.map(({ id }) => id);
@@ -49,7 +49,15 @@ export function isChanging({ membership, log, hasCommittedInTerm }: Core): boole
 function hasCaughtUp(core: Core, id: NodeId): boolean {
   const progress = core.tracker.find(id);
   if (progress === undefined || progress.state !== "replicate") return false;
+  if (progress.match < core.log.baseIndex) return false;
   return progress.match + core.options.windowEntries >= core.log.lastIndex;
+}
+
+/** With large entries, a learner can be few entries behind, and still need long to store them. */
+function mayPromote(core: Core, id: NodeId): boolean {
+  const { log, options, tracker } = core;
+  const missingBytes = log.bytesBetween(tracker.matchOf(id) as LogIndex, log.committed);
+  return hasCaughtUp(core, id) && missingBytes <= options.windowBytes;
 }
 
 function isLive(core: Core, id: NodeId): boolean {
