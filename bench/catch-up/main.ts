@@ -21,10 +21,10 @@ const { values: flags } = parseArgs({
     "value-bytes": { type: "string", default: "20000" },
     /** The duration of the full load. */
     seconds: { type: "string", default: "30" },
-    /** The rate during the outages, as a percentage of the rate at full load. */
+    /** The rate while the follower catches up, as a percentage of the rate at full load. */
     percent: { type: "string", default: "50" },
-    /** The length of each outage in seconds, separated by commas. */
-    outages: { type: "string", default: "15,90" },
+    /** The outages, separated by commas. Each is a number of seconds, or `long`. */
+    outages: { type: "string", default: "15,long" },
     /** How many seconds the follower has to catch up. */
     patience: { type: "string", default: "300" },
     /** The file `dist/cjs/node.cjs` of another build. */
@@ -92,6 +92,17 @@ async function phase(name: string, limit: number, until?: () => Promise<boolean>
   };
 }
 
+/** Returns a condition that holds once two snapshots have replaced the node's current log. */
+async function hasCompacted(node: number): Promise<() => Promise<boolean>> {
+  const { applied } = (await sampleAll())[node] as Sample;
+  const later = new Set<number>();
+  return async () => {
+    const { snapshot } = (await sampleAll())[node] as Sample;
+    if (snapshot > applied) later.add(snapshot);
+    return later.size >= 2;
+  };
+}
+
 const patience = positive("patience", flags.patience);
 await writers.fill(positive("state-mb", flags["state-mb"]));
 await writers.holdLocks();
@@ -99,11 +110,16 @@ writers.start(positive("value-bytes", flags["value-bytes"]));
 const full = await phase("full load", positive("seconds", flags.seconds));
 const phases = [full, await phase("ready at full load", patience, areReady)];
 
-writers.limitTo((full.mbPerSecond * positive("percent", flags.percent)) / 100);
+const reduced = (full.mbPerSecond * positive("percent", flags.percent)) / 100;
 for (const outage of flags.outages.split(",").filter(Boolean)) {
-  const follower = ((await leaderAmong(nodes)) + 1) % nodes.length;
+  const leader = await leaderAmong(nodes);
+  const follower = (leader + 1) % nodes.length;
+  writers.limitTo(outage === "long" ? Number.POSITIVE_INFINITY : reduced);
   await stopProcess(running[follower] as ChildProcess);
-  phases.push(await phase("outage", positive("outages", outage)));
+  if (outage === "long") phases.push(await phase("long outage", 3_600, await hasCompacted(leader)));
+  else phases.push(await phase("outage", positive("outages", outage)));
+
+  writers.limitTo(reduced);
   running[follower] = start(nodes[follower] as PlannedNode);
   phases.push(await phase("catching up", patience, areReady));
 }

@@ -1,13 +1,12 @@
 /** The load of the benchmark: writers of large values, and holders of locks beside them. */
 import { setTimeout as delay } from "node:timers/promises";
 import { type Client, connect } from "holdfast-client";
+import { documents } from "../documents.js";
 
 const WORKERS = 256;
 const CONNECTIONS = 8;
 const STORED_VALUE_BYTES = 20_000;
 const MB = 1_000_000;
-
-const documents = (bytes: number): string[] => ["v".repeat(bytes)];
 
 export class Writers {
   writtenMb = 0;
