@@ -6,14 +6,15 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { Failover } from "../failover.js";
-import { type Load, peersOf, rate, title } from "../load/figures.js";
+import { headRow, type Load, peersOf, rate, row, title } from "../load/figures.js";
 import type { Report } from "../load/report.js";
+import type { Rates } from "../queues/rates.js";
 import { type Measured, REPOSITORY } from "../result-file.js";
 import { isBalancer } from "../silent-faults/cases.js";
 import { MEASURED_KINDS, seconds } from "../silent-faults/figures.js";
 import type { SilentFaults } from "../silent-faults/main.js";
 import { PARTS, type PartName } from "./parts.js";
-import { longest, SECTIONS } from "./sections.js";
+import { longest, queueCells, SECTIONS } from "./sections.js";
 import { table } from "./table.js";
 
 export const BEGIN = "<!-- figures: npm run bench -- docs writes them -->";
@@ -21,10 +22,19 @@ export const END = "<!-- end of the figures -->";
 export const RESULTS = join(REPOSITORY, "bench/results");
 
 export interface Published extends Measured {
-  readonly durationS: number;
+  readonly durationS?: number;
 }
 
-export function readResult(results: string, name: PartName): Published | null {
+/** The results with larger values, which are measured separately from the parts. */
+export const DOCUMENT_RESULTS = [
+  "documents-puts",
+  "documents-other",
+  "documents-queue-2kb",
+  "documents-queue-20kb",
+] as const;
+type ResultName = PartName | (typeof DOCUMENT_RESULTS)[number];
+
+export function readResult(results: string, name: ResultName): Published | null {
   const file = join(results, `${name}.json`);
   return existsSync(file) ? (JSON.parse(readFileSync(file, "utf8")) as Published) : null;
 }
@@ -34,27 +44,55 @@ function hardware({ machine: { cpu, cores, memoryGib, node } }: Measured): strin
 }
 
 /** States when, at which commit and on which hardware the results were measured. */
-function origin(runs: readonly Measured[]): string {
+function origin(runs: readonly Measured[], subject = "These figures"): string {
   const distinct = (read: (run: Measured) => string) => [...new Set(runs.map(read))].sort();
   const [dates, commits] = [distinct(({ at }) => at.slice(0, 10)), distinct(run => run.commit)];
   const machines = distinct(hardware);
   const [when, what, where] = [dates, commits, machines].map(list => list.join(" and "));
   return commits.length === 1 && machines.length === 1
-    ? `All figures were measured on ${when} at commit ${what}, on one machine: ${where}.`
-    : `These figures come from **different commits or machines**. They were measured on ${when} ` +
+    ? `${subject} were measured on ${when} at commit ${what}, on one machine: ${where}.`
+    : `${subject} come from **different commits or machines**. They were measured on ${when} ` +
         `at commit ${what}, on ${where}.`;
 }
 
-function runRow(name: PartName, run: Published): readonly string[] {
+function runRow(name: ResultName, run: Published): readonly string[] {
   const versions = Object.entries(run.peers ?? {}).map(([peer, version]) => `${peer} ${version}`);
   return [
     `[${name}](../bench/results/${name}.json)`,
     run.at.slice(0, 10),
     run.commit,
     run.machine.load.toFixed(1),
-    `${run.durationS} s`,
+    run.durationS === undefined ? "–" : `${run.durationS} s`,
     versions.join(", ") || "–",
     `\`${run.command}\``,
+  ];
+}
+
+/** `runs` are in the order of `DOCUMENT_RESULTS`. */
+function documentsSection(runs: readonly Measured[]): string[] {
+  if (runs.length < DOCUMENT_RESULTS.length) return [];
+  const [puts, other, small, large] = runs as [Load, Load, Rates, Rates];
+  const lines = [...puts.lines, ...other.lines];
+  return [
+    "## Values of 2 KB and 20 KB",
+    `${origin(runs)} Do not compare their rates with the rates of another machine.`,
+    "The values are [JSON documents](../bench/README.md#larger-values) with non-ASCII text. " +
+      "`locked-put` acquires a lock, writes under it and releases it, and `etcd-put` uses etcd's " +
+      `Go client for both systems. Each ratio is the median and range of ${puts.rounds} rounds, or ` +
+      `${small.rounds} for queues.`,
+    [...headRow(["etcd"]), ...lines.map(line => row(line, ["etcd"]))].join("\n"),
+    table(
+      [
+        `${small.concurrency} concurrent calls`,
+        "Holdfast, three nodes",
+        "BullMQ, one Redis",
+        "Ratio",
+      ],
+      Object.entries({ "2 KB": small, "20 KB": large }).flatMap(([size, rates]) => [
+        [`push, ${size}`, ...queueCells(rates, "push")],
+        [`claim and acknowledge, ${size}`, ...queueCells(rates, "work")],
+      ]),
+    ),
   ];
 }
 
@@ -67,14 +105,27 @@ export function figures(results: string): string {
     const missing = `This has not been measured yet. Run \`npm run bench -- all ${name}\`.`;
     return [`## ${heading}`, ...(run === null ? [missing] : blocks(run as never))];
   });
+  const documents = DOCUMENT_RESULTS.flatMap(name => {
+    const run = readResult(results, name);
+    return run === null ? [] : [{ name, run }];
+  });
+  const subject = "Unless a section names its own machine, its figures";
   const head = ["Result", "Date", "Commit", "Load average before the run", "Duration"];
   const blocks = [
-    ...(runs.length === 0 ? [] : [origin(runs.map(({ run }) => run))]),
+    ...(runs.length === 0
+      ? []
+      : [
+          origin(
+            runs.map(({ run }) => run),
+            subject,
+          ),
+        ]),
     ...sections,
+    ...documentsSection(documents.map(({ run }) => run)),
     "## Runs and versions",
     table(
       [...head, "Other software", "Command"],
-      runs.map(({ name, run }) => runRow(name, run)),
+      [...runs, ...documents].map(({ name, run }) => runRow(name, run)),
     ),
   ];
   return `${blocks.join("\n\n")}\n`;
@@ -122,7 +173,10 @@ export function headline(results: string): string {
     "When the leader is killed, eight busy clients can all write again after a median of " +
     `${Math.round(median)} ms (${most} ms in the worst of ${failover.kills} kills).`;
   const blocks = [
-    table(["Three nodes, 256 workers, 8 connections", "Holdfast", ...peers.map(title)], rows),
+    table(
+      ["Three nodes, 256 workers, 8 connections, 32-byte values", "Holdfast", ...peers.map(title)],
+      rows,
+    ),
     [killed, ...vanishedLeader(silent)].join("\n"),
     `${origin([load, failover, ...(silent === null ? [] : [silent])])} The nodes and the clients shared those cores.`,
   ];

@@ -51,6 +51,7 @@ const UNDECIDED =
 function load({ lines, rounds, singleWorkerRounds }: Load): string[] {
   const peers = peersOf(lines);
   return [
+    "Values have 32 bytes. See also [larger values](#values-of-2-kb-and-20-kb).",
     [...headRow(peers), ...lines.map(line => row(line, peers))].join("\n"),
     "Each `ratio` is Holdfast's rate divided by the rate of the system to its left in the same " +
       `round. It is shown as the median and range of ${rounds} rounds, or ${singleWorkerRounds} for ` +
@@ -67,7 +68,7 @@ function failover(result: Failover): string[] {
     "Longest gap in writes while the killed node rejoined": result.gapAtReturnMs,
   };
   return [
-    `The leader was killed ${result.kills} times with SIGKILL while 16 workers were writing.`,
+    `The leader was killed ${result.kills} times with SIGKILL while 16 workers were writing values of up to 20 bytes.`,
     table(
       ["Measurement", "Median", "Range"],
       Object.entries(spreads).map(([what, { median, least, most }]) => [
@@ -106,7 +107,8 @@ function silentFaults({ rounds, trials, discarded }: SilentFaults): string[] {
   const rows = groups(trials, ({ name, route, system }) => `${name} ${route} ${system}`);
   const repeated = `Attempts that failed to start or were void, and were repeated: ${discarded}.`;
   return [
-    "These faults close no connection, and all 54 clients begin on the affected node. The table " +
+    "These faults close no connection, and all 54 clients begin on the affected node. " +
+      "Values have 1 byte. The table " +
       `shows the longest stall of any client, as the median / worst of ${rounds} trials, and the ` +
       "locks that were lost in all trials together. `>` marks a client that had not recovered. " +
       "The [benchmark README](../bench/README.md#silent-faults) defines the cases and the noise." +
@@ -125,9 +127,10 @@ function mixed({ seconds, phases }: Mixed): string[] {
   const ms = ({ count, p50Ms, p99Ms }: Latencies): string =>
     count === 0 ? "no write finished" : `${p50Ms.toFixed(1)} / ${p99Ms.toFixed(1)}`;
   return [
-    "Six well-behaved clients hold locks and make small writes, while other clients put as much " +
+    "Six well-behaved clients hold locks and write 7-byte values, while other clients put as much " +
       `load on the cluster as they can, for ${seconds} s per row. The table shows the ` +
-      "well-behaved clients' write latency in milliseconds (p50 / p99), and their failures.",
+      "well-behaved clients' write latency in milliseconds (p50 / p99), and their failures. " +
+      "The `large values` have 1,000 KiB.",
     table(
       [
         ...["Other load", "On open connections", "On new connections"],
@@ -147,7 +150,7 @@ function fleet({ ttlS, atRest, faults, lostLocks }: Fleet): string[] {
     `${rate(atRest.clients)} Go clients each hold a lock with a TTL of ${ttlS} s, and lost ` +
       `${lostLocks} locks during the whole run. At rest, the three nodes together used ` +
       `${atRest.nodeCpuPercent}% of a core and ${Math.round(atRest.nodeKibPerClient)} KiB of ` +
-      "memory per client. After each kill of the leader, every client writes a key.",
+      "memory per client. After each kill of the leader, every client writes a 1-byte value.",
     table(
       [
         ...["Kill", "Clients on the killed node", "Lost locks", "Failed writes"],
@@ -186,20 +189,23 @@ function jobs({ processes, steady, bursts }: Jobs): string[] {
   ];
 }
 
-function workQueues({ rounds, concurrency, rates: { holdfast, bullmq } }: Rates): string[] {
-  const cells = (step: "push" | "work"): Cells => {
-    const [ours = [], theirs = []] = [holdfast?.[step], bullmq?.[step]];
-    const medians = [ours, theirs].map(rates => `${rate(median(rates))}/s`);
-    return [...medians, ratioText(ratioByRound(ours, theirs))];
-  };
+export function queueCells({ rates: { holdfast, bullmq } }: Rates, step: "push" | "work"): Cells {
+  const [ours = [], theirs = []] = [holdfast?.[step], bullmq?.[step]];
+  const medians = [ours, theirs].map(rates => `${rate(median(rates))}/s`);
+  return [...medians, ratioText(ratioByRound(ours, theirs))];
+}
+
+function workQueues(result: Rates): string[] {
+  const { rounds, concurrency } = result;
   return [
-    `The table shows the medians of ${rounds} rounds. The ratio is calculated in each round, and ` +
+    "Items have 101 bytes. " +
+      `The table shows the medians of ${rounds} rounds. The ratio is calculated in each round, and ` +
       `shown with its range. ${UNDECIDED}`,
     table(
       [`${concurrency} concurrent calls`, "Holdfast, three nodes", "BullMQ, one Redis", "Ratio"],
       [
-        ["push", ...cells("push")],
-        ["claim and acknowledge", ...cells("work")],
+        ["push", ...queueCells(result, "push")],
+        ["claim and acknowledge", ...queueCells(result, "work")],
       ],
     ),
   ];
@@ -210,7 +216,8 @@ function tenants({ rounds, fairness, throughput, throttled }: Required<Tenants>)
     "One tenant pushes a burst while small tenants push single items. These times are virtual. " +
       "The [benchmark README](../bench/README.md#tenants) defines the cases.",
     fairnessTable(fairness),
-    `The rates are the medians of ${rounds} rounds. Each \`ratio\` is the rate with tenants ` +
+    "Items have 101 bytes. " +
+      `The rates are the medians of ${rounds} rounds. Each \`ratio\` is the rate with tenants ` +
       `divided by the rate to its left in the same round, with its range. ${UNDECIDED}`,
     tenantRatesTable(throughput),
     "The remaining tables show the state machine's time, without network or disk.",
@@ -278,7 +285,7 @@ function security({ rounds, lines }: Security): string[] {
   return [
     "The table shows the CPU time per operation of all three nodes together, as the median of " +
       `${rounds} rounds. Each \`ratio\` is the time to its left divided by the unprotected time ` +
-      `in the same round, with its range. ${UNDECIDED}`,
+      `in the same round, with its range. ${UNDECIDED} Values have 32 bytes.`,
     table(
       [
         ...["Workload", "Connections", "Unprotected"],

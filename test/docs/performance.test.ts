@@ -4,7 +4,14 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { figures, headline, readResult, withFigures } from "../../bench/publish/page.js";
+import { documents } from "../../bench/documents.js";
+import {
+  DOCUMENT_RESULTS,
+  figures,
+  headline,
+  readResult,
+  withFigures,
+} from "../../bench/publish/page.js";
 import { PARTS } from "../../bench/publish/parts.js";
 import { measuredCommit } from "../../bench/result-file.js";
 import { ROOT, read } from "../tidy/repository.js";
@@ -46,7 +53,9 @@ describe("the published figures", () => {
   });
 
   test("leave no result file unused", () => {
-    const used = PARTS.map(({ name }) => `${name}.json`);
+    const used = [...PARTS.map(({ name }) => name), ...DOCUMENT_RESULTS].map(
+      name => `${name}.json`,
+    );
     expect(readdirSync(RESULTS).filter(file => !used.includes(file))).toEqual([]);
   });
 
@@ -173,6 +182,18 @@ describe("the generator", () => {
     expect(() => withFigures("no markers", "")).toThrow("markers");
   });
 });
+
+test.each([2_000, 20_000])(
+  "the documents of %i bytes differ, and contain non-ASCII text",
+  bytes => {
+    const all = documents(bytes);
+    expect(new Set(all).size).toBe(all.length);
+    for (const text of all) {
+      expect(Buffer.byteLength(JSON.stringify(JSON.parse(text)))).toBe(bytes);
+      expect(text.length).toBeLessThan(bytes);
+    }
+  },
+);
 
 test("a result names the last commit that changed code, and marks uncommitted code", () => {
   const clone = folderWith({ "src/a.ts": 1 });
