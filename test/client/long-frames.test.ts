@@ -1,13 +1,17 @@
 /** The client encodes and masks long frames in memory that it reuses. */
+import { once } from "node:events";
+import type { AddressInfo } from "node:net";
 import { Writable } from "node:stream";
 import { setImmediate } from "node:timers/promises";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
+import { WebSocketServer } from "ws";
 import {
   encodeFrame,
   packable,
   recycleFrame,
 } from "../../clients/typescript/core/protocol/codec.js";
 import { writeMaskedFrame } from "../../clients/typescript/node/masked-frame.js";
+import { nodePlatform } from "../../clients/typescript/node/platform.js";
 import { SeededRandom } from "../../src/base/random.js";
 
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex");
@@ -56,6 +60,26 @@ test("recycling a frame overwrites no other frame", () => {
     recycleFrame(frame);
   }
   for (const [frame, content] of kept) expect(hex(frame)).toBe(content);
+});
+
+test("a wrapper of nodePlatform can keep the frames that it has sent", async () => {
+  const server = new WebSocketServer({ host: "127.0.0.1", port: 0 });
+  onTestFinished(() => server.close());
+  await once(server, "listening");
+  server.on("connection", socket => socket.send(Buffer.of(1)));
+  const wire = nodePlatform.dial(`ws://127.0.0.1:${(server.address() as AddressInfo).port}`, {
+    onFrame: () => void server.emit("greeted"),
+    onOpen: () => {},
+    onClose: () => {},
+  });
+  onTestFinished(() => wire.close());
+  await once(server, "greeted");
+  const kept = [..."abcde"].map(letter => {
+    const frame = encodeFrame([{ value: letter.repeat(1_100) }]);
+    wire.send(frame);
+    return frame;
+  });
+  expect(new Set(kept.map(hex)).size).toBe(5);
 });
 
 test("lone surrogates become U+FFFD in text of any length", () => {

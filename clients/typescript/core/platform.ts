@@ -15,7 +15,7 @@ export type Cancel = () => void;
 
 /** A connection to a node. */
 export interface Wire {
-  /** Sends one frame, and takes over its memory. Never throws; a closed connection loses the frame. */
+  /** Sends one frame. Never throws; a frame for a closed connection is lost. */
   send(frame: Uint8Array): void;
   /** Closes the connection. `onClose` may or may not be called afterwards. */
   close(): void;

@@ -3,7 +3,7 @@ import { connectArguments, type Endpoints } from "../core/connection/connect-arg
 import { type Client, connectOver, type ConnectOptions as PlainOptions } from "../core/index.js";
 import { closeAtSignals } from "./close-at-signals.js";
 import { withCredentials } from "./credentials.js";
-import { allowingStandby, nodePlatform, platformWith } from "./platform.js";
+import { allowingStandby, defaultPlatform, platformWith } from "./platform.js";
 import { checkTls, tlsFromVariables } from "./tls.js";
 import type { TlsOptions } from "./tls-options.js";
 
@@ -58,7 +58,7 @@ export function connect(first?: Endpoints | ConnectOptions, second?: ConnectOpti
     ...others
   } = Object(options) as ConnectOptions;
   if (tls !== undefined) checkTls(tls);
-  const platform = tls === undefined ? nodePlatform : platformWith(tls);
+  const platform = tls === undefined ? defaultPlatform() : platformWith(tls);
   const isObject = typeof options === "object" && options !== null;
   const known = isObject
     ? withCredentials({ ...others, discover, preferredEndpoints }, process.env)

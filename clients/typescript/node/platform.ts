@@ -38,7 +38,7 @@ interface Certificates {
   haveWorked: boolean;
 }
 
-function dial(url: string, events: WireEvents, tls: Certificates): Wire {
+function dial(url: string, events: WireEvents, tls: Certificates, reusesFrames: boolean): Wire {
   let certificates: ReturnType<typeof connectionOptions>;
   try {
     certificates = connectionOptions(tls.options);
@@ -104,7 +104,7 @@ function dial(url: string, events: WireEvents, tls: Certificates): Wire {
       if (stream === null || frame.length < LONG_PAYLOAD_BYTES) socket.send(frame, BINARY);
       else {
         writeMaskedFrame(stream, frame);
-        recycleFrame(frame);
+        if (reusesFrames) recycleFrame(frame);
       }
     },
     close: () => endSocket(socket),
@@ -160,7 +160,7 @@ export function platformWith(options: TlsOptions): Platform {
   const tlsFacts = () => tlsFactsOf(options, process.env);
   return {
     ...nodePlatform,
-    dial: (url, events) => scopes.empty(() => dial(url, events, tls)),
+    dial: (url, events) => scopes.empty(() => dial(url, events, tls, true)),
     hasTlsOptions: true,
     tlsFacts,
   };
@@ -177,7 +177,8 @@ export const nodePlatform: Platform = {
     scopes.empty(() => setImmediate(callback));
   },
   below: bound => randomInt(bound),
-  dial: (url, events) => scopes.empty(() => dial(url, events, { options: {}, haveWorked: false })),
+  dial: (url, events) =>
+    scopes.empty(() => dial(url, events, { options: {}, haveWorked: false }, false)),
   expectDials: urls => void scopes.empty(() => lookUpInAdvance(urls)),
   owner: defaultOwner,
   ...(process.stderr.isTTY === true
@@ -189,6 +190,13 @@ export const nodePlatform: Platform = {
       ...(detail === undefined ? {} : { detail }),
     }),
 };
+
+/** Reuses the memory of sent frames. `nodePlatform` must not, because a wrapper may keep them. */
+export const defaultPlatform = (): Platform => ({
+  ...nodePlatform,
+  dial: (url, events) =>
+    scopes.empty(() => dial(url, events, { options: {}, haveWorked: false }, true)),
+});
 
 /** Returns a platform whose handshakes a standby accepts. */
 export const allowingStandby = (platform: Platform): Platform => ({
