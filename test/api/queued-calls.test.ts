@@ -72,7 +72,7 @@ test("no operation that can wait or stream is ever expensive", () => {
   expect(new Set(lasting.map(({ cost }) => cost))).toEqual(new Set(["cheap"]));
 });
 
-describe("while the adaptive limit is two", () => {
+describe("while the adaptive limit is three", () => {
   const put = { put: { key: "k", value: LARGE } };
   const items = [{ value: LARGE }, ...Array.from({ length: 100 }, () => ({ value: "" }))];
 
@@ -80,20 +80,31 @@ describe("while the adaptive limit is two", () => {
     [26, "puts of 20 KB", "kv.put", { value: LARGE }],
     [26, "pushes of 20 KB", "queue.push", { value: LARGE }],
     [26, "transactions with such a put", "kv.txn", { success: [put] }],
-    [2, "puts of 200 KB", "kv.put", { value: LARGE.repeat(10) }],
-    [2, "pushes of many items", "queue.push", { items }],
-    [2, "transactions with many items", "kv.txn", { success: [{ push: { items } }] }],
+    [3, "puts of 200 KB", "kv.put", { value: LARGE.repeat(10) }],
+    [3, "pushes of many items", "queue.push", { items }],
+    [3, "transactions with many items", "kv.txn", { success: [{ push: { items } }] }],
     [
-      2,
+      3,
       "transactions that delete a range",
       "kv.txn",
       { success: [put, { delete: { prefix: "" } }] },
     ],
   ] as const)("%i %s run at once", (running, _what, name, params) => {
-    const node = makeNode({ maxRunningCalls: 100 });
-    for (let n = 0; n < 40; n++) node.send(`a${n}`, name, params);
-    expect(node.started().split(" ")).toHaveLength(running);
+    expect(runningAfter(20, name, params)).toBe(running);
   });
+
+  test("a slow cluster runs only the bytes that it commits in 50 ms", () => {
+    expect(runningAfter(3, "kv.put", { value: LARGE })).toBe(7);
+  });
+
+  /** Counts the calls that start after the node has committed `megabytes` in the last second. */
+  function runningAfter(megabytes: number, name: OperationName, params: object): number {
+    const node = makeNode({ maxRunningCalls: 100 });
+    node.send("earlier", "kv.put", { value: LARGE.repeat(50 * megabytes) });
+    node.respond("earlier");
+    for (let n = 0; n < 40; n++) node.send(`a${n}`, name, params);
+    return node.started().split(" ").length - 1;
+  }
 });
 
 describe("a write that is queued only for its order", () => {

@@ -33,7 +33,9 @@ const MEASURE_EVERY_MS = 30_000;
  * a disk or of the garbage collector. They delay other writes less than the largest value does,
  * which even a single slot admits.
  */
-const ALWAYS_RUNNING_BYTES = 512 * 1024;
+const MAX_HARMLESS_BYTES = 512 * 1024;
+/** The throughput is averaged over this time, so that a pause barely changes it. */
+const THROUGHPUT_MS = 1_000;
 /** The fixed overhead that is counted for each call, in addition to the size of its values. */
 const CALL_BYTES = 4 * 1024;
 /**
@@ -97,6 +99,9 @@ export class CallLimiter {
   readonly #queue = new FairQueue<Link<Waiting>>();
   readonly #running = new LinkedList<Running>();
   #runningBytes = 0;
+  /** The throughput as of `#endedMs`, when the last call finished. */
+  #bytesPerMs = 0;
+  #endedMs = 0;
   #maxRunning: number;
   /** The duration of a call on an idle node. */
   #quickestMs = Number.POSITIVE_INFINITY;
@@ -177,7 +182,9 @@ export class CallLimiter {
     if (this.#running.size === 0) return true;
     const { maxRunningCalls, maxRunningCallBytes } = this.#options.limits;
     const hasBytes = this.#runningBytes + bytes <= maxRunningCallBytes;
-    const isHarmless = isOnlyLarge === true && this.#runningBytes + bytes <= ALWAYS_RUNNING_BYTES;
+    // On a slow link or disk, even these bytes would delay other writes.
+    const harmlessBytes = Math.min(MAX_HARMLESS_BYTES, this.#bytesPerMs * LATE_MS);
+    const isHarmless = isOnlyLarge === true && this.#runningBytes + bytes <= harmlessBytes;
     const slots = isHarmless ? maxRunningCalls : this.#maxRunning;
     return this.#running.size < Math.min(slots, maxRunningCalls) && hasBytes;
   }
@@ -204,6 +211,7 @@ export class CallLimiter {
     this.#runningBytes += call.bytes;
     call.start(ending => {
       if (!this.#end(running)) return;
+      if (ending === "done") this.#count(call.bytes);
       this.#learn(running.startedMs, ending);
       this.#startNext();
     });
@@ -214,6 +222,13 @@ export class CallLimiter {
     if (running.link === null || !this.#running.remove(running.link)) return false;
     this.#runningBytes -= running.call.bytes;
     return true;
+  }
+
+  #count(bytes: number): void {
+    const nowMs = this.#clock.monotonicMs();
+    const kept = Math.max(0, 1 - (nowMs - this.#endedMs) / THROUGHPUT_MS);
+    this.#bytesPerMs = kept * this.#bytesPerMs + bytes / THROUGHPUT_MS;
+    this.#endedMs = nowMs;
   }
 
   #learn(startedMs: number, ending: Ending): void {
