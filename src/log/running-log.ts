@@ -12,6 +12,7 @@ import { ClusterNotes } from "./cluster-notes.js";
 import { DiskLag } from "./disk-lag.js";
 import { Failovers } from "./failovers.js";
 import { fromStorage, logConflict, memberReplaced } from "./failure.js";
+import { followerIndexes } from "./follower-indexes.js";
 import { HeldLeader } from "./held-leader.js";
 import { LaggingFollowers } from "./lagging-followers.js";
 import { LeadershipTransfer } from "./leadership-transfer.js";
@@ -39,7 +40,6 @@ import type {
 import { Reads } from "./reads.js";
 import { readSnapshot } from "./snapshot-reading.js";
 import { LogSnapshots } from "./snapshots.js";
-import { standbyIndexes } from "./standby-indexes.js";
 import { Ticker } from "./ticker.js";
 
 export class RunningLog {
@@ -401,7 +401,7 @@ export class RunningLog {
       ...(waitingFor === null ? {} : { waitingFor }),
       isNewMember: this.#links.hasAskedToJoin,
       failovers: this.#failovers.count,
-      ...standbyIndexes(this.#raft),
+      ...followerIndexes(this.#raft),
       peers: this.#links.peers(),
     };
   }

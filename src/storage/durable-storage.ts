@@ -101,7 +101,10 @@ export class DurableStorage implements Storage {
     const { limits, need } = this.#directory;
     const least = endOffset - limits.logPerSnapshot * need.snapshotBytes;
     const first = places.find(({ offset }) => offset >= least);
-    return Math.max(first?.startIndex ?? Number.POSITIVE_INFINITY, this.#files.readableBase);
+    let base: number = first?.startIndex ?? Number.POSITIVE_INFINITY;
+    // A new snapshot could only begin after the throttled snapshot that is in progress.
+    if (this.#sinks.size > 0) base = Math.min(base, this.snapshot?.index ?? 0);
+    return Math.max(base, this.#files.readableBase);
   }
 
   termAt(index: LogIndex): Term | null {

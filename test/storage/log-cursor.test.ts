@@ -99,6 +99,16 @@ it("only a log of up to twice the snapshot's size counts as recent", () => {
   expect(storage.recentBase).toBe(15);
 });
 
+it("the log after the newest snapshot counts as recent while the next snapshot is written", () => {
+  const world = new World();
+  const storage = world.fresh();
+  grow(world, storage, 4, 10);
+  world.append(storage, { entries: entries(5, 30, 1, 800) });
+  expect(storage.recentBase).toBeGreaterThan(30);
+  storage.beginSnapshot(metadata(30, 1));
+  expect(storage.recentBase).toBe(4);
+});
+
 describe("the log after a cursor", () => {
   it("outlasts snapshots until the cursor advances or closes", () => {
     const { world, storage, cursor } = held();

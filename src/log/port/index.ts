@@ -256,6 +256,8 @@ export interface LogStatus {
    * until the standby has confirmed an entry to this leader.
    */
   readonly standbyIndexes?: ReadonlyMap<NodeId, LogIndex>;
+  /** On a leader, the same index for every other member. */
+  readonly followers?: readonly { readonly id: NodeId; readonly match: LogIndex }[];
   readonly peers: readonly {
     readonly id: NodeId;
     readonly connected: boolean;

@@ -338,6 +338,26 @@ describe("the cluster", () => {
     expect(found(s)?.cause.includes("snapshots in a row")).toBe(snapshotsInRow > 1);
   });
 
+  it.each([
+    { connected: true, match: 1, behindMs: 9_000 },
+    { connected: true, match: 0, behindMs: 0 },
+    { connected: false, match: 1, behindMs: 0 },
+  ])("a member without a report: %o", ({ connected, match, behindMs }) => {
+    const s = upgraded();
+    const id = s.log(3).status().nodeId;
+    const known = { appliedIndex: 5, peers: [{ id, connected }], followers: [{ id, match }] };
+    const status = () => ({ ...s.log(1).status(), ...known }) as never;
+    const watch = new MemberWatch(
+      { status, members: () => s.log(1).members() },
+      {
+        view: () => ({ wrong: new Map(), hasMajority: true }),
+      },
+    );
+    watch.tick(1_000);
+    const { members } = watch.view(10_000, 10_000, new Map());
+    expect(members.find(member => member.id === id)?.behindMs).toBe(behindMs);
+  });
+
   it("no lag from before the restart of a member that replays its log", () => {
     const s = upgraded();
     const watch = new MemberWatch(s.log(1), {

@@ -63,12 +63,21 @@ export class MemberWatch {
    * member is up to date.
    */
   #behindMs(nowMs: number, id: NodeId, report: NodeReport | null): number {
-    if (report === null) return 0;
+    const index = report?.appliedIndex ?? this.#storedBy(id);
+    if (index === null) return 0;
     // A restarted member replays its log, but it has not been missing those entries all along.
-    const reached = Math.max(report.appliedIndex, this.#reached.get(id) ?? 0);
-    this.#reached.set(id, reached);
+    const reached = Math.max(index, this.#reached.get(id) ?? 0);
+    if (report !== null) this.#reached.set(id, reached);
     const first = this.#samples.find(({ appliedIndex }) => appliedIndex > reached);
     return first === undefined ? 0 : nowMs - first.atMs;
+  }
+
+  /** On a slow link, the leader's request for a report waits behind the entries, and times out. */
+  #storedBy(member: NodeId): number | null {
+    const { peers, followers } = this.#log.status();
+    const isConnected = peers.some(({ id, connected }) => id === member && connected);
+    const match = followers?.find(({ id }) => id === member)?.match ?? 0;
+    return isConnected && match > 0 ? match : null;
   }
 
   #forget(members: readonly NodeId[]): void {
