@@ -433,6 +433,7 @@ export const ON_NODE_20 = [
     "leaks",
     "loading",
     "logging",
+    "long-frames",
     "node-platform",
     "own-certificate",
   ),

@@ -1,7 +1,8 @@
 /** Every transport charges the node's memory budget, and gives all of it back. */
 import { once } from "node:events";
-import { connect } from "node:http2";
+import { type ClientHttp2Session, connect } from "node:http2";
 import { text } from "node:stream/consumers";
+import { setImmediate } from "node:timers/promises";
 import { afterEach, describe, expect, test } from "vitest";
 import { NO_MEMORY } from "../../src/api/overload/memory.js";
 import { frame as grpcFrame } from "../../src/etcd/grpc/frames.js";
@@ -123,13 +124,19 @@ describe("a client is told why the node rejects", () => {
   });
 });
 
+/** Node's HTTP/2 client uses freed memory if it is destroyed while it is processing input. */
+async function disconnect(client: ClientHttp2Session): Promise<void> {
+  await setImmediate();
+  client.destroy();
+}
+
 test("a call of etcd's gateway that is rejected over HTTP/2 gets etcd's code", async () => {
   await start({ memoryBytes: () => MIB });
   const client = connect(node.url).on("error", () => {});
   const headers = { ":method": "POST", ":path": "/v3/kv/put" };
   const streams = times(100, () => client.request(headers).on("error", () => {}));
   expect(JSON.parse(await Promise.any(streams.map(text)))).toMatchObject({ code: 14 });
-  client.destroy();
+  await disconnect(client);
 });
 
 test("an EventSource that is rejected over HTTP/2 receives a retry delay", async () => {
@@ -146,7 +153,7 @@ test("an EventSource that is rejected over HTTP/2 receives a retry delay", async
   );
   expect(new Set(statuses)).toEqual(new Set([200]));
   expect(await firstBody).toBe(": OVERLOADED\nretry: 1000\n\n");
-  client.destroy();
+  await disconnect(client);
 });
 
 const EVICTIONS = 'holdfast_client_memory_refusals_total{kind="eviction"}';
