@@ -71,8 +71,6 @@ export const AT_ONCE: Haste = {
  * of its full size.
  */
 const MIN_SHARE = 1 / 8;
-/** A log with a backlog gets up to this fraction, because it would need the next segment at once. */
-const LOADED_SHARE = 1 / 2;
 
 /**
  * A piece of zeros is this many times as large as the log's demand. Each disk operation takes at
@@ -189,7 +187,9 @@ function* fill(
     const wanted = roundUpToSector(ZEROS_PER_DEMAND * haste.demandBytes());
     let end = Math.min(to, at + Math.max(usual, Math.min(wanted, lead.maxWriteBytes)));
     if (haste.isAwaited()) {
-      if (at >= Math.max(least, Math.min(wanted, to * LOADED_SHARE))) return at;
+      // A backlog would fill a short segment at once. Each segment costs several syncs regardless
+      // of its size, so a log that was behind would get slower, and never recover.
+      if (at >= Math.max(least, wanted)) return at;
       // The log is waiting for this segment and cannot write, so a large piece delays no other
       // write.
       end = Math.max(end, least);

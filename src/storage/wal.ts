@@ -522,10 +522,15 @@ export class Wal {
     return true;
   }
 
+  /** How full the current segment will be once the waiting appends are written. */
+  get #claimedBytes(): number {
+    return this.#position + this.pendingBytes;
+  }
+
   #prepareInTime(): void {
     if (this.#preparing || this.#next !== null || this.#isPostponed) return;
     const { nextAtShare } = this.#directory.limits;
-    if (this.#position >= this.#segment.sizeBytes * nextAtShare) this.#prepareNext();
+    if (this.#claimedBytes >= this.#segment.sizeBytes * nextAtShare) this.#prepareNext();
   }
 
   #prepareNext(damaged: Segment | null = null): void {
@@ -554,7 +559,7 @@ export class Wal {
 
   /** True if the current segment is already half full and the next segment is not ready yet. */
   #isLate(): boolean {
-    return this.#needsNext || this.#position * 2 > this.#segment.sizeBytes;
+    return this.#needsNext || this.#claimedBytes * 2 > this.#segment.sizeBytes;
   }
 
   #idle(): void {

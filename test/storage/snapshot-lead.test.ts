@@ -52,6 +52,45 @@ it.each([false, true])(
   },
 );
 
+/** Writes a backlog of 150 full batches, and returns how long that takes. */
+function drain(world: World, storage: ReturnType<World["fresh"]>): number {
+  for (let n = 0; n < 300; n += 1)
+    storage.append({ entries: [entry(storage.lastIndex + 1, 1, 7_000)] }, () => {});
+  let ms = 0;
+  for (; storage.pendingBytes > 0; ms += 10) world.loop.advance(10);
+  return ms;
+}
+
+it.each([
+  [false, 155],
+  [true, 200],
+])("a backlog rarely waits for a segment (snapshot: %s)", (hasSnapshot, operations) => {
+  const world = new World(1, { ...LIMITS, nextAtShare: 1 / 16, gapMs: 2, maxLeadBytes: LEAD });
+  world.takesMs = () => 10;
+  const storage = world.fresh();
+  world.append(storage, { entries: [entry(1, 1)] });
+  const sink = hasSnapshot ? storage.beginSnapshot(metadata(1, 1)) : null;
+  const slice = payload(1, 1, 2_000);
+  const write = (): void => sink?.write(slice, write);
+  write();
+  expect(drain(world, storage)).toBeLessThan(10 * operations);
+});
+
+it("a backlog that has to wait gets segments of the full size", () => {
+  const world = new World(1, LIMITS);
+  const storage = world.fresh();
+  const created = new Set<string>();
+  world.takesMs = ({ path }) => {
+    if (!path.endsWith(".part") || created.has(path)) return 1;
+    created.add(path);
+    return 50;
+  };
+  drain(world, storage);
+  // Each segment holds eight or nine batches.
+  expect(created.size).toBeGreaterThan(15);
+  expect(created.size).toBeLessThan(21);
+});
+
 it.each([4_000, 9_000, 16_000])("a snapshot keeps up with entries of %i bytes", entryBytes => {
   const { world, logGrowth } = snapshotBeside(entryBytes);
   // One segment is prepared in advance.
