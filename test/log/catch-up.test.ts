@@ -103,24 +103,30 @@ test("a follower that loads a snapshot still completes the majority", () => {
   expect(leader.host.last).toBe(leader.running.status().lastIndex);
 });
 
-test("a learner that lacks a few large entries is not promoted", () => {
-  const { cluster, leader, away, write } = lagging();
-  away.start();
-  leader.running.changeMembers({ kind: "add", name: "n", peerUrls: ["http://n:2380"] }, () => {});
-  cluster.advance(100);
-  const learner = cluster.newcomer("n");
-  learner.start({ names: ["a", "b", "c", "n"] });
-  cluster.advance(3_000);
-  cluster.syncMs = name => (name === "n" ? 1_000 : 1);
-  write(12);
-  const outcomes: unknown[] = [];
-  const id = learner.running.status().nodeId;
-  leader.running.changeMembers({ kind: "promote", member: id, replacing: null }, outcome =>
-    outcomes.push(outcome),
-  );
-  cluster.advance(100);
-  expect(outcomes).toEqual([{ ok: false, refusal: "learner-behind" }]);
-});
+test.each([true, false])(
+  "a learner lacks a few large entries (needed for writes: %s)",
+  isNeeded => {
+    const { cluster, leader, away, write } = lagging();
+    away.start();
+    leader.running.changeMembers({ kind: "add", name: "n", peerUrls: ["http://n:2380"] }, () => {});
+    cluster.advance(100);
+    const learner = cluster.newcomer("n");
+    learner.start({ names: ["a", "b", "c", "n"] });
+    cluster.advance(3_000);
+    if (isNeeded) away.kill();
+    cluster.syncMs = name => (name === "n" ? 1_000 : 1);
+    write(12);
+    const outcomes: unknown[] = [];
+    const id = learner.running.status().nodeId;
+    leader.running.changeMembers({ kind: "promote", member: id, replacing: null }, outcome =>
+      outcomes.push(outcome),
+    );
+    cluster.advance(100);
+    expect(outcomes).toEqual([
+      isNeeded ? { ok: false, refusal: "learner-behind" } : { ok: true, member: id },
+    ]);
+  },
+);
 
 test("a follower whose host declines entries still receives the log", () => {
   const { cluster, leader, away } = lagging();

@@ -24,7 +24,8 @@ export function admitted(core: Core, change: MembershipChange): Configuration | 
   if (isChanging(core)) return "change-pending";
   const next = changed(core.membership.current, change, (core.log.lastIndex + 1) as LogIndex);
   if (typeof next === "string") return next;
-  for (const id of change.promote ?? []) if (!mayPromote(core, id)) return "learner-behind";
+  const { promote = [] } = change;
+  for (const id of promote) if (!hasCaughtUp(core, id)) return "learner-behind";
   if (!isJoint(next)) return next;
   const voters = next.members.filter(({ role }) => role === MEMBER_ROLE.voter);
   const ids = voters.map(({ id }) => id);
@@ -34,7 +35,11 @@ export function admitted(core: Core, change: MembershipChange): Configuration | 
   // test/raft/testdata/29-lagging-members-do-not-count-for-a-change.txt.
   const counts = (id: NodeId): boolean =>
     id === core.id || (isLive(core, id) && hasCaughtUp(core, id));
-  return majorityVerdict(ids, counts) === "won" ? next : "would-lose-quorum";
+  if (majorityVerdict(ids, counts) !== "won") return "would-lose-quorum";
+
+  const isPrompt = (id: NodeId): boolean =>
+    counts(id) && !(promote.includes(id) && wouldDelayWrites(core, id));
+  return majorityVerdict(ids, isPrompt) === "won" ? next : "learner-behind";
 }
 
 /**
@@ -54,10 +59,8 @@ function hasCaughtUp(core: Core, id: NodeId): boolean {
 }
 
 /** With large entries, a learner can be few entries behind, and still need long to store them. */
-function mayPromote(core: Core, id: NodeId): boolean {
-  const { log, options, tracker } = core;
-  const missingBytes = log.bytesBetween(tracker.matchOf(id) as LogIndex, log.committed);
-  return hasCaughtUp(core, id) && missingBytes <= options.windowBytes;
+function wouldDelayWrites({ log, options, tracker }: Core, id: NodeId): boolean {
+  return log.bytesBetween(tracker.matchOf(id) as LogIndex, log.committed) > options.windowBytes;
 }
 
 function isLive(core: Core, id: NodeId): boolean {
