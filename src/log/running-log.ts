@@ -12,7 +12,6 @@ import { ClusterNotes } from "./cluster-notes.js";
 import { DiskLag } from "./disk-lag.js";
 import { Failovers } from "./failovers.js";
 import { fromStorage, logConflict, memberReplaced } from "./failure.js";
-import { followerIndexes } from "./follower-indexes.js";
 import { HeldLeader } from "./held-leader.js";
 import { LaggingFollowers } from "./lagging-followers.js";
 import { LeadershipTransfer } from "./leadership-transfer.js";
@@ -401,7 +400,7 @@ export class RunningLog {
       ...(waitingFor === null ? {} : { waitingFor }),
       isNewMember: this.#links.hasAskedToJoin,
       failovers: this.#failovers.count,
-      ...followerIndexes(this.#raft),
+      ...(this.#raft.role === "leader" ? { followers: this.#raft.followers() } : {}),
       peers: this.#links.peers(),
     };
   }

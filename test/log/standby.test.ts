@@ -77,7 +77,8 @@ test.each([
   const { cluster, far } = withStandby();
   const leader = cluster.leader();
   const { restores } = far.host;
-  const stored = (): number => leader.running.status().standbyIndexes?.get(member(far).id) ?? 0;
+  const stored = (): number =>
+    leader.running.status().followers?.find(({ id }) => id === member(far).id)?.match ?? 0;
   const write = (count: number): void => {
     for (let left = count; left > 0; left--) {
       cluster.append("x".repeat(1_000));

@@ -252,11 +252,9 @@ export interface LogStatus {
   /** How often this process has seen a leader replaced without a leadership transfer. */
   readonly failovers?: number;
   /**
-   * On a leader with standbys, the last index that each standby has stored durably. The index is 0
-   * until the standby has confirmed an entry to this leader.
+   * On a leader, the last index that each other member has stored durably. The index is 0 until the
+   * member has confirmed an entry to this leader.
    */
-  readonly standbyIndexes?: ReadonlyMap<NodeId, LogIndex>;
-  /** On a leader, the same index for every other member. */
   readonly followers?: readonly { readonly id: NodeId; readonly match: LogIndex }[];
   readonly peers: readonly {
     readonly id: NodeId;

@@ -57,7 +57,7 @@ export class StandbyWatch {
   #look(id: NodeId, status: LogStatus, nowMs: number): Standby {
     const before = this.#standbys.get(id) ?? { seenMs: nowMs, missing: [] };
     const seenMs = isConnected(status, id) ? nowMs : before.seenMs;
-    const stored = status.standbyIndexes?.get(id);
+    const stored = status.followers?.find(each => each.id === id)?.match;
     if (stored === undefined) return { seenMs, missing: [] };
     const missing = before.missing.filter(({ index }) => index > stored);
     if (status.commitIndex > (missing.at(-1)?.index ?? stored))
@@ -70,7 +70,11 @@ export class StandbyWatch {
   /** Returns an empty list unless this node is the leader. */
   lags(nowMs: number): StandbyLag[] {
     const status = this.#log.status();
-    return [...(status.standbyIndexes ?? [])].map(([id, stored]) => {
+    const members = this.#log.members();
+    const standbys = (status.followers ?? []).filter(({ id }) =>
+      members.some(member => member.id === id && member.standby),
+    );
+    return standbys.map(({ id, match: stored }) => {
       const { seenMs = nowMs, missing = [] } = this.#standbys.get(id) ?? {};
       const oldest = missing.find(({ index }) => index > stored);
       return {

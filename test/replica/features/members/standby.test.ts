@@ -23,7 +23,10 @@ function withStandby(): { s: Cluster; asked: MemberChange[] } {
   const status = leader.status.bind(leader);
   leader.status = () => ({
     ...status(),
-    standbyIndexes: new Map([[FAR, logIndex(s.log(4).status().lastIndex)]]),
+    followers: [2, 3, 4].map(n => ({
+      id: s.log(n).status().nodeId,
+      match: logIndex(s.log(n).status().lastIndex),
+    })),
   });
   leader.onChange = change => {
     asked.push(change);
