@@ -450,7 +450,7 @@ export const ON_NODE_20 = [
   ...tests("cli", "crontab-mail", "job-output", "notify/receivers", "password", "processes"),
   ...tests("cli", "script-check", "supervisor", "supported-node", "tick", "times"),
   ...tests("cron", "examples", "expression"),
-  ...["test/storage/disk.", "test/compat/opens."],
+  ...["test/storage/disk.", "test/compat/opens.", "test/state/heap/tenant-backlog."],
   ...e2e("tutorial.", "once.", "small-heap.", "bad-input.", "orderly-stop."),
 ];
 

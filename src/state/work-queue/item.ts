@@ -70,8 +70,37 @@ export interface QueueItem {
 }
 
 /** Returns the item as a member of a tenant. The number 0 stands for no tenant. */
-export const inTenant = (item: QueueItem, tenant: number, delaysTenant = false): QueueItem =>
-  tenant === 0 ? item : { ...item, tenant, delaysTenant };
+export function inTenant(item: QueueItem, tenant: number, delaysTenant = false): QueueItem {
+  if (tenant === 0) return item;
+  // If fields are added after a spread, Node 20 can give each item a hidden class of its own.
+  return {
+    queue: item.queue,
+    id: item.id,
+    value: item.value,
+    group: item.group,
+    dedupeKey: item.dedupeKey,
+    labels: item.labels,
+    pushedMs: item.pushedMs,
+    place: item.place,
+    rank: item.rank,
+    retryRank: item.retryRank,
+    attempt: item.attempt,
+    token: item.token,
+    lease: item.lease,
+    dueMs: item.dueMs,
+    atMs: item.atMs,
+    dead: item.dead,
+    blocks: item.blocks,
+    sinceMs: item.sinceMs,
+    error: item.error,
+    numbers: item.numbers,
+    deaths: item.deaths,
+    isHeld: item.isHeld,
+    next: item.next,
+    tenant,
+    delaysTenant,
+  } satisfies Required<QueueItem>;
+}
 
 export type ItemState = "ready" | "blocked" | "delayed" | "claimed" | "dead";
 

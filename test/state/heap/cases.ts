@@ -162,7 +162,7 @@ function nackAll(world: World, outcome: "retry" | "return" | "dead", error: stri
   }, claims.length);
 }
 
-function itemCase(
+export function itemCase(
   more: (n: number, world: World) => Partial<PushedItem>,
   settings: Partial<QueueSettings> = {},
   name = (_: number) => "mails",
