@@ -5,6 +5,7 @@
  * acknowledgements around a kill.
  */
 import type { ChildProcess } from "node:child_process";
+import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { type Client, connect } from "holdfast-client";
 import { positive } from "./arguments.js";
@@ -19,12 +20,19 @@ const { values: flags } = parseArgs({
 
 const CLIENTS = 8;
 const WORKERS_PER_CLIENT = 2;
+/**
+ * A client resets its backoff only after a connection has lasted for a second. Without this gap,
+ * the benchmark would measure a backoff that doubles with each kill.
+ */
+const BETWEEN_KILLS_MS = 2_000;
 const killCount = positive("kills", flags.kills);
 
 export interface Failover
   extends Measured,
     Readonly<Record<keyof Kill, ReturnType<typeof spread>>> {
   readonly kills: number;
+  /** The wait after a killed node has rejoined. Absent in results that were measured without it. */
+  readonly betweenKillsMs?: number;
 }
 
 interface Kill {
@@ -97,7 +105,7 @@ async function killOnce(
   const killedMs = performance.now();
   running[leader]?.kill("SIGKILL");
   const servedAll = () => writers.begunMs.every(begunMs => begunMs > killedMs);
-  while (!servedAll()) await new Promise(resolve => setTimeout(resolve, 1));
+  while (!servedAll()) await sleep(1);
   const everyClientMs = performance.now() - killedMs;
   const withoutServiceMs = writers.longestGapMs;
   writers.reset();
@@ -120,6 +128,7 @@ async function measure(): Promise<readonly Kill[]> {
     const writers = new Writers(nodes.map(({ url }) => url));
     const kills: Kill[] = [];
     while (kills.length < killCount) {
+      await sleep(BETWEEN_KILLS_MS);
       const kill = await killOnce(nodes, running, writers);
       kills.push(kill);
       const { withoutServiceMs, everyClientMs, gapAtReturnMs } = kill;
@@ -144,6 +153,7 @@ const kills = await measure();
 const result: Failover = {
   ...about,
   kills: kills.length,
+  betweenKillsMs: BETWEEN_KILLS_MS,
   withoutServiceMs: spread(kills.map(kill => kill.withoutServiceMs)),
   everyClientMs: spread(kills.map(kill => kill.everyClientMs)),
   gapAtReturnMs: spread(kills.map(kill => kill.gapAtReturnMs)),

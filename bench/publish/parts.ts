@@ -20,7 +20,7 @@ export const PARTS = [
     seconds: 1_200,
     peers: ["etcd", "zookeeper", "java", "redlock", "redis", "go"],
   },
-  { name: "failover", options: ["--kills=25"], quick: ["--kills=1"], seconds: 50, peers: [] },
+  { name: "failover", options: ["--kills=25"], quick: ["--kills=1"], seconds: 100, peers: [] },
   {
     name: "silent-faults",
     options: ["--systems=holdfast", "--etcd-cases=leader-vanishes,loss-20", "--trials=3"],

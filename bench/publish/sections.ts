@@ -67,8 +67,13 @@ function failover(result: Failover): string[] {
     "Time until every client had a write acknowledged": result.everyClientMs,
     "Longest gap in writes while the killed node rejoined": result.gapAtReturnMs,
   };
+  const { betweenKillsMs } = result;
+  const gap =
+    betweenKillsMs === undefined
+      ? ""
+      : ` The benchmark waited ${betweenKillsMs / 1000} s before each kill, so that the clients had reset their backoff.`;
   return [
-    `The leader was killed ${result.kills} times with SIGKILL while 16 workers were writing values of up to 20 bytes.`,
+    `The leader was killed ${result.kills} times with SIGKILL while 16 workers were writing values of up to 20 bytes.${gap}`,
     table(
       ["Measurement", "Median", "Range"],
       Object.entries(spreads).map(([what, { median, least, most }]) => [
