@@ -12,6 +12,7 @@ from typing import Any
 from ..errors import LockLost
 from .blocking import is_in_cancelled_call
 from .cancellations import TASKS_COUNT, Cancellations, interrupts_a_cancellation
+from .context import log
 from .executor_calls import ExecutorCalls
 from .tenancy import Tenancy
 
@@ -32,6 +33,7 @@ class Scope:
         self.is_outlived = False
         #: When the threads that have outlived the block must stop, on the client's clock.
         self._stops_threads_at = math.inf
+        self._has_logged_stop = False
         self._observed: Cancellations | None = None
         if self._task is None:
             return
@@ -91,7 +93,28 @@ class Scope:
     @property
     def is_overdue(self) -> bool:
         """Whether the threads that have outlived the block have used up their time to finish."""
-        return self._tenancy._context.now() >= self._stops_threads_at
+        if self._tenancy._context.now() < self._stops_threads_at:
+            return False
+        # The reader logs the order, because a thread that never checks its grant is not stopped.
+        self._log_stop()
+        return True
+
+    def _log_stop(self) -> None:
+        tenancy = self._tenancy
+        is_expected = tenancy._context.settings.aborts_on_failure
+        if is_expected or self._has_logged_stop or tenancy.runs_in is None:
+            return
+        self._has_logged_stop = True
+        log.warning(
+            "the block for %r was cancelled, and its thread has not finished within %g s, so the "
+            "thread is now told to stop; use aio.run_blocking for work that must finish",
+            tenancy,
+            tenancy.stop_within,
+        )
+
+    def is_outlived_by_caller(self) -> bool:
+        """Whether the lock is kept for the calling thread, for which `lost` will become true."""
+        return self.is_outlived and self._calls.is_in_abandoned_call()
 
     def is_delayed_by_caller(self) -> bool:
         """Whether the block is cancelled, and the calling thread must stop for that reason."""

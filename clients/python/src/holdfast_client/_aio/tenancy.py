@@ -39,6 +39,8 @@ class AsyncBlock(Protocol):
 
     def is_delayed_by_caller(self) -> bool: ...
 
+    def is_outlived_by_caller(self) -> bool: ...
+
 
 class Tenancy(HidesInternals):
     """A lock or item that this process holds for as long as its lease is known to be valid."""
@@ -140,6 +142,8 @@ class Tenancy(HidesInternals):
         block = self._block
         if self._must_stop or (block is not None and block.is_delayed_by_caller()):
             return True
+        if block is not None and block.is_outlived_by_caller():
+            return False
         if self._has_failed_silently and not self._has_caller_failed():
             self._context.warn_once(
                 "abort_on_failure",
