@@ -137,7 +137,8 @@ func (w *queueWorker[T]) claimed(isFailing bool) {
 	w.mu.Unlock()
 	if begins {
 		w.c.settings.Logger.WarnContext(w.claiming, "holdfast: the worker gives way to others until an "+
-			"item succeeds, because it keeps failing while they succeed (see MaxPause)",
+			"item succeeds, because it keeps failing while they succeed (see MaxPause); "+
+			"the cause can be this host or a run of bad items",
 			"queue", w.queue.name)
 	}
 }

@@ -117,6 +117,34 @@
     - { answer: check, error: NOT_CLAIMED }
     - { told: worker, event: interrupted }
 
+- name: an item is not lost if its acknowledgement overtakes the check after a reconnect
+  why: the work that follows a successful acknowledgement would be told to stop
+  client: { logs: overtaken }
+  hold: [queue.claim, kv.txn, queue.ack]
+  steps:
+    - { call: item, do: claim, queue: overtaken }
+    - { request: first, op: queue.claim }
+    - { answer: first, items: [{ token: 7 }] }
+    - { result: item }
+    - { cut: true }
+    - { request: check, op: kv.txn }
+    - { call: done, do: ack, of: item }
+    - { request: ack, op: queue.ack }
+    - { answer: check, error: NOT_CLAIMED }
+    - { answer: ack }
+    - { result: done }
+    - { untold: log, event: logged }
+
+- name: a worker that gives way logs that bad items can be the cause
+  why: the operator would otherwise search for a fault on a healthy host
+  client: { logs: a run of bad items }
+  hold: [queue.claim]
+  steps:
+    - { call: worker, do: consume, queue: q }
+    - { request: first, op: queue.claim }
+    - { answer: first, items: [{ token: 1, value: "{" }], adding: { isFailing: true } }
+    - { told: log, event: logged }
+
 - name: a queue worker keeps acknowledging during an outage, and survives a rejection
   why: another worker would repeat an item that is not acknowledged
   client: { timeoutMs: 2000 }

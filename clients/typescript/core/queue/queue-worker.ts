@@ -261,7 +261,8 @@ export class QueueWorker<T> {
   #logPause(): void {
     this.#context.log.incident(
       `this worker keeps failing items of queue ${this.#claims.name} while other workers succeed, ` +
-        "so this worker gives way to other workers until an item succeeds (see maxPauseMs)",
+        "so this worker gives way to other workers until an item succeeds (see maxPauseMs); " +
+        "the cause can be this host or a run of bad items",
     );
   }
 

@@ -106,7 +106,8 @@ class Worker(BaseWorker[tuple[Item, Attempt]]):
         if self._backoff.claimed(self._context.now(), is_failing=items.is_failing):
             log.warning(
                 "this worker keeps failing items of queue %s while other workers succeed, so this "
-                "worker gives way to other workers until an item succeeds (see max_pause)",
+                "worker gives way to other workers until an item succeeds (see max_pause); "
+                "the cause can be this host or a run of bad items",
                 self._queue.name,
             )
         for item in items:

@@ -36,7 +36,8 @@ final class QueueWorker<T> extends ClaimingWorker {
       warnRarely(
           "the worker for "
               + name
-              + " gives way to others until an item succeeds, because it keeps failing while they succeed (see maxPause)");
+              + " gives way to others until an item succeeds, because it keeps failing while they succeed (see maxPause);"
+              + " the cause can be this host or a run of bad items");
       awaitChange(pausesUntilMs);
     } else {
       stuckSinceMs = Clock.NEVER;
