@@ -42,6 +42,8 @@ export const SHARES_MS = {
   jobDeadlines: 10,
   /** Making runs due. The time suffices for 5,000 jobs with ordinary schedules. */
   dueRuns: 30,
+  /** Waking claims. Queues and jobs each have one slice for new work, and one for deadlines. */
+  waitingClaims: 10,
   /** Planning partition sets. */
   partitionPlans: 5,
   /** New results and events, with one slice before the log's pass and one slice after it. */

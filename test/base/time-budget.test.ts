@@ -47,7 +47,8 @@ test("a slice that the clock ends early allows one step, and stays over", () => 
 
 test("all slices of an iteration leave a third of the election timeout for long steps", () => {
   const { tickMs, raft } = DEFAULT_LOG_LIMITS;
-  const secondSlicesMs = SHARES_MS.input + SHARES_MS.sockets + SHARES_MS.responses;
-  const sumMs = Object.values(SHARES_MS).reduce((sum, ms) => sum + ms, secondSlicesMs);
+  const furtherSlicesMs =
+    SHARES_MS.input + SHARES_MS.sockets + SHARES_MS.responses + 3 * SHARES_MS.waitingClaims;
+  const sumMs = Object.values(SHARES_MS).reduce((sum, ms) => sum + ms, furtherSlicesMs);
   expect(sumMs).toBeLessThan((2 / 3) * raft.electionTicksMin * tickMs);
 });

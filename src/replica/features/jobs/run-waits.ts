@@ -2,7 +2,6 @@
 import { DeadlineHeap } from "../../../base/deadline-heap.js";
 import type { ReplicatedLog } from "../../../log/port/index.js";
 import { claimableRunCount } from "../../../state/index.js";
-import type { NodeTime } from "../../kernel/clock/time.js";
 import { type ItemWaiter, ItemWaits, type ItemWaitsCore } from "../waits/item-waits.js";
 import { RunPlan } from "./run-plan.js";
 
@@ -14,7 +13,6 @@ const LEFT_TO_OTHERS_MS = 250;
 
 interface RunWaitsCore extends ItemWaitsCore {
   readonly log: Pick<ReplicatedLog, "members">;
-  readonly time: NodeTime;
 }
 
 export class RunWaits extends ItemWaits {

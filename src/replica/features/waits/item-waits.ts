@@ -7,6 +7,8 @@
  *
  * When items become claimable, one call per item is woken and makes a claim through the log. If
  * workers on several nodes compete for the same items, some workers get nothing and keep waiting.
+ * A call that gives way passes its item on, so one item can wake every call. Waking therefore has a
+ * time budget.
  *
  * A request that was resent can have several copies, and a node cannot tell which copy has a live
  * connection. Two rules keep a dead copy from taking work that no client receives:
@@ -16,7 +18,9 @@
  * - When one copy gets the final result, the other copies are woken and receive the stored result.
  */
 import { DeadlineHeap } from "../../../base/deadline-heap.js";
+import type { TimeBudget } from "../../../base/time-budget.js";
 import type { ExecutedClaim, ReadonlyState, StateMachine } from "../../../state/index.js";
+import type { NodeTime } from "../../kernel/clock/time.js";
 import type { Rechecked, Rechecks } from "../access/rechecks.js";
 
 export interface ItemWaiter extends Rechecked {
@@ -41,6 +45,7 @@ export interface ItemWaiter extends Rechecked {
 export interface ItemWaitsCore {
   readonly machine: StateMachine;
   readonly rechecks: Rechecks;
+  readonly time: NodeTime;
 }
 
 /** Returns the number of items that can be claimed now. */
@@ -53,6 +58,11 @@ class Waiting {
   readonly waiters = new DeadlineHeap<number>();
   /** The number of calls that were woken and have no result yet. */
   claiming = 0;
+  /**
+   * The share of a round that the budget has interrupted. A new share would be too large, because
+   * `claiming` counts one item for each call, and the last calls would get nothing.
+   */
+  interruptedShare = Number.POSITIVE_INFINITY;
 }
 
 /** Groups waiters by a field. Waiters whose field is empty are left out. */
@@ -88,6 +98,7 @@ export class ItemWaits {
   readonly #core: ItemWaitsCore;
   readonly #claimable: Claimable;
   readonly #schedule: () => void;
+  readonly #budget: TimeBudget;
   readonly #queues = new Map<string, Waiting>();
   readonly #waiters = new Map<number, ItemWaiter>();
   readonly #due = new DeadlineHeap<number>();
@@ -101,6 +112,7 @@ export class ItemWaits {
     this.#core = core;
     this.#claimable = claimable;
     this.#schedule = schedule;
+    this.#budget = core.time.budget("waitingClaims", schedule);
   }
 
   get size(): number {
@@ -198,9 +210,11 @@ export class ItemWaits {
     return this.#due.nextDeadline();
   }
 
+  /** The calls that exceed the budget stay due until the next tick. */
   tick(nowMs: number): void {
-    for (let id = this.#due.popDue(nowMs); id !== undefined; id = this.#due.popDue(nowMs)) {
-      const waiter = this.#waiters.get(id);
+    this.#budget.renew();
+    while (this.#due.nextDeadline() <= nowMs && this.#budget.take()) {
+      const waiter = this.#waiters.get(this.#due.popDue(nowMs) ?? 0);
       if (waiter === undefined) continue;
       this.leave(waiter);
       waiter.due();
@@ -209,11 +223,19 @@ export class ItemWaits {
 
   /** Called at the end of an event-loop iteration. */
   flush(): void {
-    for (const waiter of this.#outdated) this.#wakeOne(waiter, 1);
+    this.#budget.renew();
+    for (const waiter of this.#outdated) {
+      if (!this.#budget.take()) return;
+      this.#wakeOne(waiter, 1);
+    }
     for (const queue of this.#changed) {
+      if (!this.#budget.take()) return;
       this.#changed.delete(queue);
       const waiting = this.#queues.get(queue);
-      if (waiting !== undefined) this.#wake(queue, waiting);
+      if (waiting === undefined || this.#wake(queue, waiting)) continue;
+      // The queue continues after the other queues, so that a large fleet does not delay them.
+      this.#changed.add(queue);
+      return;
     }
   }
 
@@ -222,15 +244,24 @@ export class ItemWaits {
     return oldest;
   }
 
-  #wake(queue: string, { waiters, claiming }: Waiting): void {
+  /** Returns false if the budget has interrupted the round. The caller pays for the first call. */
+  #wake(queue: string, waiting: Waiting): boolean {
+    const { waiters, claiming, interruptedShare } = waiting;
     const items = this.#claimable(this.#core.machine.state, queue) - claiming;
-    const share = Math.ceil(items / waiters.size);
+    const share = Math.min(Math.ceil(items / waiters.size), interruptedShare);
+    waiting.interruptedShare = Number.POSITIVE_INFINITY;
     for (let woken = 0; woken < items; woken++) {
       const oldest = this.#waiters.get(waiters.nextId() ?? 0);
-      const waiter = oldest === undefined ? null : this.choose(oldest);
-      if (waiter === null) return;
+      if (oldest === undefined) break;
+      if (woken > 0 && !this.#budget.take()) {
+        waiting.interruptedShare = share;
+        return false;
+      }
+      const waiter = this.choose(oldest);
+      if (waiter === null) break;
       this.#wakeOne(waiter, share);
     }
+    return true;
   }
 
   #wakeSoon(waiter: ItemWaiter): void {
