@@ -76,6 +76,8 @@ export interface Configuration {
   readonly preferredLeader?: boolean;
   /** Whether small writes to the log may block the main thread. */
   readonly blockingWrites?: boolean;
+  /** See `ReplicaOptions.giveWayNeedsEvidence`. */
+  readonly giveWayNeedsEvidence?: boolean;
   /** See `ReplicaOptions.expectsAccessControl`. */
   readonly expectAccessControl?: boolean;
   /** The directory of zone files that replace the built-in rules, in the whole process. */
@@ -466,6 +468,7 @@ export function configurationFrom(
     socketThreads: whole("socket-threads", flags.socketThreads, SOCKET_THREADS, "a whole number"),
     expectAccessControl: isOn("expect-access-control", flags.expectAccessControl),
     blockingWrites: isOn("blocking-writes", flags.blockingWrites),
+    giveWayNeedsEvidence: isOn("give-way-needs-evidence", flags.giveWayNeedsEvidence),
     logLevel: logLevelOf(flags),
     forceNewCluster: isOn("force-new-cluster", flags.forceNewCluster),
     quietMs: duration("quiet-time", flags.quietTime),

@@ -76,6 +76,7 @@ export const FLAG_GROUPS: readonly FlagGroup[] = [
       "snapshot-after-bytes",
       "socket-threads",
       "blocking-writes",
+      "give-way-needs-evidence",
     ],
   },
   {

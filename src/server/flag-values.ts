@@ -52,6 +52,7 @@ export interface Flags {
   readonly peerAutoTls?: boolean | string;
   readonly expectAccessControl?: boolean | string;
   readonly blockingWrites?: boolean | string;
+  readonly giveWayNeedsEvidence?: boolean | string;
   readonly preferredLeader?: boolean | string;
   readonly insecure?: boolean | string;
   readonly forceNewCluster?: boolean | string;

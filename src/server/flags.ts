@@ -177,6 +177,11 @@ const SWITCHES: readonly (readonly [flag: string, says: string])[] = [
       "delays keep-alives if the disk stalls",
   ],
   [
+    "give-way-needs-evidence",
+    "slow down a failing queue worker only after other workers have completed three of the " +
+      "items that it failed; set it on every node",
+  ],
+  [
     "preferred-leader",
     "take over from a leader without this flag once this member has been healthy for 30 s",
   ],

@@ -365,6 +365,7 @@ function replicaSettings(
     expectsAccessControl: configuration.expectAccessControl === true,
     ignoredForce: configuration.forceNewCluster && wasForced(configuration.dataDirectory),
     isPreferredLeader: configuration.preferredLeader === true,
+    giveWayNeedsEvidence: configuration.giveWayNeedsEvidence === true,
     usedHeapBytes: () => oldGeneration().usedBytes,
     limits: { snapshotAfterBytes, historyBytes, historyRevisions, heapBytes, reconnectMs },
   };

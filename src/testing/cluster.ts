@@ -17,6 +17,11 @@ export interface TestClusterOptions {
   readonly nodes?: number;
   /** The seed for all random choices, an integer from 0 to 2^53-1. Default: 1. */
   readonly seed?: number;
+  /**
+   * Runs the nodes with `--give-way-needs-evidence`, so that a failing queue worker is slowed down
+   * only after other workers have completed items that it failed. Default: false.
+   */
+  readonly giveWayNeedsEvidence?: boolean;
 }
 
 /** A cluster that runs in this process, on a virtual clock that the test controls. */
@@ -80,12 +85,12 @@ export async function startOnFormat(
   format: number,
   options: TestClusterOptions,
 ): Promise<TestCluster> {
-  const { nodes = 3, seed = 1 } = options;
+  const { nodes = 3, seed = 1, giveWayNeedsEvidence = false } = options;
   if (!Number.isInteger(nodes) || nodes < 1 || nodes > MAX_NODES)
     throw new RangeError(`nodes must be an integer from 1 to ${MAX_NODES}; got ${nodes}`);
   if (!Number.isSafeInteger(seed) || seed < 0)
     throw new RangeError(`seed must be an integer from 0 to 2^53-1; got ${seed}`);
-  const cluster = new Cluster(nodes, seed, format);
+  const cluster = new Cluster({ nodes, seed, giveWayNeedsEvidence }, format);
   await cluster.begin();
   return cluster;
 }
@@ -103,7 +108,10 @@ class Cluster implements TestCluster {
   #dropping: Promise<void> = Promise.resolve();
   #closing: Promise<void> | null = null;
 
-  constructor(nodes: number, seed: number, newestFormat: number) {
+  constructor(
+    { nodes, seed, giveWayNeedsEvidence }: Required<TestClusterOptions>,
+    newestFormat: number,
+  ) {
     this.#seed = seed;
     this.#driver = new LoopDriver(
       this.#loop,
@@ -117,6 +125,7 @@ class Cluster implements TestCluster {
       seed,
       names,
       newestFormat,
+      giveWayNeedsEvidence,
       onFatal: (message: string) => {
         throw new Error(message);
       },

@@ -47,6 +47,7 @@ export interface NodeEnvironment {
   readonly names: readonly string[];
   /** See `ReplicaOptions`. */
   readonly newestFormat?: number;
+  readonly giveWayNeedsEvidence?: boolean;
   /** Called if the node cannot continue. None of the test cluster's faults should cause this. */
   onFatal(message: string): void;
 }
@@ -110,6 +111,7 @@ export class TestNode {
       version: "testing",
       newestFormat,
       areMembersAlike: true,
+      giveWayNeedsEvidence: this.#environment.giveWayNeedsEvidence === true,
       onFatal: failure => this.#failed(process, failure),
       limits: { snapshotAfterBytes: SNAPSHOT_AFTER_BYTES },
     });

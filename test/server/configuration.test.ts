@@ -23,6 +23,11 @@ describe("configuration", () => {
     ]);
   });
 
+  test("requires evidence for giving way only on request", () => {
+    expect(configurationFrom({}).giveWayNeedsEvidence).toBe(false);
+    expect(configurationFrom({ giveWayNeedsEvidence: "true" }).giveWayNeedsEvidence).toBe(true);
+  });
+
   test("has the members of a cluster in one order, however they are written", () => {
     const reversed = three.split(",").reverse().join(",");
     const flags = { name: "n1", listenPeerUrls: "http://127.0.0.1:2380" };

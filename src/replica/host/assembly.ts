@@ -172,6 +172,7 @@ function assembleCore(options: ReplicaOptions, life: Life, scheduler: FlushSched
     version: options.version ?? "unknown",
     log,
     limits,
+    giveWayNeedsEvidence: options.giveWayNeedsEvidence === true,
     random,
     bytes,
     scratch: new Writer(bytes, 1024),

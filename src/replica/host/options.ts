@@ -52,6 +52,8 @@ export interface ReplicaOptions {
   readonly isPreferredLeader?: boolean;
   /** If true, the node does not trust a mode other than "on" before it has heard from a leader. */
   readonly expectsAccessControl?: boolean;
+  /** Whether a failing queue worker gives way only after others have completed its failed items. */
+  readonly giveWayNeedsEvidence?: boolean;
   /** True if this start ignored `--force-new-cluster`. The advice for a lost quorum says so. */
   readonly ignoredForce?: boolean;
   /** Receives routine messages for the operator. */

@@ -73,6 +73,8 @@ class EarlyParts {
   readonly version!: string;
   readonly log!: ReplicatedLog;
   readonly limits!: ReplicaLimits;
+  /** See `ReplicaOptions`. */
+  readonly giveWayNeedsEvidence!: boolean;
   readonly random!: Random;
   readonly bytes!: Bytes;
   readonly scratch!: Writer;

@@ -1,5 +1,6 @@
 /** Runs a situation for hours of virtual time on three replicas, with a change of leader. */
 import type { OperationName, ParamsOf, ResultOf } from "holdfast-protocol";
+import type { ReplicaOptions } from "../../../src/replica/index.js";
 import { Cluster } from "../cluster.js";
 
 export const MINUTE = 60_000;
@@ -7,11 +8,13 @@ export const HOUR = 60 * MINUTE;
 type Finding = ResultOf<"diagnosis.list">["findings"][number];
 
 export class Situation {
-  /** Ticks are what makes virtual time expensive, so they are 250 times rarer than usual. */
-  readonly s = new Cluster(3, { tickMs: 5_000, maxLeaseGapMs: 5_000, proposalTimeoutMs: MINUTE });
+  readonly s: Cluster;
   #routine = { ms: HOUR, step: (): unknown => null };
 
-  constructor() {
+  constructor(options: Partial<ReplicaOptions> = {}) {
+    // Ticks are what makes virtual time expensive, so they are 250 times rarer than usual.
+    const limits = { tickMs: 5_000, maxLeaseGapMs: 5_000, proposalTimeoutMs: MINUTE };
+    this.s = new Cluster(3, limits, {}, undefined, options);
     this.pass(MINUTE);
   }
 

@@ -1,14 +1,15 @@
 /**
  * Decides whether a claim leaves the next items to other workers. That costs little and ends with
- * one success, so a suspicion is enough. A worker gives way only to a peer with a much shorter
- * series of failures, so two workers never wait for each other.
+ * one success, so a suspicion is enough by default. A worker gives way only to a peer with a much
+ * shorter series of failures, so two workers never wait for each other.
  *
  * Check any change against test/replica/features/queues/outcomes.tsv.
  */
 import { claimedByOthers, type LastAttempt, nextLastAttempt } from "../../../state/index.js";
 import type { ReplicaCore } from "../../kernel/core.js";
 import { isComparable, MIN_EVIDENCE } from "./faults.js";
-import { type Claim, hasUnusualSeries, type WorkerRecord } from "./worker-records.js";
+import type { Claim } from "./peer-ranking.js";
+import { hasUnusualSeries, type WorkerRecord } from "./worker-records.js";
 
 /** The item at the head blocks all others, so a worker that has recovered must not wait for long. */
 const SPARED_MS = 120_000;
@@ -36,27 +37,31 @@ export function isSuspect(core: ReplicaCore, name: string, lease: string): boole
   // A worker that has not failed since a peer's success may just have seen the end of an outage.
   if (!worker?.series?.contrasts || !success) return false;
   const { beganAt, sinceMs, evidence } = worker.series;
-  if (!hasUnusualSeries(worker, success.worker) || !isComparable(worker, beganAt)) return false;
+  const peerFailures = success.worker.series?.failures;
+  if (!hasUnusualSeries(worker, peerFailures) || !isComparable(worker, beganAt)) return false;
   const ageMs = core.clusterNowMs() - success.atMs;
   if (evidence < MIN_EVIDENCE) {
+    if (core.giveWayNeedsEvidence) return false;
     // A peer's short item must not stall this worker throughout a long item, or after the peer's exit.
     const observedMs = success.atMs - Math.min(sinceMs, success.claimedMs);
     const limitMs = AWAITS_RESULT_MS + Math.min(2 * observedMs, AWAITS_SLOW_RESULT_MS);
     // A peer that only finishes its earlier items would not take the items that this worker leaves.
     const takesItems = ({ askedMs, lease }: Claim): boolean =>
       askedMs >= sinceMs && (ageMs <= AWAITS_RESULT_MS || core.machine.state.leases.has(lease));
-    if (ageMs > limitMs || !hasBetterPeer(worker, takesItems)) return false;
+    if (ageMs > limitMs || !hasBetterPeer(core, worker, takesItems)) return false;
   }
   const areOthersBusy = claimedByOthers(core.machine.state, name, lease) > 0;
   return ageMs < (areOthersBusy ? BUSY_OTHERS_MS : IDLE_OTHERS_MS);
 }
 
 /** Whether a peer has a much shorter series of failures, and a last claim that `matches`. */
-function hasBetterPeer(worker: WorkerRecord, matches: (claim: Claim) => boolean): boolean {
-  for (const peer of worker.queue.workers.values())
-    if (peer.lastClaim !== null && hasUnusualSeries(worker, peer) && matches(peer.lastClaim))
-      return true;
-  return false;
+function hasBetterPeer(
+  core: ReplicaCore,
+  worker: WorkerRecord,
+  matches: (claim: Claim) => boolean,
+): boolean {
+  const isBetter = (failures: number): boolean => hasUnusualSeries(worker, failures);
+  return worker.queue.ranking.some(core.machine.state.leases, { isBetter, matches });
 }
 
 /** The decisions for one call of `queue.claim`. */
@@ -89,7 +94,7 @@ export class GivingWay {
       return false;
     // Idle workers on followers would otherwise lose every race, and never get a result.
     const isRunning = ({ lease }: Claim): boolean => machine.state.leases.has(lease);
-    if (isWoken && next.isRetry && hasBetterPeer(worker, isRunning)) return true;
+    if (isWoken && next.isRetry && hasBetterPeer(this.#core, worker, isRunning)) return true;
     if (!isSuspect(this.#core, this.#name, this.#lease))
       return waitedMs < AWAITS_RESULT_MS && this.#awaitsResult(worker, next);
     if (this.#spared?.id !== next.id) this.#spared = { id: next.id, sinceMs: time.nowMs() };
@@ -113,7 +118,8 @@ export class GivingWay {
 
   #failingWorker(): WorkerRecord | null {
     const worker = this.#core.workerRecords.find(this.#name, this.#lease);
-    return worker !== undefined && hasUnusualSeries(worker) ? worker : null;
+    if (!worker?.series || !hasUnusualSeries(worker)) return null;
+    return this.#core.giveWayNeedsEvidence && worker.series.evidence < MIN_EVIDENCE ? null : worker;
   }
 
   /** Whether a peer is processing an item whose result would tell a broken host from bad items. */
@@ -126,6 +132,7 @@ export class GivingWay {
     if ((worker.series?.sinceMs ?? 0) < recentMs) return false;
     // Tokens and IDs come from one counter, so a lower token is not from this item's backlog.
     return hasBetterPeer(
+      this.#core,
       worker,
       ({ token, atMs, lease }) =>
         token > id && atMs >= recentMs && state.workQueues.countClaims(lease) > 0,

@@ -4,12 +4,16 @@
  * has missed entries knows less, and then suspects no worker.
  */
 import type { AttemptEnd, StateMachine } from "../../../state/index.js";
+import { type Claim, PeerRanking } from "./peer-ranking.js";
 import { RecentCounts } from "./recent-counts.js";
 
 export const MAX_WORKERS = 5_000;
 export const MAX_FAILED_ITEMS = 20_000;
 /** A full table drops its oldest part at once, because finding the oldest entry is slow. */
 const KEPT_SHARE = 0.9;
+/** A worker that restarts with the same owner within this time keeps its record. */
+const EXITED_KEPT_MS = 3_600_000;
+const SWEEP_EVERY_MS = 60_000;
 /** Later attempts are not told apart. */
 const MAX_ATTEMPT = 10;
 /** Retries are claimed oldest first, so a worker's first failures are the likeliest evidence. */
@@ -57,15 +61,6 @@ export interface WorkerRecord {
   lastClaim: Claim | null;
 }
 
-export interface Claim {
-  readonly lease: string;
-  /** The token of the first item, or 0 if the worker has had no item since it started. */
-  readonly token: number;
-  readonly atMs: number;
-  /** When the worker last asked for items, even if it got none. */
-  askedMs: number;
-}
-
 interface Success {
   readonly worker: WorkerRecord;
   readonly at: number;
@@ -76,6 +71,8 @@ interface Success {
 export interface QueueRecord {
   readonly name: string;
   readonly workers: Map<string, WorkerRecord>;
+  /** The workers that have made a claim. */
+  readonly ranking: PeerRanking;
   lastSuccess: Success | null;
   /** The position of the last success in a first attempt, a second attempt, and so on. */
   readonly succeededAt: number[];
@@ -103,10 +100,9 @@ const keyOf = (owner: string, lease: string): string => (owner === "" ? lease : 
 const unusualLength = (usualFailures: number): number =>
   MIN_SERIES + Math.floor(10 * usualFailures);
 
-/** Whether the worker's series is unusually long for its queue, and beside the series of `peer`. */
-export const hasUnusualSeries = ({ series, queue }: WorkerRecord, peer?: WorkerRecord): boolean =>
-  series !== null &&
-  series.failures >= unusualLength(Math.max(queue.usualFailures, peer?.series?.failures ?? 0));
+/** Whether the worker's series is unusually long for its queue, and beside a peer's series. */
+export const hasUnusualSeries = ({ series, queue }: WorkerRecord, peerFailures = 0): boolean =>
+  series !== null && series.failures >= unusualLength(Math.max(queue.usualFailures, peerFailures));
 
 export class WorkerRecords {
   readonly #core: RecordsCore;
@@ -116,6 +112,7 @@ export class WorkerRecords {
   /** The last failure of each item that awaits a retry, by the item's ID. */
   readonly #failed = new Map<number, FailedItem>();
   #attempts = 0;
+  #sweptMs = 0;
 
   constructor(core: RecordsCore) {
     this.#core = core;
@@ -150,6 +147,7 @@ export class WorkerRecords {
     // An empty claim must not hide the item that the worker holds.
     if (token === 0 && last !== null && state.leases.has(last.lease)) last.askedMs = nowMs;
     else worker.lastClaim = { lease, token, atMs: nowMs, askedMs: nowMs };
+    updateRank(worker);
   }
 
   attemptEnded({ queue, id, attempt, lease, claimedMs, outcome, error }: AttemptEnd): void {
@@ -212,10 +210,12 @@ export class WorkerRecords {
   }
 
   #add(name: string, key: string, owner: string): WorkerRecord {
+    this.#dropExitedWorkers();
     if (this.#workers.size >= MAX_WORKERS) this.#dropOldWorkers();
     const queue = this.#queues.get(name) ?? {
       name,
       workers: new Map(),
+      ranking: new PeerRanking(),
       lastSuccess: null,
       succeededAt: [],
       usualFailures: 0,
@@ -242,13 +242,36 @@ export class WorkerRecords {
 
   #dropOldWorkers(): void {
     for (const worker of this.#workers) {
-      const { queue, key } = worker;
-      this.#workers.delete(worker);
-      queue.workers.delete(key);
-      if (queue.workers.size === 0) this.#queues.delete(queue.name);
+      this.#drop(worker);
       if (this.#workers.size <= MAX_WORKERS * KEPT_SHARE) return;
     }
   }
+
+  /** The default owner changes with each restart, so every deployment leaves records behind. */
+  #dropExitedWorkers(): void {
+    const { state, clusterTimeMs: nowMs } = this.#core.machine;
+    if (nowMs - this.#sweptMs < SWEEP_EVERY_MS) return;
+    this.#sweptMs = nowMs;
+    for (const worker of this.#workers) {
+      const { lease, lastMs, lastClaim, queue } = worker;
+      if (nowMs - Math.max(lastMs, lastClaim?.askedMs ?? 0) < EXITED_KEPT_MS) continue;
+      // A failing worker is reported only while its queue has another record.
+      if (worker === queue.lastSuccess?.worker) continue;
+      if (!state.leases.has(lastClaim?.lease ?? lease)) this.#drop(worker);
+    }
+  }
+
+  #drop(worker: WorkerRecord): void {
+    const { queue, key } = worker;
+    this.#workers.delete(worker);
+    queue.workers.delete(key);
+    queue.ranking.delete(key);
+    if (queue.workers.size === 0) this.#queues.delete(queue.name);
+  }
+}
+
+function updateRank({ queue, key, series, lastClaim }: WorkerRecord): void {
+  if (lastClaim !== null) queue.ranking.update(key, series?.failures ?? 0, lastClaim);
 }
 
 function noteSuccess(success: Success, attempt: number): void {
@@ -262,6 +285,7 @@ function noteSuccess(success: Success, attempt: number): void {
   worker.counts.add(atMs, "done");
   worker.successes++;
   worker.series = null;
+  updateRank(worker);
 }
 
 function noteFailure(worker: WorkerRecord, attempt: number, at: number, nowMs: number): Series {
@@ -276,6 +300,7 @@ function noteFailure(worker: WorkerRecord, attempt: number, at: number, nowMs: n
   worker.successes = 0;
   worker.failedAt = at;
   worker.highestAttempt = Math.max(worker.highestAttempt, attempt);
+  updateRank(worker);
   return worker.series;
 }
 

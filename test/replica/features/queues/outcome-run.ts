@@ -37,6 +37,10 @@ interface Cause {
   fails?(attempt: Attempt): boolean;
   /** When a and b each take an item that outlasts the run. */
   readonly busy?: "before the backlog" | "from the backlog";
+  /** The number of processes that run each of the workers a, b and c. The default is one. */
+  readonly processes?: Readonly<Record<string, number>>;
+  readonly backlog?: number;
+  readonly runMs?: number;
 }
 
 const BACKLOG = 200;
@@ -54,6 +58,12 @@ const inSomeGroups = (item: number): boolean => chance(item % GROUPS) < 0.3;
 const CAUSES: Record<string, Cause> = {
   "broken host": { fails: onC },
   "two broken hosts": { fails: ({ worker }) => worker !== "a" },
+  "280 of 300 hosts broken": {
+    fails: onC,
+    processes: { a: 10, b: 10, c: 280 },
+    backlog: 1_000,
+    runMs: 40_000,
+  },
   "host breaks later": { fails: one => onC(one) && one.progress > 0.03 },
   "broken host, busy peers": { fails: onC, busy: "before the backlog" },
   "partly broken host": { fails: one => onC(one) && chance(one.item) < 2 / 3 },
@@ -69,8 +79,14 @@ const CAUSES: Record<string, Cause> = {
 
 export async function outcomeOf(t: TestCluster, cell: Cell): Promise<Outcome> {
   const { attempts, handlerMs, hasGroups, concurrency } = cell;
-  const { isBad, fails, busy } = CAUSES[cell.cause]!;
-  const runMs = RUN_MS[handlerMs]!;
+  const {
+    isBad,
+    fails,
+    busy,
+    processes,
+    backlog = BACKLOG,
+    runMs = RUN_MS[handlerMs]!,
+  } = CAUSES[cell.cause]!;
   const connect = (owner: string) => t.connect({ owner, logger: { warn() {} } });
   const operator = connect("operator");
   const queue = operator.queue<number>("q");
@@ -96,10 +112,10 @@ export async function outcomeOf(t: TestCluster, cell: Cell): Promise<Outcome> {
     await t.advance(Math.round(handlerMs * (0.8 + 0.4 * chance(item + 0.5))));
   }
 
-  async function start(worker: string) {
+  async function start(worker: string, process: number) {
     const slots = busy !== undefined && worker !== "c" ? 1 : concurrency;
     const options = { concurrency: slots, ttlMs: 600_000, onError() {} };
-    connect(worker)
+    connect(`${worker}${process}`)
       .queue<number>("q")
       .work(({ value, attempt }) => handle(worker, value, attempt), options)
       .catch(() => {});
@@ -108,9 +124,11 @@ export async function outcomeOf(t: TestCluster, cell: Cell): Promise<Outcome> {
 
   await queue.configure({ maxAttempts: attempts });
   if (busy !== undefined) await queue.pushAll([{ value: LONG }, { value: LONG }]);
-  if (busy === "from the backlog") await push(BACKLOG);
-  for (const worker of ["a", "b", "c"]) await start(worker);
-  if (pushed === 0) await push(BACKLOG);
+  if (busy === "from the backlog") await push(backlog);
+  for (const worker of ["a", "b", "c"])
+    for (let process = 0; process < (processes?.[worker] ?? 1); process++)
+      await start(worker, process);
+  if (pushed === 0) await push(backlog);
 
   const named = new Set<string>();
   async function check() {
@@ -118,7 +136,7 @@ export async function outcomeOf(t: TestCluster, cell: Cell): Promise<Outcome> {
     if (!findings.some(({ code }) => code === "worker-failing")) return;
     checks++;
     const { recentWorkers } = await operator.call("queue.inspect", { name: "q", workers: true });
-    for (const { owner, isFailing } of recentWorkers ?? []) if (isFailing) named.add(owner);
+    for (const { owner, isFailing } of recentWorkers ?? []) if (isFailing) named.add(owner[0]!);
   }
   async function every(ms: number, step: () => Promise<unknown>) {
     for (let atMs = ms; atMs <= runMs; atMs += ms) {

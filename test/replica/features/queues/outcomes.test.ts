@@ -37,7 +37,7 @@ const cells = rows.flatMap(row =>
 
 test.each(cells)(
   "format %s, %s: %s attempts, handlers of %s s, groups: %s, concurrency %s",
-  async (format, cause, attempts, handlerS, groups, concurrency, before, last, named) => {
+  async (format, cause, attempts, handlerS, groups, concurrency, before, last, named, newer) => {
     const t = await startOnFormat(Number(format), { nodes: 1 });
     onTestFinished(() => t.close());
     const outcome = await outcomeOf(t, {
@@ -47,7 +47,7 @@ test.each(cells)(
       hasGroups: groups === "yes",
       concurrency: Number(concurrency),
     });
-    const bounds = boundsOf(cause, recorded(before), recorded(last));
+    const bounds = boundsOf(cause, recorded(before), recorded(newer ?? last));
     expect.soft(outcome.dead, "dead items").toBeLessThanOrEqual(bounds.dead);
     expect.soft(outcome.waitS, "mean wait").toBeLessThanOrEqual(bounds.waitS);
     expect.soft(outcome.named || "-", "named workers").toBe(named);
