@@ -84,8 +84,8 @@ export interface StorageLimits {
    */
   readonly installPieceBytes: number;
   /**
-   * While this node writes its own snapshot, the log may grow by this many bytes more than the
-   * snapshot. Beyond that, the snapshot is written in large writes without gaps.
+   * While this node writes its own snapshot, the log may grow by up to this many bytes more than
+   * the snapshot. Beyond that, the snapshot is written in large writes without gaps.
    */
   readonly maxLeadBytes: number;
   /**

@@ -191,7 +191,7 @@ export class DurableStorage implements Storage {
     const { pieceBytes } = this.#directory.limits;
     const writing = { pieceBytes, isHurried: false, isOptional: true };
     const sink = this.#sink(metadata, writing, function* () {});
-    this.#directory.lead.begun(sink);
+    this.#directory.lead.begun(sink, this.#directory.need.snapshotBytes);
     return sink;
   }
 

@@ -210,13 +210,18 @@ export class Retention {
     this.#removedSegment = oldest.sequence;
     // Make each removal durable before starting the next. Otherwise a crash could undo the
     // removal of an older segment but not of a newer segment, which would leave a gap in the log.
-    yield* directory.inBackground(false, removeFile(directory, oldest.path));
-    yield* directory.inBackground(
-      false,
-      done(end => directory.disk.syncDirectory(directory.path, end)),
-    );
+    yield* directory.inBackground(false, removeDurably(directory, oldest.path));
     this.#wal.forgetOldest();
     this.#wal.runs.cut(this.holds.lowest(base.index));
     return true;
   }
+}
+
+/**
+ * Both steps must be one background write. A log with a backlog lets only about one such write pass
+ * per segment, and would otherwise add segments faster than they are removed.
+ */
+function* removeDurably(directory: DataDirectory, path: string): Coroutine<void> {
+  yield* removeFile(directory, path);
+  yield* done(end => directory.disk.syncDirectory(directory.path, end));
 }

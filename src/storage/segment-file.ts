@@ -189,10 +189,11 @@ function* fill(
     if (haste.isAwaited()) {
       // A backlog would fill a short segment at once. Each segment costs several syncs regardless
       // of its size, so a log that was behind would get slower, and never recover.
-      if (at >= Math.max(least, wanted)) return at;
+      const enough = Math.min(to, Math.max(least, wanted));
+      if (at >= enough) return at;
       // The log is waiting for this segment and cannot write, so a large piece delays no other
-      // write.
-      end = Math.max(end, least);
+      // write. A snapshot that is behind must still get half of the bytes.
+      end = Math.max(end, lead.isBehind ? least : enough);
     }
     // Without a gap, a snapshot that is behind starts before the next urgent piece can overtake it.
     const write = writePiece(file, repeated(zeros, end - at), at);

@@ -8,17 +8,23 @@ import type { SnapshotSink, StorageLimits } from "./contract.js";
 /** The size of a write without gaps, in multiples of `installPieceBytes`. */
 const MIN_PIECES = 2;
 const MAX_PIECES = 8;
+/** The share of `maxLeadBytes` that the log may lead an empty snapshot by. */
+const MIN_LEAD_SHARE = 1 / 16;
 
 export class SnapshotLead {
   readonly #limits: StorageLimits;
   #snapshot: SnapshotSink | null = null;
   #loggedBytes = 0;
+  #allowedBytes = 0;
 
   constructor(limits: StorageLimits) {
     this.#limits = limits;
   }
 
-  begun(snapshot: SnapshotSink): void {
+  /** A small state may be on a small volume, so the lead depends on the previous snapshot's size. */
+  begun(snapshot: SnapshotSink, previousBytes: number): void {
+    const { maxLeadBytes } = this.#limits;
+    this.#allowedBytes = Math.min(maxLeadBytes, MIN_LEAD_SHARE * maxLeadBytes + previousBytes);
     this.#snapshot = snapshot;
     this.#loggedBytes = 0;
   }
@@ -51,6 +57,6 @@ export class SnapshotLead {
 
   get #excessBytes(): number {
     if (this.#snapshot === null) return 0;
-    return this.#loggedBytes - this.#snapshot.taken.sizeBytes - this.#limits.maxLeadBytes;
+    return this.#loggedBytes - this.#snapshot.taken.sizeBytes - this.#allowedBytes;
   }
 }

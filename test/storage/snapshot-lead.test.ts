@@ -91,6 +91,32 @@ it("a backlog that has to wait gets segments of the full size", () => {
   expect(created.size).toBeLessThan(21);
 });
 
+it.each([
+  { slices: 50, everyMs: 40 },
+  { slices: 1, everyMs: 70 },
+])("a state of $slices slices needs little space under a backlog", ({ slices, everyMs }) => {
+  const { segmentBytes } = LIMITS;
+  const limits = { pieceBytes: 1_024, maxLeadBytes: 16 * segmentBytes, gapMs: 2 };
+  const world = new World(1, { ...LIMITS, ...limits });
+  world.takesMs = () => 1;
+  const storage = world.fresh();
+  const large = entry(1, 1, 15_000).payload;
+  let peakBytes = 0;
+  const write = (): void => {
+    peakBytes = Math.max(peakBytes, world.disk.usedBytes);
+    storage.append({ entries: [{ ...entry(storage.lastIndex + 1, 1), payload: large }] }, write);
+  };
+  for (let n = 0; n < 16; n += 1) write();
+  const slice = payload(1, 1, 2_000);
+  for (let round = 0; round < 12; round += 1) {
+    world.loop.advance(everyMs);
+    const sink = storage.beginSnapshot(metadata(storage.lastIndex, 1));
+    for (let n = 0; n < slices; n += 1) world.wait(done => sink.write(slice, done));
+    world.wait(done => sink.finish(done));
+  }
+  expect(peakBytes).toBeLessThan(30 * segmentBytes);
+});
+
 it.each([4_000, 9_000, 16_000])("a snapshot keeps up with entries of %i bytes", entryBytes => {
   const { world, logGrowth } = snapshotBeside(entryBytes);
   // One segment is prepared in advance.
