@@ -113,8 +113,7 @@ test.each([true, false])(
     const learner = cluster.newcomer("n");
     learner.start({ names: ["a", "b", "c", "n"] });
     cluster.advance(3_000);
-    if (isNeeded) away.kill();
-    cluster.syncMs = name => (name === "n" ? 1_000 : 1);
+    cluster.syncMs = name => (name === "n" || (isNeeded && name === away.name) ? 1_000 : 1);
     write(12);
     const outcomes: unknown[] = [];
     const id = learner.running.status().nodeId;

@@ -36,9 +36,10 @@ export function admitted(core: Core, change: MembershipChange): Configuration | 
   const counts = (id: NodeId): boolean =>
     id === core.id || (isLive(core, id) && hasCaughtUp(core, id));
   if (majorityVerdict(ids, counts) !== "won") return "would-lose-quorum";
+  if (promote.length === 0) return next;
 
   const isPrompt = (id: NodeId): boolean =>
-    counts(id) && !(promote.includes(id) && wouldDelayWrites(core, id));
+    id === core.id || (counts(id) && !wouldDelayWrites(core, id));
   return majorityVerdict(ids, isPrompt) === "won" ? next : "learner-behind";
 }
 
@@ -58,7 +59,7 @@ function hasCaughtUp(core: Core, id: NodeId): boolean {
   return progress.match + core.options.windowEntries >= core.log.lastIndex;
 }
 
-/** With large entries, a learner can be few entries behind, and still need long to store them. */
+/** With large entries, a member can be few entries behind, and still need long to store them. */
 function wouldDelayWrites({ log, options, tracker }: Core, id: NodeId): boolean {
   return log.bytesBetween(tracker.matchOf(id) as LogIndex, log.committed) > options.windowBytes;
 }
