@@ -3,7 +3,7 @@ import { once } from "node:events";
 import type { AddressInfo } from "node:net";
 import { Writable } from "node:stream";
 import { setImmediate } from "node:timers/promises";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { WebSocketServer } from "ws";
 import {
   encodeFrame,
@@ -11,7 +11,7 @@ import {
   recycleFrame,
 } from "../../clients/typescript/core/protocol/codec.js";
 import { writeMaskedFrame } from "../../clients/typescript/node/masked-frame.js";
-import { nodePlatform } from "../../clients/typescript/node/platform.js";
+import { defaultPlatform, nodePlatform } from "../../clients/typescript/node/platform.js";
 import { SeededRandom } from "../../src/base/random.js";
 
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex");
@@ -80,6 +80,15 @@ test("a wrapper of nodePlatform can keep the frames that it has sent", async () 
     return frame;
   });
   expect(new Set(kept.map(hex)).size).toBe(5);
+});
+
+test("a stub of nodePlatform.dial applies to connect", () => {
+  const stub = vi.spyOn(nodePlatform, "dial").mockImplementation(() => {
+    throw new Error("stubbed");
+  });
+  onTestFinished(() => stub.mockRestore());
+  const events = { onFrame: () => {}, onOpen: () => {}, onClose: () => {} };
+  expect(() => defaultPlatform().dial("", events)).toThrow("stubbed");
 });
 
 test("lone surrogates become U+FFFD in text of any length", () => {

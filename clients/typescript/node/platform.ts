@@ -191,11 +191,15 @@ export const nodePlatform: Platform = {
     }),
 };
 
+const unwrappedDial = nodePlatform.dial;
+
 /** Reuses the memory of sent frames. `nodePlatform` must not, because a wrapper may keep them. */
 export const defaultPlatform = (): Platform => ({
   ...nodePlatform,
   dial: (url, events) =>
-    scopes.empty(() => dial(url, events, { options: {}, haveWorked: false }, true)),
+    nodePlatform.dial === unwrappedDial
+      ? scopes.empty(() => dial(url, events, { options: {}, haveWorked: false }, true))
+      : nodePlatform.dial(url, events),
 });
 
 /** Returns a platform whose handshakes a standby accepts. */
