@@ -1,9 +1,9 @@
 /**
  * Determines the addresses at which members are dialled. The configuration in the log lists their
  * URLs, but newer addresses can come from two sources. A member that has moved announces its new
- * address in its handshake, and this node's flags may be newer than the configuration. These extra
- * addresses are tried only when the configured URLs do not respond, so a wrong address is harmless.
- * Called by links.ts.
+ * address in its handshake, and this node's flags may be newer than the configuration. The dialler
+ * rotates through all addresses, and a rejection from any of them can stop this node. Called by
+ * links.ts.
  */
 import type { NodeId } from "../base/ids.js";
 import type { Address } from "../base/network.js";

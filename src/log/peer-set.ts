@@ -9,6 +9,8 @@ import type { Raft } from "../raft/index.js";
 import { type Configuration, encodeConfiguration, type Member } from "../raft/message/index.js";
 import type { ApplyQueue } from "./apply-queue.js";
 import { memberRemoved, memberReplaced } from "./failure.js";
+import { newestConfiguration } from "./force-new-cluster.js";
+import type { OpenedLog } from "./opening.js";
 import type { PeerAdmission } from "./peer-admission.js";
 import type { LogFailure } from "./port/index.js";
 
@@ -17,6 +19,8 @@ export interface PeerSetParts {
   readonly raft: Raft;
   readonly applyQueue: ApplyQueue;
   readonly admission: () => PeerAdmission;
+  /** See {@link formerMembers}. */
+  readonly former: readonly NodeId[];
   readonly clientUrls: readonly string[];
   /**
    * How long the connection to a removed member stays open, so that the last messages can arrive.
@@ -26,6 +30,20 @@ export interface PeerSetParts {
   readonly setPeers: (configuration: Configuration) => void;
   readonly wake: () => void;
   readonly failed: (failure: LogFailure) => void;
+}
+
+/**
+ * Returns the removed members that a starting node does not need, because their removal is
+ * committed, or because the node is the only member and commits the removal alone.
+ *
+ * The node must not dial them while it replays older configurations. If it is a forced copy of a
+ * running member, they would learn its address, dial it later, and exit when it rejects them.
+ */
+export function formerMembers({ identity, recovered, base }: OpenedLog): readonly NodeId[] {
+  const newest = newestConfiguration({ recovered, base });
+  if (newest.members.every(({ id }) => id === identity.nodeId)) return newest.removed;
+  const entries = recovered.entries.filter(({ index }) => index <= recovered.committed);
+  return newestConfiguration({ recovered: { ...recovered, entries }, base }).removed;
 }
 
 export class PeerSet {
@@ -52,8 +70,9 @@ export class PeerSet {
    */
   get peers(): Configuration {
     const { members } = this.#current;
+    const { former } = this.#parts;
     const isGone = ({ id }: Member): boolean => members.every(member => member.id !== id);
-    const gone = this.#applied.members.filter(isGone);
+    const gone = this.#applied.members.filter(one => isGone(one) && !former.includes(one.id));
     if (gone.length === 0) return this.#current;
     return { ...this.#current, members: [...members, ...gone].sort((a, b) => a.id - b.id) };
   }

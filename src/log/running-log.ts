@@ -23,7 +23,7 @@ import type { OpenedLog } from "./opening.js";
 import type { EmbeddedLogOptions } from "./options.js";
 import { OwnLag } from "./own-lag.js";
 import { nameOf, PeerAdmission } from "./peer-admission.js";
-import { PeerSet } from "./peer-set.js";
+import { formerMembers, PeerSet } from "./peer-set.js";
 import type {
   AppendOutcome,
   ChangeOutcome,
@@ -122,7 +122,7 @@ export class RunningLog {
     });
     this.#ownLag = new OwnLag(this.#raft, this.#applyQueue, limits.raft);
     this.#heldLeader = this.#makeHeldLeader();
-    this.#peerSet = this.#makePeerSet();
+    this.#peerSet = this.#makePeerSet(formerMembers(opened));
     this.#notes = new ClusterNotes(identity.nodeId, this.#raft, links, options);
     this.#failovers = new Failovers(identity.nodeId, this.#raft);
     this.#admission = this.#makeAdmission();
@@ -185,12 +185,13 @@ export class RunningLog {
     });
   }
 
-  #makePeerSet(): PeerSet {
+  #makePeerSet(former: readonly NodeId[]): PeerSet {
     return new PeerSet({
       self: this.#opened.identity.nodeId,
       raft: this.#raft,
       applyQueue: this.#applyQueue,
       admission: () => this.#admission,
+      former,
       clientUrls: this.#options.clientUrls,
       graceTicks: this.#options.limits.raft.electionTicksMin,
       setPeers: configuration => this.#links.setPeers(configuration),
