@@ -134,6 +134,15 @@ describe("the chart", () => {
     }
   });
 
+  test.each([
+    ["restore=true,replicas=5", 5],
+    ["restore=false,replicas=5", 0],
+  ])("a rollback to a revision with %s leaves %i pods unchanged", (values, partition) => {
+    expect(manifestOf(manifestsIn(render(values)), "StatefulSet").spec).toMatchObject({
+      updateStrategy: { rollingUpdate: { partition } },
+    });
+  });
+
   test("counts a pod as ready only once it is linked to the other members", () => {
     const [container] = manifestOf(manifestsIn(render()), "StatefulSet").spec.template.spec
       .containers;

@@ -5,15 +5,25 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { ENTRY_FORMAT } from "../../src/state/command/number.js";
 import { NOTIFIER } from "../deploy/chart.js";
 import { read } from "../tidy/repository.js";
 import { Pods } from "./harness/pods.js";
 import { until } from "./harness/until.js";
 
-const [, section = ""] = read("docs/operating/backup.md").split("## Restore on Kubernetes\n");
-const [SAVE = "", VERIFY = "", SWITCH = "", INSTALL = "", RESTORE = "", START = ""] = [
-  ...section.split("\n## ")[0]!.matchAll(/^ {3}```sh\n(.*?)^ {3}```/gms),
-].map(([, block = ""]) => block.replace(/^ {3}/gm, ""));
+/** Returns the shell blocks of a section of the manual. */
+function blocksOf(page: string, heading: string): string[] {
+  const [, rest = ""] = read(`docs/operating/${page}.md`).split(`## ${heading}\n`);
+  const blocks = rest.split("\n## ")[0]!.matchAll(/^ *```sh\n(.*?)^ *```/gms);
+  return [...blocks].map(([, block = ""]) => block.replace(/^ {3}/gm, ""));
+}
+
+const commandsIn = (block: string): string[] => block.trim().split(/\n(?=helm|kubectl|holdfast)/);
+
+const [SAVE = "", VERIFY = "", SWITCH = "", INSTALL = "", RESTORE = "", START = ""] = blocksOf(
+  "backup",
+  "Restore on Kubernetes",
+);
 
 const AS_ROOT = "HOLDFAST_USER=root:secret holdfast";
 
@@ -28,9 +38,7 @@ function upgrade(next: string): void {
 
 /** Runs blocks of the manual, and plays the parts of Helm and of the StatefulSet controller. */
 async function follow(...blocks: string[]): Promise<void> {
-  for (const command of blocks.flatMap(block =>
-    block.trim().split(/\n(?=helm|kubectl|holdfast)/),
-  )) {
+  for (const command of blocks.flatMap(commandsIn)) {
     if (command.startsWith("helm")) {
       const kept = command.includes("--reuse-values") ? values : "replicas=3";
       upgrade(`${kept},${/--set (\S+)/.exec(command)?.[1]}`);
@@ -113,6 +121,29 @@ describe("the containers of the chart, with TLS and access control", () => {
     expect(old).toHaveLength(round);
     for (const name of old)
       expect(readdirSync(join(pods.volumeOf(0), name, "data"))).toContain("identity");
+  });
+
+  test("replace a member whose pod waits on an empty volume", async () => {
+    const recreate = async (): Promise<void> => {
+      await loseVolumes(2);
+      pods.start(2);
+    };
+    await recreate();
+    for (const command of blocksOf("kubernetes", "Replace a lost volume").flatMap(commandsIn)) {
+      if (command.startsWith("helm")) upgrade(`${values},${/--set (\S+)/.exec(command)?.[1]}`);
+      else if (command.startsWith("kubectl delete")) await recreate();
+      else await pods.exec(0, command.replace(/^.*holdfast(?= member)/s, AS_ROOT));
+      // The pod joins before an operator can type the next command.
+      if (command.includes("member add")) await pods.exec(2, `${AS_ROOT} get kept --timeout 1m`);
+    }
+    await pods.ready();
+  });
+
+  test("save a backup outside the rotation before finalizing", async () => {
+    await follow(blocksOf("kubernetes", "Upgrade")[0]!);
+    const file = join(pods.directory, "before-finalize.backup");
+    const summary = JSON.parse(await pods.exec(0, `holdfast backup verify --json ${file}`));
+    expect(summary.format).toBe(ENTRY_FORMAT);
   });
 
   test("start no empty cluster after the loss of all volumes", async () => {

@@ -7,6 +7,7 @@ function summaryOf({ header, machine, fileBytes }: Backup) {
   const { wallMs, ...of } = header;
   return {
     ...of,
+    format: machine.entryFormat,
     madeAt: new Date(wallMs).toISOString(),
     // A local backup of a member that was down is much older than the file.
     ...(machine.wallTimeMs > 0 ? { dataAt: new Date(machine.wallTimeMs).toISOString() } : {}),

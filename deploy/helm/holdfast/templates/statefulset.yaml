@@ -41,7 +41,8 @@ spec:
   updateStrategy: { type: OnDelete }
   {{- else }}
   {{- include "holdfast.checkRollout" (dict "root" . "checksum" $checksum) }}
-  updateStrategy: { type: RollingUpdate, rollingUpdate: { partition: 0 } }
+  {{- /* `helm rollback` runs no guards, and must not replace running nodes with idle pods. */}}
+  updateStrategy: { type: RollingUpdate, rollingUpdate: { partition: {{ ternary (int .Values.replicas) 0 .Values.restore }} } }
   {{- end }}
   {{- with .Values.minReadySeconds }}
   minReadySeconds: {{ int . }}
