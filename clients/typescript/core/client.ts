@@ -273,6 +273,10 @@ class ClientImpl implements Client {
     return this.#service.state;
   }
 
+  get connectionFailure(): string {
+    return this.#link.lastFailure;
+  }
+
   onState(listener: (state: ClientState) => void): () => void {
     return this.#service.onState(bound(this.#context.platform, listener));
   }

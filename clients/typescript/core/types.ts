@@ -184,6 +184,11 @@ export interface Client extends Session {
     readonly signal?: AbortSignal;
   }): AsyncIterable<LockSummary>;
   readonly state: ClientState;
+  /**
+   * The last failure of each endpoint during the current outage, or "" if none is known. The text
+   * is meant for logs, and its wording may change.
+   */
+  readonly connectionFailure?: string;
   /** Calls `listener` whenever `state` changes. Returns a function that removes the listener. */
   onState(listener: (state: ClientState) => void): () => void;
   /**

@@ -126,7 +126,9 @@ export function watchCluster(
   let timer: NodeJS.Timeout | null = null;
   let hasAnswered = false;
   const silent = (): void => {
-    const at = endpoints === undefined ? "" : ` (${endpoints})`;
+    // The failure names the endpoints too.
+    const detail = client.connectionFailure || endpoints;
+    const at = detail === undefined ? "" : ` (${detail})`;
     const what = hasAnswered ? "no node has a quorum" : "no node is responding";
     announce("unreachable", `${what}${at}; still waiting`, {});
   };
