@@ -332,3 +332,23 @@ tests:
               summary: expensive writes are waiting for their turn on n1
               description: The node is overloaded or stalled. See "Requests wait in a node's queue" in docs/operating/troubleshooting.md.
       - { alertname: HoldfastCallsWait, eval_time: 18m, exp_alerts: [] }
+
+  - name: the alert for a certificate is in proportion to a short lifetime
+    interval: 30s
+    input_series:
+      - { series: 'holdfast_certificate_expiry_timestamp_seconds{instance="fresh"}', values: "80000x4" }
+      - { series: 'holdfast_certificate_lifetime_seconds{instance="fresh"}', values: "86400x4" }
+      - { series: 'holdfast_certificate_expiry_timestamp_seconds{instance="overdue"}', values: "13000x4" }
+      - { series: 'holdfast_certificate_lifetime_seconds{instance="overdue"}', values: "86400x4" }
+      - { series: 'holdfast_certificate_expiry_timestamp_seconds{instance="yearly"}', values: "1300000x4" }
+      - { series: 'holdfast_certificate_lifetime_seconds{instance="yearly"}', values: "31536000x4" }
+      - { series: 'holdfast_certificate_expiry_timestamp_seconds{instance="yearly-overdue"}', values: "1200000x4" }
+      - { series: 'holdfast_certificate_lifetime_seconds{instance="yearly-overdue"}', values: "31536000x4" }
+      - { series: 'holdfast_certificate_expiry_timestamp_seconds{instance="old-release"}', values: "1200000x4" }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="HoldfastCertificateExpires"})
+        eval_time: 1m
+        exp_samples:
+          - { labels: '{instance="overdue"}', value: 1 }
+          - { labels: '{instance="yearly-overdue"}', value: 1 }
+          - { labels: '{instance="old-release"}', value: 1 }

@@ -187,13 +187,17 @@ groups:
           description: The node is overloaded or stalled. See "Requests wait in a node's queue" in docs/operating/troubleshooting.md.
 
       - alert: HoldfastCertificateExpires
-        expr: holdfast_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        # The 14 days shrink for a lifetime of less than 90 days. Nodes before 0.10.0 export no lifetime.
+        expr: >-
+          holdfast_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+          unless holdfast_certificate_expiry_timestamp_seconds - time()
+          >= holdfast_certificate_lifetime_seconds * 14 / 90
         labels: { severity: warning }
         annotations:
           summary: >-
             the {{ $labels.kind }} certificate of {{ $labels.instance }} expires in
             {{ $value | humanizeDuration }}
-          description: Connections will fail once it expires. Replace the file; no restart is needed.
+          description: Connections will fail once it or its CA expires. Replace the file that the node's log names; no restart is needed.
 
       - alert: HoldfastManyConnections
         expr: >-

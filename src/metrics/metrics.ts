@@ -17,8 +17,11 @@ import { collectProcessMetrics } from "./process.js";
 import { attemptMetric, queueMetrics } from "./queues.js";
 import { standbyMetrics } from "./standbys.js";
 
-/** Returns the expiry times of the `client` and `peer` certificates, in Unix milliseconds. */
-export type CertificateExpiries = () => Readonly<Record<string, number>>;
+/** Returns the expiry times and lifetimes of the `client` and `peer` certificates, in milliseconds. */
+export type CertificateExpiries = () => Record<
+  "ends" | "lifetimes",
+  Readonly<Record<string, number>>
+>;
 
 export interface MetricsSources {
   readonly latencies: Latencies;
@@ -152,7 +155,12 @@ const listenerMetrics = (sources: MetricsSources): Family[] => [
   gauge(
     "holdfast_certificate_expiry_timestamp_seconds",
     "The expiry time of the node's certificates, in seconds since 1970.",
-    byKind(sources.certificateExpiries?.() ?? {}, 1_000),
+    byKind(sources.certificateExpiries?.().ends ?? {}, 1_000),
+  ),
+  gauge(
+    "holdfast_certificate_lifetime_seconds",
+    "The total validity period of the certificate that needs renewal first.",
+    byKind(sources.certificateExpiries?.().lifetimes ?? {}, 1_000),
   ),
 ];
 

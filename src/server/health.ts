@@ -2,6 +2,7 @@
 import { getHeapSpaceStatistics } from "node:v8";
 import type { FreeSpace, ReadHealth } from "../replica/index.js";
 import { heapBytes, oldGenerationBytes } from "./heap.js";
+import type { ExpiryReports } from "./tls/expiry-reports.js";
 import type { DescribeZones } from "./zone-rules.js";
 
 const RECENT_MS = 60_000;
@@ -22,7 +23,7 @@ export class MemoryShortage {
 export const healthOf =
   (
     freeSpace: () => FreeSpace,
-    certificateEnds: () => Record<string, number>,
+    certificates: ExpiryReports["health"],
     describeZones: DescribeZones,
     shortage: MemoryShortage,
     data?: { readonly isMissing: boolean },
@@ -34,7 +35,7 @@ export const healthOf =
       isDataMissing: data?.isMissing === true,
       zoneRules,
       isShortOfMemory: shortage.isRecent,
-      certificateEnds: certificateEnds(),
+      ...certificates(),
       heapUsedBytes: oldGenerationBytes(getHeapSpaceStatistics()),
       heapLimitBytes: heapBytes(),
     };

@@ -60,8 +60,9 @@ import {
 } from "./ports/index.js";
 import { skipRecordsIn } from "./skipped-commands.js";
 import { noteStart } from "./start-files.js";
-import { type Certificates, endOf } from "./tls/certificates.js";
+import type { Certificates } from "./tls/certificates.js";
 import { clientCertificates } from "./tls/client-port.js";
+import { expiryReports } from "./tls/expiry-reports.js";
 import { peerNetwork } from "./tls/peer-port.js";
 import { rejectWindows } from "./windows.js";
 import { setUpZoneRules } from "./zone-rules.js";
@@ -287,7 +288,7 @@ export async function startNode(
   };
   const { audit, applied, stores, closeFiles } = filesOf(configuration, logger, stopFollowing);
   const [localAdminToken, space] = [drawLocalAdminToken(), new DiskSpace(bound.dataDirectory)];
-  const certificateExpiries = endsOf(certificates, peers.certificates);
+  const expiries = expiryReports(certificates, peers.certificates);
   const replica = createReplica({
     log,
     clock: nodeClock,
@@ -300,7 +301,7 @@ export async function startNode(
     version: VERSION,
     ...stores,
     ...replicaSettings(configuration, heap, certificates !== null, logger),
-    health: healthOf(() => space.last(), certificateExpiries, describeZones, shortage, data),
+    health: healthOf(() => space.last(), expiries.health, describeZones, shortage, data),
     measureDisk: space.measure,
     liveHeap: heapMeter.live,
     onFatal: fail,
@@ -320,7 +321,7 @@ export async function startNode(
       ...clientSockets(configuration, listen.flat().length, logger),
       listen: listen.flat(),
       tls: certificates === null ? undefined : apiTls(configuration, certificates),
-      certificateExpiries,
+      certificateExpiries: expiries.metrics,
       freeDiskBytes: () => space.last().freeDiskBytes ?? null,
       diskSyncs,
       allowedOrigins: configuration.allowedOrigins,
@@ -424,11 +425,6 @@ function heapToUse(logger: NodeLogger): number {
   if (danger !== null) logger.warn(danger);
   return heap;
 }
-
-const endsOf = (client: Certificates | null, peer: Certificates | null) => () => ({
-  ...(client && { client: endOf(client.current) }),
-  ...(peer && { peer: endOf(peer.current) }),
-});
 
 /** The addresses to listen on for each client URL, and then for each metrics URL. */
 async function listenersOf({ listenClient, listenMetrics = [] }: Configuration) {

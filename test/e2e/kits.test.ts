@@ -33,9 +33,10 @@ afterAll(() => cluster.close());
 
 const METRIC = /\b(?:holdfast|nodejs|process)_[a-z0-9_]+/g;
 
-/** The first metric needs TLS, and the others appear with the first finding, set or standby. */
+/** The first two metrics need TLS, and the others appear with the first finding, set or standby. */
 const ABSENT = [
   "holdfast_certificate_expiry_timestamp_seconds",
+  "holdfast_certificate_lifetime_seconds",
   "holdfast_findings",
   "holdfast_job_finding",
   "holdfast_partitions_unowned",

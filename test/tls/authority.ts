@@ -48,6 +48,7 @@ export class Authority {
     subject: string,
     names = "IP:127.0.0.1,DNS:localhost",
     purpose?: keyof typeof PURPOSES,
+    days = 35,
   ): Issued {
     this.#issued += 1;
     const certFile = join(this.directory, `${this.#issued}.crt`);
@@ -61,7 +62,7 @@ export class Authority {
       extensions.push(der.extension(EXTENDED_KEY_USAGE, false, usage));
     }
     const { publicKey, privateKey } = newKeys();
-    const fields = { ...this.#signer, ...forDays(35), subject, hosts, publicKey };
+    const fields = { ...this.#signer, ...forDays(days), subject, hosts, publicKey };
     const cert = der.makeCertificate(fields, der.sequence(...extensions));
     const key = String(privateKey.export({ type: "pkcs8", format: "pem" }));
     writeFileSync(certFile, cert);

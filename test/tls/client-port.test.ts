@@ -149,6 +149,8 @@ describe.each([
     const { text } = await ask(node.url, "/metrics", client);
     const end = /certificate_expiry_timestamp_seconds\{kind="client"\} (\d+)/.exec(text)?.[1];
     expect(Number(end) * 1_000 - Date.now()).toBeGreaterThan(34 * 86_400_000);
+    const lifetime = /certificate_lifetime_seconds\{kind="client"\} (\d+)/.exec(text)?.[1];
+    expect(Number(lifetime) / 86_400).toBeCloseTo(35);
   });
 
   test("tells a client without TLS to use https", async () => {

@@ -5,10 +5,11 @@
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { readFileSync, unwatchFile, watchFile } from "node:fs";
 import { createSecureContext, type SecureContextOptions } from "node:tls";
-import { pemText } from "holdfast-protocol";
+import { formatDuration, pemText } from "holdfast-protocol";
+import { warningScale } from "../../base/certificate-expiry.js";
 import { ConfigurationError } from "../configuration-error.js";
 import type { NodeLogger } from "../logger.js";
-import { expiriesOf } from "./expiry.js";
+import { allExpiriesOf, expiriesOf, mostUrgent } from "./expiry.js";
 import type { TlsSettings } from "./settings.js";
 
 /** TLS settings whose certificate and key come from files. */
@@ -23,7 +24,7 @@ export interface CertificateFiles extends TlsSettings {
  */
 const LOOK_EVERY_MS = 10_000;
 const DAY_MS = 86_400_000;
-const WARN_DAYS = 30;
+const WARN_MS = 30 * DAY_MS;
 
 /** The first byte of every DER-encoded certificate and revocation list. */
 const DER_SEQUENCE = 0x30;
@@ -99,29 +100,44 @@ export function readCertificates(files: CertificateFiles): SecureContextOptions 
   return options;
 }
 
+function describeExpiry(leftMs: number): string {
+  if (leftMs < 0) return "has expired";
+  const days = Math.floor(leftMs / DAY_MS);
+  return `expires in ${days > 0 ? `${days} days` : formatDuration(leftMs)}`;
+}
+
+/**
+ * Checks each file now and then daily, or more often if it contains a short-lived certificate.
+ * Returns a function that stops the checks.
+ */
 function warnOfExpiry(
   files: CertificateFiles,
-  now: SecureContextOptions,
+  certificates: SecureContextOptions,
   logger: NodeLogger,
-): void {
-  const { chainMs, trustMs } = expiriesOf(now);
-  const ends = [
-    [files.pair.certFile, chainMs],
-    [files.trustedCaFile, trustMs],
+): () => void {
+  const { chain, trust } = expiriesOf(certificates);
+  const contents = [
+    [files.pair.certFile, chain],
+    [files.trustedCaFile, trust],
   ] as const;
-  for (const [file, endMs] of ends) {
-    const days = Math.floor((endMs - Date.now()) / DAY_MS);
-    if (days >= WARN_DAYS) continue;
-    const validTo = new Date(endMs).toISOString();
-    const when = days < 0 ? "has expired" : `expires in ${days} days`;
-    logger.warn({ file, validTo }, `the certificate in ${file} ${when}; renew it`);
-  }
+  const timers = contents.map(([file, expiries]) => {
+    const check = (): void => {
+      const expiry = mostUrgent(expiries, WARN_MS, Date.now());
+      if (expiry === undefined) return;
+      const validTo = new Date(expiry.endMs).toISOString();
+      const when = describeExpiry(expiry.endMs - Date.now());
+      logger.warn({ file, validTo }, `the certificate in ${file} ${when}; renew it`);
+    };
+    check();
+    const scale = warningScale(Math.min(...expiries.map(({ lifetimeMs }) => lifetimeMs)));
+    return setInterval(check, Math.max(LOOK_EVERY_MS, DAY_MS * scale)).unref();
+  });
+  return () => timers.forEach(clearInterval);
 }
 
 /** Returns when the first certificate that the node depends on expires, in Unix milliseconds. */
 export function endOf(certificates: SecureContextOptions): number {
-  const { chainMs, trustMs } = expiriesOf(certificates);
-  return Math.min(chainMs, trustMs);
+  return Math.min(...allExpiriesOf(certificates).map(({ endMs }) => endMs));
 }
 
 /** Returns the DNS names, such as `*.example.com`, for which the node's certificate is valid. */
@@ -155,8 +171,7 @@ export function openCertificates(
   );
   let current = readCertificates(files);
   let follower: Parameters<Certificates["follow"]>[0] = () => {};
-  warnOfExpiry(files, current, logger);
-  const daily = setInterval(() => warnOfExpiry(files, current, logger), DAY_MS).unref();
+  let stopWarnings = warnOfExpiry(files, current, logger);
   const look = (): void => {
     try {
       const next = readCertificates(files);
@@ -166,7 +181,8 @@ export function openCertificates(
       follower(next, isTrustChanged);
       current = next;
       logger.info({ files: paths }, "reloaded the TLS certificates");
-      warnOfExpiry(files, next, logger);
+      stopWarnings();
+      stopWarnings = warnOfExpiry(files, next, logger);
     } catch (error) {
       // The error may be temporary. While a certificate and its key are being replaced, the two
       // files briefly do not match.
@@ -186,7 +202,7 @@ export function openCertificates(
       follower = use;
     },
     stop() {
-      clearInterval(daily);
+      stopWarnings();
       for (const path of paths) unwatchFile(path, look);
     },
   };

@@ -399,6 +399,23 @@ describe("the cluster", () => {
     ]);
   });
 
+  it.each([
+    [1, 4, []],
+    [1, 3, ["warning"]],
+    [1, 0.5, ["critical"]],
+    [365, 15 * 24, []],
+    [90, 13.9 * 24, ["warning"]],
+    [90, 47, ["critical"]],
+    [null, 13.9 * 24, ["warning"]],
+  ])("a certificate for %s days with %d hours left is reported as %j", (days, hours, expected) => {
+    const certificateEnds = { client: 9e15, peer: 9e15 };
+    const certificateLifetimes = days === null ? {} : { peer: days * 24 * 60 * MINUTE };
+    const s = upgraded(3, { certificateEnds, certificateLifetimes });
+    certificateEnds.peer = Math.round(s.loop.wallMs() + hours * 60 * MINUTE);
+    s.loop.advance(MINUTE);
+    expect(findings(s).map(({ severity }) => severity)).toEqual(Array(3).fill(expected).flat());
+  });
+
   it("members whose data directories have vanished, from every node", () => {
     const finding = { code: "data-missing", advice: expect.stringMatching(/backup now.*restore/) };
     expect(findings(upgraded(3, { isDataMissing: true }))).toMatchObject(Array(3).fill(finding));

@@ -1,6 +1,11 @@
 /** Findings about the cluster and its members. */
 
 import { formatDuration, plural } from "holdfast-protocol";
+import {
+  CERTIFICATE_CRITICAL_MS,
+  CERTIFICATE_WARNING_MS,
+  warningScale,
+} from "../../../base/certificate-expiry.js";
 import { allowingForElection } from "../../../base/election-timing.js";
 import { formatNodeId, type NodeId } from "../../../base/ids.js";
 import type { LogMember } from "../../../log/port/index.js";
@@ -17,7 +22,6 @@ import { shownText } from "../findings/words.js";
 import { ELECTIONS_WINDOW_MS } from "./leader-watch.js";
 import type { NodeReport } from "./node-report.js";
 
-const DAY = 86_400_000;
 /**
  * A member that is unreachable for less than this is assumed to be restarting or briefly
  * disconnected.
@@ -25,8 +29,6 @@ const DAY = 86_400_000;
 const AWAY_MS = 5_000;
 /** A member that lags for longer than this is not just experiencing a brief load spike. */
 const BEHIND_MS = 5_000;
-const CERTIFICATE_SOON_MS = 14 * DAY;
-const CERTIFICATE_NOW_MS = 2 * DAY;
 const HEAP_PART = 0.9;
 /** After one failover, a member has half as many clients again, and may be the next to fail. */
 const CROWDED_PERCENT = 50;
@@ -322,8 +324,9 @@ function certificate(
   endMs: number,
 ): Finding | null {
   const leftMs = endMs - moment.wallMs;
-  if (leftMs > CERTIFICATE_SOON_MS) return null;
-  const isNow = leftMs < CERTIFICATE_NOW_MS;
+  const scale = warningScale(member.report?.certificateLifetimes?.[purpose]);
+  if (leftMs > CERTIFICATE_WARNING_MS * scale) return null;
+  const isNow = leftMs < CERTIFICATE_CRITICAL_MS * scale;
   const when =
     leftMs > 0 ? `expires in ${formatDuration(leftMs)}` : `expired ${formatDuration(-leftMs)} ago`;
   const whom = purpose === "peer" ? "other members" : "clients";

@@ -20,6 +20,8 @@ export interface NodeHealth extends FreeSpace {
   readonly isDataMissing?: boolean;
   /** Certificate expiry times in milliseconds since the Unix epoch, keyed by `client` or `peer`. */
   readonly certificateEnds?: Readonly<Record<string, number>>;
+  /** The total validity periods of those certificates in milliseconds, with the same keys. */
+  readonly certificateLifetimes?: Readonly<Record<string, number>>;
   /** The usage and limit of V8's old generation. Older releases report the whole heap. */
   readonly heapUsedBytes?: number;
   readonly heapLimitBytes?: number;
@@ -112,6 +114,7 @@ function writeReport(to: Writer, report: NodeReport): void {
   writeDiskReport(to, report);
   writeUsageReport(to, report);
   to.count(report.snapshotsInRow ?? 0);
+  for (const [purpose] of ends) to.count(report.certificateLifetimes?.[purpose] ?? 0);
 }
 
 function writeFingerprints(to: Writer, { fingerprints = [] }: NodeReport): void {
@@ -150,6 +153,13 @@ function readStandbys(from: Reader): Partial<NodeReport> {
 function readSnapshotsInRow(from: Reader): Partial<NodeReport> {
   const snapshotsInRow = from.remaining === 0 ? 0 : from.count("snapshotsInRow");
   return snapshotsInRow === 0 ? {} : { snapshotsInRow };
+}
+
+/** A member that runs 0.9.0 neither sends nor reads this part. */
+function readLifetimes(from: Reader, purposes: readonly string[]): Partial<NodeReport> {
+  if (from.remaining === 0) return {};
+  const all = purposes.map(purpose => [purpose, from.count("lifetimeMs")] as const);
+  return { certificateLifetimes: Object.fromEntries(all.filter(([, ms]) => ms > 0)) };
 }
 
 function readDataAndTokens(from: Reader): Partial<NodeReport> {
@@ -196,6 +206,7 @@ function readReport(from: Reader): NodeReport {
     ...readDiskReport(from),
     ...readUsageReport(from),
     ...readSnapshotsInRow(from),
+    ...readLifetimes(from, Object.keys(certificateEnds)),
   };
 }
 
