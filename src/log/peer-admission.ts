@@ -36,8 +36,8 @@ export interface PeerAdmissionStart {
   /** The peers' incarnations, as recovered from disk. */
   readonly recorded: ReadonlyMap<NodeId, string>;
   readonly configuration: Configuration;
-  /** True if the current configuration is committed, so that its removals are final. */
-  readonly isCommitted: () => boolean;
+  /** True if the peer's removal, which the current configuration lists, cannot be undone. */
+  readonly isRemovalFinal: (peer: NodeId) => boolean;
   /**
    * Called when a peer has been recorded on disk. `admitted` is true if this node may vote as a
    * result.
@@ -125,7 +125,7 @@ export class PeerAdmission {
   #check(peer: NodeId, incarnation: string): Verdict {
     const known = this.#known.get(peer);
     const isMember = this.#configuration.members.some(member => member.id === peer);
-    const isGone = this.#configuration.removed.includes(peer) && this.#start.isCommitted();
+    const isGone = this.#configuration.removed.includes(peer) && this.#start.isRemovalFinal(peer);
     if (!isMember && isGone) return "removed";
     if (known !== undefined && known !== incarnation) return "replaced";
     return isMember ? null : "unknown";

@@ -83,6 +83,14 @@ export class PeerSet {
     return raft.configurationIndex <= raft.committed;
   }
 
+  /**
+   * A former member must not be admitted as an unknown peer, because an old leader could then
+   * overwrite a forced configuration that is not committed yet.
+   */
+  isRemovalFinal(peer: NodeId): boolean {
+    return this.isCommitted || this.#parts.former.includes(peer);
+  }
+
   /** Records that this node may have learned member details that are not in the log yet. */
   mayHaveNews(): void {
     this.#isIncomplete = true;

@@ -209,7 +209,7 @@ export class RunningLog {
       storage,
       recorded: recovered.peers,
       configuration: this.#peerSet.peers,
-      isCommitted: () => this.#peerSet.isCommitted,
+      isRemovalFinal: peer => this.#peerSet.isRemovalFinal(peer),
       recordedPeer: admitted => {
         if (this.#halted) return;
         this.#peerSet.mayHaveNews();

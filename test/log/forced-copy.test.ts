@@ -112,6 +112,18 @@ describe.each([
     expect(source.host.texts).toEqual(["before", "forced"]);
   });
 
+  test("at its own address rejects the old members before a slow disk has committed", () => {
+    source.kill();
+    cluster.advance(3_000);
+    source.start(FORCED);
+    cluster.syncMs = name => (name === source.name ? 1_500 : 1);
+    const old = cluster.nodes.filter(node => node !== source);
+    cluster.until(() => old.every(node => failuresOf(node).length > 0), "the old members stop");
+    cluster.syncMs = () => 1;
+    untilLeads(source);
+    expect(source.host.texts).toEqual(["before", "forced"]);
+  });
+
   test("at a new address records that address, and stops no old member", () => {
     source.kill();
     startCopy(FORCED);

@@ -45,7 +45,7 @@ function admission(
     storage: { recordPeer } as Storage,
     recorded: new Map(recorded),
     configuration,
-    isCommitted: () => true,
+    isRemovalFinal: () => true,
     recordedPeer: admitted => {
       if (admitted) admissions += 1;
     },
