@@ -67,6 +67,8 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
   #isHandlerOver = false;
   /** Why the holder was told to stop, if the reason was a deadline. */
   #missed: LockLostError | null = null;
+  /** A loss that the `ack` or `nack` may have caused. It counts only if that call is rejected. */
+  #possibleLoss: LockLostError | null = null;
   #isWatched = false;
   #function: RunningFunction | null = null;
   #stopListening: () => void = () => {};
@@ -176,6 +178,10 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
   }
 
   lose(error: LockLostError): void {
+    if (this.isSettled) {
+      this.#possibleLoss = error;
+      return;
+    }
     this.#lease.deadlines.forget(this);
     this.#markLost(error);
   }
@@ -278,7 +284,8 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
       if (isRefused && error.code !== "NOT_CLAIMED") {
         this.isSettled = false;
         this.#call = null;
-        this.#listen();
+        if (this.#possibleLoss === null) this.#listen();
+        else this.lose(this.#possibleLoss);
       } else this.#lease.deadlines.forget(this);
       throw error;
     } finally {

@@ -152,7 +152,7 @@ export class LeaseKeepAlive {
     this.#keepAlive([...this.#leases.values()].filter(({ id }) => !covered.has(id)));
     for (const lease of this.#leases.values()) {
       for (const grant of lease.grants.all()) if (!grant.isLost) this.#confirm(lease, grant.keyId);
-      for (const item of lease.items.values()) this.#confirmItem(lease, item);
+      for (const item of lease.items.values()) this.#confirmItem(item);
     }
   }
 
@@ -242,12 +242,11 @@ export class LeaseKeepAlive {
   }
 
   /** Rechecks a claimed item with an empty transaction that is guarded by the claim. */
-  #confirmItem(lease: Lease, item: LeasedItem): void {
+  #confirmItem(item: LeasedItem): void {
     const { queue, token } = item;
     const call = new Call("kv.txn", { heldBy: { queue, token } }, nothing, GRANT_CHECK);
     call.recover = error => {
-      // A later `ack` or `nack` can overtake this read, and reports a real loss itself.
-      if (error.code === "NOT_CLAIMED" && lease.items.has(token)) loseItem(item, "overdue");
+      if (error.code === "NOT_CLAIMED") loseItem(item, "overdue");
       return false;
     };
     this.#requests.run(call, Number.POSITIVE_INFINITY, undefined).catch(nothing);
