@@ -1,6 +1,6 @@
 /** The search for a better peer is bounded, and neither broken nor exited workers hide a peer. */
 import { expect, it, vi } from "vitest";
-import { MAX_EXAMINED } from "../../../../src/replica/features/queues/peer-ranking.js";
+import { MAX_EXAMINED, PeerRanking } from "../../../../src/replica/features/queues/peer-ranking.js";
 import { WorkerRecords } from "../../../../src/replica/features/queues/worker-records.js";
 import { HOUR, MINUTE } from "../../diagnosis/situation.js";
 
@@ -65,6 +65,13 @@ it("among equally healthy peers, the latest claim comes first", () => {
   w.claim("active");
   w.end("done", ...many(500));
   expect(w.finds("active")).toBe(true);
+});
+
+it("a search sees the later of two claims within one second", () => {
+  const ranking = new PeerRanking();
+  for (const token of [0, 7]) ranking.update("w", 0, { lease: "w", token, atMs: 0, askedMs: 0 });
+  const search = { isBetter: () => true, matches: ({ token = 0 }) => token === 7 };
+  expect(ranking.some(new Set(["w"]), search)).toBe(true);
 });
 
 it("exited workers are examined once before a running peer", () => {
