@@ -37,7 +37,8 @@ export const SLOW: readonly Bug[] = [
     find: "proposal.deadlineMs > nowMs)\n                break;",
     replace: `proposal.deadlineMs > nowMs) break;
       if (proposal.stage === STAGE.waiting && proposal.onlyInTerm === null)
-        this.propose(proposal.bytes, { applied() {}, failed() {} }, true, null, nowMs);`,
+        this.propose(
+          new Uint8Array(proposal.bytes), { applied() {}, failed() {} }, true, null, nowMs);`,
     withinSeeds: 1,
     why: "every retry leaves a copy, and the copies block the links when the outage is over",
     by: /writes recover from the outage/,
