@@ -70,7 +70,7 @@ function failover(result: Failover): string[] {
   const { betweenKillsMs } = result;
   const gap =
     betweenKillsMs === undefined
-      ? ""
+      ? " Each kill followed the previous restart at once, so the slowest times include the clients' growing backoff."
       : ` The benchmark waited ${betweenKillsMs / 1000} s before each kill, so that the clients had reset their backoff.`;
   return [
     `The leader was killed ${result.kills} times with SIGKILL while 16 workers were writing values of up to 20 bytes.${gap}`,
