@@ -311,6 +311,7 @@ test("the cluster gone: CMD is ended when it is no longer certain that the lock 
     const { code, err } = await lock.ended;
     expect(code).toBe(121);
     expect(err).toMatch(/no keep-alive was answered/);
+    expect(err).toMatch(/may have expired.*\(.*refused/i);
     expect(pids.filter(lives)).toEqual([]);
     // The last proof was at most a third of the TTL old when the cluster was killed.
     expect(performance.now() - killedAt).toBeGreaterThan(TTL_MS * 0.3);

@@ -54,6 +54,14 @@ export function announceError(announce: Announce, error: HoldfastError): void {
   announce("failed", error.message, errorDocument(error));
 }
 
+/** Adds to the message about a loss why the client cannot connect, if that is known. */
+export function explainingLosses(announce: Announce, client: Client): Announce {
+  return (event, message, fields) => {
+    const cause = event === "lost" ? client.connectionFailure : "";
+    announce(event, cause ? `${message} (${cause})` : message, fields);
+  };
+}
+
 /** An outage is reported only after this long, so that a normal election causes no message. */
 const SILENT_FOR_MS = 5_000;
 /** The maximum number of holders to examine. */

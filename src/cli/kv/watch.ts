@@ -3,7 +3,7 @@
 import { setImmediate } from "node:timers/promises";
 import { type CommonOptions, type Context, withContext } from "../context.js";
 import { CannotStart } from "../held/child.js";
-import { warnOfScript } from "../held/messages.js";
+import { warnOfScript, watchCluster } from "../held/messages.js";
 import { EXIT } from "../output/exit-codes.js";
 import { printable } from "../output/table.js";
 import { action, clusterCommand, wholeNumber } from "../program.js";
@@ -65,6 +65,14 @@ export function watch(command: readonly string[]) {
         ...(options.from === undefined ? {} : { from: options.from }),
         signal: interrupted.signal,
       };
+      // Unattended watches print nothing during an outage, and scripts may rely on that.
+      const stopReports = process.stderr.isTTY
+        ? watchCluster(
+            context.client,
+            (_event, text) => context.say(printable(text)),
+            options.endpoints,
+          )
+        : null;
       try {
         return await follow(context, what, command);
       } catch (error) {
@@ -72,6 +80,8 @@ export function watch(command: readonly string[]) {
         if (!(error instanceof CannotStart)) throw error;
         context.say(error.message);
         return error.exitCode;
+      } finally {
+        stopReports?.();
       }
     }),
   );
