@@ -63,6 +63,9 @@ type hold struct {
 	onLost func() // called when the client finds that the hold is lost
 	yields chan YieldRequest
 	asked  *YieldRequest
+	// failedCheck is an error of verify that ending may have caused. It counts only if ending is
+	// rejected.
+	failedCheck *Error
 	// function is the function of the user that is running under the hold, or nil.
 	function *function
 	// deadlines has at most one element for each reason.
@@ -230,6 +233,7 @@ func (h *hold) verify() {
 		}
 		switch {
 		case h.ending != nil:
+			h.failedCheck = err
 		case err != nil:
 			h.loseIfEnded(err)
 		case decode(k.op, result, &check) == nil && check.Asked != nil:
@@ -380,6 +384,9 @@ func (h *hold) settleWith(ctx context.Context, k *call, timeout time.Duration) e
 			l.session.forsake(l)
 		default:
 			h.ending = nil
+			if h.failedCheck != nil {
+				h.loseIfEnded(h.failedCheck)
+			}
 			return err
 		}
 		h.detach()

@@ -1,12 +1,10 @@
-/** The check of an item after a reconnect fails while the item's `ack` awaits its response. */
+/** The client learns that a claim has ended after it has sent the item's `ack`. */
 import { expect, onTestFinished, test } from "vitest";
 import type { Item } from "../../clients/typescript/core/index.js";
 import { Cluster, type FakeRequest, watchFate } from "./cluster.js";
 
-test.each([
-  ["succeeds, the item is not lost", (ack: FakeRequest) => ack.ok({}), false],
-  ["is rejected, the item is lost", (ack: FakeRequest) => ack.fail("PERMISSION_DENIED"), true],
-])("if the ack then %s", async (_, answer, isLost) => {
+/** Returns an item whose check after a reconnect and whose `ack` both await their responses. */
+async function settlingItem() {
   const cluster = new Cluster();
   onTestFinished(() => cluster.close());
   const items = [{ id: 1, token: 1, attempt: 1, value: "1", ageMs: 0 }];
@@ -15,10 +13,39 @@ test.each([
   const item = (await cluster.outcome(cluster.connect().queue("jobs").claim()))[0] as Item<unknown>;
   cluster.node.connection.cut();
   await cluster.advance(500);
-  watchFate(item.ack());
+  watchFate(item.ack({ timeoutMs: 100 }));
   await cluster.advance(10);
-  (cluster.node.of("kv.txn")[0] as FakeRequest).fail("NOT_CLAIMED");
-  answer(cluster.node.of("queue.ack")[0] as FakeRequest);
-  await cluster.advance(10);
-  expect([item.signal.aborted, item.remainingMs]).toEqual([isLost, 0]);
+  const ack = cluster.node.of("queue.ack")[0] as FakeRequest;
+  const lease = cluster.node.of("queue.claim")[0]?.params.lease;
+  const event = { event: "itemLost", lease, name: "jobs", token: 1, reason: "deleted" };
+  const steps = {
+    failedCheck: () => (cluster.node.of("kv.txn")[0] as FakeRequest).fail("NOT_CLAIMED"),
+    itemLost: () => cluster.node.connection.send(event),
+    success: () => ack.ok({}),
+    denied: () => ack.fail("PERMISSION_DENIED"),
+    notClaimed: () => ack.fail("NOT_CLAIMED"),
+    timeout: () => cluster.advance(200),
+    retry: () => void watchFate(item.ack()),
+  };
+  return { cluster, item, steps };
+}
+
+test.each([
+  [["failedCheck", "success"], false],
+  [["success", "failedCheck"], false],
+  [["timeout", "success", "failedCheck"], false],
+  [["failedCheck", "denied"], true],
+  [["failedCheck", "notClaimed"], true],
+  [["notClaimed", "failedCheck"], true],
+  [["failedCheck", "timeout"], true],
+  [["timeout", "failedCheck"], true],
+  [["itemLost", "notClaimed"], false],
+  [["timeout", "itemLost", "retry", "denied"], true],
+] as const)("after %j, signal.aborted is %s", async (order, isAborted) => {
+  const { cluster, item, steps } = await settlingItem();
+  for (const step of order) {
+    await steps[step]();
+    await cluster.advance(10);
+  }
+  expect([item.signal.aborted, item.remainingMs]).toEqual([isAborted, 0]);
 });

@@ -180,6 +180,8 @@ class Driver:
             .queue(command["queue"])
             .claim(wait=None if wait is None else wait / 1000)
         )
+        for item in items:
+            item.on_lost(lambda loss: self.tell(command["as"], event="lost", reason=loss.reason))
         return items[0] if items else None
 
     async def do_ack(self, command: dict[str, Any]) -> None:

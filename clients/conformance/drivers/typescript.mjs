@@ -61,6 +61,12 @@ function functionOf({ as, client, ...kind }, describe = () => ({})) {
   };
 }
 
+function reportLoss(as, { signal }) {
+  const lost = () => tell(as, { event: "lost", reason: signal.reason.reason });
+  if (signal.aborted) lost();
+  else signal.addEventListener("abort", lost);
+}
+
 async function watchUntilEnd(hf) {
   for await (const _ of hf.kv.watch({ prefix: "w/" }));
 }
@@ -135,9 +141,7 @@ const ACTIONS = {
       .get(client)
       .lock(lock, { labels: how.labels })
       .acquire({ ...waiting(how), signal });
-    const lost = () => tell(as, { event: "lost", reason: held.signal.reason.reason });
-    if (held.signal.aborted) lost();
-    else held.signal.addEventListener("abort", lost);
+    reportLoss(as, held);
     return held;
   },
   async release({ of, ...how }) {
@@ -166,13 +170,13 @@ const ACTIONS = {
   async call({ client, op, params }) {
     await clients.get(client).call(op, params);
   },
-  async claim({ client, queue, ...how }, signal) {
-    return (
-      await clients
-        .get(client)
-        .queue(queue)
-        .claim({ ...waiting(how), signal })
-    )[0];
+  async claim({ as, client, queue, ...how }, signal) {
+    const [item] = await clients
+      .get(client)
+      .queue(queue)
+      .claim({ ...waiting(how), signal });
+    if (item !== undefined) reportLoss(as, item);
+    return item;
   },
   ack({ of, queue, ...how }) {
     const steps = queue === undefined ? {} : { also: [{ push: { name: queue, value: "1" } }] };

@@ -87,6 +87,70 @@
     - { answer: next, items: [] }
     - { request: frees, op: [queue.nack, lease.revoke] }
 
+- name: an item is lost if its check fails during a rejected acknowledgement
+  why: the acknowledgement did not end the claim, so another worker may have the item
+  hold: [queue.claim, kv.txn, queue.ack]
+  steps:
+    - { call: item, do: claim, queue: q }
+    - { request: first, op: queue.claim }
+    - { answer: first, items: [{ token: 7 }] }
+    - { result: item }
+    - { cut: true }
+    - { request: check, op: kv.txn }
+    - { call: done, do: ack, of: item }
+    - { request: ack, op: queue.ack }
+    - { answer: check, error: NOT_CLAIMED }
+    - { answer: ack, error: PERMISSION_DENIED }
+    - { result: done, error: PERMISSION_DENIED }
+    - { told: item, event: lost }
+
+- name: an item is lost if itemLost arrives during a rejected acknowledgement
+  why: the event is not sent again
+  hold: [queue.claim, queue.ack]
+  steps:
+    - { call: item, do: claim, queue: q }
+    - { request: first, op: queue.claim }
+    - { answer: first, items: [{ token: 7 }] }
+    - { result: item }
+    - { call: done, do: ack, of: item }
+    - { request: ack, op: queue.ack }
+    - { event: itemLost, grant: 7, reason: overdue }
+    - { answer: ack, error: PERMISSION_DENIED }
+    - { result: done, error: PERMISSION_DENIED }
+    - { told: item, event: lost }
+
+- name: an item is lost if its lease expires during a rejected acknowledgement
+  why: the holder would continue to work on an item that another worker can claim
+  hold: [queue.claim, queue.ack]
+  steps:
+    - { call: item, do: claim, queue: q }
+    - { request: first, op: queue.claim }
+    - { answer: first, items: [{ token: 7 }] }
+    - { result: item }
+    - { call: done, do: ack, of: item }
+    - { request: ack, op: queue.ack }
+    - { event: leaseEnded, grant: 7, reason: expired }
+    - { answer: ack, error: PERMISSION_DENIED }
+    - { result: done, error: PERMISSION_DENIED }
+    - { told: item, event: lost, reason: expired }
+
+- name: an item is kept if its check succeeds during a rejected acknowledgement
+  why: the holder can still send a corrected result
+  hold: [queue.claim, kv.txn, queue.ack]
+  steps:
+    - { call: item, do: claim, queue: q }
+    - { request: first, op: queue.claim }
+    - { answer: first, items: [{ token: 7 }] }
+    - { result: item }
+    - { cut: true }
+    - { request: check, op: kv.txn }
+    - { call: done, do: ack, of: item }
+    - { request: ack, op: queue.ack }
+    - { answer: check }
+    - { answer: ack, error: PERMISSION_DENIED }
+    - { result: done, error: PERMISSION_DENIED }
+    - { untold: item, event: lost }
+
 - name: another cluster gets an extension or an acknowledgement only if it knows the lease
   why: a new, empty cluster reuses tokens, whereas a restored cluster accepts finished work
   client: { ttlMs: 30000 }

@@ -480,7 +480,7 @@ func (t *task) reportSuccess(result any) {
 	} else {
 		t.tell(fields{"ok": fields{"value": result}})
 	}
-	if h, ok := result.(*holdfast.Held); ok {
+	if h, ok := result.(interface{ Context() context.Context }); ok {
 		context.AfterFunc(h.Context(), func() {
 			var loss *holdfast.LostError
 			if errors.As(context.Cause(h.Context()), &loss) {

@@ -67,8 +67,12 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
   #isHandlerOver = false;
   /** Why the holder was told to stop, if the reason was a deadline. */
   #missed: LockLostError | null = null;
-  /** A loss that the `ack` or `nack` may have caused. It counts only if that call is rejected. */
+  /** A loss that the `ack` or `nack` may have caused. It counts if that call fails or times out. */
   #possibleLoss: LockLostError | null = null;
+  /** The loss that an event reported while the item was settled. */
+  #reportedLoss: LockLostError | null = null;
+  /** True once the cluster has accepted an `ack` or `nack`. */
+  #isRecorded = false;
   #isWatched = false;
   #function: RunningFunction | null = null;
   #stopListening: () => void = () => {};
@@ -178,12 +182,18 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
   }
 
   lose(error: LockLostError): void {
-    if (this.isSettled) {
+    if (this.#isRecorded) return;
+    if (this.isSettled && this.#waitingCallers > 0) {
       this.#possibleLoss = error;
       return;
     }
     this.#lease.deadlines.forget(this);
     this.#markLost(error);
+  }
+
+  loseIfRejected(error: LockLostError): void {
+    this.#reportedLoss = error;
+    this.#lease.settling.delete(this.token);
   }
 
   reachDeadline({ reason }: Fields): void {
@@ -284,12 +294,14 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
       if (isRefused && error.code !== "NOT_CLAIMED") {
         this.isSettled = false;
         this.#call = null;
-        if (this.#possibleLoss === null) this.#listen();
-        else this.lose(this.#possibleLoss);
+        this.#lease.settling.delete(this.token);
+        if (this.#reportedLoss === null) this.#listen();
+        else this.lose(this.#reportedLoss);
       } else this.#lease.deadlines.forget(this);
       throw error;
     } finally {
       this.#waitingCallers--;
+      if (this.#possibleLoss !== null) this.lose(this.#possibleLoss);
     }
   }
 
@@ -301,13 +313,20 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
     const before = this.#call;
     if (before !== null && before.late !== null && isCovered(op, params, before))
       return lateOutcome(this.#context, before, options);
-    const call = new Call(op, params, nothing, SETTLE);
+    const { settling } = this.#lease;
+    const onRecorded = (): void => {
+      this.#isRecorded = true;
+      settling.delete(this.token);
+    };
+    settling.set(this.token, this);
+    const call = new Call(op, params, onRecorded, SETTLE);
     call.lease = this.#lease.id;
     call.keepsOutcome = true;
     call.recover = error => {
+      const isUnknown = finalError(call, error).outcome === "unknown";
+      if (isUnknown || error.code === "NOT_CLAIMED") settling.delete(this.token);
       // A caller that learns of an unknown outcome decides what follows.
-      const isLeftToCaller =
-        this.#waitingCallers > 0 && finalError(call, error).outcome === "unknown";
+      const isLeftToCaller = this.#waitingCallers > 0 && isUnknown;
       if (this.#call === call && !isLeftToCaller) this.#rejected(op, error);
       return false;
     };
@@ -356,6 +375,7 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
     // Another worker can now claim the item, so a later call must not take it for claimed.
     this.isLost = true;
     this.#call = null;
+    this.#lease.settling.delete(this.token);
     const error = textWithin(message, LIMITS.remarkBytes);
     const params = { name: this.queue, token: this.token, outcome: "retry", error };
     const call = new Call("queue.nack", params, nothing, RELEASE);

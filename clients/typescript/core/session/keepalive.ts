@@ -198,7 +198,9 @@ export class LeaseKeepAlive {
     }
     if (event.event === "itemLost") {
       const item = lease.items.get(Number(event.token));
-      if (item !== undefined) loseItem(item, event.reason);
+      item?.lose(lossOf(item, event.reason));
+      const settling = lease.settling.get(Number(event.token));
+      settling?.loseIfRejected(lossOf(settling, event.reason));
       return;
     }
     const reason = event.reason;
@@ -246,7 +248,7 @@ export class LeaseKeepAlive {
     const { queue, token } = item;
     const call = new Call("kv.txn", { heldBy: { queue, token } }, nothing, GRANT_CHECK);
     call.recover = error => {
-      if (error.code === "NOT_CLAIMED") loseItem(item, "overdue");
+      if (error.code === "NOT_CLAIMED") item.lose(lossOf(item, "overdue"));
       return false;
     };
     this.#requests.run(call, Number.POSITIVE_INFINITY, undefined).catch(nothing);
@@ -382,12 +384,11 @@ const ITEM_LOSSES: Readonly<Record<string, string>> = {
   denied: "the user's permission for the queue was revoked",
 };
 
-function loseItem(item: LeasedItem, reason: unknown): void {
-  const { queue, token } = item;
+function lossOf({ queue, token }: LeasedItem, reason: unknown): LockLostError {
   const cause =
     ITEM_LOSSES[String(reason)] ?? "maxRunMs has expired, or another worker has claimed it";
   const message = `the claim on an item in ${queue} is lost: ${cause}; stop the work (claim ${token})`;
-  item.lose(new LockLostError(lossReason(reason), { message, details: { queue, token, cause } }));
+  return new LockLostError(lossReason(reason), { message, details: { queue, token, cause } });
 }
 
 /** The lease of a lost session is renewed only while requests still wait on the lease. */

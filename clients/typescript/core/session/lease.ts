@@ -54,6 +54,8 @@ export interface LeasedItem extends TimedHold {
   readonly queue: string;
   readonly token: number;
   lose(error: LockLostError): void;
+  /** Keeps a loss in case the item's `ack` or `nack` is rejected. */
+  loseIfRejected(error: LockLostError): void;
 }
 
 export interface LeaseTimes {
@@ -68,6 +70,8 @@ export class Lease {
   readonly grants = new Grants();
   /** The unsettled items that this process has claimed on the lease, by claim token. */
   readonly items = new Map<number, LeasedItem>();
+  /** The items that return to `items` if their `ack` or `nack` is rejected, by claim token. */
+  readonly settling = new Map<number, LeasedItem>();
   /** The deadlines that end grants and items although the lease is renewed. */
   readonly deadlines: HoldDeadlines;
   /** The requests for queue items that have no response yet. */

@@ -53,6 +53,8 @@ class Item(Tenancy, Generic[V]):
         #: Why the cluster rejected the latest result, if the item may still be claimed.
         self._rejection: HoldfastError | None = None
         self._is_handler_over = False
+        #: A loss that was found after an `ack` or `nack`. It counts only if that call is rejected.
+        self._possible_loss: LockLost | None = None
         #: The latest `ack` with further steps, until its caller has learned the outcome.
         self._unconfirmed: Call | None = None
         if not lease.has_ended:
@@ -169,6 +171,11 @@ class Item(Tenancy, Generic[V]):
         if self._until_deadline_ms() == 0:
             self.check()
 
+    def lose(self, error: LockLost) -> None:
+        if self._is_given_back:
+            self._possible_loss = self._possible_loss or error
+        super().lose(error)
+
     def abandon(self) -> None:
         """Returns the item to the queue, so that other workers can claim it immediately."""
         if not self._is_given_back:
@@ -253,6 +260,7 @@ class Item(Tenancy, Generic[V]):
         timeout_ms = self._context.timeout_ms(timeout)
         self._is_given_back = True
         self._lease.items.pop(self.token, None)
+        self._lease.settled[self.token] = self
         call = Call(op, params, lambda _ok, _error: None, SETTLE)
         call.lease = self._lease.id
         self._lease.waits += 1
@@ -275,4 +283,6 @@ class Item(Tenancy, Generic[V]):
             if error.outcome == "not-applied" and error.code != "NOT_CLAIMED" and not self.loss:
                 self._is_given_back = False
                 self._lease.items[self.token] = (self.queue, self)
+                if self._possible_loss is not None:
+                    self.lose(self._possible_loss)
             raise

@@ -174,9 +174,12 @@ class KeepAlive:
         if kind == "leaseEnded":
             self.end(lease, event.get("reason"), f"the cluster reports: {event.get('reason')}")
         elif kind == "itemLost":
-            queue, item = lease.items.get(int(event.get("token") or 0), ("", None))
+            token = int(event.get("token") or 0)
+            queue, item = lease.items.get(token, ("", None))
             if item is not None:
                 _lose_item(queue, item, event.get("reason"))
+            elif (item := lease.settled.get(token)) is not None:
+                _lose_item(item.queue, item, event.get("reason"))
         else:
             grant = lease.grants.get(str(event.get("key")))
             if grant is not None and kind == "yield":

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from typing import Any, Callable, Protocol
+from weakref import WeakValueDictionary
 
 from ..errors import HoldfastError, LockLost
 from .hold_deadlines import HoldDeadlines, TimedHold
@@ -53,6 +54,8 @@ class Lease:
         self.grants: dict[str, Tenant] = {}
         #: Claimed items and their queue names, by claim token.
         self.items: dict[int, tuple[str, Any]] = {}
+        #: Items that have left `items` with an `ack` or `nack`, and return if it is rejected.
+        self.settled: WeakValueDictionary[int, Any] = WeakValueDictionary()
         #: The deadlines that end grants and items although the lease is renewed.
         self.deadlines = HoldDeadlines(platform, ttl, margin)
         #: The number of pending requests that need the lease: waiting requests, and `ack` or `nack`
@@ -206,5 +209,5 @@ class Lease:
         )
         on_lost, self.on_lost = self.on_lost, lambda _error: None
         on_lost(self.loss)
-        for tenant in self.tenants():
+        for tenant in (*self.tenants(), *self.settled.values()):
             tenant.lose(self.loss)
