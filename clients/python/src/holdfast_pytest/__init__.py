@@ -33,6 +33,12 @@ if TYPE_CHECKING:
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addini("holdfast_command", "the command that runs holdfast, such as: bin/holdfast")
+    parser.addini(
+        "holdfast_reset_tenants",
+        "turn the tenants of all queues off before each test",
+        type="bool",
+        default=False,
+    )
 
 
 @pytest.fixture(scope="session")
@@ -49,13 +55,18 @@ def holdfast_cluster(request: pytest.FixtureRequest) -> Iterator[Cluster]:
 
 
 @pytest.fixture
-def holdfast(holdfast_cluster: Cluster) -> Iterator[Client]:
+def holdfast(holdfast_cluster: Cluster, pytestconfig: pytest.Config) -> Iterator[Client]:
     """A client of the test cluster.
 
-    Keys, queues, queue settings and sequences from earlier tests are removed first.
+    Keys, queues, queue settings and sequences from earlier tests are removed first. Tenants are
+    turned off only with the ini option ``holdfast_reset_tenants``.
     """
     from holdfast_client import connect
 
     with connect(holdfast_cluster.endpoints) as client:
-        holdfast_cluster.empty(client)
+        # A suite may supply a cluster of its own, whose method does not take the option.
+        if pytestconfig.getini("holdfast_reset_tenants"):
+            holdfast_cluster.empty(client, tenants=True)
+        else:
+            holdfast_cluster.empty(client)
         yield client

@@ -176,14 +176,19 @@ class Cluster:
             else:
                 self._pids[back[1]] = int(back[2])
 
-    def empty(self, client: Client) -> None:
-        """Deletes keys, queues, sequences and jobs. Locks are released."""
+    def empty(self, client: Client, *, tenants: bool = False) -> None:
+        """Deletes keys, queues, sequences and jobs. Locks are released.
+
+        With ``tenants``, also turns tenants off, which deletes their limits, pauses and used rates.
+        """
         from holdfast_client import HoldfastError
 
         client.call("kv.delete", {"prefix": ""})
         for listed in _listed(client, "queue.list", "queues", "name"):
             queue = client.queue(listed["name"])
             queue.purge("all")
+            if tenants and "tenantSettings" in listed:
+                queue.configure_tenants(off=True)
             unlimited = {"rateLimit": 0} if "rate" in listed else {}
             queue.configure(**client.queue(_UNUSED_QUEUE).inspect()["settings"], **unlimited)
         for one in _listed(client, "sequence.list", "sequences", "name"):
