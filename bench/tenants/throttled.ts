@@ -106,7 +106,15 @@ class ThrottledQueue {
   measureSweeps(): Sweeps {
     const { state } = this.#machine;
     const nowMs = this.#timeMs + 60_000;
-    const moment = { nowMs, lateBeforeMs: nowMs - 10_000, recentAfterMs: nowMs };
+    const moment = {
+      nowMs,
+      lateBeforeMs: nowMs - 10_000,
+      recentAfterMs: nowMs,
+      pausedBeforeMs: 0,
+      overdueMs: () => 0,
+      isFailing: () => false,
+      lastDelayMs: () => 0,
+    };
     const summarize = (): void => {
       if (runToEnd(summarizeTenants(state, QUEUE, moment))?.limited.tenants !== this.#throttled)
         throw new Error("some tenants are not throttled");

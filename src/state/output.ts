@@ -125,6 +125,30 @@ export interface AttemptEnd {
   readonly error: string;
 }
 
+/** `expired` refers to `maxRunMs`, and `crashed` to any end of the worker's lease. */
+export type ClaimOutcome = "succeeded" | "failed" | "returned" | "expired" | "crashed";
+
+/** The claim on a tenant's item has ended. Deletions are not reported. */
+export interface TenantClaimEnd {
+  /** The tenant's number. */
+  readonly tenant: number;
+  readonly outcome: ClaimOutcome;
+  /** The error that the worker reported for this claim, or "". */
+  readonly error: string;
+  /** The delay of a return for which the whole tenant must wait, or 0. */
+  readonly delayMs: number;
+  /** Whether the tenant still has items. */
+  readonly hasItems: boolean;
+}
+
+/** A queue with tenants has accepted an item whose `labels` contain no value for `label`. */
+export interface UnlabelledPush {
+  /** The queue's number. */
+  readonly queue: number;
+  readonly label: string;
+  readonly labels: Readonly<Record<string, string>> | null;
+}
+
 export interface MachineOutput {
   /** The result of a command. Called once for each command, after all its events. */
   answer(originBoot: number, originNumber: number, result: CommandResult): void;
@@ -164,6 +188,8 @@ export interface MachineOutput {
   /** `token` is that of the first item, or 0 if the queue had no claimable item. */
   itemsClaimed?(queue: string, lease: string, token: number): void;
   attemptEnded?(end: AttemptEnd): void;
+  tenantClaimEnded?(end: TenantClaimEnd): void;
+  pushedUnlabelled?(push: UnlabelledPush): void;
   /** An item was added, removed or requeued, or it failed. The backlog excludes dead items. */
   backlogChanged(queue: string, before: number, after: number, outcome: ItemOutcome): void;
   /** The job's schedule or open runs have changed, or the job was forgotten. */

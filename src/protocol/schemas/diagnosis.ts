@@ -62,6 +62,7 @@ const Code = Type.Union(
     Type.Literal("tenant-delayed"),
     Type.Literal("tenant-paused"),
     Type.Literal("tenant-full"),
+    Type.Literal("tenant-missing"),
     Type.Literal("no-worker"),
     Type.Literal("worker-stuck"),
     Type.Literal("worker-failing"),
@@ -175,6 +176,11 @@ export const Finding = record(
     ),
     tenantCount: Type.Optional(
       count("The number of affected tenants, if the queue has tenants and any is affected.", 1),
+    ),
+    stalledTenantCount: Type.Optional(
+      count(
+        "With `tenant-limited`, the tenants whose claims do not finish or do not succeed. With `tenant-paused`, the tenants whose items have waited too long.",
+      ),
     ),
     waiters: Type.Optional(
       Type.Array(text("An owner."), { description: "The owners of the first waiting requests." }),

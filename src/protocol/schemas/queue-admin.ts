@@ -235,6 +235,12 @@ export const QueueItemsResult = record({
       labels: Type.Optional(Labels),
       attempt: count("The number of times that the item has been claimed."),
       error: Type.Optional(remark("The error message from the last failed attempt.")),
+      crashes: Type.Optional(
+        count(
+          "The number of latest attempts in a row whose workers crashed or lost their leases. `error` is then from an earlier attempt.",
+          1,
+        ),
+      ),
       owner: Type.Optional(Owner),
       ageMs: count("How long ago the item was pushed, in cluster time."),
       sinceMs: count("How long the item has been in this state."),

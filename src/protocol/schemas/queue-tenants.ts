@@ -91,6 +91,28 @@ const backlog = {
     count("The longest current wait of a ready or blocked item, or of an item for its retries."),
   ),
 };
+const Outcomes = record(
+  {
+    succeeded: count("Claims whose items were completed."),
+    failed: count("Claims that their workers reported as failed."),
+    returned: count("Claims whose items were returned."),
+    expired: count("Claims that exceeded `maxRunMs`."),
+    crashed: count("Claims whose workers crashed or lost their leases."),
+    last: Type.Union(
+      [
+        Type.Literal("succeeded"),
+        Type.Literal("failed"),
+        Type.Literal("returned"),
+        Type.Literal("expired"),
+        Type.Literal("crashed"),
+      ],
+      { description: "The outcome of the claim that ended last." },
+    ),
+    sinceMs: count("How long ago that claim ended."),
+    error: Type.Optional(remark("The start of the error of the last failed claim.")),
+  },
+  "What became of the tenant's last claims, up to ten. Absent if this node does not know, such as after a restart.",
+);
 export const QueueTenantsParams = record({
   name: QueueName,
   tenant: Type.Optional(text("Only this tenant. It is listed even if it has no items.", 1)),
@@ -123,6 +145,7 @@ export const QueueTenantsResult = record({
         ),
       ),
       heldForMs: Type.Optional(count("With `returned` or `rateLimit`, the time that remains.")),
+      outcomes: Type.Optional(Outcomes),
       isFull: Type.Optional(flag("Present if the tenant has reached its `maxItems`.")),
       limits: Limits,
       exception: Type.Optional(Exception),

@@ -18,6 +18,7 @@ import type { FleetLoad } from "../features/leases/fleet-load.js";
 import type { LastKeepAlives, SilentLease } from "../features/leases/last-keepalives.js";
 import { StandbyWatch } from "../features/monitoring/standby-watch.js";
 import { type RecentWorker, recentWorkers } from "../features/queues/recent-workers.js";
+import type { TenantHints } from "../features/queues/tenant-hints.js";
 import type { WorkerRecords } from "../features/queues/worker-records.js";
 import type { ItemWaits } from "../features/waits/item-waits.js";
 import type { ClusterTime, NodeTime } from "../kernel/clock/time.js";
@@ -94,6 +95,7 @@ interface DiagnosisCore {
   readonly lastKeepAlives: LastKeepAlives;
   readonly fleet: FleetLoad;
   readonly workerRecords: WorkerRecords;
+  readonly tenantHints: TenantHints;
   readonly activity: { readonly failures: FailureSeries };
   readonly fingerprints: { readonly recent: readonly Fingerprint[] };
   readonly gate: { run(action: () => void): void };
@@ -228,13 +230,14 @@ export class Diagnosis {
   }
 
   moment(): Moment {
-    const { bytes, clusterTime, wall } = this.#core;
+    const { bytes, clusterTime, wall, tenantHints } = this.#core;
     const isQuiet = this.#core.machine.quietForMs > 0;
     const times = { nowMs: clusterTime.estimateMs(), wallMs: wall.nowMs() };
     const workersOf = (queue: string): RecentWorker[] =>
       recentWorkers(this.#core.workerRecords, this.#core.machine.state, queue, times.nowMs);
     const { failures } = this.#core.activity;
-    return { bytes, ...times, isQuiet, failures, zoneConflicts: this.#zoneConflicts, workersOf };
+    const zoneConflicts = this.#zoneConflicts;
+    return { bytes, ...times, isQuiet, failures, zoneConflicts, workersOf, tenantHints };
   }
 
   /** The current state of the members, with the reports from the last survey. */

@@ -84,8 +84,8 @@ export function explain(core: ExplainSources, question: Question): Explained {
       : `The cluster was restored from a backup and will not grant locks for another ${formatDuration(quietForMs)}.`,
     worst === undefined ? usesText(uses) : `${worst.cause} ${worst.advice}`,
     worst?.muted === undefined ? "" : mutedText(moment, worst.muted),
-    // One problem of a job must not hide its failed or missed times.
-    ...own.filter(one => one !== worst && isAboutRuns(one)).map(one => one.summary ?? ""),
+    // One problem of a job must not hide its failed or missed times, nor one tenant the others.
+    ...own.filter(one => one !== worst && isAlwaysSaid(one)).map(one => one.summary ?? ""),
     // These findings do not say what is happening now, so also describe the last known state.
     lost !== undefined || (worst?.severity === "notice" && worst.kind === "job")
       ? usesText(uses)
@@ -110,7 +110,8 @@ export function explain(core: ExplainSources, question: Question): Explained {
   };
 }
 
-const isAboutRuns = ({ code }: Finding): boolean => code === "run-failed" || code === "run-missed";
+const isAlwaysSaid = ({ code }: Finding): boolean =>
+  code === "run-failed" || code === "run-missed" || code.startsWith("tenant-");
 
 function mutedText({ bytes }: Moment, muted: NonNullable<Finding["muted"]>): string {
   const by = muted.by === undefined ? "" : ` by ${shownText(bytes, muted.by)}`;

@@ -148,10 +148,16 @@ class Collected {
 
   claim(queue: string, item: QueueItem): void {
     if (this.silentQueues.has(queue)) return;
-    const found: Claims = this.claims.get(queue) ?? { oldest: item, startsMs: [], tenants: [] };
+    const found: Claims = this.claims.get(queue) ?? {
+      oldest: item,
+      startsMs: [],
+      oldestByTenant: new Map(),
+    };
     if (item.sinceMs < found.oldest.sinceMs) found.oldest = item;
     found.startsMs.push(item.sinceMs);
-    found.tenants.push(item.tenant ?? 0);
+    const { tenant, sinceMs } = item;
+    if (tenant !== undefined && sinceMs <= (found.oldestByTenant.get(tenant) ?? sinceMs))
+      found.oldestByTenant.set(tenant, sinceMs);
     this.claims.set(queue, found);
   }
 
@@ -380,7 +386,9 @@ export function* findingsOfQueue(
   listed: WorkQueueView,
   claims: Claims | undefined,
 ): Generator<void, Finding[], undefined> {
-  const tenants = listed.tenancy && (yield* tenantsOf(machine().state, moment, listed.name));
+  const tenants =
+    listed.tenancy &&
+    (yield* tenantsOf(machine().state, moment, listed.name, claims?.oldestByTenant));
   const { state } = machine();
   const queue = tenants === null ? listed : viewWorkQueue(state, listed.name);
   return [

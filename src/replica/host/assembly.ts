@@ -46,6 +46,7 @@ import { FirstLinks } from "../features/monitoring/first-links.js";
 import { HealthChecks } from "../features/monitoring/health-checks.js";
 import { Serving } from "../features/monitoring/serving.js";
 import { statusOf } from "../features/monitoring/status.js";
+import { TenantHints } from "../features/queues/tenant-hints.js";
 import { WorkerRecords } from "../features/queues/worker-records.js";
 import { ItemWaits } from "../features/waits/item-waits.js";
 import { WatchHub } from "../features/watch/hub.js";
@@ -233,6 +234,7 @@ function lateParts(core: ReplicaCore, options: ReplicaOptions, scheduler: FlushS
       options.ignoredForce,
     ),
     activity: new Activity(core),
+    tenantHints: new TenantHints(),
     workerRecords: new WorkerRecords(core),
     memberNotices: new MemberNotices(core.log),
     longPolls: new LongPolls(),

@@ -94,6 +94,7 @@ class Running implements Replica, LogHost {
         core.watches.restored();
         core.activity.restored();
         core.workerRecords.restored();
+        core.tenantHints.restored();
         core.fingerprints.restored();
         core.subscriptions.restored(before, machine);
         scheduler.schedule();

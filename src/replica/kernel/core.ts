@@ -42,6 +42,7 @@ import type { EnforcementSurveys } from "../features/members/enforcement-survey.
 import type { MemberNotices } from "../features/members/member-notices.js";
 import type { MembershipService } from "../features/members/membership-service.js";
 import type { Serving } from "../features/monitoring/serving.js";
+import type { TenantHints } from "../features/queues/tenant-hints.js";
 import type { WorkerRecords } from "../features/queues/worker-records.js";
 import type { ItemWaits } from "../features/waits/item-waits.js";
 import type { WatchHub } from "../features/watch/hub.js";
@@ -118,6 +119,7 @@ class LateParts extends EarlyParts {
   readonly diagnosis!: Diagnosis;
   readonly activity!: Activity;
   readonly workerRecords!: WorkerRecords;
+  readonly tenantHints!: TenantHints;
   readonly memberNotices!: MemberNotices;
   readonly longPolls!: LongPolls;
 }

@@ -6,7 +6,7 @@
 import { assert } from "../../base/assert.js";
 import { recordClaim } from "../diagnosis/durations.js";
 import { SINCE } from "../formats.js";
-import type { AttemptEnd, ClaimEnd, ItemOutcome } from "../output.js";
+import type { AttemptEnd, ClaimEnd, ClaimOutcome, ItemOutcome } from "../output.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { type Ended, tryApart, tryNext, waitingFor } from "./apart.js";
 import { inTenant, isInGroup, type QueueItem, stateOf } from "./item.js";
@@ -22,6 +22,8 @@ export interface Failed {
   readonly error?: string;
   /** Whether the item's worker died. */
   readonly isDeath?: boolean;
+  /** Why the claim ended without an outcome from its worker. It is only reported. */
+  readonly lost?: "expired" | "crashed";
 }
 
 /** The failure that is recorded when a claim ends without an outcome from its worker. */
@@ -50,6 +52,19 @@ function reportAttempt(
   error = "",
 ): void {
   applying.out.attemptEnded?.({ queue, id, attempt, lease, claimedMs, outcome, error });
+}
+
+/** Call this after the change, with the item as the change has left it. */
+function reportTenantClaim(
+  { applying, workQueues }: ReplicatedState,
+  { tenant, delaysTenant, dueMs, sinceMs }: QueueItem,
+  outcome: ClaimOutcome,
+  error = "",
+): void {
+  if (tenant === undefined) return;
+  const delayMs = delaysTenant ? dueMs - sinceMs : 0;
+  const hasItems = (workQueues.tenants.get(tenant)?.size ?? 0) > 0;
+  applying.out.tenantClaimEnded?.({ tenant, outcome, error, delayMs, hasItems });
 }
 
 /** Notifies a worker that it has lost its item, although the worker's lease is still live. */
@@ -107,7 +122,7 @@ export function fail(
   state: ReplicatedState,
   queue: WorkQueue,
   item: QueueItem,
-  { outcome, delayMs, error: given, isDeath = false }: Failed,
+  { outcome, delayMs, error: given, isDeath = false, lost }: Failed,
 ): QueueItem {
   const { workQueues, clusterTimeMs: nowMs } = state;
   const { settings } = queue;
@@ -125,6 +140,7 @@ export function fail(
     workQueues.put(queue, item, dead);
     reportBacklog(state, queue, -1, "dead");
     reportAttempt(state, queue, item, "dead", given);
+    reportTenantClaim(state, dead, lost ?? "failed", given);
     if (!blocks) leaveGroup(state, queue, item);
     return dead;
   }
@@ -139,6 +155,7 @@ export function fail(
     reportBacklog(state, queue, 0, "failed");
     reportAttempt(state, queue, item, "failed", given);
   }
+  reportTenantClaim(state, waiting, isReturned ? "returned" : (lost ?? "failed"), given);
   return waiting;
 }
 
@@ -183,6 +200,7 @@ export function remove(
   workQueues.put(queue, item, null);
   if (!item.dead) reportBacklog(state, queue, -1, why === "done" ? why : null);
   reportAttempt(state, queue, item, why);
+  if (why === "done") reportTenantClaim(state, item, "succeeded");
   if (item.next !== "") tryNext(state, item);
   freeDedupeKey(state, queue, item, why === "deleted");
   leaveGroup(state, queue, item);
@@ -217,7 +235,7 @@ export function endClaims(state: ReplicatedState, lease: string): void {
     assert(item !== undefined, "a lease has only existing claims");
     const queue = workQueues.ofItem(item);
     const waited = waitingFor(state, item);
-    ended.push({ item: fail(state, queue, item, { ...LOST, isDeath }), waited });
+    ended.push({ item: fail(state, queue, item, { ...LOST, isDeath, lost: "crashed" }), waited });
     touched.add(queue);
   }
   if (isDeath) tryApart(state, ended);

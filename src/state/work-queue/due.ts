@@ -45,7 +45,7 @@ export function fireDueItems(state: ReplicatedState): void {
     touched.add(queue);
     if (item.token > 0) {
       tellEnded(state, queue, item, "overdue");
-      fail(state, queue, item, LOST);
+      fail(state, queue, item, { ...LOST, lost: "expired" });
       endClaimLease(state, item.lease);
     } else {
       endDelay(state, queue, item, "due");

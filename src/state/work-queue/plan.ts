@@ -360,6 +360,10 @@ function push(state: ReplicatedState, queue: WorkQueue, pushed: PushedItem): num
   if (item.dueMs > 0 || item.atMs > 0) workQueues.put(queue, null, item);
   else enter(state, queue, null, { ...item, place: id });
   reportBacklog(state, queue, 1);
+  if (name === SHARED && queue.tenancy?.isOn === true) {
+    const { label } = queue.tenancy;
+    state.applying.out.pushedUnlabelled?.({ queue: queue.number, label, labels: item.labels });
+  }
   const { dedupeKey = "", dedupeMs = DEDUPE_MS } = pushed;
   if (dedupeKey !== "") {
     const untilMs = dedupeMs === 0 ? 0 : clusterTimeMs + dedupeMs;

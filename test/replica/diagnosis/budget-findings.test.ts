@@ -141,6 +141,32 @@ describe("a full budget names its largest consumer, and the advice makes room:",
     expect(w.budgets()).toEqual([]);
   });
 
+  test("tenants that only wait for their rate window", () => {
+    const [w, name] = [new World(), "mails"];
+    w.do("queue.configuretenants", { name, label: "user", rateLimit: 5, rateWindowMs: 86_400_000 });
+    w.until("queue.push", n => ({ name, value: "", labels: { user: `${n}` } }));
+    expect(w.budgets()[0]?.advice).toContain("Start more workers");
+    const push = (n: number) =>
+      w.root.call("queue.push", { name, value: "", labels: { user: `u${n}` } });
+    let n = 0;
+    do {
+      for (const { token } of w.do("queue.claim", { name, ttlMs: 5_000, limit: 100 }).items)
+        w.do("queue.ack", { name, token });
+    } while (w.code(push(n++)) === "ok");
+    const [finding] = w.budgets();
+    expect(finding?.cause).toContain("only wait for their rate window in the queue mails");
+    expect(finding?.advice).not.toMatch(/purge|workers/);
+    w.do("queue.configuretenants", { name, rateWindowMs: 1_000 });
+    expect(w.budgets()).toEqual([]);
+  });
+
+  test("idle tenants with limits of their own", () => {
+    const w = new World();
+    w.do("queue.configuretenants", { name: "mails", label: "user" });
+    w.until("queue.limittenant", n => ({ name: "mails", tenant: `${n}`, maxClaimed: 1 }));
+    expect(w.budgets()[0]?.advice).toContain("--tenant TENANT --clear");
+  });
+
   test("sequence keys", () => {
     const w = new World();
     expect(w.until("sequence.next", n => ({ name: "archive", key: `${n}` }))).toBe("STATE_FULL");

@@ -3,6 +3,7 @@ import type { ResultOf } from "holdfast-protocol";
 import type { Bytes } from "../../../base/ports.js";
 import type { FailureSeries } from "../../features/activity/failure-series.js";
 import type { RecentWorker } from "../../features/queues/recent-workers.js";
+import type { TenantHints } from "../../features/queues/tenant-hints.js";
 import type { ZoneConflicts } from "../members/zone-conflicts.js";
 import { commandText } from "./words.js";
 
@@ -65,6 +66,7 @@ export const FINDING_CODES: readonly FindingCode[] = [
   "tenant-delayed",
   "tenant-limited",
   "tenant-paused",
+  "tenant-missing",
   "run-failed",
   "run-late",
   "run-long",
@@ -96,6 +98,7 @@ export interface Moment {
   readonly workersOf?: (queue: string) => readonly RecentWorker[];
   /** What this node has observed of the grants that have ended. */
   readonly failures?: FailureSeries;
+  readonly tenantHints?: Pick<TenantHints, "outcomesOf" | "unlabelledOf">;
 }
 
 export const SEVERITIES: readonly Severity[] = ["critical", "warning", "notice"];

@@ -1,6 +1,7 @@
 /** The finding about items that have waited for longer than declared, for a worker or a retry. */
 import { formatDuration, plural } from "holdfast-protocol";
 import {
+  type Affected,
   countLateItems,
   expectationOf,
   type ReadonlyState,
@@ -12,7 +13,8 @@ import {
   type WorkQueueView,
 } from "../../../state/index.js";
 import { command, type Finding, type Moment, stated } from "../findings/finding.js";
-import { groupsText, shownText, waiting } from "../findings/words.js";
+import { groupsText, waiting } from "../findings/words.js";
+import { claimsText, distinct, outcomesOf, quoted, setbackAdvice } from "./tenant-claims.js";
 import { withTenants } from "./tenant-findings.js";
 
 /** The waits that may be too long. With tenants, they exclude what a tenant's own limit explains. */
@@ -41,7 +43,7 @@ function waitsOf(
     waitingSinceMs: tenants.slow.worst?.sinceMs ?? null,
     retryingSinceMs: tenants.retried.worst?.sinceMs ?? null,
     ready: tenants.slow.ready,
-    waitingCount: tenants.late.waiting,
+    waitingCount: Math.max(tenants.served.waiting, tenants.late.waiting),
     countLate: () => tenants.lateItems,
   };
 }
@@ -57,7 +59,7 @@ export function oldBacklog(
   hasStuckWorker: boolean,
   tenants: TenantSummary | null,
 ): Finding | null {
-  const { name, groupCount } = queue;
+  const { name, groupCount, counts } = queue;
   const { nowMs } = moment;
   const declaredMs = expectationOf(state, "queue", name)?.waitMs ?? 0;
   if (declaredMs === 0) return null;
@@ -72,18 +74,21 @@ export function oldBacklog(
   const late = waits.countLate(nowMs - declaredMs);
   const retries = retriesOf(state, name);
   const longestMs = Math.max(waitedMs, retriedMs);
-  const worst = tenants?.late.worst?.name ?? "";
-  const whose =
-    worst === "" ? "" : ` Tenant "${shownText(moment.bytes, worst)}" has waited longest.`;
+  const whose = tenants === null ? "" : lateTenantsText(moment, tenants.late);
   const overdue =
     `${late.isExact ? "" : "At least "}${waiting(late.count, "item")} for up to ` +
-    `${formatDuration(longestMs)}, but at most ${formatDuration(declaredMs)} is expected.${whose}`;
+    `${formatDuration(longestMs)}, but at most ${formatDuration(declaredMs)} is expected.`;
   const { waitingCount } = waits;
-  const total = waitingCount > late.count ? ` In total, ${waitingCount} items are waiting.` : "";
-  const advice = [
-    ...(isSlow ? [slowAdvice(moment, queue, tenants)] : []),
-    ...retryAdvice(retries, isSlow),
-  ];
+  const all = counts.ready + counts.blocked;
+  const held = all - (tenants?.served.waiting ?? all);
+  const part = held > 0 ? `, ${held} of them for a tenant's pause, delay or rate` : "";
+  const total = all > late.count ? ` In total, ${all} items are waiting${part}.` : "";
+  // More workers do not help the only late tenant if its claims do not succeed.
+  const only = tenants?.late.tenants === 1 ? tenants.late.worst : null;
+  const setback = only && setbackAdvice(outcomesOf(moment, only.number));
+  const advice = setback
+    ? [setback]
+    : [...(isSlow ? [slowAdvice(moment, queue, tenants)] : []), ...retryAdvice(retries, isSlow)];
   if (isRetried && retries.returned > 0)
     advice.push("If such delays are normal, declare a longer wait with holdfast expect.");
   const listing = groupCount > 0 ? "groups" : isRetried ? "items" : "inspect";
@@ -95,9 +100,9 @@ export function oldBacklog(
     ...(isSlow
       ? stated(
           "The queue is processed too slowly.",
-          `${overdue}${total}${groupsText(groupCount)} ${retriesText(retries)}`.trimEnd(),
+          `${overdue}${total}${groupsText(groupCount)} ${retriesText(retries)}`.trimEnd() + whose,
         )
-      : stated(retriesText(retries), overdue)),
+      : stated(retriesText(retries), overdue + whose)),
     sinceMs: longestMs - declaredMs,
     waitingCount,
     affectedCount: late.count,
@@ -105,6 +110,16 @@ export function oldBacklog(
     ...command(moment, "queue", tenants === null ? listing : "tenants", name),
   };
   return withTenants(finding, tenants?.late.tenants);
+}
+
+function lateTenantsText(moment: Moment, { worst, newest }: Affected): string {
+  const sentences = distinct(worst, newest).map(one => {
+    const wait = one === worst ? "longest" : formatDuration(moment.nowMs - one.sinceMs);
+    return one.name === ""
+      ? ` Items without a tenant, to which no tenant's limit applies, have waited ${wait}.`
+      : ` Tenant ${quoted(moment, one)} has waited ${wait}.${claimsText(moment, one)}`;
+  });
+  return sentences.join("");
 }
 
 /** Returns "" if no item is waiting for a retry. */
@@ -135,11 +150,13 @@ function retryAdvice({ failed, withError, returned }: Retries, isSlow: boolean):
 
 function slowAdvice(
   { nowMs }: Moment,
-  { rateLimitedUntilMs, groupCount, counts }: WorkQueueView,
+  { rateLimitedUntilMs, groupCount, counts, settings }: WorkQueueView,
   tenants: TenantSummary | null,
 ): string {
   if (rateLimitedUntilMs > nowMs)
     return "The queue's rate limit is holding items back. Raise the limit, or push fewer items.";
+  if (settings.maxClaimed > 0 && counts.claimed >= settings.maxClaimed && counts.ready > 0)
+    return `The queue has reached its limit of ${plural(settings.maxClaimed, "claimed item")}, so more workers do not help. Check whether its maxClaimed is still needed.`;
   const areManyReady = (tenants?.slow.ready ?? 0) > counts.claimed;
   return groupCount > 0 && !areManyReady
     ? "Check which groups are behind, and why. More workers help only if many groups are ready."

@@ -6,6 +6,7 @@ import {
   deadItemsOf,
   expectationOf,
   filledAtMs,
+  type QueueItem,
   type ReadonlyState,
   type TenantSummary,
   viewGroup,
@@ -13,11 +14,24 @@ import {
 } from "../../../state/index.js";
 import { command, type Finding, type Moment, stated } from "../findings/finding.js";
 import { groupsText, shownText, waiting } from "../findings/words.js";
+import { ofTenant, outcomesText, quoted } from "./tenant-claims.js";
 import { withTenants } from "./tenant-findings.js";
 import { BRIEF_MS, RECENT_DEATH_MS } from "./times.js";
 
 const NO_ERROR =
   "The last failure recorded no error, so check the workers' logs for crashes and timeouts.";
+
+/** An item keeps its error through a crash, so that error belongs to an earlier attempt. */
+const lacksError = ({ error, deaths }: QueueItem): boolean => error === "" || deaths > 0;
+
+/** Completes a sentence about an item's failure. */
+function reasonText({ bytes }: Moment, { error, deaths }: QueueItem): string {
+  const shown = error === "" ? "" : `: ${shownText(bytes, error)}`;
+  if (deaths === 0) return `${shown}.`;
+  const attempts = deaths === 1 ? "the last attempt" : `each of the last ${deaths} attempts`;
+  const earlier = shown && ` An earlier attempt reported${shown}.`;
+  return `. Its worker crashed or lost its lease in ${attempts}.${earlier}`;
+}
 
 export function queueFindings(
   state: ReadonlyState,
@@ -33,12 +47,12 @@ export function queueFindings(
   const blocked =
     blocking?.count === 1
       ? blockedGroup(state, moment, queue, blocking)
-      : blocking && blockedGroups(moment, queue, blocking);
+      : blocking && blockedGroups(state, moment, queue, blocking);
   const found: (Finding | null)[] = [
     queue.settings.paused
       ? withTenants(pausedQueue(state, moment, queue), tenants?.waiting.tenants)
       : null,
-    fullQueue(state, moment, queue),
+    fullQueue(state, moment, queue, tenants),
     blocked && withTenants(blocked, tenants?.blocked),
     others && withTenants(deadItems(state, moment, queue, others), tenants?.recentlyFailed),
   ];
@@ -47,13 +61,23 @@ export function queueFindings(
 
 const subject = ({ name }: WorkQueueView) => ({ kind: "queue", name }) as const;
 
-function fullQueue(state: ReadonlyState, moment: Moment, queue: WorkQueueView): Finding | null {
+function largestText(moment: Moment, { largest }: TenantSummary): string {
+  const whose = largest.name === "" ? "no tenant" : `tenant ${quoted(moment, largest)}`;
+  return ` The largest part, ${plural(largest.size, "item")}, belongs to ${whose}.`;
+}
+
+function fullQueue(
+  state: ReadonlyState,
+  moment: Moment,
+  queue: WorkQueueView,
+  tenants: TenantSummary | null,
+): Finding | null {
   const filledMs = filledAtMs(state, queue.name);
   if (filledMs === null) return null;
   // A slow worker frees a place now and then, so the newest item alone would always look recent.
   const waitingSinceMs = Math.min(queue.waitingSinceMs ?? filledMs, filledMs);
   const sinceMs = Math.max(0, moment.nowMs - waitingSinceMs);
-  const groups = groupsText(queue.groupCount);
+  const contents = groupsText(queue.groupCount) + (tenants ? largestText(moment, tenants) : "");
   return {
     ...subject(queue),
     code: "queue-full",
@@ -61,8 +85,8 @@ function fullQueue(state: ReadonlyState, moment: Moment, queue: WorkQueueView): 
     ...stated(
       `The queue has reached its limit of ${plural(queue.settings.maxItems, "item")}, and rejects pushes.`,
       waitingSinceMs < filledMs
-        ? `Its items have been waiting for up to ${formatDuration(sinceMs)}.${groups}`
-        : `Its newest item was pushed ${formatDuration(sinceMs)} ago.${groups}`,
+        ? `Its items have been waiting for up to ${formatDuration(sinceMs)}.${contents}`
+        : `Its newest item was pushed ${formatDuration(sinceMs)} ago.${contents}`,
     ),
     sinceMs,
     waitingCount: queue.counts.ready + queue.counts.blocked,
@@ -110,7 +134,7 @@ function blockedGroup(
   { first: item }: DeadItems,
 ): Finding {
   const sinceMs = Math.max(0, moment.nowMs - item.sinceMs);
-  const error = item.error === "" ? "" : `: ${shownText(moment.bytes, item.error)}`;
+  const reason = reasonText(moment, item);
   const group = shownText(moment.bytes, item.group);
   const waitingCount = viewGroup(state, queue.name, item.group)?.backlog ?? 0;
   const behind =
@@ -119,9 +143,9 @@ function blockedGroup(
     ...subject(queue),
     code: "dead-item-blocks",
     severity: "warning",
-    cause: `Item ${item.id} failed ${plural(item.attempt, "time")} and is blocking its group "${group}"${error}.${behind}`,
+    cause: `Item ${item.id} failed ${plural(item.attempt, "time")} and is blocking its group "${group}"${reason}${behind}`,
     summary: `Item ${item.id} is blocking its group "${group}".`,
-    details: `It failed ${plural(item.attempt, "time")}${error}.${behind}`,
+    details: `It failed ${plural(item.attempt, "time")}${reason}${behind}`,
     sinceMs,
     waitingCount,
     affectedCount: 1,
@@ -133,27 +157,35 @@ function blockedGroup(
 }
 
 /** Describes the item that died last. */
-function lastDeathText({ bytes, nowMs }: Moment, { count, last }: DeadItems): string {
+function lastDeathText(state: ReadonlyState, moment: Moment, { count, last }: DeadItems): string {
+  const { bytes, nowMs } = moment;
   const group = last.group === "" ? "" : ` of group "${shownText(bytes, last.group)}"`;
-  const error = last.error === "" ? "" : `: ${shownText(bytes, last.error)}`;
+  const claims = outcomesText(moment, last.tenant ?? 0, "The tenant's", last.error);
   const ago = formatDuration(Math.max(0, nowMs - last.sinceMs));
   const item = count === 1 ? "Item" : "Most recently, item";
-  return `${item} ${last.id}${group} failed ${ago} ago${error}.`;
+  return `${item} ${last.id}${group}${ofTenant(state, moment, last)} failed ${ago} ago${reasonText(moment, last)}${claims}`;
 }
 
-function blockedGroups(moment: Moment, queue: WorkQueueView, dead: DeadItems): Finding {
+function blockedGroups(
+  state: ReadonlyState,
+  moment: Moment,
+  queue: WorkQueueView,
+  dead: DeadItems,
+): Finding {
   return {
     ...subject(queue),
     code: "dead-item-blocks",
     severity: "warning",
-    ...stated(`${dead.count} groups are blocked by dead items.`, lastDeathText(moment, dead)),
+    ...stated(
+      `${dead.count} groups are blocked by dead items.`,
+      lastDeathText(state, moment, dead),
+    ),
     sinceMs: Math.max(0, moment.nowMs - dead.first.sinceMs),
     waitingCount: queue.counts.blocked,
     affectedCount: dead.count,
-    advice:
-      dead.last.error === ""
-        ? `${NO_ERROR} Then requeue the items.`
-        : "Check the errors with holdfast queue groups, fix their cause, and requeue the items.",
+    advice: lacksError(dead.last)
+      ? `${NO_ERROR} Then requeue the items.`
+      : "Check the errors with holdfast queue groups, fix their cause, and requeue the items.",
     // Requeueing all items would also repeat those that their groups have already passed.
     ...(dead.count === queue.counts.dead
       ? { action: "requeue", ...command(moment, "queue", "requeue", queue.name, "--all") }
@@ -176,14 +208,13 @@ function deadItems(
     ...subject(queue),
     code: "dead-items",
     severity: recent > 0 ? "warning" : "notice",
-    ...stated(summary, spread + lately + lastDeathText(moment, dead)),
+    ...stated(summary, spread + lately + lastDeathText(state, moment, dead)),
     waitingCount: 0,
     // Old items that are kept on purpose must not make new failures look small.
     affectedCount: recent,
-    advice:
-      dead.last.error === ""
-        ? `${NO_ERROR} Then requeue or delete the items.`
-        : "Check the errors, then requeue or delete the items.",
+    advice: lacksError(dead.last)
+      ? `${NO_ERROR} Then requeue or delete the items.`
+      : "Check the errors, then requeue or delete the items.",
     action: "requeue",
     ...command(moment, "queue", "items", queue.name, "--dead"),
   };

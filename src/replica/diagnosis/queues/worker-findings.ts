@@ -13,6 +13,7 @@ import { command, type Finding, type Moment } from "../findings/finding.js";
 import { overdue, warningAfterMs } from "../findings/overdue.js";
 import { groupsText, ownerText, waiting } from "../findings/words.js";
 import { oldBacklog } from "./old-backlog.js";
+import { ofTenant, outcomesOf, outcomesText, quoted } from "./tenant-claims.js";
 import { withTenants } from "./tenant-findings.js";
 
 /**
@@ -28,8 +29,8 @@ export interface Claims {
   oldest: QueueItem;
   /** When each claim began. */
   readonly startsMs: number[];
-  /** The tenant of each claim, in the same order. */
-  readonly tenants: number[];
+  /** When each tenant's oldest claim began, by the tenant's number. */
+  readonly oldestByTenant: Map<number, number>;
 }
 
 /** `claims` is undefined if no item is claimed, or if a silent worker already explains a delay. */
@@ -51,6 +52,15 @@ export function workerFindings(
 /** Counts the waiting items, except those that wait for their tenant's pause, delay or rate. */
 const waitingForWorkers = ({ counts }: WorkQueueView, tenants: TenantSummary | null): number =>
   tenants?.served.waiting ?? counts.ready + counts.blocked;
+
+/** Workers also stop claiming if they crash, or if their handlers outlive expired claims. */
+function lostClaimsText(moment: Moment, tenants: TenantSummary | null): string {
+  const worst = tenants?.served.worst;
+  if (!worst) return "";
+  const last = outcomesOf(moment, worst.number)?.last;
+  if (last !== "expired" && last !== "crashed") return "";
+  return ` Tenant ${quoted(moment, worst)} has waited longest.${outcomesText(moment, worst.number)}`;
+}
 
 function withoutWorker(
   state: ReadonlyState,
@@ -75,7 +85,7 @@ function withoutWorker(
     name,
     code: "no-worker",
     severity: declaredMs > 0 || isLate ? "warning" : "notice",
-    cause: `No worker is claiming items. ${waiting(waitingCount, "item")} for ${formatDuration(waitedMs)}.${groupsText(queue.groupCount)}`,
+    cause: `No worker is claiming items. ${waiting(waitingCount, "item")} for ${formatDuration(waitedMs)}.${groupsText(queue.groupCount)}${lostClaimsText(moment, tenants)}`,
     sinceMs,
     waitingCount,
     affectedCount: waitingCount,
@@ -90,7 +100,7 @@ function stuckWorker(
   state: ReadonlyState,
   moment: Moment,
   queue: WorkQueueView,
-  { oldest, startsMs, tenants: claimedBy }: Claims,
+  { oldest, startsMs, oldestByTenant }: Claims,
   tenants: TenantSummary | null,
 ): Finding | null {
   const { name, counts, groupCount, rateLimitedUntilMs } = queue;
@@ -116,15 +126,15 @@ function stuckWorker(
     waitingCount === 0
       ? ""
       : ` ${plural(waitingCount, "item")} ${waitingCount === 1 ? "is" : "are"} waiting.${groupsText(groupCount)}`;
-  const overdueTenants = claimedBy.filter((_, at) => (startsMs[at] as number) < stuckBeforeMs);
-  const affected = new Set([oldest.tenant ?? 0, ...overdueTenants].filter(number => number > 0))
-    .size;
+  const affected = [...oldestByTenant].filter(
+    ([tenant, ms]) => ms < stuckBeforeMs || tenant === oldest.tenant,
+  ).length;
   const finding: Finding = {
     kind: "queue",
     name,
     code: "worker-stuck",
     severity: late.basis === "declared" || isStill || isLost ? late.severity : "notice",
-    cause: `${who} has been processing item ${oldest.id} for ${formatDuration(heldMs)}${late.norm}.${others}${behind}`,
+    cause: `${who} has been processing item ${oldest.id}${ofTenant(state, moment, oldest)} for ${formatDuration(heldMs)}${late.norm}.${others}${behind}`,
     sinceMs: heldMs,
     waitingCount,
     affectedCount: isStill ? counts.claimed + waitingCount : stuck,

@@ -67,6 +67,18 @@ const TEXTS: { readonly [Kind in ConsumerKind]: Texts } = {
     advice: (moment, name) =>
       `Push with a shorter dedupeMs. If duplicates of earlier pushes are acceptable, delete the keys with ${quotedCommand(moment, "queue", "drop-keys", name)}.`,
   },
+  "rated-tenants": {
+    noun: "queue",
+    part: "the tenants that only wait for their rate window in ",
+    advice: (moment, name) =>
+      `A tenant without items is stored until its rate window has passed. If a shorter window is acceptable, set it with ${quotedCommand(moment, "queue", "tenants", name)} --rate COUNT/WINDOW.`,
+  },
+  "configured-tenants": {
+    noun: "queue",
+    part: "the idle tenants with their own limits or pauses in ",
+    advice: (moment, name) =>
+      `Remove the settings that are no longer needed with ${quotedCommand(moment, "queue", "tenants", name)} --tenant TENANT --clear --resume.`,
+  },
   sequence: {
     noun: "sequence",
     advice: () =>

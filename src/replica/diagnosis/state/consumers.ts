@@ -3,6 +3,7 @@ import {
   type Budget,
   type BudgetName,
   budgetsOf,
+  idleTenantCharge,
   jobCharge,
   type KvRecord,
   type LeaseView,
@@ -19,6 +20,8 @@ export type ConsumerKind =
   | "waiters"
   | "queue"
   | "dedupe-keys"
+  | "rated-tenants"
+  | "configured-tenants"
   | "sequence"
   | "sequence-keys"
   | "job"
@@ -139,15 +142,29 @@ const records =
     );
   };
 
-const queues: Source = (state, found) =>
-  eachRow(
-    () => state().workQueues.records,
-    name => {
-      const { bytes = 0, dedupeBytes = 0 } = state().workQueues.get(name) ?? {};
-      found.add("queue", name, bytes - dedupeBytes);
-      found.add("dedupe-keys", name, dedupeBytes);
+/** Tenants without items are consumers of their own, because no worker or purge removes them. */
+const queues: Source = function* (state, found) {
+  const [rated, configured] = [new Map<number, number>(), new Map<number, number>()];
+  yield* eachRow(
+    () => state().workQueues.tenants.records,
+    (_, tenant) => {
+      const sums = tenant.exception === null && tenant.pause === null ? rated : configured;
+      const charge = idleTenantCharge(state(), tenant);
+      if (charge > 0) sums.set(tenant.queue, (sums.get(tenant.queue) ?? 0) + charge);
     },
   );
+  yield* eachRow(
+    () => state().workQueues.records,
+    (name, { number }) => {
+      const { bytes = 0, dedupeBytes = 0 } = state().workQueues.get(name) ?? {};
+      const [ratedBytes = 0, configuredBytes = 0] = [rated.get(number), configured.get(number)];
+      found.add("queue", name, Math.max(0, bytes - dedupeBytes - ratedBytes - configuredBytes));
+      found.add("dedupe-keys", name, dedupeBytes);
+      found.add("rated-tenants", name, ratedBytes);
+      found.add("configured-tenants", name, configuredBytes);
+    },
+  );
+};
 
 const sequenceKeys = rowsOf(
   "sequence-keys",

@@ -78,6 +78,7 @@ function itemView(core: ReplicaCore, item: QueueItem): ResultOf<"queue.items">["
     ...(labels === null ? {} : { labels }),
     attempt,
     ...(error === "" ? {} : { error }),
+    ...(item.deaths === 0 ? {} : { crashes: item.deaths }),
     ...(owner === "" ? {} : { owner }),
     ageMs: Math.max(0, nowMs - item.pushedMs),
     sinceMs: Math.max(0, nowMs - item.sinceMs),

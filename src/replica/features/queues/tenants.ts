@@ -12,6 +12,7 @@ import {
 import { type Handler, type PendingCall, readInSteps, writing } from "../../kernel/calls/call.js";
 import { given } from "../../kernel/results/given.js";
 import { saidBy } from "../../kernel/results/views.js";
+import type { Outcomes } from "./tenant-hints.js";
 
 const DEFAULT_TENANTS = 100;
 
@@ -58,7 +59,10 @@ function* findTenants({
   const shared = viewSharedTenant(state, name);
   return {
     ...tenantSettingsOf(state.workQueues.get(name)?.tenancy ?? null),
-    tenants: found.tenants.map(view => tenantView(view, nowMs)),
+    tenants: found.tenants.map(view => ({
+      ...tenantView(view, nowMs),
+      ...outcomesView(core.tenantHints.outcomesOf(view.number), nowMs),
+    })),
     ...(shared === null ? {} : { shared: backlogView(shared, nowMs) }),
     total: found.total,
     more: found.more,
@@ -76,6 +80,13 @@ const backlogView = (
   claimable,
   ...(waitingSinceMs === null ? {} : { waitingMs: Math.max(0, nowMs - waitingSinceMs) }),
 });
+
+function outcomesView(known: Outcomes | null, nowMs: number) {
+  if (known === null) return {};
+  const { counts, last, endedMs, error } = known;
+  const sinceMs = Math.max(0, nowMs - endedMs);
+  return { outcomes: { ...counts, last, sinceMs, ...given({ error: error || undefined }) } };
+}
 
 function tenantView(view: TenantView, nowMs: number): Listing["tenants"][number] {
   const { name, heldBy, heldUntilMs, isFull, limits, exception, pause } = view;

@@ -19,6 +19,8 @@ import type {
   Move,
   NoteChange,
   RequestEnd,
+  TenantClaimEnd,
+  UnlabelledPush,
   YieldAsk,
 } from "../../../state/index.js";
 import type { JobScheduler } from "../../features/jobs/scheduler.js";
@@ -174,6 +176,14 @@ export class Applier implements MachineOutput {
 
   attemptEnded(end: AttemptEnd): void {
     this.#core.workerRecords.attemptEnded(end);
+  }
+
+  tenantClaimEnded(end: TenantClaimEnd): void {
+    this.#core.tenantHints.claimEnded(end, this.#core.machine.clusterTimeMs);
+  }
+
+  pushedUnlabelled(push: UnlabelledPush): void {
+    this.#core.tenantHints.pushedUnlabelled(push, this.#core.machine.clusterTimeMs);
   }
 
   claimEnded(end: ClaimEnd): void {

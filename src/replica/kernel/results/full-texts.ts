@@ -15,11 +15,11 @@ export function queueFullText({ name, tenant, limit, of, limitBytes }: Details):
     return `tenant ${tenant} of ${name} would exceed its limit of ${limit} items, so nothing was pushed; retry later, or raise the tenant's maxItems`;
   return limitBytes === undefined
     ? `${name} has reached its limit of ${limit} items; add workers or raise maxItems`
-    : `the items and dedupe keys of all work queues have used up their share of the state, ${limitBytes} bytes; ${WHY}`;
+    : `the items, dedupe keys and tenants of all work queues have used up their share of the state, ${limitBytes} bytes; ${WHY}`;
 }
 
 const tenantsText = (limit: unknown): string =>
-  `the queue has reached its limit of ${limit} tenants; check that the tenant label names customers and not items, or divide the tenants among several queues`;
+  `the queue has reached its limit of ${limit} tenants, including those that only wait for their rate window; check that the tenant label names customers and not items, shorten the window, or divide the tenants among several queues`;
 
 export const noRowText = ({ budget }: Details, rows: string): string =>
   budget === "state"

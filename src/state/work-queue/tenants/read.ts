@@ -1,17 +1,21 @@
 /** Lists the tenants of a work queue. Entries may be applied between two steps of a listing. */
+import { SURCHARGE } from "../../budget/surcharges.js";
 import { ByteBudget } from "../../byte-budget.js";
 import type { ReadonlyState } from "../../replicated-state.js";
 import { type ItemState, noItems } from "../item.js";
 import { limitedUntilMs } from "../rate.js";
-import type { QueuePause, WorkQueue } from "../work-queue.js";
+import { pauseBytes, type QueuePause, type WorkQueue } from "../work-queue.js";
 import { NO_LIMITS, type TenantLimits } from "./limits.js";
-import { type Hold, type Tenant, tenantKey } from "./tenant.js";
+import { type Hold, SHARED, type Tenant, type TenantRecord, tenantKey } from "./tenant.js";
+import { tenantBytes } from "./tenant-table.js";
 
 const TENANTS_PER_STEP = 1_000;
 const VIEW_BYTES = 400;
 
 export interface TenantView {
   readonly name: string;
+  /** 0 if the tenant is not stored. */
+  readonly number: number;
   readonly counts: Readonly<Record<ItemState, number>>;
   readonly claimable: number;
   /** The start of the longest wait for a claim or for retries. */
@@ -41,7 +45,7 @@ const longestWaitOf = ({ waitingSinceMs, retryingSinceMs }: Tenant): number | nu
 function viewOf(tenant: Tenant): TenantView {
   const waitingSinceMs = longestWaitOf(tenant);
   const { counts, claimable, heldBy, isFull, settings: limits } = tenant;
-  const { name, exception, pause } = tenant.record;
+  const { name, number, exception, pause } = tenant.record;
   const heldUntilMs =
     heldBy === "returned"
       ? tenant.delayedUntilMs
@@ -51,6 +55,7 @@ function viewOf(tenant: Tenant): TenantView {
   const hold = { heldBy, heldUntilMs, isFull };
   return {
     name,
+    number,
     counts: { ...counts },
     claimable,
     waitingSinceMs,
@@ -75,6 +80,7 @@ export function viewTenant(state: ReadonlyState, name: string, tenant: string): 
   if (found !== undefined) return viewOf(found);
   return {
     name: tenant,
+    number: 0,
     counts: noItems(),
     claimable: 0,
     waitingSinceMs: null,
@@ -85,6 +91,13 @@ export function viewTenant(state: ReadonlyState, name: string, tenant: string): 
     exception: null,
     pause: null,
   };
+}
+
+/** Returns what a tenant without items adds to the size of its queue, or 0 for other tenants. */
+export function idleTenantCharge(state: ReadonlyState, record: TenantRecord): number {
+  const { name, number, pause } = record;
+  if (name === SHARED || state.workQueues.tenants.get(number)?.size !== 0) return 0;
+  return tenantBytes(name) + pauseBytes(pause) + SURCHARGE.tenant;
 }
 
 /** Returns the first `count` names after `after`. The shared tenant's name is never after it. */

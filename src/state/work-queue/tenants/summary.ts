@@ -3,7 +3,6 @@
  * reads a few fields of each tenant and no items. Entries may be applied between two steps.
  */
 import type { ReadonlyState } from "../../replicated-state.js";
-import type { WaitCount } from "../waits.js";
 import type { QueuePause } from "../work-queue.js";
 import type { TenantLimits } from "./limits.js";
 import { type Hold, SHARED, type Tenant } from "./tenant.js";
@@ -22,102 +21,158 @@ export class Affected {
   /** The ready and blocked items. */
   waiting = 0;
   /** The tenant that has had the problem for the longest time. */
-  worst: WorstTenant | null = null;
+  worst: NamedTenant | null = null;
+  /** The tenant whose wait, pause or lack of room began last. */
+  newest: NamedTenant | null = null;
 
-  add(tenant: Tenant, sinceMs: number, limit: Hold | null = null): void {
-    const { counts, record, settings: limits, changedMs } = tenant;
-    const { name, pause } = record;
+  constructor(readonly criteria: SummaryCriteria) {}
+
+  add(tenant: Tenant, sinceMs: number, limit: Hold | null = null, joinedMs = sinceMs): void {
+    const { counts, record, settings: limits } = tenant;
+    const { name, number, pause } = record;
     if (name !== SHARED) this.tenants++;
     this.ready += counts.ready;
     this.waiting += counts.ready + counts.blocked;
-    const { worst } = this;
-    // The name breaks ties, so that all nodes name the same tenant.
-    if (
-      worst === null ||
-      sinceMs < worst.sinceMs ||
-      (sinceMs === worst.sinceMs && name < worst.name)
-    )
-      this.worst = { name, sinceMs, changedMs, limit, limits, pause };
+    const { worst, newest } = this;
+    // The name breaks ties, so that all nodes name the same tenants.
+    const isWorst =
+      worst === null || (sinceMs === worst.sinceMs ? name < worst.name : sinceMs < worst.sinceMs);
+    const isNewest =
+      newest === null ||
+      (joinedMs === newest.joinedMs ? name > newest.name : joinedMs > newest.joinedMs);
+    if (!isWorst && !isNewest) return;
+    const { claimed } = counts;
+    const overdueMs = this.criteria.overdueMs(tenant);
+    const named = { name, number, sinceMs, joinedMs, claimed, overdueMs, limit, limits, pause };
+    if (isWorst) this.worst = named;
+    if (isNewest) this.newest = named;
   }
 }
 
-export interface WorstTenant {
+export interface NamedTenant {
   readonly name: string;
+  readonly number: number;
   readonly sinceMs: number;
-  /** When the tenant last became held or free. */
-  readonly changedMs: number;
+  readonly joinedMs: number;
+  readonly claimed: number;
+  /** See `SummaryCriteria`. */
+  readonly overdueMs: number;
   readonly limit: Hold | null;
   readonly limits: TenantLimits;
   readonly pause: QueuePause | null;
 }
 
-export interface SummaryTimes {
+/** The diagnosis supplies the functions, because the state does not know how claims have ended. */
+export interface SummaryCriteria {
   readonly nowMs: number;
   /** A wait that began before this time is too long. */
   readonly lateBeforeMs: number;
   /** A death after this time is recent. */
   readonly recentAfterMs: number;
+  /** A pause that has held items back since this time is too long. */
+  readonly pausedBeforeMs: number;
+  /** Returns how long the tenant's claims have run without any finishing, or 0 if that is normal. */
+  overdueMs(tenant: Tenant): number;
+  /** Whether claims of the tenant have ended, and none of the recent claims has succeeded. */
+  isFailing(tenant: Tenant): boolean;
+  /** Returns the delay that the tenant's last claim imposed on the tenant, or 0. */
+  lastDelayMs(tenant: Tenant): number;
 }
 
-export class TenantSummary {
+const emptySummary = (criteria: SummaryCriteria) => ({
   /** Tenants with ready or blocked items. */
-  readonly waiting = new Affected();
+  waiting: new Affected(criteria),
   /** The part of `waiting` that is neither paused nor held back by a delay or a rate. */
-  readonly served = new Affected();
+  served: new Affected(criteria),
   /** Tenants that have waited too long because of their own rate or `maxClaimed`. */
-  readonly limited = new Affected();
+  limited: new Affected(criteria),
+  /** The part of `limited` whose claims are overdue or do not succeed. */
+  stalled: new Affected(criteria),
   /** Tenants that have waited too long because of the delays of returned items. */
-  readonly delayed = new Affected();
+  delayed: new Affected(criteria),
   /** Tenants that have waited too long for a worker, or in their groups. */
-  readonly slow = new Affected();
+  slow: new Affected(criteria),
   /** Tenants whose retries have taken too long. */
-  readonly retried = new Affected();
+  retried: new Affected(criteria),
   /** The union of `slow` and `retried`. */
-  readonly late = new Affected();
-  readonly lateItems: { -readonly [Name in keyof WaitCount]: WaitCount[Name] } = {
-    count: 0,
-    isExact: true,
-  };
-  readonly paused = new Affected();
-  readonly full = new Affected();
+  late: new Affected(criteria),
+  lateItems: { count: 0, isExact: true },
+  paused: new Affected(criteria),
+  /** The part of `paused` whose items have waited too long. */
+  longPaused: new Affected(criteria),
+  full: new Affected(criteria),
   /** The numbers of tenants with dead items that block their groups, and with recent others. */
-  blocked = 0;
-  recentlyFailed = 0;
+  blocked: 0,
+  recentlyFailed: 0,
   /** The number of ready and blocked items without a tenant. */
-  sharedWaiting = 0;
-}
+  sharedWaiting: 0,
+  /** Whether any tenant has a limit or a pause, or a new tenant would get a limit. */
+  hasLimits: false,
+  /** The tenant with the most items. It can be the shared tenant. */
+  largest: { name: SHARED, size: 0 },
+});
+
+export type TenantSummary = ReturnType<typeof emptySummary>;
+
+const isLimiting = ({ maxClaimed, maxItems, rateLimit }: TenantLimits = {}): boolean =>
+  (maxClaimed ?? maxItems ?? rateLimit) !== undefined;
 
 /** Returns null if the queue has no tenants. */
 export function* summarizeTenants(
   state: ReadonlyState,
   name: string,
-  times: SummaryTimes,
+  criteria: SummaryCriteria,
 ): Generator<void, TenantSummary | null, undefined> {
-  const tenants = state.workQueues.get(name)?.tenants;
+  const { tenants, tenancy } = state.workQueues.get(name) ?? {};
   if (!tenants) return null;
-  const summary = new TenantSummary();
-  addWaits(state, summary, tenants.shared, times);
+  const summary = emptySummary(criteria);
+  summary.hasLimits = isLimiting(tenancy?.defaults);
+  summary.largest.size = tenants.shared.size;
+  addWaits(state, summary, tenants.shared, criteria);
   summary.sharedWaiting = summary.waiting.waiting;
   // New tenants are appended to the map, so the loop needs a bound to finish on a busy queue.
   let left = tenants.byName.size;
   for (const tenant of tenants.byName.values()) {
     if (left-- === 0) break;
-    const { counts, blocking, lastDeathMs, lastPushMs, waitingSinceMs } = tenant;
-    addWaits(state, summary, tenant, times);
-    if (tenant.isFull) summary.full.add(tenant, Math.min(waitingSinceMs ?? lastPushMs, lastPushMs));
+    const { counts, blocking, lastDeathMs, lastPushMs, waitingSinceMs, record, size } = tenant;
+    addWaits(state, summary, tenant, criteria);
+    if (tenant.isFull)
+      summary.full.add(
+        tenant,
+        Math.min(waitingSinceMs ?? lastPushMs, lastPushMs),
+        null,
+        lastPushMs,
+      );
+    summary.hasLimits ||= record.pause !== null || isLimiting(tenant.settings);
+    const { largest } = summary;
+    if (size > largest.size || (size === largest.size && record.name < largest.name))
+      summary.largest = { name: record.name, size };
     if (blocking > 0) summary.blocked++;
-    if (counts.dead > blocking && lastDeathMs > times.recentAfterMs) summary.recentlyFailed++;
+    if (counts.dead > blocking && lastDeathMs > criteria.recentAfterMs) summary.recentlyFailed++;
     if (left % TENANTS_PER_STEP === 0 && left > 0) yield;
   }
   return summary;
+}
+
+/**
+ * Between two delays, a tenant's claims briefly reach its other limits. Those limits do not explain
+ * its wait, unless the claims stop finishing or the rate's window is longer than the delay.
+ */
+function limitOf(tenant: Tenant, criteria: SummaryCriteria): Hold | null {
+  const limit = tenant.lastLimit(criteria.nowMs);
+  if (limit !== "maxClaimed" && limit !== "rateLimit") return limit;
+  const leastMs = limit === "rateLimit" ? (tenant.settings.rateWindowMs ?? 1) : 1;
+  const isDelayed = criteria.lastDelayMs(tenant) >= leastMs && criteria.overdueMs(tenant) === 0;
+  return isDelayed ? "returned" : limit;
 }
 
 function addWaits(
   { workQueues }: ReadonlyState,
   summary: TenantSummary,
   tenant: Tenant,
-  { nowMs, lateBeforeMs }: SummaryTimes,
+  criteria: SummaryCriteria,
 ): void {
+  const { nowMs, lateBeforeMs, pausedBeforeMs } = criteria;
   const { heldBy, record } = tenant;
   const waitingMs = tenant.waitingSinceMs ?? nowMs;
   if (tenant.waitingSinceMs !== null) {
@@ -125,13 +180,15 @@ function addWaits(
     if (heldBy === null || heldBy === "maxClaimed") summary.served.add(tenant, waitingMs);
   }
   if (record.pause !== null) {
-    summary.paused.add(tenant, Math.max(waitingMs, record.pause.atMs));
+    const heldMs = Math.max(waitingMs, record.pause.atMs);
+    summary.paused.add(tenant, heldMs, null, record.pause.atMs);
+    if (heldMs <= pausedBeforeMs) summary.longPaused.add(tenant, heldMs);
     return;
   }
   const retryingMs = tenant.retryingSinceMs ?? nowMs;
   const sinceMs = Math.min(waitingMs, retryingMs);
   if (sinceMs >= lateBeforeMs) return;
-  const limit = tenant.lastLimit(nowMs);
+  const limit = limitOf(tenant, criteria);
   const limitedMs = tenant.limitedUntilMs(nowMs);
   const slowMs = Math.max(waitingMs, limitedMs);
   // A rate or `maxClaimed` does not explain why an item keeps failing.
@@ -142,7 +199,11 @@ function addWaits(
     if (limit === null || limit === "paused" || nowMs - limitedMs > RECENT_HOLD_MS) return;
     if (limit === "returned") summary.delayed.add(tenant, sinceMs);
     // The limit may have been lifted since.
-    else if (tenant.settings[limit] !== undefined) summary.limited.add(tenant, sinceMs, limit);
+    else if (tenant.settings[limit] !== undefined) {
+      summary.limited.add(tenant, sinceMs, limit);
+      if (criteria.overdueMs(tenant) > 0 || criteria.isFailing(tenant))
+        summary.stalled.add(tenant, sinceMs, limit);
+    }
     return;
   }
   const { late, lateItems } = summary;
