@@ -20,6 +20,8 @@ export interface Details {
   readonly affectedCount?: number;
   /** The number of a queue's tenants that the problem affects, if it affects any. */
   readonly tenantCount?: number;
+  /** The part of `tenantCount` that makes no progress, if the finding tells them apart. */
+  readonly stalledTenantCount?: number;
 }
 
 /** How the crontab or the worker describes a job. */
@@ -47,8 +49,10 @@ export interface Event extends Subject, Details, Label {
   readonly gone?: true;
   /** The earlier `affectedCount`, in a reminder about a problem that has grown tenfold. */
   readonly grownFrom?: number;
-  /** The earlier `tenantCount`, in a reminder about a problem whose tenants have grown tenfold. */
+  /** The earlier `tenantCount`, in a reminder about a problem that affects more tenants. */
   readonly tenantsGrownFrom?: number;
+  /** The earlier `stalledTenantCount`, in a reminder about more stalled tenants. */
+  readonly stalledTenantsGrownFrom?: number;
   /** The number of scheduled times that `command` repeats, when a job's problem ends. */
   readonly unrepeated?: number;
 }

@@ -1,5 +1,6 @@
 /** Decides when an open problem has grown enough to be reported again. */
 import type { Details, Event, Subject } from "./events.js";
+import { observePeaks, type Peaks, type Rise, raisePeaks, riseOf } from "./further-tenants.js";
 
 const FACTOR = 10;
 /** A problem must stay small for this long, so that a fluctuating size causes no messages. */
@@ -14,14 +15,14 @@ interface Baseline {
 }
 
 /** Each count grows separately, so that one tenant's many items do not hide many tenants' few. */
-export interface Baselines {
+export interface Baselines extends Peaks {
   /** The baseline of `affectedCount`. */
   baseline?: Baseline | undefined;
   tenantBaseline?: Baseline | undefined;
 }
 
 type Sized = Baselines & Subject;
-type Growth = Pick<Event, "grownFrom" | "tenantsGrownFrom">;
+type Growth = Pick<Event, "grownFrom"> & Rise;
 
 /** A finding that has a size omits `tenantCount` if only items without a tenant are affected. */
 const tenantsOf = ({ kind }: Subject, { affectedCount, tenantCount }: Details) =>
@@ -47,21 +48,23 @@ export function noteObserved(problem: Sized, details: Details, wallMs: number): 
   problem.baseline = nextBaseline(problem.baseline, details.affectedCount, wallMs);
   const tenants = tenantsOf(problem, details);
   problem.tenantBaseline = nextBaseline(problem.tenantBaseline, tenants, wallMs);
+  observePeaks(problem, details, wallMs);
 }
 
 /** Makes the counts in a message the new baselines. */
-export function noteTold(problem: Sized, details: Details): void {
+export function noteTold(problem: Sized, details: Details, wallMs: number): void {
+  raisePeaks(problem, details, wallMs);
   const [count, tenants] = [details.affectedCount, tenantsOf(problem, details)];
   if (count !== undefined) problem.baseline = { count };
   if (tenants !== undefined) problem.tenantBaseline = { count: tenants };
 }
 
-/** Returns the fields that mark a reminder as growth, or null unless a count has grown tenfold. */
-export function growthOf(
-  { baseline, tenantBaseline }: Baselines,
-  { affectedCount = 0, tenantCount = 0 }: Details = {},
-): Growth | null {
+/** Returns the fields that mark a reminder as growth, or null if no count has grown enough. */
+export function growthOf(problem: Sized, details: Details, wallMs: number): Growth | null {
+  const { baseline, tenantBaseline } = problem;
+  const { affectedCount = 0, tenantCount = 0 } = details;
   const growth: Growth = {
+    ...riseOf(problem, details, wallMs),
     ...(baseline && isTenfold(baseline.count, affectedCount) ? { grownFrom: baseline.count } : {}),
     ...(tenantBaseline && isTenfold(tenantBaseline.count, tenantCount)
       ? { tenantsGrownFrom: tenantBaseline.count }

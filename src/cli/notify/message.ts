@@ -1,5 +1,5 @@
 /** Builds the JSON that a receiver gets, with a `text` for chat services. */
-import { formatDuration } from "holdfast-protocol";
+import { formatDuration, plural } from "holdfast-protocol";
 import { code, codeBlock, commandCode, prose } from "./chat-text.js";
 import { type Event, MORE_PROBLEMS, TOKEN_EXPIRES, UNREACHABLE, within } from "./events.js";
 
@@ -82,6 +82,9 @@ function growthText(event: Event): string {
   if (grownFrom !== undefined) parts.add(`from ${grownFrom} to ${affectedCount} ${unitOf(event)}`);
   if (tenantsGrownFrom !== undefined)
     parts.add(`from ${tenantsGrownFrom} to ${tenantCount} tenants`);
+  const { stalledTenantsGrownFrom: stalledFrom, stalledTenantCount = 0 } = event;
+  if (stalledFrom !== undefined)
+    parts.add(`from ${stalledFrom} to ${plural(stalledTenantCount, "stalled tenant")}`);
   return parts.size === 0 ? "" : `, up ${[...parts].join(" and ")}`;
 }
 

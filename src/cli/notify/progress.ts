@@ -432,7 +432,7 @@ function tell(problem: Problem, found: Found | undefined, wallMs: number, rules:
   const isOpen = found === undefined ? needsNoFinding && !end : found.isMuted !== true;
   // A loss of data is a single event, which is neither gone nor resolved afterwards.
   const isSingle = code === CLUSTER_REPLACED || code === CLUSTER_RESTORED;
-  const growth = growthOf(problem, found?.details);
+  const growth = growthOf(problem, found?.details ?? {}, wallMs);
   const isWorse = problem.isWorse === true || growth !== null;
   if (toldMs === undefined) {
     const details = found?.details ?? problem.details;
@@ -458,7 +458,7 @@ function tell(problem: Problem, found: Found | undefined, wallMs: number, rules:
   }
   if (events.length > 0)
     Object.assign(problem, { toldMs: wallMs, details: undefined, isWorse: undefined });
-  noteTold(problem, events[0] ?? {});
+  noteTold(problem, events[0] ?? {}, wallMs);
   if (end !== undefined && end.isTold !== true) {
     end.isTold = true;
     const { atMs: endedAtMs, ending } = end;

@@ -122,6 +122,7 @@ function foundOf(finding: Finding): Found[] {
 
 function detailsOf(finding: Finding): Details {
   const { code, summary, cause, advice, command, times, affectedCount, tenantCount } = finding;
+  const { stalledTenantCount } = finding;
   const slot = code === "run-failed" ? times?.[0]?.slot : undefined;
   return {
     ...(summary === undefined ? {} : { summary: shown(summary, MAX_SENTENCE_BYTES) }),
@@ -134,6 +135,7 @@ function detailsOf(finding: Finding): Details {
     ...(slot === undefined ? {} : { slot }),
     ...(affectedCount === undefined ? {} : { affectedCount }),
     ...(tenantCount === undefined ? {} : { tenantCount }),
+    ...(stalledTenantCount === undefined ? {} : { stalledTenantCount }),
   };
 }
 

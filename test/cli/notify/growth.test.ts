@@ -88,3 +88,16 @@ test("a returned item does not hide that a throttled tenant starves the others",
   expect(text).toMatch(/^Growing .* too slowly.* 33 groups.* returned items.*\n.*a longer delay/);
   expect(text).not.toMatch(/error|fail/);
 });
+
+test("a second paused tenant is reported once its items have waited too long", async () => {
+  const { rig, queue, nextText } = await begin(1);
+  await rig.until(queue.configureTenants({ label: "tenant" }));
+  const pause = async (tenant: string): Promise<void> => {
+    await rig.until(queue.limitTenant(tenant, { paused: true }));
+    await rig.until(queue.push("bug", { labels: { tenant } }));
+  };
+  await pause("debtor");
+  expect(await nextText()).toContain('"debtor" was paused');
+  await pause("acme");
+  expect(await nextText()).toMatch(/up from 1 to 2 stalled tenants: .*"acme" was paused 3 min ago/);
+});

@@ -331,11 +331,14 @@ const spread = (affectedCount: number, tenantCount?: number, code = "dead-items"
   });
 
 test.for<[string, (number | undefined)[], number[]]>([
-  ["grow steadily", [1, 9, 10, 10, 99, 100], [10, 100]],
+  ["grow steadily", [1, 2, 3, 19, 20, 199, 200, 1_000], [2, 20, 200]],
+  ["come and go for days", lasting(20, 0).flatMap(() => [...lasting(180, 1), 2]), [2]],
+  ["rise again after an hour", [3, 4, ...lasting(59, 5), 6, ...lasting(1_439, 7), 8], [4, 6, 8]],
+  ["stay fewer for a day", [1, 2, ...lasting(1_441, 1), 2], [2, 2]],
   ["are absent at first", [undefined, 10], [10]],
   ["fluctuate", [50, ...lasting(50, 1), 50], []],
   ["stay few for an hour", [50, ...lasting(61, 2), 19, 20], [20]],
-])("affected tenants that %s cause reminders only for tenfold growth", ([, counts, repeated]) => {
+])("affected tenants that %s cause few reminders", ([, counts, repeated]) => {
   const { look } = begin();
   const told = counts.filter(count => look(spread(500, count)).length > 0);
   expect(told).toEqual([counts[0], ...repeated]);
@@ -344,8 +347,11 @@ test.for<[string, (number | undefined)[], number[]]>([
 test("stored progress without a number of tenants is measured from the next observation", () => {
   const { look, progress } = begin();
   look(spread(500, 1));
-  for (const problem of Object.values(progress().problems)) delete problem.tenantBaseline;
-  expect([20, 199, 200].map(count => look(spread(500, count)).length)).toEqual([0, 0, 1]);
+  for (const problem of Object.values(progress().problems)) {
+    delete problem.tenantBaseline;
+    delete problem.peaks;
+  }
+  expect([20, 20, 21].map(count => look(spread(500, count)).length)).toEqual([0, 0, 1]);
 });
 
 test.for([
@@ -359,4 +365,13 @@ test.for([
   look(spread(1, 1, code));
   look(spread(size, tenants, code), false);
   expect(messageOf(progress().sending).text).toContain(`queue \`a\`, up from ${text}:`);
+});
+
+const stalled = (code: string, tenantCount: number, stalledTenantCount: number) =>
+  sized(undefined, { kind: "queue", code, details: { tenantCount, stalledTenantCount } });
+
+test("tenants with harmless waits hide neither the first nor the second stalled tenant", () => {
+  const { look } = begin();
+  const told = [0, 1, 0, 1, 2, 3].map(count => look(stalled("tenant-limited", 50, count)).length);
+  expect(told).toEqual([1, 1, 0, 0, 1, 0]);
 });
