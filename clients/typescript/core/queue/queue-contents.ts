@@ -18,6 +18,7 @@ import type {
 } from "./queue-types.js";
 
 const GROUPS_OPTIONS = callOptions("group", "limit");
+const ITEMS_OPTIONS = callOptions("state", "group", "tenant");
 const REQUEUE_OPTIONS = callOptions("group", "tenant");
 const PURGE_OPTIONS = callOptions("group", "tenant", "by", "reason", "why");
 
@@ -41,7 +42,11 @@ export class QueueContents {
 
   async *items(options: ItemsOptions = {}): AsyncGenerator<StoredItem, void, undefined> {
     const { state, group, tenant } = options;
+    const { log } = this.#context;
+    log.ignoredOptions("items", options, ITEMS_OPTIONS);
     if (tenant !== undefined) checkTenant(tenant);
+    else if ("tenant" in options)
+      log.once("items tenant", "items() ignores an undefined tenant, and lists all tenants' items");
     for await (const page of this.#pages({ state, group, tenant }, options)) yield* page;
   }
 
@@ -51,6 +56,11 @@ export class QueueContents {
     if (which !== undefined && which !== "dead") {
       // Programs may pass a request's context as options, so a `tenant` beside ids is ignored.
       groupToChange(which, options);
+      if ("tenant" in options)
+        this.#context.log.once(
+          "requeue tenant",
+          "requeue() ignores tenant beside item ids, and requeues the items of any tenant",
+        );
       return this.#change("queue.requeue", { ids: which }, options);
     }
     const part = partToChange("dead", options);

@@ -79,6 +79,8 @@ export async function listTenants(
 
 const tenantPage = pageOf<QueueTenant>("tenants", wire => {
   const { tenant, pause, ...rest } = wire as QueueTenant;
+  if (rest.outcomes?.error)
+    rest.outcomes = { ...rest.outcomes, error: textOf(rest.outcomes.error) };
   return { tenant: textOf(tenant), ...rest, ...(pause && { pause: pauseOf(pause) }) };
 });
 

@@ -31,6 +31,9 @@ export interface ItemFilter extends GroupFilter {
    * Limits the call to the items whose tenant label has this value, even if they were pushed before
    * tenants were turned on. The call fails with `INVALID_PARAMETER` if the queue has no tenant
    * label. The caller needs the permission `read`.
+   *
+   * Two calls ignore the option and warn once: `requeue` with item ids requeues those items
+   * whatever their tenant is, and `items` with `undefined` lists the items of all tenants.
    */
   readonly tenant?: string;
 }
@@ -229,6 +232,8 @@ export interface StoredItem {
   readonly group?: string;
   readonly attempt: number;
   readonly error?: string;
+  /** The latest attempts in a row whose workers crashed or lost their leases. `error` is older. */
+  readonly crashes?: number;
   readonly owner?: string;
   readonly ageMs: number;
   readonly sinceMs: number;
@@ -305,6 +310,7 @@ export interface Queue<T = unknown> {
    * Requeues the given dead or delayed items, or by default all dead items. Resolves with the
    * number of requeued items. `requeue("dead", { group })` requeues the dead items of one group,
    * and `{ tenant }` the dead items of one tenant. An undefined or empty name is rejected.
+   * With item ids, `tenant` is ignored.
    */
   requeue(which?: readonly number[] | "dead", options?: ItemFilter): Promise<number>;
   /**
