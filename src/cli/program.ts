@@ -206,12 +206,27 @@ function acceptsMonth(option: Option): boolean {
   }
 }
 
+function warn(message: string): void {
+  if (isJsonAsked()) process.stderr.write(`${JSON.stringify({ event: "warning", message })}\n`);
+  else say(message);
+}
+
 /** Warns of a value such as `1M`, unless a month is out of the option's range anyway. */
 function warnOfMonths(option: Option, value: unknown): void {
   const message = durationWarning(`--${option.name()}`, value);
-  if (message === null || !acceptsMonth(option)) return;
-  if (isJsonAsked()) process.stderr.write(`${JSON.stringify({ event: "warning", message })}\n`);
-  else say(message);
+  if (message !== null && acceptsMonth(option)) warn(message);
+}
+
+/** Returns a listener that warns of a window such as `1M`, and of a rate that replaces another. */
+function rateWarnings(): (value: string) => void {
+  let earlier: string | undefined;
+  return value => {
+    const months = durationWarning("--rate", value.replace(/\/ *M/, "/1M"));
+    if (months !== null) warn(months);
+    if (earlier !== undefined)
+      warn(`--rate "${value}" replaces --rate "${earlier}", because only one rate can apply`);
+    earlier = value;
+  };
 }
 
 /**
@@ -225,7 +240,12 @@ export function action<Options extends CommonOptions>(
 ): Command {
   if (isService || process.stderr.isTTY)
     for (const option of command.options)
-      command.on(`option:${option.name()}`, value => warnOfMonths(option, value));
+      command.on(
+        `option:${option.name()}`,
+        option.flags === "--rate <n/duration>"
+          ? rateWarnings()
+          : value => warnOfMonths(option, value),
+      );
   return command.action(async () => {
     process.exitCode = await act(command.args, command.opts<Options>());
   });

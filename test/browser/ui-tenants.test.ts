@@ -122,10 +122,20 @@ test("the table shows the longest wait first, and what holds each tenant back", 
   const wait = expect.stringMatching(/^\d+ s$/);
   const [slow, busy, down, namesake, shared] = await rows();
   expect(slow?.[1]).toMatch(/^rate limit, \d+ min left$/);
-  expect(slow?.[7]).toBe("no concurrency limit (exception)1 per 60 min (exception)");
-  expect(busy).toEqual(["busy", "concurrency limit", "5", "0", "2", "0", wait, "2 in progress"]);
+  expect(slow?.[8]).toBe("no concurrency limit (exception)1 per 60 min (exception)");
+  expect(busy).toEqual([
+    "busy",
+    "concurrency limit",
+    "",
+    "5",
+    "0",
+    "2",
+    "0",
+    wait,
+    "2 in progress",
+  ]);
   expect(down?.[1]).toMatch(/^paused\d+ s ago by ana: <i>outagefull, rejects pushes$/);
-  expect(namesake?.slice(0, 4)).toEqual(["Items without a tenant", "", "1", "1"]);
+  expect(namesake?.slice(0, 5)).toEqual(["Items without a tenant", "", "", "1", "1"]);
   expect(shared?.slice(1)).toEqual(["1", "1", "0", "0", wait, "none"]);
   expect(await page.evaluate('document.querySelector(".shared a")')).toBe(null);
   await shows(".findings", "Read about tenant-paused");
@@ -134,6 +144,17 @@ test("the table shows the longest wait first, and what holds each tenant back", 
   await open("?list=queues");
   await shows("table", "hooks 4 tenants");
   await shows("table", "11 (2 claimable)");
+});
+
+test("the table shows how a tenant's last claims ended", async () => {
+  await turnOn("ends");
+  await push("ends", "acme", 2);
+  const [good, bad] = await hf.queue("ends").claim({ limit: 2 });
+  await good?.ack();
+  await bad?.nack({ error: "<b>HTTP 503" });
+  await open("?queue=ends");
+  await shows(".tenants", "1 failed");
+  expect((await rows())[0]?.[2]).toBe("1 succeeded1 failed: <b>HTTP 503");
 });
 
 test("a tenant is found by the beginning of its name, or opened without items", async () => {
@@ -228,7 +249,7 @@ test("a returned item holds its tenant back until the item is retried", async ()
   await shows(".tenants", "a returned item, 59 min left");
   await unlock("Retry all…");
   await press("Retry", "dialog");
-  await hides(".tenants", "returned");
+  await hides(".tenants", "a returned item");
   expect(await tenantOf(name, "acme")).toMatchObject({ claimable: 2 });
 });
 

@@ -1,6 +1,7 @@
 /** `holdfast queue tenants` and the option `--tenant`: the built program, and a node. */
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
 import { endAll, Holdfast } from "./cli/holdfast.js";
+import { Terminal, typed } from "./cli/terminal.js";
 import { Cluster, type Node } from "./harness/cluster.js";
 
 let cluster: Cluster;
@@ -96,4 +97,36 @@ test.for([
     code: 2,
     err: expect.stringContaining(message),
   });
+});
+
+async function inTerminal(...args: string[]): Promise<string> {
+  const terminal = new Terminal(typed("queue", ...args), cluster.endpoints[0] ?? "");
+  await terminal.ended();
+  return terminal.shown.replace(/\s+/g, " ");
+}
+
+test("only a terminal warns of two rates, a window in months and a tenant without items", async () => {
+  await post("configuretenants", { name: "typed", label: "customer" });
+  await push("typed", "acme");
+  const args = "tenants typed --tenant ACME --pause --rate 5/s --rate 1000/1M".split(" ");
+  expect(await inTerminal(...args)).toMatch(
+    /means minutes.*replaces --rate "5.s".*ACME has no items/,
+  );
+  expect(await queue(...args)).toMatchObject({ code: 0, err: "" });
+  const plain = await inTerminal("tenants", "typed", "--tenant", "acme", "--rate", "5/1m");
+  expect(plain).not.toMatch(/minutes|replaces|no items/);
+});
+
+test("listings show failed claims, and the crashes after an item's error", async () => {
+  const name = "failing";
+  await post("configuretenants", { name, label: "customer" });
+  await push(name, "acme");
+  const { items } = await post("claim", { name, ttlMs: 60_000 });
+  const [{ token }] = items as [{ token: number }];
+  await post("nack", { name, token, error: "HTTP 503", delayMs: 0 });
+  const { lease } = await post("claim", { name, ttlMs: 60_000 });
+  await cluster.nodes[0]?.post("/v1/lease/revoke", { lease });
+  expect(await inTerminal("tenants", name)).toContain("1 failed, 1 crashed; last error: HTTP 503");
+  expect((await queue("tenants", name)).out).not.toContain("failed");
+  expect((await queue("items", name)).out).toContain("crashes: 1; earlier: HTTP 503");
 });

@@ -137,6 +137,13 @@ test("a rejected key does not keep later keys from being restored", async () => 
   expect(existsSync(join(cwd, "keys"))).toBe(true);
 });
 
+test("--resume skips blank lines", async () => {
+  const cwd = emptyDirectory();
+  writeFileSync(join(cwd, "keys"), ' \r\n{"key":"blank/a","value":""}\n\n');
+  expect((await start(["--resume", "keys"], { cwd }).ended).code).toBe(0);
+  expect(await count("blank/")).toBe(1);
+});
+
 test("--resume rejects another file, and a selection of keys", async () => {
   const cwd = emptyDirectory();
   writeFileSync(join(cwd, "other"), '{"key":"other/a","value":""}\r\n{"key":"other/b"}\n');

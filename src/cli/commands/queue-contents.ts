@@ -85,6 +85,10 @@ const labelsText = ({ labels = {} }: StoredItem): string =>
     .map(([name, value]) => `${name}=${value}`)
     .join(",");
 
+/** An item keeps its error through a crash, so the error alone would mislead. */
+const errorText = ({ error = "", crashes }: StoredItem): string =>
+  crashes === undefined || error === "" ? error : `crashes: ${crashes}; earlier: ${error}`;
+
 const itemRow = (item: StoredItem, withLabels: boolean): string[] => [
   String(item.id),
   stateText(item),
@@ -92,7 +96,7 @@ const itemRow = (item: StoredItem, withLabels: boolean): string[] => [
   formatDuration(item.ageMs),
   item.group ?? "",
   item.owner ?? "",
-  item.error ?? "",
+  errorText(item),
   ...(withLabels ? [labelsText(item)] : []),
   item.text,
 ];

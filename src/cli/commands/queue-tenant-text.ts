@@ -78,7 +78,17 @@ const rowOf = (tenant: QueueTenant): string[] => [
   tenant.exception === undefined ? "default" : limitsText(tenant.limits),
 ];
 
-/** Formats the settings and one row per tenant, with an extra line below a paused tenant. */
+const OUTCOMES = ["succeeded", "failed", "returned", "expired", "crashed"] as const;
+
+/** Returns text such as "last claims: 7 succeeded, 3 failed", or "" if all of them succeeded. */
+function setbacksText(outcomes: NonNullable<QueueTenant["outcomes"]>): string {
+  const seen = OUTCOMES.filter(one => outcomes[one] > 0);
+  if (seen.every(one => one === "succeeded")) return "";
+  const error = outcomes.error === undefined ? "" : `; last error: ${outcomes.error}`;
+  return `last claims: ${seen.map(one => `${outcomes[one]} ${one}`).join(", ")}${error}`;
+}
+
+/** Formats the settings and one row per tenant, with extra lines for a pause and for setbacks. */
 export function tenantsTable(
   { tenantSettings, tenants, shared }: Pick<QueueTenants, "tenantSettings" | "tenants" | "shared">,
   columns = terminalColumns(),
@@ -91,9 +101,13 @@ export function tenantsTable(
     HEAD[column] === "DEAD" && cell !== "0" ? painted(cell, "red") : cell;
   const [head, ...lines] = tableRows(HEAD, rows, { columns, isWhole: true, paint });
   const shown = lines.map((line, at) => {
-    const pause = tenants[at]?.pause;
-    if (pause === undefined) return line;
-    return `${line}\n${painted(wrap(printable(pauseText(pause)), columns, "  "), "yellow")}`;
+    const { pause, outcomes } = tenants[at] ?? {};
+    // Only a terminal has a width. A script that reads the rows must not meet new lines.
+    const setbacks = outcomes && Number.isFinite(columns) && setbacksText(outcomes);
+    const notes = [pause && pauseText(pause), setbacks].flatMap(note =>
+      note ? [painted(wrap(printable(note), columns, "  "), "yellow")] : [],
+    );
+    return [line, ...notes].join("\n");
   });
   return [heading, "", head, ...shown].join("\n");
 }

@@ -103,6 +103,19 @@ async function mentionShared({ client, say }: Context, name: string): Promise<vo
     );
 }
 
+/** Tenants need no registration, so a change for a misspelt name succeeds. */
+async function mentionEmpty({ client, say }: Context, name: string, tenant: string): Promise<void> {
+  const found = await client
+    .queue(name)
+    .tenants({ tenant })
+    .catch(() => null);
+  const one = found?.tenants[0];
+  if (one && one.ready + one.blocked + one.delayed + one.claimed + one.dead === 0)
+    say(
+      `tenant ${tenantName(tenant)} has no items; if you expected some, check the name's spelling and case`,
+    );
+}
+
 async function configure(context: Context, name: string, options: Options): Promise<number> {
   const { client, json, print, printJson } = context;
   const { label, returnDelays, off } = options;
@@ -137,6 +150,7 @@ async function limitOne(
   const limits = changed.exception === undefined ? "Default limits" : "Limits";
   if (json) printJson(changed);
   else print(`Tenant ${tenantName(tenant)} is ${state}. ${limits}: ${limitsText(changed.limits)}.`);
+  if (process.stderr.isTTY && !clear) await mentionEmpty(context, name, tenant);
   if (pause) await mentionShared(context, name);
   return EXIT.done;
 }

@@ -51,9 +51,9 @@ export function saveKeys(keys: ReadonlySet<KeyValue>): string | Error {
 const isBytes = (field: unknown): field is string | Uint8Array =>
   typeof field === "string" || field instanceof Uint8Array;
 
-function keyIn(line: Buffer): KeyValue | null {
+function keyIn(line: string): KeyValue | null {
   try {
-    const { key, value } = withBytes(JSON.parse(line.toString())) as Partial<KeyValue>;
+    const { key, value } = withBytes(JSON.parse(line)) as Partial<KeyValue>;
     return isBytes(key) && isBytes(value) ? { key, value } : null;
   } catch {
     return null;
@@ -66,13 +66,15 @@ export async function loadKeys(path: string): Promise<KeyValue[]> {
   // The file may be longer than the longest string.
   let rest = Buffer.from(buffer, byteOffset, length);
   const keys: KeyValue[] = [];
-  while (rest.length > 0) {
+  for (let number = 1; rest.length > 0; number++) {
     const end = rest.indexOf("\n") + 1 || rest.length;
-    const key = keyIn(rest.subarray(0, end));
-    if (key === null)
-      throw new Error(`line ${keys.length + 1} of ${path} is not a key that undelete has saved`);
-    keys.push(key);
+    const line = rest.subarray(0, end).toString();
     rest = rest.subarray(end);
+    if (line.trim() === "") continue;
+    const key = keyIn(line);
+    if (key === null)
+      throw new Error(`line ${number} of ${path} is not a key that undelete has saved`);
+    keys.push(key);
   }
   return keys;
 }

@@ -63,6 +63,7 @@ function Facts({ name, item }: ItemProps) {
           ))}
         </Fact>
       )}
+      {item.crashes && <Fact label="Worker crashes in a row">{item.crashes}</Fact>}
       {numbers.length > 0 && (
         <Fact label="Sequence numbers">
           {numbers.map(({ name: sequence, first, last }) => (

@@ -72,6 +72,7 @@ const ItemRow = ({
           </code>
         </div>
       ))}
+      {item.crashes && <div class="bad">Worker crashes in a row: {item.crashes}</div>}
       {item.error !== undefined && (
         <div class="bad">
           <UserText text={item.error} />

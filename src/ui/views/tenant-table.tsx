@@ -12,6 +12,24 @@ const HOLDS: Readonly<Record<NonNullable<Tenant["heldBy"]>, string>> = {
   maxClaimed: "concurrency limit",
 };
 
+const OUTCOMES = ["succeeded", "failed", "returned", "expired", "crashed"] as const;
+
+const LastClaims = ({ of }: { readonly of: Tenant["outcomes"] }) => (
+  <td data-label="Last claims" class={of ? "words" : "words void"}>
+    {of &&
+      OUTCOMES.filter(one => of[one] > 0).map(one => (
+        <div key={one} class={one === "succeeded" ? "soft" : "warn"}>
+          {of[one]} {one}
+          {one === "failed" && of.error !== undefined && (
+            <span class="soft">
+              : <UserText text={of.error} />
+            </span>
+          )}
+        </div>
+      ))}
+  </td>
+);
+
 const HeldBy = ({ tenant: { heldBy, heldForMs, pause, isFull } }: { readonly tenant: Tenant }) => (
   <td data-label="Held back by" class={heldBy || isFull ? "words" : "words void"}>
     {heldBy !== undefined && (
@@ -68,6 +86,7 @@ function TenantRow({ name, tenant }: { readonly name: string; readonly tenant: T
         </Link>
       </td>
       <HeldBy tenant={tenant} />
+      <LastClaims of={tenant.outcomes} />
       <Counts of={tenant} />
       <td data-label="Limits" class="limits soft">
         {limits.length === 0 && "none"}
@@ -92,6 +111,7 @@ export const TenantTable = ({ name, tenants, shared }: Props) => (
         <tr>
           <th>Tenant</th>
           <th>Held back by</th>
+          <th>Last claims</th>
           <th class="n">Backlog</th>
           <th class="n">Claimable</th>
           <th class="n">In progress</th>
@@ -105,9 +125,9 @@ export const TenantTable = ({ name, tenants, shared }: Props) => (
           <TenantRow key={tenant.tenant} name={name} tenant={tenant} />
         ))}
         {shared !== undefined && (
-          // This row has no link and spans two columns, which no tenant's name can imitate.
+          // This row has no link and spans three columns, which no tenant's name can imitate.
           <tr class="shared">
-            <td data-label="" colSpan={2}>
+            <td data-label="" colSpan={3}>
               <em>Items without a tenant</em>
               <div class="soft">Unlabelled, or pushed while tenants were off</div>
             </td>
